@@ -1,17 +1,17 @@
 /** Cluster formation: joining, membership, key ownership and virtual actors. */
 
 export { ALL_HEAD, ClusterMembers } from './join/cluster-members.ts';
-export type { ClusterPlace, SharedBucket } from './join/cluster-state.ts';
+export type { ClusterJson, SharedBucket } from './join/cluster-state.ts';
 export {
+  CLUSTER_JSON,
+  ensureClusterJson,
   isInCluster,
-  keepPlace,
   openClusterState,
-  PLACE_FILE,
-  placeOf,
-  readPlace,
+  readClusterJson,
   urlToDial,
+  writeClusterJson,
 } from './join/cluster-state.ts';
-export { ownServer } from './join/embedded-nats.ts';
+export { startEmbeddedNats } from './join/embedded-nats.ts';
 export type { Invitation } from './join/invitation.ts';
 export {
   ALL_MEMBERS,

@@ -1,6 +1,6 @@
 /** `skein invite NAME`: creates a token with which one node or group can join this cluster. */
 
-import { invite, readPlace, urlToDial } from '../../cluster/index.ts';
+import { invite, readClusterJson, urlToDial } from '../../cluster/index.ts';
 import { failure, type Result } from '../../contracts/index.ts';
 import { NODE_FEATURES } from '../../features.ts';
 import { realPorts } from '../../host/index.ts';
@@ -27,7 +27,7 @@ export async function inviteCommand(name: string, options: GlobalOptions): Promi
   const key = inspectNodeKey(dataDir);
   if (!key.ok) return reportError(key.error, json);
   const by = key.value ? keyText(nodeKeyOf(key.value.seed).publicKey) : '';
-  const place = readPlace(dataDir);
+  const place = readClusterJson(dataDir);
   const kept = place.ok ? place.value : undefined;
   const { natsCreds, natsCa } = kept ?? {};
   const asked = await dialNats({

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
 import { controlSocket } from '../../api/index.ts';
-import { type ClusterPlace, readPlace, urlToDial } from '../../cluster/index.ts';
+import { type ClusterJson, readClusterJson, urlToDial } from '../../cluster/index.ts';
 import { failure, isSafeName, printable } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { type CheckReport, examine } from '../../ops/index.ts';
@@ -41,7 +41,7 @@ export async function doctorCommand(options: DoctorCommandOptions): Promise<numb
   const hung = await unresponsiveError(dataDir);
   if (hung) return reportError(hung, json);
   const running = await findRunning(dataDir);
-  const place = readPlace(dataDir);
+  const place = readClusterJson(dataDir);
   const kept = place.ok ? place.value : undefined;
   const cluster = options.cluster ?? running?.cluster ?? kept?.cluster ?? 'default';
   if (!isSafeName(cluster) || cluster.includes('.')) {
@@ -99,14 +99,14 @@ type NatsSettings = Pick<Running, 'nats' | 'natsCredsFile' | 'natsCaFile'>;
  * Returns the stored NATS settings, for when no node is running. An embedded server is down then
  * too.
  */
-const storedNatsSettings = (place: ClusterPlace | undefined): NatsSettings | undefined =>
+const storedNatsSettings = (place: ClusterJson | undefined): NatsSettings | undefined =>
   place && { nats: place.nats, natsCredsFile: place.natsCreds, natsCaFile: place.natsCa };
 
 /** Flags take precedence over the settings of the running node. */
 function accessOf(
   options: DoctorCommandOptions,
   running: NatsSettings | undefined,
-  kept: ClusterPlace | undefined,
+  kept: ClusterJson | undefined,
 ) {
   const { nats, natsCreds, natsCa } = options;
   const url = nats ?? running?.nats;

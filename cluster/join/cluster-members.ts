@@ -41,7 +41,7 @@ import {
   writeMemberLines,
 } from '../../transport/index.ts';
 import { MemberLists, membersBy } from '../member-lists.ts';
-import { readPlace } from './cluster-state.ts';
+import { readClusterJson } from './cluster-state.ts';
 import {
   ALL_MEMBERS,
   changeList,
@@ -52,7 +52,7 @@ import {
   OWN_LIST,
 } from './invitation.ts';
 import type { Applicant, ReadJoinGuard } from './join-guard.ts';
-import { Door, takeInvitation } from './join-handshake.ts';
+import { JoinListener, redeemInvitation } from './join-handshake.ts';
 
 /**
  * The header of the generated `members` file. `skein nuke` recognises existing files by it, so it
@@ -60,7 +60,7 @@ import { Door, takeInvitation } from './join-handshake.ts';
  */
 export const ALL_HEAD =
   '# Everybody who is let into the cluster. Skein writes this; what you want to change is in member-keys.';
-const LOOK_MS = 500;
+const POLL_MS = 500;
 const RETRY_MS = 1_000;
 /** The longest that startup waits for other groups' lists. */
 const FIRST_READ_MS = 10_000;
@@ -84,22 +84,22 @@ export class ClusterMembers {
   /** The local group's list. */
   #own: readonly MemberLine[] = [];
   /** The inode, size and modification time of the local list when it was last read. */
-  #seen = '';
+  #ownFileStamp = '';
   /** The members and invitations from all trusted lists. */
   #all: readonly MemberLine[] = [];
   /** The contents of the `members` file as last written. */
-  #kept = '';
-  readonly #door: Door;
+  #lastWritten = '';
+  readonly #joinListener: JoinListener;
   #lists: MemberLists | undefined;
-  #numbers: ReadonlyMap<string, number> = new Map();
+  #versions: ReadonlyMap<string, number> = new Map();
   readonly #opened: (() => Promise<void>)[] = [];
   #isClosed = false;
-  #looker: TimerHandle | undefined;
+  #pollTimer: TimerHandle | undefined;
   #onChange: (allowed: readonly MemberLine[]) => void = () => undefined;
-  #toldAllowed = '';
-  #toldSeats = 0;
+  #reportedAllowed = '';
+  #reportedSeats = 0;
   /** The refusals already recorded, since a joining node repeats its request. */
-  readonly #toldOf = new Set<string>();
+  readonly #recordedRefusals = new Set<string>();
 
   /**
    * Loads the local list and adds the group's `nodes` to it. Fails with FILE_UNREADABLE,
@@ -116,10 +116,10 @@ export class ClusterMembers {
     members.#own = list.value.lines;
     const enlisted = members.enlist(nodes);
     if (!enlisted.ok) return enlisted;
-    members.#numbers = numbersIn(members.file);
+    members.#versions = listVersionsIn(members.file);
     members.#all = membersBy(members.#own, () => undefined);
-    const kept = members.#keepAll();
-    return kept.ok ? success(members) : kept;
+    const written = members.#writeMembersFile();
+    return written.ok ? success(members) : written;
   }
 
   private constructor(options: ClusterMembersOptions) {
@@ -127,16 +127,16 @@ export class ClusterMembers {
     const { ports, log } = options;
     const what = 'unauthenticated member lists';
     this.#refused = new RefusedPackets({ timers: ports.timers, log, what });
-    this.#door = new Door({
+    this.#joinListener = new JoinListener({
       cluster: options.cluster,
       keySeed: options.keySeed,
       ports,
       own: () => this.#own,
       secret: () => {
-        const place = readPlace(options.dataDir);
+        const place = readClusterJson(options.dataDir);
         return place.ok ? place.value?.secret : undefined;
       },
-      letIn: (invitation, guest) => this.#letIn(invitation, guest),
+      admit: (invitation, guest) => this.#admit(invitation, guest),
     });
   }
 
@@ -156,7 +156,7 @@ export class ClusterMembers {
     const lines: readonly MemberLine[] = [
       { kind: 'group', key: self, name: cluster },
       ...this.#own,
-      ...this.#door.used(),
+      ...this.#joinListener.used(),
       ...this.#all,
     ];
     const byKey = new Map<string, MemberLine>();
@@ -185,16 +185,16 @@ export class ClusterMembers {
    */
   async follow(access: NatsAccess, isPatient: boolean): Promise<Result<void>> {
     const { keySeed, ports, log } = this.#options;
-    const shown = { ...access, log, keySeed, isSecond: true };
-    const nats = await this.#dial({ ...shown, name: 'members' }, isPatient);
+    const connectOptions = { ...access, log, keySeed, isSecond: true };
+    const nats = await this.#dial({ ...connectOptions, name: 'members' }, isPatient);
     if (!nats.ok) return nats;
     this.#opened.push(nats.value.close);
-    const door = await dialNats({ ...shown, name: 'door', isPatient });
-    if (!door.ok) return door;
-    this.#opened.push(door.value.close);
-    this.#door.open(door.value);
+    const joinConnection = await dialNats({ ...connectOptions, name: 'door', isPatient });
+    if (!joinConnection.ok) return joinConnection;
+    this.#opened.push(joinConnection.value.close);
+    this.#joinListener.open(joinConnection.value);
     await within(ports.timers, FIRST_READ_MS, this.#exchange(nats.value));
-    this.#look();
+    this.#poll();
     return success(undefined);
   }
 
@@ -203,7 +203,7 @@ export class ClusterMembers {
     const { ports, log } = this.#options;
     const nats = await dialNats(options);
     if (nats.ok || !isPatient) return nats;
-    const why = isStranger(nats.error)
+    const why = isAuthFailure(nats.error)
       ? 'NATS rejected this node because it is not a cluster member; waiting to be admitted (or restart it with a new invitation: --join)'
       : "waiting for the cluster's NATS server";
     if (why !== told) log.warn(why, { nats: withoutPassword(options.url) });
@@ -231,12 +231,12 @@ export class ClusterMembers {
       clock: ports.clock,
       timers: ports.timers,
       key: nodeKeyOf(keySeed),
-      own: () => [...this.#own, ...this.#door.used()],
+      own: () => [...this.#own, ...this.#joinListener.used()],
       onMembers: (members) => {
         this.#all = members;
-        this.#sayIfShortOfSeats();
+        this.#logSeatShortage();
       },
-      seen: this.#numbers,
+      seen: this.#versions,
       refused: this.#refused,
     });
     if (!lists.ok) return;
@@ -273,9 +273,9 @@ export class ClusterMembers {
     const invitation = parseKeyText(seed) ?? new Uint8Array(SEED_BYTES);
     const guest = { keySeed: invitation, name: 'guest', log, isSecond: true };
     const nats = await dialNats({ ...access, ...guest });
-    if (!nats.ok) return isStranger(nats.error) ? notTaken(access) : nats;
+    if (!nats.ok) return isAuthFailure(nats.error) ? invitationRejected(access) : nats;
     const invited = { cluster, invitation, by, keySeed, name, told, nats: nats.value, ports };
-    const joined = await takeInvitation(invited);
+    const joined = await redeemInvitation(invited);
     await nats.value.close();
     if (!joined.ok) return joined;
     const isKnown = this.#own.some(({ key }) => key === by);
@@ -284,7 +284,7 @@ export class ClusterMembers {
   }
 
   async close(): Promise<void> {
-    this.#looker?.cancel();
+    this.#pollTimer?.cancel();
     this.#lists?.close();
     this.#isClosed = true;
     for (const close of this.#opened.reverse()) await close();
@@ -298,12 +298,12 @@ export class ClusterMembers {
    * Logs an error if the group has more nodes than seats, because NATS gives the extra nodes no
    * reason for rejecting them.
    */
-  #sayIfShortOfSeats(): void {
+  #logSeatShortage(): void {
     const { keySeed, log } = this.#options;
     const self = keyText(nodeKeyOf(keySeed).publicKey);
     const nodes = this.#own.filter(({ kind }) => kind === 'node').length;
     const { seats = nodes } = this.#all.find(({ key }) => key === self) ?? {};
-    if (seats < nodes && seats !== this.#toldSeats)
+    if (seats < nodes && seats !== this.#reportedSeats)
       log.error(
         'group has more nodes than seats in its cluster; the extra nodes are not admitted',
         {
@@ -311,7 +311,7 @@ export class ClusterMembers {
           nodes,
         },
       );
-    this.#toldSeats = seats;
+    this.#reportedSeats = seats;
   }
 
   /**
@@ -325,22 +325,22 @@ export class ClusterMembers {
       log.error('admission rules cannot be read; refusing all joins', {
         reason: guard.error.message,
       });
-    if (!guard.ok) return TO_MEND;
+    if (!guard.ok) return OPERATOR_PROBLEM;
     if (!guard.value) return undefined;
     // Reread the list, so that a group admitted a moment ago is counted.
     const members = { own: memberListsOf(dataDir).own, all: this.#all };
     const refusal = guard.value.judge(applicant, members);
     const told = `${invitation.key} ${refusal?.rule}`;
-    if (refusal && this.#toldOf.has(told)) return refusal.reason;
+    if (refusal && this.#recordedRefusals.has(told)) return refusal.reason;
     if (refusal) log.warn('join request refused', { name: invitation.name, ...refusal });
-    if (this.#toldOf.size > MEMBERS_MAX) this.#toldOf.clear();
-    this.#toldOf.add(told);
-    const kept = guard.value.record(applicant, refusal, members);
-    return refusal?.reason ?? (kept.ok ? undefined : TO_MEND);
+    if (this.#recordedRefusals.size > MEMBERS_MAX) this.#recordedRefusals.clear();
+    this.#recordedRefusals.add(told);
+    const written = guard.value.record(applicant, refusal, members);
+    return refusal?.reason ?? (written.ok ? undefined : OPERATOR_PROBLEM);
   }
 
   /** Consumes the invitation by replacing its line with that of the joining group. */
-  #letIn(invitation: MemberLine, applicant: Applicant): boolean | string {
+  #admit(invitation: MemberLine, applicant: Applicant): boolean | string {
     const { log } = this.#options;
     const [{ name }, { key, seats }] = [invitation, applicant];
     if (seats !== undefined && this.#own.some((line) => line.key === key))
@@ -370,29 +370,29 @@ export class ClusterMembers {
    * Polls the lists, so that an operator's edit applies within half a second and a burst of changes
    * is handled once.
    */
-  #look(): void {
+  #poll(): void {
     this.#readOwn();
-    const kept = this.#keepAll();
-    if (!kept.ok)
-      this.#options.log.error('members file could not be written', { error: kept.error });
+    const written = this.#writeMembersFile();
+    if (!written.ok)
+      this.#options.log.error('members file could not be written', { error: written.error });
     const allowed = this.allowed();
     const text = allowed.map(writeMemberLine).join('\n');
-    if (text !== this.#toldAllowed) this.#onChange(allowed);
-    this.#toldAllowed = text;
-    this.#looker = this.#options.ports.timers.after(LOOK_MS, () => this.#look());
+    if (text !== this.#reportedAllowed) this.#onChange(allowed);
+    this.#reportedAllowed = text;
+    this.#pollTimer = this.#options.ports.timers.after(POLL_MS, () => this.#poll());
   }
 
   #readOwn(): void {
     const { log } = this.#options;
     try {
-      if (this.#seen !== '' && !fs.existsSync(this.#ownFile)) {
+      if (this.#ownFileStamp !== '' && !fs.existsSync(this.#ownFile)) {
         log.warn('member list file is missing; recreating it', { file: this.#ownFile });
         writeFileDurably(this.#ownFile, listText([OWN_HEAD, ...this.#own.map(writeMemberLine)]));
       }
       const { ino, size, mtimeMs } = fs.statSync(this.#ownFile);
-      const seen = `${ino} ${size} ${mtimeMs}`;
-      if (seen === this.#seen) return;
-      this.#seen = seen;
+      const stamp = `${ino} ${size} ${mtimeMs}`;
+      if (stamp === this.#ownFileStamp) return;
+      this.#ownFileStamp = stamp;
       const { lines, wrong } = parseMemberList(readMemberFile(this.#ownFile));
       for (const { at, text } of wrong)
         log.error('ignoring an invalid line in the member list', { at, text });
@@ -400,30 +400,30 @@ export class ClusterMembers {
     } catch (thrown) {
       // Keep the previous list while the file is unreadable, so that an editing mistake evicts no
       // member.
-      if (this.#seen !== UNREADABLE)
+      if (this.#ownFileStamp !== UNREADABLE)
         log.error('member list could not be read', { reason: reasonOf(thrown) });
-      this.#seen = UNREADABLE;
+      this.#ownFileStamp = UNREADABLE;
       return;
     }
     this.#lists?.changed();
   }
 
   /** Writes the `members` file if it has changed or is missing. Fails with FILE_UNWRITABLE. */
-  #keepAll(): Result<void> {
-    const numbers = this.#lists?.numbers() ?? this.#numbers;
+  #writeMembersFile(): Result<void> {
+    const numbers = this.#lists?.numbers() ?? this.#versions;
     const text = listText([
       ALL_HEAD,
       // Entries from the local list come first, so they survive the limit.
       ...writeMemberLines(this.#all.filter(isMember).slice(0, MEMBERS_MAX)),
       ...Array.from(numbers, ([key, number]) => `# list ${key} ${number}`),
     ]);
-    if (text === this.#kept && fs.existsSync(this.file)) return success(undefined);
+    if (text === this.#lastWritten && fs.existsSync(this.file)) return success(undefined);
     try {
       writeFileDurably(this.file, text);
     } catch (thrown) {
       return failure('FILE_UNWRITABLE', { file: this.file, reason: reasonOf(thrown) });
     }
-    this.#kept = text;
+    this.#lastWritten = text;
     return success(undefined);
   }
 
@@ -441,20 +441,20 @@ export class ClusterMembers {
   }
 }
 
-const TO_MEND = 'the cluster cannot admit nodes until its operator fixes a problem';
+const OPERATOR_PROBLEM = 'the cluster cannot admit nodes until its operator fixes a problem';
 const UNREADABLE = 'unreadable';
 const listText = (lines: readonly string[]): string => `${lines.join('\n')}\n`;
 
 /** Reads the last seen list version of each group from the `members` file. */
-function numbersIn(file: string): ReadonlyMap<string, number> {
+function listVersionsIn(file: string): ReadonlyMap<string, number> {
   const text = fs.existsSync(file) ? readMemberFile(file) : '';
   const found = text.matchAll(/^# list (\S+) (\d+)$/gm);
   return new Map(Array.from(found, ([, key = '', number]) => [key, Number(number)]));
 }
 
-const isStranger = ({ details }: SkeinError): boolean =>
+const isAuthFailure = ({ details }: SkeinError): boolean =>
   (details as { readonly layer?: string }).layer === 'credentials';
-const notTaken = ({ url, credsFile }: NatsAccess): Result<never> =>
+const invitationRejected = ({ url, credsFile }: NatsAccess): Result<never> =>
   failure('INVITATION_REFUSED', {
     reason: credsFile
       ? `NATS at ${withoutPassword(url)} rejected the credentials in ${credsFile}`

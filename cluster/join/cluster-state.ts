@@ -31,10 +31,10 @@ import {
   withoutPassword,
 } from '../../transport/index.ts';
 
-export const PLACE_FILE = 'cluster.json';
+export const CLUSTER_JSON = 'cluster.json';
 const OWNER_ONLY = 0o600;
 
-const PlaceSchema = Type.Object(
+const ClusterJsonSchema = Type.Object(
   {
     cluster: Type.String({ pattern: '^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$' }),
     /** Unset if the NATS server is run from this directory. */
@@ -52,18 +52,18 @@ const PlaceSchema = Type.Object(
   { additionalProperties: false },
 );
 /** The contents of `cluster.json`: a data directory's cluster and how to reach it. */
-export type ClusterPlace = Static<typeof PlaceSchema>;
-const check = checker(PlaceSchema);
+export type ClusterJson = Static<typeof ClusterJsonSchema>;
+const check = checker(ClusterJsonSchema);
 
 /** Returns whether a data directory belongs to a cluster. */
-export const isInCluster = (dataDir: string): boolean => fs.existsSync(join(dataDir, PLACE_FILE));
+export const isInCluster = (dataDir: string): boolean => fs.existsSync(join(dataDir, CLUSTER_JSON));
 
 /**
  * Reads `cluster.json`. Returns undefined if the directory has never joined a cluster. Fails with
  * FILE_UNREADABLE.
  */
-export function readPlace(dataDir: string): Result<ClusterPlace | undefined> {
-  const file = join(dataDir, PLACE_FILE);
+export function readClusterJson(dataDir: string): Result<ClusterJson | undefined> {
+  const file = join(dataDir, CLUSTER_JSON);
   if (!fs.existsSync(file)) return success(undefined);
   try {
     const checked = check(JSON.parse(fs.readFileSync(file, 'utf8')));
@@ -81,12 +81,12 @@ export function readPlace(dataDir: string): Result<ClusterPlace | undefined> {
  * Restores the credentials of a NATS URL from `cluster.json`, since a running node reports its URL
  * without them.
  */
-export const urlToDial = (shown: string, place: ClusterPlace | undefined): string =>
+export const urlToDial = (shown: string, place: ClusterJson | undefined): string =>
   place?.nats !== undefined && withoutPassword(place.nats) === shown ? place.nats : shown;
 
 /** Writes `cluster.json`. Fails with FILE_UNWRITABLE. */
-export function keepPlace(dataDir: string, place: ClusterPlace): Result<void> {
-  const file = join(dataDir, PLACE_FILE);
+export function writeClusterJson(dataDir: string, place: ClusterJson): Result<void> {
+  const file = join(dataDir, CLUSTER_JSON);
   try {
     writeFileDurably(file, `${JSON.stringify(place, null, 2)}\n`, OWNER_ONLY);
     return success(undefined);
@@ -99,19 +99,23 @@ export function keepPlace(dataDir: string, place: ClusterPlace): Result<void> {
  * Reads `cluster.json`, creating it if it is missing. The first of concurrent creators wins. Fails
  * with FILE_UNREADABLE or FILE_UNWRITABLE.
  */
-export function placeOf(dataDir: string, cluster: string, random: Random): Result<ClusterPlace> {
-  const known = readPlace(dataDir);
+export function ensureClusterJson(
+  dataDir: string,
+  cluster: string,
+  random: Random,
+): Result<ClusterJson> {
+  const known = readClusterJson(dataDir);
   if (!known.ok) return known;
   if (known.value) return success(known.value);
-  const file = join(dataDir, PLACE_FILE);
+  const file = join(dataDir, CLUSTER_JSON);
   const own = `${file}.${keyText(random.bytes(8))}`;
   try {
-    const place: ClusterPlace = { cluster, secret: keyText(newSeed(random)) };
+    const place: ClusterJson = { cluster, secret: keyText(newSeed(random)) };
     fs.writeFileSync(own, `${JSON.stringify(place, null, 2)}\n`, { mode: OWNER_ONLY });
     fs.linkSync(own, file);
     return success(place);
   } catch (thrown) {
-    if (fs.existsSync(file)) return placeOf(dataDir, cluster, random);
+    if (fs.existsSync(file)) return ensureClusterJson(dataDir, cluster, random);
     return failure('FILE_UNWRITABLE', { file, reason: reasonOf(thrown) });
   } finally {
     fs.rmSync(own, { force: true });

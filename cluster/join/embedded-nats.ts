@@ -15,14 +15,14 @@ import {
   startNatsServer,
 } from '../../transport/index.ts';
 
-const KEEP_MS = 10_000;
-const ROOM_BYTES = 1024 * 1024;
+const ENSURE_INTERVAL_MS = 10_000;
+const FREE_BYTES_MIN = 1024 * 1024;
 
 /**
  * Starts a server that admits only the members in `access`, and creates the shared buckets, which
  * members cannot create themselves. Fails with PROGRAM_MISSING, NATS_FAILED or FILE_UNWRITABLE.
  */
-export async function ownServer(
+export async function startEmbeddedNats(
   dataDir: string,
   access: ServerAccess,
   log: Log,
@@ -47,28 +47,28 @@ export async function ownServer(
   });
   if (!server.ok) return server;
   let isClosed = false;
-  let hasKept = false;
+  let hasSucceeded = false;
   let failures = 0;
   /**
    * Runs periodically, because a full disk may have space later, and a compromised member may find
    * a way to delete a bucket.
    */
-  const keep = async (): Promise<void> => {
-    const made = await makeBuckets(server.value.url, access, log);
-    hasKept ||= made.ok;
+  const ensureBuckets = async (): Promise<void> => {
+    const made = await createBuckets(server.value.url, access, log);
+    hasSucceeded ||= made.ok;
     failures = made.ok ? 0 : failures + 1;
     if (!made.ok && failures === 1 && !isClosed)
       log.warn('shared buckets could not be created; will retry', { error: made.error });
     // Once its disk has been full, the server rejects writes until it restarts, even if space is
     // freed.
-    if (failures >= 2 && hasKept && !isClosed && (await hasRoom(dataDir))) {
+    if (failures >= 2 && hasSucceeded && !isClosed && (await hasFreeSpace(dataDir))) {
       log.error('nats-server rejects writes despite free disk space; restarting it');
-      hasKept = false;
+      hasSucceeded = false;
       server.value.restart();
     }
-    if (!isClosed) timers.after(KEEP_MS, keep);
+    if (!isClosed) timers.after(ENSURE_INTERVAL_MS, ensureBuckets);
   };
-  await keep();
+  await ensureBuckets();
   return success({
     ...server.value,
     close: () => {
@@ -78,12 +78,16 @@ export async function ownServer(
   });
 }
 
-const hasRoom = async (folder: string): Promise<boolean> => {
+const hasFreeSpace = async (folder: string): Promise<boolean> => {
   const disk = await statfs(folder).catch(() => undefined);
-  return disk !== undefined && disk.bavail * disk.bsize >= ROOM_BYTES;
+  return disk !== undefined && disk.bavail * disk.bsize >= FREE_BYTES_MIN;
 };
 
-async function makeBuckets(url: string, access: ServerAccess, log: Log): Promise<Result<unknown>> {
+async function createBuckets(
+  url: string,
+  access: ServerAccess,
+  log: Log,
+): Promise<Result<unknown>> {
   const { cluster } = access;
   const keySeed = adminSeedOf(access);
   const nats = await dialNats({ url, keySeed, name: 'keeper', log, isSecond: true });

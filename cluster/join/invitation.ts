@@ -66,20 +66,20 @@ export const ticketOf = ({ seed }: Invitation): string | undefined => {
 };
 
 const writeInvitation = (invitation: Invitation): string =>
-  withSum(`${PREFIX}${Buffer.from(JSON.stringify(invitation)).toString('base64url')}`);
+  withChecksum(`${PREFIX}${Buffer.from(JSON.stringify(invitation)).toString('base64url')}`);
 
 /** Appends a checksum, because one mistyped character would otherwise yield a different key. */
-const withSum = (text: string): string => `${text}.${hash('sha256', text).slice(0, 8)}`;
+const withChecksum = (text: string): string => `${text}.${hash('sha256', text).slice(0, 8)}`;
 
 /** Parses an invitation. Fails with INVITATION_REFUSED, which never quotes it. */
 export function readInvitation(given: string): Result<Invitation> {
-  const said = given.trim();
+  const trimmed = given.trim();
   const damaged = () =>
     failure('INVITATION_REFUSED', {
       reason: `the text is not a complete invitation; an invitation starts with "${PREFIX}" and contains no spaces`,
     });
-  const text = said.slice(0, said.lastIndexOf('.'));
-  if (!said.startsWith(PREFIX) || withSum(text) !== said) return damaged();
+  const text = trimmed.slice(0, trimmed.lastIndexOf('.'));
+  if (!trimmed.startsWith(PREFIX) || withChecksum(text) !== trimmed) return damaged();
   try {
     const bytes = Buffer.from(text.slice(PREFIX.length), 'base64url');
     const checked = check(JSON.parse(bytes.toString('utf8')));
@@ -100,7 +100,7 @@ export const OWN_HEAD = `# Whom this group lets into its cluster; docs/operating
 #   node KEY NAME     one node
 #   group KEY NAME    a group of nodes: those on its own list come with it
 # \`skein invite NAME\` writes such a line for whoever uses the invitation.`;
-const INVITED_MS = 24 * 60 * 60 * 1_000;
+const INVITATION_TTL_MS = 24 * 60 * 60 * 1_000;
 
 /**
  * Reads a data directory's own list and the resulting list of all members. An unreadable file gives
@@ -142,8 +142,8 @@ export function invite(options: InviteOptions): Result<string> {
   const seed = newSeed(ports.random);
   const key = keyText(nodeKeyOf(seed).publicKey);
   const nowMs = ports.clock.wallMs();
-  const line = writeMemberLine({ kind: 'invited', key, name, untilMs: nowMs + INVITED_MS });
-  const isOver = (text: string): boolean => (readMemberLine(text)?.untilMs ?? nowMs) < nowMs;
+  const line = writeMemberLine({ kind: 'invited', key, name, untilMs: nowMs + INVITATION_TTL_MS });
+  const isExpired = (text: string): boolean => (readMemberLine(text)?.untilMs ?? nowMs) < nowMs;
   const guard = readGuard(dataDir);
   if (!guard.ok) return guard;
   const asks = guard.value?.asks;
@@ -152,13 +152,13 @@ export function invite(options: InviteOptions): Result<string> {
     return failure('INVITATION_REFUSED', {
       reason: 'a group with a seat limit cannot invite others',
     });
-  const standing = own.filter((each) => (each.untilMs ?? nowMs) >= nowMs);
-  if (!isPublishable([...standing, ...parseMemberList(line).lines])) {
+  const unexpired = own.filter((each) => (each.untilMs ?? nowMs) >= nowMs);
+  if (!isPublishable([...unexpired, ...parseMemberList(line).lines])) {
     const reason = `${OWN_LIST} is full; wait for open invitations to be used, or remove lines from it`;
     return failure('INVITATION_REFUSED', { reason });
   }
   const added = changeList(join(dataDir, OWN_LIST), (lines) => [
-    ...lines.filter((each) => !isOver(each)),
+    ...lines.filter((each) => !isExpired(each)),
     line,
   ]);
   if (!added.ok) return added;

@@ -34,7 +34,7 @@ import { readSigned, signed } from '../member-lists.ts';
 import type { Applicant } from './join-guard.ts';
 
 const JOIN_MS = 20_000;
-const ASK_MS = 250;
+const RETRY_MS = 250;
 /**
  * How long the group that redeemed an invitation may repeat its request, in case the reply was
  * lost.
@@ -44,13 +44,13 @@ const USED = 'used';
 /** The prefix of a refusal. The reason follows it. */
 const REFUSED = 'refused ';
 /** Longer join requests are dropped unread. */
-const CLAIM_BYTES_MAX = 2_048;
+const REQUEST_BYTES_MAX = 2_048;
 /**
  * A joining group retries four times a second. Requests above this total rate are dropped unread.
  */
-const CLAIMS = { perSecond: 100, burst: 100 };
+const REQUEST_RATE = { perSecond: 100, burst: 100 };
 
-export interface Invited {
+export interface RedeemOptions {
   readonly cluster: string;
   /** The secret seed of the invitation's key. */
   readonly invitation: Uint8Array;
@@ -69,13 +69,13 @@ export interface Invited {
  * Resolves to the cluster secret once the inviter has added this group to its list. Fails with
  * INVITATION_REFUSED.
  */
-export async function takeInvitation(invited: Invited): Promise<Result<string>> {
-  const { cluster, invitation, by, keySeed, name, nats, ports } = invited;
+export async function redeemInvitation(options: RedeemOptions): Promise<Result<string>> {
+  const { cluster, invitation, by, keySeed, name, nats, ports } = options;
   const key = nodeKeyOf(invitation);
   const ticket = keyText(key.publicKey);
   const exchange = exchangeFor(keySeed, ticket);
   const guest = keyText(nodeKeyOf(keySeed).publicKey);
-  const { seats, place } = invited.told ?? {};
+  const { seats, place } = options.told ?? {};
   const line = writeMemberLine({ kind: 'group', key: guest, name, seats });
   const where = place ? [place.device, place.network] : [];
   const text = [line, ...where, keyText(exchange.public)].join(' ');
@@ -84,7 +84,7 @@ export async function takeInvitation(invited: Invited): Promise<Result<string>> 
   const answer = Promise.withResolvers<Result<string>>();
   const refuse = (reason: string): void =>
     answer.resolve(failure('INVITATION_REFUSED', { reason }));
-  const heard = nats.connection.subscribe(welcomeSubject(cluster, ticket), {
+  const subscription = nats.connection.subscribe(welcomeSubject(cluster, ticket), {
     callback: (_error, { data }) => {
       const said = readSigned(cluster, by, placeOf(ticket), jsonIn(data));
       if (said?.text === USED) return refuse('the invitation has already been used');
@@ -93,23 +93,23 @@ export async function takeInvitation(invited: Invited): Promise<Result<string>> 
       if (secret !== undefined) answer.resolve(success(secret));
     },
   });
-  const late = ports.timers.after(JOIN_MS, () =>
+  const timeout = ports.timers.after(JOIN_MS, () =>
     refuse(
       `the inviter did not admit this node within ${JOIN_MS / 1_000} s: the invitation has expired or the inviter is not running. If the inviter was only paused, it may still reserve a seat, so retry with the same data directory`,
     ),
   );
-  let asking = ports.timers.after(0, function ask() {
+  let retryTimer = ports.timers.after(0, function ask() {
     if (nats.isConnected()) nats.connection.publish(subject, claim);
-    asking = ports.timers.after(ASK_MS, ask);
+    retryTimer = ports.timers.after(RETRY_MS, ask);
   });
   const joined = await answer.promise;
-  late.cancel();
-  asking.cancel();
-  heard.unsubscribe();
+  timeout.cancel();
+  retryTimer.cancel();
+  subscription.unsubscribe();
   return joined;
 }
 
-export interface DoorOptions {
+export interface JoinListenerOptions {
   readonly cluster: string;
   readonly keySeed: Uint8Array;
   readonly ports: Ports;
@@ -120,19 +120,19 @@ export interface DoorOptions {
    * Replaces the invitation with the joining group. Returns true on success, false if the write
    * failed, or the reason for a refusal.
    */
-  readonly letIn: (invitation: MemberLine, guest: Applicant) => boolean | string;
+  readonly admit: (invitation: MemberLine, guest: Applicant) => boolean | string;
 }
 
 /** Answers the join requests for one group's invitations. */
-export class Door {
-  readonly #options: DoorOptions;
+export class JoinListener {
+  readonly #options: JoinListenerOptions;
   /** The group that redeemed each invitation. */
   readonly #used = new Map<string, { readonly guest: string; readonly line: MemberLine }>();
-  readonly #claims: TokenBucket;
+  readonly #requests: TokenBucket;
 
-  constructor(options: DoorOptions) {
+  constructor(options: JoinListenerOptions) {
     this.#options = options;
-    this.#claims = new TokenBucket(CLAIMS, options.ports.clock.monotonicMs());
+    this.#requests = new TokenBucket(REQUEST_RATE, options.ports.clock.monotonicMs());
   }
 
   /**
@@ -144,8 +144,8 @@ export class Door {
     const subject = invitedSubject(cluster, nodeKeyOf(keySeed).id, '*');
     connection.subscribe(subject, {
       callback: (_error, { subject: said, data }) => {
-        if (data.byteLength > CLAIM_BYTES_MAX) return;
-        if (!this.#claims.take(ports.clock.monotonicMs())) return;
+        if (data.byteLength > REQUEST_BYTES_MAX) return;
+        if (!this.#requests.take(ports.clock.monotonicMs())) return;
         const ticket = said.slice(said.lastIndexOf('.') + 1);
         const answer = this.#answerTo(ticket, data);
         if (answer) connection.publish(welcomeSubject(cluster, ticket), JSON.stringify(answer));
@@ -162,7 +162,7 @@ export class Door {
   }
 
   #answerTo(ticket: string, data: Uint8Array): Json | undefined {
-    const { cluster, keySeed, ports, own, secret, letIn } = this.#options;
+    const { cluster, keySeed, ports, own, secret, admit } = this.#options;
     const { random, clock } = ports;
     const line =
       own().find(({ kind, key }) => kind === 'invited' && key === ticket) ??
@@ -170,21 +170,25 @@ export class Door {
     const nowMs = clock.wallMs();
     if (!line || (line.untilMs ?? 0) <= nowMs) return undefined;
     const said = readSigned(cluster, ticket, placeOf(ticket), jsonIn(data));
-    const [, its = '', device, network = '', half = ''] = CLAIM.exec(said?.text ?? '') ?? [];
-    const guest = readMemberLine(its);
+    const [, memberLine = '', device, network = '', remotePublicKey = ''] =
+      JOIN_REQUEST.exec(said?.text ?? '') ?? [];
+    const guest = readMemberLine(memberLine);
     if (!guest) return undefined;
     const answer = (text: string): Json =>
       signed({ cluster, key: nodeKeyOf(keySeed) }, placeOf(ticket), { number: 1, text });
     const before = this.#used.get(ticket);
     if (before && before.guest !== guest.key) return answer(USED);
     const exchange = exchangeFor(keySeed, ticket);
-    const told = secret();
-    const welcome = told === undefined ? undefined : writeWelcome(told, exchange, half, random);
+    const clusterSecret = secret();
+    const welcome =
+      clusterSecret === undefined
+        ? undefined
+        : writeWelcome(clusterSecret, exchange, remotePublicKey, random);
     if (welcome === undefined) return undefined;
     // Bind the invitation to this group before revealing the secret.
     if (!before) {
       const place = device === undefined ? undefined : { device, network };
-      const isIn = letIn(line, { key: guest.key, seats: guest.seats, place });
+      const isIn = admit(line, { key: guest.key, seats: guest.seats, place });
       if (isIn !== true) return isIn === false ? undefined : answer(`${REFUSED}${isIn}`);
       const untilMs = Math.min(nowMs + USED_MS, line.untilMs ?? 0);
       this.#used.set(ticket, { guest: guest.key, line: { ...line, untilMs } });
@@ -197,7 +201,7 @@ export class Door {
  * A join request: the group's member line, optional device and network hashes, and its X25519
  * public key.
  */
-const CLAIM = /^(group \S+ \S+(?: \d+)?)(?: ([\w-]{43}) ([\w-]{43}))? (\S+)$/;
+const JOIN_REQUEST = /^(group \S+ \S+(?: \d+)?)(?: ([\w-]{43}) ([\w-]{43}))? (\S+)$/;
 
 const placeOf = (ticket: string): string => `invitation ${ticket}`;
 
@@ -229,13 +233,13 @@ const welcomeValues = (secret: Uint8Array, random: Random): SealedValues =>
 function writeWelcome(
   secret: string,
   exchange: ExchangeKey,
-  word: string,
+  encodedKey: string,
   random: Random,
 ): string | undefined {
-  const half = parseKeyText(word);
-  if (!half) return undefined;
+  const remotePublicKey = parseKeyText(encodedKey);
+  if (!remotePublicKey) return undefined;
   try {
-    const values = welcomeValues(sharedSecret(exchange, half), random);
+    const values = welcomeValues(sharedSecret(exchange, remotePublicKey), random);
     const sealed = Buffer.from(values.seal(WELCOME, JSON.stringify(secret)));
     return `${keyText(exchange.public)} ${sealed.toString('base64url')}`;
   } catch {
@@ -244,10 +248,10 @@ function writeWelcome(
 }
 
 function readWelcome(said: string, exchange: ExchangeKey, random: Random): string | undefined {
-  const [word = '', sealed = ''] = said.split(' ');
-  const half = parseKeyText(word);
-  if (!half) return undefined;
-  const values = welcomeValues(sharedSecret(exchange, half), random);
+  const [encodedKey = '', sealed = ''] = said.split(' ');
+  const remotePublicKey = parseKeyText(encodedKey);
+  if (!remotePublicKey) return undefined;
+  const values = welcomeValues(sharedSecret(exchange, remotePublicKey), random);
   const secret = values.open(WELCOME, Buffer.from(sealed, 'base64url'));
   return typeof secret === 'string' ? secret : undefined;
 }

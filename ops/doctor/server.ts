@@ -1,6 +1,6 @@
 /** The way to NATS: does anybody answer, in the clear or not, does it let this node in, and does it take its packets? */
 
-import { readPlace } from '../../cluster/index.ts';
+import { readClusterJson } from '../../cluster/index.ts';
 import { type SkeinError, success } from '../../contracts/index.ts';
 import { readGreeting } from '../../host/index.ts';
 import {
@@ -38,7 +38,7 @@ export const serverCheck: Check = {
     const greeting = await readGreeting({ host, port: Number(port || DEFAULT_PORT) });
     if (!greeting.ok) {
       const { reason } = greeting.error.details as { readonly reason: string };
-      const place = readPlace(patient.dataDir);
+      const place = readClusterJson(patient.dataDir);
       const isJoined = place.ok && place.value?.invitation && place.value.nats === access.url;
       return fail(
         `no server answers at ${shown}: ${reason}`,

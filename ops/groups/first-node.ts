@@ -1,7 +1,7 @@
 /** A directory that one node had to itself becomes that of a group. */
 import fs from 'node:fs';
 import { join } from 'node:path';
-import { readPlace } from '../../cluster/index.ts';
+import { readClusterJson } from '../../cluster/index.ts';
 import { DATA_FORMAT, failure, type Result, reasonOf, success } from '../../contracts/index.ts';
 import { makeDataDir, readLastStart, writeMarker } from '../../runtime/index.ts';
 
@@ -19,7 +19,7 @@ export function makeFirstOfGroup(
   dataDir: string,
   names: readonly string[],
 ): Result<string | undefined> {
-  const [last, place] = [readLastStart(dataDir), readPlace(dataDir)];
+  const [last, place] = [readLastStart(dataDir), readClusterJson(dataDir)];
   if (!last.ok) return last;
   if (!place.ok) return place;
   const [first] = names;

@@ -5,18 +5,18 @@ import { join } from 'node:path';
 import type { ReadJoinGuard } from '../../cluster/index.ts';
 import {
   ALL_MEMBERS,
+  CLUSTER_JSON,
+  type ClusterJson,
   ClusterMembers,
-  type ClusterPlace,
+  ensureClusterJson,
   type Invitation,
-  keepPlace,
   listTrustedKeys,
   OWN_LIST,
-  ownServer,
-  PLACE_FILE,
-  placeOf,
+  readClusterJson,
   readInvitation,
-  readPlace,
+  startEmbeddedNats,
   ticketOf,
+  writeClusterJson,
 } from '../../cluster/index.ts';
 import { failure, isSafeName, type Log, type Result, success } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
@@ -84,10 +84,10 @@ export async function openWayIn(options: WayInOptions): Promise<Result<WayIn>> {
   const named = nameOf(options, invitation.value, before.value);
   if (!named.ok) return named;
   const cluster = named.value;
-  const made = [PLACE_FILE, ALL_MEMBERS, OWN_LIST].filter(
+  const made = [CLUSTER_JSON, ALL_MEMBERS, OWN_LIST].filter(
     (file) => !fs.existsSync(join(dataDir, file)),
   );
-  const kept = placeOf(dataDir, cluster, realPorts.random);
+  const kept = ensureClusterJson(dataDir, cluster, realPorts.random);
   if (!kept.ok) return kept;
   const listed = trusting ? listTrustedKeys(trusting) : success(undefined);
   if (!listed.ok) return listed;
@@ -108,7 +108,7 @@ export async function openWayIn(options: WayInOptions): Promise<Result<WayIn>> {
   const place = placeFor({ ...kept.value, cluster }, options, invitation.value);
   const server =
     place.nats === undefined
-      ? await ownServer(dataDir, { cluster, keySeed, members: members.allowed() }, log)
+      ? await startEmbeddedNats(dataDir, { cluster, keySeed, members: members.allowed() }, log)
       : success(undefined);
   if (!server.ok) return server;
   members.onChange((allowed) => {
@@ -151,22 +151,22 @@ export async function openWayIn(options: WayInOptions): Promise<Result<WayIn>> {
 }
 
 /** A directory that was in a cluster and has lost a part of that would go on without it, unnoticed. Failure: FILE_UNREADABLE. */
-export function placeBefore(dataDir: string): Result<ClusterPlace | undefined> {
-  const place = readPlace(dataDir);
+export function placeBefore(dataDir: string): Result<ClusterJson | undefined> {
+  const place = readClusterJson(dataDir);
   if (!place.ok || !fs.existsSync(join(dataDir, ALL_MEMBERS))) return place;
-  const gone = [PLACE_FILE, OWN_LIST].find((name) => !fs.existsSync(join(dataDir, name)));
+  const gone = [CLUSTER_JSON, OWN_LIST].find((name) => !fs.existsSync(join(dataDir, name)));
   if (gone === undefined) return place;
   const lost = gone === OWN_LIST ? 'whom this directory has let in' : 'the secret of the cluster';
-  const reason = `it is gone, and with it ${lost}: put a copy of it back. To begin anew instead remove ${ALL_MEMBERS}, ${OWN_LIST} and ${PLACE_FILE}`;
+  const reason = `it is gone, and with it ${lost}: put a copy of it back. To begin anew instead remove ${ALL_MEMBERS}, ${OWN_LIST} and ${CLUSTER_JSON}`;
   return failure('FILE_UNREADABLE', { file: join(dataDir, gone), reason });
 }
 
 /** What is told now counts, then the invitation, then what was told before. */
 function placeFor(
-  kept: ClusterPlace,
+  kept: ClusterJson,
   { natsUrl, natsCredsFile, natsCaFile }: WayInOptions,
   invitation: Invitation | undefined,
-): ClusterPlace {
+): ClusterJson {
   const { cluster, secret, invitation: used } = kept;
   const [nats, natsCreds, natsCa] = [
     natsUrl ?? invitation?.nats ?? kept.nats,
@@ -195,12 +195,12 @@ interface Entering {
 /** The place is kept once it is one. */
 async function enter(
   members: ClusterMembers,
-  place: ClusterPlace,
+  place: ClusterJson,
   { dataDir, access, invitation, isKnown, guest }: Entering,
 ): Promise<Result<void>> {
   const ticket = invitation && ticketOf(invitation);
   if (!invitation || ticket === undefined || ticket === place.invitation) {
-    const kept = keepPlace(dataDir, place);
+    const kept = writeClusterJson(dataDir, place);
     return kept.ok ? members.follow(access, isKnown) : kept;
   }
   const brought = haltsBroughtBy(dataDir);
@@ -210,7 +210,7 @@ async function enter(
     });
   const joined = await members.join(invitation, access, guest);
   if (!joined.ok) return joined;
-  const kept = keepPlace(dataDir, { ...place, secret: joined.value, invitation: ticket });
+  const kept = writeClusterJson(dataDir, { ...place, secret: joined.value, invitation: ticket });
   return kept.ok ? members.follow(access, false) : kept;
 }
 
@@ -224,7 +224,7 @@ const haltsBroughtBy = (dataDir: string): readonly string[] => {
 function nameOf(
   options: WayInOptions,
   invitation: Invitation | undefined,
-  before: ClusterPlace | undefined,
+  before: ClusterJson | undefined,
 ): Result<string> {
   const cluster = options.cluster ?? invitation?.cluster ?? before?.cluster ?? 'default';
   const refuse = (found: string, expected: string) =>

@@ -4,7 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import type { MemberReport, PeerHealthReport, ReadJoinGuard } from '../../cluster/index.ts';
-import { openClusterState, placeOf, type SharedBucket } from '../../cluster/index.ts';
+import { ensureClusterJson, openClusterState, type SharedBucket } from '../../cluster/index.ts';
 import {
   failure,
   type Log,
@@ -193,7 +193,7 @@ function shareWith(
   log: Log,
 ): Result<Shared> {
   const { name, memberKeysFile } = options;
-  const place = placeOf(dirname(memberKeysFile), name, realPorts.random);
+  const place = ensureClusterJson(dirname(memberKeysFile), name, realPorts.random);
   if (!place.ok) return place;
   const secret = Buffer.from(place.value.secret, 'base64url');
   const what = 'entries of the shared state that no member has written';

@@ -4,7 +4,7 @@
  */
 import { hash } from 'node:crypto';
 import type { TrustedKeysOptions } from '../../cluster/index.ts';
-import { type ClusterPlace, keepPlace, readPlace } from '../../cluster/index.ts';
+import { type ClusterJson, readClusterJson, writeClusterJson } from '../../cluster/index.ts';
 import {
   BUCKETS,
   errorOf,
@@ -35,7 +35,7 @@ export async function agreeOnSecret(
   access: NatsAccess,
 ): Promise<Result<void>> {
   const { dataDir, keySeed, log } = options;
-  const place = readPlace(dataDir);
+  const place = readClusterJson(dataDir);
   if (!place.ok) return place;
   if (!place.value) return success(undefined);
   const nats = await dialNats({ ...access, keySeed, log, name: 'trusted-keys', isSecond: true });
@@ -58,14 +58,14 @@ const ageKey = (secret: string): string => `secret.age.${hash('sha256', secret)}
 
 class Agreement {
   readonly #options: TrustedKeysOptions;
-  readonly #place: ClusterPlace;
+  readonly #place: ClusterJson;
   readonly #nats: Nats;
   readonly #self: string;
   /** By the other node's key. */
   readonly #pairs = new Map<string, SealedValues>();
   readonly #opened: SharedState[] = [];
 
-  constructor(options: TrustedKeysOptions, place: ClusterPlace, nats: Nats) {
+  constructor(options: TrustedKeysOptions, place: ClusterJson, nats: Nats) {
     this.#options = options;
     this.#place = place;
     this.#nats = nats;
@@ -105,7 +105,7 @@ class Agreement {
       );
     if (chosen === own) return success(undefined);
     await this.#offer(state, chosen);
-    return keepPlace(dataDir, { ...this.#place, secret: chosen });
+    return writeClusterJson(dataDir, { ...this.#place, secret: chosen });
   }
 
   async close(): Promise<void> {

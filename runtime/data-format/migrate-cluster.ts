@@ -1,6 +1,6 @@
 /** Brings the state in NATS to the current format. This is the second half of a migration, for directories that are in a cluster. */
 
-import { placeOf } from '../../cluster/index.ts';
+import { ensureClusterJson } from '../../cluster/index.ts';
 import { DATA_FORMAT, type Log, type Result, success } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { dialNats, keyText, type NatsAccess, nodeKeyOf } from '../../transport/index.ts';
@@ -26,7 +26,7 @@ export async function migrateClusterState(options: MigrateClusterOptions): Promi
   return underLock(dataDir, reporting, async () => {
     const format = pendingFormat(dataDir);
     if (!format.ok) return format;
-    const place = placeOf(dataDir, cluster, realPorts.random);
+    const place = ensureClusterJson(dataDir, cluster, realPorts.random);
     if (!place.ok) return place;
     const secret = Buffer.from(place.value.secret, 'base64url');
     const nats = await dialNats({ ...access, name: 'migration', log, isSecond: true });

@@ -7,7 +7,7 @@
 
 import { parseArgs } from 'node:util';
 import { seededRandom } from '../../chaos/environment/index.ts';
-import { placeOf } from '../../cluster/join/cluster-state.ts';
+import { ensureClusterJson } from '../../cluster/join/cluster-state.ts';
 import { realPorts } from '../../host/index.ts';
 import { openJetStreamState, SealedValues } from '../../store/index.ts';
 import { createLog } from '../../telemetry/index.ts';
@@ -48,7 +48,7 @@ const NATS_RESTART_SHARE = 0.15;
 
 const nats = await dialNats({ url: fleet.natsUrl, name: 'checker', log });
 if (!nats.ok) throw new Error(nats.error.message);
-const place = placeOf(fleet.folder, fleet.cluster, realPorts.random);
+const place = ensureClusterJson(fleet.folder, fleet.cluster, realPorts.random);
 if (!place.ok) throw new Error(place.error.message);
 const secret = Buffer.from(place.value.secret, 'base64url');
 const onForeign = (place: string): void => say(`something foreign at ${place}`);

@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import { join } from 'node:path';
 import { jetstream } from '@nats-io/jetstream';
 import { expect, it, onTestFinished } from 'vitest';
-import { readPlace } from '../../cluster/join/cluster-state.ts';
+import { readClusterJson } from '../../cluster/join/cluster-state.ts';
 import { BUCKETS, DATA_FORMAT, valueIn } from '../../contracts/index.ts';
 import { findProgram, realPorts, realProcesses } from '../../host/index.ts';
 import { prepareDataDir } from '../../runtime/data-format/migrate.ts';
@@ -86,7 +86,7 @@ async function expectHistory(fixture: Fixture): Promise<void> {
 async function reminderHasFired({ dataDir }: Fixture, url: string): Promise<void> {
   const log = silentLog(realPorts.clock);
   const keySeed = valueIn(inspectNodeKey(dataDir))?.seed;
-  const { cluster = '', secret = '' } = valueIn(readPlace(dataDir)) ?? {};
+  const { cluster = '', secret = '' } = valueIn(readClusterJson(dataDir)) ?? {};
   const nats = valueIn(await dialNats({ url, keySeed, name: 'test', log }));
   onTestFinished(nats.close);
   const values = new SealedValues({

@@ -18,7 +18,7 @@ afterAll(async () => {
 
 const TERMS = { ttlMs: 2_000, stopMs: 200, isStateForgetful: false };
 
-async function begin(first?: SkeinNode): Promise<SkeinNode> {
+async function startMember(first?: SkeinNode): Promise<SkeinNode> {
   const cluster = first ? { join: valueIn(first.invite('next')) } : { name: 'modules' };
   const options = { dataDir: 'memory', threads: 1, warmHosts: 1, cluster } as const;
   const node = valueIn(await startNode({ ...options, virtual: { terms: TERMS } }));
@@ -29,8 +29,8 @@ async function begin(first?: SkeinNode): Promise<SkeinNode> {
 withNats.it(
   'activates on a node that has the package, and fails over with its state when that node stops',
   async () => {
-    const sender = await begin();
-    const first = await begin(sender);
+    const sender = await startMember();
+    const first = await startMember(sender);
     const nobody = { skill: 'counter', key: 'k', type: 'read', timeoutMs: 1_000 };
     expect(codeIn(await sender.actors.ask(nobody))).toBe('SKILL_NOT_FOUND');
     valueIn(await first.register(counterModule()));
@@ -40,13 +40,13 @@ withNats.it(
         return reply.ok && reply;
       });
     expect(valueIn(await ask('add', 2))).toBe(2);
-    const lives = { skill: 'counter', tenant: 'default', key: 'k' };
-    expect(first.actors.active()).toEqual([lives]);
+    const activation = { skill: 'counter', tenant: 'default', key: 'k' };
+    expect(first.actors.active()).toEqual([activation]);
     expect(sender.actors.active()).toEqual([]);
-    const second = await begin(sender);
+    const second = await startMember(sender);
     valueIn(await second.register(counterModule()));
     await first.close();
     expect(valueIn(await ask('add', 3))).toBe(5);
-    expect(second.actors.active()).toEqual([lives]);
+    expect(second.actors.active()).toEqual([activation]);
   },
 );

@@ -30,7 +30,7 @@ function keysOf(...among: SkeinNode[]): readonly string[] {
   );
 }
 
-async function begin(first?: SkeinNode): Promise<SkeinNode> {
+async function startMember(first?: SkeinNode): Promise<SkeinNode> {
   const cluster = first ? { join: valueIn(first.invite('next')) } : { name: 'virtual' };
   const options = { dataDir: 'memory', threads: 1, warmHosts: 0, cluster } as const;
   const node = valueIn(await startNode({ ...options, virtual: { terms: TERMS } }));
@@ -46,8 +46,8 @@ withNats.it(
   'spreads keys across nodes, answers through any node, and hands keys over when a node drains',
   FULL,
   async () => {
-    const alpha = await begin();
-    const beta = await begin(alpha);
+    const alpha = await startMember();
+    const beta = await startMember(alpha);
     const keys = keysOf(beta, alpha);
     const asked = (node: SkeinNode, key: string) =>
       until(`${key} answers`, async () => {

@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { readPlace } from '../../../cluster/join/cluster-state.ts';
+import { readClusterJson } from '../../../cluster/join/cluster-state.ts';
 import { BUCKETS, valueIn } from '../../../contracts/index.ts';
 import { NODE_FEATURES } from '../../../features.ts';
 import { realPorts } from '../../../host/index.ts';
@@ -33,7 +33,7 @@ withNats.describe('trustedKeys', () => {
     const dataDir = mkdtempSync(join(root, 'node-'));
     const keySeed = newSeed(realPorts.random);
     const line = nodeLine(keySeed);
-    const secret = () => valueIn(readPlace(dataDir))?.secret ?? '';
+    const secret = () => valueIn(readClusterJson(dataDir))?.secret ?? '';
     return {
       key: line.key,
       dataDir,

@@ -57,11 +57,11 @@ withNats.it('leaves no orphan processes when the supervisor is killed', async ()
     await group.value.supervisor.ready();
     console.log('ready');`;
   const parent = spawn(process.execPath, ['--input-type=module', '--eval', program]);
-  let said = '';
+  let output = '';
   parent.stdout.on('data', (chunk) => {
-    said += chunk;
+    output += chunk;
   });
-  await until('the group is ready', () => said.includes('ready'));
+  await until('the group is ready', () => output.includes('ready'));
   const others = () => processesWith(folder).filter((pid) => pid !== parent.pid);
   // The node and its nats-server.
   expect(others()).toHaveLength(2);

@@ -169,16 +169,17 @@ describe('a lost thread', FULL, () => {
       strategy: { scope: 'one-for-one', intensity: { maxRestarts: 2, windowMs: 60_000 } },
     });
     const { system, group } = world;
-    for (let life = 1; life <= 3; life++) {
-      const exit = { kind: 'threw', message: `loss ${life}` } as const;
+    for (let incarnation = 1; incarnation <= 3; incarnation++) {
+      const exit = { kind: 'threw', message: `loss ${incarnation}` } as const;
       await until(
         'the thread is running',
-        () => group.epochOf('t1' as ThreadName) === life && system.remote.threads.length === 1,
+        () =>
+          group.epochOf('t1' as ThreadName) === incarnation && system.remote.threads.length === 1,
       );
       group.terminate('t1' as ThreadName, exit);
       await until(
         'the loss is seen',
-        () => group.names.length === 0 || group.epochOf('t1' as ThreadName) > life,
+        () => group.names.length === 0 || group.epochOf('t1' as ThreadName) > incarnation,
       );
     }
     const end = await system.terminated;

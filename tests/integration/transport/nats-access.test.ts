@@ -48,10 +48,10 @@ async function start(dataDir: string, guests: readonly MemberLine[] = []) {
   const { log, lines } = recordingLog();
   const server = valueIn(await startNatsServer({ ...ports, program, dataDir, access, log }));
   open.push(server.close);
-  const keeper = valueIn(await dial({ url: server.url, keySeed: adminSeedOf(access) }));
+  const admin = valueIn(await dial({ url: server.url, keySeed: adminSeedOf(access) }));
   for (const name of Object.values(BUCKETS))
-    await (await openTestState(keeper, name, { cluster: 'own' })).close();
-  await keeper.close();
+    await (await openTestState(admin, name, { cluster: 'own' })).close();
+  await admin.close();
   return { server, lines };
 }
 
@@ -304,9 +304,9 @@ withNats.describe('while the server is down', () => {
     );
     if (!sender || !receiver) throw new Error('two were connected');
     open.push(sender.close, receiver.close);
-    const heard: string[] = [];
+    const received: string[] = [];
     receiver.subscribe('skein.own.gossip.all', (packet) =>
-      heard.push(Buffer.from(packet).toString()),
+      received.push(Buffer.from(packet).toString()),
     );
     const before = server.pid() ?? 0;
     process.kill(before, 'SIGKILL');
@@ -316,8 +316,8 @@ withNats.describe('while the server is down', () => {
     await until('both have reconnected', () => sender.isConnected() && receiver.isConnected());
     await until('packets are delivered again', () => {
       sender.publish('skein.own.gossip.all', Buffer.from('new'));
-      return heard.length > 0;
+      return received.length > 0;
     });
-    expect(new Set(heard)).toEqual(new Set(['new']));
+    expect(new Set(received)).toEqual(new Set(['new']));
   });
 });

@@ -8,7 +8,7 @@ import { AckLog, overlaps, StoreChecker } from '../../drills/activation/checkers
 const folder = mkdtempSync(join(tmpdir(), 'skein-checkers-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-function heard(...writes: readonly [holder: string, revision: number, version: number][]) {
+function checkWrites(...writes: readonly [holder: string, revision: number, version: number][]) {
   const checker = new StoreChecker();
   for (const [at, [holder, revision, version]] of writes.entries()) {
     const value = { holder, version, token: { revision, nonce: `${holder}/${revision}` } };
@@ -25,14 +25,14 @@ function turns(...lines: readonly string[]): readonly string[] {
 
 describe('the store checker', () => {
   it('accepts successive owners and counts the failovers', () => {
-    const checker = heard(['a', 5, 0], ['a', 5, 1], ['a', 5, 3], ['b', 9, 3], ['b', 9, 4]);
+    const checker = checkWrites(['a', 5, 0], ['a', 5, 1], ['a', 5, 3], ['b', 9, 3], ['b', 9, 4]);
     expect(checker).toMatchObject({ violations: [], writes: 5, failOvers: 1, missed: 1 });
   });
 
   it('detects two writers with one token, a decreasing token and a lost version', () => {
-    expect(heard(['a', 5, 0], ['b', 5, 1]).violations).toHaveLength(1);
-    expect(heard(['a', 5, 0], ['b', 9, 0], ['a', 5, 1]).violations).toHaveLength(1);
-    expect(heard(['a', 5, 4], ['b', 9, 3]).violations).toHaveLength(1);
+    expect(checkWrites(['a', 5, 0], ['b', 5, 1]).violations).toHaveLength(1);
+    expect(checkWrites(['a', 5, 0], ['b', 9, 0], ['a', 5, 1]).violations).toHaveLength(1);
+    expect(checkWrites(['a', 5, 4], ['b', 9, 3]).violations).toHaveLength(1);
   });
 });
 

@@ -2,14 +2,14 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../chaos/environment/index.ts';
 import { Discovery } from '../../../cluster/membership/discovery.ts';
 
-const greeting = () => new Discovery(seededRandom('greeting'), { pauseMs: 10_000, nowMs: 0 });
+const discovery = () => new Discovery(seededRandom('greeting'), { pauseMs: 10_000, nowMs: 0 });
 
 /** Returns the intervals between the first twelve hellos. */
 function pauses(
   members: number,
   options: { joined?: boolean; isSeeking?: boolean } = {},
 ): number[] {
-  const each = greeting();
+  const each = discovery();
   if (options.joined) each.joined();
   let nowMs = 0;
   return Array.from({ length: 12 }, () => {
@@ -22,7 +22,7 @@ function pauses(
 
 describe('discovery', () => {
   it('sends the first hello immediately, the second soon, and later ones rarely', () => {
-    expect(greeting().nextMs).toBe(0);
+    expect(discovery().nextMs).toBe(0);
     const [second = 0, ...rest] = pauses(5, { joined: true });
     expect(second).toBeLessThanOrEqual(1_500);
     for (const pauseMs of rest) expect(pauseMs).toBeGreaterThanOrEqual(5_000);
@@ -55,7 +55,7 @@ describe('discovery', () => {
       [3, 200],
       [1_000, 10_000],
     ] as const) {
-      const each = greeting();
+      const each = discovery();
       for (let hello = 0; hello < 6; hello++) each.helloSent(0, members, false);
       each.reconnected(1_000, members);
       expect(each.nextMs).toBeGreaterThanOrEqual(1_000);
@@ -65,7 +65,7 @@ describe('discovery', () => {
 
   it('responds to every unknown node in a small cluster and to few in a large one', () => {
     const taken = (members: number): number => {
-      const each = greeting();
+      const each = discovery();
       return Array.from({ length: 2_000 }, () => each.shouldRespond(0, members)).filter(Boolean)
         .length;
     };
@@ -75,12 +75,12 @@ describe('discovery', () => {
   });
 
   it('limits handshakes with unknown nodes to a burst of ten and five a second', () => {
-    const each = greeting();
-    const greeted = (nowMs: number): number =>
+    const each = discovery();
+    const admitted = (nowMs: number): number =>
       Array.from({ length: 100 }, () => each.admitHandshake(nowMs)).filter(Boolean).length;
-    expect(greeted(0)).toBe(10);
+    expect(admitted(0)).toBe(10);
     expect(each.shouldRespond(0, 1)).toBe(false);
-    expect(greeted(1_000)).toBe(5);
+    expect(admitted(1_000)).toBe(5);
     expect(each.shouldRespond(1_200, 1)).toBe(true);
   });
 });

@@ -27,21 +27,21 @@ const facts = {
   state: 'ready' as const,
   skills: '',
 };
-const voice = (name: string, cluster = 'test') =>
+const signerOf = (name: string, cluster = 'test') =>
   statementSignerOf(id(name), simulatedIdentity(id(name)), cluster);
-const says = (
+const selfStatement = (
   node: string,
   status: SelfStatement['status'],
   incarnation: number,
   cluster?: string,
-): SelfStatement => voice(node, cluster).self({ status, incarnation, facts });
-const claims = (
+): SelfStatement => signerOf(node, cluster).self({ status, incarnation, facts });
+const claimBy = (
   by: string,
   node: string,
   status: Claim['status'],
   incarnation: number,
   cluster?: string,
-): Claim => voice(by, cluster).claim({ node: id(node), status, incarnation });
+): Claim => signerOf(by, cluster).claim({ node: id(node), status, incarnation });
 const digest = { count: 1, hash: 7 };
 const report = (status: MemberStatus, incarnation: number) => ({ status, incarnation });
 const statuses = fc.constantFrom<MemberStatus>('alive', 'suspect', 'dead', 'left');
@@ -73,7 +73,7 @@ describe('a suspicion', () => {
   const limits = { minMs: 1_000, maxMs: 6_000, confirmations: 3 };
 
   it('times out sooner with more confirmations, but never before its minimum', () => {
-    const times = [0, 1, 2, 3, 9].map((heard) => suspicionMs(limits, heard));
+    const times = [0, 1, 2, 3, 9].map((confirmations) => suspicionMs(limits, confirmations));
     expect(times[0]).toBe(6_000);
     expect(times[3]).toBe(1_000);
     expect(times[4]).toBe(1_000);
@@ -93,26 +93,27 @@ describe('a suspicion', () => {
 
 describe('queued updates', () => {
   it('are each transmitted up to the retransmit limit', () => {
-    const rumours = new BroadcastQueue();
-    for (const name of ['a', 'b', 'c']) rumours.add(id(name), [says(name, 'alive', 1)]);
-    const told = new Map<string, number>();
+    const queue = new BroadcastQueue();
+    for (const name of ['a', 'b', 'c']) queue.add(id(name), [selfStatement(name, 'alive', 1)]);
+    const transmissions = new Map<string, number>();
     for (let round = 0; round < 100; round++) {
-      for (const { node } of rumours.take(2, 10)) told.set(node, (told.get(node) ?? 0) + 1);
+      for (const { node } of queue.take(2, 10))
+        transmissions.set(node, (transmissions.get(node) ?? 0) + 1);
     }
-    expect([...told.values()]).toEqual(Array(3).fill(retransmitLimit(10)));
+    expect([...transmissions.values()]).toEqual(Array(3).fill(retransmitLimit(10)));
   });
 
   it('about the recipient are sent first', () => {
-    const rumours = new BroadcastQueue();
-    for (const name of ['a', 'b', 'c']) rumours.add(id(name), [claims('d', name, 'suspect', 1)]);
-    expect(rumours.take(1, 10, id('c'))[0]?.node).toBe('n-c');
+    const queue = new BroadcastQueue();
+    for (const name of ['a', 'b', 'c']) queue.add(id(name), [claimBy('d', name, 'suspect', 1)]);
+    expect(queue.take(1, 10, id('c'))[0]?.node).toBe('n-c');
   });
 
   it('replace earlier updates about the same member', () => {
-    const rumours = new BroadcastQueue();
-    rumours.add(id('a'), [claims('d', 'a', 'suspect', 1)]);
-    rumours.add(id('a'), [says('a', 'alive', 2)]);
-    expect(rumours.take(8, 10).map(({ status }) => status)).toEqual(['alive']);
+    const queue = new BroadcastQueue();
+    queue.add(id('a'), [claimBy('d', 'a', 'suspect', 1)]);
+    queue.add(id('a'), [selfStatement('a', 'alive', 2)]);
+    expect(queue.take(8, 10).map(({ status }) => status)).toEqual(['alive']);
   });
 });
 
@@ -132,7 +133,7 @@ describe('a member', () => {
   const member = () =>
     new Membership({
       self: id('a'),
-      signer: voice('a'),
+      signer: signerOf('a'),
       incarnation: 1,
       facts,
       random: seededRandom(1),
@@ -140,9 +141,9 @@ describe('a member', () => {
     });
   const hello = (...said: readonly Statement[]) => ({ kind: 'hello', digest: null, said }) as const;
   /** Creates a member that knows b, c and d. */
-  const acquainted = () => {
+  const memberWithPeers = () => {
     const self = member();
-    const all = ['b', 'c', 'd'].map((name) => says(name, 'alive', 1));
+    const all = ['b', 'c', 'd'].map((name) => selfStatement(name, 'alive', 1));
     self.advance(0);
     self.receive(id('b'), hello(...all), 1);
     return self;
@@ -151,23 +152,23 @@ describe('a member', () => {
     outputs.filter(({ kind }) => kind === 'forged');
 
   it('refutes a claim about itself with a higher incarnation', () => {
-    const self = acquainted();
-    self.receive(id('b'), hello(claims('c', 'a', 'suspect', 1)), 1);
+    const self = memberWithPeers();
+    self.receive(id('b'), hello(claimBy('c', 'a', 'suspect', 1)), 1);
     expect(self.statusOf(id('a'))).toMatchObject({ status: 'alive', incarnation: 2 });
-    self.receive(id('b'), hello(claims('c', 'a', 'dead', 2)), 2);
+    self.receive(id('b'), hello(claimBy('c', 'a', 'dead', 2)), 2);
     expect(self.statusOf(id('a'))).toMatchObject({ status: 'alive', incarnation: 3 });
   });
 
   it('overrides its own statement from an earlier incarnation', () => {
-    const self = acquainted();
-    self.receive(id('b'), hello(says('a', 'left', 7)), 1);
+    const self = memberWithPeers();
+    self.receive(id('b'), hello(selfStatement('a', 'left', 7)), 1);
     expect(self.statusOf(id('a'))).toMatchObject({ status: 'alive', incarnation: 8 });
   });
 
   it('ignores claims about an incarnation that was never announced', () => {
-    const self = acquainted();
+    const self = memberWithPeers();
     const far = Number.MAX_SAFE_INTEGER - 1;
-    self.receive(id('b'), hello(claims('c', 'a', 'dead', far), claims('c', 'b', 'dead', far)), 1);
+    self.receive(id('b'), hello(claimBy('c', 'a', 'dead', far), claimBy('c', 'b', 'dead', far)), 1);
     expect(self.statusOf(id('a'))).toMatchObject({ status: 'alive', incarnation: 1 });
     expect(self.statusOf(id('b'))).toMatchObject({ status: 'alive', incarnation: 1 });
   });
@@ -180,8 +181,8 @@ describe('a member', () => {
   });
 
   it('extends suspicion timeouts by the length of its own pause', () => {
-    const self = acquainted();
-    self.receive(id('b'), hello(claims('c', 'b', 'suspect', 1)), 2);
+    const self = memberWithPeers();
+    self.receive(id('b'), hello(claimBy('c', 'b', 'suspect', 1)), 2);
     self.advance(10);
     self.advance(60_000);
     expect(self.statusOf(id('b'))?.status).toBe('suspect');
@@ -212,11 +213,11 @@ describe('a member', () => {
       signedBy('b', { ...claim, node: id('a') }),
       signedBy('d', claim, 'other'),
     ];
-    const taken = acquainted();
+    const taken = memberWithPeers();
     expect(forgedBy(taken.receive(id('b'), hello(signedBy('c', alive)), 2))).toEqual([]);
     expect(taken.statusOf(id('c'))).toMatchObject({ incarnation: 9 });
     for (const [at, forged] of forgeries.entries()) {
-      const self = acquainted();
+      const self = memberWithPeers();
       expect([at, forgedBy(self.receive(id('b'), hello(forged), 2)).length]).toEqual([at, 1]);
       for (const name of ['a', 'b', 'c', 'd']) {
         expect(self.statusOf(id(name))).toMatchObject({ status: 'alive', incarnation: 1 });
@@ -225,17 +226,17 @@ describe('a member', () => {
   });
 
   it('treats one claim of death as a suspicion, and ignores claims from non-members', () => {
-    const self = acquainted();
-    self.receive(id('b'), hello(claims('x', 'c', 'suspect', 1), claims('c', 'c', 'dead', 1)), 2);
+    const self = memberWithPeers();
+    self.receive(id('b'), hello(claimBy('x', 'c', 'suspect', 1), claimBy('c', 'c', 'dead', 1)), 2);
     expect(self.statusOf(id('c'))?.status).toBe('alive');
-    self.receive(id('b'), hello(claims('b', 'c', 'dead', 1)), 3);
+    self.receive(id('b'), hello(claimBy('b', 'c', 'dead', 1)), 3);
     expect(self.statusOf(id('c'))).toMatchObject({ status: 'suspect', by: 'n-b' });
-    self.receive(id('b'), hello(says('c', 'alive', 2)), 4);
+    self.receive(id('b'), hello(selfStatement('c', 'alive', 2)), 4);
     expect(self.statusOf(id('c'))).toMatchObject({ status: 'alive', incarnation: 2 });
   });
 
   it('accepts an ack only from the probe target or an indirect prober', () => {
-    const self = acquainted();
+    const self = memberWithPeers();
     let seq = 0;
     let asked: string | undefined;
     for (let nowMs = 0; asked === undefined; nowMs += 20) {
@@ -254,15 +255,15 @@ describe('a member', () => {
 });
 
 describe('a gossip message', () => {
-  const said = [says('b', 'alive', 2), claims('c', 'b', 'suspect', 2)];
+  const said = [selfStatement('b', 'alive', 2), claimBy('c', 'b', 'suspect', 2)];
   const message = { kind: 'ping', seq: 3, digest, said } as const;
-  const soundOf = <T>(result: { ok: true; value: T } | { ok: false }): T => {
+  const expectOk = <T>(result: { ok: true; value: T } | { ok: false }): T => {
     if (!result.ok) throw new Error('refused');
     return result.value;
   };
 
   it('round-trips through the codec', () => {
-    const read = soundOf(decodeGossip(encodeGossip(message)));
+    const read = expectOk(decodeGossip(encodeGossip(message)));
     const plain = (statements: readonly Statement[]) =>
       statements.map(({ bytes, ...rest }) => ({
         ...rest,
@@ -321,15 +322,15 @@ describe('a gossip message', () => {
   });
 
   it('never makes the decoder throw, whatever its bytes', () => {
-    const sound = encodeGossip({ kind: 'sync', said, known: null, isReply: true });
+    const valid = encodeGossip({ kind: 'sync', said, known: null, isReply: true });
     fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 64 }),
-        fc.nat(sound.length - 1),
+        fc.nat(valid.length - 1),
         fc.nat(255),
         (noise, at, byte) => {
           decodeGossip(noise);
-          const changed = Uint8Array.from(sound);
+          const changed = Uint8Array.from(valid);
           changed[at] = byte;
           decodeGossip(changed);
         },
@@ -339,9 +340,9 @@ describe('a gossip message', () => {
   });
 
   it('is split into chunks that fit a packet, keeping claims with their member', () => {
-    const large = { ...says('b', 'alive', 1), bytes: new Uint8Array(5_000) };
+    const large = { ...selfStatement('b', 'alive', 1), bytes: new Uint8Array(5_000) };
     const pieces = syncChunks(
-      Array.from({ length: 300 }, () => [large, claims('c', 'b', 'dead', 1)]),
+      Array.from({ length: 300 }, () => [large, claimBy('c', 'b', 'dead', 1)]),
     );
     expect(pieces.flat()).toHaveLength(600);
     for (const piece of pieces) {
@@ -350,7 +351,7 @@ describe('a gossip message', () => {
         encodeGossip({ kind: 'sync', said: piece, known: null, isReply: true }).length,
       ).toBeLessThan(LIMITS.packetBytes);
     }
-    const small = syncChunks(Array.from({ length: 500 }, () => [says('b', 'alive', 1)]));
+    const small = syncChunks(Array.from({ length: 500 }, () => [selfStatement('b', 'alive', 1)]));
     expect(small.map(({ length }) => length)).toEqual([200, 200, 100]);
   });
 });

@@ -9,7 +9,7 @@ const NODE = 'n-peer' as NodeId;
  * Probes once a second. Each item is that probe's round-trip time, or undefined if it is not
  * acknowledged.
  */
-function lived(answersAfterMs: readonly (number | undefined)[]) {
+function reportAfter(answersAfterMs: readonly (number | undefined)[]) {
   const health = new PeerHealth();
   let nowMs = 0;
   for (const [seq, afterMs] of answersAfterMs.entries()) {
@@ -23,7 +23,7 @@ function lived(answersAfterMs: readonly (number | undefined)[]) {
 }
 
 it('scores 1 for a member that always acks, and reports its round-trip time and last contact', () => {
-  expect(lived(Array(20).fill(40))).toEqual({
+  expect(reportAfter(Array(20).fill(40))).toEqual({
     node: NODE,
     score: 1,
     roundTripMs: 40,
@@ -32,17 +32,21 @@ it('scores 1 for a member that always acks, and reports its round-trip time and 
 });
 
 it('lowers the score with each missed probe and recovers', () => {
-  const silent = lived([...Array(5).fill(10), ...Array(8).fill(undefined)]);
+  const silent = reportAfter([...Array(5).fill(10), ...Array(8).fill(undefined)]);
   expect(silent?.score).toBeLessThan(0.5);
   expect(silent?.heardMsAgo).toBeGreaterThan(8_000);
-  const back = lived([...Array(5).fill(10), ...Array(8).fill(undefined), ...Array(30).fill(10)]);
+  const back = reportAfter([
+    ...Array(5).fill(10),
+    ...Array(8).fill(undefined),
+    ...Array(30).fill(10),
+  ]);
   expect(back?.score).toBeGreaterThan(0.95);
 });
 
 it('keeps the score between 0 and 1, and ignores an ack for another probe', () => {
   fc.assert(
     fc.property(fc.array(fc.option(fc.nat(900), { nil: undefined })), (answers) => {
-      const score = lived(answers)?.score ?? 1;
+      const score = reportAfter(answers)?.score ?? 1;
       expect(score).toBeGreaterThanOrEqual(0);
       expect(score).toBeLessThanOrEqual(1);
     }),

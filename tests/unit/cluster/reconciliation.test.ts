@@ -17,20 +17,21 @@ import type { NodeId } from '../../../contracts/index.ts';
 
 const id = (name: string): NodeId => `n-${name}` as NodeId;
 const facts = { labels: {}, load: 0, wire: [1, 1], state: 'ready', skills: '' } as const;
-const voice = (name: string) => statementSignerOf(id(name), simulatedIdentity(id(name)), 'test');
-const says = (name: string, incarnation = 1) =>
-  voice(name).self({ status: 'alive', incarnation, facts });
-const known = (name: string, incarnation = 1) => fromSelfStatement(says(name, incarnation), 0);
+const signerOf = (name: string) => statementSignerOf(id(name), simulatedIdentity(id(name)), 'test');
+const selfStatement = (name: string, incarnation = 1) =>
+  signerOf(name).self({ status: 'alive', incarnation, facts });
+const known = (name: string, incarnation = 1) =>
+  fromSelfStatement(selfStatement(name, incarnation), 0);
 const dead = (name: string) => {
-  const claim = voice('z').claim({ node: id(name), status: 'dead', incarnation: 1 });
+  const claim = signerOf('z').claim({ node: id(name), status: 'dead', incarnation: 1 });
   return declaredDead(known(name), claim, 0);
 };
-const own = says('a');
+const own = selfStatement('a');
 
 function knowing(...members: readonly ReturnType<typeof known>[]) {
-  const roster = new MemberTable();
-  for (const member of members) roster.set(member);
-  return { roster, reconciliation: new Reconciliation(roster) };
+  const table = new MemberTable();
+  for (const member of members) table.set(member);
+  return { roster: table, reconciliation: new Reconciliation(table) };
 }
 
 describe('a membership digest', () => {
@@ -53,20 +54,20 @@ describe('a membership digest', () => {
     expect(digestOf(known('b'), known('d')).hash).not.toBe(base.hash);
     expect(digestOf(known('b'), known('c', 2)).hash).not.toBe(base.hash);
     expect(digestOf(known('b'), dead('c'))).toEqual(digestOf(known('b')));
-    const claim = voice('b').claim({ node: id('c'), status: 'suspect', incarnation: 1 });
+    const claim = signerOf('b').claim({ node: id('c'), status: 'suspect', incarnation: 1 });
     const limits = { minMs: 1, maxMs: 2, confirmations: 1 };
     const suspect = suspected(known('c'), claim, new Suspicion(id('b'), 0, limits));
     expect(digestOf(known('b'), suspect)).toEqual(base);
   });
 
   it('stays correct as members are updated, die and are removed', () => {
-    const { roster, reconciliation } = knowing(known('b'), known('c'));
-    roster.set(known('b', 2));
-    roster.set(dead('c'));
-    roster.set(known('d'));
+    const { roster: table, reconciliation } = knowing(known('b'), known('c'));
+    table.set(known('b', 2));
+    table.set(dead('c'));
+    table.set(known('d'));
     expect(reconciliation.digest(own)).toEqual(digestOf(known('b', 2), known('d')));
-    roster.delete(id('c'));
-    roster.delete(id('d'));
+    table.delete(id('c'));
+    table.delete(id('d'));
     expect(reconciliation.digest(own)).toEqual(digestOf(known('b', 2)));
   });
 
@@ -111,7 +112,9 @@ describe('members with different views', () => {
 
   it('send only the missing statements and departures', () => {
     const { reconciliation } = knowing(known('b'), known('c', 2), dead('d'), dead('e'));
-    const theirs = knowing(known('b'), known('c'), known('d')).reconciliation.known(says('x'));
+    const theirs = knowing(known('b'), known('c'), known('d')).reconciliation.known(
+      selfStatement('x'),
+    );
     const lacking = reconciliation.lacking(theirs, own, 0) ?? [];
     expect(lacking.map((said) => said.map(({ node, status }) => `${node} ${status}`))).toEqual([
       ['n-a alive'],
@@ -138,16 +141,20 @@ describe('a member that receives a stale statement', () => {
     digest,
     said,
   });
-  const acquainted = () => {
+  const memberWithPeers = () => {
     const self = new Membership({
       self: id('a'),
-      signer: voice('a'),
+      signer: signerOf('a'),
       incarnation: 5,
       facts,
       random: seededRandom(1),
       nowMs: 0,
     });
-    self.receive(id('b'), { kind: 'hello', digest: null, said: [says('b'), says('c', 3)] }, 0);
+    self.receive(
+      id('b'),
+      { kind: 'hello', digest: null, said: [selfStatement('b'), selfStatement('c', 3)] },
+      0,
+    );
     return self;
   };
   const answer = (self: Membership, message: GossipMessage) => {
@@ -158,21 +165,21 @@ describe('a member that receives a stale statement', () => {
   };
 
   it('answers an old suspicion of itself with its current statement', () => {
-    const claim = voice('c').claim({ node: id('a'), status: 'suspect', incarnation: 4 });
-    expect(answer(acquainted(), ping(claim))).toContainEqual(['n-a', 'alive', 5]);
+    const claim = signerOf('c').claim({ node: id('a'), status: 'suspect', incarnation: 4 });
+    expect(answer(memberWithPeers(), ping(claim))).toContainEqual(['n-a', 'alive', 5]);
   });
 
   it('answers a current suspicion of itself with a refutation', () => {
-    const claim = voice('c').claim({ node: id('a'), status: 'suspect', incarnation: 5 });
-    expect(answer(acquainted(), ping(claim))[0]).toEqual(['n-a', 'alive', 6]);
+    const claim = signerOf('c').claim({ node: id('a'), status: 'suspect', incarnation: 5 });
+    expect(answer(memberWithPeers(), ping(claim))[0]).toEqual(['n-a', 'alive', 6]);
   });
 
   it('answers a stale statement about another member with the current one', () => {
-    const self = acquainted();
+    const self = memberWithPeers();
     for (let round = 0; round < 20; round++) answer(self, ping());
     expect(answer(self, ping())).toEqual([]);
-    expect(answer(self, ping(says('c', 2)))).toEqual([['n-c', 'alive', 3]]);
-    const claim = voice('b').claim({ node: id('c'), status: 'suspect', incarnation: 2 });
+    expect(answer(self, ping(selfStatement('c', 2)))).toEqual([['n-c', 'alive', 3]]);
+    const claim = signerOf('b').claim({ node: id('c'), status: 'suspect', incarnation: 2 });
     expect(answer(self, ping(claim))).toEqual([['n-c', 'alive', 3]]);
   });
 });

@@ -136,8 +136,8 @@ it('a thread monitor that fails by itself adopts its thread instead of starting 
   await kit.time.settle();
   tree.kill('t1');
   await kit.time.settle();
-  const keeper = () => tree.report().branches[0]?.actors[0];
-  expect(keeper()).toMatchObject({ state: 'restarting' });
+  const monitor = () => tree.report().branches[0]?.actors[0];
+  expect(monitor()).toMatchObject({ state: 'restarting' });
   await kit.time.advance(1_000);
-  expect([keeper()?.state, starts]).toEqual(['running', 1]);
+  expect([monitor()?.state, starts]).toEqual(['running', 1]);
 });

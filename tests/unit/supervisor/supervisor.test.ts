@@ -33,7 +33,7 @@ interface Tree extends TestThread {
   readonly report: () => Promise<SupervisorReport>;
 }
 
-function grow(
+function startTree(
   strategy: Strategy,
   restart: 'permanent' | 'transient' | 'temporary' = 'permanent',
 ): Tree {
@@ -69,7 +69,7 @@ describe('restart scope', () => {
     ['rest-for-one', ['b', 'c']],
     ['one-for-all', ['a', 'b', 'c']],
   ] as const)('%s restarts %j when b fails', async (scope, expected) => {
-    const { system, time, starts, child, report } = grow({ scope, intensity: often });
+    const { system, time, starts, child, report } = startTree({ scope, intensity: often });
     await time.settle();
     starts.length = 0;
     system.tell(child('b'), 'fail');
@@ -86,7 +86,7 @@ describe('children that fail simultaneously', () => {
     ['one-for-all', ['a', 'b', 'c']],
   ] as const)('%s restarts each of %j once', async (scope, expected) => {
     const intensity = { maxRestarts: 2, windowMs: 1_000 };
-    const { system, time, starts, child, report } = grow({ scope, intensity });
+    const { system, time, starts, child, report } = startTree({ scope, intensity });
     await time.settle();
     starts.length = 0;
     system.tell(child('b'), 'fail');
@@ -109,7 +109,7 @@ describe('directives', () => {
       ['resume', 2],
       ['restart', 1],
     ] as const) {
-      const { system, time, child } = grow({
+      const { system, time, child } = startTree({
         scope: 'one-for-one',
         intensity: often,
         decide: () => directive,
@@ -123,7 +123,7 @@ describe('directives', () => {
   });
 
   it('stop terminates the child and removes it', async () => {
-    const { system, time, child, report } = grow({
+    const { system, time, child, report } = startTree({
       scope: 'one-for-one',
       intensity: often,
       decide: () => 'stop',
@@ -134,7 +134,7 @@ describe('directives', () => {
   });
 
   it('escalate stops the node with the failure reason', async () => {
-    const { system, time, child } = grow({
+    const { system, time, child } = startTree({
       scope: 'one-for-one',
       intensity: often,
       decide: () => 'escalate',
@@ -150,7 +150,7 @@ describe('directives', () => {
 
 describe("a supervisor that has escalated and awaits its parent's decision", () => {
   /** Builds an escalating supervisor under a root whose decision the test triggers. */
-  function tower(verdict: 'resume' | 'restart') {
+  function nestedTree(verdict: 'resume' | 'restart') {
     const world = testSystem();
     const starts: string[] = [];
     const definition = fragile(starts);
@@ -189,7 +189,7 @@ describe("a supervisor that has escalated and awaits its parent's decision", () 
   }
 
   it('restarts no child meanwhile, and handles the queued failures when it is resumed', async () => {
-    const { system, time, starts, root, child, fail } = tower('resume');
+    const { system, time, starts, root, child, fail } = nestedTree('resume');
     await fail('a');
     await fail('a');
     starts.length = 0;
@@ -205,7 +205,7 @@ describe("a supervisor that has escalated and awaits its parent's decision", () 
   });
 
   it('discards the queued failures when it is restarted, because its children are new', async () => {
-    const { system, time, starts, root, fail } = tower('restart');
+    const { system, time, starts, root, fail } = nestedTree('restart');
     await fail('a');
     await fail('a');
     await fail('b');
@@ -218,7 +218,7 @@ describe("a supervisor that has escalated and awaits its parent's decision", () 
 
 describe('restart intensity', () => {
   it('escalates when a third restart falls inside the window', async () => {
-    const { system, time, child } = grow({
+    const { system, time, child } = startTree({
       scope: 'one-for-one',
       intensity: { maxRestarts: 2, windowMs: 1_000 },
     });
@@ -232,7 +232,7 @@ describe('restart intensity', () => {
   });
 
   it('keeps restarting when failures are far enough apart', async () => {
-    const { system, time, child, report } = grow({
+    const { system, time, child, report } = startTree({
       scope: 'one-for-one',
       intensity: { maxRestarts: 2, windowMs: 1_000 },
     });
@@ -245,7 +245,7 @@ describe('restart intensity', () => {
 
   it('stops the child and continues without it when whenExhausted is stop', async () => {
     const intensity = { maxRestarts: 1, windowMs: 1_000 };
-    const { system, time, child, report } = grow({
+    const { system, time, child, report } = startTree({
       scope: 'one-for-one',
       intensity,
       whenExhausted: 'stop',
@@ -300,7 +300,7 @@ describe('restart type', () => {
   ] as const)(
     'a %s child that exits normally is started %i times in total',
     async (type, expected) => {
-      const { system, time, starts, child } = grow(
+      const { system, time, starts, child } = startTree(
         { scope: 'one-for-one', intensity: often },
         type,
       );
@@ -311,7 +311,7 @@ describe('restart type', () => {
   );
 
   it('a temporary child that fails is not restarted', async () => {
-    const { system, time, starts, child } = grow(
+    const { system, time, starts, child } = startTree(
       { scope: 'one-for-one', intensity: often },
       'temporary',
     );
@@ -324,7 +324,7 @@ describe('restart type', () => {
 describe('backoff', () => {
   it('doubles the delay with each restart in a window, up to the maximum', async () => {
     const backoff = { minMs: 100, maxMs: 1_000, jitterRatio: 0 };
-    const { system, time, starts, child } = grow({
+    const { system, time, starts, child } = startTree({
       scope: 'one-for-one',
       intensity: { maxRestarts: 10, windowMs: 60_000 },
       backoff,

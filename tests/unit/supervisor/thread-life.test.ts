@@ -10,21 +10,21 @@ import { NODE, recordingLog, testSystem } from '../../support/systems.ts';
 it('a thread answers control requests while it is still joining the cluster', async () => {
   const { clock, timers, advance } = simulatedTime();
   const [control, node] = memoryPorts();
-  const heard: FromThread[] = [];
-  onControl<FromThread>(node, (message) => heard.push(message));
+  const received: FromThread[] = [];
+  onControl<FromThread>(node, (message) => received.push(message));
   const boot = { node: NODE, thread: 't1' as ThreadName, epoch: 1 };
   const ports = { clock, timers, random: seededRandom('thread-life') };
   const tracing = { flush: () => undefined, stop: () => undefined };
-  const life = runWorkerThread(
+  const running = runWorkerThread(
     { boot, ports, control, onPeer: () => undefined, streams: {} as never },
     { log: recordingLog().log, tracing, join: () => new Promise(() => undefined) },
   );
   postControl(node, { kind: 'report', id: 1 });
   await advance(100);
-  expect(heard).toMatchObject([{ kind: 'report', id: 1, report: { peers: [], refused: {} } }]);
+  expect(received).toMatchObject([{ kind: 'report', id: 1, report: { peers: [], refused: {} } }]);
   postControl(node, { kind: 'shut-down', drainMs: 0 });
   await advance(10_000);
-  await life;
+  await running;
 });
 
 it('a thread counts as hung when its heartbeats stop, but not when the whole process was paused', async () => {

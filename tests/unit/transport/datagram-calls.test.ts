@@ -18,8 +18,8 @@ function world() {
   const random = seededRandom('calls');
   const bus = simulatedBus(time, random.fork('bus'));
   const outside = bus.join('outside', new SimulatedLife());
-  const calls: Uint8Array[] = [];
-  outside.subscribe('all', (packet) => calls.push(packet));
+  const broadcasts: Uint8Array[] = [];
+  outside.subscribe('all', (packet) => broadcasts.push(packet));
   const start = (name: string, epoch = 1) => {
     const answers = { use: undefined as BroadcastUse | undefined, isWelcome: true };
     const seen = {
@@ -40,8 +40,8 @@ function world() {
       timers,
       random: random.fork(`${name}/${epoch}`),
       refused,
-      useOf: (node, said, isMet) => {
-        seen.asked.push(`${node} ${said} ${isMet}`);
+      useOf: (node, payload, isMet) => {
+        seen.asked.push(`${node} ${payload} ${isMet}`);
         return answers.use ?? (isMet ? 'hear' : 'meet');
       },
       isWelcome: () => {
@@ -50,7 +50,7 @@ function world() {
       },
       onConfirmed: (node) => seen.met.push(node),
       onPacket: () => undefined,
-      onBroadcast: (_node, said) => seen.heard.push(said),
+      onBroadcast: (_node, payload) => seen.heard.push(payload),
     });
     return { datagrams, answers, seen, refused };
   };
@@ -59,17 +59,17 @@ function world() {
     copy[copy.length - 1] = (copy.at(-1) as number) ^ 1;
     return copy;
   };
-  return { time, outside, calls, start, forged };
+  return { time, outside, calls: broadcasts, start, forged };
 }
 
 describe('a broadcast hello', () => {
   it('is neither verified nor answered when it is unwanted', async () => {
-    const { time, outside, calls, start, forged } = world();
+    const { time, outside, calls: broadcasts, start, forged } = world();
     const [a, b] = [start('a'), start('b')];
     a.answers.use = 'none';
     b.datagrams.broadcast('here');
     await time.advance(2_000);
-    outside.publish('all', forged(calls[0] as Uint8Array));
+    outside.publish('all', forged(broadcasts[0] as Uint8Array));
     await time.advance(2_000);
     expect(a.seen).toEqual({
       asked: ['n-b here false', 'n-b here false'],
@@ -81,12 +81,13 @@ describe('a broadcast hello', () => {
   });
 
   it('does not consume the signature check budget when it is unwanted', async () => {
-    const { time, calls, outside, start, forged } = world();
+    const { time, calls: broadcasts, outside, start, forged } = world();
     const [a, b] = [start('a'), start('b')];
     a.answers.use = 'none';
     b.datagrams.broadcast('here');
     await time.advance(10);
-    for (let each = 0; each < 1_000; each++) outside.publish('all', forged(calls[0] as Uint8Array));
+    for (let each = 0; each < 1_000; each++)
+      outside.publish('all', forged(broadcasts[0] as Uint8Array));
     await time.advance(1);
     a.answers.use = 'meet';
     b.datagrams.broadcast('again');
@@ -95,13 +96,13 @@ describe('a broadcast hello', () => {
   });
 
   it('is considered for a handshake only if its signature is valid', async () => {
-    const { time, outside, calls, start, forged } = world();
+    const { time, outside, calls: broadcasts, start, forged } = world();
     const [a, b] = [start('a'), start('b')];
     a.answers.use = 'none';
     b.datagrams.broadcast('here');
     await time.advance(10);
     a.answers.use = 'meet';
-    outside.publish('all', forged(calls[0] as Uint8Array));
+    outside.publish('all', forged(broadcasts[0] as Uint8Array));
     await time.advance(10);
     expect([a.seen.welcomed, a.refused.totals()]).toEqual([0, { forged: 1 }]);
     a.answers.isWelcome = false;
@@ -111,7 +112,7 @@ describe('a broadcast hello', () => {
   });
 
   it('does not confirm a stopped node when it is replayed', async () => {
-    const { time, outside, calls, start } = world();
+    const { time, outside, calls: broadcasts, start } = world();
     const [a, b] = [start('a'), start('b')];
     b.datagrams.broadcast('met');
     await time.advance(100);
@@ -120,7 +121,7 @@ describe('a broadcast hello', () => {
     await time.advance(100);
     b.datagrams.close();
     a.answers.use = 'meet';
-    outside.publish('all', calls[1] as Uint8Array);
+    outside.publish('all', broadcasts[1] as Uint8Array);
     await time.advance(10_000);
     expect([a.seen.met, a.seen.heard]).toEqual([['n-b'], []]);
   });

@@ -24,7 +24,7 @@ async function world(seed: string, faults: BusFaults = NO_FAULTS, delayMsMax = 0
   const bus = lossyBus(time, random.fork('bus'), faults);
   const streams = simulatedStreams(time, random.fork('streams'));
   Object.assign(streams.latency, { delayMs: 0, jitterMs: delayMsMax });
-  const begin = async (self: Peer, machine = 'machine') => {
+  const startPeer = async (self: Peer, machine = 'machine') => {
     const received: number[] = [];
     const closed: string[] = [];
     const ports: FramePort[] = [];
@@ -58,11 +58,11 @@ async function world(seed: string, faults: BusFaults = NO_FAULTS, delayMsMax = 0
     if (!direct.ok) throw new Error(direct.error.message);
     return { sessions, received, closed, ports, dial: (to: Peer) => listen(sessions.open(to)) };
   };
-  return { time, bus, streams, begin };
+  return { time, bus, streams, begin: startPeer };
 }
 
 /** Drops all stream traffic between the two nodes without closing the streams. */
-const deafen = ({ cut }: SimulatedStreams): void => {
+const blackhole = ({ cut }: SimulatedStreams): void => {
   cut(ALPHA.node, BETA.node);
   cut(BETA.node, ALPHA.node);
 };
@@ -75,8 +75,8 @@ const upTo = (n: number): number[] => Array.from({ length: n }, (_, id) => id);
 
 describe('direct links', () => {
   it('replace the bus for all traffic between nodes on one machine', async () => {
-    const { time, bus, begin } = await world('one');
-    const [alpha, beta] = [await begin(ALPHA), await begin(BETA)];
+    const { time, bus, begin: startPeer } = await world('one');
+    const [alpha, beta] = [await startPeer(ALPHA), await startPeer(BETA)];
     const there = alpha.dial(BETA);
     there.post(frame(0));
     await time.advance(100);
@@ -90,8 +90,8 @@ describe('direct links', () => {
   });
 
   it('use TLS between machines', async () => {
-    const { time, begin } = await world('two');
-    const [alpha, beta] = [await begin(ALPHA, 'here'), await begin(BETA, 'there')];
+    const { time, begin: startPeer } = await world('two');
+    const [alpha, beta] = [await startPeer(ALPHA, 'here'), await startPeer(BETA, 'there')];
     alpha.dial(BETA).post(frame(0));
     await time.advance(500);
     expect([...alpha.sessions.status(), ...beta.sessions.status()]).toMatchObject([
@@ -112,8 +112,8 @@ describe('direct links', () => {
     });
     await fc.assert(
       fc.asyncProperty(fc.string(), faults, fc.nat(20), breaks, async (seed, how, delay, steps) => {
-        const { time, streams, begin } = await world(seed, how, delay);
-        const [alpha, beta] = [await begin(ALPHA), await begin(BETA)];
+        const { time, streams, begin: startPeer } = await world(seed, how, delay);
+        const [alpha, beta] = [await startPeer(ALPHA), await startPeer(BETA)];
         const there = alpha.dial(BETA);
         let [sent, answered] = [0, 0];
         for (const step of steps) {
@@ -121,7 +121,7 @@ describe('direct links', () => {
           for (let each = 0; each < 3; each++) beta.ports[0]?.post(frame(answered++));
           if (beta.ports.length === 0) answered = 0;
           if (step === 'break') streams.breakAll();
-          if (step === 'deaf') deafen(streams);
+          if (step === 'deaf') blackhole(streams);
           if (step === 'hear') streams.heal();
           await time.advance(step === 'wait' ? 700 : 7);
         }
@@ -135,12 +135,12 @@ describe('direct links', () => {
   });
 
   it('fall back to the bus when a stream goes silent, and reconnect later', async () => {
-    const { time, streams, begin } = await world('deaf');
-    const [alpha, beta] = [await begin(ALPHA), await begin(BETA)];
+    const { time, streams, begin: startPeer } = await world('deaf');
+    const [alpha, beta] = [await startPeer(ALPHA), await startPeer(BETA)];
     const there = alpha.dial(BETA);
     there.post(frame(0));
     await time.advance(2_000);
-    deafen(streams);
+    blackhole(streams);
     there.post(frame(1));
     await time.advance(3_000);
     expect(beta.received).toEqual([0, 1]);
@@ -152,8 +152,8 @@ describe('direct links', () => {
   });
 
   it('reject a client without the session key', async () => {
-    const { time, streams, begin } = await world('key');
-    const [alpha] = [await begin(ALPHA), await begin(BETA)];
+    const { time, streams, begin: startPeer } = await world('key');
+    const [alpha] = [await startPeer(ALPHA), await startPeer(BETA)];
     alpha.dial(BETA).post(frame(0));
     await time.advance(100);
     const from = streams.join('n-stranger', new SimulatedLife(), 'machine');

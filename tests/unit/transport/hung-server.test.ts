@@ -12,7 +12,7 @@ import { type NatsServer, startNatsServer } from '../../../transport/index.ts';
 import { recordingLog } from '../../support/systems.ts';
 import { until } from '../../support/until.ts';
 
-const SAID = 'Listening for client connections on 127.0.0.1:4222\nServer is ready\n';
+const STARTUP_LOG = 'Listening for client connections on 127.0.0.1:4222\nServer is ready\n';
 
 it('a nats-server that is unresponsive for 30 s is killed and restarted, and each change is logged once', async () => {
   const dataDir = mkdtempSync(join(tmpdir(), 'skein-hung-'));
@@ -23,7 +23,7 @@ it('a nats-server that is unresponsive for 30 s is killed and restarted, and eac
     time,
     random,
     owner: new SimulatedLife(),
-    main: (process) => process.writeStderr(SAID),
+    main: (process) => process.writeStderr(STARTUP_LOG),
   });
   const { log, lines } = recordingLog();
   let server: NatsServer | undefined;

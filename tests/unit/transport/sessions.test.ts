@@ -26,7 +26,7 @@ function world(seed = 'sessions', faults: BusFaults = NO_FAULTS) {
   const time = simulatedTime();
   const random = seededRandom(seed);
   const bus = lossyBus(time, random.fork('bus'), faults);
-  const begin = (self: Peer, life = 1): End => {
+  const startPeer = (self: Peer, incarnation = 1): End => {
     const own = bus.join();
     const end = { ports: [], received: [], closed: [], ...recordingLog() };
     const sessions = new PeerSessions({
@@ -35,15 +35,15 @@ function world(seed = 'sessions', faults: BusFaults = NO_FAULTS) {
       bus: own,
       clock: time.clock,
       timers: time.timers,
-      random: random.fork(`${self.node}/${life}`),
+      random: random.fork(`${self.node}/${incarnation}`),
       onPeer: (_peer, port) => listen({ ...end, sessions, bus: own }, port),
       identity: simulatedIdentity(self.node),
-      epoch: life,
+      epoch: incarnation,
       refused: new RefusedPackets({ timers: time.timers, log: end.log }),
     });
     return { ...end, sessions, bus: own };
   };
-  return { time, bus, begin };
+  return { time, bus, begin: startPeer };
 }
 
 const frame = (id: number, bytes = 8): Uint8Array => {
@@ -74,8 +74,8 @@ describe('sessions between nodes', () => {
   it('converge on one session in a simultaneous open, despite lost, duplicated and delayed hellos', async () => {
     for (let seed = 0; seed < 200; seed++) {
       const faults = { ...NO_FAULTS, loss: 0.3, repeat: 0.2, delayMsMax: 60 };
-      const { time, begin, bus } = world(`glare ${seed}`, faults);
-      const [alpha, beta] = [begin(ALPHA), begin(BETA)];
+      const { time, begin: startPeer, bus } = world(`glare ${seed}`, faults);
+      const [alpha, beta] = [startPeer(ALPHA), startPeer(BETA)];
       const random = seededRandom(seed);
       const send = (end: End, to: Peer): void => {
         const port = dial(end, to);
@@ -107,8 +107,8 @@ describe('sessions between nodes', () => {
         faults,
         fc.integer({ min: 1, max: 300 }),
         async (seed, how, n) => {
-          const { time, bus, begin } = world(seed);
-          const [alpha, beta] = [begin(ALPHA), begin(BETA)];
+          const { time, bus, begin: startPeer } = world(seed);
+          const [alpha, beta] = [startPeer(ALPHA), startPeer(BETA)];
           const there = dial(alpha, BETA);
           // Packet loss may fail a handshake, but must not end an open session.
           await time.advance(10);
@@ -131,8 +131,8 @@ describe('sessions between nodes', () => {
   });
 
   it('open once when both sides dial at the same time', async () => {
-    const { time, begin } = world('both', { ...NO_FAULTS, delayMsMax: 5 });
-    const [alpha, beta] = [begin(ALPHA), begin(BETA)];
+    const { time, begin: startPeer } = world('both', { ...NO_FAULTS, delayMsMax: 5 });
+    const [alpha, beta] = [startPeer(ALPHA), startPeer(BETA)];
     dial(alpha, BETA).post(frame(0));
     dial(beta, ALPHA).post(frame(0));
     await time.advance(1_000);
@@ -142,8 +142,8 @@ describe('sessions between nodes', () => {
   });
 
   it('retransmit after a bus outage', async () => {
-    const { time, begin } = world();
-    const [alpha, beta] = [begin(ALPHA), begin(BETA)];
+    const { time, begin: startPeer } = world();
+    const [alpha, beta] = [startPeer(ALPHA), startPeer(BETA)];
     const there = dial(alpha, BETA);
     there.post(frame(0));
     await time.advance(100);
@@ -157,8 +157,8 @@ describe('sessions between nodes', () => {
   });
 
   it('fill a gap of 1,000 packets with a linear number of retransmissions', async () => {
-    const { time, bus, begin } = world('hole');
-    const [alpha, beta] = [begin(ALPHA), begin(BETA)];
+    const { time, bus, begin: startPeer } = world('hole');
+    const [alpha, beta] = [startPeer(ALPHA), startPeer(BETA)];
     const there = dial(alpha, BETA);
     await time.advance(100);
     bus.faults = { ...NO_FAULTS, loss: 1 };
@@ -179,8 +179,8 @@ describe('sessions between nodes', () => {
   });
 
   it('report how long a frame was queued, so that its deadlines can be adjusted', async () => {
-    const { time, begin } = world();
-    const [alpha, beta] = [begin(ALPHA), begin(BETA)];
+    const { time, begin: startPeer } = world();
+    const [alpha, beta] = [startPeer(ALPHA), startPeer(BETA)];
     const there = dial(alpha, BETA);
     there.post(frame(0));
     await time.advance(100);
@@ -197,8 +197,8 @@ describe('sessions between nodes', () => {
   });
 
   it('keep the bytes in flight within the window and queue the rest', async () => {
-    const { time, begin, bus } = world();
-    const [alpha, beta] = [begin(ALPHA), begin(BETA)];
+    const { time, begin: startPeer, bus } = world();
+    const [alpha, beta] = [startPeer(ALPHA), startPeer(BETA)];
     const there = dial(alpha, BETA);
     await time.advance(100);
     beta.bus.cut();
@@ -216,12 +216,12 @@ describe('sessions between nodes', () => {
   });
 
   it('are replaced when a restarted peer opens a new one', async () => {
-    const { time, begin } = world();
-    const [alpha, first] = [begin(ALPHA), begin(BETA)];
+    const { time, begin: startPeer } = world();
+    const [alpha, first] = [startPeer(ALPHA), startPeer(BETA)];
     dial(alpha, BETA).post(frame(0));
     await time.advance(100);
     first.bus.cut();
-    const second = begin(BETA, 2);
+    const second = startPeer(BETA, 2);
     dial(second, ALPHA).post(frame(7));
     await time.advance(1_000);
     expect(alpha.closed).toEqual(['n-beta/main restarted']);
@@ -232,13 +232,13 @@ describe('sessions between nodes', () => {
   });
 
   it('end when the peer has restarted and does not dial', async () => {
-    const { time, begin } = world();
-    const [alpha, first] = [begin(ALPHA), begin(BETA)];
+    const { time, begin: startPeer } = world();
+    const [alpha, first] = [startPeer(ALPHA), startPeer(BETA)];
     const there = dial(alpha, BETA);
     there.post(frame(0));
     await time.advance(100);
     first.bus.cut();
-    const second = begin(BETA, 2);
+    const second = startPeer(BETA, 2);
     there.post(frame(1));
     await time.advance(1_000);
     expect(alpha.closed).toEqual(['the remote side closed the session']);
@@ -249,12 +249,12 @@ describe('sessions between nodes', () => {
   });
 
   it('end when the handshake times out, and when a peer falls silent', async () => {
-    const { time, begin } = world();
-    const alpha = begin(ALPHA);
+    const { time, begin: startPeer } = world();
+    const alpha = startPeer(ALPHA);
     dial(alpha, BETA).post(frame(0));
     await time.advance(LIMITS.peerConnectMs + 2_000);
     expect(alpha.closed[0]).toMatch(/^n-beta\/main did not respond within \d+ ms$/);
-    const beta = begin(BETA);
+    const beta = startPeer(BETA);
     dial(alpha, BETA).post(frame(1));
     await time.advance(100);
     expect(beta.received).toEqual([1]);
@@ -264,8 +264,8 @@ describe('sessions between nodes', () => {
   });
 
   it('stay open without traffic', async () => {
-    const { time, begin } = world();
-    const [alpha, beta] = [begin(ALPHA), begin(BETA)];
+    const { time, begin: startPeer } = world();
+    const [alpha, beta] = [startPeer(ALPHA), startPeer(BETA)];
     const there = dial(alpha, BETA);
     there.post(frame(0));
     await time.advance(10 * LIMITS.peerSilentMs);
@@ -276,8 +276,8 @@ describe('sessions between nodes', () => {
   });
 
   it('notify the remote side on close', async () => {
-    const { time, begin } = world();
-    const [alpha, beta] = [begin(ALPHA), begin(BETA)];
+    const { time, begin: startPeer } = world();
+    const [alpha, beta] = [startPeer(ALPHA), startPeer(BETA)];
     dial(alpha, BETA).post(frame(0));
     await time.advance(100);
     await alpha.sessions.close();
@@ -287,13 +287,13 @@ describe('sessions between nodes', () => {
   });
 
   it('are neither opened nor closed by packets from an earlier incarnation', async () => {
-    const { time, begin, bus } = world();
-    const [alpha, first] = [begin(ALPHA), begin(BETA)];
+    const { time, begin: startPeer, bus } = world();
+    const [alpha, first] = [startPeer(ALPHA), startPeer(BETA)];
     dial(first, ALPHA).post(frame(0));
     await time.advance(100);
     const old = [...bus.seen];
     first.bus.cut();
-    const second = begin(BETA, 2);
+    const second = startPeer(BETA, 2);
     dial(second, ALPHA).post(frame(1));
     await time.advance(1_000);
     expect(alpha.received).toEqual([0, 1]);
@@ -306,8 +306,8 @@ describe('sessions between nodes', () => {
   });
 
   it('reject malformed packets and keep running', async () => {
-    const { time, begin, bus } = world();
-    const [alpha, beta] = [begin(ALPHA), begin(BETA)];
+    const { time, begin: startPeer, bus } = world();
+    const [alpha, beta] = [startPeer(ALPHA), startPeer(BETA)];
     const subject = subjectOf('test', BETA);
     dial(alpha, BETA).post(frame(0));
     await time.advance(100);

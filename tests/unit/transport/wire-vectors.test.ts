@@ -195,7 +195,7 @@ function sealedVector(version: number) {
 /** Builds a self statement and a claim from a member of the cluster `shop`. */
 function statementVectors() {
   const [{ key }] = ENDS;
-  const voice = statementSignerOf(
+  const signer = statementSignerOf(
     key.id,
     { key, book: new KnownKeys({ has: () => true }) },
     'shop',
@@ -207,8 +207,8 @@ function statementVectors() {
     state: 'ready',
     skills: '0123456789abcdef',
   } as const;
-  const self = voice.self({ status: 'alive', incarnation: 2 ** 34, facts });
-  const claim = voice.claim({ node: KEYS[1].id, status: 'suspect', incarnation: 7 });
+  const self = signer.self({ status: 'alive', incarnation: 2 ** 34, facts });
+  const claim = signer.claim({ node: KEYS[1].id, status: 'suspect', incarnation: 7 });
   const body = { node: key.id, status: self.status, incarnation: self.incarnation, facts };
   return {
     domain: hexOf(Buffer.from('skein member 1\0shop\0')),
@@ -228,7 +228,7 @@ function statementVectors() {
   };
 }
 
-const made = () => ({
+const buildVectors = () => ({
   nodes: KEYS.map(({ id, publicKey }) => ({ publicKey: hexOf(publicKey), id })),
   hellos: [helloVector()],
   sealed: [sealedVector(4)],
@@ -288,9 +288,10 @@ const made = () => ({
 });
 
 it('encodes and decodes the wire format exactly as in the test vectors', () => {
-  if (process.env.UPDATE_VECTORS) writeFileSync(FILE, `${JSON.stringify(made(), null, 1)}\n`);
-  const vectors = JSON.parse(readFileSync(FILE, 'utf8')) as ReturnType<typeof made>;
-  expect(vectors).toEqual(JSON.parse(JSON.stringify(made())));
+  if (process.env.UPDATE_VECTORS)
+    writeFileSync(FILE, `${JSON.stringify(buildVectors(), null, 1)}\n`);
+  const vectors = JSON.parse(readFileSync(FILE, 'utf8')) as ReturnType<typeof buildVectors>;
+  expect(vectors).toEqual(JSON.parse(JSON.stringify(buildVectors())));
   for (const { value, hex } of vectors.bodies) {
     expect(decodeForeign(Buffer.from(hex, 'hex'))).toEqual(value);
   }
@@ -320,14 +321,14 @@ it('encodes and decodes the wire format exactly as in the test vectors', () => {
     const opened = unseal(Buffer.from(hex, 'hex'), receive);
     expect(opened && [hexOf(opened.packet), opened.number]).toEqual([packet, number]);
   }
-  const heard: unknown[] = [];
+  const received: unknown[] = [];
   const events = {
-    onUser: (message: unknown) => heard.push(message),
-    onAnswer: (askId: number, answer: unknown) => heard.push([askId, answer]),
+    onUser: (message: unknown) => received.push(message),
+    onAnswer: (askId: number, answer: unknown) => received.push([askId, answer]),
     onOther: () => undefined,
   };
   for (const { hex } of vectors.frames) {
     new LinkDecoder(events, betweenNodes(refs).reader()).decode(Buffer.from(hex, 'hex'));
   }
-  expect(heard).toEqual([user, asked, [5, { kind: 'answered', value: [1, 'two'] }]]);
+  expect(received).toEqual([user, asked, [5, { kind: 'answered', value: [1, 'two'] }]]);
 });

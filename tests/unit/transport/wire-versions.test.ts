@@ -168,8 +168,8 @@ describe('nodes without a common version', () => {
       expect(sessions.status()).toEqual([]);
       expect(sessions.mismatches()).toEqual({ [`${other}/main`]: REASONS[at] });
       expect(sessions.refused()).toEqual({ version: expect.any(Number) });
-      const told = lines.filter(({ level }) => level === 'error');
-      expect([self.node, told]).toMatchObject([
+      const errors = lines.filter(({ level }) => level === 'error');
+      expect([self.node, errors]).toMatchObject([
         self.node,
         [{ fields: { code: 'WIRE_VERSION_MISMATCH', reason: REASONS[at] } }],
       ]);
