@@ -140,8 +140,8 @@ export interface Verdict {
   readonly key: string;
 }
 
-const AGAIN_MS = 1_000;
-const OVER: ReadonlySet<string> = new Set(['succeeded', 'failed']);
+const RECONNECT_MS = 1_000;
+const FINISHED: ReadonlySet<string> = new Set(['succeeded', 'failed']);
 
 /**
  * The server rejects unknown fields in a request. These options never reach it, so the client
@@ -199,7 +199,7 @@ export class SkeinClient {
     const { waitMs = 0, idempotencyKey } = options;
     const headers: Record<string, string> =
       idempotencyKey === undefined ? {} : { 'idempotency-key': idempotencyKey };
-    return this.#ask(`/v1/runs?waitMs=${waitMs}`, wish, headers);
+    return this.#request(`/v1/runs?waitMs=${waitMs}`, wish, headers);
   }
 
   /**
@@ -207,7 +207,7 @@ export class SkeinClient {
    * another tenant.
    */
   get(id: string): Promise<RunView> {
-    return this.#ask(`/v1/runs/${encodeURIComponent(id)}`);
+    return this.#request(`/v1/runs/${encodeURIComponent(id)}`);
   }
 
   /**
@@ -215,7 +215,7 @@ export class SkeinClient {
    * is the plan in YAML or JSON.
    */
   forecast(text: string, input?: unknown): Promise<ForecastView> {
-    return this.#ask('/v1/plans/forecast', input === undefined ? { text } : { text, input });
+    return this.#request('/v1/plans/forecast', input === undefined ? { text } : { text, input });
   }
 
   /**
@@ -237,24 +237,24 @@ export class SkeinClient {
     const query = new URLSearchParams(
       Object.entries(filter).map(([name, value]) => [name, `${value}`]),
     );
-    return this.#ask(`/v1/runs?${query}`);
+    return this.#request(`/v1/runs?${query}`);
   }
 
   /** Cancels a run and its running steps. The run fails with RUN_CANCELLED. */
   cancel(id: string): Promise<RunView> {
-    return this.#steer(id, 'cancel');
+    return this.#runAction(id, 'cancel');
   }
   /** Pauses a run: no further steps start until `resume` is called. */
   pause(id: string): Promise<RunView> {
-    return this.#steer(id, 'pause');
+    return this.#runAction(id, 'pause');
   }
   /** Resumes a paused run. */
   resume(id: string): Promise<RunView> {
-    return this.#steer(id, 'resume');
+    return this.#runAction(id, 'resume');
   }
   /** Retries a failed run from the point of failure, keeping the results of its finished steps. */
   retry(id: string): Promise<RunView> {
-    return this.#steer(id, 'retry');
+    return this.#runAction(id, 'retry');
   }
   /**
    * Starts a new run that reuses the results of a finished run up to the step `from`, by default
@@ -274,7 +274,7 @@ export class SkeinClient {
       readonly skills?: boolean;
     } = {},
   ): Promise<RunView> {
-    return this.#steer(id, 'fork', how);
+    return this.#runAction(id, 'fork', how);
   }
   /**
    * Sends a signal to a run. The step that waits for `name` receives `value`.
@@ -283,7 +283,7 @@ export class SkeinClient {
    * await skein.signal(run.id, 'payment', { amount: 20 });
    */
   signal(id: string, name: string, value: unknown = null): Promise<RunView> {
-    return this.#steer(id, 'signal', { name, value });
+    return this.#runAction(id, 'signal', { name, value });
   }
 
   /**
@@ -299,9 +299,9 @@ export class SkeinClient {
     after = 0,
     signal?: AbortSignal,
   ): AsyncGenerator<RunEventView, void, undefined> {
-    let told = after;
+    let lastSeen = after;
     while (!signal?.aborted) {
-      const last = { 'last-event-id': `${told}` };
+      const last = { 'last-event-id': `${lastSeen}` };
       const path = `/v1/runs/${encodeURIComponent(id)}/events`;
       const response = await this.#send(path, undefined, last, signal).catch((thrown: unknown) => {
         if (thrown instanceof SkeinHttpError && !thrown.retryable) throw thrown;
@@ -310,12 +310,12 @@ export class SkeinClient {
       if (response?.status === 204) return;
       let hasMore = false;
       for await (const event of eventsIn(response)) {
-        if (event.number !== null) told = event.number;
+        if (event.number !== null) lastSeen = event.number;
         yield event;
         hasMore = true;
       }
       // biome-ignore lint/style/noRestrictedGlobals: the client runs in programs that have no injected timers.
-      if (!hasMore) await new Promise((again) => setTimeout(again, AGAIN_MS));
+      if (!hasMore) await new Promise((resolve) => setTimeout(resolve, RECONNECT_MS));
     }
   }
 
@@ -328,7 +328,7 @@ export class SkeinClient {
    */
   async output(id: string): Promise<unknown> {
     let run = await this.get(id);
-    while (!OVER.has(run.state)) {
+    while (!FINISHED.has(run.state)) {
       for await (const _ of this.events(id));
       run = await this.get(id);
     }
@@ -338,64 +338,64 @@ export class SkeinClient {
 
   /** Returns the spans and the critical path of a run. */
   trace(id: string): Promise<TraceView> {
-    return this.#ask(`/v1/runs/${encodeURIComponent(id)}/trace`);
+    return this.#request(`/v1/runs/${encodeURIComponent(id)}/trace`);
   }
 
   /** Returns the calls of a step with their inputs, outputs and effects. */
   async calls(id: string, step: string): Promise<readonly CallView[]> {
     const path = `/v1/runs/${encodeURIComponent(id)}/calls?step=${encodeURIComponent(step)}`;
-    return (await this.#ask<{ calls: readonly CallView[] }>(path)).calls;
+    return (await this.#request<{ calls: readonly CallView[] }>(path)).calls;
   }
 
   /** Returns the last 500 log lines of a run's skills, oldest first. */
   async logs(id: string): Promise<readonly LogLineView[]> {
     const path = `/v1/runs/${encodeURIComponent(id)}/logs`;
-    return (await this.#ask<{ lines: readonly LogLineView[] }>(path)).lines;
+    return (await this.#request<{ lines: readonly LogLineView[] }>(path)).lines;
   }
 
   /** Returns the plan of a run, in a form that `run` accepts. */
   async plan(id: string): Promise<unknown> {
     const path = `/v1/runs/${encodeURIComponent(id)}/plan`;
-    return (await this.#ask<{ plan: unknown }>(path)).plan;
+    return (await this.#request<{ plan: unknown }>(path)).plan;
   }
 
   /** Lists the skills that the tenant can run. */
   async skills(): Promise<readonly SkillView[]> {
-    return (await this.#ask<{ skills: readonly SkillView[] }>('/v1/skills')).skills;
+    return (await this.#request<{ skills: readonly SkillView[] }>('/v1/skills')).skills;
   }
 
   /** Lists the nodes with their activity and readiness. Requires the operator role. */
   async nodes(): Promise<readonly NodeView[]> {
-    return (await this.#ask<{ nodes: readonly NodeView[] }>('/v1/nodes')).nodes;
+    return (await this.#request<{ nodes: readonly NodeView[] }>('/v1/nodes')).nodes;
   }
   /**
    * Returns the internal state of a node: threads, calls, mailboxes, links and dead letters.
    * Requires the operator role.
    */
   node(name: string): Promise<NodeDetailView> {
-    return this.#ask(`/v1/nodes/${encodeURIComponent(name)}`);
+    return this.#request(`/v1/nodes/${encodeURIComponent(name)}`);
   }
   /**
    * Redelivers a dead letter. `sent` is false if it is no longer stored. Requires the operator
    * role.
    */
   resend(node: string, letter: number): Promise<{ readonly sent: boolean }> {
-    return this.#ask(`/v1/nodes/${encodeURIComponent(node)}/resend`, { letter });
+    return this.#request(`/v1/nodes/${encodeURIComponent(node)}/resend`, { letter });
   }
   /** Drains a node, or lets a drained node accept work again. Requires the operator role. */
   steerNode(name: string, wish: 'drain' | 'resume'): Promise<unknown> {
-    return this.#ask(`/v1/nodes/${encodeURIComponent(name)}/${wish}`, {});
+    return this.#request(`/v1/nodes/${encodeURIComponent(name)}/${wish}`, {});
   }
   /** Lists the active alerts. Requires the operator role. */
   async alerts(): Promise<readonly AlertView[]> {
-    return (await this.#ask<{ alerts: readonly AlertView[] }>('/v1/alerts')).alerts;
+    return (await this.#request<{ alerts: readonly AlertView[] }>('/v1/alerts')).alerts;
   }
   /**
    * Lists the active halt orders. `away` names the nodes that are not responding; data that only
    * they hold is missing from all lists.
    */
   halts(): Promise<{ readonly halts: readonly HaltView[]; readonly away: readonly string[] }> {
-    return this.#ask('/v1/halts');
+    return this.#request('/v1/halts');
   }
   /**
    * Halts all work on all nodes until the order is released, and returns which nodes acknowledged
@@ -404,25 +404,25 @@ export class SkeinClient {
   haltAll(
     reason: string,
   ): Promise<{ readonly confirmed: readonly string[]; readonly failed: readonly string[] }> {
-    return this.#ask('/v1/halts', { scope: 'all', reason });
+    return this.#request('/v1/halts', { scope: 'all', reason });
   }
   /** Releases a halt order by its ID, or `all`. Requires the operator role. */
   release(id: string, reason: string): Promise<unknown> {
-    return this.#ask(`/v1/halts/${encodeURIComponent(id)}/release`, { reason });
+    return this.#request(`/v1/halts/${encodeURIComponent(id)}/release`, { reason });
   }
 
   /**
    * Lists the fault plans and single faults that can run on live nodes. Requires the operator role.
    */
   async faultPlans(): Promise<readonly FaultPlanView[]> {
-    return (await this.#ask<{ plans: readonly FaultPlanView[] }>('/v1/fault-plans')).plans;
+    return (await this.#request<{ plans: readonly FaultPlanView[] }>('/v1/fault-plans')).plans;
   }
   /**
    * Previews the faults and targets of an experiment without injecting anything. Requires the
    * operator role.
    */
   checkExperiment(wish: ExperimentWish): Promise<ExperimentCheckView> {
-    return this.#ask('/v1/experiments/check', wish);
+    return this.#request('/v1/experiments/check', wish);
   }
   /**
    * Starts a chaos experiment: injects the plan's faults while `skill` runs as load, then reverts
@@ -437,7 +437,7 @@ export class SkeinClient {
       readonly rate?: number;
     },
   ): Promise<{ readonly id: string }> {
-    return this.#ask('/v1/experiments', wish);
+    return this.#request('/v1/experiments', wish);
   }
   /** Lists experiments, newest first. Requires the operator role. */
   experiments(): Promise<{
@@ -445,36 +445,36 @@ export class SkeinClient {
     /** Fault injection is disabled on the nodes. */
     readonly isBarred: boolean;
   }> {
-    return this.#ask('/v1/experiments');
+    return this.#request('/v1/experiments');
   }
   /**
    * Returns the report of an experiment, which may still be running. Requires the operator role.
    */
   experiment(id: string): Promise<ExperimentView> {
-    return this.#ask(`/v1/experiments/${encodeURIComponent(id)}`);
+    return this.#request(`/v1/experiments/${encodeURIComponent(id)}`);
   }
   /**
    * Ends an experiment early: reverts its faults and writes its report. Requires the operator role.
    */
   endExperiment(id: string): Promise<unknown> {
-    return this.#ask(`/v1/experiments/${encodeURIComponent(id)}/end`, {});
+    return this.#request(`/v1/experiments/${encodeURIComponent(id)}/end`, {});
   }
   /**
    * `stop` ends all faults on all nodes and disables fault injection; `allow` enables it again.
    * `silent` has an entry for each node that did not confirm. Requires the operator role.
    */
   switchFaults(wish: 'stop' | 'allow'): Promise<{ readonly silent: readonly string[] }> {
-    return this.#ask(`/v1/faults/${wish}`, {});
+    return this.#request(`/v1/faults/${wish}`, {});
   }
 
   /** Returns the name, tenant and role of the API key. */
   caller(): Promise<{ readonly name: string; readonly tenant: string; readonly role: string }> {
-    return this.#ask('/v1/caller');
+    return this.#request('/v1/caller');
   }
 
   /** Lists the tenant's approval requests, newest first. */
   async approvals(): Promise<readonly ApprovalOfCaller[]> {
-    const { approvals } = await this.#ask<{ approvals: ApprovalOfCaller[] }>('/v1/approvals');
+    const { approvals } = await this.#request<{ approvals: ApprovalOfCaller[] }>('/v1/approvals');
     return approvals;
   }
 
@@ -497,17 +497,18 @@ export class SkeinClient {
     const hash = new Uint8Array(await crypto.subtle.digest('SHA-256', action));
     const actionHash = Array.from(hash, (byte) => byte.toString(16).padStart(2, '0')).join('');
     const expiresAtMs = Date.parse(shown.expiresAt);
-    const said = { actionHash, approval, by, expiresAtMs, reason: reason ?? '', verdict };
-    const text = `skein-approval-1\n${canonicalJson(said)}`;
+    const statement = { actionHash, approval, by, expiresAtMs, reason: reason ?? '', verdict };
+    const text = `skein-approval-1\n${canonicalJson(statement)}`;
     const vote = { verdict, by, signature: await signed(encoder.encode(text), key) };
     const body = reason === undefined ? vote : { ...vote, reason };
-    return this.#ask(`/v1/approvals/${encodeURIComponent(approval)}/vote`, body);
+    return this.#request(`/v1/approvals/${encodeURIComponent(approval)}/vote`, body);
   }
 
   /** Lists the tenant's active skill actors. */
   async actors(): Promise<readonly { readonly skill: string; readonly key: string }[]> {
-    return (await this.#ask<{ actors: readonly { skill: string; key: string }[] }>('/v1/actors'))
-      .actors;
+    return (
+      await this.#request<{ actors: readonly { skill: string; key: string }[] }>('/v1/actors')
+    ).actors;
   }
 
   /**
@@ -519,14 +520,14 @@ export class SkeinClient {
    */
   async ask(skill: string, key: string, type: string, payload: unknown = null): Promise<unknown> {
     const path = `/v1/actors/${encodeURIComponent(skill)}`;
-    return (await this.#ask<{ reply: unknown }>(path, { key, type, payload })).reply;
+    return (await this.#request<{ reply: unknown }>(path, { key, type, payload })).reply;
   }
 
-  #steer(id: string, wish: string, body: object = {}): Promise<RunView> {
-    return this.#ask(`/v1/runs/${encodeURIComponent(id)}/${wish}`, body);
+  #runAction(id: string, wish: string, body: object = {}): Promise<RunView> {
+    return this.#request(`/v1/runs/${encodeURIComponent(id)}/${wish}`, body);
   }
 
-  async #ask<T>(path: string, body?: object, headers: Record<string, string> = {}): Promise<T> {
+  async #request<T>(path: string, body?: object, headers: Record<string, string> = {}): Promise<T> {
     return (await this.#send(path, body, headers)).json() as Promise<T>;
   }
 
@@ -538,10 +539,10 @@ export class SkeinClient {
   ): Promise<Response> {
     const { url, key, fetch = globalThis.fetch } = this.#options;
     const headers = { authorization: `Bearer ${key}`, ...more };
-    const place = `${url.replace(/\/$/, '')}${path}`;
+    const requestUrl = `${url.replace(/\/$/, '')}${path}`;
     const response = await (body === undefined
-      ? fetch(place, { headers, signal })
-      : fetch(place, { method: 'POST', headers, body: JSON.stringify(body) }));
+      ? fetch(requestUrl, { headers, signal })
+      : fetch(requestUrl, { method: 'POST', headers, body: JSON.stringify(body) }));
     if (response.ok) return response;
     const none = { code: 'HTTP_STATUS', status: response.status, detail: response.statusText };
     const problem = await response.json().catch(() => undefined);

@@ -4,8 +4,8 @@
  */
 export { layOutGraph } from './console/graph-layout.ts';
 export { ControlClient, type ControlRun, type RunAnswer } from './control/client.ts';
-export type { NodeLook } from './control/group-queries.ts';
+export type { NodeSnapshot } from './control/group-queries.ts';
 export { askAll, stoppedNode } from './control/group-queries.ts';
 export { ALIVE_PATH, controlSocket, RELEASE_GRACE_MS } from './control/protocol.ts';
-export { askHere } from './control/routes.ts';
+export { callInProcess } from './control/routes.ts';
 export { startControlServer, startGroupServer } from './control/server.ts';

@@ -33,12 +33,12 @@ export interface ConsoleFile {
   readonly text: string;
 }
 
-let packed: { readonly text: string; readonly bytes: Buffer } | undefined;
+let cachedGzip: { readonly text: string; readonly bytes: Buffer } | undefined;
 /** Compresses a file with gzip. Only the script is large enough to be worth caching. */
-export function packedFile({ type, text }: ConsoleFile): Buffer {
+export function gzipped({ type, text }: ConsoleFile): Buffer {
   if (type !== 'text/javascript') return gzipSync(text);
-  if (packed?.text !== text) packed = { text, bytes: gzipSync(text) };
-  return packed.bytes;
+  if (cachedGzip?.text !== text) cachedGzip = { text, bytes: gzipSync(text) };
+  return cachedGzip.bytes;
 }
 
 let script: Promise<string> | undefined;

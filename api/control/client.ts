@@ -47,17 +47,17 @@ export type ControlRun = Omit<ExecuteRequest, 'target'> & {
  * A process that misses this liveness timeout counts as hung. The probe keeps requests from being
  * queued on a process that will never read them.
  */
-const ALIVE_MS = 3_000;
+const PROBE_TIMEOUT_MS = 3_000;
 /** How long a node may take to notice that its supervisor has exited. */
-const LEFT_MS = 5_000;
-const AGAIN_MS = 50;
+const TAKEOVER_TIMEOUT_MS = 5_000;
+const RETRY_MS = 50;
 /** How long a successful liveness probe stays valid. */
-const ALIVE_FOR_MS = 1_000;
+const PROBE_CACHE_MS = 1_000;
 /**
  * How long a stand-in node is used before the supervisor is probed again. Each probe of a hung
  * supervisor costs PROBE_TIMEOUT_MS.
  */
-const STANDS_IN_FOR_MS = 10_000;
+const STAND_IN_MS = 10_000;
 
 /**
  * Must not fail with NODE_UNREACHABLE once sent: the caller would retry, and the actor would get
@@ -110,8 +110,8 @@ export class ControlClient {
   }
 
   /** Returns whether a process answers on the socket. `isFresh` bypasses the cached probe. */
-  async isAnswering(isNew = false): Promise<boolean> {
-    if (isNew) this.#aliveMs = Number.NEGATIVE_INFINITY;
+  async isAnswering(isFresh = false): Promise<boolean> {
+    if (isFresh) this.#aliveMs = Number.NEGATIVE_INFINITY;
     return (await this.#alive()).ok;
   }
 
@@ -127,8 +127,13 @@ export class ControlClient {
     const alive = await this.#alive();
     if (!alive.ok) return alive;
     if (this.#standIn !== undefined) {
-      const { answerTogether } = await import('./unsupervised-group.ts');
-      const answer = await answerTogether(this.#dataDir, method, path, body && JSON.parse(body));
+      const { answerWithoutSupervisor } = await import('./unsupervised-group.ts');
+      const answer = await answerWithoutSupervisor(
+        this.#dataDir,
+        method,
+        path,
+        body && JSON.parse(body),
+      );
       if (answer) return answer as Result<T>;
     }
     let text = '';
@@ -229,10 +234,13 @@ export class ControlClient {
     if (!status.ok) return undefined;
     const { clock, timers } = realPorts;
     // A busy node may not have noticed yet that its supervisor has exited.
-    for (const untilMs = clock.monotonicMs() + LEFT_MS; clock.monotonicMs() < untilMs; ) {
+    for (
+      const untilMs = clock.monotonicMs() + TAKEOVER_TIMEOUT_MS;
+      clock.monotonicMs() < untilMs;
+    ) {
       const pipe = await this.#upgrade(SUPERVISE_PATH);
       if (pipe) return processOver(pipe, status.value.pid);
-      await sleep(timers, AGAIN_MS);
+      await sleep(timers, RETRY_MS);
     }
     return undefined;
   }
@@ -241,13 +249,13 @@ export class ControlClient {
   #upgrade(path: string): Promise<Duplex | undefined> {
     const { promise, resolve } = Promise.withResolvers<Duplex | undefined>();
     const headers = { connection: 'Upgrade', upgrade: 'skein' };
-    const asked = request({ socketPath: this.#socket.path, path, headers, ...TLS });
-    asked.once('upgrade', (_answer, socket, head) => {
+    const upgrade = request({ socketPath: this.#socket.path, path, headers, ...TLS });
+    upgrade.once('upgrade', (_answer, socket, head) => {
       if (head.length > 0) socket.unshift(head);
       resolve(socket);
     });
-    for (const end of ['error', 'response']) asked.once(end, () => resolve(undefined));
-    asked.end();
+    for (const end of ['error', 'response']) upgrade.once(end, () => resolve(undefined));
+    upgrade.end();
     return promise;
   }
 
@@ -285,12 +293,12 @@ export class ControlClient {
       if ('error' in line) refused = line.error;
       else take(line);
     };
-    const hear = (chunk: string): void => {
+    const onChunk = (chunk: string): void => {
       const lines = (rest + chunk).split('\n');
       rest = lines.pop() ?? '';
       for (const line of lines) read(line);
     };
-    const sent = await this.#send('POST', path, JSON.stringify(body), hear, options);
+    const sent = await this.#send('POST', path, JSON.stringify(body), onChunk, options);
     if (!sent.ok) return sent;
     read(rest);
     return refused ? { ok: false, error: refused } : success(undefined);
@@ -311,7 +319,7 @@ export class ControlClient {
 
   async #alive(): Promise<Result<void>> {
     const { clock } = realPorts;
-    const forMs = this.#standIn === undefined ? ALIVE_FOR_MS : STANDS_IN_FOR_MS;
+    const forMs = this.#standIn === undefined ? PROBE_CACHE_MS : STAND_IN_MS;
     if (clock.monotonicMs() - this.#aliveMs <= forMs) return success(undefined);
     const alive = await this.#findAlive();
     if (alive.ok) this.#aliveMs = clock.monotonicMs();
@@ -322,8 +330,8 @@ export class ControlClient {
     this.#standIn = undefined;
     this.#socket = controlSocket(this.#dataDir);
     const own = await this.#isSupervisorAlive();
-    const away = own.ok ? undefined : STATES.get(own.error.code);
-    if (!away) return own;
+    const supervisorState = own.ok ? undefined : STATES.get(own.error.code);
+    if (!supervisorState) return own;
     const alive = this.#nodes().map(async (name) => {
       const answer = await this.#isAlive(join(this.#dataDir, 'nodes', name));
       return answer.ok ? name : Promise.reject(answer.error);
@@ -331,14 +339,14 @@ export class ControlClient {
     const name = await Promise.any(alive).catch(() => undefined);
     if (name === undefined) return own;
     if (!this.#onStandIn)
-      return away === 'hung'
+      return supervisorState === 'hung'
         ? own
         : this.#unreachable(
             "this request needs the group's supervisor, which is not running; run `skein up` to start one that adopts the nodes",
           );
     this.#standIn = name;
     this.#socket = controlSocket(join(this.#dataDir, 'nodes', name));
-    this.#onStandIn(name, away);
+    this.#onStandIn(name, supervisorState);
     return success(undefined);
   }
 
@@ -352,7 +360,7 @@ export class ControlClient {
     const answer = await this.#isAlive(this.#dataDir);
     const isHung = !answer.ok && answer.error.code === 'NODE_UNRESPONSIVE';
     if (isHung && this.#nodes().length > 0)
-      hung.set(this.#dataDir, { answer, untilMs: nowMs + STANDS_IN_FOR_MS });
+      hung.set(this.#dataDir, { answer, untilMs: nowMs + STAND_IN_MS });
     return answer;
   }
 
@@ -361,7 +369,7 @@ export class ControlClient {
     const problem = await folderProblem(socket);
     if (problem) return problem;
     return this.#request('GET', ALIVE_PATH, undefined, () => undefined, {
-      waitMs: ALIVE_MS,
+      waitMs: PROBE_TIMEOUT_MS,
       socket,
     });
   }
@@ -383,13 +391,13 @@ export class ControlClient {
       const headers = { [WORKING_DIR_HEADER]: Buffer.from(currentWorkingDir()).toString('base64') };
       const options = { socketPath: socket.path, method, path, headers, signal, ...TLS };
       const sent = request(options, (response) => {
-        patience?.cancel();
+        timeout?.cancel();
         response.setEncoding('utf8');
         response.on('data', onText);
         response.once('end', () => resolve(success(undefined)));
         response.once('error', (error) => resolve(this.#unreachable(reasonOf(error))));
       });
-      const patience =
+      const timeout =
         waitMs === undefined
           ? undefined
           : realPorts.timers.after(waitMs, () => {
@@ -397,7 +405,7 @@ export class ControlClient {
               sent.destroy();
             });
       sent.once('error', (error: NodeJS.ErrnoException) => {
-        patience?.cancel();
+        timeout?.cancel();
         resolve(
           this.#unreachable(
             error.code === 'ENOENT' || error.code === 'ECONNREFUSED'

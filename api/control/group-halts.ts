@@ -37,8 +37,8 @@ const running = ({ operator }: Group): readonly Node[] =>
 /** Returns each node's halt status, or null for a node that does not respond. */
 export async function groupHalts(group: Group): Promise<Result<unknown>> {
   const ask = async ({ name, dataDir }: Node) => {
-    const asked = new ControlClient(dataDir).get<HaltStatus>('/v1/halts');
-    const status = await answerWithin(group.timers, GRACE_MS, asked);
+    const pending = new ControlClient(dataDir).get<HaltStatus>('/v1/halts');
+    const status = await answerWithin(group.timers, GRACE_MS, pending);
     return { name, halts: status.ok ? status.value : null };
   };
   return success({ nodes: await Promise.all(running(group).map(ask)) });
@@ -52,23 +52,23 @@ export async function haltGroup(
   const scope = scopeIn(group.operator, body.scope);
   if (scope === undefined) return unknownNode(group.operator, body.scope);
   const order = { ...body, scope };
-  const give = ({ dataDir }: Node): Promise<Result<HaltAnswer>> =>
+  const send = ({ dataDir }: Node): Promise<Result<HaltAnswer>> =>
     answerWithin(
       group.timers,
       order.timeoutMs + GRACE_MS,
       new ControlClient(dataDir).post(path, order),
     );
   if (order.reach === 'cluster') {
-    const answer = await first(nodes, group.timers, give);
-    return answer.ok ? success(withSilent(answer.value, nodes)) : answer;
+    const answer = await firstSuccess(nodes, group.timers, send);
+    return answer.ok ? success(withUnacknowledged(answer.value, nodes)) : answer;
   }
-  const answers = await Promise.all(nodes.map(give));
+  const answers = await Promise.all(nodes.map(send));
   const all = answers.flatMap((answer) => (answer.ok ? [answer.value] : []));
   const [one] = all;
-  if (!one) return answers[0] ?? nobody();
+  if (!one) return answers[0] ?? noNodeRunning();
   const failed = nodes.flatMap((node, at) => {
     const answer = answers[at];
-    return answer && !answer.ok ? [silent(node, answer.error.message)] : [];
+    return answer && !answer.ok ? [unacknowledged(node, answer.error.message)] : [];
   });
   const confirmations = [...all.flatMap((answer) => answer.confirmations), ...failed];
   return success({ ...one, confirmations });
@@ -78,10 +78,10 @@ export async function releaseGroup(
   group: Group,
   { path, body }: Call<{ readonly timeoutMs: number }>,
 ): Promise<Result<HaltReleased>> {
-  const patienceMs = body.timeoutMs + RELEASE_GRACE_MS;
+  const timeoutMs = body.timeoutMs + RELEASE_GRACE_MS;
   const release = ({ dataDir }: Node): Promise<Result<HaltReleased>> =>
-    answerWithin(group.timers, patienceMs, new ControlClient(dataDir).post(path, body));
-  return releasedBy(await Promise.all(running(group).map(release)));
+    answerWithin(group.timers, timeoutMs, new ControlClient(dataDir).post(path, body));
+  return mergeReleases(await Promise.all(running(group).map(release)));
 }
 
 /** Translates a node's name in the group to its ID, which halt orders use. */
@@ -91,13 +91,13 @@ function scopeIn<S extends { readonly kind: string; readonly name?: string }>(
 ): S | undefined {
   if (scope.kind !== 'node') return scope;
   const named = group.nodes().find(({ name }) => name === scope.name);
-  const id = named && (named.node ?? keptId(named.dataDir));
+  const id = named && (named.node ?? storedNodeId(named.dataDir));
   if (id) return { ...scope, name: id };
   return NODE_ID.test(scope.name ?? '') ? scope : undefined;
 }
 
 /** Reads the ID from the key file, for a node that has not run since the group started. */
-function keptId(dataDir: string): NodeId | undefined {
+function storedNodeId(dataDir: string): NodeId | undefined {
   const key = inspectNodeKey(dataDir);
   return key.ok && key.value ? nodeKeyOf(key.value.seed).id : undefined;
 }
@@ -119,37 +119,40 @@ const unknownNode = (
  * Adds the group's nodes that did not acknowledge. The node that collected the acknowledgements may
  * not know them all, such as one that has hung since before it started.
  */
-export function withSilent(answer: HaltAnswer, nodes: readonly Node[]): HaltAnswer {
-  const heard = new Set<string>(answer.confirmations.map(({ node }) => node));
-  const missing = nodes.filter(({ node, state }) => !BEGINS.has(state) && !heard.has(node ?? ''));
-  const why = (node: Node) => silent(node, `the node is ${node.state} and has not acknowledged`);
+export function withUnacknowledged(answer: HaltAnswer, nodes: readonly Node[]): HaltAnswer {
+  const acknowledged = new Set<string>(answer.confirmations.map(({ node }) => node));
+  const missing = nodes.filter(
+    ({ node, state }) => !STARTING_STATES.has(state) && !acknowledged.has(node ?? ''),
+  );
+  const why = (node: Node) =>
+    unacknowledged(node, `the node is ${node.state} and has not acknowledged`);
   return { ...answer, confirmations: [...answer.confirmations, ...missing.map(why)] };
 }
 
 /** A node in these states reads the cluster's halt orders before it accepts work. */
-const BEGINS: ReadonlySet<Node['state']> = new Set(['starting', 'joining']);
+const STARTING_STATES: ReadonlySet<Node['state']> = new Set(['starting', 'joining']);
 const NODE_ID = /^n-[a-z2-7]{16}$/;
 
 /**
  * Returns the first successful response. Requests are staggered, and ready nodes are tried first.
  */
-async function first(
+async function firstSuccess(
   nodes: readonly Node[],
   timers: Ports['timers'],
-  give: (node: Node) => Promise<Result<HaltAnswer>>,
+  send: (node: Node) => Promise<Result<HaltAnswer>>,
 ): Promise<Result<HaltAnswer>> {
   const inOrder = nodes.toSorted(
     (a, b) => Number(b.state === 'ready') - Number(a.state === 'ready'),
   );
   const { promise, resolve } = Promise.withResolvers<Result<HaltAnswer>>();
-  let isOver = false;
-  let last: Result<HaltAnswer> = nobody();
+  let isDone = false;
+  let last: Result<HaltAnswer> = noNodeRunning();
   const tries = inOrder.map(async (node, at) => {
     await sleep(timers, at * STAGGER_MS);
-    if (isOver) return;
-    last = await give(node);
+    if (isDone) return;
+    last = await send(node);
     if (!last.ok) return;
-    isOver = true;
+    isDone = true;
     resolve(last);
   });
   void Promise.all(tries).then(() => resolve(last));
@@ -157,9 +160,9 @@ async function first(
 }
 
 /** Merges the orders that the nodes released. Returns the first failure if no node succeeded. */
-function releasedBy(answers: readonly Result<HaltReleased>[]): Result<HaltReleased> {
+function mergeReleases(answers: readonly Result<HaltReleased>[]): Result<HaltReleased> {
   const good = answers.flatMap((answer) => (answer.ok ? [answer.value] : []));
-  if (good.length === 0) return answers[0] ?? nobody();
+  if (good.length === 0) return answers[0] ?? noNodeRunning();
   const byId = new Map<string, HaltAnswer>();
   for (const answer of good.flatMap(({ released }) => released)) {
     const { id, order } = answer.record;
@@ -177,21 +180,21 @@ function releasedBy(answers: readonly Result<HaltReleased>[]): Result<HaltReleas
   return success({ released: [...byId.values()], setAside });
 }
 
-const silent = ({ name, node }: Node, reason: string): Confirmation => ({
+const unacknowledged = ({ name, node }: Node, reason: string): Confirmation => ({
   node: (node ?? name) as NodeId,
   receipt: null,
   elapsedMs: null,
   reason,
 });
 
-const nobody = () => failure('NODE_AWAY', { reason: 'no node in the group is running' });
+const noNodeRunning = () => failure('NODE_AWAY', { reason: 'no node in the group is running' });
 
 async function answerWithin<T>(
   timers: Ports['timers'],
   timeoutMs: number,
-  asked: Promise<Result<T>>,
+  pending: Promise<Result<T>>,
 ): Promise<Result<T>> {
-  const answer = await within(timers, timeoutMs, asked);
+  const answer = await within(timers, timeoutMs, pending);
   if (answer !== 'late') return answer;
   return failure('NODE_UNRESPONSIVE', {
     endpoint: "the node's control socket",

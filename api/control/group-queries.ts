@@ -42,7 +42,7 @@ import { ControlClient } from './client.ts';
 import type { GroupRuns } from './group-runs.ts';
 
 /** One node's state and current activity. */
-export interface NodeLook {
+export interface NodeSnapshot {
   readonly name: string;
   readonly state: string;
   readonly activity: NodeActivity | null;
@@ -77,18 +77,18 @@ export interface Call<Body = unknown> {
 
 type Ask = (client: ControlClient) => Promise<Result<unknown>>;
 
-const sentOn =
+const forward =
   ({ path, body }: Call): Ask =>
   (client) =>
     body === undefined ? client.get(path) : client.post(path, body as object);
 
-const READING = ['ready', 'draining', 'drained'];
-const isReading = ({ state }: Pick<GroupNode, 'state'>): boolean => READING.includes(state);
+const SERVING_STATES = ['ready', 'draining', 'drained'];
+const isServing = ({ state }: Pick<GroupNode, 'state'>): boolean => SERVING_STATES.includes(state);
 
 const clientsOf = ({ operator }: NodesOfGroup): readonly ControlClient[] =>
   operator
     .nodes()
-    .filter(isReading)
+    .filter(isServing)
     .map(({ dataDir }) => new ControlClient(dataDir));
 
 const noNode = () => failure('NODE_AWAY', { reason: 'no node in the group is ready' });
@@ -97,7 +97,7 @@ const noNode = () => failure('NODE_AWAY', { reason: 'no node in the group is rea
 export async function anyNode(group: NodesOfGroup, call: Call): Promise<Result<unknown>> {
   let last: Result<unknown> = noNode();
   for (const client of clientsOf(group)) {
-    last = await sentOn(call)(client);
+    last = await forward(call)(client);
     if (last.ok) return last;
   }
   return last;
@@ -109,7 +109,7 @@ export async function anyNode(group: NodesOfGroup, call: Call): Promise<Result<u
  */
 export async function oneNode(group: NodesOfGroup, call: Call): Promise<Result<unknown>> {
   const [client] = clientsOf(group);
-  return client ? sentOn(call)(client) : noNode();
+  return client ? forward(call)(client) : noNode();
 }
 
 /** Forwards the request to the node named in the path. */
@@ -144,7 +144,7 @@ export function backUpGroup(
 
 /** Forwards the request to every node. Returns the first failure, if there is one. */
 export async function everyNode(group: NodesOfGroup, call: Call): Promise<Result<unknown>> {
-  const answers = await Promise.all(clientsOf(group).map(sentOn(call)));
+  const answers = await Promise.all(clientsOf(group).map(forward(call)));
   const failures = answers.filter((answer) => !answer.ok);
   // A skill that one node has removed may already be missing on the next.
   const failed = failures.find(({ error }) => error.code !== 'SKILL_NOT_FOUND') ?? failures[0];
@@ -153,10 +153,10 @@ export async function everyNode(group: NodesOfGroup, call: Call): Promise<Result
 }
 
 /** Forwards the request to the node that owns the resource. */
-export const whoeverHas = async (group: NodesOfGroup, call: Call): Promise<Result<unknown>> =>
-  unlessAway(
-    group.operator.nodes().filter((node) => !isReading(node)),
-    await ofWhoeverHas(clientsOf(group), sentOn(call)),
+export const owningNode = async (group: NodesOfGroup, call: Call): Promise<Result<unknown>> =>
+  unlessUnavailable(
+    group.operator.nodes().filter((node) => !isServing(node)),
+    await askOwner(clientsOf(group), forward(call)),
   );
 
 export const approvalsOfGroup = (group: NodesOfGroup, { path }: Call): Promise<Result<unknown>> =>
@@ -174,31 +174,31 @@ export async function traceOfGroup(
   const asked = stopped.map(async ({ node, dataDir }) => {
     const query = { kind: 'trace', trace } as const;
     const spans = await stoppedNode(dataDir).post<readonly SpanRecord[]>('', query);
-    return spans.ok ? namedBy(node, spans.value) : [];
+    return spans.ok ? prefixThreads(node, spans.value) : [];
   });
-  const left = (await Promise.all(asked)).flat();
+  const collected = (await Promise.all(asked)).flat();
   let last: Result<unknown> = noNode();
-  for (const { node, dataDir } of operator.nodes().filter(isReading)) {
+  for (const { node, dataDir } of operator.nodes().filter(isServing)) {
     const spans = await new ControlClient(dataDir).get<readonly SpanRecord[]>(path);
-    if (spans.ok) left.push(...namedBy(node, spans.value));
+    if (spans.ok) collected.push(...prefixThreads(node, spans.value));
     last = spans;
     // This node has queried the others, unless it cannot reach them.
     if (spans.ok && runIn(spans.value)) break;
   }
-  return left.length > 0 ? success(withGaps(onceEach(left))) : last;
+  return collected.length > 0 ? success(withGaps(onceEach(collected))) : last;
 }
 
-const namedBy = (node: string | null, spans: readonly SpanRecord[]): readonly SpanRecord[] =>
+const prefixThreads = (node: string | null, spans: readonly SpanRecord[]): readonly SpanRecord[] =>
   spans.map((span) =>
     span.thread.includes('/') || node === null
       ? span
       : { ...span, thread: `${node}/${span.thread}` },
   );
 
-const SOON_MS = 3_000;
+const RESPONSE_TIMEOUT_MS = 3_000;
 /** Returns undefined on a timeout. The node may have frozen after it received the request. */
-async function inTime<T>(asked: Promise<Result<T>>): Promise<Result<T> | undefined> {
-  const answer = await within(realPorts.timers, SOON_MS, asked);
+async function withTimeout<T>(asked: Promise<Result<T>>): Promise<Result<T> | undefined> {
+  const answer = await within(realPorts.timers, RESPONSE_TIMEOUT_MS, asked);
   return answer === 'late' ? undefined : answer;
 }
 
@@ -207,7 +207,7 @@ const listOfAll =
   <T>() =>
   async (group: NodesOfGroup, { path }: Call): Promise<Result<readonly T[]>> => {
     const answers = await Promise.all(
-      clientsOf(group).map((client) => inTime(client.get<readonly T[]>(path))),
+      clientsOf(group).map((client) => withTimeout(client.get<readonly T[]>(path))),
     );
     return success(answers.flatMap((answer) => (answer?.ok ? answer.value : [])));
   };
@@ -215,10 +215,12 @@ export const actorsOfGroup = listOfAll<ActiveActor>();
 
 /** A node that does not respond is listed with a null activity. */
 export async function activityOfGroup({ operator }: NodesOfGroup, { path }: Call) {
-  const asked = operator.nodes().map(async (node): Promise<NodeLook> => {
+  const asked = operator.nodes().map(async (node): Promise<NodeSnapshot> => {
     const client = new ControlClient(node.dataDir);
-    const looks = isReading(node) ? await inTime(client.get<readonly NodeLook[]>(path)) : undefined;
-    const activity = looks?.ok ? (looks.value[0]?.activity ?? null) : null;
+    const snapshots = isServing(node)
+      ? await withTimeout(client.get<readonly NodeSnapshot[]>(path))
+      : undefined;
+    const activity = snapshots?.ok ? (snapshots.value[0]?.activity ?? null) : null;
     return { name: node.name, state: node.state, activity };
   });
   return success(await Promise.all(asked));
@@ -231,38 +233,40 @@ export const alertsOfGroup = listOfAll<StandingAlert>();
  */
 export async function queryGroup(group: NodesOfGroup, call: Call): Promise<Result<unknown>> {
   const query = Object(call.body) as { readonly kind?: unknown; readonly decision?: unknown };
-  if (query.decision !== undefined || query.kind === 'receipt') return whoeverHas(group, call);
+  if (query.decision !== undefined || query.kind === 'receipt') return owningNode(group, call);
   if (!JOURNAL_QUERIES.has(query.kind)) return anyNode(group, call);
   const journals = group.operator.nodes().flatMap((node) => {
     if (node.pid === null) return [stoppedNode(node.dataDir)];
-    return isReading(node) ? [new ControlClient(node.dataDir)] : [];
+    return isServing(node) ? [new ControlClient(node.dataDir)] : [];
   });
   // The supervisor has logs of its own.
   if (query.kind === 'logs') journals.push(stoppedNode(group.operator.status().dataDir));
   const wanted = { ...(query as JournalQuery), isHere: true } as JournalQuery;
   if (journals.length === 0) return noNode();
   // Stopped nodes are not unavailable, because their journals are read directly.
-  const away = group.operator.nodes().filter((node) => node.pid !== null && !isReading(node));
-  if (isWhole(wanted) && away.length > 0)
-    return unlessAway(away, failure('RUN_NOT_FOUND', { runId: '' }));
-  return unlessAway(away, await askAll(journals, wanted));
+  const unavailable = group.operator
+    .nodes()
+    .filter((node) => node.pid !== null && !isServing(node));
+  if (isWhole(wanted) && unavailable.length > 0)
+    return unlessUnavailable(unavailable, failure('RUN_NOT_FOUND', { runId: '' }));
+  return unlessUnavailable(unavailable, await askAll(journals, wanted));
 }
 
 /** Turns "not found" into NODE_AWAY while an unavailable node might hold the resource. */
-function unlessAway(
-  away: readonly Pick<GroupNode, 'name' | 'state'>[],
+function unlessUnavailable(
+  unavailable: readonly Pick<GroupNode, 'name' | 'state'>[],
   found: Result<unknown>,
 ): Result<unknown> {
-  if (found.ok || away.length === 0 || !NOT_HERE.has(found.error.code)) return found;
-  const names = away.map(({ name, state }) => `${name} (${state})`).join(', ');
+  if (found.ok || unavailable.length === 0 || !NOT_FOUND_CODES.has(found.error.code)) return found;
+  const names = unavailable.map(({ name, state }) => `${name} (${state})`).join(', ');
   return failure('NODE_AWAY', { reason: `it may be on ${names}, which is not responding` });
 }
 
 /** A source of query results: a running node, or the journal of a stopped one. */
-export type Asked = Pick<ControlClient, 'post'>;
+export type QuerySource = Pick<ControlClient, 'post'>;
 
 /** Answers queries from the data directory of a stopped node. */
-export const stoppedNode = (dataDir: string): Asked => ({
+export const stoppedNode = (dataDir: string): QuerySource => ({
   post: <T>(_path: string, query: object) =>
     askStoppedNode(dataDir, query as JournalQuery, realPorts.timers, NODE_FEATURES) as Promise<
       Result<T>
@@ -304,7 +308,7 @@ const isWhole = (query: JournalQuery): boolean =>
  * `onMissing` and does not hide the others.
  */
 export async function askAll(
-  asked: readonly Asked[],
+  asked: readonly QuerySource[],
   query: JournalQuery,
   onMissing: (error: SkeinError) => void = () => undefined,
 ): Promise<Result<unknown>> {
@@ -317,10 +321,10 @@ export async function askAll(
   const missing = failures.filter(({ code }) => mayMiss && MISSING.has(code));
   for (const error of missing) onMissing(error);
   // An error from the node that has the run is more informative than RUN_NOT_FOUND from the rest.
-  const left = failures.filter((each) => !isOfOne && !missing.includes(each));
-  const error = left.find(({ code }) => code !== 'RUN_NOT_FOUND') ?? left[0];
+  const collected = failures.filter((each) => !isOfOne && !missing.includes(each));
+  const error = collected.find(({ code }) => code !== 'RUN_NOT_FOUND') ?? collected[0];
   if (error) return { ok: false, error };
-  const one = asOne(query, good);
+  const one = mergeResults(query, good);
   if (query.kind !== 'runs') return success(one);
   return success(
     await withoutStaleMatches(one as readonly RunSummary[], query, async (again) => {
@@ -330,7 +334,7 @@ export async function askAll(
   );
 }
 
-function asOne(query: JournalQuery, answers: readonly unknown[]): unknown {
+function mergeResults(query: JournalQuery, answers: readonly unknown[]): unknown {
   switch (query.kind) {
     case 'runs':
       return newestRuns(answers as readonly RunSummary[][], query.limit);
@@ -344,7 +348,7 @@ function asOne(query: JournalQuery, answers: readonly unknown[]): unknown {
     case 'budget':
       return newestReport(answers as readonly RunReport[]);
     case 'recording':
-      return fullest(answers as readonly RunRecording[]);
+      return mostComplete(answers as readonly RunRecording[]);
     case 'ends':
       return sumCounts(answers as readonly Ends[]);
     case 'logs':
@@ -362,10 +366,10 @@ function asOne(query: JournalQuery, answers: readonly unknown[]): unknown {
  * After a failover each node has only the calls that it made. The run ended on the node that
  * recorded the most.
  */
-const fullest = (all: readonly RunRecording[]): RunRecording | undefined =>
-  all.toSorted((one, other) => knownOf(other) - knownOf(one))[0];
+const mostComplete = (all: readonly RunRecording[]): RunRecording | undefined =>
+  all.toSorted((one, other) => completeness(other) - completeness(one))[0];
 
-const knownOf = ({ calls, outcome }: RunRecording): number =>
+const completeness = ({ calls, outcome }: RunRecording): number =>
   calls.filter(({ effects }) => effects).length + (outcome ? 0.5 : 0);
 
 /** Merges the approvals of all nodes, newest first. */
@@ -374,17 +378,17 @@ export async function approvalsOfAll(
   path = '/v1/approvals',
 ): Promise<Result<readonly ApprovalView[]>> {
   const answers = await Promise.all(
-    clients.map((client) => inTime(client.get<readonly ApprovalView[]>(path))),
+    clients.map((client) => withTimeout(client.get<readonly ApprovalView[]>(path))),
   );
-  const told = answers.flatMap((answer) => (answer?.ok ? [answer.value] : []));
+  const lists = answers.flatMap((answer) => (answer?.ok ? [answer.value] : []));
   // The approvals of a frozen node are left out. The caller learns separately which node that is.
   const failed = answers.find((answer) => answer?.ok === false);
-  if (told.length === 0 && clients.length > 0) return (failed ?? noNode()) as Result<never>;
-  return success(newestApprovals(told.flat()));
+  if (lists.length === 0 && clients.length > 0) return (failed ?? noNode()) as Result<never>;
+  return success(newestApprovals(lists.flat()));
 }
 
 /** Tries each node in turn until one has the resource. */
-export async function ofWhoeverHas(
+export async function askOwner(
   clients: readonly ControlClient[],
   ask: Ask,
 ): Promise<Result<unknown>> {
@@ -394,11 +398,11 @@ export async function ofWhoeverHas(
   });
   for (const client of clients) {
     last = await ask(client);
-    if (last.ok || !NOT_HERE.has(last.error.code)) return last;
+    if (last.ok || !NOT_FOUND_CODES.has(last.error.code)) return last;
   }
   return last;
 }
-const NOT_HERE: ReadonlySet<string> = new Set([
+const NOT_FOUND_CODES: ReadonlySet<string> = new Set([
   'APPROVAL_NOT_FOUND',
   'RUN_NOT_FOUND',
   'SCHEDULE_NOT_FOUND',

@@ -22,16 +22,16 @@ import type { GroupNode } from '../../supervisor/index.ts';
 import { ControlClient, type ControlRun, type RunAnswer } from './client.ts';
 
 /** How long a run waits for a ready node. This is longer than a node takes to be replaced. */
-const PATIENCE_MS = 30_000;
+const ASSIGN_TIMEOUT_MS = 30_000;
 /**
  * How long a client waits for a run's node to return. A crash-looping node is restarted after a
  * minute.
  */
-const BACK_MS = 90_000;
+const REJOIN_TIMEOUT_MS = 90_000;
 /** How many caller-chosen run IDs are remembered. The journals catch duplicates of older ones. */
 const CHOSEN_MAX = 10_000;
 /** A node that rejected a run may accept it after this delay. */
-const AGAIN_MS = 100;
+const RETRY_MS = 100;
 
 type Attempt =
   | { readonly kind: 'over'; readonly answer: Result<RunAnswer> }
@@ -43,13 +43,13 @@ export class GroupRuns {
   readonly #clientOf: (dataDir: string) => Pick<ControlClient, 'run' | 'follow'>;
   readonly #inFlight = new Map<string, number>();
   /** A sequence number for each node's latest assignment. */
-  readonly #given = new Map<string, number>();
+  readonly #lastAssigned = new Map<string, number>();
   /**
    * Caller-chosen run IDs. Without this set, concurrent requests with the same ID could go to two
    * nodes.
    */
   readonly #chosen = new Set<RunId>();
-  #runsGiven = 0;
+  #assignments = 0;
   #waiting = 0;
 
   constructor(
@@ -78,37 +78,37 @@ export class GroupRuns {
     signal?: AbortSignal,
   ): Promise<Result<RunAnswer>> {
     const { runId } = given;
-    if (runId === undefined) return this.#give(given, onEvent, signal);
+    if (runId === undefined) return this.#assign(given, onEvent, signal);
     if (this.#chosen.has(runId))
       return failure('RUN_CONFLICT', { runId, state: 'begun', wish: 'begin' });
     this.#chosen.add(runId);
-    let hasBegun = false;
-    const hear = (event: RunEvent): void => {
-      hasBegun = true;
+    let hasStarted = false;
+    const onNodeEvent = (event: RunEvent): void => {
+      hasStarted = true;
       onEvent(event);
     };
-    const answer = await this.#give(given, hear, signal);
+    const answer = await this.#assign(given, onNodeEvent, signal);
     const [oldest = runId] = this.#chosen;
-    if (!hasBegun) this.#chosen.delete(runId);
+    if (!hasStarted) this.#chosen.delete(runId);
     else if (this.#chosen.size > CHOSEN_MAX) this.#chosen.delete(oldest);
     return answer;
   }
 
-  async #give(
+  async #assign(
     given: ControlRun,
     onEvent: (event: RunEvent) => void,
     signal?: AbortSignal,
   ): Promise<Result<RunAnswer>> {
     const request = { runId: newRunId(this.#ports.random), ...given };
-    const untilMs = this.#ports.clock.monotonicMs() + PATIENCE_MS;
+    const untilMs = this.#ports.clock.monotonicMs() + ASSIGN_TIMEOUT_MS;
     let why: SkeinError | undefined;
     for (;;) {
-      for (const passedOver = new Set<string>(); ; ) {
-        const node = this.#next(passedOver);
+      for (const skipped = new Set<string>(); ; ) {
+        const node = this.#next(skipped);
         if (!node) break;
         const attempt = await this.#attempt(node, request, onEvent, signal);
         if (attempt.kind === 'over') return attempt.answer;
-        passedOver.add(node.name);
+        skipped.add(node.name);
         why = attempt.why;
       }
       // Waiting does not free disk space.
@@ -122,21 +122,21 @@ export class GroupRuns {
     }
   }
 
-  #next(passedOver: ReadonlySet<string>) {
+  #next(skipped: ReadonlySet<string>) {
     const inFlight = ({ name }: { readonly name: string }) => this.#inFlight.get(name) ?? 0;
     // Short runs leave most nodes with none in flight. Without round robin the first node would get
     // them all.
-    const given = (name: string): number => this.#given.get(name) ?? 0;
+    const given = (name: string): number => this.#lastAssigned.get(name) ?? 0;
     // An unhealthy node goes last but is still tried, because its error explains why nothing runs.
     const troubles = ({ facts }: GroupNode) => Math.min(1, facts?.troubles.length ?? 0);
     const [best] = this.#group
       .nodes()
-      .filter(({ state, name }) => state === 'ready' && !passedOver.has(name))
+      .filter(({ state, name }) => state === 'ready' && !skipped.has(name))
       .sort(
         (a, b) =>
           troubles(a) - troubles(b) || inFlight(a) - inFlight(b) || given(a.name) - given(b.name),
       );
-    if (best) this.#given.set(best.name, ++this.#runsGiven);
+    if (best) this.#lastAssigned.set(best.name, ++this.#assignments);
     return best;
   }
 
@@ -146,33 +146,33 @@ export class GroupRuns {
     onEvent: (event: RunEvent) => void,
     signal: AbortSignal | undefined,
   ): Promise<Attempt> {
-    let told = 0;
+    let delivered = 0;
     let runId: string | undefined;
-    const hear = (event: RunEvent): void => {
+    const onNodeEvent = (event: RunEvent): void => {
       if (event.type === 'run.started') runId = event.runId;
-      if (!isTransient(event)) told++;
+      if (!isTransient(event)) delivered++;
       onEvent(event);
     };
     this.#count(name, 1);
     const client = this.#clientOf(dataDir);
-    const answer = await this.#unlessSilent(
+    const answer = await this.#unlessUnresponsive(
       { name, mayLeave: () => runId !== undefined },
-      (tell) => client.run(request, tell, signal),
-      hear,
+      (emit) => client.run(request, emit, signal),
+      onNodeEvent,
     );
     this.#count(name, -1);
     if (signal?.aborted) return { kind: 'over', answer };
     const cut = interruption(answer) ?? (answer.ok ? undefined : runId);
     if (cut !== undefined) {
-      const rejoined = await this.#rejoin(cut, told || undefined, onEvent, signal);
-      const isUnbegun = !rejoined.ok && rejoined.error.code === 'RUN_NOT_FOUND';
-      return isUnbegun
+      const rejoined = await this.#rejoin(cut, delivered || undefined, onEvent, signal);
+      const neverStarted = !rejoined.ok && rejoined.error.code === 'RUN_NOT_FOUND';
+      return neverStarted
         ? { kind: 'not accepted', why: rejoined.error }
         : { kind: 'over', answer: rejoined };
     }
-    if (told > 0) return { kind: 'over', answer };
+    if (delivered > 0) return { kind: 'over', answer };
     const why = answer.ok ? refusal(answer.value.outcome) : answer.error;
-    const isOver = why === undefined || (!answer.ok && !NOT_ASKED.has(why.code));
+    const isOver = why === undefined || (!answer.ok && !NOT_DELIVERED.has(why.code));
     return isOver ? { kind: 'over', answer } : { kind: 'not accepted', why };
   }
 
@@ -192,24 +192,24 @@ export class GroupRuns {
    * not started is never abandoned, because the node might still start it. Fails with
    * NODE_UNRESPONSIVE.
    */
-  async #unlessSilent(
+  async #unlessUnresponsive(
     { name, mayLeave }: { readonly name: string; readonly mayLeave: () => boolean },
-    ask: (tell: (event: RunEvent) => void) => Promise<Result<RunAnswer>>,
+    ask: (emit: (event: RunEvent) => void) => Promise<Result<RunAnswer>>,
     onEvent: (event: RunEvent) => void,
   ): Promise<Result<RunAnswer>> {
     const { promise, resolve } = Promise.withResolvers<Result<RunAnswer>>();
-    const forget = this.#group.onChange(() => {
+    const unsubscribe = this.#group.onChange(() => {
       const node = this.#group.nodes().find((each) => each.name === name);
       if (node?.state === 'unresponsive' && mayLeave())
         resolve(failure('NODE_UNRESPONSIVE', { endpoint: name, waitedMs: LIMITS.nodeSilentMs }));
     });
-    let isLeft = false;
-    const asked = ask((event) => {
-      if (!isLeft) onEvent(event);
+    let isAbandoned = false;
+    const pending = ask((event) => {
+      if (!isAbandoned) onEvent(event);
     });
-    const answer = await Promise.race([asked, promise]);
-    isLeft = true;
-    forget();
+    const answer = await Promise.race([pending, promise]);
+    isAbandoned = true;
+    unsubscribe();
     return answer;
   }
 
@@ -219,37 +219,38 @@ export class GroupRuns {
    */
   async #rejoin(
     runId: string,
-    told: number | undefined,
+    delivered: number | undefined,
     onEvent: (event: RunEvent) => void,
     signal: AbortSignal | undefined,
   ): Promise<Result<RunAnswer>> {
     const { clock } = this.#ports;
-    let known = told ?? 0;
-    for (let untilMs = clock.monotonicMs() + BACK_MS; ; ) {
-      let isAway = false;
+    let known = delivered ?? 0;
+    for (let untilMs = clock.monotonicMs() + REJOIN_TIMEOUT_MS; ; ) {
+      let isUnavailable = false;
       for (const { state, name, dataDir } of this.#group.nodes()) {
         let at = 0;
-        const hear = (event: RunEvent): void => {
+        const onNodeEvent = (event: RunEvent): void => {
           if (isTransient(event)) return onEvent(event);
           if (++at <= known) return;
           known = at;
-          untilMs = clock.monotonicMs() + BACK_MS;
+          untilMs = clock.monotonicMs() + REJOIN_TIMEOUT_MS;
           onEvent(event);
         };
         const client = this.#clientOf(dataDir);
         const sinceMs = clock.monotonicMs();
-        const follow = (tell: typeof hear) => client.follow(runId, tell, signal);
-        const answer = READING.has(state)
-          ? await this.#unlessSilent({ name, mayLeave: () => true }, follow, hear)
+        const follow = (emit: typeof onNodeEvent) => client.follow(runId, emit, signal);
+        const answer = SERVING_STATES.has(state)
+          ? await this.#unlessUnresponsive({ name, mayLeave: () => true }, follow, onNodeEvent)
           : undefined;
         const isHere = answer && (answer.ok || answer.error.code !== 'RUN_NOT_FOUND');
         // A long-lived connection proves that the node was up, even if the run emitted no event for
         // an hour.
-        if (clock.monotonicMs() - sinceMs > AGAIN_MS) untilMs = clock.monotonicMs() + BACK_MS;
-        if (isHere && !interruption(answer) && !isUnheard(answer)) return answer;
-        isAway ||= !answer || Boolean(isHere);
+        if (clock.monotonicMs() - sinceMs > RETRY_MS)
+          untilMs = clock.monotonicMs() + REJOIN_TIMEOUT_MS;
+        if (isHere && !interruption(answer) && !isInconclusive(answer)) return answer;
+        isUnavailable ||= !answer || Boolean(isHere);
       }
-      if (!isAway && told === undefined) return failure('RUN_NOT_FOUND', { runId });
+      if (!isUnavailable && delivered === undefined) return failure('RUN_NOT_FOUND', { runId });
       const reason = 'its node stopped and has not come back';
       if (signal?.aborted || clock.monotonicMs() >= untilMs)
         return failure('RUN_INTERRUPTED', { runId, reason });
@@ -265,11 +266,11 @@ export class GroupRuns {
   async #change(): Promise<void> {
     this.#waiting++;
     await new Promise<void>((resolve) => {
-      const timer = this.#ports.timers.after(AGAIN_MS, () => finish());
-      const forget = this.#group.onChange(() => finish());
+      const timer = this.#ports.timers.after(RETRY_MS, () => finish());
+      const unsubscribe = this.#group.onChange(() => finish());
       const finish = (): void => {
         timer.cancel();
-        forget();
+        unsubscribe();
         resolve();
       };
     });
@@ -291,7 +292,7 @@ const REFUSALS: ReadonlySet<string> = new Set([
   'JOURNAL_UNAVAILABLE',
 ]);
 /** Errors that mean the request never reached the node. */
-const NOT_ASKED: ReadonlySet<string> = new Set(['NODE_UNREACHABLE', 'NODE_UNRESPONSIVE']);
+const NOT_DELIVERED: ReadonlySet<string> = new Set(['NODE_UNREACHABLE', 'NODE_UNRESPONSIVE']);
 
 /** A halt that affects only this node leaves the others free to take the run. */
 function isOfOneNode({ code, details }: SkeinError): boolean {
@@ -313,8 +314,8 @@ function interruption(answer: Result<RunAnswer>): string | undefined {
 }
 
 /** The error says nothing about the run: its node may be starting or stopping. */
-const isUnheard = (answer: Result<RunAnswer>): boolean =>
+const isInconclusive = (answer: Result<RunAnswer>): boolean =>
   !answer.ok &&
   answer.error.code !== 'STORE_UNAVAILABLE' &&
-  (answer.error.retryable || NOT_ASKED.has(answer.error.code));
-const READING: ReadonlySet<GroupNode['state']> = new Set(['ready', 'draining', 'drained']);
+  (answer.error.retryable || NOT_DELIVERED.has(answer.error.code));
+const SERVING_STATES: ReadonlySet<GroupNode['state']> = new Set(['ready', 'draining', 'drained']);

@@ -4,23 +4,23 @@
  */
 import type { ServerResponse } from 'node:http';
 
-export class AnswersOut {
+export class PendingResponses {
   readonly #waiting = new Set<ServerResponse>();
-  #onNone: (() => void)[] = [];
+  #onIdle: (() => void)[] = [];
 
   /** Tracks a response until it is handed to the operating system or its connection closes. */
   add(response: ServerResponse): void {
     this.#waiting.add(response);
-    const isOut = (): void => {
+    const onSent = (): void => {
       if (!this.#waiting.delete(response) || this.#waiting.size > 0) return;
-      for (const tell of this.#onNone.splice(0)) tell();
+      for (const notify of this.#onIdle.splice(0)) notify();
     };
-    response.once('finish', isOut);
-    response.once('close', isOut);
+    response.once('finish', onSent);
+    response.once('close', onSent);
   }
 
   /** Resolves when no response is pending. */
-  async allOut(): Promise<void> {
-    if (this.#waiting.size > 0) await new Promise<void>((none) => this.#onNone.push(none));
+  async allSent(): Promise<void> {
+    if (this.#waiting.size > 0) await new Promise<void>((resolve) => this.#onIdle.push(resolve));
   }
 }

@@ -44,9 +44,9 @@ import {
   type Group,
   nodeNamed,
   oneNode,
+  owningNode,
   queryGroup,
   traceOfGroup,
-  whoeverHas,
 } from './group-queries.ts';
 
 type Answer = Result<unknown> | Promise<Result<unknown>>;
@@ -65,26 +65,26 @@ export interface Route {
   group(group: Group, call: Call): Answer;
 }
 
-interface Answers<Body> {
+interface Handlers<Body> {
   readonly isLines?: boolean;
   /** Omitted for a route that only a group serves. */
   readonly node?: (node: SkeinNode, call: Call<Body>) => Answer;
   readonly group: (group: Group, call: Call<Body>) => Answer;
 }
 
-const get = (path: string, answers: Answers<undefined>): Route => ({
+const get = (path: string, handlers: Handlers<undefined>): Route => ({
   method: 'GET',
   path,
   isLines: false,
-  ...answers,
+  ...handlers,
   check: () => ({ ok: true, value: undefined }),
 });
 
-const post = <S extends TSchema>(path: string, body: S, answers: Answers<Static<S>>): Route => ({
+const post = <S extends TSchema>(path: string, body: S, handlers: Handlers<Static<S>>): Route => ({
   method: 'POST',
   path,
   isLines: false,
-  ...answers,
+  ...handlers,
   check: checker(body),
 });
 
@@ -132,8 +132,8 @@ const Fork = closed({
   target: Type.Optional(Type.Object({ kind: Type.String() })),
   mayRepeat: Type.Optional(Type.Boolean()),
 });
-const ScheduleWish = Type.Union([
-  ...(['run', 'pause', 'resume'] as const).map((wish) => Type.Literal(wish)),
+const ScheduleAction = Type.Union([
+  ...(['run', 'pause', 'resume'] as const).map((options) => Type.Literal(options)),
 ]);
 const Redeploy = closed({
   group: Type.Optional(Type.String({ maxLength: 64 })),
@@ -185,7 +185,7 @@ const Vote = closed({
   reason: Type.Optional(text(500)),
   signature: text(100),
 });
-const said = {
+const haltFields = {
   reason: text(HALT_TEXT_MAX),
   by: text(HALT_TEXT_MAX),
   timeoutMs: Type.Integer({ minimum: 1, maximum: 600_000 }),
@@ -196,17 +196,17 @@ const Halt = closed({
   /** In a group, a node scope may use the node's name instead of its ID. */
   scope: HaltScopeSchema,
   reach: Type.Union([Type.Literal('cluster'), Type.Literal('local')]),
-  ...said,
+  ...haltFields,
 });
 
 /** Defines a route that addresses one named node. */
-const ofNode = <S extends TSchema>(
+const nodeRoute = <S extends TSchema>(
   what: string,
   schema: S,
   answer: (node: SkeinNode, body: Static<S>) => Answer,
 ): Route =>
   post(`/v1/nodes/:name/${what}`, schema, {
-    node: (node, { name, body }) => ownName(node, name) ?? answer(node, body),
+    node: (node, { name, body }) => checkNodeName(node, name) ?? answer(node, body),
     group: nodeNamed,
   });
 const Id = closed({ id: text(300) });
@@ -225,8 +225,8 @@ export const ROUTES: readonly Route[] = [
   post('/v1/runs', Run, {
     isLines: true,
     node: async (node, { body, write, signal }) => {
-      const tell = (event: RunEvent): void => write({ event });
-      return success({ outcome: await node.execute(body as ExecuteRequest, tell, signal) });
+      const emit = (event: RunEvent): void => write({ event });
+      return success({ outcome: await node.execute(body as ExecuteRequest, emit, signal) });
     },
     group: ({ runs }, { body, write, signal }) =>
       runs.run(body as ControlRun, (event) => write({ event }), signal),
@@ -242,32 +242,32 @@ export const ROUTES: readonly Route[] = [
   }),
   post('/v1/runs/:id/cancel', By, {
     node: ({ runs }, { name, body }) => runs.cancel(name, body.by),
-    group: whoeverHas,
+    group: owningNode,
   }),
   post('/v1/runs/:id/signal', Signal, {
     node: ({ runs }, { name, body: { name: signal, ...sent } }) =>
       runs.signal(name, signal, sent as { by: string }),
-    group: whoeverHas,
+    group: owningNode,
   }),
   post('/v1/runs/:id/pause', By, {
     node: ({ runs }, { name, body }) => runs.pause(name, body.by),
-    group: whoeverHas,
+    group: owningNode,
   }),
   post('/v1/runs/:id/resume', closed({}), {
     node: ({ runs }, { name }) => runs.goOn(name),
-    group: whoeverHas,
+    group: owningNode,
   }),
   get('/v1/runs/:id/durability', {
     node: ({ runs }, { name }) => runs.durability(name),
-    group: whoeverHas,
+    group: owningNode,
   }),
   post('/v1/runs/:id/retry', Retry, {
     node: ({ runs }, { name, body }) => runs.retry(name, body as RetryRun),
-    group: whoeverHas,
+    group: owningNode,
   }),
   post('/v1/runs/:id/fork', Fork, {
     node: ({ runs }, { name, body }) => runs.fork(name, body as ForkRun),
-    group: whoeverHas,
+    group: owningNode,
   }),
   get('/v1/alerts', {
     node: async ({ alerts }) => success(await alerts.list()),
@@ -295,10 +295,10 @@ export const ROUTES: readonly Route[] = [
   get('/v1/schedules', { node: ({ schedules }) => schedules.list(), group: anyNode }),
   post(
     '/v1/schedules/:name',
-    closed({ wish: ScheduleWish, by: Type.Optional(text(HALT_TEXT_MAX)) }),
+    closed({ wish: ScheduleAction, by: Type.Optional(text(HALT_TEXT_MAX)) }),
     {
       node: ({ schedules }, { name, body }) => schedules.steer(name, body.wish, body.by),
-      group: whoeverHas,
+      group: owningNode,
     },
   ),
   get('/v1/traces/:id', {
@@ -355,11 +355,11 @@ export const ROUTES: readonly Route[] = [
   }),
   get('/v1/approvals/:id', {
     node: ({ approvals }, { name }) => approvals.show(name),
-    group: whoeverHas,
+    group: owningNode,
   }),
   post('/v1/approvals', Vote, {
     node: ({ approvals }, { body }) => approvals.vote(body),
-    group: whoeverHas,
+    group: owningNode,
   }),
 
   get('/v1/actors', { node: ({ actors }) => success(actors.active()), group: actorsOfGroup }),
@@ -370,51 +370,53 @@ export const ROUTES: readonly Route[] = [
 
   get('/v1/halts', { node: ({ halts }) => success(halts.status()), group: groupHalts }),
   post('/v1/halts', Halt, {
-    node: ({ halts }, { body: { timeoutMs, ...wish } }) =>
-      halts.order(wish as HaltRequest, timeoutMs),
+    node: ({ halts }, { body: { timeoutMs, ...options } }) =>
+      halts.order(options as HaltRequest, timeoutMs),
     group: haltGroup,
   }),
   /** `:id` is the ID of a halt order, or `all`. */
-  post('/v1/halts/:id/release', closed(said), {
-    node: ({ halts }, { name, body: { timeoutMs, ...words } }) =>
-      halts.release(name, words, timeoutMs),
+  post('/v1/halts/:id/release', closed(haltFields), {
+    node: ({ halts }, { name, body: { timeoutMs, ...details } }) =>
+      halts.release(name, details, timeoutMs),
     group: releaseGroup,
   }),
 
   post('/v1/nodes/:name/drain', Drain, {
-    node: async (node, { name, body }) => ownName(node, name) ?? node.drain(body),
+    node: async (node, { name, body }) => checkNodeName(node, name) ?? node.drain(body),
     group: ({ operator }, { name, body }) => operator.drain(name, body.timeoutMs),
   }),
   post('/v1/nodes/:name/resume', Type.Unknown(), {
-    node: (node, { name }) => ownName(node, name) ?? success(node.resume()),
+    node: (node, { name }) => checkNodeName(node, name) ?? success(node.resume()),
     group: ({ operator }, { name }) => operator.resume(name),
   }),
-  ofNode('profile', Profile, (node, { thread, ...wish }) =>
-    node.profile(thread, wish as ProfileRequest),
+  nodeRoute('profile', Profile, (node, { thread, ...options }) =>
+    node.profile(thread, options as ProfileRequest),
   ),
   /** Redelivers a dead letter. */
-  ofNode('resend', closed({ letter: Type.Integer({ minimum: 1 }) }), (node, { letter }) =>
+  nodeRoute('resend', closed({ letter: Type.Integer({ minimum: 1 }) }), (node, { letter }) =>
     success({ sent: node.resend(letter) }),
   ),
-  ofNode('faults', Faults, ({ faults }, body) => faults.inject(body)),
-  ofNode('reach', Reach, ({ faults }, { nodes, timeoutMs }) => faults.reach(nodes, timeoutMs)),
+  nodeRoute('faults', Faults, ({ faults }, body) => faults.inject(body)),
+  nodeRoute('reach', Reach, ({ faults }, { nodes, timeoutMs }) => faults.reach(nodes, timeoutMs)),
 
-  ofNode('balances', closed({}), ({ accounts }) => accounts.balances()),
-  ofNode(
+  nodeRoute('balances', closed({}), ({ accounts }) => accounts.balances()),
+  nodeRoute(
     'statement',
     closed({ account: text(), as: Type.Optional(text()) }),
     ({ accounts }, body) => accounts.ledger.statement(body.account, body.as),
   ),
-  ofNode('order', OperatorOrder, ({ accounts }, order) => accounts.order(order)),
-  ofNode('transferred', Id, ({ accounts }, { id }) => accounts.transferred(id)),
-  ofNode('seal', closed({}), ({ accounts }) => accounts.seal()),
-  ofNode('entries', closed({ after }), ({ accounts }, body) => accounts.ledger.entries(body.after)),
-  ofNode('bills', closed({ daysAgo: after, after }), ({ accounts }, body) =>
+  nodeRoute('order', OperatorOrder, ({ accounts }, order) => accounts.order(order)),
+  nodeRoute('transferred', Id, ({ accounts }, { id }) => accounts.transferred(id)),
+  nodeRoute('seal', closed({}), ({ accounts }) => accounts.seal()),
+  nodeRoute('entries', closed({ after }), ({ accounts }, body) =>
+    accounts.ledger.entries(body.after),
+  ),
+  nodeRoute('bills', closed({ daysAgo: after, after }), ({ accounts }, body) =>
     accounts.bills.page(body),
   ),
-  ofNode('disputes', closed({}), ({ accounts }) => accounts.disputes()),
-  ofNode('dispute', Id, ({ accounts }, { id }) => accounts.disputeFile(id)),
-  ofNode('promotion', PromotionSchema, (node, promotion) => node.promote(promotion)),
+  nodeRoute('disputes', closed({}), ({ accounts }) => accounts.disputes()),
+  nodeRoute('dispute', Id, ({ accounts }, { id }) => accounts.disputeFile(id)),
+  nodeRoute('promotion', PromotionSchema, (node, promotion) => node.promote(promotion)),
 
   post('/v1/nodes/:name/hold', closed({ forMs: Type.Integer({ minimum: 0, maximum: 60_000 }) }), {
     group: ({ operator }, { name, body }) => operator.hold(name, body.forMs),
@@ -432,7 +434,11 @@ export const ROUTES: readonly Route[] = [
 ];
 
 /** Calls a control route on a node in this process, without the socket. */
-export async function askHere<T>(node: SkeinNode, path: string, body?: object): Promise<Result<T>> {
+export async function callInProcess<T>(
+  node: SkeinNode,
+  path: string,
+  body?: object,
+): Promise<Result<T>> {
   const route = routeOf(body ? 'POST' : 'GET', path);
   invariant(route?.node, 'commands call only routes that a node serves');
   // The JSON round trip gives the handler the same body as the socket would.
@@ -441,12 +447,12 @@ export async function askHere<T>(node: SkeinNode, path: string, body?: object): 
   if (checked?.ok === false)
     return failure('ARGUMENT_INVALID', { argument: 'request', ...checked.mismatch });
   const signal = new AbortController().signal;
-  const call = { ...calledOn(route, path), body: sent, write: () => undefined, signal };
+  const call = { ...pathParameters(route, path), body: sent, write: () => undefined, signal };
   return route.node(node, call) as Promise<Result<T>>;
 }
 
 /** Returns a failure unless `name` is the node's ID or `self`. */
-function ownName({ id }: SkeinNode, name: string): Result<never> | undefined {
+function checkNodeName({ id }: SkeinNode, name: string): Result<never> | undefined {
   if (name === 'self' || name === id) return undefined;
   const expected = `${id}, the only node in this data directory`;
   return failure('ARGUMENT_INVALID', { argument: 'node', found: name.slice(0, 100), expected });
@@ -455,10 +461,10 @@ function ownName({ id }: SkeinNode, name: string): Result<never> | undefined {
 /** Returns the matching route, or undefined. */
 export function routeOf(
   method: string | undefined,
-  asked: string,
+  requestPath: string,
   isServed: (route: Route) => boolean = () => true,
 ): Route | undefined {
-  const parts = asked.split('/');
+  const parts = requestPath.split('/');
   const fits = (path: string): boolean => {
     const wanted = path.split('/');
     return (
@@ -470,7 +476,7 @@ export function routeOf(
 }
 
 /** Extracts the path parameter of a request. */
-export function calledOn(route: Route, path: string): Pick<Call, 'path' | 'name'> {
+export function pathParameters(route: Route, path: string): Pick<Call, 'path' | 'name'> {
   const at = route.path.split('/').findIndex((part) => part.startsWith(':'));
   return { path, name: decodeURIComponent(path.split('/')[at] ?? '') };
 }
@@ -479,8 +485,9 @@ export function calledOn(route: Route, path: string): Pick<Call, 'path' | 'name'
  * Returns whether a route's group handler only combines the nodes' responses, and so works without
  * a supervisor.
  */
-export const isOfNodes = ({ group }: Route): boolean => OF_NODES.has(group);
-const OF_NODES: ReadonlySet<unknown> = new Set([
+export const worksWithoutSupervisor = ({ group }: Route): boolean =>
+  UNSUPERVISED_HANDLERS.has(group);
+const UNSUPERVISED_HANDLERS: ReadonlySet<unknown> = new Set([
   activityOfGroup,
   actorsOfGroup,
   alertsOfGroup,
@@ -490,5 +497,5 @@ const OF_NODES: ReadonlySet<unknown> = new Set([
   nodeNamed,
   queryGroup,
   traceOfGroup,
-  whoeverHas,
+  owningNode,
 ]);

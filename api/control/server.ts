@@ -8,9 +8,9 @@ import type { GroupOperator } from '../../ops/index.ts';
 import type { SkeinNode } from '../../runtime/index.ts';
 import type { Call } from './group-queries.ts';
 import { GroupRuns } from './group-runs.ts';
-import { AnswersOut } from './pending-responses.ts';
+import { PendingResponses } from './pending-responses.ts';
 import { WORKING_DIR_HEADER } from './protocol.ts';
-import { calledOn, type Route, routeOf } from './routes.ts';
+import { pathParameters, type Route, routeOf } from './routes.ts';
 import {
   type ControlServer,
   listenForControl,
@@ -26,13 +26,13 @@ export const startControlServer = (
   dataDir: string,
   nextSupervisor?: NextSupervisor,
 ): Promise<Result<ControlServer>> => {
-  const answers = new AnswersOut();
-  node.onDrain(() => answers.allOut());
+  const pending = new PendingResponses();
+  node.onDrain(() => pending.allSent());
   const answer = (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const route = routeOf(request.method, pathOf(request), ({ node }) => node !== undefined);
     // A drain does not wait for followers, because they can get the remaining events from another
     // node.
-    if (route?.isLines && !route.path.endsWith('/follow')) answers.add(response);
+    if (route?.isLines && !route.path.endsWith('/follow')) pending.add(response);
     return serve(request, response, route, (call) => route?.node?.(node, call));
   };
   return listenForControl(dataDir, answer, nextSupervisor);
@@ -52,7 +52,7 @@ export function startGroupServer(
 }
 
 /** Shared, because `abort()` without a reason captures a stack trace each time. */
-const GONE = new Error('the client disconnected');
+const DISCONNECTED = new Error('the client disconnected');
 
 const pathOf = ({ url }: IncomingMessage): string => new URL(url ?? '/', 'http://skein').pathname;
 
@@ -76,9 +76,14 @@ async function serve(
   const body = await readChecked(request, route);
   if (!body.ok) return sendResult(response, body);
   const write = route.isLines ? startLines(response) : () => undefined;
-  const left = new AbortController();
-  response.once('close', () => left.abort(GONE));
-  const call = { ...calledOn(route, path), body: body.value, write, signal: left.signal };
+  const disconnect = new AbortController();
+  response.once('close', () => disconnect.abort(DISCONNECTED));
+  const call = {
+    ...pathParameters(route, path),
+    body: body.value,
+    write,
+    signal: disconnect.signal,
+  };
   const result = await withWorkingDir(workingDirOf(request), () => answer(call));
   if (!result) return;
   if (!route.isLines) return sendResult(response, result);

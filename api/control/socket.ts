@@ -49,7 +49,7 @@ export async function listenForControl(
   makeFolder(folder);
   const problem = await folderProblem(socket);
   if (problem) return problem;
-  if (await answers(path)) return failure('NODE_RUNNING', { dataDir, pid: 0 });
+  if (await isListening(path)) return failure('NODE_RUNNING', { dataDir, pid: 0 });
   await unlink(path).catch(() => undefined);
   const server = createServer((request, response) => {
     if (request.url === ALIVE_PATH) return sendValue(response, null);
@@ -72,7 +72,7 @@ export async function listenForControl(
   return success({ path, close: () => closeServer(server, upgraded) });
 }
 
-const answers = (path: string): Promise<boolean> =>
+const isListening = (path: string): Promise<boolean> =>
   new Promise((resolve) => {
     const socket = connect(path);
     socket.once('connect', () => {
@@ -93,9 +93,9 @@ const closeServer = (server: Server, upgraded: readonly ByteStream[]): Promise<v
 export async function readChecked(
   request: IncomingMessage,
   { method, check }: { readonly method: string; check(body: unknown): Checked<unknown> },
-  bound: BodyBound = BOUND,
+  limit: BodyLimit = DEFAULT_LIMIT,
 ): Promise<Result<unknown>> {
-  const body = method === 'GET' ? success(undefined) : await readBody(request, bound);
+  const body = method === 'GET' ? success(undefined) : await readBody(request, limit);
   if (!body.ok) return body;
   const checked = check(body.value);
   if (checked.ok) return success(checked.value);
@@ -105,12 +105,12 @@ export async function readChecked(
 }
 
 /** The size limit and the accounting for one request body. */
-export interface BodyBound {
+export interface BodyLimit {
   readonly mostBytes: number;
   /** Called for each chunk. Returning a failure stops the read. */
   readonly take: (bytes: number) => Failure | undefined;
 }
-const BOUND: BodyBound = { mostBytes: LIMITS.httpBodyBytes, take: () => undefined };
+const DEFAULT_LIMIT: BodyLimit = { mostBytes: LIMITS.httpBodyBytes, take: () => undefined };
 
 const tooLarge = (mostBytes: number): Failure =>
   failure('ARGUMENT_INVALID', {
@@ -121,17 +121,17 @@ const tooLarge = (mostBytes: number): Failure =>
 
 async function readBody(
   request: IncomingMessage,
-  { mostBytes, take }: BodyBound,
+  { mostBytes, take }: BodyLimit,
 ): Promise<Result<unknown>> {
   const chunks: Buffer[] = [];
   // A declared length over the limit is rejected at once. Only bytes that have arrived are counted
   // by `take`.
   if (Number(request.headers['content-length'] ?? 0) > mostBytes) return tooLarge(mostBytes);
-  let heardBytes = 0;
+  let receivedBytes = 0;
   for await (const chunk of request) {
     const { length } = chunk as Buffer;
-    heardBytes += length;
-    const refused = heardBytes > mostBytes ? tooLarge(mostBytes) : take(length);
+    receivedBytes += length;
+    const refused = receivedBytes > mostBytes ? tooLarge(mostBytes) : take(length);
     if (refused) return refused;
     chunks.push(chunk as Buffer);
   }

@@ -11,10 +11,10 @@ import type { NodeStatus } from '../../runtime/index.ts';
 import { type NodeFacts, partsOf } from '../../supervisor/index.ts';
 import { ControlClient } from './client.ts';
 import type { NodesOfGroup } from './group-queries.ts';
-import { calledOn, isOfNodes, routeOf } from './routes.ts';
+import { pathParameters, routeOf, worksWithoutSupervisor } from './routes.ts';
 
 /** Returns undefined if the request needs the supervisor, or is meant for a single node. */
-export async function answerTogether(
+export async function answerWithoutSupervisor(
   dataDir: string,
   method: string,
   path: string,
@@ -22,7 +22,7 @@ export async function answerTogether(
 ): Promise<Result<unknown> | undefined> {
   const route = routeOf(method, path);
   const isStatus = path === '/v1/status';
-  if (!isStatus && (!route || !isOfNodes(route))) return undefined;
+  if (!isStatus && (!route || !worksWithoutSupervisor(route))) return undefined;
   if (path.startsWith('/v1/nodes/self/')) return undefined;
   const nodes = await nodesIn(dataDir);
   if (isStatus) return success(statusOf(dataDir, nodes));
@@ -31,7 +31,7 @@ export async function answerTogether(
   };
   const signal = new AbortController().signal;
   return route?.group(group as never, {
-    ...calledOn(route, path),
+    ...pathParameters(route, path),
     body,
     write: () => undefined,
     signal,

@@ -4,13 +4,13 @@ export {
   faultProfiles,
   isBarred,
   liveNodes,
-  type ReadyExperiment,
-  readyExperiment,
+  type PreparedExperiment,
+  prepareExperiment,
 } from './prepare-experiment.ts';
 export {
-  carryOut,
   readReport,
   reportName,
   reportsIn,
+  runExperiment,
 } from './run-experiment.ts';
 export { stopFaults } from './stop-faults.ts';

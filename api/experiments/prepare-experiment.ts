@@ -27,7 +27,7 @@ import { FAULTS_BARRED_FILE, type NodeStatus, nodeDirsIn } from '../../runtime/i
 import { ControlClient } from '../control/client.ts';
 
 const SEED_MAX = 1_000_000;
-const LOOK_MS = 500;
+const POLL_MS = 500;
 
 /** A built-in fault profile. */
 export interface FaultProfile {
@@ -50,7 +50,7 @@ export function faultProfiles(): Promise<readonly FaultProfile[]> {
 }
 
 /** A request for an experiment. */
-export interface ExperimentWanted {
+export interface ExperimentRequest {
   /** A file, the name of a built-in profile, or the name of a single fault. */
   readonly profile: string;
   readonly seed?: number | undefined;
@@ -63,7 +63,7 @@ export interface ExperimentWanted {
 }
 
 /** A fault plan that has been checked against the running nodes, with its seed. */
-export interface ReadyExperiment {
+export interface PreparedExperiment {
   readonly plan: FaultPlan;
   readonly seed: number;
   readonly forMs: number;
@@ -77,42 +77,46 @@ export interface ReadyExperiment {
  * Loads and checks an experiment without starting it. `signal` stops the polling of process IDs.
  * Fails with FAULT_PLAN_INVALID, ARGUMENT_INVALID, NODE_UNREACHABLE or NODE_AWAY.
  */
-export async function readyExperiment(
+export async function prepareExperiment(
   dataDir: string,
   {
     profile,
     forMs,
     seed = Math.floor(realPorts.random.next() * SEED_MAX),
     ...of
-  }: ExperimentWanted,
+  }: ExperimentRequest,
   signal?: AbortSignal,
-): Promise<Result<ReadyExperiment>> {
+): Promise<Result<PreparedExperiment>> {
   const loaded = await loadProfile(profile, forMs);
   if (!loaded.ok) return loaded;
   const found = await liveNodes(dataDir, signal);
   if (!found.ok) return found;
   const { nodes, isGroup } = found.value;
-  const plan = aimed(loaded.value, nodes, of);
+  const plan = withTarget(loaded.value, nodes, of);
   if (!plan.ok) return plan;
-  const wrong = (pointer: string, what: string, expected: string) =>
+  const invalid = (pointer: string, what: string, expected: string) =>
     failure('FAULT_PLAN_INVALID', { file: profile, pointer, found: what, expected });
   const natsPid = () => natsPidOf(dataDir);
-  const impossible = whyImpossible(plan.value, { isGroup, hasNats: natsPid() !== undefined });
+  const impossible = unsupportedFault(plan.value, { isGroup, hasNats: natsPid() !== undefined });
   if (impossible !== undefined)
-    return wrong(
+    return invalid(
       '/faults',
       impossible,
       'faults that these nodes support (`skein sim` supports all faults)',
     );
   const schedule = liveSchedule({ plan: plan.value, seed, forMs }, nodes);
-  const missed = schedule.find(({ target }) => !isThere(target, nodes))?.target;
+  const missed = schedule.find(({ target }) => !targetExists(target, nodes))?.target;
   if (missed !== undefined) {
     const known = nodes.map(({ name }, at) => `${plannedId(at)} (${name})`).join(', ');
-    return wrong('/faults', `the target ${missed}`, `a running node or thread: ${known}`);
+    return invalid('/faults', `the target ${missed}`, `a running node or thread: ${known}`);
   }
   if (schedule.length === 0) {
     const none = `no fault in ${forMs / 1_000} s on ${nodes.length} nodes`;
-    return wrong('/faults', none, 'at least one fault; change the duration, the plan or the group');
+    return invalid(
+      '/faults',
+      none,
+      'at least one fault; change the duration, the plan or the group',
+    );
   }
   return success({ plan: plan.value, seed, forMs, nodes, natsPid, isBarred: isBarred(dataDir) });
 }
@@ -122,10 +126,10 @@ export const isBarred = (dataDir: string): boolean =>
   nodeDirsIn(dataDir).some((folder) => existsSync(join(folder, FAULTS_BARRED_FILE)));
 
 /** Applies the requested target and parameters to a single-fault plan. */
-function aimed(
+function withTarget(
   plan: FaultPlan,
   nodes: readonly LiveNode[],
-  { target, figures }: Pick<ExperimentWanted, 'target' | 'figures'>,
+  { target, figures }: Pick<ExperimentRequest, 'target' | 'figures'>,
 ): Result<FaultPlan> {
   if (target === undefined && figures === undefined) return success(plan);
   const [fault, ...more] = plan.faults ?? [];
@@ -176,14 +180,14 @@ function aimed(
 }
 
 /** Returns whether the target's nodes and thread exist. */
-function isThere(target: string, nodes: readonly LiveNode[]): boolean {
+function targetExists(target: string, nodes: readonly LiveNode[]): boolean {
   const [node = '', thread] = target.split('/');
   const ids = node.split('>').map((id) => nodes[Number(id.slice(2)) - 1]);
   if (target === 'cluster') return true;
   return ids.every((each) => each?.threads.includes((thread ?? MAIN_THREAD) as ThreadName));
 }
 
-function whyImpossible(
+function unsupportedFault(
   plan: FaultPlan,
   { isGroup, hasNats }: { readonly isGroup: boolean; readonly hasNats: boolean },
 ): string | undefined {
@@ -221,15 +225,15 @@ export async function liveNodes(
   const { value } = status;
   const all = 'nodes' in value ? value.nodes : [{ name: value.node, dataDir }];
   const pids = new Map<string, number | null>();
-  const look = async (): Promise<void> => {
+  const refreshPids = async (): Promise<void> => {
     const now = await statusNow();
     const running = now.ok ? now.value : undefined;
     if (running && 'nodes' in running)
       for (const { name, pid } of running.nodes) pids.set(name, pid);
     else if (running) pids.set(running.node, running.pid);
-    if (!signal?.aborted) realPorts.timers.after(LOOK_MS, () => void look());
+    if (!signal?.aborted) realPorts.timers.after(POLL_MS, () => void refreshPids());
   };
-  await look();
+  await refreshPids();
   const nodes: LiveNode[] = [];
   for (const { name, dataDir: own } of all) {
     const node = new ControlClient(own);
@@ -242,7 +246,7 @@ export async function liveNodes(
       id,
       threads: [MAIN_THREAD, ...threads.map((each) => each.name as ThreadName)],
       pid: () => pids.get(name) ?? undefined,
-      inject: (wish) => node.post('/v1/nodes/self/faults', wish),
+      inject: (request) => node.post('/v1/nodes/self/faults', request),
       reach: (others, timeoutMs) => node.post('/v1/nodes/self/reach', { nodes: others, timeoutMs }),
       hold: (forMs) => client.post(`/v1/nodes/${name}/hold`, { forMs }),
     });

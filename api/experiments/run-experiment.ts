@@ -29,7 +29,7 @@ import { makeFolder, realPorts } from '../../host/index.ts';
 import type { StandingAlert } from '../../runtime/index.ts';
 import { ControlClient, type ControlRun } from '../control/client.ts';
 
-import type { ExperimentWanted, ReadyExperiment } from './prepare-experiment.ts';
+import type { ExperimentRequest, PreparedExperiment } from './prepare-experiment.ts';
 
 const FIND_MS = 20_000;
 
@@ -43,12 +43,12 @@ export interface ExperimentLoad {
 }
 
 /** The inputs of `runExperiment`. */
-export interface ExperimentBegun {
+export interface ExperimentOptions {
   /** The name of the report folder. */
   readonly name: string;
   readonly dataDir: string;
-  readonly wanted: ExperimentWanted;
-  readonly ready: ReadyExperiment;
+  readonly wanted: ExperimentRequest;
+  readonly ready: PreparedExperiment;
   readonly load: ExperimentLoad;
   /** The load's command-line flags, for the commands that reproduce the experiment. */
   readonly typed?: string;
@@ -58,24 +58,24 @@ export interface ExperimentBegun {
   readonly tell: (what: string) => void;
 }
 
-const KEEP_MS = 1_000;
+const SAVE_INTERVAL_MS = 1_000;
 /** The pause between report writes is at least this multiple of the time that a write took. */
-const REST = 20;
+const SAVE_BACKOFF = 20;
 
 /**
  * Injects the faults and reverts them. The report is saved periodically, so it shows progress and
  * survives if this process is killed.
  */
-export async function carryOut(begun: ExperimentBegun): Promise<{
+export async function runExperiment(options: ExperimentOptions): Promise<{
   readonly report: ExperimentReport;
   /** The report folder. */
   readonly folder: Result<string>;
 }> {
-  const { name, dataDir, wanted, ready, typed, load, by, stop, tell } = begun;
-  const { nodes, natsPid, ...wish } = ready;
+  const { name, dataDir, wanted, ready, typed, load, by, stop, tell } = options;
+  const { nodes, natsPid, ...prepared } = ready;
   const { clock, timers } = realPorts;
   const experiment = new Experiment(
-    { ...wish, rate: load.rate },
+    { ...prepared, rate: load.rate },
     {
       ...realPorts,
       nodes,
@@ -88,27 +88,27 @@ export async function carryOut(begun: ExperimentBegun): Promise<{
       alerts: () => alertsOn(dataDir, nodes),
     },
   );
-  const again = commandsAgain(wanted, ready, typed);
-  const keep = (report: ExperimentReport) =>
-    keepReport(dataDir, { name, report, plan: ready.plan }, again);
+  const reproduce = reproduceCommands(wanted, ready, typed);
+  const save = (report: ExperimentReport) =>
+    saveReport(dataDir, { name, report, plan: ready.plan }, reproduce);
   // A corrupt older report must not block the experiment.
-  await forgetUnstarted(dataDir).catch(() => undefined);
+  await deleteUnstarted(dataDir).catch(() => undefined);
   const ended = experiment.run();
-  let isOver = false;
-  const keepOn = async (): Promise<void> => {
-    while (!isOver) {
+  let isDone = false;
+  const saveUntilDone = async (): Promise<void> => {
+    while (!isDone) {
       const sinceMs = clock.monotonicMs();
-      await keep(experiment.soFar());
+      await save(experiment.soFar());
       const tookMs = clock.monotonicMs() - sinceMs;
-      await within(timers, Math.max(KEEP_MS, REST * tookMs), ended);
+      await within(timers, Math.max(SAVE_INTERVAL_MS, SAVE_BACKOFF * tookMs), ended);
     }
   };
-  const kept = keepOn();
+  const saving = saveUntilDone();
   const report = await ended.finally(() => {
-    isOver = true;
+    isDone = true;
   });
-  await kept;
-  return { report, folder: await keep(report) };
+  await saving;
+  return { report, folder: await save(report) };
 }
 
 /**
@@ -141,7 +141,7 @@ async function alertsOn(dataDir: string, nodes: readonly LiveNode[]): Promise<re
   const client = new ControlClient(dataDir, () => undefined);
   const found = await client.get<readonly StandingAlert[]>('/v1/alerts');
   const named = (text: string): string =>
-    nodes.reduce((said, { id, name }) => said.replaceAll(id, name), text);
+    nodes.reduce((result, { id, name }) => result.replaceAll(id, name), text);
   return found.ok ? found.value.map(({ summary }) => named(summary)) : [];
 }
 
@@ -170,17 +170,17 @@ export function reportName(profile: string, startedAtMs: number): string {
 }
 
 /** What is stored for an experiment. */
-export interface KeptExperiment {
+export interface StoredExperiment {
   readonly name: string;
   readonly report: ExperimentReport;
   readonly plan: FaultPlan;
 }
 
 /** Builds the commands that reproduce an experiment. `typed` holds the load's flags. */
-const commandsAgain =
+const reproduceCommands =
   (
-    { profile, target, figures }: ExperimentWanted,
-    { seed, forMs, nodes }: ReadyExperiment,
+    { profile, target, figures }: ExperimentRequest,
+    { seed, forMs, nodes }: PreparedExperiment,
     typed = '',
   ) =>
   (planFile: string): readonly string[] => {
@@ -195,10 +195,10 @@ const commandsAgain =
 /**
  * Saves a report in the data directory and returns its folder. Only the newest 20 reports are kept.
  */
-export async function keepReport(
+export async function saveReport(
   dataDir: string,
-  { name, report, plan }: KeptExperiment,
-  again: ReturnType<typeof commandsAgain>,
+  { name, report, plan }: StoredExperiment,
+  reproduce: ReturnType<typeof reproduceCommands>,
 ): Promise<Result<string>> {
   const all = join(dataDir, FOLDER);
   const folder = join(all, name);
@@ -207,7 +207,7 @@ export async function keepReport(
     await writeFile(join(folder, 'report.svg'), chartOf(report));
     const planFile = join(folder, 'plan.yaml');
     await writeFile(planFile, stringify(plan));
-    await writeFile(join(folder, 'report.md'), markdownOf(report, again(planFile)));
+    await writeFile(join(folder, 'report.md'), markdownOf(report, reproduce(planFile)));
     // The report is replaced atomically, because the disk may be full right now.
     await writeFile(join(folder, 'report.new'), `${JSON.stringify(report)}\n`);
     await rename(join(folder, 'report.new'), join(folder, 'report.json'));
@@ -220,7 +220,7 @@ export async function keepReport(
 }
 
 /** Deletes the reports of experiments that never started. */
-async function forgetUnstarted(dataDir: string): Promise<void> {
+async function deleteUnstarted(dataDir: string): Promise<void> {
   for (const name of reportsIn(dataDir))
     if (readReport(dataDir, name).verdict === 'not started')
       await rm(join(dataDir, FOLDER, name), { recursive: true, force: true });
@@ -234,14 +234,14 @@ export const reportsIn = (dataDir: string): readonly string[] => {
 };
 
 /** A running experiment saves its report more often than this. */
-const SILENT_MS = 10_000;
+const ABANDONED_MS = 10_000;
 
 /** Reads a report, which may be incomplete. An abandoned experiment is returned as stopped. */
 export function readReport(dataDir: string, name: string): ExperimentReport {
   const file = join(dataDir, FOLDER, name, 'report.json');
   const report = JSON.parse(readFileSync(file, 'utf8')) as ExperimentReport;
-  const isAlone = realPorts.clock.wallMs() - statSync(file).mtimeMs > SILENT_MS;
-  if (report.verdict !== 'under way' || !isAlone) return report;
+  const isAbandoned = realPorts.clock.wallMs() - statSync(file).mtimeMs > ABANDONED_MS;
+  if (report.verdict !== 'under way' || !isAbandoned) return report;
   const reason = 'the process that ran the experiment has exited; its faults expired within 5 s';
   return { ...report, verdict: 'stopped', reasons: [reason] };
 }

@@ -10,7 +10,7 @@ import { ControlClient } from '../control/client.ts';
 
 import { natsPidOf } from './prepare-experiment.ts';
 
-const ANSWER_MS = 5_000;
+const RESPONSE_TIMEOUT_MS = 5_000;
 
 /** The result of stopping faults on one node. */
 export interface FaultsEnded {
@@ -31,7 +31,7 @@ export async function stopFaults(
   const [own = dataDir, ...nodes] = nodeDirsIn(dataDir);
   const folders = nodes.length > 0 ? nodes : [own];
   // A frozen process could not receive the request.
-  if (!isLifted) await letAllGoOn(dataDir);
+  if (!isLifted) await resumeFrozenProcesses(dataDir);
   return Promise.all(
     folders.map(async (folder) => {
       const file = join(folder, FAULTS_BARRED_FILE);
@@ -40,19 +40,19 @@ export async function stopFaults(
         return { folder, state: 'accepts faults again', isSilent: false };
       }
       const barred = await writeFile(file, by, { mode: 0o600 }).catch(reasonOf);
-      const state = await endThere(folder, by);
+      const state = await stopFaultsOn(folder, by);
       // An empty file also disables fault injection.
       const isSure = barred === undefined || existsSync(file);
       return {
         folder,
-        isSilent: state === SILENT,
+        isSilent: state === UNRESPONSIVE,
         state: isSure ? state : `${state}, but may accept new faults: ${barred}`,
       };
     }),
   );
 }
 
-async function letAllGoOn(dataDir: string): Promise<void> {
+async function resumeFrozenProcesses(dataDir: string): Promise<void> {
   const client = new ControlClient(dataDir, () => undefined);
   const status = await client.get<Partial<GroupStatus>>('/v1/status');
   const group = (status.ok && status.value.nodes) || [];
@@ -60,17 +60,19 @@ async function letAllGoOn(dataDir: string): Promise<void> {
   for (const pid of pids) if (pid) signalProcess(pid, 'SIGCONT');
 }
 
-const SILENT = 'is not responding; its faults expire within 5 s';
+const UNRESPONSIVE = 'is not responding; its faults expire within 5 s';
 
-async function endThere(folder: string, by: string): Promise<string> {
+async function stopFaultsOn(folder: string, by: string): Promise<string> {
   const client = new ControlClient(folder);
-  const wish = { by, faults: NO_FAULTS };
+  const request = { by, faults: NO_FAULTS };
   const answer = await within(
     realPorts.timers,
-    ANSWER_MS,
-    client.post('/v1/nodes/self/faults', wish),
+    RESPONSE_TIMEOUT_MS,
+    client.post('/v1/nodes/self/faults', request),
   );
-  if (answer === 'late') return SILENT;
+  if (answer === 'late') return UNRESPONSIVE;
   if (!answer.ok && answer.error.code === 'NODE_UNREACHABLE') return 'is not running';
-  return !answer.ok && answer.error.code === 'FAULTS_BARRED' ? 'has no active faults' : SILENT;
+  return !answer.ok && answer.error.code === 'FAULTS_BARRED'
+    ? 'has no active faults'
+    : UNRESPONSIVE;
 }

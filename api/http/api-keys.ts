@@ -22,7 +22,7 @@ export const API_KEYS_FILE = 'api-keys.json';
 const KEYS_MAX = 10_000;
 const SECRET_BYTES = 32;
 /** The file is checked for changes at most this often, not on every request. */
-const LOOK_AGAIN_MS = 50;
+const RECHECK_MS = 50;
 
 /**
  * The roles of API keys. Each includes those before it: a reader reads, a runner starts and
@@ -59,9 +59,9 @@ export class ApiKeys {
   readonly #file: string;
   readonly #ports: Pick<Ports, 'clock' | 'random'>;
   #read: { readonly stamp: string; readonly keys: readonly ApiKey[] } | undefined;
-  #lookedMs = Number.NEGATIVE_INFINITY;
+  #checkedMs = Number.NEGATIVE_INFINITY;
   readonly #onBroken: (error: SkeinError) => void;
-  #toldOf = '';
+  #lastReported = '';
 
   /** `onBroken` is called when the file becomes unreadable. The last valid keys stay in effect. */
   constructor(
@@ -78,8 +78,8 @@ export class ApiKeys {
   list(): Result<readonly ApiKey[]> {
     const file = this.#file;
     const nowMs = this.#ports.clock.monotonicMs();
-    if (this.#read && nowMs - this.#lookedMs < LOOK_AGAIN_MS) return success(this.#read.keys);
-    this.#lookedMs = nowMs;
+    if (this.#read && nowMs - this.#checkedMs < RECHECK_MS) return success(this.#read.keys);
+    this.#checkedMs = nowMs;
     try {
       const stamp = fileStamp(file);
       if (stamp === undefined) return success([]);
@@ -98,15 +98,15 @@ export class ApiKeys {
    * Returns the new key, which cannot be retrieved later. Fails with ARGUMENT_INVALID,
    * FILE_UNWRITABLE, or as `list` does.
    */
-  create(wish: Pick<ApiKey, 'name' | 'tenant' | 'role' | 'expiresAtMs'>): Result<string> {
+  create(options: Pick<ApiKey, 'name' | 'tenant' | 'role' | 'expiresAtMs'>): Result<string> {
     const before = this.#listNow();
     if (!before.ok) return before;
     const { clock, random } = this.#ports;
     const hex = (bytes: number) => Buffer.from(random.bytes(bytes)).toString('hex');
     const id = hex(4);
     const key = `skein_${id}_${hex(SECRET_BYTES)}`;
-    const made = { id, ...wish, hash: hash('sha256', key), createdAtMs: clock.wallMs() };
-    const checked = check({ keys: [...before.value, made] });
+    const created = { id, ...options, hash: hash('sha256', key), createdAtMs: clock.wallMs() };
+    const checked = check({ keys: [...before.value, created] });
     if (!checked.ok) {
       const { pointer = '', found, expected } = checked.mismatch;
       const argument = pointer.split('/').at(-1) || 'keys';
@@ -135,25 +135,25 @@ export class ApiKeys {
   callerOf(key: string): Caller | undefined {
     const [, id] = /^skein_([0-9a-f]{8})_[0-9a-f]{64}$/.exec(key) ?? [];
     const keys = id === undefined ? success([]) : this.list();
-    if (!keys.ok && keys.error.message !== this.#toldOf) this.#onBroken(keys.error);
-    this.#toldOf = keys.ok ? '' : keys.error.message;
+    if (!keys.ok && keys.error.message !== this.#lastReported) this.#onBroken(keys.error);
+    this.#lastReported = keys.ok ? '' : keys.error.message;
     const known = keys.ok ? keys.value : (this.#read?.keys ?? []);
     const found = known.find((each) => each.id === id);
     if (!found) return undefined;
     const isSame = timingSafeEqual(hash('sha256', key, 'buffer'), Buffer.from(found.hash, 'hex'));
-    const isOver = found.expiresAtMs !== null && found.expiresAtMs <= this.#ports.clock.wallMs();
-    if (!isSame || isOver) return undefined;
+    const isExpired = found.expiresAtMs !== null && found.expiresAtMs <= this.#ports.clock.wallMs();
+    if (!isSame || isExpired) return undefined;
     return { id: found.id, name: found.name, role: found.role, tenant: found.tenant as TenantId };
   }
 
   /** Bypasses the cache, because another process may have just changed the file. */
   #listNow(): Result<readonly ApiKey[]> {
-    this.#lookedMs = Number.NEGATIVE_INFINITY;
+    this.#checkedMs = Number.NEGATIVE_INFINITY;
     return this.list();
   }
 
   #write(keys: readonly ApiKey[]): Result<void> {
-    this.#lookedMs = Number.NEGATIVE_INFINITY;
+    this.#checkedMs = Number.NEGATIVE_INFINITY;
     try {
       makeFolder(join(this.#file, '..'));
       writeFileDurably(this.#file, `${JSON.stringify({ keys }, null, 2)}\n`);

@@ -10,7 +10,7 @@ import type { ControlClient } from '../control/client.ts';
 import type { ApiKeys, Caller } from './api-keys.ts';
 
 /** The server settings that authentication depends on. */
-export interface Entrance {
+export interface AuthSettings {
   readonly keys: Pick<ApiKeys, 'callerOf'>;
   readonly host: string;
   readonly names?: readonly string[];
@@ -20,13 +20,13 @@ export interface Entrance {
 export const LOOPBACK: ReadonlySet<string> = new Set(['127.0.0.1', 'localhost', '::1']);
 
 /** Rejects an unknown `Host` or `Origin`, which prevents DNS rebinding and cross-site requests. */
-export function strangerIn(
+export function checkHostAndOrigin(
   { host = '', origin }: IncomingMessage['headers'],
-  { host: own, names = [], tls }: Entrance,
+  { host: own, names = [], tls }: AuthSettings,
 ): SkeinError | undefined {
   const known = (name: string | undefined): boolean =>
     name !== undefined &&
-    (LOOPBACK.has(name) || name === own || names.includes(name) || isCertified(tls, name));
+    (LOOPBACK.has(name) || name === own || names.includes(name) || isInCertificate(tls, name));
   const nameIn = (url: string) => URL.parse(url)?.hostname.replace(/^\[|\]$/g, '');
   if (!known(nameIn(`http://${host}`)))
     return failure('STRANGER_REFUSED', { header: 'Host', found: host.slice(0, 100) }).error;
@@ -36,16 +36,16 @@ export function strangerIn(
 }
 
 /** The names in the server's certificate are accepted too. */
-function isCertified(tls: Entrance['tls'], name: string): boolean {
+function isInCertificate(tls: AuthSettings['tls'], name: string): boolean {
   if (!tls) return false;
   const certificate = new X509Certificate(tls.cert);
   return (isIP(name) ? certificate.checkIP(name) : certificate.checkHost(name)) !== undefined;
 }
 
 /** Authenticates a request by its bearer token. Fails with API_KEY_REFUSED. */
-export function callerIn(
+export function authenticate(
   { authorization = '' }: IncomingMessage['headers'],
-  { keys }: Entrance,
+  { keys }: AuthSettings,
 ): Result<Caller> {
   const [, key] = /^Bearer +(\S+)$/i.exec(authorization) ?? [];
   const caller = key === undefined ? undefined : keys.callerOf(key);

@@ -11,8 +11,8 @@ import type {
   NodeStatus,
   StandingAlert,
 } from '../../runtime/index.ts';
-import type { NodeLook } from '../control/group-queries.ts';
-import { type Asked, type Operation, operation } from './operation.ts';
+import type { NodeSnapshot } from '../control/group-queries.ts';
+import { type ApiRequest, type Operation, operation } from './operation.ts';
 import { nameOf, withNodeNames } from './tenant-runs.ts';
 
 const text = Type.String();
@@ -21,7 +21,7 @@ const count = Type.Integer({ minimum: 0 });
 const time = Type.String({ format: 'date-time' });
 const reason = Type.String({ minLength: 1, maxLength: 200, examples: ['a key has leaked'] });
 const DRAIN_MS = 60_000;
-const RECEIPT_MS = 5_000;
+const ACK_TIMEOUT_MS = 5_000;
 
 const NodeSchema = Type.Object(
   {
@@ -43,15 +43,15 @@ const NodeSchema = Type.Object(
 /** The status of one node. */
 export type NodeView = Static<typeof NodeSchema>;
 
-async function nodesOf({ node }: Pick<Asked, 'node'>): Promise<Result<NodeView[]>> {
+async function nodesOf({ node }: Pick<ApiRequest, 'node'>): Promise<Result<NodeView[]>> {
   // Activity is fetched first: it waits for a frozen node, and by then the group's status is more
   // accurate.
-  const looks = await node.get<readonly NodeLook[]>('/v1/activity');
+  const snapshots = await node.get<readonly NodeSnapshot[]>('/v1/activity');
   const status = await node.get<GroupStatus | NodeStatus>('/v1/status');
   if (!status.ok) return status;
-  const told = status.value;
+  const current = status.value;
   const activityOf = (name: string) =>
-    (looks.ok ? looks.value : []).find((look) => look.name === name)?.activity;
+    (snapshots.ok ? snapshots.value : []).find((snapshot) => snapshot.name === name)?.activity;
   const viewOf = (name: string, more: Pick<NodeView, 'node' | 'state' | 'why' | 'restarts'>) => {
     const activity = activityOf(name);
     const { activeRuns = null, waitingCalls = null, residentBytes, faults = [] } = activity ?? {};
@@ -59,16 +59,16 @@ async function nodesOf({ node }: Pick<Asked, 'node'>): Promise<Result<NodeView[]
     const isReady = more.state === 'ready' && more.why.length === 0;
     return { name, ...more, isReady, activeRuns, waitingCalls, memoryMiB, faults: [...faults] };
   };
-  if (!('nodes' in told)) {
-    const { node: id, work, readiness, supervision } = told;
+  if (!('nodes' in current)) {
+    const { node: id, work, readiness, supervision } = current;
     const why = [...readiness.reasons];
     const restarts = supervision?.totalRestarts ?? 0;
     return success([viewOf(id, { node: id, state: work, why, restarts })]);
   }
   return success(
-    told.nodes.map(({ name, node: id, state, error, restarts, facts }) => {
-      const isSilent = state === 'ready' && looks.ok && !activityOf(name);
-      const troubles = isSilent
+    current.nodes.map(({ name, node: id, state, error, restarts, facts }) => {
+      const isUnresponsive = state === 'ready' && snapshots.ok && !activityOf(name);
+      const troubles = isUnresponsive
         ? ['the node is not responding']
         : state === 'ready'
           ? facts?.troubles
@@ -83,20 +83,20 @@ async function nodesOf({ node }: Pick<Asked, 'node'>): Promise<Result<NodeView[]
   );
 }
 
-const steered = (wish: 'drain' | 'resume', summary: string): Operation =>
-  operation(`${wish}Node`, {
+const nodeAction = (action: 'drain' | 'resume', summary: string): Operation =>
+  operation(`${action}Node`, {
     method: 'POST',
-    path: `/v1/nodes/{id}/${wish}`,
+    path: `/v1/nodes/{id}/${action}`,
     role: 'operator',
     status: 200,
     summary,
     body: Type.Object({}, closed),
     answer: Type.Object({ done: Type.Boolean() }, closed),
-    does: async ({ node, name, permit }) => {
+    handle: async ({ node, name, permit }) => {
       const permitted = await permit(name);
       if (!permitted.ok) return permitted;
-      const order = wish === 'drain' ? { timeoutMs: DRAIN_MS } : {};
-      const done = await node.post(`/v1/nodes/${encodeURIComponent(name)}/${wish}`, order);
+      const order = action === 'drain' ? { timeoutMs: DRAIN_MS } : {};
+      const done = await node.post(`/v1/nodes/${encodeURIComponent(name)}/${action}`, order);
       return done.ok ? success({ done: true }) : done;
     },
   });
@@ -134,7 +134,7 @@ interface GroupHalts {
 /**
  * These operations need the operator role, except `listHalts`, because halts affect every caller.
  */
-export const CLUSTER: readonly Operation[] = [
+export const CLUSTER_OPERATIONS: readonly Operation[] = [
   operation('listNodes', {
     method: 'GET',
     path: '/v1/nodes',
@@ -142,16 +142,16 @@ export const CLUSTER: readonly Operation[] = [
     status: 200,
     summary: 'Lists the nodes with their activity and readiness.',
     answer: Type.Object({ nodes: Type.Array(NodeSchema) }, closed),
-    does: async (asked) => {
-      const nodes = await nodesOf(asked);
+    handle: async (request) => {
+      const nodes = await nodesOf(request);
       return nodes.ok ? success({ nodes: nodes.value }) : nodes;
     },
   }),
-  steered(
+  nodeAction(
     'drain',
     'Drains a node: it accepts no new work. Responds when its current work has finished.',
   ),
-  steered('resume', 'Lets a drained node accept work again.'),
+  nodeAction('resume', 'Lets a drained node accept work again.'),
   operation('listAlerts', {
     method: 'GET',
     path: '/v1/alerts',
@@ -159,7 +159,7 @@ export const CLUSTER: readonly Operation[] = [
     status: 200,
     summary: 'Lists the active alerts, each with a suggested first step.',
     answer: Type.Object({ alerts: Type.Array(AlertSchema) }, closed),
-    does: async ({ node }) => {
+    handle: async ({ node }) => {
       const found = await node.get<readonly StandingAlert[]>('/v1/alerts');
       if (!found.ok) return found;
       // Several nodes may raise the same alert. The earliest one is kept.
@@ -190,19 +190,19 @@ export const CLUSTER: readonly Operation[] = [
       },
       closed,
     ),
-    does: async ({ node, caller }) => {
+    handle: async ({ node, caller }) => {
       const found = await node.get<HaltStatus | GroupHalts>('/v1/halts');
       if (!found.ok) return found;
       const of =
         'nodes' in found.value ? found.value.nodes.map(({ halts }) => halts) : [found.value];
-      const standing = of
+      const active = of
         .flatMap((status) => status?.standing ?? [])
         // Only operators see the halts of other tenants.
         .filter(
           ({ scope }) =>
             caller.role === 'operator' || scope.kind !== 'tenant' || scope.name === caller.tenant,
         );
-      const halts = standing.map(({ id, scope, reason: why, by, atMs }) => ({
+      const halts = active.map(({ id, scope, reason: why, by, atMs }) => ({
         id,
         reason: why,
         by,
@@ -223,7 +223,7 @@ export const CLUSTER: readonly Operation[] = [
     summary: 'Halts everything, one skill or one tenant on all nodes until the order is released.',
     body: Type.Object({ scope: SCOPE, name: Type.Optional(text), reason }, closed),
     answer: OrderedSchema,
-    does: async ({ node, caller, permit, body: { scope: kind, name, reason: why } }) => {
+    handle: async ({ node, caller, permit, body: { scope: kind, name, reason: why } }) => {
       if ((kind === 'all') !== (name === undefined)) {
         const found = name === undefined ? 'no name' : 'a name';
         const expected = 'a name for scope skill or tenant, and no name for scope all';
@@ -237,7 +237,7 @@ export const CLUSTER: readonly Operation[] = [
         reach: 'cluster',
         reason: why,
         by: nameOf(caller),
-        timeoutMs: RECEIPT_MS,
+        timeoutMs: ACK_TIMEOUT_MS,
       });
       return halted.ok ? success(orderedOf(halted.value)) : halted;
     },
@@ -250,12 +250,12 @@ export const CLUSTER: readonly Operation[] = [
     summary: 'Releases one halt order, or `all`. Halted work resumes.',
     body: Type.Object({ reason }, closed),
     answer: Type.Object({ released: Type.Array(OrderedSchema) }, closed),
-    does: async ({ node, caller, name, permit, body: { reason: why } }) => {
+    handle: async ({ node, caller, name, permit, body: { reason: why } }) => {
       const permitted = await permit(name);
       if (!permitted.ok) return permitted;
       const path = `/v1/halts/${encodeURIComponent(name)}/release`;
-      const said = { reason: why, by: nameOf(caller), timeoutMs: RECEIPT_MS };
-      const released = await node.post<HaltReleased>(path, said);
+      const details = { reason: why, by: nameOf(caller), timeoutMs: ACK_TIMEOUT_MS };
+      const released = await node.post<HaltReleased>(path, details);
       return released.ok ? success({ released: released.value.released.map(orderedOf) }) : released;
     },
   }),

@@ -67,32 +67,32 @@ export class EventStreams {
       }
       response.write(text);
     };
-    const hear = (line?: string): void => {
+    const receive = (line?: string): void => {
       if (line !== undefined && !response.writableNeedDrain) write(line);
       wake();
     };
-    followed.readers.add(hear);
-    let isLeft = false;
+    followed.readers.add(receive);
+    let isClosed = false;
     const leave = (): void => {
-      isLeft = true;
+      isClosed = true;
       wake();
     };
     response.once('close', leave);
-    let hasStuck = false;
+    let wasBlocked = false;
     response.on('drain', () => {
-      hasStuck = false;
+      wasBlocked = false;
       wake();
     });
     const heartbeat = (): void => {
       if (!isAuthorized()) return leave();
       // A client that has read nothing since the last heartbeat is disconnected.
-      if (response.writableNeedDrain && hasStuck) return void response.destroy();
-      hasStuck = response.writableNeedDrain;
-      if (!hasStuck) write(': still here\n\n');
+      if (response.writableNeedDrain && wasBlocked) return void response.destroy();
+      wasBlocked = response.writableNeedDrain;
+      if (!wasBlocked) write(': still here\n\n');
       beat = this.#timers.after(HEARTBEAT_MS, heartbeat);
     };
     let beat = this.#timers.after(HEARTBEAT_MS, heartbeat);
-    for (let next = lastEventId; !isLeft; ) {
+    for (let next = lastEventId; !isClosed; ) {
       const event = response.writableNeedDrain ? undefined : followed.events[next];
       if (event !== undefined) {
         write(event);
@@ -104,8 +104,8 @@ export class EventStreams {
         });
     }
     beat.cancel();
-    followed.readers.delete(hear);
-    if (followed.readers.size === 0) this.#leave(name, followed);
+    followed.readers.delete(receive);
+    if (followed.readers.size === 0) this.#unfollow(name, followed);
     // Status 204 tells an EventSource to stop reconnecting.
     if (!response.headersSent) response.writeHead(followed.isOver === false ? 503 : 204);
     response.end();
@@ -118,26 +118,26 @@ export class EventStreams {
       connection: new AbortController(),
     };
     const { events, readers, connection } = followed;
-    const hear = (event: RunEvent): void => {
-      const seen = eventOf(event);
-      if (!seen) return;
-      const text = `event: ${event.type}\ndata: ${JSON.stringify(seen)}\n\n`;
-      const isKept = !isTransient(event);
-      if (isKept) events.push(`id: ${events.length + 1}\n${text}`);
-      for (const tell of readers) tell(isKept ? undefined : text);
+    const receive = (event: RunEvent): void => {
+      const view = eventOf(event);
+      if (!view) return;
+      const text = `event: ${event.type}\ndata: ${JSON.stringify(view)}\n\n`;
+      const isDurable = !isTransient(event);
+      if (isDurable) events.push(`id: ${events.length + 1}\n${text}`);
+      for (const notify of readers) notify(isDurable ? undefined : text);
     };
     this.#followed.set(name, followed);
-    void this.#node.follow(run, hear, connection.signal).then(({ ok }) => {
+    void this.#node.follow(run, receive, connection.signal).then(({ ok }) => {
       followed.isOver = ok;
       // The run may be retried, so later subscribers must not reuse the events of a run that was
       // open.
-      if (name === run || !ok) this.#leave(name, followed);
-      for (const tell of readers) tell();
+      if (name === run || !ok) this.#unfollow(name, followed);
+      for (const notify of readers) notify();
     });
     return followed;
   }
 
-  #leave(name: string, followed: Followed): void {
+  #unfollow(name: string, followed: Followed): void {
     followed.connection.abort();
     if (this.#followed.get(name) === followed) this.#followed.delete(name);
   }

@@ -17,7 +17,7 @@ interface Schema {
 
 const ID = '0123456789abcdef';
 const HASH = ID.repeat(4);
-const SAID: Readonly<Record<string, unknown>> = {
+const EXAMPLES: Readonly<Record<string, unknown>> = {
   plan: 'orders',
   step: 'greet',
   skill: 'hello',
@@ -63,28 +63,34 @@ const SAID: Readonly<Record<string, unknown>> = {
 };
 
 /** Nullable fields that are null in a successful response. */
-const NOTHING: ReadonlySet<string> = new Set(['code', 'error', 'deniedBy', 'reason', 'next']);
+const NULL_ON_SUCCESS: ReadonlySet<string> = new Set([
+  'code',
+  'error',
+  'deniedBy',
+  'reason',
+  'next',
+]);
 
 /** `name` is the name of the field that the schema describes. */
 export function exampleOf(schema: unknown, name = ''): unknown {
   const { type, anyOf, properties, required = [], items, minimum = 0, ...rest } = schema as Schema;
   if (rest.examples) return rest.examples[0];
   if ('const' in rest) return rest.const;
-  if (rest.enum) return rest.enum.includes(SAID[name]) ? SAID[name] : rest.enum[0];
-  if (anyOf?.some((each) => each.type === 'null') && NOTHING.has(name)) return null;
+  if (rest.enum) return rest.enum.includes(EXAMPLES[name]) ? EXAMPLES[name] : rest.enum[0];
+  if (anyOf?.some((each) => each.type === 'null') && NULL_ON_SUCCESS.has(name)) return null;
   if (anyOf) return exampleOf(anyOf[0], name);
   if (properties) {
-    const told = Object.entries(properties).filter(
+    const fields = Object.entries(properties).filter(
       ([field, each]) => required.includes(field) || each.examples,
     );
-    return Object.fromEntries(told.map(([field, each]) => [field, exampleOf(each, field)]));
+    return Object.fromEntries(fields.map(([field, each]) => [field, exampleOf(each, field)]));
   }
   if (items) return [exampleOf(items, name)];
   if (rest.format === 'date-time') return '2027-01-31T12:00:00.000Z';
-  const said = SAID[name];
-  if (type === 'string') return typeof said === 'string' ? said : name;
+  const example = EXAMPLES[name];
+  if (type === 'string') return typeof example === 'string' ? example : name;
   if (type === 'integer' || type === 'number')
-    return typeof said === 'number' ? said : Math.max(minimum, 1);
+    return typeof example === 'number' ? example : Math.max(minimum, 1);
   if (type === 'boolean') return true;
   return type === 'null' ? null : {};
 }

@@ -7,7 +7,7 @@ import Type, { type Static } from 'typebox';
 import type { ExperimentReport } from '../../chaos/index.ts';
 import { closed, failure, type Json, type Result, sleep, success } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
-import { type Asked, type Operation, operation } from './operation.ts';
+import { type ApiRequest, type Operation, operation } from './operation.ts';
 import { nameOf, skillsOf, targetFor } from './tenant-runs.ts';
 
 const text = Type.String();
@@ -18,8 +18,8 @@ const operator = { role: 'operator', status: 200 } as const;
 const FOR_MS = 30_000;
 const RATE = 5;
 const GREETING = { skill: 'hello', input: { name: 'you' } } as const;
-const LOOK_AGAIN_MS = 20;
-const BEGIN_MS = 5_000;
+const POLL_MS = 20;
+const START_TIMEOUT_MS = 5_000;
 const DONE = Type.Object({ done: Type.Boolean() }, closed);
 
 /** The chaos engine is large, and most servers never use it. */
@@ -28,7 +28,7 @@ const load = async () => ({
   ...(await import('../../chaos/index.ts')),
 });
 
-const Wanted = Type.Object(
+const ExperimentRequestSchema = Type.Object(
   {
     plan: Type.String({
       minLength: 1,
@@ -63,9 +63,9 @@ const Wanted = Type.Object(
   },
   closed,
 );
-const Begin = Type.Object(
+const StartSchema = Type.Object(
   {
-    ...Wanted.properties,
+    ...ExperimentRequestSchema.properties,
     skill: Type.Optional(
       Type.String({ maxLength: 200, description: 'The skill that runs as load.' }),
     ),
@@ -171,10 +171,10 @@ const ExperimentSchema = Type.Object(
 export type ExperimentView = Static<typeof ExperimentSchema>;
 
 /** The experiment that this process is running, by data directory. */
-const underWay = new Map<string, { readonly id: string; readonly stop: AbortController }>();
+const running = new Map<string, { readonly id: string; readonly stop: AbortController }>();
 
 /** Caches the summaries of finished experiments, whose reports are large and never change. */
-let kept: ReadonlyMap<string, ExperimentSummaryView> = new Map();
+let summaries: ReadonlyMap<string, ExperimentSummaryView> = new Map();
 
 const rounded = (value: number | null): number | null =>
   value === null ? null : Math.round(value * 10) / 10;
@@ -236,8 +236,8 @@ async function viewOf(
   };
 }
 
-type Wish = Static<typeof Wanted>;
-const wantedOf = ({ plan: profile, seed, forMs = FOR_MS, target, figures }: Wish) => ({
+type ExperimentBody = Static<typeof ExperimentRequestSchema>;
+const requestOf = ({ plan: profile, seed, forMs = FOR_MS, target, figures }: ExperimentBody) => ({
   profile,
   seed,
   forMs,
@@ -245,24 +245,24 @@ const wantedOf = ({ plan: profile, seed, forMs = FOR_MS, target, figures }: Wish
   figures: figures && Object.entries(figures).map(([name, value]) => `${name}=${value}`),
 });
 
-async function checked(asked: Pick<Asked<unknown, Wish>, 'dataDir' | 'body'>) {
-  const { readyExperiment } = await load();
-  return readyExperiment(asked.dataDir, wantedOf(asked.body), AbortSignal.abort());
+async function checked(request: Pick<ApiRequest<unknown, ExperimentBody>, 'dataDir' | 'body'>) {
+  const { prepareExperiment } = await load();
+  return prepareExperiment(request.dataDir, requestOf(request.body), AbortSignal.abort());
 }
 
 /**
  * Resolves once the experiment has started. Fails with FAULTS_UNDER_WAY, POLICY_DENIED, or as
  * `prepareExperiment` does.
  */
-async function begin(
-  asked: Asked<unknown, Static<typeof Begin>>,
+async function startExperiment(
+  request: ApiRequest<unknown, Static<typeof StartSchema>>,
 ): Promise<Result<{ readonly id: string }>> {
-  const { dataDir, caller, body, permit } = asked;
-  const { readyExperiment, carryOut, reportName, reportsIn, isBarred } = await load();
+  const { dataDir, caller, body, permit } = request;
+  const { prepareExperiment, runExperiment, reportName, reportsIn, isBarred } = await load();
   const busy = () => failure('FAULTS_UNDER_WAY', { by: 'started through this server' });
-  if (underWay.has(dataDir)) return busy();
+  if (running.has(dataDir)) return busy();
   const { skill = GREETING.skill, input = body.skill ? undefined : GREETING.input } = body;
-  const skills = await skillsOf(asked);
+  const skills = await skillsOf(request);
   if (!skills.ok) return skills;
   const name = skill.replace(/@.*/, '');
   if (!skills.value.some((each) => each.name === name))
@@ -270,25 +270,25 @@ async function begin(
   if (isBarred(dataDir)) return failure('FAULTS_BARRED', { by: 'an operator' });
   const stop = new AbortController();
   const ended = new AbortController();
-  const ready = await readyExperiment(dataDir, wantedOf(body), ended.signal);
+  const ready = await prepareExperiment(dataDir, requestOf(body), ended.signal);
   if (!ready.ok) {
     ended.abort();
     return ready;
   }
-  const target = targetFor({ ...asked, body: { skill } });
+  const target = targetFor({ ...request, body: { skill } });
   const permitted = target.ok ? await permit(body.plan) : target;
-  if (!permitted.ok || !target.ok || underWay.has(dataDir)) {
+  if (!permitted.ok || !target.ok || running.has(dataDir)) {
     ended.abort();
     return permitted.ok ? busy() : permitted;
   }
   const labels = { experiment: body.plan };
   const run = { target: target.value, input: input as Json, tenant: caller.tenant, labels };
   const id = reportName(body.plan, realPorts.clock.wallMs());
-  underWay.set(dataDir, { id, stop });
-  const done = carryOut({
+  running.set(dataDir, { id, stop });
+  const done = runExperiment({
     name: id,
     dataDir,
-    wanted: wantedOf(body),
+    wanted: requestOf(body),
     ready: ready.value,
     load: { run, rate: body.rate ?? RATE, expected: body.expected as Json },
     by: nameOf(caller),
@@ -296,20 +296,20 @@ async function begin(
     tell: () => undefined,
   });
   const end = (): void => {
-    underWay.delete(dataDir);
+    running.delete(dataDir);
     ended.abort();
   };
   done.then(end, end);
   const { clock, timers } = realPorts;
   // Waits for the first report, so that the client's next request finds the experiment.
   for (const sinceMs = clock.monotonicMs(); !reportsIn(dataDir).includes(id); ) {
-    if (clock.monotonicMs() - sinceMs > BEGIN_MS) break;
-    await sleep(timers, LOOK_AGAIN_MS);
+    if (clock.monotonicMs() - sinceMs > START_TIMEOUT_MS) break;
+    await sleep(timers, POLL_MS);
   }
   return success({ id });
 }
 
-const switched = (id: 'stopFaults' | 'allowFaults', summary: string): Operation =>
+const faultSwitch = (id: 'stopFaults' | 'allowFaults', summary: string): Operation =>
   operation(id, {
     method: 'POST',
     path: `/v1/faults/${id === 'stopFaults' ? 'stop' : 'allow'}`,
@@ -317,20 +317,20 @@ const switched = (id: 'stopFaults' | 'allowFaults', summary: string): Operation 
     ...operator,
     body: Type.Object({}, closed),
     answer: Type.Object({ silent: Type.Array(text) }, closed),
-    does: async ({ dataDir, caller, permit }) => {
+    handle: async ({ dataDir, caller, permit }) => {
       const isLifted = id === 'allowFaults';
       const permitted = await permit();
       // Faults are stopped even if the nodes are too broken to evaluate the policy.
       if (!permitted.ok && (isLifted || permitted.error.code === 'POLICY_DENIED')) return permitted;
-      underWay.get(dataDir)?.stop.abort(caller.name);
+      running.get(dataDir)?.stop.abort(caller.name);
       const { stopFaults } = await load();
-      const told = await stopFaults(dataDir, { by: nameOf(caller), isLifted });
-      return success({ silent: told.flatMap((each) => (each.isSilent ? each.state : [])) });
+      const results = await stopFaults(dataDir, { by: nameOf(caller), isLifted });
+      return success({ silent: results.flatMap((each) => (each.isSilent ? each.state : [])) });
     },
   });
 
 /** All of these need the operator role. */
-export const EXPERIMENTS: readonly Operation[] = [
+export const EXPERIMENT_OPERATIONS: readonly Operation[] = [
   operation('listFaultPlans', {
     method: 'GET',
     path: '/v1/fault-plans',
@@ -344,7 +344,7 @@ export const EXPERIMENTS: readonly Operation[] = [
       },
       closed,
     ),
-    does: async () => {
+    handle: async () => {
       const { faultProfiles, FAULTS } = await load();
       const plans = (await faultProfiles()).filter(({ isLive }) => isLive);
       const faults = Object.values(FAULTS).filter(
@@ -364,12 +364,12 @@ export const EXPERIMENTS: readonly Operation[] = [
     method: 'POST',
     path: '/v1/experiments/check',
     ...operator,
-    body: Wanted,
+    body: ExperimentRequestSchema,
     summary: 'Previews the faults and targets of an experiment without injecting anything.',
     answer: CheckSchema,
-    isQuestion: true,
-    does: async (asked) => {
-      const ready = await checked(asked);
+    isReadOnly: true,
+    handle: async (request) => {
+      const ready = await checked(request);
       if (!ready.ok) return ready;
       const { liveSchedule, targetIn, attributesOf, plannedId } = await load();
       const { plan, seed, forMs, nodes, isBarred } = ready.value;
@@ -395,10 +395,10 @@ export const EXPERIMENTS: readonly Operation[] = [
     path: '/v1/experiments',
     role: 'operator',
     status: 201,
-    body: Begin,
+    body: StartSchema,
     summary: "Starts an experiment: injects a plan's faults under load, then reverts them.",
     answer: Type.Object({ id: text }, closed),
-    does: begin,
+    handle: startExperiment,
   }),
   operation('listExperiments', {
     method: 'GET',
@@ -412,15 +412,15 @@ export const EXPERIMENTS: readonly Operation[] = [
       },
       closed,
     ),
-    does: async ({ dataDir }) => {
+    handle: async ({ dataDir }) => {
       const { reportsIn, readReport, isBarred } = await load();
       const known = new Map(
         reportsIn(dataDir).map((id) => [
           id,
-          kept.get(id) ?? summaryOf(id, readReport(dataDir, id)),
+          summaries.get(id) ?? summaryOf(id, readReport(dataDir, id)),
         ]),
       );
-      kept = new Map([...known].filter(([, { verdict }]) => verdict !== 'under way'));
+      summaries = new Map([...known].filter(([, { verdict }]) => verdict !== 'under way'));
       return success({ experiments: [...known.values()], isBarred: isBarred(dataDir) });
     },
   }),
@@ -430,10 +430,10 @@ export const EXPERIMENTS: readonly Operation[] = [
     ...operator,
     summary: 'Returns the report of an experiment.',
     answer: ExperimentSchema,
-    does: async ({ dataDir, name }) => {
+    handle: async ({ dataDir, name }) => {
       const { reportsIn, readReport } = await load();
       const known = reportsIn(dataDir);
-      const isOwn = underWay.get(dataDir)?.id === name;
+      const isOwn = running.get(dataDir)?.id === name;
       if (known.includes(name))
         return success(await viewOf(name, readReport(dataDir, name), isOwn));
       const expected =
@@ -450,14 +450,17 @@ export const EXPERIMENTS: readonly Operation[] = [
     summary: 'Ends an experiment early: reverts its faults and writes its report.',
     body: Type.Object({}, closed),
     answer: DONE,
-    does: async ({ dataDir, name, permit, caller }) => {
+    handle: async ({ dataDir, name, permit, caller }) => {
       const permitted = await permit(name);
       if (!permitted.ok && permitted.error.code === 'POLICY_DENIED') return permitted;
-      const current = underWay.get(dataDir);
+      const current = running.get(dataDir);
       if (current?.id === name) current.stop.abort(caller.name);
       return success({ done: current?.id === name });
     },
   }),
-  switched('stopFaults', 'Stops all faults on all nodes immediately and disables fault injection.'),
-  switched('allowFaults', 'Enables fault injection again.'),
+  faultSwitch(
+    'stopFaults',
+    'Stops all faults on all nodes immediately and disables fault injection.',
+  ),
+  faultSwitch('allowFaults', 'Enables fault injection again.'),
 ];

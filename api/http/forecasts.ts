@@ -73,9 +73,9 @@ export type ForecastView = Static<typeof ForecastSchema>;
 const pair = (given: readonly [number, number] | null | undefined) =>
   given ? ([given[0], given[1]] as [number, number]) : null;
 
-export const forecastOf = (plan: Plan, told: Forecast): ForecastView => ({
+export const forecastOf = (plan: Plan, forecast: Forecast): ForecastView => ({
   plan,
-  steps: told.steps.map(({ step, skill, needs, calls, elapsedMs, asks }) => ({
+  steps: forecast.steps.map(({ step, skill, needs, calls, elapsedMs, asks }) => ({
     step,
     skill,
     needs: [...needs],
@@ -83,13 +83,15 @@ export const forecastOf = (plan: Plan, told: Forecast): ForecastView => ({
     elapsedMs: pair(elapsedMs),
     asks: asks.map(({ call, verdict, why }) => ({ call, verdict, why: [...why] })),
   })),
-  runs: told.runs,
-  elapsedMs: pair(told.expected.wallMs),
-  tokens: pair(told.expected.tokens),
-  cost: pair(told.expected.cost),
+  runs: forecast.runs,
+  elapsedMs: pair(forecast.expected.wallMs),
+  tokens: pair(forecast.expected.tokens),
+  cost: pair(forecast.expected.cost),
   problems: [
-    ...told.risks.map(({ step, reference }) => `${step} reads ${reference}, which may be missing`),
-    ...told.short.map(
+    ...forecast.risks.map(
+      ({ step, reference }) => `${step} reads ${reference}, which may be missing`,
+    ),
+    ...forecast.short.map(
       ({ figure, most, isCertain }) =>
         `the budget of ${most} ${figure} ${isCertain ? 'is' : 'may be'} too small`,
     ),

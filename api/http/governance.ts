@@ -5,7 +5,7 @@ import { closed, failure, type Json, type Result, success } from '../../contract
 import { type Explanation, passWithoutPeople } from '../../runtime/index.ts';
 import type { ApprovalView, Vote } from '../../sandbox/index.ts';
 import { type AuditEntry, decisionIn } from '../../sandbox/index.ts';
-import { type Asked, type Operation, operation } from './operation.ts';
+import { type ApiRequest, type Operation, operation } from './operation.ts';
 import { refuseFile } from './tenant-runs.ts';
 
 const text = Type.String();
@@ -67,7 +67,7 @@ const approvalOf = (view: ApprovalView): ApprovalOfCaller => ({
 });
 
 /** Fails with APPROVAL_NOT_FOUND, also if the approval belongs to another tenant. */
-async function ownApproval({ node, caller, name }: Asked): Promise<Result<ApprovalView>> {
+async function ownApproval({ node, caller, name }: ApiRequest): Promise<Result<ApprovalView>> {
   const found = await node.get<ApprovalView>(`/v1/approvals/${encodeURIComponent(name)}`);
   const isOwn = !found.ok || found.value.request.principal.tenant === caller.tenant;
   return isOwn ? found : failure('APPROVAL_NOT_FOUND', { approval: name.slice(0, 100) });
@@ -182,7 +182,7 @@ const Message = Type.Object(
   closed,
 );
 
-export const GOVERNANCE: readonly Operation[] = [
+export const GOVERNANCE_OPERATIONS: readonly Operation[] = [
   operation('listApprovals', {
     method: 'GET',
     path: '/v1/approvals',
@@ -190,7 +190,7 @@ export const GOVERNANCE: readonly Operation[] = [
     status: 200,
     summary: 'Lists approval requests, newest first.',
     answer: Type.Object({ approvals: Type.Array(ApprovalSchema) }, closed),
-    does: async ({ node, caller: { tenant } }) => {
+    handle: async ({ node, caller: { tenant } }) => {
       const path = `/v1/tenants/${encodeURIComponent(tenant)}/approvals`;
       const found = await node.get<readonly ApprovalView[]>(path);
       return found.ok ? success({ approvals: found.value.map(approvalOf) }) : found;
@@ -203,8 +203,8 @@ export const GOVERNANCE: readonly Operation[] = [
     status: 200,
     summary: 'Returns one approval request.',
     answer: ApprovalSchema,
-    does: async (asked) => {
-      const found = await ownApproval(asked);
+    handle: async (request) => {
+      const found = await ownApproval(request);
       return found.ok ? success(approvalOf(found.value)) : found;
     },
   }),
@@ -216,13 +216,13 @@ export const GOVERNANCE: readonly Operation[] = [
     summary: "Approves or denies exactly this action, with an approver's signature.",
     body: VoteSchema,
     answer: ApprovalSchema,
-    does: async (asked) => {
-      const found = await ownApproval(asked);
+    handle: async (request) => {
+      const found = await ownApproval(request);
       if (!found.ok) return found;
-      const vote = { approval: found.value.approval, ...asked.body };
-      const permitted = await asked.permit(vote.approval);
+      const vote = { approval: found.value.approval, ...request.body };
+      const permitted = await request.permit(vote.approval);
       if (!permitted.ok) return permitted;
-      const voted = await asked.node.post<ApprovalView>('/v1/approvals', vote);
+      const voted = await request.node.post<ApprovalView>('/v1/approvals', vote);
       return voted.ok ? success(approvalOf(voted.value)) : voted;
     },
   }),
@@ -241,9 +241,9 @@ export const GOVERNANCE: readonly Operation[] = [
       closed,
     ),
     answer: ExplanationSchema,
-    isQuestion: true,
+    isReadOnly: true,
     isCostly: true,
-    does: async ({ node, caller: { tenant }, body: { args = [], ...call } }) => {
+    handle: async ({ node, caller: { tenant }, body: { args = [], ...call } }) => {
       const wrong = refuseFile(call.skill);
       if (wrong) return wrong;
       const query = { kind: 'explain', ...call, args, tenant };
@@ -259,7 +259,7 @@ export const GOVERNANCE: readonly Operation[] = [
     summary: 'Explains a policy decision. Its ID comes from an error or the audit log.',
     answer: ExplanationSchema,
     isCostly: true,
-    does: async ({ node, caller, name: decision }) => {
+    handle: async ({ node, caller, name: decision }) => {
       const found = await node.post<Explanation>('/v1/queries', { kind: 'explain', decision });
       if (!found.ok) return found;
       return found.value.request.principal.tenant === caller.tenant
@@ -277,7 +277,7 @@ export const GOVERNANCE: readonly Operation[] = [
       'Lists audit log records: denials, changes made by skills, and changes made through this API.',
     isCostly: true,
     answer: Type.Object({ records: Type.Array(AuditSchema) }, closed),
-    does: async ({ node, caller: { tenant }, query: { since, until, denied, ...filter } }) => {
+    handle: async ({ node, caller: { tenant }, query: { since, until, denied, ...filter } }) => {
       const at = (given: string | undefined) => (given ? { ms: Date.parse(given) } : undefined);
       const [from, to] = [at(since), at(until)];
       const found = await node.post<readonly AuditEntry[]>('/v1/queries', {
@@ -301,9 +301,9 @@ export const GOVERNANCE: readonly Operation[] = [
       { actors: Type.Array(Type.Object({ skill: text, key: text }, closed)) },
       closed,
     ),
-    does: async ({ node, caller }) => {
-      type Awake = { readonly skill: string; readonly key: string; readonly tenant: string };
-      const found = await node.get<readonly Awake[]>('/v1/actors');
+    handle: async ({ node, caller }) => {
+      type ActiveActor = { readonly skill: string; readonly key: string; readonly tenant: string };
+      const found = await node.get<readonly ActiveActor[]>('/v1/actors');
       if (!found.ok) return found;
       const own = found.value.filter(({ tenant }) => tenant === caller.tenant);
       return success({ actors: own.map(({ skill, key }) => ({ skill, key })) });
@@ -317,9 +317,9 @@ export const GOVERNANCE: readonly Operation[] = [
     body: Message,
     summary: 'Sends a message to a skill actor on any node and returns its reply.',
     answer: Type.Object({ reply: Type.Unknown() }, closed),
-    does: async ({ node, caller: { tenant }, quotas, name: skill, body, permit }) => {
-      const busy = quotas.pace(tenant);
-      if (busy) return busy;
+    handle: async ({ node, caller: { tenant }, quotas, name: skill, body, permit }) => {
+      const limited = quotas.checkRate(tenant);
+      if (limited) return limited;
       const permitted = await permit(`${skill}/${body.key}`.slice(0, 600));
       if (!permitted.ok) return permitted;
       const reply = await node.post('/v1/actors', { skill, tenant, ...body });

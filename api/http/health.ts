@@ -21,14 +21,14 @@ const latest = new WeakMap<ControlClient, Promise<Health>>();
 export async function healthOf(node: ControlClient): Promise<Health> {
   if (!(await node.isAnswering(true))) return { ready: false };
   const { timers } = realPorts;
-  const asked =
+  const pending =
     latest.get(node) ??
     node.get<GroupStatus | NodeStatus>('/v1/status').then((status) => {
       timers.after(STATUS_MS, () => latest.delete(node));
       return status.ok ? judge(status.value) : { ready: true };
     });
-  latest.set(node, asked);
-  const health = await within(timers, STATUS_MS, asked);
+  latest.set(node, pending);
+  const health = await within(timers, STATUS_MS, pending);
   return health === 'late' ? { ready: true } : health;
 }
 

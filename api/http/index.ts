@@ -2,9 +2,9 @@
 export { API_KEYS_FILE, type ApiKey, ApiKeys, ROLES } from './api-keys.ts';
 export { permit } from './auth.ts';
 export type { HttpContext, HttpExtension, PublicExchange, RawExchange } from './extension.ts';
-export { refuseMany } from './limits.ts';
+export { refuseTooComplex } from './limits.ts';
 export {
-  type Asked,
+  type ApiRequest,
   EventData,
   INPUT_BYTES,
   type Operation,
@@ -14,4 +14,4 @@ export {
 export { operationsWith } from './operations.ts';
 export { detailOf, eventOf, viewOf } from './run-views.ts';
 export { type HttpServer, type HttpTls, startHttpServer } from './server.ts';
-export { beginRun, nameOf, ownRun, runIdFor, runToEnd, skillsOf } from './tenant-runs.ts';
+export { nameOf, runIdFor, runToEnd, skillsOf, startRun, tenantRun } from './tenant-runs.ts';

@@ -1,7 +1,7 @@
 /** Limits on concurrent requests and on the size of their bodies. */
 import type { ServerResponse } from 'node:http';
 import { type Failure, failure } from '../../contracts/index.ts';
-import type { BodyBound } from '../control/socket.ts';
+import type { BodyLimit } from '../control/socket.ts';
 import type { Caller } from './api-keys.ts';
 
 /** Open requests per tenant, including event streams and long polls. */
@@ -10,7 +10,7 @@ const REQUESTS_MAX = 1_000;
 const BODIES_BYTES = 128 * 1024 * 1024;
 
 /** Stops one tenant from taking all capacity, and all tenants together from taking all memory. */
-export class Crowd {
+export class RequestLimits {
   readonly #open = new Map<string, number>();
   /** Body bytes of open requests, by tenant. */
   readonly #bytes = new Map<string, number>();
@@ -26,9 +26,9 @@ export class Crowd {
       });
     this.#open.set(tenant, open + 1);
     response.once('close', () => {
-      const left = (this.#open.get(tenant) ?? 1) - 1;
-      if (left === 0) this.#open.delete(tenant);
-      else this.#open.set(tenant, left);
+      const remaining = (this.#open.get(tenant) ?? 1) - 1;
+      if (remaining === 0) this.#open.delete(tenant);
+      else this.#open.set(tenant, remaining);
     });
     return undefined;
   }
@@ -37,11 +37,11 @@ export class Crowd {
    * Returns the limit for one body. It fails with OVERLOADED when all open bodies, or this
    * tenant's, are too large together.
    */
-  bound(
+  bodyLimit(
     { tenant }: Pick<Caller, 'tenant'>,
     response: ServerResponse,
     mostBytes: number,
-  ): BodyBound {
+  ): BodyLimit {
     let taken = 0;
     const add = (bytes: number): void => {
       taken += bytes;
@@ -69,7 +69,7 @@ const VALUES_MAX = 200_000;
 const DEPTH_MAX = 200;
 
 /** Fails with ARGUMENT_INVALID if a body has too many values or is nested too deeply. */
-export function refuseMany(body: unknown): Failure | undefined {
+export function refuseTooComplex(body: unknown): Failure | undefined {
   const refused = (found: string, expected: string) =>
     failure('ARGUMENT_INVALID', { argument: 'body', found, expected });
   // The walk is breadth-first, so it does not recurse itself.

@@ -8,8 +8,8 @@ import type { DeadLetter } from '../../kernel/index.ts';
 import type { GroupStatus } from '../../ops/index.ts';
 import type { NodeStatus } from '../../runtime/index.ts';
 import { ControlClient } from '../control/client.ts';
-import type { NodeLook } from '../control/group-queries.ts';
-import { type Asked, type Operation, operation } from './operation.ts';
+import type { NodeSnapshot } from '../control/group-queries.ts';
+import { type ApiRequest, type Operation, operation } from './operation.ts';
 import { withNodeNames } from './tenant-runs.ts';
 
 const text = Type.String();
@@ -100,10 +100,10 @@ const NodeDetailSchema = object({
 /** The internal state of one node. */
 export type NodeDetailView = Static<typeof NodeDetailSchema>;
 
-const LETTERS_MAX = 100;
+const DEAD_LETTERS_MAX = 100;
 
 /** Finds a node by its name in the group or by its ID. Fails with ARGUMENT_INVALID. */
-async function clientOf({ node, name, dataDir }: Asked): Promise<Result<ControlClient>> {
+async function clientOf({ node, name, dataDir }: ApiRequest): Promise<Result<ControlClient>> {
   const status = await node.get<GroupStatus | NodeStatus>('/v1/status');
   if (!status.ok) return status;
   const { value } = status;
@@ -116,12 +116,12 @@ async function clientOf({ node, name, dataDir }: Asked): Promise<Result<ControlC
 
 function threadsOf(
   { threads, supervision, sandboxes }: NodeStatus,
-  look: NodeLook['activity'],
+  snapshot: NodeSnapshot['activity'],
 ): NodeDetailView['threads'] {
   const own = threads.map(({ name }) => name).filter((name) => name !== MAIN_THREAD);
   const names = [MAIN_THREAD, ...own.sort()];
   return names.map((name) => {
-    const now = look?.threads.find(({ thread }) => thread === name);
+    const now = snapshot?.threads.find(({ thread }) => thread === name);
     const level = sandboxes.find(({ thread }) => thread === name)?.level;
     const calls = now?.calls ?? [];
     const restarts = supervision?.children.find((child) => child.name === name)?.restarts ?? 0;
@@ -166,7 +166,7 @@ function linksOf({ node, cluster }: NodeStatus): NodeDetailView['links'] {
     });
 }
 
-const letterOf = (letter: DeadLetter): NodeDetailView['deadLetters'][number] => ({
+const deadLetterOf = (letter: DeadLetter): NodeDetailView['deadLetters'][number] => ({
   id: letter.id,
   to: letter.to,
   from: letter.from ?? null,
@@ -177,7 +177,7 @@ const letterOf = (letter: DeadLetter): NodeDetailView['deadLetters'][number] => 
 });
 
 /** All of these need the operator role. */
-export const NODES: readonly Operation[] = [
+export const NODE_OPERATIONS: readonly Operation[] = [
   operation('getNode', {
     method: 'GET',
     path: '/v1/nodes/{id}',
@@ -186,15 +186,15 @@ export const NODES: readonly Operation[] = [
     summary:
       'Returns the internal state of a node: threads, calls, mailboxes, links and dead letters.',
     answer: NodeDetailSchema,
-    does: async (asked) => {
+    handle: async (asked) => {
       const found = await clientOf(asked);
       if (!found.ok) return found;
       const client = found.value;
       const status = await client.get<NodeStatus>('/v1/status');
       if (!status.ok) return status;
-      const looks = await client.get<readonly NodeLook[]>('/v1/activity');
+      const snapshots = await client.get<readonly NodeSnapshot[]>('/v1/activity');
       const letters = await client.get<readonly DeadLetter[]>('/v1/dead-letters');
-      const activity = looks.ok ? (looks.value[0]?.activity ?? null) : null;
+      const activity = snapshots.ok ? (snapshots.value[0]?.activity ?? null) : null;
       const {
         node,
         uptimeMs: upMs,
@@ -204,7 +204,7 @@ export const NODES: readonly Operation[] = [
         quarantined,
         cluster,
       } = status.value;
-      const seen = await withNodeNames(asked.node, {
+      const detail = await withNodeNames(asked.node, {
         name: node,
         upMs,
         skills,
@@ -232,9 +232,12 @@ export const NODES: readonly Operation[] = [
           what,
           count: times,
         })),
-        deadLetters: (letters.ok ? letters.value : []).slice(-LETTERS_MAX).reverse().map(letterOf),
+        deadLetters: (letters.ok ? letters.value : [])
+          .slice(-DEAD_LETTERS_MAX)
+          .reverse()
+          .map(deadLetterOf),
       });
-      return success({ ...seen, node });
+      return success({ ...detail, node });
     },
   }),
   operation('resendDeadLetter', {
@@ -249,7 +252,7 @@ export const NODES: readonly Operation[] = [
     answer: object({
       sent: Type.Boolean({ description: 'False if the dead letter is no longer stored.' }),
     }),
-    does: async ({ node, name, permit, body }) => {
+    handle: async ({ node, name, permit, body }) => {
       const permitted = await permit(name);
       if (!permitted.ok) return permitted;
       return node.post(`/v1/nodes/${encodeURIComponent(name)}/resend`, body);

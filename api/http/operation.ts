@@ -19,7 +19,7 @@ export interface Session {
 }
 
 /** A validated request. */
-export interface Asked<Query = unknown, Body = unknown> extends Session {
+export interface ApiRequest<Query = unknown, Body = unknown> extends Session {
   /** The value of `{id}` in the path. */
   readonly name: string;
   readonly query: Query;
@@ -45,7 +45,7 @@ export interface Operation {
   readonly query?: TObject;
   readonly body?: TSchema;
   /** The body limit. Defaults to 64 KiB. */
-  readonly mostBytes?: number;
+  readonly maxBodyBytes?: number;
   readonly status: 200 | 201 | 202;
   /** The response schema, or null for the event stream of a run. */
   readonly answer: TSchema | null;
@@ -54,8 +54,8 @@ export interface Operation {
   /** The operation is expensive for the node, so each tenant runs one such operation at a time. */
   readonly isCostly?: true;
   /** Marks a POST that changes nothing and so needs no policy check. */
-  readonly isQuestion?: true;
-  readonly does: (request: Asked<never, never>) => Promise<Result<unknown>>;
+  readonly isReadOnly?: true;
+  readonly handle: (request: ApiRequest<never, never>) => Promise<Result<unknown>>;
 }
 
 /** A handler's result that is sent as server-sent events, one for each string. */
@@ -73,6 +73,6 @@ export const operation = <Q extends TObject, B extends TSchema>(
   definition: Omit<Operation, 'id' | 'does' | 'query' | 'body'> & {
     readonly query?: Q;
     readonly body?: B;
-    readonly does: (request: Asked<Static<Q>, Static<B>>) => Promise<Result<unknown>>;
+    readonly handle: (request: ApiRequest<Static<Q>, Static<B>>) => Promise<Result<unknown>>;
   },
-): Operation => ({ id, ...definition, does: definition.does as Operation['does'] });
+): Operation => ({ id, ...definition, handle: definition.handle as Operation['handle'] });

@@ -17,22 +17,22 @@ import { PlanSchema } from '../../contracts/schemas.ts';
 import { realPorts } from '../../host/index.ts';
 import { type Forked, type RunReport, type RunSummary, readPlan } from '../../runs/index.ts';
 import type { Forecast, RegistryReport } from '../../runtime/index.ts';
-import { CLUSTER } from './cluster.ts';
-import { EXPERIMENTS } from './experiments.ts';
+import { CLUSTER_OPERATIONS } from './cluster.ts';
+import { EXPERIMENT_OPERATIONS } from './experiments.ts';
 import type { HttpExtension } from './extension.ts';
 import { ForecastSchema, forecastOf, PlanTextSchema } from './forecasts.ts';
-import { GOVERNANCE } from './governance.ts';
-import { NODES } from './nodes.ts';
-import { type Asked, INPUT_BYTES, type Operation, operation } from './operation.ts';
-import { RUN_DETAILS } from './run-details.ts';
+import { GOVERNANCE_OPERATIONS } from './governance.ts';
+import { NODE_OPERATIONS } from './nodes.ts';
+import { type ApiRequest, INPUT_BYTES, type Operation, operation } from './operation.ts';
+import { RUN_DETAIL_OPERATIONS } from './run-details.ts';
 import { RunSchema, RunSummarySchema, type RunView, summaryOf, viewOf } from './run-views.ts';
-import { beginRun, nameOf, overIn, ownRun, skillsOf, targetFor } from './tenant-runs.ts';
+import { nameOf, skillsOf, startRun, targetFor, tenantRun, waitForRun } from './tenant-runs.ts';
 
 const SIGNAL_BYTES = 1024 * 1024;
-const LOOK_AGAIN_MS = 20;
-const LOOKS_MAX = 50;
+const POLL_MS = 20;
+const POLLS_MAX = 50;
 
-const given = Type.Unknown({ description: 'Any JSON.' });
+const anyJson = Type.Unknown({ description: 'Any JSON.' });
 
 const CreateRun = Type.Object(
   {
@@ -148,11 +148,11 @@ const SkillSchema = Type.Object(
   closed,
 );
 
-const seen = async (
-  asked: Pick<Asked, 'node' | 'caller'>,
+const runView = async (
+  asked: Pick<ApiRequest, 'node' | 'caller'>,
   run: string,
 ): Promise<Result<RunView>> => {
-  const found = await ownRun(asked, run);
+  const found = await tenantRun(asked, run);
   return found.ok ? success(viewOf(found.value)) : found;
 };
 
@@ -169,55 +169,59 @@ function refuseSkills(
 }
 
 /** The states that a run is in until an action takes effect. */
-const BEFORE: Readonly<Record<string, readonly string[]>> = {
+const STATES_BEFORE: Readonly<Record<string, readonly string[]>> = {
   resume: ['paused'],
   retry: ['failed'],
   pause: ['running', 'waiting'],
 };
 
 /** Returns the run once an action has taken effect, or after a short timeout. */
-async function settled(asked: Asked, run: string, wish: string): Promise<Result<RunView>> {
-  for (let looks = 0; ; looks++) {
-    const now = await seen(asked, run);
-    const isHeard = !now.ok || !BEFORE[wish]?.includes(now.value.state);
-    if (isHeard || looks === LOOKS_MAX) return now;
-    await sleep(realPorts.timers, LOOK_AGAIN_MS);
+async function afterAction(
+  asked: ApiRequest,
+  run: string,
+  action: string,
+): Promise<Result<RunView>> {
+  for (let polls = 0; ; polls++) {
+    const now = await runView(asked, run);
+    const hasChanged = !now.ok || !STATES_BEFORE[action]?.includes(now.value.state);
+    if (hasChanged || polls === POLLS_MAX) return now;
+    await sleep(realPorts.timers, POLL_MS);
   }
 }
 
 /** Defines an action on an existing run. The response is the run's state afterwards. */
-const steering = <B extends TSchema>(
-  wish: string,
+const runAction = <B extends TSchema>(
+  action: string,
   summary: string,
   body: B,
   orderOf: (body: Static<B>) => object = () => ({}),
 ): Operation =>
-  operation(`${wish}Run`, {
+  operation(`${action}Run`, {
     method: 'POST',
-    path: `/v1/runs/{id}/${wish}`,
+    path: `/v1/runs/{id}/${action}`,
     summary,
     role: 'runner',
     status: 200,
     body,
     answer: RunSchema,
-    mostBytes: SIGNAL_BYTES,
-    does: async (asked) => {
+    maxBodyBytes: SIGNAL_BYTES,
+    handle: async (asked) => {
       const { caller, node, name } = asked;
-      const found = await ownRun(asked, name);
+      const found = await tenantRun(asked, name);
       if (!found.ok) return found;
       const { runId } = found.value.run;
       const permitted = await asked.permit(runId);
       if (!permitted.ok) return permitted;
-      const order = wish === 'resume' ? {} : { by: nameOf(caller), ...orderOf(asked.body) };
-      const post = () => node.post<unknown>(`/v1/runs/${runId}/${wish}`, order);
+      const order = action === 'resume' ? {} : { by: nameOf(caller), ...orderOf(asked.body) };
+      const post = () => node.post<unknown>(`/v1/runs/${runId}/${action}`, order);
       // A retry starts work again, so the tenant's current quotas apply.
-      const done = await (wish === 'retry'
+      const done = await (action === 'retry'
         ? asked.quotas.admit(
             { tenant: caller.tenant, node },
             async ({ skills }) => refuseSkills(found.value, skills) ?? post(),
           )
         : post());
-      return done.ok ? settled(asked, runId, wish) : done;
+      return done.ok ? afterAction(asked, runId, action) : done;
     },
   });
 
@@ -233,11 +237,11 @@ const OPERATIONS: readonly Operation[] = [
     query: Wait,
     body: CreateRun,
     answer: RunSchema,
-    mostBytes: INPUT_BYTES,
-    does: async (asked) => {
+    maxBodyBytes: INPUT_BYTES,
+    handle: async (asked) => {
       const permitted = await asked.permit();
-      const begun = permitted.ok ? await beginRun(asked) : permitted;
-      return begun.ok ? seen(asked, begun.value) : begun;
+      const started = permitted.ok ? await startRun(asked) : permitted;
+      return started.ok ? runView(asked, started.value) : started;
     },
   }),
   operation('forecastPlan', {
@@ -249,10 +253,10 @@ const OPERATIONS: readonly Operation[] = [
       'Forecasts the steps, duration, cost and policy decisions of a plan without running it.',
     body: PlanTextSchema,
     answer: ForecastSchema,
-    mostBytes: SIGNAL_BYTES,
-    isQuestion: true,
+    maxBodyBytes: SIGNAL_BYTES,
+    isReadOnly: true,
     isCostly: true,
-    does: async (asked) => {
+    handle: async (asked) => {
       const { text: written, input } = asked.body;
       const plan = readPlan(written);
       if (!plan.ok) return plan;
@@ -260,8 +264,11 @@ const OPERATIONS: readonly Operation[] = [
       if (!target.ok) return target;
       const { tenant } = asked.caller;
       const request = { target: target.value, tenant, ...(input === undefined ? {} : { input }) };
-      const told = await asked.node.post<Forecast>('/v1/queries', { kind: 'simulate', request });
-      return told.ok ? success(forecastOf(plan.value, told.value)) : told;
+      const forecast = await asked.node.post<Forecast>('/v1/queries', {
+        kind: 'simulate',
+        request,
+      });
+      return forecast.ok ? success(forecastOf(plan.value, forecast.value)) : forecast;
     },
   }),
   operation('listRuns', {
@@ -280,7 +287,7 @@ const OPERATIONS: readonly Operation[] = [
       },
       closed,
     ),
-    does: async ({
+    handle: async ({
       caller: { tenant },
       node,
       query: { cursor, limit = 20, withoutExperiments, ...filter },
@@ -316,12 +323,12 @@ const OPERATIONS: readonly Operation[] = [
     answer: RunSchema,
     query: Wait,
     summary: 'Returns a run by its ID or correlation ID, with its output if it has succeeded.',
-    does: async (asked) => {
-      const found = await ownRun(asked, asked.name);
+    handle: async (asked) => {
+      const found = await tenantRun(asked, asked.name);
       if (!found.ok || !asked.query.waitMs || found.value.run.elapsedMs !== null)
         return found.ok ? success(viewOf(found.value)) : found;
-      await overIn(asked, found.value.run.runId, asked.query.waitMs);
-      return seen(asked, asked.name);
+      await waitForRun(asked, found.value.run.runId, asked.query.waitMs);
+      return runView(asked, asked.name);
     },
   }),
   operation('followRun', {
@@ -331,8 +338,8 @@ const OPERATIONS: readonly Operation[] = [
     status: 200,
     answer: null,
     summary: "Streams a run's past and future events until it finishes.",
-    does: async (asked) => {
-      const found = await ownRun(asked, asked.name);
+    handle: async (asked) => {
+      const found = await tenantRun(asked, asked.name);
       if (!found.ok) return found;
       const { runId: run, elapsedMs, changedAtMs } = found.value.run;
       return success({ run, version: elapsedMs === null ? null : changedAtMs });
@@ -346,10 +353,10 @@ const OPERATIONS: readonly Operation[] = [
     summary: 'Starts a new run that reuses the results of a finished run up to a step.',
     body: Fork,
     answer: RunSchema,
-    mostBytes: INPUT_BYTES,
-    does: async (asked) => {
+    maxBodyBytes: INPUT_BYTES,
+    handle: async (asked) => {
       const { caller, node, name, body, quotas } = asked;
-      const found = await ownRun(asked, name);
+      const found = await tenantRun(asked, name);
       if (!found.ok) return found;
       const permitted = await asked.permit(found.value.run.runId);
       if (!permitted.ok) return permitted;
@@ -358,24 +365,24 @@ const OPERATIONS: readonly Operation[] = [
         const order = { by: nameOf(caller), ...body };
         return refused ?? node.post<Forked>(`/v1/runs/${found.value.run.runId}/fork`, order);
       });
-      return forked.ok ? seen(asked, forked.value.runId) : forked;
+      return forked.ok ? runView(asked, forked.value.runId) : forked;
     },
   }),
-  steering('cancel', 'Cancels a run and its running steps.', nothing),
-  steering('pause', 'Pauses a run: no further steps start until it is resumed.', nothing),
-  steering('resume', 'Resumes a paused run.', nothing),
-  steering('retry', 'Retries a failed run from the point of failure.', nothing),
-  steering(
+  runAction('cancel', 'Cancels a run and its running steps.', nothing),
+  runAction('pause', 'Pauses a run: no further steps start until it is resumed.', nothing),
+  runAction('resume', 'Resumes a paused run.', nothing),
+  runAction('retry', 'Retries a failed run from the point of failure.', nothing),
+  runAction(
     'signal',
     'Sends a signal that a step of the run waits for.',
-    Type.Object({ name: Type.String({ maxLength: 64 }), value: Type.Optional(given) }, closed),
+    Type.Object({ name: Type.String({ maxLength: 64 }), value: Type.Optional(anyJson) }, closed),
     (signal) => signal,
   ),
-  ...RUN_DETAILS,
-  ...GOVERNANCE,
-  ...CLUSTER,
-  ...NODES,
-  ...EXPERIMENTS,
+  ...RUN_DETAIL_OPERATIONS,
+  ...GOVERNANCE_OPERATIONS,
+  ...CLUSTER_OPERATIONS,
+  ...NODE_OPERATIONS,
+  ...EXPERIMENT_OPERATIONS,
   operation('getCaller', {
     method: 'GET',
     path: '/v1/caller',
@@ -383,7 +390,7 @@ const OPERATIONS: readonly Operation[] = [
     status: 200,
     summary: "Returns the name, tenant and role of the caller's API key.",
     answer: Type.Object({ name: text, tenant: text, role: text }, closed),
-    does: async ({ caller: { name, tenant, role } }) => success({ name, tenant, role }),
+    handle: async ({ caller: { name, tenant, role } }) => success({ name, tenant, role }),
   }),
   operation('listSkills', {
     method: 'GET',
@@ -392,12 +399,12 @@ const OPERATIONS: readonly Operation[] = [
     status: 200,
     summary: 'Lists the skills that the caller can run.',
     answer: Type.Object({ skills: Type.Array(SkillSchema) }, closed),
-    does: async (asked) => {
+    handle: async (asked) => {
       const found = await skillsOf(asked);
       if (!found.ok) return found;
-      const held = await asked.node.get<RegistryReport>('/v1/registry');
+      const registry = await asked.node.get<RegistryReport>('/v1/registry');
       const signerOf = (name: string, version: string): string | null => {
-        const entries = held.ok ? held.value.entries : [];
+        const entries = registry.ok ? registry.value.entries : [];
         return (
           entries.find((each) => each.name === name && each.version === version)?.signer ?? null
         );

@@ -21,9 +21,9 @@ export class Quotas {
   readonly #terms: TenantTerms;
   readonly #ports: Pick<Ports, 'clock'>;
   /** The recent start times, by tenant. */
-  readonly #begunMs = new Map<string, readonly number[]>();
+  readonly #startedMs = new Map<string, readonly number[]>();
   /** Serialises the starts of a tenant with a concurrency quota, so that the count stays exact. */
-  readonly #turns = new KeyedMutex();
+  readonly #mutex = new KeyedMutex();
 
   /** `onBroken` is called when the file becomes invalid. The last valid version stays in effect. */
   constructor(
@@ -46,7 +46,7 @@ export class Quotas {
    */
   async admit<T>(
     { tenant, node }: { readonly tenant: TenantId; readonly node: ControlClient },
-    begin: (profile: Ceiling) => Promise<Result<T>>,
+    start: (profile: Ceiling) => Promise<Result<T>>,
   ): Promise<Result<T>> {
     const terms = this.termsOf(tenant);
     // The details go to the operator through `onBroken`, not to the tenant.
@@ -54,36 +54,36 @@ export class Quotas {
       return failure('NODE_AWAY', { reason: "the operator must fix the server's configuration" });
     const { runsAtOnce } = terms.value;
     const profile = this.#terms.ceilingOf(tenant);
-    const busy = this.pace(tenant);
-    if (busy) return busy;
-    if (runsAtOnce === undefined) return begin(profile);
-    return this.#turns.take(tenant, async () => {
+    const limited = this.checkRate(tenant);
+    if (limited) return limited;
+    if (runsAtOnce === undefined) return start(profile);
+    return this.#mutex.take(tenant, async () => {
       const query = { kind: 'runs', tenant, isOpen: true, isWhole: true, limit: runsAtOnce + 1 };
       const open = await node.post<readonly RunSummary[]>('/v1/queries', query);
       if (!open.ok) return open;
       if (open.value.length >= runsAtOnce)
         return failure('QUOTA_EXCEEDED', { tenant, quota: 'concurrent runs', limit: runsAtOnce });
-      return begin(profile);
+      return start(profile);
     });
   }
 
   /** Counts one start against the rate limit. Fails with QUOTA_EXCEEDED. */
-  pace(tenant: TenantId): Failure | undefined {
+  checkRate(tenant: TenantId): Failure | undefined {
     const terms = this.termsOf(tenant);
     const limit = terms.ok ? terms.value.runsPerSecond : undefined;
-    return limit === undefined || this.#hasRoom(tenant, limit)
+    return limit === undefined || this.#tryAcquire(tenant, limit)
       ? undefined
       : failure('QUOTA_EXCEEDED', { tenant, quota: 'runs started per second', limit });
   }
 
   /** A sliding window, which enforces the rate exactly, even for bursts. */
-  #hasRoom(tenant: string, perSecond: number): boolean {
+  #tryAcquire(tenant: string, perSecond: number): boolean {
     const nowMs = this.#ports.clock.monotonicMs();
     const most = Math.max(1, Math.floor(perSecond));
     const spanMs = (1_000 * most) / perSecond;
-    const begun = (this.#begunMs.get(tenant) ?? []).filter((atMs) => atMs > nowMs - spanMs);
-    const hasRoom = begun.length < most;
-    this.#begunMs.set(tenant, hasRoom ? [...begun, nowMs] : begun);
-    return hasRoom;
+    const started = (this.#startedMs.get(tenant) ?? []).filter((atMs) => atMs > nowMs - spanMs);
+    const isAllowed = started.length < most;
+    this.#startedMs.set(tenant, isAllowed ? [...started, nowMs] : started);
+    return isAllowed;
   }
 }

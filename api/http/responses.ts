@@ -3,7 +3,7 @@ import type { ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import { ERROR_TABLE, type SkeinError } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
-import { CONSOLE_HEADERS, type ConsoleFile, packedFile } from '../console/serve-console.ts';
+import { CONSOLE_HEADERS, type ConsoleFile, gzipped } from '../console/serve-console.ts';
 import { detailOf } from './run-views.ts';
 
 /** An error response, as defined by RFC 9457. */
@@ -87,7 +87,7 @@ export async function sendEventData(
 
 export function sendConsoleFile(response: ServerResponse, file: ConsoleFile): void {
   const acceptsGzip = /\bgzip\b/.test(`${response.req.headers['accept-encoding']}`);
-  const body = acceptsGzip ? packedFile(file) : Buffer.from(file.text);
+  const body = acceptsGzip ? gzipped(file) : Buffer.from(file.text);
   response.writeHead(200, {
     ...CONSOLE_HEADERS,
     vary: 'accept-encoding',

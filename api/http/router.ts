@@ -23,13 +23,13 @@ import {
 import { CONSOLE_PATHS, consoleFile } from '../console/serve-console.ts';
 import { readChecked } from '../control/socket.ts';
 import { ROLES } from './api-keys.ts';
-import { callerIn, type Entrance, permit, strangerIn } from './auth.ts';
+import { type AuthSettings, authenticate, checkHostAndOrigin, permit } from './auth.ts';
 import { EventStreams } from './event-stream.ts';
 import type { HttpContext, HttpExtension, MountedExtension, RawRoute } from './extension.ts';
 import { healthOf } from './health.ts';
-import { Crowd } from './limits.ts';
+import { RequestLimits } from './limits.ts';
 import { openApi } from './openapi.ts';
-import { type Asked, EventData, type Operation, type Session } from './operation.ts';
+import { type ApiRequest, EventData, type Operation, type Session } from './operation.ts';
 import { operationsWith } from './operations.ts';
 import { sendConsoleFile, sendEventData, sendJson, sendProblem } from './responses.ts';
 import { acceptAny, readBoundedBody, validatorFor } from './validation.ts';
@@ -55,7 +55,7 @@ type Handler = (context: Context<Env>) => Promise<Failure | void> | Failure | vo
 
 interface RouterOptions {
   readonly context: HttpContext;
-  readonly auth: Entrance;
+  readonly auth: AuthSettings;
   readonly timers: Timers;
   readonly extensions: readonly HttpExtension[];
   readonly mounted: readonly MountedExtension[];
@@ -66,7 +66,7 @@ export function createRouter(options: RouterOptions): RequestListener {
   const { node, quotas, dataDir, version } = context;
   const operations = operationsWith(extensions);
   const events = new EventStreams(node, timers);
-  const limits = new Crowd();
+  const limits = new RequestLimits();
   // Each tenant runs one costly operation at a time.
   const costly = new KeyedMutex();
   // The default decodes the path, which would give every route several spellings.
@@ -113,11 +113,15 @@ export function createRouter(options: RouterOptions): RequestListener {
       const { incoming, outgoing } = c.env;
       const session = c.get('session');
       const { caller } = session;
-      const bound = limits.bound(caller, outgoing, operation.mostBytes ?? DEFAULT_BODY_BYTES);
+      const bound = limits.bodyLimit(
+        caller,
+        outgoing,
+        operation.maxBodyBytes ?? DEFAULT_BODY_BYTES,
+      );
       const validated = await validate(incoming, bound);
       if (!validated.ok) return validated;
-      let isPolicyChecked = operation.method !== 'POST' || operation.isQuestion === true;
-      const request: Asked = {
+      let isPolicyChecked = operation.method !== 'POST' || operation.isReadOnly === true;
+      const request: ApiRequest = {
         ...session,
         ...validated.value,
         name: c.req.param('id') ?? '',
@@ -126,7 +130,7 @@ export function createRouter(options: RouterOptions): RequestListener {
           return permit(session, operation.id, on);
         },
       };
-      const run = () => operation.does(request as Asked<never, never>);
+      const run = () => operation.handle(request as ApiRequest<never, never>);
       const result = await (operation.isCostly ? costly.take(caller.tenant, run) : run());
       if (!result.ok) return result;
       invariant(isPolicyChecked, `${operation.id} checks the policy before it changes anything`);
@@ -136,7 +140,7 @@ export function createRouter(options: RouterOptions): RequestListener {
       return events.send(outgoing, followed.run, {
         version: followed.version,
         lastEventId: Number.parseInt(String(incoming.headers['last-event-id'] ?? 0), 10) || 0,
-        isAuthorized: () => callerIn(incoming.headers, auth).ok,
+        isAuthorized: () => authenticate(incoming.headers, auth).ok,
       });
     };
   }
@@ -156,7 +160,7 @@ export function createRouter(options: RouterOptions): RequestListener {
           readChecked(
             incoming,
             { method, check: acceptAny },
-            limits.bound(caller, outgoing, maxBytes),
+            limits.bodyLimit(caller, outgoing, maxBytes),
           ),
       });
       return result.ok ? sendJson(outgoing, 200, result.value) : result;
@@ -166,7 +170,7 @@ export function createRouter(options: RouterOptions): RequestListener {
     route('GET', path, async ({ env }) => sendConsoleFile(env.outgoing, await consoleFile(path)));
 
   app.use(async (c, next) => {
-    const caller = callerIn(c.env.incoming.headers, auth);
+    const caller = authenticate(c.env.incoming.headers, auth);
     if (!caller.ok) return reject(c.env.outgoing, caller.error);
     const signal = disconnectSignal(c.env.outgoing);
     c.set('session', { caller: caller.value, node, quotas, dataDir, signal });
@@ -185,7 +189,7 @@ export function createRouter(options: RouterOptions): RequestListener {
     guardedRoute(raw, async (c) => {
       const { incoming: request, outgoing: response } = c.env;
       const session = c.get('session');
-      const bound = limits.bound(session.caller, response, raw.maxBodyBytes);
+      const bound = limits.bodyLimit(session.caller, response, raw.maxBodyBytes);
       const body = await readBoundedBody(request, raw.method, acceptAny, bound);
       return body.ok ? raw.handle({ request, response, session, body: body.value }) : body;
     });
@@ -211,7 +215,7 @@ export function createRouter(options: RouterOptions): RequestListener {
   // These steps come first because the adapter rejects an odd host or target with a bare 400.
   return (request, response) => {
     try {
-      const foreign = strangerIn(request.headers, auth);
+      const foreign = checkHostAndOrigin(request.headers, auth);
       if (foreign) return void reject(response, foreign);
       const url = URL.parse(request.url ?? '/', 'http://skein');
       if (url) request.url = `${url.pathname}${url.search}`;

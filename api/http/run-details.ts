@@ -8,7 +8,7 @@ import type { RunRecording } from '../../runs/index.ts';
 import type { LogLine } from '../../telemetry/index.ts';
 import { type Operation, operation } from './operation.ts';
 import { CallSchema, callOf } from './run-views.ts';
-import { ownRun } from './tenant-runs.ts';
+import { tenantRun } from './tenant-runs.ts';
 import { TRACE } from './traces.ts';
 
 const text = Type.String();
@@ -44,7 +44,7 @@ const ReceiptSchema = Type.Object(
 );
 
 /** Each of these sees only the runs of the caller's tenant. */
-export const RUN_DETAILS: readonly Operation[] = [
+export const RUN_DETAIL_OPERATIONS: readonly Operation[] = [
   TRACE,
   operation('listCalls', {
     method: 'GET',
@@ -55,13 +55,13 @@ export const RUN_DETAILS: readonly Operation[] = [
     summary: 'Lists the calls of a run with their inputs, outputs and effects.',
     query: Type.Object({ step: Type.Optional(Type.String({ maxLength: 200 })) }, closed),
     answer: Type.Object({ calls: Type.Array(CallSchema) }, closed),
-    does: async (asked) => {
-      const found = await ownRun(asked, asked.name);
+    handle: async (request) => {
+      const found = await tenantRun(request, request.name);
       if (!found.ok) return found;
       const query = { kind: 'recording', run: found.value.run.runId };
-      const recorded = await asked.node.post<RunRecording>('/v1/queries', query);
+      const recorded = await request.node.post<RunRecording>('/v1/queries', query);
       if (!recorded.ok) return recorded;
-      const { step } = asked.query;
+      const { step } = request.query;
       const { calls, waited = [], skills } = recorded.value;
       const all = [
         ...calls.map((call) => callOf(call, skills[call.skill]?.manifest.name)),
@@ -78,11 +78,11 @@ export const RUN_DETAILS: readonly Operation[] = [
     isCostly: true,
     summary: "Lists the last 500 log lines of a run's skills, oldest first.",
     answer: Type.Object({ lines: Type.Array(LineSchema) }, closed),
-    does: async (asked) => {
-      const found = await ownRun(asked, asked.name);
+    handle: async (request) => {
+      const found = await tenantRun(request, request.name);
       if (!found.ok) return found;
       const { correlationId, startedAtMs, tenant } = found.value.run;
-      const lines = await asked.node.post<readonly LogLine[]>('/v1/queries', {
+      const lines = await request.node.post<readonly LogLine[]>('/v1/queries', {
         kind: 'logs',
         of: [correlationId],
         sinceMs: startedAtMs,
@@ -108,11 +108,11 @@ export const RUN_DETAILS: readonly Operation[] = [
     summary: 'Returns the signed run receipt of a finished run. `skein verify` checks it.',
     query: Type.Object({ step: Type.Optional(Type.String({ maxLength: 200 })) }, closed),
     answer: ReceiptSchema,
-    does: async (asked) => {
-      const found = await ownRun(asked, asked.name);
+    handle: async (request) => {
+      const found = await tenantRun(request, request.name);
       if (!found.ok) return found;
-      const query = { kind: 'receipt', run: found.value.run.runId, ...asked.query };
-      return asked.node.post<Static<typeof ReceiptSchema>>('/v1/queries', query);
+      const query = { kind: 'receipt', run: found.value.run.runId, ...request.query };
+      return request.node.post<Static<typeof ReceiptSchema>>('/v1/queries', query);
     },
   }),
   operation('getPlan', {
@@ -123,11 +123,11 @@ export const RUN_DETAILS: readonly Operation[] = [
     isCostly: true,
     summary: 'Returns the plan of a run, in a form that can be submitted again.',
     answer: Type.Object({ plan: Type.Unknown() }, closed),
-    does: async (asked) => {
-      const found = await ownRun(asked, asked.name);
+    handle: async (request) => {
+      const found = await tenantRun(request, request.name);
       if (!found.ok) return found;
       const query = { kind: 'recording', run: found.value.run.runId };
-      const recording = await asked.node.post<RunRecording>('/v1/queries', query);
+      const recording = await request.node.post<RunRecording>('/v1/queries', query);
       return recording.ok ? success({ plan: recording.value.plan }) : recording;
     },
   }),

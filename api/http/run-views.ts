@@ -210,7 +210,7 @@ export function viewOf(report: RunReport): RunView {
 }
 
 /** The public fields of each event type. Types that are not listed are internal. */
-const TOLD = {
+const PUBLIC_FIELDS = {
   'run.started': ['plan', 'steps', 'correlationId'],
   'run.resumed': [],
   'run.paused': ['by'],
@@ -238,9 +238,9 @@ const TOLD = {
 
 /** Returns the public form of an event, or undefined for an internal event. */
 export function eventOf(event: RunEvent): object | undefined {
-  const names = (TOLD as Readonly<Record<string, readonly string[]>>)[event.type];
+  const names = (PUBLIC_FIELDS as Readonly<Record<string, readonly string[]>>)[event.type];
   if (!names) return undefined;
-  const told = names.flatMap((name) => {
+  const fields = names.flatMap((name) => {
     const value = (event as unknown as Readonly<Record<string, unknown>>)[name];
     return value === undefined ? [] : [[name, value] as const];
   });
@@ -251,7 +251,7 @@ export function eventOf(event: RunEvent): object | undefined {
   const failed = outcome?.ok === false ? outcome.error : error;
   return {
     type: event.type,
-    ...Object.fromEntries(told),
+    ...Object.fromEntries(fields),
     ...(event.type === 'run.started' ? { labels: ownLabels(Object.entries(event.labels)) } : {}),
     ...(event.type === 'step.paused' ? { waitsFor: waitOf(event.wait) } : {}),
     ...(outcome ? { ok: outcome.ok } : {}),

@@ -27,25 +27,25 @@ import type { Caller } from './api-keys.ts';
 import type { Quotas } from './quotas.ts';
 import { KEY_LABEL, REQUEST_LABEL } from './run-views.ts';
 
-interface Door {
+interface TenantAccess {
   readonly caller: Caller;
   readonly node: ControlClient;
 }
 
 /** Reads a run of the caller's tenant. Fails with RUN_NOT_FOUND or a journal error. */
-export const ownRun = (
-  { node, caller: { tenant } }: Door,
+export const tenantRun = (
+  { node, caller: { tenant } }: TenantAccess,
   run: string,
 ): Promise<Result<RunReport>> =>
-  looksAt(node).ask(`${tenant} ${run}`, () =>
+  coalescerFor(node).ask(`${tenant} ${run}`, () =>
     node.post<RunReport>('/v1/queries', { kind: 'run', run, withOutput: true, tenant }),
   );
 
 /** Coalesces concurrent reads, because many clients may watch the same run. */
-const looks = new WeakMap<ControlClient, RequestCoalescer>();
-function looksAt(node: ControlClient): RequestCoalescer {
-  const known = looks.get(node) ?? new RequestCoalescer(realPorts.timers);
-  looks.set(node, known);
+const coalescers = new WeakMap<ControlClient, RequestCoalescer>();
+function coalescerFor(node: ControlClient): RequestCoalescer {
+  const known = coalescers.get(node) ?? new RequestCoalescer(realPorts.timers);
+  coalescers.set(node, known);
   return known;
 }
 
@@ -60,7 +60,7 @@ export interface RunWish {
   readonly labels?: Readonly<Record<string, string>>;
 }
 
-interface Begin extends Door {
+interface StartRequest extends TenantAccess {
   readonly quotas: Quotas;
   readonly body: RunWish;
   readonly query: { readonly waitMs?: number };
@@ -74,64 +74,64 @@ interface Begin extends Door {
 }
 
 /** Serialises requests with the same idempotency key. */
-const turns = new KeyedMutex();
+const mutex = new KeyedMutex();
 /** Errors that mean another server started the same run first. */
-const BEGUN: ReadonlySet<string> = new Set(['RUN_CONFLICT', 'JOURNAL_CONFLICT']);
-const LOOKS_MAX = 100;
-const LOOK_AGAIN_MS = 50;
+const ALREADY_STARTED: ReadonlySet<string> = new Set(['RUN_CONFLICT', 'JOURNAL_CONFLICT']);
+const POLLS_MAX = 100;
+const POLL_MS = 50;
 
 /**
  * Starts a run and returns its ID once it has finished or `waitMs` has passed. Fails only if the
  * run does not start.
  */
-export async function beginRun(asked: Begin): Promise<Result<RunId>> {
-  const target = asked.target ? success(asked.target) : targetFor(asked);
+export async function startRun(args: StartRequest): Promise<Result<RunId>> {
+  const target = args.target ? success(args.target) : targetFor(args);
   if (!target.ok) return target;
-  const begun = await (asked.idempotencyKey === undefined
-    ? begin(asked, { target: target.value })
-    : beginOnce(asked, asked.idempotencyKey, target.value));
-  if (begun.ok) await overIn(asked, begun.value, asked.query.waitMs);
-  return begun;
+  const started = await (args.idempotencyKey === undefined
+    ? start(args, { target: target.value })
+    : startOnce(args, args.idempotencyKey, target.value));
+  if (started.ok) await waitForRun(args, started.value, args.query.waitMs);
+  return started;
 }
 
 /** Resolves when the run finishes, `waitMs` passes, or the client disconnects. */
-export async function overIn(
-  { node, signal }: Pick<Begin, 'node' | 'signal'>,
+export async function waitForRun(
+  { node, signal }: Pick<StartRequest, 'node' | 'signal'>,
   run: string,
   waitMs = 0,
 ): Promise<void> {
   if (waitMs === 0) return;
-  const enough = new AbortController();
-  const over = node.follow(run, () => undefined, AbortSignal.any([signal, enough.signal]));
+  const done = new AbortController();
+  const over = node.follow(run, () => undefined, AbortSignal.any([signal, done.signal]));
   await within(realPorts.timers, waitMs, over);
-  enough.abort();
+  done.abort();
 }
 
 /**
  * The run ID derives from the tenant and the key, so it is the same on every node. Fails with
  * IDEMPOTENCY_KEY_REUSED if the body differs.
  */
-async function beginOnce(
-  asked: Begin,
+async function startOnce(
+  args: StartRequest,
   key: string,
   target: ControlRun['target'],
 ): Promise<Result<RunId>> {
-  const runId = runIdFor(asked.caller, key);
-  const text = checkedCanonicalJson(asked.body, 'body');
+  const runId = runIdFor(args.caller, key);
+  const text = checkedCanonicalJson(args.body, 'body');
   if (!text.ok) return text;
   const request = digest(text.value);
-  return turns.take(runId, async (): Promise<Result<RunId>> => {
-    const found = await sameRun(asked, runId, request);
+  return mutex.take(runId, async (): Promise<Result<RunId>> => {
+    const found = await sameRun(args, runId, request);
     if (found) return found;
-    const begun = await begin(asked, { target, runId, labels: { [REQUEST_LABEL]: request } });
-    if (begun.ok || !BEGUN.has(begun.error.code)) return begun;
+    const started = await start(args, { target, runId, labels: { [REQUEST_LABEL]: request } });
+    if (started.ok || !ALREADY_STARTED.has(started.error.code)) return started;
     // Another server won the race. Its run becomes visible as soon as its first event is written.
-    for (let looks = 0; looks < LOOKS_MAX && !asked.signal.aborted; looks++) {
-      const other = await sameRun(asked, runId, request);
+    for (let looks = 0; looks < POLLS_MAX && !args.signal.aborted; looks++) {
+      const other = await sameRun(args, runId, request);
       if (other) return other;
-      await sleep(realPorts.timers, LOOK_AGAIN_MS);
+      await sleep(realPorts.timers, POLL_MS);
     }
-    return begun;
+    return started;
   });
 }
 
@@ -140,14 +140,14 @@ async function beginOnce(
  * error.
  */
 async function sameRun(
-  asked: Begin,
+  args: StartRequest,
   runId: RunId,
   request: string,
 ): Promise<Result<RunId> | undefined> {
-  const found = await ownRun(asked, runId);
+  const found = await tenantRun(args, runId);
   if (!found.ok) return found.error.code === 'RUN_NOT_FOUND' ? undefined : found;
   if (found.value.labels.includes(`${REQUEST_LABEL}=${request}`)) return success(runId);
-  return failure('IDEMPOTENCY_KEY_REUSED', { key: asked.idempotencyKey?.slice(0, 100) ?? '' });
+  return failure('IDEMPOTENCY_KEY_REUSED', { key: args.idempotencyKey?.slice(0, 100) ?? '' });
 }
 
 /** Derives a run ID from the tenant and an idempotency key. */
@@ -157,28 +157,28 @@ export const runIdFor = ({ tenant }: Caller, key: string): RunId =>
 const digest = (text: string): string => hash('sha256', text).slice(0, 16);
 
 /** Resolves as soon as the run has started. The run continues without the client. */
-const begin = (
-  { caller, node, body, quotas, signal, onEvent, origin }: Begin,
-  { labels, ...wish }: Pick<ControlRun, 'target'> & Pick<RunWish, 'labels'> & { runId?: RunId },
+const start = (
+  { caller, node, body, quotas, signal, onEvent, origin }: StartRequest,
+  { labels, ...options }: Pick<ControlRun, 'target'> & Pick<RunWish, 'labels'> & { runId?: RunId },
 ): Promise<Result<RunId>> =>
   quotas.admit({ tenant: caller.tenant, node }, async (profile) => {
-    const begun = Promise.withResolvers<RunId>();
-    const enough = new AbortController();
+    const started = Promise.withResolvers<RunId>();
+    const done = new AbortController();
     const run = {
-      ...wish,
+      ...options,
       profile,
       tenant: caller.tenant,
       labels: { ...body.labels, ...labels, [KEY_LABEL]: caller.id },
       ...(origin ? { origin } : {}),
       ...(body.input === undefined ? {} : { input: body.input as Json }),
     };
-    const hear = (event: RunEvent): void => {
-      if (event.type === 'run.started') begun.resolve(event.runId);
+    const onRunEvent = (event: RunEvent): void => {
+      if (event.type === 'run.started') started.resolve(event.runId);
       onEvent?.(event);
     };
-    const until = onEvent ? signal : enough.signal;
-    const first = await Promise.race([begun.promise, node.run(run, hear, until)]);
-    enough.abort();
+    const until = onEvent ? signal : done.signal;
+    const first = await Promise.race([started.promise, node.run(run, onRunEvent, until)]);
+    done.abort();
     if (typeof first === 'string') return success(first);
     if (!first.ok) return first;
     const { outcome } = first.value;
@@ -190,7 +190,7 @@ export async function skillsOf({
   node,
   caller,
   quotas,
-}: Pick<Begin, 'node' | 'caller' | 'quotas'>): Promise<Result<readonly SkillManifest[]>> {
+}: Pick<StartRequest, 'node' | 'caller' | 'quotas'>): Promise<Result<readonly SkillManifest[]>> {
   const terms = quotas.termsOf(caller.tenant);
   if (!terms.ok) return terms;
   const { skills } = terms.value;
@@ -204,22 +204,22 @@ export async function skillsOf({
  * run does not start.
  */
 export async function runToEnd(
-  asked: Omit<Begin, 'query' | 'idempotencyKey'> & { readonly waitMs: number },
+  args: Omit<StartRequest, 'query' | 'idempotencyKey'> & { readonly waitMs: number },
 ): Promise<Result<RunReport>> {
-  const { caller, node, signal, waitMs } = asked;
-  const begun = await beginRun({ ...asked, query: { waitMs }, idempotencyKey: undefined });
-  if (!begun.ok) return begun;
-  if (signal.aborted) await node.post(`/v1/runs/${begun.value}/cancel`, { by: nameOf(caller) });
-  return ownRun(asked, begun.value);
+  const { caller, node, signal, waitMs } = args;
+  const started = await startRun({ ...args, query: { waitMs }, idempotencyKey: undefined });
+  if (!started.ok) return started;
+  if (signal.aborted) await node.post(`/v1/runs/${started.value}/cancel`, { by: nameOf(caller) });
+  return tenantRun(args, started.value);
 }
 
 /** Replaces the node IDs in a value with the nodes' names in the group. */
-export async function withNodeNames<T>(node: ControlClient, told: T): Promise<T> {
+export async function withNodeNames<T>(node: ControlClient, value: T): Promise<T> {
   const status = await node.get<Partial<GroupStatus>>('/v1/status');
   const nodes = (status.ok && status.value.nodes) || [];
   const text = nodes.reduce(
     (all, { node: id, name }) => (id === null ? all : all.replaceAll(id, name)),
-    JSON.stringify(told),
+    JSON.stringify(value),
   );
   return JSON.parse(text) as T;
 }
@@ -231,7 +231,7 @@ const FILES = /^\.|\/|\.(ya?ml|json|[cm]?[jt]s)$/;
  */
 const MAY_GRANT: ReadonlySet<string> = new Set(['http', 'fs', 'kv', 'random', 'clock', 'log']);
 
-const wrong = (pointer: string, found: string, expected: string): Failure =>
+const invalidPlan = (pointer: string, found: string, expected: string): Failure =>
   failure('PLAN_INVALID', { pointer, found: found.slice(0, 100), expected });
 
 /**
@@ -239,14 +239,14 @@ const wrong = (pointer: string, found: string, expected: string): Failure =>
  * skills.
  */
 export const refuseFile = (skill: string, pointer = '/skill'): Failure | undefined =>
-  FILES.test(skill) ? wrong(pointer, skill, 'the name of a registered skill') : undefined;
+  FILES.test(skill) ? invalidPlan(pointer, skill, 'the name of a registered skill') : undefined;
 
 /** Checks a run request under the terms of the caller's tenant. Fails as `targetOf` does. */
 export function targetFor({
   body,
   quotas,
   caller,
-}: Pick<Begin, 'body' | 'quotas' | 'caller'>): Result<ControlRun['target']> {
+}: Pick<StartRequest, 'body' | 'quotas' | 'caller'>): Result<ControlRun['target']> {
   const terms = quotas.termsOf(caller.tenant);
   const { http } = (terms.ok && terms.value.grants) || {};
   return targetOf(body, http?.privateAddresses === true);
@@ -256,7 +256,10 @@ export function targetFor({
  * A submitted plan may neither read the node's files nor grant what is reserved for the operator.
  * Fails with ARGUMENT_INVALID or PLAN_INVALID.
  */
-function targetOf({ plan, skill }: RunWish, mayGoInside: boolean): Result<ControlRun['target']> {
+function targetOf(
+  { plan, skill }: RunWish,
+  allowsPrivateAddresses: boolean,
+): Result<ControlRun['target']> {
   if ((plan === undefined) === (skill === undefined)) {
     const found = plan === undefined ? 'neither plan nor skill' : 'both plan and skill';
     return failure('ARGUMENT_INVALID', {
@@ -268,17 +271,17 @@ function targetOf({ plan, skill }: RunWish, mayGoInside: boolean): Result<Contro
   if (skill !== undefined) return refuseFile(skill) ?? success({ kind: 'skill', skill });
   const { grants, steps } = Object(plan) as Partial<Plan>;
   const { http, ...others } = Object(grants) as NonNullable<Plan['grants']>;
-  const notTheirs = Object.keys(others).find((name) => !MAY_GRANT.has(name));
-  if (notTheirs)
-    return wrong(
-      `/grants/${notTheirs}`,
+  const reserved = Object.keys(others).find((name) => !MAY_GRANT.has(name));
+  if (reserved)
+    return invalidPlan(
+      `/grants/${reserved}`,
       'a grant that a submitted plan may not make',
       'the operator to grant it by policy',
     );
-  if (Object(http).privateAddresses && !mayGoInside) {
+  if (Object(http).privateAddresses && !allowsPrivateAddresses) {
     const expected =
       "the operator to allow private addresses in the tenant's `grants` in tenants.yaml";
-    return wrong('/grants/http/privateAddresses', 'true', expected);
+    return invalidPlan('/grants/http/privateAddresses', 'true', expected);
   }
   for (const [at, step] of (Array.isArray(steps) ? steps : []).entries()) {
     const { skill: wanted, undo, tools, forEach } = Object(step) as Partial<Plan['steps'][number]>;
@@ -295,7 +298,7 @@ function targetOf({ plan, skill }: RunWish, mayGoInside: boolean): Result<Contro
     }
     const ofFiles = (['chunkBytes', 'encoding'] as const).find((name) => Object(forEach)[name]);
     if (ofFiles)
-      return wrong(
+      return invalidPlan(
         `/steps/${at}/forEach/${ofFiles}`,
         'files',
         "values, because a submitted plan may not read the node's files",

@@ -11,7 +11,7 @@ import {
 } from '../../telemetry/index.ts';
 import { operation } from './operation.ts';
 import { detailOf } from './run-views.ts';
-import { ownRun, withNodeNames } from './tenant-runs.ts';
+import { tenantRun, withNodeNames } from './tenant-runs.ts';
 
 const text = Type.String();
 const textOrNull = Type.Union([text, Type.Null()]);
@@ -71,7 +71,7 @@ export type StretchView = Static<typeof StretchSchema>;
 
 const rounded = (value: number): number => Math.round(value * 100) / 100;
 
-const spanOf = (span: SpanRecord, beganMs: number): SpanView => {
+const spanOf = (span: SpanRecord, startedMs: number): SpanView => {
   const { 'skein.error': code, 'skein.faults': faults, 'skein.open': isOpen } = span.attributes;
   // An error without a code may be internal, so its message is not shown.
   const why =
@@ -87,7 +87,7 @@ const spanOf = (span: SpanRecord, beganMs: number): SpanView => {
     failed: span.error !== null,
     faults: faults === undefined ? null : String(faults),
     startedAt: new Date(span.startMs).toISOString(),
-    atMs: rounded(span.startMs - beganMs),
+    atMs: rounded(span.startMs - startedMs),
     elapsedMs: rounded(Math.max(0, span.endMs - span.startMs)),
   };
 };
@@ -101,23 +101,23 @@ export const TRACE = operation('traceRun', {
   summary: 'Returns the trace of a run across all nodes: its spans and its critical path.',
   answer: TraceSchema,
   isCostly: true,
-  does: async (asked): Promise<Result<TraceView>> => {
-    const found = await ownRun(asked, asked.name);
+  handle: async (request): Promise<Result<TraceView>> => {
+    const found = await tenantRun(request, request.name);
     if (!found.ok) return found;
     const { correlationId } = found.value.run;
-    const spans = await asked.node.get<readonly SpanRecord[]>(`/v1/traces/${correlationId}`);
+    const spans = await request.node.get<readonly SpanRecord[]>(`/v1/traces/${correlationId}`);
     if (!spans.ok) return spans;
-    const beganMs = runIn(spans.value)?.startMs ?? 0;
+    const startedMs = runIn(spans.value)?.startMs ?? 0;
     const trace = {
-      spans: spans.value.map((span) => spanOf(span, beganMs)),
+      spans: spans.value.map((span) => spanOf(span, startedMs)),
       path: criticalPath(spans.value).map(({ kind, what, spanId, startMs, endMs }) => ({
         kind,
         what,
         spanId,
-        atMs: rounded(startMs - beganMs),
+        atMs: rounded(startMs - startedMs),
         elapsedMs: rounded(endMs - startMs),
       })),
     };
-    return success(await withNodeNames(asked.node, trace));
+    return success(await withNodeNames(request.node, trace));
   },
 });

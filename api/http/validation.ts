@@ -2,13 +2,13 @@
 import type { IncomingMessage } from 'node:http';
 import Type from 'typebox';
 import { checker, type Failure, failure, type Result, success } from '../../contracts/index.ts';
-import { type BodyBound, readChecked } from '../control/socket.ts';
-import { refuseMany } from './limits.ts';
-import type { Asked, Operation } from './operation.ts';
+import { type BodyLimit, readChecked } from '../control/socket.ts';
+import { refuseTooComplex } from './limits.ts';
+import type { ApiRequest, Operation } from './operation.ts';
 
 const IDEMPOTENCY_KEY = /^[\x21-\x7e]{1,255}$/;
 
-type Validated = Pick<Asked, 'query' | 'body' | 'idempotencyKey'>;
+type Validated = Pick<ApiRequest, 'query' | 'body' | 'idempotencyKey'>;
 type Check = ReturnType<typeof checker>;
 
 export const acceptAny: Check = (value) => ({ ok: true, value });
@@ -19,7 +19,7 @@ const invalid = (argument: string, mismatch: { found: string; expected: string }
 /** Returns a function that reads a request for this operation. It fails with ARGUMENT_INVALID or OVERLOADED. */
 export function validatorFor(
   operation: Operation,
-): (request: IncomingMessage, bound: BodyBound) => Promise<Result<Validated>> {
+): (request: IncomingMessage, bound: BodyLimit) => Promise<Result<Validated>> {
   const checkQuery = checker(operation.query ?? Type.Object({}, { additionalProperties: false }));
   const checkBody: Check = operation.body
     ? checker(operation.body)
@@ -54,11 +54,11 @@ export async function readBoundedBody(
   request: IncomingMessage,
   method: string,
   check: Check,
-  bound: BodyBound,
+  bound: BodyLimit,
 ): Promise<Result<unknown>> {
   let tooComplex: Failure | undefined;
   const guarded: Check = (value) => {
-    tooComplex = refuseMany(value);
+    tooComplex = refuseTooComplex(value);
     return tooComplex ? acceptAny(value) : check(value);
   };
   const body = await readChecked(request, { method, check: guarded }, bound);

@@ -6,11 +6,11 @@
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import {
-  carryOut,
   faultProfiles,
-  type ReadyExperiment,
-  readyExperiment,
+  type PreparedExperiment,
+  prepareExperiment,
   reportName,
+  runExperiment,
   stopFaults,
 } from '../../api/experiments/index.ts';
 import {
@@ -77,7 +77,7 @@ export async function chaosListCommand({ json }: GlobalOptions): Promise<number>
 export async function chaosRunCommand(profile: string, options: ChaosOptions): Promise<number> {
   const { json, for: forMs, rate } = options;
   const wanted = { ...options, profile, forMs, figures: options.with };
-  const ready = await readyExperiment(options.data, wanted);
+  const ready = await prepareExperiment(options.data, wanted);
   if (!ready.ok) return reportError(ready.error, json);
   const { readInput, requestOf } = await import('../runs/run.ts');
   const { input = options.run === 'hello' ? GREETING : undefined } = options;
@@ -103,7 +103,7 @@ export async function chaosRunCommand(profile: string, options: ChaosOptions): P
     const at = `${((realPorts.clock.monotonicMs() - startedMs) / 1_000).toFixed(1)} s`;
     printNote(`${dim(at.padStart(8))}  ${wrap(what, 10)}`);
   };
-  const { report, folder } = await carryOut({
+  const { report, folder } = await runExperiment({
     name: reportName(profile, realPorts.clock.wallMs()),
     dataDir: options.data,
     wanted,
@@ -132,7 +132,7 @@ export async function chaosRunCommand(profile: string, options: ChaosOptions): P
  */
 export async function chaosCheckCommand(profile: string, options: ChaosOptions): Promise<number> {
   const wanted = { ...options, profile, forMs: options.for, figures: options.with };
-  const ready = await readyExperiment(options.data, wanted);
+  const ready = await prepareExperiment(options.data, wanted);
   if (!ready.ok) return reportError(ready.error, options.json);
   const { seed, nodes, isBarred } = ready.value;
   const schedule = liveSchedule(ready.value, nodes);
@@ -178,7 +178,7 @@ async function confirm(
 
 const SHOWN_MAX = 20;
 
-function showReady(ready: ReadyExperiment): void {
+function showReady(ready: PreparedExperiment): void {
   const { plan, seed, nodes } = ready;
   const schedule = liveSchedule(ready, nodes);
   const names = Object.fromEntries(nodes.map(({ name }, at) => [plannedId(at), name]));

@@ -1,6 +1,6 @@
 /** `skein top`: shows live resource use by node, skill call and actor. */
 
-import type { NodeLook } from '../../api/control/group-queries.ts';
+import type { NodeSnapshot } from '../../api/control/group-queries.ts';
 import { printable, sleep } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { type BusyActor, describeRing, ringsIn } from '../../kernel/index.ts';
@@ -26,7 +26,7 @@ const ACTORS_SHOWN = 8;
 const LONG_MS = 1_000;
 const COLUMNS = 80;
 
-type Samples = readonly NodeLook[];
+type Samples = readonly NodeSnapshot[];
 
 export async function topCommand({ data, json }: GlobalOptions): Promise<number> {
   const client = clientOf(data);

@@ -53,11 +53,11 @@ async function askOnce<T>(
   const remote = await (body ? client.post<T>(path, body) : client.get<T>(path));
   if (isQuestion && !isUnreachable(remote)) await warnOfMissingNodes(dataDir);
   if (remote.ok || remote.error.code !== 'NODE_UNREACHABLE') return remote;
-  const { withTemporaryNode, askHere } = await import('./temporary-node.ts');
+  const { withTemporaryNode, callInProcess } = await import('./temporary-node.ts');
   return withTemporaryNode(
     dataDir,
     { isReadOnly: isQuestion, isClusterWide: isOfCluster },
-    (node) => askHere<T>(node, path, body),
+    (node) => callInProcess<T>(node, path, body),
   );
 }
 

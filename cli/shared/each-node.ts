@@ -77,9 +77,9 @@ async function started(
   work: (nodes: readonly NodeClient[]) => Promise<Result<number>>,
 ): Promise<Result<number>> {
   if (folder === undefined) return work([]);
-  const { withTemporaryNode, askHere } = await import('./temporary-node.ts');
+  const { withTemporaryNode, callInProcess } = await import('./temporary-node.ts');
   return withTemporaryNode(folder, { isReadOnly: !changes }, (node) => {
-    const first = asked(folder, (path, body) => askHere(node, path, body));
+    const first = asked(folder, (path, body) => callInProcess(node, path, body));
     return started(rest, changes, (others) => work([first, ...others]));
   });
 }

@@ -134,4 +134,4 @@ export function askStopped<Q extends JournalQuery>(
   return askAll(asked, query, warnOfDamage) as Promise<Result<QueryAnswers[Q['kind']]>>;
 }
 
-export { askHere } from '../../api/index.ts';
+export { callInProcess } from '../../api/index.ts';

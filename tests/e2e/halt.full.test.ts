@@ -1,7 +1,7 @@
 /** `skein halt` as an operator types it: beside a node that runs, one that hangs, one that is not there. */
 import type { ChildProcess } from 'node:child_process';
 import { afterAll, expect, it } from 'vitest';
-import type { NodeLook } from '../../api/control/group-queries.ts';
+import type { NodeSnapshot } from '../../api/control/group-queries.ts';
 import { ControlClient } from '../../api/index.ts';
 import type { NodeStatus } from '../../runtime/index.ts';
 import { busySkill } from '../support/busy-skills.ts';
@@ -41,7 +41,7 @@ const status = async (): Promise<NodeStatus> => {
   return asked.value;
 };
 const isComputing = async (): Promise<boolean> => {
-  const asked = await new ControlClient(data.path).get<readonly NodeLook[]>('/v1/activity');
+  const asked = await new ControlClient(data.path).get<readonly NodeSnapshot[]>('/v1/activity');
   const looks = asked.ok ? asked.value : [];
   return looks.some(({ activity }) => activity?.threads.some(({ calls }) => calls.length > 0));
 };

@@ -4,14 +4,14 @@
  */
 import { useEffect, useState } from 'preact/hooks';
 import type { ApprovalOfCaller, SkeinClient } from 'skein/client';
-import { Age, Problem } from './components.tsx';
-import { ago, useSeen, useWork } from './session.ts';
+import { Problem, StaleNotice } from './components.tsx';
+import { ago, useAction, useQuery } from './session.ts';
 
 /**
  * The buttons are disabled for this long after the list moves, to prevent a click on the wrong
  * request.
  */
-const STILL_MS = 500;
+const SETTLE_MS = 500;
 
 interface Signer {
   readonly by: string;
@@ -30,18 +30,18 @@ function Approval({
   /** The list has not moved recently. */
   isStill: boolean;
 }) {
-  const { isBusy, problem, work } = useWork();
-  const [reason, say] = useState('');
-  const [isForGood, beForGood] = useState(false);
+  const { isBusy, problem, work } = useAction();
+  const [reason, setReason] = useState('');
+  const [showsRule, setShowsRule] = useState(false);
   const vote = (verdict: 'approve' | 'deny') => () =>
     work(async () => {
       const why = reason === '' ? {} : { reason };
       if (signer) await client.vote(shown, { ...signer, verdict, ...why });
     });
   // A request cannot be decided once its run has finished.
-  const run = useSeen(() => client.get(shown.correlationId), 10_000, []).value;
-  const isOver = run !== undefined && run.elapsedMs !== null;
-  const isOpen = shown.state === 'waiting' && !isOver;
+  const run = useQuery(() => client.get(shown.correlationId), 10_000, []).value;
+  const isFinished = run !== undefined && run.elapsedMs !== null;
+  const isOpen = shown.state === 'waiting' && !isFinished;
   return (
     <li class={`card ${isOpen ? 'note' : ''}`}>
       <div class="row">
@@ -53,7 +53,7 @@ function Approval({
       <p>
         for <a href={`#/runs/${shown.correlationId}`}>{run ? run.plan : 'this run'}</a>
         {run && `, started ${ago(run.startedAt)}`}
-        {isOver && ', which has finished'}
+        {isFinished && ', which has finished'}
       </p>
       <pre>{shown.arguments.map((each) => JSON.stringify(each, null, 2)).join('\n')}</pre>
       <p class="dim">
@@ -82,18 +82,18 @@ function Approval({
           >
             Deny
           </button>
-          <button type="button" aria-expanded={isForGood} onClick={() => beForGood(!isForGood)}>
+          <button type="button" aria-expanded={showsRule} onClick={() => setShowsRule(!showsRule)}>
             Always allow …
           </button>
           <input
             aria-label="reason"
             placeholder="reason"
             value={reason}
-            onInput={(event) => say(event.currentTarget.value)}
+            onInput={(event) => setReason(event.currentTarget.value)}
           />
         </div>
       )}
-      {isForGood && (
+      {showsRule && (
         <>
           <p>
             Only policy.cedar can allow an action without approval, and the console cannot change
@@ -111,24 +111,24 @@ function Approval({
   );
 }
 
-export function WaitingPage({ client }: { client: SkeinClient }) {
-  const seen = useSeen(() => client.approvals(), 2_000, []);
+export function ApprovalsPage({ client }: { client: SkeinClient }) {
+  const query = useQuery(() => client.approvals(), 2_000, []);
   const [by, name] = useState('');
-  const [key, take] = useState('');
+  const [key, setKey] = useState('');
   const read = async (event: Event): Promise<void> => {
     const [file] = (event.currentTarget as HTMLInputElement).files ?? [];
-    take(file ? await file.text() : '');
+    setKey(file ? await file.text() : '');
   };
   const signer = by && key ? { by, key } : undefined;
   // The oldest request comes first, so a new one never moves a button under the pointer.
-  const waiting = seen.value?.filter(({ state }) => state === 'waiting').reverse() ?? [];
+  const waiting = query.value?.filter(({ state }) => state === 'waiting').reverse() ?? [];
   const first = waiting[0]?.id;
-  const [still, stand] = useState<string | undefined>();
+  const [still, setStill] = useState<string | undefined>();
   useEffect(() => {
-    const soon = setTimeout(() => stand(first), STILL_MS);
+    const soon = setTimeout(() => setStill(first), SETTLE_MS);
     return () => clearTimeout(soon);
   }, [first]);
-  const decided = seen.value?.filter(({ state }) => state !== 'waiting') ?? [];
+  const decided = query.value?.filter(({ state }) => state !== 'waiting') ?? [];
   const show = (shown: ApprovalOfCaller) => (
     <Approval
       key={shown.id}
@@ -154,8 +154,8 @@ export function WaitingPage({ client }: { client: SkeinClient }) {
           <span class="dim">The key signs in this browser and is never sent.</span>
         </div>
       </section>
-      <Age seen={seen} />
-      {seen.value && waiting.length === 0 && <p class="card">No approvals are pending.</p>}
+      <StaleNotice seen={query} />
+      {query.value && waiting.length === 0 && <p class="card">No approvals are pending.</p>}
       <ul class="plain">{waiting.map(show)}</ul>
       {decided.length > 0 && (
         <details>

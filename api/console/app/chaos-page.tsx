@@ -3,30 +3,30 @@
  */
 import { useState } from 'preact/hooks';
 import type { ExperimentView, ExperimentWish, SkeinClient } from 'skein/client';
-import { Age, Problem } from './components.tsx';
-import { ago, jsonOf, span, useSeen, useWork } from './session.ts';
+import { Problem, StaleNotice } from './components.tsx';
+import { ago, jsonOf, span, useAction, useQuery } from './session.ts';
 
-const NOW = 'under way';
+const RUNNING = 'under way';
 const stateOf = (verdict: string): string =>
-  ({ passed: 'succeeded', failed: 'failed', [NOW]: 'running' })[verdict] ?? 'waiting';
+  ({ passed: 'succeeded', failed: 'failed', [RUNNING]: 'running' })[verdict] ?? 'waiting';
 
 /** A banner that every page shows while faults are being injected. */
 export function Faults({ client }: { client: SkeinClient }) {
-  const seen = useSeen(
+  const query = useQuery(
     async () => {
       const nodes = await client.nodes();
       const faults = nodes.flatMap(({ name, faults: of }) => of.map((each) => `${name}: ${each}`));
       if (faults.length === 0) return undefined;
       const [last] = (await client.experiments()).experiments;
-      return { faults, experiment: last?.verdict === NOW ? last : undefined };
+      return { faults, experiment: last?.verdict === RUNNING ? last : undefined };
     },
     5_000,
     [],
   );
-  const { isBusy, problem, work } = useWork();
-  const [silent, tell] = useState<readonly string[]>([]);
-  const stop = () => work(async () => tell((await client.switchFaults('stop')).silent));
-  const { faults = [], experiment } = seen.value ?? {};
+  const { isBusy, problem, work } = useAction();
+  const [silent, setSilent] = useState<readonly string[]>([]);
+  const stop = () => work(async () => setSilent((await client.switchFaults('stop')).silent));
+  const { faults = [], experiment } = query.value ?? {};
   if (faults.length === 0 && !problem && silent.length === 0) return null;
   return (
     <div class="card note">
@@ -50,10 +50,10 @@ export function Faults({ client }: { client: SkeinClient }) {
 }
 
 /** Previews the faults and their targets as the form changes. */
-function Check({ client, wish }: { client: SkeinClient; wish: ExperimentWish }) {
-  const seen = useSeen(() => client.checkExperiment(wish), 0, [JSON.stringify(wish)]);
-  if (!seen.value || seen.problem) return <Problem text={seen.problem} />;
-  const { title, faults, nodes } = seen.value;
+function Preview({ client, wish: request }: { client: SkeinClient; wish: ExperimentWish }) {
+  const query = useQuery(() => client.checkExperiment(request), 0, [JSON.stringify(request)]);
+  if (!query.value || query.problem) return <Problem text={query.problem} />;
+  const { title, faults, nodes } = query.value;
   return (
     <>
       <p>{title}.</p>
@@ -78,7 +78,7 @@ function Check({ client, wish }: { client: SkeinClient; wish: ExperimentWish }) 
 }
 
 /** The form's last values, restored when the user returns to the page. */
-let kept = {
+let lastForm = {
   plan: 'paused-nodes',
   seconds: '30',
   target: '',
@@ -89,49 +89,49 @@ let kept = {
   expected: '',
 };
 
-const figureIn = (text: string): readonly [string, number] => {
+const parseParameter = (text: string): readonly [string, number] => {
   const [name = '', value] = text.split('=', 2);
   return [name, Number(value)];
 };
 
 const seedNow = (): number => Math.floor(Math.random() * 1_000_000);
 
-function Begin({ client, isFree }: { client: SkeinClient; isFree: boolean }) {
-  const plans = useSeen(() => client.faultPlans(), 0, []);
-  const [chosen, choose] = useState(kept);
-  const [seed, draw] = useState(seedNow());
-  const { isBusy, problem, submit } = useWork();
+function StartForm({ client, isFree }: { client: SkeinClient; isFree: boolean }) {
+  const plans = useQuery(() => client.faultPlans(), 0, []);
+  const [chosen, setChosen] = useState(lastForm);
+  const [seed, setSeed] = useState(seedNow());
+  const { isBusy, problem, submit } = useAction();
   const { plan, seconds, target, figures, skill, input, expected, rate } = chosen;
   const isSingle = plans.value?.find(({ name }) => name === plan)?.isSingle ?? false;
   const given = figures.split(/[\s,]+/).filter(Boolean);
-  const wish: ExperimentWish = {
+  const request: ExperimentWish = {
     plan,
     seed,
     forMs: 1_000 * Number(seconds),
     ...(isSingle && target ? { target } : {}),
     ...(isSingle && given.length > 0
-      ? { figures: Object.fromEntries(given.map((each) => figureIn(each))) }
+      ? { figures: Object.fromEntries(given.map((each) => parseParameter(each))) }
       : {}),
   };
   const write =
-    (name: keyof typeof kept) =>
+    (name: keyof typeof lastForm) =>
     (event: { readonly currentTarget: { readonly value: string } }): void => {
       // The target and parameters of one fault do not apply to another.
       const own = name === 'plan' ? { target: '', figures: '' } : {};
-      kept = { ...chosen, ...own, [name]: event.currentTarget.value };
-      choose(kept);
+      lastForm = { ...chosen, ...own, [name]: event.currentTarget.value };
+      setChosen(lastForm);
     };
-  const field = (name: keyof typeof kept, label: string, mode: 'text' | 'decimal' = 'text') => (
+  const field = (name: keyof typeof lastForm, label: string, mode: 'text' | 'decimal' = 'text') => (
     <div>
       <label for={name}>{label}</label>
       <input id={name} inputMode={mode} value={chosen[name]} onInput={write(name)} />
     </div>
   );
-  const begin = async (): Promise<void> => {
+  const start = async (): Promise<void> => {
     const right = jsonOf('The expected output', expected);
     const load = { skill, input: jsonOf('The input', input), rate: Number(rate) };
     const { id } = await client.beginExperiment({
-      ...wish,
+      ...request,
       ...load,
       ...(right === undefined ? {} : { expected: right }),
     });
@@ -146,9 +146,9 @@ function Begin({ client, isFree }: { client: SkeinClient; isFree: boolean }) {
         </option>
       ));
   return (
-    <form class="card" onSubmit={submit(begin)}>
+    <form class="card" onSubmit={submit(start)}>
       <h1>Start a chaos experiment</h1>
-      <Age seen={plans} />
+      <StaleNotice seen={plans} />
       <label for="plan">Fault plan</label>
       <select id="plan" class="wide" value={plan} onChange={write('plan')}>
         <optgroup label="plans">{choices(false)}</optgroup>
@@ -165,13 +165,13 @@ function Begin({ client, isFree }: { client: SkeinClient; isFree: boolean }) {
         {field('expected', 'Expected output (JSON, optional)')}
         {field('rate', 'Runs per second (0 for no load)', 'decimal')}
       </div>
-      <Check client={client} wish={wish} />
+      <Preview client={client} wish={request} />
       <Problem text={problem} />
       <div class="row">
         <button type="submit" class="main" disabled={isBusy || !isFree}>
           {isBusy ? 'Starting …' : 'Start experiment'}
         </button>
-        <button type="button" onClick={() => draw(seedNow())}>
+        <button type="button" onClick={() => setSeed(seedNow())}>
           Pick other targets
         </button>
         <span class="dim">
@@ -185,13 +185,13 @@ function Begin({ client, isFree }: { client: SkeinClient; isFree: boolean }) {
 }
 
 export function ChaosPage({ client }: { client: SkeinClient }) {
-  const seen = useSeen(() => client.experiments(), 3_000, []);
-  const { isBusy, problem, work } = useWork();
-  const { experiments = [], isBarred = false } = seen.value ?? {};
+  const query = useQuery(() => client.experiments(), 3_000, []);
+  const { isBusy, problem, work } = useAction();
+  const { experiments = [], isBarred = false } = query.value ?? {};
   const allow = () => work(() => client.switchFaults('allow'));
   return (
     <>
-      <Age seen={seen} />
+      <StaleNotice seen={query} />
       {isBarred && (
         <div class="card note row">
           <span>An operator stopped all faults. Fault injection is disabled.</span>
@@ -201,7 +201,7 @@ export function ChaosPage({ client }: { client: SkeinClient }) {
           <Problem text={problem} />
         </div>
       )}
-      <Begin client={client} isFree={!isBarred && experiments[0]?.verdict !== NOW} />
+      <StartForm client={client} isFree={!isBarred && experiments[0]?.verdict !== RUNNING} />
       <section class="card runs-card" aria-label="experiments">
         <ul class="runs experiments">
           {experiments.map(({ id, title, verdict, startedAt, about, by }) => (
@@ -216,7 +216,9 @@ export function ChaosPage({ client }: { client: SkeinClient }) {
             </li>
           ))}
         </ul>
-        {seen.value && experiments.length === 0 && <p class="none">No experiments have run yet.</p>}
+        {query.value && experiments.length === 0 && (
+          <p class="none">No experiments have run yet.</p>
+        )}
       </section>
     </>
   );
@@ -225,7 +227,7 @@ export function ChaosPage({ client }: { client: SkeinClient }) {
 const share = (part: number, of: number): string =>
   of === 0 ? '' : `${((100 * part) / of).toFixed(part === of ? 0 : 1)} %`;
 
-function Figures({ figures }: Pick<ExperimentView, 'figures'>) {
+function Statistics({ figures }: Pick<ExperimentView, 'figures'>) {
   return (
     <section class="card scrolls" aria-label="statistics">
       <table>
@@ -259,24 +261,24 @@ function Figures({ figures }: Pick<ExperimentView, 'figures'>) {
 }
 
 export function ExperimentPage({ client, id }: { client: SkeinClient; id: string }) {
-  const [isOver, end] = useState(false);
-  const seen = useSeen(
+  const [isOver, setIsOver] = useState(false);
+  const query = useQuery(
     async () => {
       const found = await client.experiment(id);
-      end(found.verdict !== NOW);
+      setIsOver(found.verdict !== RUNNING);
       return found;
     },
     isOver ? 0 : 1_000,
     [id],
   );
-  const { isBusy, problem, work } = useWork();
-  const found = seen.value;
-  if (!found) return <Age seen={seen} />;
+  const { isBusy, problem, work } = useAction();
+  const found = query.value;
+  if (!found) return <StaleNotice seen={query} />;
   const stop = () => work(() => client.endExperiment(id));
   const { verdict, reasons, recoveredAfterMs, undoneBy, alerts, hits, worst, said } = found;
   return (
     <>
-      <Age seen={seen} />
+      <StaleNotice seen={query} />
       <section class="card">
         <div class="row">
           <h1>{found.title}</h1>
@@ -284,7 +286,7 @@ export function ExperimentPage({ client, id }: { client: SkeinClient; id: string
           <span class="dim">
             by {found.by}, {ago(found.startedAt)}, for {span(found.forMs)}, seed {found.seed}
           </span>
-          {verdict === NOW && found.isOwn && (
+          {verdict === RUNNING && found.isOwn && (
             <button type="button" class="danger end" disabled={isBusy} onClick={stop}>
               End now
             </button>
@@ -315,7 +317,7 @@ export function ExperimentPage({ client, id }: { client: SkeinClient; id: string
           />
         </div>
       </section>
-      <Figures figures={found.figures} />
+      <Statistics figures={found.figures} />
       {hits.length > 0 && (
         <section class="card">
           <h2>Effects of the faults</h2>

@@ -1,10 +1,10 @@
 /** Components that all pages share. */
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import { focused, type Seen } from './session.ts';
+import { focused, type Query } from './session.ts';
 
 /** Shows why a query failed, and the time of the data that is still displayed. */
-export function Age({ seen }: { seen: Seen<unknown> }) {
+export function StaleNotice({ seen }: { seen: Query<unknown> }) {
   if (seen.problem === undefined) return null;
   const since = seen.atMs === 0 ? '' : ` (as of ${new Date(seen.atMs).toLocaleTimeString()})`;
   return (
@@ -28,7 +28,7 @@ export function Problem({ text }: { text: string | undefined }) {
  * A button for an irreversible action. It needs a second click on a button that states the
  * consequence.
  */
-export function Sure({
+export function ConfirmButton({
   what,
   sure,
   isBusy,
@@ -39,10 +39,10 @@ export function Sure({
   isBusy: boolean;
   act: () => void;
 }) {
-  const [isOpen, open] = useState(false);
+  const [isOpen, setIsOpen] = useState(false);
   if (!isOpen)
     return (
-      <button type="button" class="end" disabled={isBusy} onClick={() => open(true)}>
+      <button type="button" class="end" disabled={isBusy} onClick={() => setIsOpen(true)}>
         {what} …
       </button>
     );
@@ -54,13 +54,13 @@ export function Sure({
         class="danger"
         disabled={isBusy}
         onClick={() => {
-          open(false);
+          setIsOpen(false);
           act();
         }}
       >
         {sure}
       </button>
-      <button type="button" onClick={() => open(false)}>
+      <button type="button" onClick={() => setIsOpen(false)}>
         Back
       </button>
     </span>
@@ -68,10 +68,16 @@ export function Sure({
 }
 
 /** A collapsible section that renders its content, and so fetches its data, only when opened. */
-export function Opened({ title, children }: { title: string; children: () => ComponentChildren }) {
-  const [isOpen, open] = useState(false);
+export function LazyDetails({
+  title,
+  children,
+}: {
+  title: string;
+  children: () => ComponentChildren;
+}) {
+  const [isOpen, setIsOpen] = useState(false);
   return (
-    <details onToggle={(event) => open(event.currentTarget.open)}>
+    <details onToggle={(event) => setIsOpen(event.currentTarget.open)}>
       <summary>{title}</summary>
       {isOpen && children()}
     </details>

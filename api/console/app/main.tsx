@@ -2,7 +2,7 @@
 import { render } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { type SkeinClient, SkeinHttpError } from 'skein/client';
-import { WaitingPage } from './approvals-page.tsx';
+import { ApprovalsPage } from './approvals-page.tsx';
 import { ChaosPage, ExperimentPage, Faults } from './chaos-page.tsx';
 import { Problem } from './components.tsx';
 import { NodePage } from './node-page.tsx';
@@ -10,15 +10,15 @@ import { Alerts, HaltAll, Halts, NodesPage } from './nodes-page.tsx';
 import { PlansPage } from './plans-page.tsx';
 import { RunPage } from './run-page.tsx';
 import { RunsPage } from './runs-page.tsx';
-import { clientOf, focused, useKey, useRoute, useSeen } from './session.ts';
+import { clientOf, focused, setSessionKey, useQuery, useRoute } from './session.ts';
 import { SkillsPage } from './skills-page.tsx';
 import { TracePage } from './trace-page.tsx';
 
-function ComeIn({ why }: { why?: string | undefined }) {
-  const [key, write] = useState('');
+function Login({ why }: { why?: string | undefined }) {
+  const [key, setKey] = useState('');
   const enter = (event: Event): void => {
     event.preventDefault();
-    useKey(key.trim());
+    setSessionKey(key.trim());
   };
   return (
     <main>
@@ -34,7 +34,7 @@ function ComeIn({ why }: { why?: string | undefined }) {
             type="password"
             autocomplete="off"
             value={key}
-            onInput={(event) => write(event.currentTarget.value)}
+            onInput={(event) => setKey(event.currentTarget.value)}
           />
           <button type="submit" class="main">
             Log in
@@ -83,7 +83,7 @@ function Page({
         </>
       );
     case 'waiting':
-      return <WaitingPage client={client} />;
+      return <ApprovalsPage client={client} />;
     case 'plans':
       return <PlansPage client={client} mayAct={mayAct} />;
     case 'skills':
@@ -106,15 +106,15 @@ function Page({
 }
 
 /** The number of pending approvals, shown in the navigation. */
-function Waiting({ client }: { client: SkeinClient }) {
-  const seen = useSeen(() => client.approvals(), 10_000, []);
-  const count = seen.value?.filter(({ state }) => state === 'waiting').length ?? 0;
+function PendingCount({ client }: { client: SkeinClient }) {
+  const query = useQuery(() => client.approvals(), 10_000, []);
+  const count = query.value?.filter(({ state }) => state === 'waiting').length ?? 0;
   return count === 0 ? null : <span class="count">{count}</span>;
 }
 
 function Console({ client }: { client: SkeinClient }) {
   const route = useRoute();
-  const caller = useSeen(
+  const caller = useQuery(
     () =>
       client.caller().catch((thrown: unknown) => {
         if (thrown instanceof SkeinHttpError && thrown.status === 401) return null;
@@ -123,7 +123,7 @@ function Console({ client }: { client: SkeinClient }) {
     5_000,
     [],
   );
-  if (caller.value === null) return <ComeIn why="This API key is unknown, expired or revoked." />;
+  if (caller.value === null) return <Login why="This API key is unknown, expired or revoked." />;
   const role = caller.value?.role;
   const isOperator = role === 'operator';
   const [page = 'runs', id] = route;
@@ -152,7 +152,7 @@ function Console({ client }: { client: SkeinClient }) {
               aria-current={(page || 'runs') === name ? 'page' : undefined}
             >
               {each}
-              {name === 'waiting' && <Waiting client={client} />}
+              {name === 'waiting' && <PendingCount client={client} />}
             </a>
           ))}
         </nav>
@@ -163,7 +163,7 @@ function Console({ client }: { client: SkeinClient }) {
               {caller.value.name}, {caller.value.role} of {caller.value.tenant}
             </span>
           )}
-          <button type="button" onClick={() => useKey(null)}>
+          <button type="button" onClick={() => setSessionKey(null)}>
             Log out
           </button>
         </span>
@@ -178,5 +178,5 @@ function Console({ client }: { client: SkeinClient }) {
 }
 
 const client = await clientOf();
-const place = document.querySelector('#console');
-if (place) render(client ? <Console client={client} /> : <ComeIn />, place);
+const root = document.querySelector('#console');
+if (root) render(client ? <Console client={client} /> : <Login />, root);

@@ -1,9 +1,9 @@
 /** The page of one node: its threads, restarts, current calls, links and dead letters. */
 import { useRef } from 'preact/hooks';
 import type { NodeDetailView, SkeinClient } from 'skein/client';
-import { Age, Problem } from './components.tsx';
+import { Problem, StaleNotice } from './components.tsx';
 import { Node } from './nodes-page.tsx';
-import { ago, span, useSeen, useWork } from './session.ts';
+import { ago, span, useAction, useQuery } from './session.ts';
 
 type Thread = NodeDetailView['threads'][number];
 const shortOf = (address: string): string => address.replace(/^skein:\/\/[^/]*\//, '');
@@ -61,8 +61,8 @@ function ThreadOf({ thread, share }: { thread: Thread; share: number | undefined
   );
 }
 
-function Letters({ client, node }: { client: SkeinClient; node: NodeDetailView }) {
-  const { isBusy, problem, work } = useWork();
+function DeadLetters({ client, node }: { client: SkeinClient; node: NodeDetailView }) {
+  const { isBusy, problem, work } = useAction();
   const send = (letter: number) => () => work(() => client.resend(node.name, letter));
   return (
     <section class="card">
@@ -89,7 +89,7 @@ function Letters({ client, node }: { client: SkeinClient; node: NodeDetailView }
 
 export function NodePage({ client, name }: { client: SkeinClient; name: string }) {
   const before = useRef<readonly [NodeDetailView, NodeDetailView] | undefined>(undefined);
-  const seen = useSeen(
+  const query = useQuery(
     async () => {
       const now = await client.node(name);
       before.current = [before.current?.[1] ?? now, now];
@@ -98,22 +98,22 @@ export function NodePage({ client, name }: { client: SkeinClient; name: string }
     2_000,
     [name],
   );
-  const state = useSeen(
+  const state = useQuery(
     async () => (await client.nodes()).find((each) => each.name === name || each.node === name),
     5_000,
     [name],
   ).value;
-  const node = seen.value;
+  const node = query.value;
   const card = state && (
     <ul class="plain">
       <Node client={client} node={state} />
     </ul>
   );
-  if (!node || seen.problem)
+  if (!node || query.problem)
     return (
       <>
         {card}
-        <Age seen={seen} />
+        <StaleNotice seen={query} />
       </>
     );
   const [last] = before.current ?? [];
@@ -198,7 +198,7 @@ export function NodePage({ client, name }: { client: SkeinClient; name: string }
           )}
         </section>
       )}
-      <Letters client={client} node={node} />
+      <DeadLetters client={client} node={node} />
     </>
   );
 }

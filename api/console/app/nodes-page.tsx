@@ -1,25 +1,25 @@
 /** The nodes page, and the halt and alert banners. */
 import { useEffect, useState } from 'preact/hooks';
 import type { HaltView, NodeView, SkeinClient } from 'skein/client';
-import { Age, Problem, Sure } from './components.tsx';
-import { ago, focused, useSeen, useWork } from './session.ts';
+import { ConfirmButton, Problem, StaleNotice } from './components.tsx';
+import { ago, focused, useAction, useQuery } from './session.ts';
 
 /** The kill switch, which is available on every page. */
 export function HaltAll({ client }: { client: SkeinClient }) {
-  const [isOpen, open] = useState(false);
-  const [reason, write] = useState('');
-  const [missing, tell] = useState<string | undefined>();
-  const { isBusy, problem, submit } = useWork();
+  const [isOpen, setIsOpen] = useState(false);
+  const [reason, setReason] = useState('');
+  const [missing, setMissing] = useState<string | undefined>();
+  const { isBusy, problem, submit } = useAction();
   if (!isOpen)
     return (
-      <button type="button" class="danger" onClick={() => open(true)}>
+      <button type="button" class="danger" onClick={() => setIsOpen(true)}>
         Halt …
       </button>
     );
   const halt = async (): Promise<void> => {
     const { failed } = await client.haltAll(reason);
-    tell(failed.length > 0 ? `${failed.join(', ')} did not acknowledge the halt` : undefined);
-    open(failed.length > 0);
+    setMissing(failed.length > 0 ? `${failed.join(', ')} did not acknowledge the halt` : undefined);
+    setIsOpen(failed.length > 0);
   };
   return (
     <form class="row" onSubmit={submit(halt)}>
@@ -30,12 +30,12 @@ export function HaltAll({ client }: { client: SkeinClient }) {
         size={26}
         placeholder="Reason for the halt"
         value={reason}
-        onInput={(event) => write(event.currentTarget.value)}
+        onInput={(event) => setReason(event.currentTarget.value)}
       />
       <button type="submit" class="danger" disabled={isBusy}>
         Halt all nodes
       </button>
-      <button type="button" onClick={() => open(false)}>
+      <button type="button" onClick={() => setIsOpen(false)}>
         Back
       </button>
       <Problem text={problem ?? missing} />
@@ -47,7 +47,7 @@ export function HaltAll({ client }: { client: SkeinClient }) {
 const STATES: Readonly<Record<string, string>> = {
   waiting: 'restarting',
 };
-const STEERED: Readonly<Record<string, 'drain' | 'resume'>> = {
+const NODE_ACTIONS: Readonly<Record<string, 'drain' | 'resume'>> = {
   ready: 'drain',
   draining: 'resume',
   drained: 'resume',
@@ -55,43 +55,47 @@ const STEERED: Readonly<Record<string, 'drain' | 'resume'>> = {
 
 /** A node's status, with its drain or resume button. */
 export function Node({ client, node }: { client: SkeinClient; node: NodeView }) {
-  const { isBusy, problem, work } = useWork();
+  const { isBusy, problem, work } = useAction();
   /** The state in which an action was requested. The action is pending until the state changes. */
-  const [from, leave] = useState<string | undefined>();
-  const isUnderWay = isBusy || from === node.state;
-  useEffect(() => leave(undefined), [node.state]);
-  const wish = STEERED[node.state];
-  const steer = () =>
+  const [from, setFrom] = useState<string | undefined>();
+  const isPending = isBusy || from === node.state;
+  useEffect(() => setFrom(undefined), [node.state]);
+  const action = NODE_ACTIONS[node.state];
+  const act = () =>
     work(async () => {
-      leave(node.state);
-      await client.steerNode(node.name, wish ?? 'drain').catch((thrown: unknown) => {
-        leave(undefined);
+      setFrom(node.state);
+      await client.steerNode(node.name, action ?? 'drain').catch((thrown: unknown) => {
+        setFrom(undefined);
         throw thrown;
       });
     });
-  const isOdd = !node.isReady;
+  const isUnready = !node.isReady;
   const isHalted = node.why.some((why) => why.includes('halted by order'));
-  const stands = isHalted ? 'halted' : node.state === 'ready' && isOdd ? 'unhealthy' : undefined;
+  const condition = isHalted
+    ? 'halted'
+    : node.state === 'ready' && isUnready
+      ? 'unhealthy'
+      : undefined;
   return (
-    <li class={`card ${isOdd ? 'note' : ''}`}>
+    <li class={`card ${isUnready ? 'note' : ''}`}>
       <div class="row">
         <h2>
           <a href={`#/nodes/${node.name}`}>{node.name}</a>
         </h2>
-        <span class={`state ${isOdd ? 'waiting' : 'succeeded'}`}>
-          {stands ?? STATES[node.state] ?? node.state}
+        <span class={`state ${isUnready ? 'waiting' : 'succeeded'}`}>
+          {condition ?? STATES[node.state] ?? node.state}
         </span>
-        {wish === 'drain' && (
-          <Sure
+        {action === 'drain' && (
+          <ConfirmButton
             what="Drain"
             sure={`Stop ${node.name} from accepting work`}
-            isBusy={isUnderWay}
-            act={steer}
+            isBusy={isPending}
+            act={act}
           />
         )}
-        {wish === 'resume' && (
-          <button type="button" class="end" disabled={isUnderWay} onClick={steer}>
-            {isUnderWay ? 'Resuming …' : 'Resume'}
+        {action === 'resume' && (
+          <button type="button" class="end" disabled={isPending} onClick={act}>
+            {isPending ? 'Resuming …' : 'Resume'}
             <span class="sr"> {node.name}</span>
           </button>
         )}
@@ -117,7 +121,7 @@ export function Node({ client, node }: { client: SkeinClient; node: NodeView }) 
 }
 
 function Halt({ client, halt, mayAct }: { client: SkeinClient; halt: HaltView; mayAct: boolean }) {
-  const { isBusy, problem, work } = useWork();
+  const { isBusy, problem, work } = useAction();
   const release = () => work(() => client.release(halt.id, 'released in the console'));
   return (
     <li class="card problem">
@@ -139,7 +143,7 @@ function Halt({ client, halt, mayAct }: { client: SkeinClient; halt: HaltView; m
 
 /** A banner on every page, so that nobody mistakes a halt for an outage. */
 export function Halts({ client, mayAct }: { client: SkeinClient; mayAct: boolean }) {
-  const { halts = [], away = [] } = useSeen(() => client.halts(), 5_000, []).value ?? {};
+  const { halts = [], away = [] } = useQuery(() => client.halts(), 5_000, []).value ?? {};
   if (halts.length === 0 && away.length === 0) return null;
   return (
     <>
@@ -160,9 +164,9 @@ export function Halts({ client, mayAct }: { client: SkeinClient; mayAct: boolean
 
 /** The active alerts, shown where an operator looks first. */
 export function Alerts({ client }: { client: SkeinClient }) {
-  const seen = useSeen(() => client.alerts(), 10_000, []);
+  const query = useQuery(() => client.alerts(), 10_000, []);
   // Halts have their own banner, which also names who ordered them.
-  const alerts = seen.value?.filter(({ summary }) => !summary.includes('halted by order')) ?? [];
+  const alerts = query.value?.filter(({ summary }) => !summary.includes('halted by order')) ?? [];
   if (alerts.length === 0) return null;
   return (
     <section class="card problem" aria-label="alerts">
@@ -180,10 +184,10 @@ export function Alerts({ client }: { client: SkeinClient }) {
 }
 
 export function NodesPage({ client }: { client: SkeinClient }) {
-  const nodes = useSeen(() => client.nodes(), 2_000, []);
+  const nodes = useQuery(() => client.nodes(), 2_000, []);
   return (
     <>
-      <Age seen={nodes} />
+      <StaleNotice seen={nodes} />
       <Alerts client={client} />
       <ul class="plain nodes">
         {nodes.value?.map((node) => (

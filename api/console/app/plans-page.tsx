@@ -3,13 +3,13 @@ import { useEffect, useState } from 'preact/hooks';
 import { type ForecastView, type SkeinClient, SkeinHttpError } from 'skein/client';
 import { Problem } from './components.tsx';
 import { Graph } from './graph.tsx';
-import { jsonOf, many, span, useWork, wordsOf } from './session.ts';
+import { countOf, jsonOf, messageOf, span, useAction } from './session.ts';
 
 /** The session storage keys of the draft. */
-export const KEPT = 'skein-plan';
-export const KEPT_INPUT = 'skein-plan-input';
-const PAUSE_MS = 400;
-const FIRST = `plan: greetings
+export const DRAFT_PLAN = 'skein-plan';
+export const DRAFT_INPUT = 'skein-plan-input';
+const DEBOUNCE_MS = 400;
+const EXAMPLE_PLAN = `plan: greetings
 steps:
   - { id: greet, skill: hello, input: { name: "\${input.name}" } }
   - id: sum
@@ -29,10 +29,10 @@ const between = (given: readonly number[] | null): string => {
   return least === most ? span(most) : `${span(least)} to ${span(most)}`;
 };
 
-function Asks({ steps }: { steps: ForecastView['steps'] }) {
+function Permissions({ steps }: { steps: ForecastView['steps'] }) {
   // Permission to run a skill is shown only when it is not simply allowed.
   const asked = steps
-    .flatMap(({ step, asks }) => asks.map((ask) => ({ step, ...ask })))
+    .flatMap(({ step, asks }) => asks.map((refresh) => ({ step, ...refresh })))
     .filter(({ call, verdict }) => call !== 'run' || verdict !== 'allowed');
   if (asked.length === 0) return <p class="dim">Its skills need no capabilities.</p>;
   return (
@@ -50,14 +50,14 @@ function Asks({ steps }: { steps: ForecastView['steps'] }) {
   );
 }
 
-function Told({ told }: { told: ForecastView }) {
+function Forecast({ told }: { told: ForecastView }) {
   const steps = told.steps.map((step) => ({ ...step, state: 'not begun' }));
   return (
     <>
       <Graph steps={steps} />
       <section class="card" aria-label="forecast">
         <h2>Permissions</h2>
-        <Asks steps={told.steps} />
+        <Permissions steps={told.steps} />
         {told.problems.map((problem) => (
           <p key={problem} class="waits">
             {problem}
@@ -71,7 +71,7 @@ function Told({ told }: { told: ForecastView }) {
           {told.runs > 0 && (
             <>
               <dt>Based on</dt>
-              <dd>{many(told.runs, 'earlier run')}</dd>
+              <dd>{countOf(told.runs, 'earlier run')}</dd>
             </>
           )}
         </dl>
@@ -81,15 +81,15 @@ function Told({ told }: { told: ForecastView }) {
 }
 
 export function PlansPage({ client, mayAct }: { client: SkeinClient; mayAct: boolean }) {
-  const [text, write] = useState(sessionStorage.getItem(KEPT) ?? FIRST);
-  const [given, give] = useState(sessionStorage.getItem(KEPT_INPUT) ?? inputFor(FIRST));
-  const [told, tell] = useState<ForecastView | undefined>();
-  const [problem, complain] = useState<string | undefined>();
-  const { isBusy, problem: refused, work } = useWork();
-  const ask = async (): Promise<void> => {
+  const [text, setText] = useState(sessionStorage.getItem(DRAFT_PLAN) ?? EXAMPLE_PLAN);
+  const [given, setGiven] = useState(sessionStorage.getItem(DRAFT_INPUT) ?? inputFor(EXAMPLE_PLAN));
+  const [told, setForecast] = useState<ForecastView | undefined>();
+  const [problem, setProblem] = useState<string | undefined>();
+  const { isBusy, problem: refused, work } = useAction();
+  const refresh = async (): Promise<void> => {
     if (text.trim() === '') {
-      tell(undefined);
-      return complain(undefined);
+      setForecast(undefined);
+      return setProblem(undefined);
     }
     const isOfInput = (thrown: unknown): boolean =>
       thrown instanceof SkeinHttpError && thrown.code === 'INPUT_INVALID';
@@ -100,20 +100,20 @@ export function PlansPage({ client, mayAct }: { client: SkeinClient; mayAct: boo
           if (!isOfInput(thrown)) throw thrown;
           // A placeholder input reveals errors in the plan itself, which come first, and still
           // yields the graph.
-          tell(await client.forecast(text, JSON.parse(inputFor(text))));
+          setForecast(await client.forecast(text, JSON.parse(inputFor(text))));
           throw thrown;
         });
-      tell(found);
-      complain(undefined);
+      setForecast(found);
+      setProblem(undefined);
     } catch (thrown) {
-      if (!isOfInput(thrown)) tell(undefined);
-      complain(wordsOf(thrown));
+      if (!isOfInput(thrown)) setForecast(undefined);
+      setProblem(messageOf(thrown));
     }
   };
   useEffect(() => {
-    sessionStorage.setItem(KEPT, text);
-    sessionStorage.setItem(KEPT_INPUT, given);
-    const soon = setTimeout(ask, PAUSE_MS);
+    sessionStorage.setItem(DRAFT_PLAN, text);
+    sessionStorage.setItem(DRAFT_INPUT, given);
+    const soon = setTimeout(refresh, DEBOUNCE_MS);
     return () => clearTimeout(soon);
   }, [text, given]);
   const run = async (): Promise<void> => {
@@ -136,8 +136,8 @@ export function PlansPage({ client, mayAct }: { client: SkeinClient; mayAct: boo
           onInput={(event) => {
             const other = inputFor(event.currentTarget.value);
             // The placeholder input follows the plan until the user edits it.
-            if (given === inputFor(text)) give(other);
-            write(event.currentTarget.value);
+            if (given === inputFor(text)) setGiven(other);
+            setText(event.currentTarget.value);
           }}
         />
         <label for="given">Input (JSON)</label>
@@ -145,7 +145,7 @@ export function PlansPage({ client, mayAct }: { client: SkeinClient; mayAct: boo
           id="given"
           class="wide"
           value={given}
-          onInput={(event) => give(event.currentTarget.value)}
+          onInput={(event) => setGiven(event.currentTarget.value)}
         />
         <Problem text={problem ?? refused} />
         {mayAct && (
@@ -156,7 +156,7 @@ export function PlansPage({ client, mayAct }: { client: SkeinClient; mayAct: boo
           </p>
         )}
       </section>
-      {told && <Told told={told} />}
+      {told && <Forecast told={told} />}
     </>
   );
 }

@@ -2,55 +2,55 @@
 import { useState } from 'preact/hooks';
 import { type RunView, type SkeinClient, SkeinHttpError } from 'skein/client';
 import { Problem } from './components.tsx';
-import { focused, jsonOf, useWork } from './session.ts';
+import { focused, jsonOf, useAction } from './session.ts';
 
-export function Again({ client, run }: { client: SkeinClient; run: RunView }) {
+export function Rerun({ client, run }: { client: SkeinClient; run: RunView }) {
   const failed = run.steps.find(({ state }) => state === 'failed')?.step;
   const before = JSON.stringify(run.input, null, 2);
-  const [isOpen, open] = useState(false);
-  const [from, choose] = useState(failed ?? run.steps[0]?.step ?? '');
-  const [input, write] = useState(before);
-  const { isBusy, problem, submit } = useWork();
-  const [isNew, renew] = useState(false);
+  const [isOpen, setIsOpen] = useState(false);
+  const [from, setFrom] = useState(failed ?? run.steps[0]?.step ?? '');
+  const [input, setInput] = useState(before);
+  const { isBusy, problem, submit } = useAction();
+  const [isNew, setIsNew] = useState(false);
   /** The server has warned that the fork would repeat an external side effect. */
-  const [repeats, warn] = useState(false);
+  const [repeats, setRepeats] = useState(false);
   if (!isOpen)
     return (
-      <button type="button" onClick={() => open(true)}>
+      <button type="button" onClick={() => setIsOpen(true)}>
         Rerun from a step …
       </button>
     );
-  const begin = async (): Promise<void> => {
+  const start = async (): Promise<void> => {
     const given = input === before ? undefined : jsonOf('The input', input);
     const wanted = given === undefined ? {} : { input: given };
-    const made = await client
+    const fork = await client
       .fork(run.id, { from, ...wanted, mayRepeat: repeats, skills: isNew })
       .catch((thrown: unknown) => {
-        warn(thrown instanceof SkeinHttpError && thrown.code === 'EFFECT_REPEATED');
+        setRepeats(thrown instanceof SkeinHttpError && thrown.code === 'EFFECT_REPEATED');
         throw thrown;
       });
-    location.hash = `#/runs/${made.id}`;
+    location.hash = `#/runs/${fork.id}`;
   };
   return (
-    <form class="wide" onSubmit={submit(begin)}>
+    <form class="wide" onSubmit={submit(start)}>
       <label for="from">From step</label>
       <select
         ref={focused}
         id="from"
         value={from}
-        onChange={(event) => choose(event.currentTarget.value)}
+        onChange={(event) => setFrom(event.currentTarget.value)}
       >
         {run.steps.map(({ step }) => (
           <option key={step}>{step}</option>
         ))}
       </select>
       <label for="input">Input (JSON). Omitted fields keep their original values.</label>
-      <textarea id="input" value={input} onInput={(event) => write(event.currentTarget.value)} />
+      <textarea id="input" value={input} onInput={(event) => setInput(event.currentTarget.value)} />
       <label class="check">
         <input
           type="checkbox"
           checked={isNew}
-          onChange={(event) => renew(event.currentTarget.checked)}
+          onChange={(event) => setIsNew(event.currentTarget.checked)}
         />{' '}
         Use the current versions of the skills
       </label>
@@ -59,7 +59,7 @@ export function Again({ client, run }: { client: SkeinClient; run: RunView }) {
         <button type="submit" class="main" disabled={isBusy}>
           {repeats ? 'Rerun and repeat side effects' : 'Rerun'}
         </button>
-        <button type="button" onClick={() => open(false)}>
+        <button type="button" onClick={() => setIsOpen(false)}>
           Back
         </button>
       </div>

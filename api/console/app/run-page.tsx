@@ -1,14 +1,14 @@
 /** The page of one run: its error, input, step graph, timeline and actions. */
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { RunView, SkeinClient, SpanView, TraceView } from 'skein/client';
-import { Age, Problem, Sure } from './components.tsx';
+import { ConfirmButton, Problem, StaleNotice } from './components.tsx';
 import { Graph } from './graph.tsx';
-import { KEPT, KEPT_INPUT } from './plans-page.tsx';
-import { Again } from './rerun.tsx';
-import { State, tookOf } from './runs-page.tsx';
-import { focused, json, jsonOf, many, OVER, span, useSeen, useWork } from './session.ts';
+import { DRAFT_INPUT, DRAFT_PLAN } from './plans-page.tsx';
+import { Rerun } from './rerun.tsx';
+import { durationOf, State } from './runs-page.tsx';
+import { countOf, FINISHED, focused, json, jsonOf, span, useAction, useQuery } from './session.ts';
 import { Detail } from './step-detail.tsx';
-import { axisOf, isWork, Key, kindOf, Lane } from './time.tsx';
+import { axisOf, isWork, kindOf, Lane, Legend } from './time.tsx';
 import { Causes } from './trace-page.tsx';
 
 /** These events trigger an immediate refresh. */
@@ -17,27 +17,27 @@ const ENDS: ReadonlySet<string> = new Set(['run.completed', 'run.parked', 'run.p
 /** Calls `changed` with the type of each new event of the run. */
 function useEvents(client: SkeinClient, id: string, changed: (type: string) => void): void {
   useEffect(() => {
-    let left = new AbortController();
-    let told = 0;
-    const hear = async (): Promise<void> => {
-      const { signal } = left;
-      for await (const event of client.events(id, told, signal)) {
+    let controller = new AbortController();
+    let lastSeen = 0;
+    const follow = async (): Promise<void> => {
+      const { signal } = controller;
+      for await (const event of client.events(id, lastSeen, signal)) {
         if (signal.aborted) return;
-        told = event.number ?? told;
+        lastSeen = event.number ?? lastSeen;
         changed(event.type);
       }
     };
     // A browser's tabs share a few connections, so a hidden tab gives up its stream.
-    const look = (): void => {
-      left.abort();
-      left = new AbortController();
-      if (document.visibilityState === 'visible') hear().catch(() => undefined);
+    const reconnect = (): void => {
+      controller.abort();
+      controller = new AbortController();
+      if (document.visibilityState === 'visible') follow().catch(() => undefined);
     };
-    look();
-    document.addEventListener('visibilitychange', look);
+    reconnect();
+    document.addEventListener('visibilitychange', reconnect);
     return () => {
-      document.removeEventListener('visibilitychange', look);
-      left.abort();
+      document.removeEventListener('visibilitychange', reconnect);
+      controller.abort();
     };
   }, [id]);
 }
@@ -80,7 +80,7 @@ function Steps({
     <section class="card" aria-label="steps">
       <div class="row">
         <h2>Steps</h2>
-        <Key />
+        <Legend />
       </div>
       <ol class="steps">
         {run.steps.map((each) => {
@@ -120,8 +120,8 @@ function Steps({
 /** The form that sends a signal to a waiting step. */
 function Send({ name, send }: { name: string; send: (value: unknown) => Promise<unknown> }) {
   const [isOpen, open] = useState(false);
-  const [text, write] = useState('');
-  const { isBusy, problem, submit } = useWork();
+  const [text, setText] = useState('');
+  const { isBusy, problem, submit } = useAction();
   if (!isOpen)
     return (
       <button type="button" class="main" onClick={() => open(true)}>
@@ -135,7 +135,7 @@ function Send({ name, send }: { name: string; send: (value: unknown) => Promise<
         ref={focused}
         id="value"
         value={text}
-        onInput={(event) => write(event.currentTarget.value)}
+        onInput={(event) => setText(event.currentTarget.value)}
       />
       <Problem text={problem} />
       <div class="row">
@@ -152,13 +152,13 @@ function Send({ name, send }: { name: string; send: (value: unknown) => Promise<
 
 /** The actions that the run's current state allows. */
 function Actions({ client, run }: { client: SkeinClient; run: RunView }) {
-  const { isBusy, problem, work } = useWork();
-  const act = (wish: 'cancel' | 'pause' | 'resume' | 'retry') => () =>
-    work(() => client[wish](run.id));
+  const { isBusy, problem, work } = useAction();
+  const act = (action: 'cancel' | 'pause' | 'resume' | 'retry') => () =>
+    work(() => client[action](run.id));
   /** Opens the run's plan and input in the plan editor. */
   const edit = async (): Promise<void> => {
-    sessionStorage.setItem(KEPT, json(await client.plan(run.id)));
-    sessionStorage.setItem(KEPT_INPUT, JSON.stringify(run.input));
+    sessionStorage.setItem(DRAFT_PLAN, json(await client.plan(run.id)));
+    sessionStorage.setItem(DRAFT_INPUT, JSON.stringify(run.input));
     location.hash = '#/plans';
   };
   const signals = run.waitsFor.filter(({ kind }) => kind === 'signal');
@@ -185,15 +185,15 @@ function Actions({ client, run }: { client: SkeinClient; run: RunView }) {
           Pause
         </button>
       )}
-      {!OVER.has(run.state) && (
-        <Sure
+      {!FINISHED.has(run.state) && (
+        <ConfirmButton
           what="Cancel"
           sure="Cancel the run and its steps"
           isBusy={isBusy}
           act={act('cancel')}
         />
       )}
-      {OVER.has(run.state) && <Again client={client} run={run} />}
+      {FINISHED.has(run.state) && <Rerun client={client} run={run} />}
       <button type="button" disabled={isBusy} onClick={() => work(edit)}>
         Edit plan
       </button>
@@ -211,30 +211,30 @@ export function RunPage({
   id: string;
   mayAct: boolean;
 }) {
-  const seen = useSeen(() => client.get(id), 5_000, [id]);
-  const traced = useSeen(() => client.trace(id), 0, [id]);
+  const query = useQuery(() => client.get(id), 5_000, [id]);
+  const traced = useQuery(() => client.trace(id), 0, [id]);
   const trace = traced.value;
-  const { changedAt, state } = seen.value ?? {};
-  useEvents(client, id, (type) => seen.again(!ENDS.has(type)));
+  const { changedAt, state } = query.value ?? {};
+  useEvents(client, id, (type) => query.refresh(!ENDS.has(type)));
   useEffect(() => {
-    if (state) traced.again(!OVER.has(state));
+    if (state) traced.refresh(!FINISHED.has(state));
   }, [changedAt, state]);
-  const [chosen, choose] = useState<{ readonly step: string | undefined } | undefined>();
-  const run = seen.value;
-  if (!run) return <Age seen={seen} />;
+  const [chosen, setChosen] = useState<{ readonly step: string | undefined } | undefined>();
+  const run = query.value;
+  if (!run) return <StaleNotice seen={query} />;
   const failed = run.steps.find(({ state }) => state === 'failed')?.step;
   const show = (step: string): void => {
-    choose({ step });
+    setChosen({ step });
     document.getElementById(`step-${step}`)?.scrollIntoView({ block: 'center' });
   };
   return (
     <>
-      <Age seen={seen} />
+      <StaleNotice seen={query} />
       <section class="card">
         <div class="row">
           <h1>{run.plan}</h1>
           <State run={run} />
-          <span class="dim">{tookOf(run)}</span>
+          <span class="dim">{durationOf(run)}</span>
           <span class="end dim id">{run.id}</span>
         </div>
         {run.forkOf && (
@@ -273,7 +273,7 @@ export function RunPage({
         run={run}
         trace={trace}
         open={chosen ? chosen.step : failed}
-        toggle={(step) => choose({ step })}
+        toggle={(step) => setChosen({ step })}
       />
       {run.output !== undefined && (
         <section class="card">
@@ -306,8 +306,8 @@ export function RunPage({
           <dt>Usage</dt>
           <dd>
             {span(run.elapsedMs) && `${span(run.elapsedMs)} active,`}
-            {span(run.used.cpuMs)} of CPU time, {many(run.used.attempts, 'attempt')},{' '}
-            {many(run.used.tokens, 'token')}
+            {span(run.used.cpuMs)} of CPU time, {countOf(run.used.attempts, 'attempt')},{' '}
+            {countOf(run.used.tokens, 'token')}
           </dd>
         </dl>
       </section>

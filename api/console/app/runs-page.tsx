@@ -1,15 +1,15 @@
 /** The list of runs, newest first, with filters. */
 import { useState } from 'preact/hooks';
 import type { RunSummaryView, SkeinClient } from 'skein/client';
-import { Age } from './components.tsx';
-import { ago, span, useSeen } from './session.ts';
+import { StaleNotice } from './components.tsx';
+import { ago, span, useQuery } from './session.ts';
 
 const EVERY_MS = 2_000;
 const PAGE = 50;
 const STATES = ['', 'failed', 'running', 'waiting', 'paused', 'succeeded'] as const;
 
 /** Returns a finished run's total duration, including the time that it was suspended. */
-export const tookOf = ({ elapsedMs, startedAt, changedAt }: RunSummaryView): string =>
+export const durationOf = ({ elapsedMs, startedAt, changedAt }: RunSummaryView): string =>
   elapsedMs === null ? '' : span(Date.parse(changedAt) - Date.parse(startedAt));
 
 const isCancelled = ({ code }: Pick<RunSummaryView, 'code'>): boolean => code === 'RUN_CANCELLED';
@@ -22,7 +22,7 @@ export const State = ({ run }: { run: RunSummaryView }) =>
     <span class={`state ${run.state}`}>{run.state}</span>
   );
 
-function Line({ run }: { run: RunSummaryView }) {
+function RunRow({ run }: { run: RunSummaryView }) {
   return (
     <li>
       <a href={`#/runs/${run.id}`}>
@@ -31,7 +31,7 @@ function Line({ run }: { run: RunSummaryView }) {
           {run.plan} {run.code && !isCancelled(run) && <span class="error">{run.code}</span>}
         </span>
         <span class="id dim">{run.id}</span>
-        <span class="right">{tookOf(run)}</span>
+        <span class="right">{durationOf(run)}</span>
         <span class="right dim">{ago(run.startedAt)}</span>
       </a>
     </li>
@@ -39,27 +39,27 @@ function Line({ run }: { run: RunSummaryView }) {
 }
 
 /** The filter. It is stored in the browser history, so that the back button restores it. */
-interface Wanted {
+interface Filter {
   readonly state: (typeof STATES)[number];
   readonly plan: string;
   readonly pages: number;
   /** Includes runs started by chaos experiments. */
   readonly withExperiments: boolean;
 }
-const FIRST: Wanted = { state: '', plan: '', pages: 1, withExperiments: false };
+const NO_FILTER: Filter = { state: '', plan: '', pages: 1, withExperiments: false };
 /** Matches an error code. */
 const CODE = /^[A-Z][A-Z_]{3,}$/;
 /** Matches a run ID or a correlation ID. */
 const ID = /^(run-)?[0-9a-f]{16}$|^[0-9a-f]{32}$/;
 
 export function RunsPage({ client }: { client: SkeinClient }) {
-  const [wanted, want] = useState<Wanted>({ ...FIRST, ...history.state });
-  const { state, plan, pages, withExperiments } = wanted;
-  const change = (other: Partial<Wanted>): void => {
-    history.replaceState({ ...wanted, ...other }, '');
-    want({ ...wanted, ...other });
+  const [filter, setFilter] = useState<Filter>({ ...NO_FILTER, ...history.state });
+  const { state, plan, pages, withExperiments } = filter;
+  const change = (other: Partial<Filter>): void => {
+    history.replaceState({ ...filter, ...other }, '');
+    setFilter({ ...filter, ...other });
   };
-  const seen = useSeen(
+  const query = useQuery(
     async () => {
       // An ID identifies exactly one run.
       if (ID.test(plan)) return { runs: [await client.get(plan)], next: null };
@@ -77,7 +77,7 @@ export function RunsPage({ client }: { client: SkeinClient }) {
     event.preventDefault();
     if (ID.test(plan)) location.hash = `#/runs/${plan}`;
   };
-  const { runs = [], next = null } = seen.value ?? {};
+  const { runs = [], next = null } = query.value ?? {};
   return (
     <>
       <form class="row" onSubmit={find} style={{ marginBottom: '14px' }}>
@@ -106,14 +106,14 @@ export function RunsPage({ client }: { client: SkeinClient }) {
           Include experiment runs
         </label>
       </form>
-      <Age seen={seen} />
+      <StaleNotice seen={query} />
       <section class="card runs-card" aria-label="runs">
         <ul class="runs">
           {runs.map((run) => (
-            <Line key={run.id} run={run} />
+            <RunRow key={run.id} run={run} />
           ))}
         </ul>
-        {seen.value && runs.length === 0 && (
+        {query.value && runs.length === 0 && (
           <p class="none">
             {state || plan ? (
               'No runs match.'

@@ -19,41 +19,41 @@ function keyIn(hash: string): string | undefined {
 
 const ANSWER_MS = 150;
 const otherTabs = new BroadcastChannel('skein-key');
-let hear: (key?: string) => void = () => undefined;
+let onKey: (key?: string) => void = () => undefined;
 otherTabs.onmessage = ({ data }: MessageEvent<'who' | 'out' | { readonly key: string }>) => {
   const key = sessionStorage.getItem(KEY);
-  if (data === 'out') leave();
-  else if (data !== 'who') hear(data.key);
+  if (data === 'out') logOut();
+  else if (data !== 'who') onKey(data.key);
   else if (key !== null) otherTabs.postMessage({ key });
 };
 
 /** Clears the session, so that nothing remains for the next user. */
-function leave(): void {
+function logOut(): void {
   sessionStorage.clear();
   location.reload();
 }
 
 /** Asks the other tabs for the key, because it is never written to persistent storage. */
-const keyOfOthers = (): Promise<string | undefined> =>
+const keyFromOtherTabs = (): Promise<string | undefined> =>
   new Promise((resolve) => {
-    hear = resolve;
+    onKey = resolve;
     otherTabs.postMessage('who');
     setTimeout(resolve, ANSWER_MS);
   });
 
 /** Returns a client for the logged-in user, or undefined if there is none. */
 export async function clientOf(): Promise<SkeinClient | undefined> {
-  const key = keyIn(location.hash) ?? (await keyOfOthers());
+  const key = keyIn(location.hash) ?? (await keyFromOtherTabs());
   if (key === undefined) return undefined;
   sessionStorage.setItem(KEY, key);
   return new SkeinClient({ url: location.origin, key });
 }
 
 /** Logs in with a key, or with null logs out in all tabs. */
-export function useKey(key: string | null): void {
+export function setSessionKey(key: string | null): void {
   if (key === null) {
     otherTabs.postMessage('out');
-    leave();
+    logOut();
   } else {
     sessionStorage.setItem(KEY, key);
     location.reload();
@@ -61,19 +61,19 @@ export function useKey(key: string | null): void {
 }
 
 /** The latest result of a query, and when it arrived. */
-export interface Seen<T> {
+export interface Query<T> {
   readonly value: T | undefined;
   /** The error of the latest attempt, if it failed. */
   readonly problem: string | undefined;
   readonly atMs: number;
   /** Refreshes immediately, or with `isSoon` after the backoff. */
-  readonly again: (isSoon?: boolean) => void;
+  readonly refresh: (isSoon?: boolean) => void;
 }
 
-const OLD = 'The node is unreachable. This data may be out of date.';
+const UNREACHABLE = 'The node is unreachable. This data may be out of date.';
 
-export const wordsOf = (thrown: unknown, away = OLD): string =>
-  thrown instanceof SkeinHttpError || thrown instanceof SyntaxError ? thrown.message : away;
+export const messageOf = (thrown: unknown, fallback = UNREACHABLE): string =>
+  thrown instanceof SkeinHttpError || thrown instanceof SyntaxError ? thrown.message : fallback;
 
 /** Parses JSON that the user typed. Returns undefined for empty text. */
 export function jsonOf(name: string, text: string): unknown {
@@ -88,35 +88,35 @@ export function jsonOf(name: string, text: string): unknown {
 const ACTED = 'skein-acted';
 
 /** Runs one user action at a time, ignoring repeated clicks, and keeps its error. */
-export function useWork(): {
+export function useAction(): {
   readonly isBusy: boolean;
   readonly problem: string | undefined;
-  readonly work: (doing: () => Promise<unknown>) => Promise<void>;
+  readonly work: (action: () => Promise<unknown>) => Promise<void>;
   /** Wraps an action as a form's submit handler. */
-  readonly submit: (doing: () => Promise<unknown>) => (event: Event) => void;
+  readonly submit: (action: () => Promise<unknown>) => (event: Event) => void;
 } {
-  const [{ isBusy, problem }, tell] = useState<{ isBusy: boolean; problem?: string }>({
+  const [{ isBusy, problem }, setState] = useState<{ isBusy: boolean; problem?: string }>({
     isBusy: false,
   });
   const busy = useRef(false);
-  const work = async (doing: () => Promise<unknown>): Promise<void> => {
+  const work = async (action: () => Promise<unknown>): Promise<void> => {
     if (busy.current) return;
     busy.current = true;
-    tell({ isBusy: true });
+    setState({ isBusy: true });
     try {
-      await doing();
-      tell({ isBusy: false });
+      await action();
+      setState({ isBusy: false });
     } catch (thrown) {
-      const away = 'The node did not respond. Check whether the action took effect.';
-      tell({ isBusy: false, problem: wordsOf(thrown, away) });
+      const fallback = 'The node did not respond. Check whether the action took effect.';
+      setState({ isBusy: false, problem: messageOf(thrown, fallback) });
     }
     busy.current = false;
     // The action may have changed other data on the page.
     dispatchEvent(new Event(ACTED));
   };
-  const submit = (doing: () => Promise<unknown>) => (event: Event) => {
+  const submit = (action: () => Promise<unknown>) => (event: Event) => {
     event.preventDefault();
-    void work(doing);
+    void work(action);
   };
   return { isBusy, problem, work, submit };
 }
@@ -128,81 +128,81 @@ export const focused = (field: HTMLElement | null): void => field?.focus();
  * After each query the page backs off for this multiple of its latency, which bounds the load on
  * the node.
  */
-const SHARE = 10;
+const BACKOFF_FACTOR = 10;
 
 /**
  * Polls while the tab is visible, and keeps the last value when a poll fails. An `everyMs` of 0
  * queries once.
  */
-export function useSeen<T>(
-  ask: () => Promise<T>,
+export function useQuery<T>(
+  fetchValue: () => Promise<T>,
   everyMs: number,
-  about: readonly unknown[],
-): Seen<T> {
-  const [seen, see] = useState<Omit<Seen<T>, 'again'>>({
+  dependencies: readonly unknown[],
+): Query<T> {
+  const [result, setResult] = useState<Omit<Query<T>, 'again'>>({
     value: undefined,
     problem: undefined,
     atMs: 0,
   });
-  const last = useRef(ask);
-  last.current = ask;
-  const again = useRef<Seen<T>['again']>(() => undefined);
+  const last = useRef(fetchValue);
+  last.current = fetchValue;
+  const again = useRef<Query<T>['refresh']>(() => undefined);
   useEffect(() => {
-    let isOver = false;
-    let isAsking = false;
+    let isUnmounted = false;
+    let isFetching = false;
     /** A refresh that was requested, to start after the current query. */
     let next: 'now' | 'soon' | undefined;
-    let restUntilMs = 0;
+    let backoffUntilMs = 0;
     let timer: ReturnType<typeof setTimeout> | undefined;
-    const plan = (): void => {
+    const schedule = (): void => {
       clearTimeout(timer);
-      if (isOver || isAsking) return;
-      const restMs = next === 'now' ? 0 : restUntilMs - performance.now();
-      if (next) timer = setTimeout(look, restMs);
-      else if (everyMs > 0) timer = setTimeout(look, Math.max(everyMs, restMs));
+      if (isUnmounted || isFetching) return;
+      const backoffMs = next === 'now' ? 0 : backoffUntilMs - performance.now();
+      if (next) timer = setTimeout(poll, backoffMs);
+      else if (everyMs > 0) timer = setTimeout(poll, Math.max(everyMs, backoffMs));
     };
-    const look = async (): Promise<void> => {
+    const poll = async (): Promise<void> => {
       next = undefined;
-      isAsking = true;
+      isFetching = true;
       if (document.visibilityState === 'visible') {
         const askedMs = performance.now();
         try {
           const value = await last.current();
-          if (!isOver) see({ value, problem: undefined, atMs: Date.now() });
+          if (!isUnmounted) setResult({ value, problem: undefined, atMs: Date.now() });
         } catch (thrown) {
-          if (!isOver) see((before) => ({ ...before, problem: wordsOf(thrown) }));
+          if (!isUnmounted) setResult((before) => ({ ...before, problem: messageOf(thrown) }));
         }
         const answeredMs = performance.now();
-        restUntilMs = answeredMs + SHARE * (answeredMs - askedMs);
+        backoffUntilMs = answeredMs + BACKOFF_FACTOR * (answeredMs - askedMs);
       }
-      isAsking = false;
-      plan();
+      isFetching = false;
+      schedule();
     };
     again.current = (isSoon = false) => {
       next = isSoon && next !== 'now' ? 'soon' : 'now';
-      plan();
+      schedule();
     };
-    const seeAgain = (): void => again.current();
-    void look();
-    document.addEventListener('visibilitychange', seeAgain);
-    addEventListener(ACTED, seeAgain);
+    const refreshNow = (): void => again.current();
+    void poll();
+    document.addEventListener('visibilitychange', refreshNow);
+    addEventListener(ACTED, refreshNow);
     return () => {
-      isOver = true;
+      isUnmounted = true;
       clearTimeout(timer);
-      document.removeEventListener('visibilitychange', seeAgain);
-      removeEventListener(ACTED, seeAgain);
+      document.removeEventListener('visibilitychange', refreshNow);
+      removeEventListener(ACTED, refreshNow);
     };
-  }, [...about, everyMs]);
-  return { ...seen, again: useCallback((isSoon) => again.current(isSoon), []) };
+  }, [...dependencies, everyMs]);
+  return { ...result, refresh: useCallback((isSoon) => again.current(isSoon), []) };
 }
 
 /** Returns the path segments in the URL fragment. */
 export function useRoute(): readonly string[] {
   const partsOf = (): readonly string[] =>
     location.hash.replace(/^#\//, '').split('/').map(decodeURIComponent);
-  const [parts, go] = useState(partsOf());
+  const [parts, setParts] = useState(partsOf());
   useEffect(() => {
-    const follow = (): void => go(partsOf());
+    const follow = (): void => setParts(partsOf());
     addEventListener('hashchange', follow);
     return () => removeEventListener('hashchange', follow);
   }, []);
@@ -220,10 +220,10 @@ const units = [
 export const json = (value: unknown): string => JSON.stringify(value, null, 2) ?? 'nothing';
 
 /** The states of a finished run. */
-export const OVER: ReadonlySet<string> = new Set(['succeeded', 'failed']);
+export const FINISHED: ReadonlySet<string> = new Set(['succeeded', 'failed']);
 
 /** Formats a count: "1 attempt", "2 attempts". */
-export const many = (count: number, what: string): string =>
+export const countOf = (count: number, what: string): string =>
   `${count} ${what}${count === 1 ? '' : 's'}`;
 
 /** Formats a duration: "1.5 s", "12 ms", "3 min". */

@@ -1,8 +1,8 @@
 /** The list of skills, each with a form that is generated from its input schema. */
 import { useState } from 'preact/hooks';
 import type { RunWish, SkeinClient, SkillView } from 'skein/client';
-import { Age, Opened, Problem } from './components.tsx';
-import { json, jsonOf, many, span, useSeen, useWork } from './session.ts';
+import { LazyDetails, Problem, StaleNotice } from './components.tsx';
+import { countOf, json, jsonOf, span, useAction, useQuery } from './session.ts';
 
 interface Field {
   readonly type?: string | readonly string[];
@@ -31,7 +31,7 @@ function Entry({
 }) {
   const id = `field-${name}`;
   const common = { id, value: text, required: isNeeded };
-  const hear = (event: { readonly currentTarget: { readonly value: string } }): void =>
+  const onInput = (event: { readonly currentTarget: { readonly value: string } }): void =>
     write(event.currentTarget.value);
   const choices = field.enum ?? (field.type === 'boolean' ? [true, false] : undefined);
   const isLine = field.type === 'string' || field.type === 'number' || field.type === 'integer';
@@ -43,7 +43,7 @@ function Entry({
         {field.description && `: ${field.description}`}
       </label>
       {choices ? (
-        <select {...common} onChange={hear}>
+        <select {...common} onChange={onInput}>
           <option value="" />
           {choices.map((each) => (
             <option
@@ -58,10 +58,10 @@ function Entry({
         <input
           {...common}
           inputMode={field.type === 'string' ? 'text' : 'decimal'}
-          onInput={hear}
+          onInput={onInput}
         />
       ) : (
-        <textarea {...common} placeholder="JSON" onInput={hear} />
+        <textarea {...common} placeholder="JSON" onInput={onInput} />
       )}
     </>
   );
@@ -84,7 +84,7 @@ function grantsFor({ asks }: SkillView): string {
     : JSON.stringify(Object.fromEntries(own)).replace('"*"', '"example.com"');
 }
 
-function Try({ client, skill }: { client: SkeinClient; skill: SkillView }) {
+function RunForm({ client, skill }: { client: SkeinClient; skill: SkillView }) {
   const { properties = {}, required = [] } = Object(skill.input) as Schema;
   const [texts, write] = useState<Readonly<Record<string, string>>>(() =>
     Object.fromEntries(
@@ -95,9 +95,9 @@ function Try({ client, skill }: { client: SkeinClient; skill: SkillView }) {
       }),
     ),
   );
-  const [may, give] = useState(grantsFor(skill));
-  const { isBusy, problem, submit } = useWork();
-  const begin = async (): Promise<void> => {
+  const [grantsText, setGrantsText] = useState(grantsFor(skill));
+  const { isBusy, problem, submit } = useAction();
+  const start = async (): Promise<void> => {
     const given = Object.entries(properties).map(([name, { type }]) => {
       const text = texts[name] ?? '';
       if (type === 'string') return [name, text || undefined] as const;
@@ -108,15 +108,15 @@ function Try({ client, skill }: { client: SkeinClient; skill: SkillView }) {
     });
     const input = Object.fromEntries(given.filter(([, value]) => value !== undefined));
     const id = `${skill.name}@${skill.version}`;
-    const grants = jsonOf('The grants field', may);
+    const grants = jsonOf('The grants field', grantsText);
     const plan = { plan: skill.name, steps: [{ id: 'call', skill: id, input }], grants };
-    const wish = grants === undefined ? { skill: id, input } : { plan };
+    const request = grants === undefined ? { skill: id, input } : { plan };
     // The node validates the user's input.
-    const run = await client.run(wish as RunWish);
+    const run = await client.run(request as RunWish);
     location.hash = `#/runs/${run.id}`;
   };
   return (
-    <form onSubmit={submit(begin)}>
+    <form onSubmit={submit(start)}>
       {Object.entries(properties).map(([name, field]) => (
         <Entry
           key={name}
@@ -130,7 +130,11 @@ function Try({ client, skill }: { client: SkeinClient; skill: SkillView }) {
       {grantsFor(skill) !== '' && (
         <>
           <label for="grants">Grants, as in a plan (if empty, only the policy applies)</label>
-          <textarea id="grants" value={may} onInput={(event) => give(event.currentTarget.value)} />
+          <textarea
+            id="grants"
+            value={grantsText}
+            onInput={(event) => setGrantsText(event.currentTarget.value)}
+          />
         </>
       )}
       <Problem text={problem} />
@@ -143,21 +147,21 @@ function Try({ client, skill }: { client: SkeinClient; skill: SkillView }) {
   );
 }
 
-const LOOKED_AT = 100;
+const RECENT_RUNS = 100;
 
 /** Statistics of the skill's recent runs. */
-function Fared({ client, skill }: { client: SkeinClient; skill: SkillView }) {
-  const seen = useSeen(() => client.list({ skill: skill.name, limit: LOOKED_AT }), 0, []);
-  const over = seen.value?.runs.filter(({ elapsedMs }) => elapsedMs !== null) ?? [];
-  const failed = over.filter(({ state }) => state === 'failed');
-  const times = over.map(({ elapsedMs }) => elapsedMs ?? 0).sort((a, b) => a - b);
+function RecentRuns({ client, skill }: { client: SkeinClient; skill: SkillView }) {
+  const query = useQuery(() => client.list({ skill: skill.name, limit: RECENT_RUNS }), 0, []);
+  const finished = query.value?.runs.filter(({ elapsedMs }) => elapsedMs !== null) ?? [];
+  const failed = finished.filter(({ state }) => state === 'failed');
+  const times = finished.map(({ elapsedMs }) => elapsedMs ?? 0).sort((a, b) => a - b);
   const codes = new Map<string, number>();
   for (const { code } of failed) codes.set(code ?? '', (codes.get(code ?? '') ?? 0) + 1);
-  if (!seen.value) return <Problem text={seen.problem} />;
-  if (over.length === 0) return <p class="dim">No run with this skill has finished yet.</p>;
+  if (!query.value) return <Problem text={query.problem} />;
+  if (finished.length === 0) return <p class="dim">No run with this skill has finished yet.</p>;
   return (
     <p>
-      {many(over.length, 'run')} with a median duration of{' '}
+      {countOf(finished.length, 'run')} with a median duration of{' '}
       {span(times[Math.floor(times.length / 2)] ?? null)};{' '}
       <span class={failed.length > 0 ? 'error' : ''}>{failed.length} failed</span>
       {[...codes].map(([code, count]) => ` ${code} ${count}`).join(',')}
@@ -167,16 +171,16 @@ function Fared({ client, skill }: { client: SkeinClient; skill: SkillView }) {
 
 /** The form that sends a message to one of the skill's actors. */
 function AskActor({ client, skill }: { client: SkeinClient; skill: SkillView }) {
-  const awake = useSeen(() => client.actors(), 5_000, []).value ?? [];
-  const keys = awake.filter((actor) => actor.skill === skill.name).map(({ key }) => key);
+  const active = useQuery(() => client.actors(), 5_000, []).value ?? [];
+  const keys = active.filter((actor) => actor.skill === skill.name).map(({ key }) => key);
   const [key, name] = useState('');
-  const [type, choose] = useState(skill.messages[0]?.type ?? '');
+  const [type, setType] = useState(skill.messages[0]?.type ?? '');
   const [payload, write] = useState('');
-  const [reply, tell] = useState<string | undefined>();
-  const { isBusy, problem, submit } = useWork();
+  const [reply, setReply] = useState<string | undefined>();
+  const { isBusy, problem, submit } = useAction();
   const ask = async (): Promise<void> => {
-    tell(undefined);
-    tell(json(await client.ask(skill.name, key, type, jsonOf('The payload', payload) ?? null)));
+    setReply(undefined);
+    setReply(json(await client.ask(skill.name, key, type, jsonOf('The payload', payload) ?? null)));
   };
   const chosen = skill.messages.find((message) => message.type === type);
   return (
@@ -191,7 +195,7 @@ function AskActor({ client, skill }: { client: SkeinClient; skill: SkillView }) 
         onInput={(event) => name(event.currentTarget.value.trim())}
       />
       <label for="type">Message{chosen?.description && `: ${chosen.description}`}</label>
-      <select id="type" value={type} onChange={(event) => choose(event.currentTarget.value)}>
+      <select id="type" value={type} onChange={(event) => setType(event.currentTarget.value)}>
         {skill.messages.map((message) => (
           <option key={message.type}>{message.type}</option>
         ))}
@@ -219,13 +223,13 @@ function AskActor({ client, skill }: { client: SkeinClient; skill: SkillView }) 
 }
 
 export function SkillsPage({ client, mayAct }: { client: SkeinClient; mayAct: boolean }) {
-  const seen = useSeen(() => client.skills(), 10_000, []);
+  const query = useQuery(() => client.skills(), 10_000, []);
   const [open, toggle] = useState<string | undefined>();
   return (
     <>
-      <Age seen={seen} />
+      <StaleNotice seen={query} />
       <ul class="plain">
-        {seen.value?.map((skill) => {
+        {query.value?.map((skill) => {
           const id = `${skill.name}@${skill.version}`;
           const canRun = skill.input !== false && mayAct;
           const canAsk = skill.messages.length > 0 && mayAct;
@@ -251,15 +255,17 @@ export function SkillsPage({ client, mayAct }: { client: SkeinClient; mayAct: bo
                 )}
               </div>
               <div>{skill.description}</div>
-              <Opened title="Input and output schemas">
+              <LazyDetails title="Input and output schemas">
                 {() => <pre>{json({ input: skill.input, output: skill.output })}</pre>}
-              </Opened>
-              <Opened title="Recent runs">{() => <Fared client={client} skill={skill} />}</Opened>
-              {open === id && canRun && <Try client={client} skill={skill} />}
+              </LazyDetails>
+              <LazyDetails title="Recent runs">
+                {() => <RecentRuns client={client} skill={skill} />}
+              </LazyDetails>
+              {open === id && canRun && <RunForm client={client} skill={skill} />}
               {canAsk && (
-                <Opened title="Message an actor">
+                <LazyDetails title="Message an actor">
                   {() => <AskActor client={client} skill={skill} />}
-                </Opened>
+                </LazyDetails>
               )}
             </li>
           );

@@ -1,8 +1,8 @@
 /** The inputs, outputs, effects and logs of a step's calls. */
 import { useEffect, useState } from 'preact/hooks';
 import type { CallView, LogLineView, RunView, SkeinClient } from 'skein/client';
-import { Age } from './components.tsx';
-import { json, OVER, useSeen } from './session.ts';
+import { StaleNotice } from './components.tsx';
+import { FINISHED, json, useQuery } from './session.ts';
 
 const CALLS_MAX = 10;
 
@@ -53,15 +53,15 @@ export function Detail({
   run: RunView;
   step: RunView['steps'][number];
 }) {
-  const seen = useSeen(() => client.calls(run.id, step.step), 0, [run.id, step.step]);
-  const logs = useSeen(() => client.logs(run.id), 0, [run.id]);
+  const query = useQuery(() => client.calls(run.id, step.step), 0, [run.id, step.step]);
+  const logs = useQuery(() => client.logs(run.id), 0, [run.id]);
   useEffect(() => {
-    const isOver = OVER.has(run.state);
-    seen.again(!isOver);
-    logs.again(!isOver);
+    const isOver = FINISHED.has(run.state);
+    query.refresh(!isOver);
+    logs.refresh(!isOver);
   }, [run.changedAt, run.state]);
-  const [most, show] = useState(CALLS_MAX);
-  const calls = seen.value ?? [];
+  const [most, setMost] = useState(CALLS_MAX);
+  const calls = query.value ?? [];
   // Failed calls are listed first.
   const shown = calls
     .toSorted((a, b) => Number(a.error === null) - Number(b.error === null))
@@ -69,8 +69,8 @@ export function Detail({
   const lines = logs.value?.filter((line) => line.step === step.step) ?? [];
   return (
     <div class="detail">
-      <Age seen={seen} />
-      {seen.value?.length === 0 && (
+      <StaleNotice seen={query} />
+      {query.value?.length === 0 && (
         <p class="dim">
           {step.state === 'failed'
             ? 'The skill was never called, because its input could not be built.'
@@ -83,7 +83,7 @@ export function Detail({
         ))}
       </ul>
       {calls.length > shown.length && (
-        <button type="button" onClick={() => show(most + 10 * CALLS_MAX)}>
+        <button type="button" onClick={() => setMost(most + 10 * CALLS_MAX)}>
           {calls.length - shown.length} more
         </button>
       )}

@@ -7,7 +7,7 @@ export type Kind = (typeof KINDS)[number];
 /** Injected faults are drawn in a lane of their own. */
 type Drawn = Kind | 'fault';
 const DRAWN: readonly Drawn[] = [...KINDS, 'fault'];
-const WORDS = {
+const LABELS = {
   waiting: 'waiting',
   overhead: 'in transit',
   computing: 'computing',
@@ -28,19 +28,19 @@ export const isWork = ({ name }: Pick<SpanView, 'name'>): boolean =>
   /^(thread hop|node hop|sandbox call|plain call|host call)/.test(name);
 
 /** The colour legend. */
-export const Key = () => (
+export const Legend = () => (
   <span class="end dim key">
     {KINDS.map((kind) => (
       <span key={kind}>
         <i class={kind} />
-        {WORDS[kind]}
+        {LABELS[kind]}
       </span>
     ))}
   </span>
 );
 
 /** A time interval, relative to the start of the run. */
-export interface While {
+export interface Interval {
   readonly atMs: number;
   readonly elapsedMs: number;
 }
@@ -49,14 +49,14 @@ export interface While {
 export interface Axis {
   readonly at: (ms: number) => number;
   /** Long waits that are drawn shortened. */
-  readonly cut: readonly While[];
+  readonly cut: readonly Interval[];
 }
 
 /** A wait longer than this multiple of the busy time is shortened to the width of the busy time. */
 const CUT = 10;
 
 /** `within` zooms to an interval. The default is the whole run. */
-export function axisOf({ path }: Pick<TraceView, 'path'>, within?: While): Axis {
+export function axisOf({ path }: Pick<TraceView, 'path'>, within?: Interval): Axis {
   const whole = path.reduce((sum, { elapsedMs }) => sum + elapsedMs, 0);
   const { atMs: fromMs, elapsedMs } = within ?? { atMs: path[0]?.atMs ?? 0, elapsedMs: whole };
   const busyMs = path.reduce(
@@ -67,20 +67,26 @@ export function axisOf({ path }: Pick<TraceView, 'path'>, within?: While): Axis 
     ? []
     : path.filter((each) => each.kind === 'waiting' && each.elapsedMs > CUT * busyMs);
   /** Returns the position of a time, in milliseconds after shortening. */
-  const room = (ms: number): number =>
+  const offsetOf = (ms: number): number =>
     cut.reduce((sum, each) => {
       const passed = Math.min(1, Math.max(0, (ms - each.atMs) / each.elapsedMs));
       return sum - passed * (each.elapsedMs - busyMs);
     }, ms - fromMs);
-  const width = Math.max(room(fromMs + elapsedMs), 0.001);
-  return { cut, at: (ms) => Math.min(1, Math.max(0, room(ms) / width)) };
+  const width = Math.max(offsetOf(fromMs + elapsedMs), 0.001);
+  return { cut, at: (ms) => Math.min(1, Math.max(0, offsetOf(ms) / width)) };
 }
 
 const LEAST = 1.5;
 const WIDTH = 1_000;
 
 /** One row of a timeline, for a thread or a step. */
-export function Lane({ axis, parts }: { axis: Axis; parts: readonly (While & { kind: Drawn })[] }) {
+export function Lane({
+  axis,
+  parts,
+}: {
+  axis: Axis;
+  parts: readonly (Interval & { kind: Drawn })[];
+}) {
   const draw = (kind: Drawn): string =>
     parts
       .filter((part) => part.kind === kind)

@@ -1,9 +1,9 @@
 /** The trace of a run: its critical path, the activity of each thread, and every span. */
 import { useMemo, useState } from 'preact/hooks';
 import type { SkeinClient, SpanView, TraceView } from 'skein/client';
-import { Age } from './components.tsx';
-import { span as lasting, useSeen } from './session.ts';
-import { type Axis, axisOf, isWork, Key, kindOf, Lane, type While } from './time.tsx';
+import { StaleNotice } from './components.tsx';
+import { span as lasting, useQuery } from './session.ts';
+import { type Axis, axisOf, type Interval, isWork, kindOf, Lane, Legend } from './time.tsx';
 
 const CAUSES = 6;
 const EVERY_MS = 5_000;
@@ -12,7 +12,7 @@ const EVERY_MS = 5_000;
 function causesOf({ path }: TraceView) {
   const causes = new Map<
     string,
-    { kind: string; ms: number; longest: While & { spanId: string } }
+    { kind: string; ms: number; longest: Interval & { spanId: string } }
   >();
   for (const part of path) {
     const known = causes.get(part.what);
@@ -42,7 +42,7 @@ export function Causes({
   choose,
 }: {
   trace: TraceView;
-  choose?: (stretch: While & { readonly spanId: string }) => void;
+  choose?: (stretch: Interval & { readonly spanId: string }) => void;
 }) {
   const axis = axisOf(trace);
   const causes = causesOf(trace);
@@ -124,7 +124,7 @@ function rowsOf(spans: readonly SpanView[], isAll: boolean): readonly Row[] {
 
 const ROW = 26;
 const DEPTH_MAX = 12;
-const SEEN_MAX = 20;
+const VISIBLE_ROWS = 20;
 
 /** A virtual list that renders only the visible rows. */
 function Rows({
@@ -140,13 +140,13 @@ function Rows({
 }) {
   const [top, scroll] = useState(0);
   const first = Math.max(0, Math.floor(top / ROW) - 5);
-  const height = ROW * Math.min(rows.length, SEEN_MAX);
+  const height = ROW * Math.min(rows.length, VISIBLE_ROWS);
   // Scrolls a span that was selected elsewhere into view.
   const lead = (list: HTMLElement | null): void => {
     const at = rows.findIndex(({ span }) => span.id === chosen);
     if (!list || at < 0 || list.dataset.chosen === chosen) return;
     list.dataset.chosen = chosen;
-    list.scrollTop = Math.max(0, (at - SEEN_MAX / 2) * ROW);
+    list.scrollTop = Math.max(0, (at - VISIBLE_ROWS / 2) * ROW);
   };
   return (
     <div
@@ -156,7 +156,7 @@ function Rows({
       onScroll={(event) => scroll(event.currentTarget.scrollTop)}
     >
       <div style={{ height: `${rows.length * ROW}px` }}>
-        {rows.slice(first, first + SEEN_MAX + 10).map(({ span, depth, parts }, at) => (
+        {rows.slice(first, first + VISIBLE_ROWS + 10).map(({ span, depth, parts }, at) => (
           <button
             type="button"
             key={span.id}
@@ -250,20 +250,20 @@ function Places({ spans, axis }: { spans: readonly SpanView[]; axis: Axis }) {
 }
 
 export function TracePage({ client, id }: { client: SkeinClient; id: string }) {
-  const [isOver, end] = useState(false);
-  const seen = useSeen(
+  const [isOver, setIsOver] = useState(false);
+  const query = useQuery(
     async () => {
       const trace = await client.trace(id);
-      end(trace.spans.every(({ isOpen }) => !isOpen));
+      setIsOver(trace.spans.every(({ isOpen }) => !isOpen));
       return trace;
     },
     isOver ? 0 : EVERY_MS,
     [id],
   );
   const [isAll, showAll] = useState(false);
-  const [within, zoom] = useState<While | undefined>();
+  const [within, zoom] = useState<Interval | undefined>();
   const [chosen, choose] = useState<SpanView | undefined>();
-  const { spans = [], path = [] } = seen.value ?? {};
+  const { spans = [], path = [] } = query.value ?? {};
   const rows = useMemo(() => rowsOf(spans, isAll), [spans, isAll]);
   const axis = useMemo(() => axisOf({ path }, within), [path, within]);
   const places = useMemo(() => <Places spans={spans} axis={axis} />, [spans, axis]);
@@ -273,13 +273,13 @@ export function TracePage({ client, id }: { client: SkeinClient; id: string }) {
     ),
     [spans, isAll],
   );
-  if (!seen.value) return <Age seen={seen} />;
+  if (!query.value) return <StaleNotice seen={query} />;
   const faults = [...new Set(spans.flatMap((span) => span.faults ?? []))];
   // The innermost span that failed first is the cause. The spans around it failed as a result.
   const failure = spans
     .filter(({ failed, label }) => failed && label !== null)
     .sort((a, b) => a.atMs + a.elapsedMs - b.atMs - b.elapsedMs || a.elapsedMs - b.elapsedMs)[0];
-  const lead = ({ atMs, elapsedMs, spanId }: While & { readonly spanId: string }): void => {
+  const lead = ({ atMs, elapsedMs, spanId }: Interval & { readonly spanId: string }): void => {
     zoom({ atMs: atMs - elapsedMs / 10, elapsedMs: 1.2 * elapsedMs });
     const span = spans.find((each) => each.id === spanId);
     choose(span);
@@ -287,14 +287,14 @@ export function TracePage({ client, id }: { client: SkeinClient; id: string }) {
   };
   return (
     <>
-      <Age seen={seen} />
+      <StaleNotice seen={query} />
       <section class="card">
         <div class="row">
           <h1>Trace</h1>
           <a href={`#/runs/${id}`}>Back to the run</a>
-          <Key />
+          <Legend />
         </div>
-        <Causes trace={seen.value} choose={lead} />
+        <Causes trace={query.value} choose={lead} />
         {faults.length > 0 && (
           <p class="waits">Faults injected during this run: {faults.join('; ')}</p>
         )}

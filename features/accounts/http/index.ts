@@ -19,7 +19,7 @@ const ACCOUNT: Operation = operation('getAccount', {
   isCostly: true,
   summary: "Returns the balance with which the caller's tenant pays for delegated calls.",
   answer: Type.Object({ balance: units }, closed),
-  does: async ({ node, caller: { tenant } }) => {
+  handle: async ({ node, caller: { tenant } }) => {
     const status = await node.get<Partial<GroupStatus>>('/v1/status');
     if (!status.ok) return status;
     let balance = 0n;

@@ -7,7 +7,7 @@ import {
   operation,
 } from '../../../api/http/index.ts';
 import { closed, failure, success } from '../../../contracts/index.ts';
-import { answerAgent } from './mcp.ts';
+import { handleMcp } from './mcp.ts';
 import {
   ChatSchema,
   CompletionSchema,
@@ -30,7 +30,7 @@ const OPERATIONS: readonly Operation[] = [
     status: 200,
     summary: 'Lists the configured language models and their prices (OpenAI-compatible).',
     answer: Type.Object({ object: Type.Literal('list'), data: Type.Array(ModelSchema) }, closed),
-    does: listModels,
+    handle: listModels,
   }),
   operation('getModel', {
     method: 'GET',
@@ -39,7 +39,7 @@ const OPERATIONS: readonly Operation[] = [
     status: 200,
     answer: ModelSchema,
     summary: 'Returns one language model.',
-    does: async (request) => {
+    handle: async (request) => {
       const all = await listModels(request);
       if (!all.ok) return all;
       const found = all.value.data.find(({ id }) => id === request.name);
@@ -60,8 +60,8 @@ const OPERATIONS: readonly Operation[] = [
     body: ChatSchema,
     answer: CompletionSchema,
     mayStream: true,
-    mostBytes: INPUT_BYTES,
-    does: completeChat,
+    maxBodyBytes: INPUT_BYTES,
+    handle: completeChat,
   }),
   operation('embedTexts', {
     method: 'POST',
@@ -71,8 +71,8 @@ const OPERATIONS: readonly Operation[] = [
     summary: 'Creates text embeddings (OpenAI-compatible).',
     body: EmbedSchema,
     answer: VectorsSchema,
-    mostBytes: INPUT_BYTES,
-    does: embedTexts,
+    maxBodyBytes: INPUT_BYTES,
+    handle: embedTexts,
   }),
 ];
 
@@ -87,7 +87,7 @@ export const http: HttpExtension = {
         path: '/mcp',
         role: 'runner',
         maxBodyBytes: INPUT_BYTES,
-        handle: (exchange) => answerAgent(exchange, version),
+        handle: (exchange) => handleMcp(exchange, version),
       },
     ],
   }),

@@ -14,7 +14,7 @@ import type { Json, SkillManifest } from '../../../contracts/index.ts';
 const WAIT_MS = 600_000;
 
 /** Handles one MCP message. */
-export async function answerAgent(
+export async function handleMcp(
   { request, response, session, body }: RawExchange,
   version: string,
 ): Promise<void> {
@@ -26,7 +26,7 @@ export async function answerAgent(
     }));
     server.setRequestHandler('tools/call', async ({ params: { name, arguments: input = {} } }) => {
       const tool = (await toolsOf(session)).find((each) => each.name === name);
-      const result = await call(session, name, input as Json);
+      const result = await callTool(session, name, input as Json);
       return server.projectCallToolResult(result, tool && asTool(tool).outputSchema);
     });
     return server;
@@ -36,13 +36,13 @@ export async function answerAgent(
       value === undefined ? [] : [[name, String(value)] as [string, string]],
     ),
   );
-  const asked = new Request(`http://skein${request.url}`, {
+  const webRequest = new Request(`http://skein${request.url}`, {
     method: request.method ?? 'POST',
     headers,
     signal: session.signal,
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
   });
-  const answer = await handler.fetch(asked, { parsedBody: body });
+  const answer = await handler.fetch(webRequest, { parsedBody: body });
   response.writeHead(answer.status, Object.fromEntries(answer.headers));
   if (answer.body) await pipeline(Readable.fromWeb(answer.body as never), response);
   else response.end();
@@ -64,13 +64,13 @@ const WAITING: ReadonlySet<string> = new Set(['sleep', 'signal']);
 function asTool({ name, description, input, output }: SkillManifest): Tool {
   const isObject = (schema: unknown): boolean => Object(schema).type === 'object';
   const inputSchema = (isObject(input) ? input : { type: 'object' }) as Tool['inputSchema'];
-  const told = isObject(output)
+  const outputField = isObject(output)
     ? { outputSchema: output as NonNullable<Tool['outputSchema']> }
     : {};
-  return { name, description, inputSchema, ...told };
+  return { name, description, inputSchema, ...outputField };
 }
 
-async function call(session: Session, skill: string, input: Json): Promise<CallToolResult> {
+async function callTool(session: Session, skill: string, input: Json): Promise<CallToolResult> {
   const failed = (text: string): CallToolResult => ({
     isError: true,
     content: [{ type: 'text', text }],

@@ -4,7 +4,7 @@
  * policy.
  */
 import Type, { type Static } from 'typebox';
-import type { Asked } from '../../../api/http/index.ts';
+import type { ApiRequest } from '../../../api/http/index.ts';
 import { detailOf, EventData, runToEnd } from '../../../api/http/index.ts';
 import {
   ERROR_TABLE,
@@ -24,7 +24,7 @@ const Text = Type.Object({ type: Type.Literal('text'), text: Type.String() });
 const only = <T extends string | number | boolean>(value: T) =>
   Type.Optional(Type.Union([Type.Literal(value), Type.Null()]));
 /** Unsupported options that clients send by habit. Only their default values are accepted. */
-const ITS_DEFAULTS = {
+const DEFAULT_ONLY = {
   top_p: only(1),
   frequency_penalty: only(0),
   presence_penalty: only(0),
@@ -85,7 +85,7 @@ export const ChatSchema = Type.Object(
     user: Type.Optional(Type.String()),
     tools: Type.Optional(Type.Array(ToolSchema, { maxItems: 100 })),
     tool_choice: Type.Optional(Type.String({ pattern: '^(auto|none)$' })),
-    ...ITS_DEFAULTS,
+    ...DEFAULT_ONLY,
   },
   { additionalProperties: false },
 );
@@ -152,7 +152,7 @@ export const ModelSchema = Type.Object({
 });
 type Model = Static<typeof ModelSchema>;
 type Chat = Static<typeof ChatSchema>;
-type ChatAsked = Omit<Asked<object, Chat>, 'name' | 'query'>;
+type ChatRequest = Omit<ApiRequest<object, Chat>, 'name' | 'query'>;
 
 interface Completion {
   readonly text: string;
@@ -162,45 +162,48 @@ interface Completion {
 }
 
 /** Fails if the run does not start, or with the run's error. */
-export async function completeChat(asked: ChatAsked): Promise<Result<object>> {
-  const chat = asked.body;
+export async function completeChat(request: ChatRequest): Promise<Result<object>> {
+  const chat = request.body;
   if (!chat.stream) {
-    const made = await complete(asked);
-    return made.ok ? success(whole(chat, made.value)) : made;
+    const finished = await complete(request);
+    return finished.ok ? success(completionOf(chat, finished.value)) : finished;
   }
-  const heard = new Heard();
-  const over = complete(asked, (event) => heard.take(event));
-  void over.then(() => heard.wake());
-  await heard.more(0);
+  const streamed = new StreamedText();
+  const completion = complete(request, (event) => streamed.take(event));
+  void completion.then(() => streamed.wake());
+  await streamed.more(0);
   // A failure before the first token is returned as an ordinary error response.
-  const ended = heard.text === '' ? await over : undefined;
-  return ended?.ok === false ? ended : success(new EventData(pieces(chat, heard, over)));
+  const ended = streamed.text === '' ? await completion : undefined;
+  return ended?.ok === false ? ended : success(new EventData(chunksOf(chat, streamed, completion)));
 }
 
-interface Made<Answer = Completion> {
+interface Finished<Answer = Completion> {
   readonly run: RunSummary;
   readonly answer: Answer;
 }
 
-const complete = (asked: ChatAsked, onEvent?: (event: RunEvent) => void): Promise<Result<Made>> =>
-  askModel({ ...asked, ...(onEvent ? { onEvent } : {}) }, 'chat with', {
+const complete = (
+  request: ChatRequest,
+  onEvent?: (event: RunEvent) => void,
+): Promise<Result<Finished>> =>
+  askModel({ ...request, ...(onEvent ? { onEvent } : {}) }, 'chat with', {
     skill: 'ask_model',
-    input: inputOf(asked.body),
+    input: inputOf(request.body),
   });
 
 /** Creates embeddings. Fails as `completeChat` does. */
 export async function embedTexts(
-  asked: Omit<Asked<object, Static<typeof EmbedSchema>>, 'name' | 'query'>,
+  request: Omit<ApiRequest<object, Static<typeof EmbedSchema>>, 'name' | 'query'>,
 ): Promise<Result<Static<typeof VectorsSchema>>> {
-  const { model, input, dimensions, encoding_format: format } = asked.body;
+  const { model, input, dimensions, encoding_format: format } = request.body;
   const texts = typeof input === 'string' ? [input] : input;
   const wanted = { model, texts, ...(dimensions === undefined ? {} : { dimensions }) };
-  const made = await askModel<{
+  const finished = await askModel<{
     readonly vectors: number[][];
     readonly usage: { readonly inputTokens: number };
-  }>(asked, 'embed with', { skill: 'text_embed', input: wanted });
-  if (!made.ok) return made;
-  const { vectors, usage } = made.value.answer;
+  }>(request, 'embed with', { skill: 'text_embed', input: wanted });
+  if (!finished.ok) return finished;
+  const { vectors, usage } = finished.value.answer;
   const coded = (vector: number[]) =>
     format === 'base64' ? Buffer.from(Float32Array.from(vector).buffer).toString('base64') : vector;
   return success({
@@ -216,20 +219,20 @@ export async function embedTexts(
 }
 
 async function askModel<Answer = Completion>(
-  asked: Omit<Parameters<typeof runToEnd>[0], 'waitMs' | 'body'> &
-    Pick<Asked, 'permit'> & {
+  request: Omit<Parameters<typeof runToEnd>[0], 'waitMs' | 'body'> &
+    Pick<ApiRequest, 'permit'> & {
       readonly body: { readonly model: string };
     },
   what: string,
   { skill, input }: { readonly skill: string; readonly input: object },
-): Promise<Result<Made<Answer>>> {
-  const permitted = await asked.permit();
+): Promise<Result<Finished<Answer>>> {
+  const permitted = await request.permit();
   if (!permitted.ok) return permitted;
-  const { model } = asked.body;
+  const { model } = request.body;
   const grants = { llm: { models: [model] } };
   const steps = [{ id: 'ask', skill, input: '${input}' }];
   const found = await runToEnd({
-    ...asked,
+    ...request,
     waitMs: WAIT_MS,
     body: { input },
     target: { kind: 'plan', plan: { plan: `${what} ${model}`, grants, steps } },
@@ -250,64 +253,64 @@ async function askModel<Answer = Completion>(
 }
 
 /** Accumulates the text of a streaming response. */
-class Heard {
+class StreamedText {
   runId = '';
   text = '';
-  #isOver = false;
-  #tell = (): void => undefined;
+  #isDone = false;
+  #notify = (): void => undefined;
 
   /** After a gap, further chunks are ignored. The rest arrives with the final output. */
   take(event: RunEvent): void {
     if (event.type === 'run.started') this.runId = event.runId;
     if (event.type !== 'model.streamed' || event.at !== this.text.length) return;
     this.text += event.text;
-    this.#tell();
+    this.#notify();
   }
 
   wake(): void {
-    this.#isOver = true;
-    this.#tell();
+    this.#isDone = true;
+    this.#notify();
   }
 
   /** Resolves to true when the text is longer than `sent` characters, and to false at the end. */
-  async more(told: number): Promise<boolean> {
-    while (!this.#isOver && this.text.length <= told)
+  async more(sent: number): Promise<boolean> {
+    while (!this.#isDone && this.text.length <= sent)
       await new Promise<void>((more) => {
-        this.#tell = more;
+        this.#notify = more;
       });
-    return this.text.length > told;
+    return this.text.length > sent;
   }
 }
 
-async function* pieces(
+async function* chunksOf(
   chat: Chat,
-  heard: Heard,
-  over: Promise<Result<Made>>,
+  streamed: StreamedText,
+  completion: Promise<Result<Finished>>,
 ): AsyncGenerator<string, void> {
   const created = Math.floor(realPorts.clock.wallMs() / 1_000);
-  const about = { id: heard.runId, created, object: 'chat.completion.chunk', model: chat.model };
+  const about = { id: streamed.runId, created, object: 'chat.completion.chunk', model: chat.model };
   const chunk = (more: object): string => JSON.stringify({ ...about, ...more });
   const piece = (delta: object, finish_reason: string | null = null): string =>
     chunk({ choices: [{ index: 0, logprobs: null, delta, finish_reason }] });
   yield piece({ role: 'assistant', content: '' });
-  let told = '';
-  while (await heard.more(told.length)) {
-    const content = heard.text.slice(told.length);
-    told += content;
+  let sent = '';
+  while (await streamed.more(sent.length)) {
+    const content = streamed.text.slice(sent.length);
+    sent += content;
     yield piece({ content });
   }
-  const made = await over;
-  if (!made.ok) return yield problemIn(made.error);
-  const { text, finishReason, usage } = made.value.answer;
-  if (!text.startsWith(told)) {
+  const finished = await completion;
+  if (!finished.ok) return yield problemIn(finished.error);
+  const { text, finishReason, usage } = finished.value.answer;
+  if (!text.startsWith(sent)) {
     const reason =
       'the request was retried, and the new response differs from the text already streamed';
     return yield problemIn(
       failure('SERVICE_FAILED', { service: `model ${chat.model}`, reason }).error,
     );
   }
-  if (text.length > told.length) yield piece({ content: text.slice(told.length) });
-  const calls = callsOf(made.value.answer).map((call, index) => ({ index, ...call }));
+  if (text.length > sent.length) yield piece({ content: text.slice(sent.length) });
+  const calls = callsOf(finished.value.answer).map((call, index) => ({ index, ...call }));
   if (calls.length > 0) yield piece({ tool_calls: calls });
   yield piece({}, finishReason ?? 'stop');
   if (chat.stream_options?.include_usage) yield chunk({ choices: [], usage: usageOf(usage) });
@@ -336,11 +339,14 @@ const messageOf = (
   answer: Completion,
 ): Static<typeof CompletionSchema>['choices'][0]['message'] => {
   const tool_calls = callsOf(answer);
-  const said = { role: 'assistant', content: answer.text } as const;
-  return tool_calls.length === 0 ? said : { ...said, tool_calls };
+  const message = { role: 'assistant', content: answer.text } as const;
+  return tool_calls.length === 0 ? message : { ...message, tool_calls };
 };
 
-const whole = ({ model }: Chat, { run, answer }: Made): Static<typeof CompletionSchema> => ({
+const completionOf = (
+  { model }: Chat,
+  { run, answer }: Finished,
+): Static<typeof CompletionSchema> => ({
   id: run.runId,
   created: Math.floor(run.startedAtMs / 1_000),
   model,
@@ -406,7 +412,7 @@ export async function listModels({
   dataDir,
   quotas,
   caller,
-}: Pick<Asked, 'dataDir' | 'quotas' | 'caller'>): Promise<
+}: Pick<ApiRequest, 'dataDir' | 'quotas' | 'caller'>): Promise<
   Result<{ readonly object: 'list'; readonly data: readonly Model[] }>
 > {
   const last = readLastStart(dataDir);

@@ -38,7 +38,7 @@ export class AnswerStream {
   #word: string[] = [];
   #characters = 0;
   /** The number of characters emitted. */
-  #at = 0;
+  #emitted = 0;
   /** The model's tool calls, by index. */
   readonly #calls = new Map<number, { id: string; name: string; arguments: string[] }>();
   #model: string | undefined;
@@ -68,7 +68,7 @@ export class AnswerStream {
     if (this.isTooLong) return;
     // Some servers omit the blank line between events, so every line is made to end its event.
     this.#parser.feed(this.#decoder.decode(chunk, { stream: true }).replaceAll('\n', '\n\n'));
-    this.#tell(false);
+    this.#emit(false);
   }
 
   /** Returns the response in its non-streaming form, or undefined if the stream was incomplete. */
@@ -76,7 +76,7 @@ export class AnswerStream {
     // The last event counts even if the server did not terminate it.
     this.#parser.feed('\n\n');
     if (this.#finishReason === undefined || this.#isFailed || this.isTooLong) return undefined;
-    this.#tell(true);
+    this.#emit(true);
     const tool_calls = [...this.#calls.values()].map(({ id, name, arguments: parts }) => ({
       id,
       function: { name, arguments: parts.join('') },
@@ -104,9 +104,9 @@ export class AnswerStream {
       const { model, choices, usage, error } = this.#options.pieceOf(JSON.parse(data));
       const [choice] = choices ?? [];
       this.#model ??= model;
-      const said = choice?.delta?.content ?? '';
-      this.#count(this.#text, said);
-      if (!this.#isSilent) this.#hear(said);
+      const content = choice?.delta?.content ?? '';
+      this.#count(this.#text, content);
+      if (!this.#isSilent) this.#buffer(content);
       for (const piece of choice?.delta?.tool_calls ?? []) this.#takeCall(piece);
       this.#finishReason ??= choice?.finish_reason ?? undefined;
       for (const name of ['prompt_tokens', 'completion_tokens'] as const)
@@ -125,17 +125,17 @@ export class AnswerStream {
     this.#calls.set(index, known);
   }
 
-  #hear(said: string): void {
-    const end = endOfWords(said);
-    if (end > 0) this.#words.push(this.#word.splice(0).join(''), said.slice(0, end));
-    this.#word.push(said.slice(end));
+  #buffer(content: string): void {
+    const end = endOfWords(content);
+    if (end > 0) this.#words.push(this.#word.splice(0).join(''), content.slice(0, end));
+    this.#word.push(content.slice(end));
   }
 
-  #tell(isOver: boolean): void {
-    const whole = [...this.#words.splice(0), ...(isOver ? this.#word.splice(0) : [])].join('');
+  #emit(isFinal: boolean): void {
+    const whole = [...this.#words.splice(0), ...(isFinal ? this.#word.splice(0) : [])].join('');
     if (whole === '') return;
-    const said = this.#redact(whole);
-    this.#onText(said, this.#at);
-    this.#at += said.length;
+    const content = this.#redact(whole);
+    this.#onText(content, this.#emitted);
+    this.#emitted += content.length;
   }
 }

@@ -39,7 +39,10 @@ export function cardOf({ name, key }: Federation, { url, version, skills }: Offe
     ...(offered.length > 0 ? { skills: offered } : {}),
   };
   const encoded = (value: unknown) => Buffer.from(canonicalJson(value)).toString('base64url');
-  const head = encoded({ alg: 'EdDSA', typ: 'JOSE', kid: key.text });
-  const signature = Buffer.from(key.sign(Buffer.from(`${head}.${encoded(card)}`)));
-  return { ...card, signatures: [{ protected: head, signature: signature.toString('base64url') }] };
+  const header = encoded({ alg: 'EdDSA', typ: 'JOSE', kid: key.text });
+  const signature = Buffer.from(key.sign(Buffer.from(`${header}.${encoded(card)}`)));
+  return {
+    ...card,
+    signatures: [{ protected: header, signature: signature.toString('base64url') }],
+  };
 }

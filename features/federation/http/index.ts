@@ -4,11 +4,11 @@ import type { HttpExtension, PublicExchange } from '../../../api/http/index.ts';
 import { KeyedMutex, type Result, success } from '../../../contracts/index.ts';
 import { PEER_BODY_BYTES, PEER_PATH } from '../messages.ts';
 import { CARD_PATH } from './agent-card.ts';
-import { PeerDoor } from './peer-gateway.ts';
+import { PeerGateway } from './peer-gateway.ts';
 
 export const http: HttpExtension = {
   mount: (context) => {
-    const gateway = new PeerDoor(context);
+    const gateway = new PeerGateway(context);
     const cardRequests = new KeyedMutex();
 
     /** The body is read only after the `Authorization` header has identified the peer. */

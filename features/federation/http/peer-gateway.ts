@@ -4,7 +4,7 @@
  */
 
 import type { HttpContext } from '../../../api/http/index.ts';
-import { refuseMany, skillsOf } from '../../../api/http/index.ts';
+import { refuseTooComplex, skillsOf } from '../../../api/http/index.ts';
 import {
   checkedCanonicalJson,
   errorOf,
@@ -30,39 +30,39 @@ import {
 import { bodiesOf, checkQuestion, type PeerAnswer, peerSubject } from '../messages.ts';
 import { type FederationNow, tenantOf, watchFederation } from '../peers-file.ts';
 import { cardOf } from './agent-card.ts';
-import { cancelRun, forwardRun, toldOf, type Visit } from './peer-runs.ts';
+import { cancelRun, forwardRun, messageForPeer, type PeerSession } from './peer-runs.ts';
 
 /** An authenticated request whose body has not been read yet. */
-export type Knock = Omit<Visit, 'signal'> & { readonly envelope: Envelope };
+export type AdmittedRequest = Omit<PeerSession, 'signal'> & { readonly envelope: Envelope };
 
 /** A request whose timestamp is further than this from the local clock is rejected. */
 const SKEW_MS = 300_000;
 const SEEN_MAX = 100_000;
-const LOOK_AGAIN_MS = 1_000;
+const POLL_MS = 1_000;
 /** Limits on one peer cluster's open requests over NATS. */
 const OPEN_MAX = 1_000;
 const OPEN_BYTES_MAX = 64 * 1024 * 1024;
 
 /** Serves the peer clusters of a data directory. */
-export class PeerDoor {
-  readonly #parts: HttpContext;
+export class PeerGateway {
+  readonly #context: HttpContext;
   readonly #federation: FederationNow;
   readonly #closed = new AbortController();
   #gateway: { readonly place: string; readonly nats: Nats } | undefined;
-  #looker: TimerHandle | undefined;
-  #toldOf = '';
+  #pollTimer: TimerHandle | undefined;
+  #lastReported = '';
   /** The envelope headers seen recently, with their timestamps. */
   readonly #seen = new Map<string, number>();
   readonly #open = new Map<string, { count: number; bytes: number }>();
 
-  constructor(parts: HttpContext) {
-    this.#parts = parts;
-    this.#federation = watchFederation(parts.dataDir, parts.onTrouble);
+  constructor(context: HttpContext) {
+    this.#context = context;
+    this.#federation = watchFederation(context.dataDir, context.onTrouble);
   }
 
   /** Starts to accept requests over NATS as well. */
   open(): void {
-    void this.#keepGateway();
+    void this.#syncSubscription();
   }
 
   /**
@@ -77,14 +77,14 @@ export class PeerDoor {
         expected: 'peers.yaml',
       });
     const { value: federation } = read;
-    const held = await this.#parts.node.get<readonly SkillManifest[]>('/v1/skills');
-    if (!held.ok) return held;
-    const skills = held.value.filter(({ name }) => federation.offers?.includes(name));
-    return success(cardOf(federation, { url, version: this.#parts.version, skills }));
+    const registered = await this.#context.node.get<readonly SkillManifest[]>('/v1/skills');
+    if (!registered.ok) return registered;
+    const skills = registered.value.filter(({ name }) => federation.offers?.includes(name));
+    return success(cardOf(federation, { url, version: this.#context.version, skills }));
   }
 
   /** Authenticates an envelope header. Fails with PEER_KEY_REFUSED or NODE_AWAY. */
-  admit(head: string): Result<Knock> {
+  admit(head: string): Result<AdmittedRequest> {
     const read = this.#federation();
     if (!read.ok)
       return failure('NODE_AWAY', { reason: "the operator must fix the server's configuration" });
@@ -100,7 +100,7 @@ export class PeerDoor {
     if (stale) return stale;
     const tenant = tenantOf(peer) as TenantId;
     const caller = { id: peer.key.slice(0, 8), name: tenant, role: 'runner', tenant } as const;
-    const { node, quotas } = this.#parts;
+    const { node, quotas } = this.#context;
     return success({ node, quotas, federation, peer, envelope, caller });
   }
 
@@ -109,12 +109,12 @@ export class PeerDoor {
    * Never rejects.
    */
   async answer(
-    knock: Knock,
+    admitted: AdmittedRequest,
     body: unknown,
     { signal, bytesMax }: { readonly signal: AbortSignal; readonly bytesMax: number },
   ): Promise<string> {
-    const bodies = bodiesOf(knock.envelope, realPorts.random);
-    const done = await this.#follow({ ...knock, signal }, bodies.open('question', body)).catch(
+    const bodies = bodiesOf(admitted.envelope, realPorts.random);
+    const done = await this.#dispatch({ ...admitted, signal }, bodies.open('question', body)).catch(
       (thrown): Result<never> => ({ ok: false, error: errorOf(thrown) }),
     );
     const sealed = bodies.seal('answer', done.ok ? done : refusalOf(done.error));
@@ -125,7 +125,7 @@ export class PeerDoor {
 
   async close(): Promise<void> {
     this.#closed.abort();
-    this.#looker?.cancel();
+    this.#pollTimer?.cancel();
     await this.#gateway?.nats.close();
   }
 
@@ -146,26 +146,31 @@ export class PeerDoor {
     return undefined;
   }
 
-  async #follow(visit: Visit & Knock, said: unknown): Promise<Result<unknown>> {
+  async #dispatch(
+    session: PeerSession & AdmittedRequest,
+    payload: unknown,
+  ): Promise<Result<unknown>> {
     // An eavesdropper could attach any body to a captured header.
-    if (said === null) return failure('NODE_AWAY', { reason: 'the request body is corrupt' });
-    const sound = refuseMany(said) ?? checkedCanonicalJson(said, 'question');
-    if (!sound.ok) return sound;
-    const question = checkQuestion(said);
+    if (payload === null) return failure('NODE_AWAY', { reason: 'the request body is corrupt' });
+    const valid = refuseTooComplex(payload) ?? checkedCanonicalJson(payload, 'question');
+    if (!valid.ok) return valid;
+    const question = checkQuestion(payload);
     if (!question.ok)
       return failure('ARGUMENT_INVALID', { argument: 'question', ...question.mismatch });
-    const { value: asked } = question;
-    if (asked.wish === 'forward') return forwardRun(visit, asked);
-    if (asked.wish === 'cancel') return cancelRun(visit, asked.task);
-    const { federation } = visit;
-    const held = await skillsOf(visit);
-    if (!held.ok) return held;
-    const skills = held.value.filter(({ name }) => federation.offers?.includes(name));
-    return success(cardOf(federation, { url: 'skein:peer', version: this.#parts.version, skills }));
+    const { value: request } = question;
+    if (request.wish === 'forward') return forwardRun(session, request);
+    if (request.wish === 'cancel') return cancelRun(session, request.task);
+    const { federation } = session;
+    const registered = await skillsOf(session);
+    if (!registered.ok) return registered;
+    const skills = registered.value.filter(({ name }) => federation.offers?.includes(name));
+    return success(
+      cardOf(federation, { url: 'skein:peer', version: this.#context.version, skills }),
+    );
   }
 
   /** Keeps the NATS subscription in line with the configured `gateway`. */
-  async #keepGateway(): Promise<void> {
+  async #syncSubscription(): Promise<void> {
     const read = this.#federation();
     const { gateway: url, key } = (read.ok && read.value) || {};
     const place = `${url} ${key?.text}`;
@@ -176,12 +181,12 @@ export class PeerDoor {
     if (url !== undefined && key && !this.#gateway) {
       const log = silentLog(realPorts.clock);
       const nats = await dialNats({ url, name: 'skein door', log, isSecond: true });
-      if (!nats.ok && this.#toldOf !== place) this.#parts.onTrouble(nats.error);
-      this.#toldOf = place;
+      if (!nats.ok && this.#lastReported !== place) this.#context.onTrouble(nats.error);
+      this.#lastReported = place;
       if (nats.ok) this.#gateway = { place, nats: this.#listen(nats.value, key.text) };
     }
     if (this.#closed.signal.aborted) return this.close();
-    this.#looker = realPorts.timers.after(LOOK_AGAIN_MS, () => void this.#keepGateway());
+    this.#pollTimer = realPorts.timers.after(POLL_MS, () => void this.#syncSubscription());
   }
 
   #listen(nats: Nats, key: string): Nats {
@@ -203,16 +208,19 @@ export class PeerDoor {
   /** Returns an HTTP status code and a body, separated by a space. */
   async #answerMessage(message: string, bytesMax: number): Promise<string> {
     const [head = '', body] = message.split(' ', 2);
-    const knock = this.admit(head);
-    if (!knock.ok)
-      return `${knock.error.retryable ? 503 : 401} ${JSON.stringify({ detail: toldOf(knock.error) })}`;
-    const { name } = knock.value.peer;
+    const admitted = this.admit(head);
+    if (!admitted.ok)
+      return `${admitted.error.retryable ? 503 : 401} ${JSON.stringify({ detail: messageForPeer(admitted.error) })}`;
+    const { name } = admitted.value.peer;
     const open = this.#open.get(name) ?? { count: 0, bytes: 0 };
     if (open.count >= OPEN_MAX || open.bytes > OPEN_BYTES_MAX) return '429 ';
     this.#open.set(name, open);
     open.count++;
     open.bytes += message.length;
-    const answer = await this.answer(knock.value, body, { signal: this.#closed.signal, bytesMax });
+    const answer = await this.answer(admitted.value, body, {
+      signal: this.#closed.signal,
+      bytesMax,
+    });
     open.count--;
     open.bytes -= message.length;
     return `200 ${answer}`;
@@ -223,13 +231,13 @@ export class PeerDoor {
  * Transient errors, such as a node being replaced, or a run that another server has just started or
  * resumed.
  */
-const PASSING = /^(NODE_|RUN_INTERRUPTED|JOURNAL_)/;
+const TRANSIENT = /^(NODE_|RUN_INTERRUPTED|JOURNAL_)/;
 
 function refusalOf(error: SkeinError): PeerAnswer {
   const { code, details } = error;
   // Only the reason is sent, because the sender has its own name for this cluster.
   const { reason = '' } = details as { readonly reason?: string };
   const isOwn = code.startsWith('FORWARD_') || code === 'NODE_AWAY';
-  const message = isOwn ? reason.slice(0, 4_000) : toldOf(error);
-  return { ok: false, code, message, retryable: error.retryable || PASSING.test(code) };
+  const message = isOwn ? reason.slice(0, 4_000) : messageForPeer(error);
+  return { ok: false, code, message, retryable: error.retryable || TRANSIENT.test(code) };
 }

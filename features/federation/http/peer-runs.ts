@@ -4,15 +4,15 @@
  */
 
 import { hashOf } from '../../../actors/index.ts';
-import type { Asked } from '../../../api/http/index.ts';
+import type { ApiRequest } from '../../../api/http/index.ts';
 import {
-  beginRun,
   detailOf,
   eventOf,
   nameOf,
-  ownRun,
   permit,
   runIdFor,
+  startRun,
+  tenantRun,
 } from '../../../api/http/index.ts';
 import {
   type Budget,
@@ -40,7 +40,7 @@ import { claimOf, EVENTS_MAX, HOPS_MAX, type PeerNews, type PeerQuestion } from 
 import type { Federation, Peer } from '../peers-file.ts';
 
 /** A request from an authenticated peer cluster. */
-export interface Visit extends Pick<Asked, 'caller' | 'node' | 'quotas' | 'signal'> {
+export interface PeerSession extends Pick<ApiRequest, 'caller' | 'node' | 'quotas' | 'signal'> {
   readonly federation: Federation;
   readonly peer: Peer;
 }
@@ -60,34 +60,37 @@ const READ_MS = 5_000;
  * Uses the peer's key and not its name, so a peer that inherits a name cannot see the earlier
  * peer's runs.
  */
-const keyOf = ({ peer }: Visit, task: string): string => `${peer.key} ${task}`;
+const keyOf = ({ peer }: PeerSession, task: string): string => `${peer.key} ${task}`;
 
 /**
  * Starts the run unless it exists, and returns its new events. Fails if the run does not start, or
  * with RUN_NOT_FOUND.
  */
-export async function forwardRun(visit: Visit, question: Forward): Promise<Result<PeerNews>> {
+export async function forwardRun(
+  session: PeerSession,
+  question: Forward,
+): Promise<Result<PeerNews>> {
   const { task, work, again, after } = question;
   const { whenSpent: _, ...budget } = question.budget;
-  const runId = runIdFor(visit.caller, keyOf(visit, task));
-  let found = await ownRun(visit, runId);
+  const runId = runIdFor(session.caller, keyOf(session, task));
+  let found = await tenantRun(session, runId);
   if (!found.ok && found.error.code === 'RUN_NOT_FOUND' && work) {
-    const begun = await begin(visit, task, { ...work, budget });
+    const started = await start(session, task, { ...work, budget });
     // The same request may have arrived twice at once, with different budgets.
-    const isThere = begun.ok || begun.error.code === 'IDEMPOTENCY_KEY_REUSED';
-    found = isThere ? await ownRun(visit, runId) : begun;
+    const isThere = started.ok || started.error.code === 'IDEMPOTENCY_KEY_REUSED';
+    found = isThere ? await tenantRun(session, runId) : started;
   }
   if (!found.ok) return found;
-  let heard = await hear(visit, found.value, question);
+  let polled = await pollEvents(session, found.value, question);
   // A retry counts only if the peer has seen every event so far. A delayed duplicate finds more
   // events and is ignored.
-  if (again && heard.ok && heard.value.outcome?.ok === false && heard.value.count === after) {
-    const retried = await retry(visit, runId, budget);
+  if (again && polled.ok && polled.value.outcome?.ok === false && polled.value.count === after) {
+    const retried = await retry(session, runId, budget);
     if (!retried.ok) return retried;
-    heard = await hear(visit, found.value, question);
+    polled = await pollEvents(session, found.value, question);
   }
-  if (!heard.ok) return heard;
-  const { count: __, ...news } = heard.value;
+  if (!polled.ok) return polled;
+  const { count: __, ...news } = polled.value;
   return success(news);
 }
 
@@ -95,18 +98,18 @@ export async function forwardRun(visit: Visit, question: Forward): Promise<Resul
  * Cancels a run, idempotently. Fails with RUN_NOT_FOUND, also if the request that starts the run is
  * still in transit.
  */
-export async function cancelRun(visit: Visit, task: string): Promise<Result<unknown>> {
-  const found = await ownRun(visit, runIdFor(visit.caller, keyOf(visit, task)));
+export async function cancelRun(session: PeerSession, task: string): Promise<Result<unknown>> {
+  const found = await tenantRun(session, runIdFor(session.caller, keyOf(session, task)));
   if (!found.ok || found.value.run.elapsedMs !== null) return found.ok ? success(null) : found;
   const { runId } = found.value.run;
-  const permitted = await permit(visit, 'cancelRun', runId);
-  const order = { by: nameOf(visit.caller) };
-  return permitted.ok ? visit.node.post(`/v1/runs/${runId}/cancel`, order) : permitted;
+  const permitted = await permit(session, 'cancelRun', runId);
+  const order = { by: nameOf(session.caller) };
+  return permitted.ok ? session.node.post(`/v1/runs/${runId}/cancel`, order) : permitted;
 }
 
 /** Retries a run under the current offers, policy and quotas. */
-async function retry(visit: Visit, run: RunId, budget: Budget): Promise<Result<unknown>> {
-  const { caller, node, quotas } = visit;
+async function retry(session: PeerSession, run: RunId, budget: Budget): Promise<Result<unknown>> {
+  const { caller, node, quotas } = session;
   const recorded = await node.post<RunRecording>('/v1/queries', { kind: 'recording', run });
   if (!recorded.ok) return recorded;
   // Routing rules may have forwarded part of the plan to another cluster.
@@ -114,33 +117,37 @@ async function retry(visit: Visit, run: RunId, budget: Budget): Promise<Result<u
   const skills = skillsIn((plan.steps[0]?.place?.plan as Plan | undefined) ?? plan).map((skill) =>
     skill.replace(/^.*:/, ''),
   );
-  const permitted = refuseSkills(visit, skills) ?? (await permit(visit, 'retryRun', run));
+  const permitted = refuseSkills(session, skills) ?? (await permit(session, 'retryRun', run));
   const post = () => node.post(`/v1/runs/${run}/retry`, { by: nameOf(caller), budget });
   const done = permitted.ok ? await quotas.admit({ tenant: caller.tenant, node }, post) : permitted;
-  const isTakenBack = !done.ok && Object(done.error.details).state === 'taken back';
+  const isCompensated = !done.ok && Object(done.error.details).state === 'taken back';
   const reason = 'the run has been compensated; use `skein fork ID` to start it again';
-  return isTakenBack ? refusal(visit, reason) : done;
+  return isCompensated ? refusal(session, reason) : done;
 }
 
-const refusal = ({ peer }: Visit, reason: string) =>
+const refusal = ({ peer }: PeerSession, reason: string) =>
   failure('FORWARD_REFUSED', { peer: peer.name, reason });
 
-function refuseSkills(visit: Visit, skills: readonly string[]) {
-  const { offers = [] } = visit.federation;
+function refuseSkills(session: PeerSession, skills: readonly string[]) {
+  const { offers = [] } = session.federation;
   const other = skills.map(nameIn).find((name) => !offers.includes(name));
-  return other === undefined ? undefined : refusal(visit, `the cluster does not offer ${other}`);
+  return other === undefined ? undefined : refusal(session, `the cluster does not offer ${other}`);
 }
 
-async function begin(visit: Visit, task: string, work: Forward['work'] & { budget: Budget }) {
-  const { federation, peer, node, caller } = visit;
+async function start(
+  session: PeerSession,
+  task: string,
+  work: Forward['work'] & { budget: Budget },
+) {
+  const { federation, peer, node, caller } = session;
   const via = [...work.via, peer.key];
   if (via.includes(federation.key.text))
     return refusal(
-      visit,
+      session,
       'the work has already passed through this cluster, so the routing rules form a cycle',
     );
   if (via.length > HOPS_MAX)
-    return refusal(visit, `the work has passed through more than ${HOPS_MAX} clusters`);
+    return refusal(session, `the work has passed through more than ${HOPS_MAX} clusters`);
   const { plan: title, input, steps, output } = work.plan as Plan;
   const { budget } = work;
   // The peer's grants are dropped. Only the local policy grants capabilities.
@@ -148,11 +155,11 @@ async function begin(visit: Visit, task: string, work: Forward['work'] & { budge
   if (!read.ok) return read;
   if (read.value.steps.some(({ place }) => place?.peer ?? place?.plan))
     return refusal(
-      visit,
+      session,
       "the plan places steps on peer clusters, which only the receiving cluster's routing rules may do",
     );
   const permitted =
-    refuseSkills(visit, skillsIn(read.value)) ?? (await permit(visit, 'createRun', ''));
+    refuseSkills(session, skillsIn(read.value)) ?? (await permit(session, 'createRun', ''));
   if (!permitted.ok) return permitted;
   const { correlationId, spanId } = work;
   const same = await node.post<RunReport>('/v1/queries', { kind: 'run', run: correlationId });
@@ -160,54 +167,58 @@ async function begin(visit: Visit, task: string, work: Forward['work'] & { budge
   // A peer must not join another tenant's trace by naming its correlation ID.
   const isTaken = same.ok && same.value.run.tenant !== caller.tenant;
   const labels = { [PLAN_LABEL]: hashOf(work.plan), [INPUT_LABEL]: hashOf(work.input) };
-  return beginRun({
-    ...visit,
+  return startRun({
+    ...session,
     query: {},
-    idempotencyKey: keyOf(visit, task),
+    idempotencyKey: keyOf(session, task),
     body: { plan: read.value, input: work.input as Json, labels },
     origin: { via, ...(isTaken ? {} : { correlationId, spanId }) },
   });
 }
 
 /** Long-polls for the events after `after`. `count` is the total number of events. */
-async function hear(visit: Visit, report: RunReport, { task, after, holdMs }: Forward) {
+async function pollEvents(
+  session: PeerSession,
+  report: RunReport,
+  { task, after, holdMs }: Forward,
+) {
   const { timers, clock } = realPorts;
   const { runId: run } = report.run;
   const all: RunEvent[] = [];
-  const [begun, more] = [Promise.withResolvers<true>(), Promise.withResolvers<true>()];
-  const enough = new AbortController();
+  const [started, more] = [Promise.withResolvers<true>(), Promise.withResolvers<true>()];
+  const stop = new AbortController();
   const take = (event: RunEvent): void => {
     if (event.type === 'skill.logged' || event.type === 'model.streamed' || !eventOf(event)) return;
     const count = all.push(event);
-    if (count === 1) timers.after(GATHER_MS, () => begun.resolve(true));
+    if (count === 1) timers.after(GATHER_MS, () => started.resolve(true));
     if (count === after + 1) timers.after(GATHER_MS, () => more.resolve(true));
   };
-  const followed = visit.node.follow(run, take, AbortSignal.any([visit.signal, enough.signal]));
-  await within(timers, READ_MS, Promise.race([followed, begun.promise]));
+  const followed = session.node.follow(run, take, AbortSignal.any([session.signal, stop.signal]));
+  await within(timers, READ_MS, Promise.race([followed, started.promise]));
   await within(timers, holdMs, Promise.race([followed, more.promise]));
   const isEnding = all.at(-1)?.type === 'run.completed';
   const ended = await within(timers, isEnding ? READ_MS : 0, followed);
-  enough.abort();
+  stop.abort();
   const over = typeof ended === 'object' && ended.ok ? ended.value.outcome : undefined;
-  const told = over || all.at(-1)?.type !== 'run.completed' ? all : all.slice(0, -1);
-  const events = told.slice(after, after + EVENTS_MAX).map(briefly);
+  const reportable = over || all.at(-1)?.type !== 'run.completed' ? all : all.slice(0, -1);
+  const events = reportable.slice(after, after + EVENTS_MAX).map(redactEvent);
   const last = all.at(-1);
   if (!over && events.length === 0 && (typeof ended === 'object' || !last))
     return failure('NODE_AWAY', { reason: "the run's owner node is not responding" });
-  const isAll = after + events.length >= told.length;
+  const isAll = after + events.length >= reportable.length;
   const wakeAtMs = last?.type === 'run.parked' ? last.wakeAtMs : null;
-  const rests = isAll && (last?.type === 'run.parked' || last?.type === 'run.paused');
+  const isSuspended = isAll && (last?.type === 'run.parked' || last?.type === 'run.paused');
   return success({
     run,
     events,
     count: all.length,
-    ...(rests ? { restsMs: wakeAtMs && Math.max(0, wakeAtMs - clock.wallMs()) } : {}),
-    ...(over && isAll ? { outcome: outcomeOf(over, { visit, report, task, all }) } : {}),
+    ...(isSuspended ? { restsMs: wakeAtMs && Math.max(0, wakeAtMs - clock.wallMs()) } : {}),
+    ...(over && isAll ? { outcome: outcomeOf(over, { visit: session, report, task, all }) } : {}),
   });
 }
 
 /** Strips an event of local user names and skill output, which the peer must not see. */
-function briefly(event: RunEvent): PeerNews['events'][number] {
+function redactEvent(event: RunEvent): PeerNews['events'][number] {
   const { type, step, call, attempt, error } = eventOf(event) as PeerNews['events'][number] & {
     readonly error?: SkeinError;
   };
@@ -216,12 +227,17 @@ function briefly(event: RunEvent): PeerNews['events'][number] {
 
 function outcomeOf(
   outcome: StructuredOutcome,
-  { visit, report, task, all }: { visit: Visit; report: RunReport; task: string; all: RunEvent[] },
+  {
+    visit: session,
+    report,
+    task,
+    all,
+  }: { visit: PeerSession; report: RunReport; task: string; all: RunEvent[] },
 ): PeerNews['outcome'] {
   const isWithdrawn = (ended: { ok: true } | { ok: false; error: SkeinError }): boolean =>
     !ended.ok &&
     ended.error.code === 'RUN_CANCELLED' &&
-    ended.error.message.includes(nameOf(visit.caller));
+    ended.error.message.includes(nameOf(session.caller));
   // Usage up to an earlier failure was already reported with that failure.
   const ends = all.slice(0, -1).filter((event) => event.type === 'run.completed');
   const before = ends.findLast((event) => !isWithdrawn(event.outcome));
@@ -235,7 +251,7 @@ function outcomeOf(
   };
   if (!outcome.ok) {
     const { code } = outcome.error;
-    const message = toldOf(outcome.error);
+    const message = messageForPeer(outcome.error);
     return { ok: false, usage, code, message, isWithdrawn: isWithdrawn(outcome) };
   }
   const label = (name: string): string =>
@@ -244,7 +260,7 @@ function outcomeOf(
   const { node = '' } = last ?? {};
   const { value, runId: run } = outcome;
   const hashes = { plan: label(PLAN_LABEL), input: label(INPUT_LABEL), output: hashOf(value) };
-  const signed = visit.federation.key.sign(claimOf({ task, run, node, ...hashes }));
+  const signed = session.federation.key.sign(claimOf({ task, run, node, ...hashes }));
   return { ok: true, usage, value, node, signature: Buffer.from(signed).toString('base64url') };
 }
 
@@ -252,7 +268,7 @@ function outcomeOf(
  * Returns the error text for a peer cluster. Internal errors are hidden, and so is their advice,
  * which is for the local operator.
  */
-export const toldOf = (error: SkeinError): string =>
+export const messageForPeer = (error: SkeinError): string =>
   detailOf(error) === error.message
     ? error.message.slice(0, 4_000)
     : 'an internal error occurred; ask the operator of that cluster';

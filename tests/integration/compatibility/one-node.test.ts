@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { stripTypeScriptTypes } from 'node:module';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { askHere } from '../../../api/index.ts';
+import { callInProcess } from '../../../api/index.ts';
 import { valueIn } from '../../../contracts/index.ts';
 import { type SkeinNode, startNode } from '../../../index.ts';
 import { packageOf, readManifest } from '../../../skills/packages/skill-package.ts';
@@ -56,7 +56,7 @@ it.each([
     const folder = folders.make({ name: entry.replace('.', '_') }, { [entry]: text });
     const earlier = packageOf(valueIn(await readManifest(folder)), stored(text));
     valueIn(await node.register(earlier));
-    const add = () => askHere(node, '/v1/skills', { folder });
+    const add = () => callInProcess(node, '/v1/skills', { folder });
     expect(await add()).toMatchObject({ value: { contentHash: earlier.contentHash } });
     writeFileSync(join(folder, entry), text.replace('1', '2'));
     expect(await add()).toMatchObject({ error: { code: 'VERSION_REFUSED' } });

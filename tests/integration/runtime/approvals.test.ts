@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
-import { approvalsOfAll, askAll, ofWhoeverHas } from '../../../api/control/group-queries.ts';
+import { approvalsOfAll, askAll, askOwner } from '../../../api/control/group-queries.ts';
 import { ControlClient, startControlServer } from '../../../api/index.ts';
 import { voteCommand } from '../../../cli/policy/approvals.ts';
 import { realPorts } from '../../../host/index.ts';
@@ -181,7 +181,7 @@ it('on a group: audit logs in one order, approvals and decisions wherever they a
     const own = await running.approvals.list();
     expect(approvals).toEqual(own);
     const id = own.ok ? (own.value[0]?.approval ?? '') : '';
-    const shown = await ofWhoeverHas(clients, (client) => client.get(`/v1/approvals/${id}`));
+    const shown = await askOwner(clients, (client) => client.get(`/v1/approvals/${id}`));
     expect(shown).toMatchObject({ ok: true, value: { approval: id } });
     const nobody = [...clients, new ControlClient(join(folder, 'nobody'))];
     expect(await askAll(nobody, { kind: 'audit' })).toMatchObject({

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { withSilent } from '../../../api/control/group-halts.ts';
+import { withUnacknowledged } from '../../../api/control/group-halts.ts';
 import type { NodeId } from '../../../contracts/index.ts';
 import type { HaltAnswer } from '../../../runtime/index.ts';
 import type { GroupNode } from '../../../supervisor/index.ts';
@@ -11,7 +11,7 @@ it('a halt is not confirmed by a node that hangs, though who gathered the receip
   const confirmed = { node: 'n-two' as NodeId, receipt: 'signed', elapsedMs: 5, reason: null };
   const answer = { record: {}, confirmations: [confirmed] } as unknown as HaltAnswer;
   const group = [node('one', 'unresponsive'), node('two', 'ready'), node('three', 'starting')];
-  expect(withSilent(answer, group).confirmations).toEqual([
+  expect(withUnacknowledged(answer, group).confirmations).toEqual([
     confirmed,
     {
       node: 'n-one',
