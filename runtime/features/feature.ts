@@ -3,7 +3,7 @@ import type { MemberReport, ReadJoinGuard } from '../../cluster/index.ts';
 import type { Clock, Journal, KeyValue, Log, NodeId, Timers } from '../../contracts/index.ts';
 import type { ActorRef } from '../../kernel/index.ts';
 import type { RunController, RunIndex } from '../../runs/index.ts';
-import type { HaltJudge, Memories, Notify, SecretStore } from '../../sandbox/index.ts';
+import type { HaltCheck, Memories, Notify, SecretStore } from '../../sandbox/index.ts';
 import type { SkillRegistry } from '../../skills/index.ts';
 import type { BlobStore } from '../../store/index.ts';
 import type { Metrics } from '../../telemetry/index.ts';
@@ -87,7 +87,7 @@ export interface FeatureContext {
   readonly pool: ActorRef;
   readonly runIndex: RunIndex;
   readonly runControl: Pick<RunController, 'revoke'>;
-  readonly halted: HaltJudge;
+  readonly halted: HaltCheck;
   readonly policy: Pick<NodePolicy, 'permitForward'>;
   readonly tenants: TenantTerms;
   readonly secrets: SecretStore;

@@ -31,7 +31,7 @@ import { mergeInto } from './merge-into-state.ts';
 export interface ControlChannelOptions {
   readonly killSwitch: Pick<
     KillSwitch,
-    'lease' | 'passingChanged' | 'records' | 'take' | 'onChange'
+    'lease' | 'transientOrdersChanged' | 'records' | 'take' | 'onChange'
   >;
   readonly openState: () => Promise<Result<SharedState>>;
   readonly trusts: TrustsKey;
