@@ -152,3 +152,7 @@ const isApiError = (thrown: unknown, code: number): boolean =>
 
 const refuse = (argument: string, found: string, expected: string): Result<never> =>
   failure('ARGUMENT_INVALID', { argument, found: found.slice(0, 100), expected });
+
+/** Whether a message with these headers is a delete marker. */
+export const isDelete = (headers: { readonly get: (name: string) => string } | undefined) =>
+  ['DEL', 'PURGE'].includes(headers?.get('KV-Operation') ?? '');

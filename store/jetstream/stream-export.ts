@@ -13,7 +13,7 @@ import { failure, type Result, reasonOf, success } from '../../contracts/index.t
 import { makeFolder } from '../../host/index.ts';
 import type { Nats } from '../../transport/index.ts';
 import { syncFolder } from '../sqlite/database-file.ts';
-import { isDelete } from '../state/jetstream-watch.ts';
+import { isDelete } from './bucket.ts';
 
 /** The content of an exported stream. */
 export interface StreamExport {

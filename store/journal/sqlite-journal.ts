@@ -122,7 +122,7 @@ function startJournal(
     const { head: end, index } = verified;
     if (index.isComplete) store.persistedIndex?.clear();
     return durableJournal(
-      { ...options, store },
+      { store, clock: options.clock, timers: options.timers, recentEvents: options.recentEvents },
       { head: end, index: index.over(store.persistedIndex) },
     );
   } catch (thrown) {

@@ -30,15 +30,9 @@ import {
   type WriteRequest,
 } from '../../contracts/index.ts';
 import type { Nats } from '../../transport/index.ts';
-import { type BucketOptions, openBucket } from '../jetstream/bucket.ts';
+import { type BucketOptions, isDelete, openBucket } from '../jetstream/bucket.ts';
 import { BucketFeed } from '../jetstream/bucket-feed.ts';
-import {
-  decodeValue,
-  isDelete,
-  listKeys,
-  type WatchedBucket,
-  watchBucket,
-} from './jetstream-watch.ts';
+import { decodeValue, listKeys, type WatchedBucket, watchBucket } from './jetstream-watch.ts';
 import type { SealedValues } from './sealed-values.ts';
 
 /** Names a JetStream bucket and the connection to it. */

@@ -13,7 +13,7 @@ import {
   type Timers,
 } from '../../contracts/index.ts';
 import type { Nats } from '../../transport/index.ts';
-import type { Bucket } from '../jetstream/bucket.ts';
+import { type Bucket, isDelete } from '../jetstream/bucket.ts';
 import type { BucketFeed, BucketMessage } from '../jetstream/bucket-feed.ts';
 import type { SealedValues } from './sealed-values.ts';
 
@@ -52,10 +52,6 @@ export function decodeValue(
 type KeyChange = Extract<StateChange, { readonly key: string }>;
 
 const RETRY_MS = 250;
-const OPERATION = 'KV-Operation';
-
-export const isDelete = (headers: { readonly get: (name: string) => string } | undefined) =>
-  ['DEL', 'PURGE'].includes(headers?.get(OPERATION) ?? '');
 
 /** Converts a bucket message to a state change. */
 function changeIn(message: BucketMessage, watched: WatchedBucket): KeyChange {

@@ -79,7 +79,7 @@ for (const { kind, isThere, make } of STORES)
       const fresh = new ContentStore(server.address, { timers: simulatedTime().timers, log });
       const results = [await fresh.get(content, 4), await fresh.put(content, Buffer.from('kept'))];
       for (const answer of results)
-        expect(answer).toMatchObject(failed('STORE_UNAVAILABLE', /away/));
+        expect(answer).toMatchObject(failed('STORE_UNAVAILABLE', /is unavailable/));
       expect(JSON.stringify(results)).not.toContain('hunter2');
       await server.start();
       expect(`${valueIn(await fresh.get(content, 4))}`).toBe('kept');

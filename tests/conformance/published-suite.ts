@@ -109,7 +109,7 @@ export function publishedSuite({ name, open }: PublishedSuite): void {
       const older = signedPackage(ann, 'a', '1.0.9');
       expect(errorIn(await publish(older))).toMatchObject({
         code: 'VERSION_REFUSED',
-        message: 'a@1.0.9 is refused: the newer version 1.1.0 is already published',
+        message: 'version a@1.0.9 was rejected: the newer version 1.1.0 is already published',
       });
       expect(
         errorIn(await publish(signedPackage(ann, 'a', '1.1.0', 'export default 2;'))),

@@ -56,7 +56,7 @@ export function threadsSuite({ name, open }: ThreadsImplementation): void {
         two.send('boot');
         await one.waitFor('boot {"id":1}');
         await two.waitFor('boot {"id":2,"list":[null,"x"]}');
-        expect([one.said[0], two.said[0]]).toEqual(['started', 'started']);
+        expect([one.output[0], two.output[0]]).toEqual(['started', 'started']);
       });
 
       test('gives the thread a copy of the boot data', async () => {
@@ -83,7 +83,7 @@ export function threadsSuite({ name, open }: ThreadsImplementation): void {
         const thread = start('t1');
         thread.send('timer', 10);
         await fixture.driver.until('its timer fires', () => thread.output.length >= 2);
-        const [, elapsedMs] = (thread.said[1] ?? '').split(' ');
+        const [, elapsedMs] = (thread.output[1] ?? '').split(' ');
         expect(Number(elapsedMs)).toBeGreaterThan(8);
       });
     });

@@ -178,7 +178,7 @@ describe('a signing key', () => {
   });
 
   it.each([
-    ['is readable by others', (file: string) => chmodSync(file, 0o644), 'mode is 644'],
+    ['is readable by others', (file: string) => chmodSync(file, 0o644), '(mode 644)'],
     [
       'is damaged',
       (file: string) => writeFileSync(file, readFileSync(file, 'utf8').replace('1 ', '1 f')),
