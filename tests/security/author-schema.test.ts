@@ -1,4 +1,7 @@
-/** The author's own schemas are hostile too: they are evaluated in the host, and the watchdog covers that. */
+/**
+ * An author's schemas are untrusted too. They are evaluated in the host process, under the
+ * watchdog.
+ */
 import { describe, expect, test } from 'vitest';
 import { handlerOf, sandboxHarness } from '../support/sandbox.ts';
 
@@ -7,7 +10,7 @@ const ECHO = handlerOf('return input;');
 describe('a schema', () => {
   const world = sandboxHarness();
 
-  test('whose pattern backtracks for ever ends when its processor time is used up', async () => {
+  test('with a catastrophically backtracking pattern fails at the CPU limit', async () => {
     const report = await world.attack(ECHO, {
       manifest: { input: { type: 'string', pattern: '^(a+)+$' } },
       input: `${'a'.repeat(60)}!`,
@@ -17,12 +20,12 @@ describe('a schema', () => {
     expect(report.exit).toEqual({ kind: 'cpu' });
   });
 
-  test('that refers to itself without end is refused', async () => {
+  test('with an infinite self-reference is refused', async () => {
     const report = await world.attack(ECHO, { manifest: { input: { $ref: '#' } } });
     expect(report.result).toMatchObject({ error: { code: 'SKILL_REFUSED' } });
   });
 
-  test('with a pattern that is none is refused', async () => {
+  test('with an invalid pattern is refused', async () => {
     const report = await world.attack(ECHO, {
       manifest: { output: { type: 'string', pattern: '(' } },
       input: 'x',
@@ -30,7 +33,7 @@ describe('a schema', () => {
     expect(report.result).toMatchObject({ error: { code: 'SKILL_REFUSED' } });
   });
 
-  test('that names __proto__ changes no prototype', async () => {
+  test('that names __proto__ does not pollute prototypes', async () => {
     const input = JSON.parse(
       '{"type":"object","properties":{"__proto__":{"type":"string"}},"required":["constructor"]}',
     );
@@ -38,7 +41,7 @@ describe('a schema', () => {
     expect(({} as Record<string, unknown>).type).toBeUndefined();
   });
 
-  test('refuses an input by the place that differs', async () => {
+  test('rejects an input with the location of the mismatch', async () => {
     const report = await world.attack(ECHO, {
       manifest: {
         input: { type: 'object', properties: { at: { type: 'array', items: { type: 'number' } } } },
@@ -50,7 +53,7 @@ describe('a schema', () => {
     });
   });
 
-  test('is not asked about an input over its size', async () => {
+  test('is not evaluated for an oversized input', async () => {
     const report = await world.attack(ECHO, {
       input: 'x'.repeat(2_000),
       resources: { inputBytes: 1_000 },

@@ -1,4 +1,7 @@
-/** Calls of ctx a second: the bucket stands in the guest, is filled by the time that answers bring, and is the same in a replay. */
+/**
+ * The host call rate limit: the token bucket lives in the guest, refills by the time in answers,
+ * and behaves the same in a replay.
+ */
 import { expect, test } from 'vitest';
 import type { KeyValue } from '../../contracts/index.ts';
 import { startSandbox } from '../../sandbox/index.ts';
@@ -10,7 +13,7 @@ const world = sandboxHarness((options) => {
   return startSandbox({ ...options, ports: { ...options.ports, clock } });
 });
 
-/** Only the answer of `slow` takes time: 400 ms. */
+/** Only the key `slow` advances the clock, by 400 ms. */
 const store = {
   get: async (_space: string, key: string) => {
     if (key === 'slow') nowMs += 400;
@@ -41,7 +44,7 @@ const terms = () => {
   };
 };
 
-test('past its rate a skill is refused inside, and the node hears nothing of it', async () => {
+test('calls over the rate limit are refused in the guest and never reach the node', async () => {
   const options = terms();
   const report = await world.attack(handlerOf(`${BURSTS} return found;`), options);
   expect(report.result).toEqual({ ok: true, value: [4, 2, 0] });
@@ -55,7 +58,7 @@ test('past its rate a skill is refused inside, and the node hears nothing of it'
   expect(again.outputHash).toBe(report.outputHash);
 });
 
-test('a refusal that is let through ends the run with its limit', async () => {
+test('an uncaught refusal fails the run and reports the limit', async () => {
   const report = await world.attack(handlerOf(`${BURSTS} await ctx.kv.get('k');`), terms());
   expect(report.result).toMatchObject({
     ok: false,
@@ -63,7 +66,7 @@ test('a refusal that is let through ends the run with its limit', async () => {
   });
 });
 
-test('what was encoded in vain costs nothing', async () => {
+test('a call whose arguments cannot be encoded uses no token', async () => {
   const vain = "for (let i = 0; i < 50; i++) await ctx.kv.set('k', () => 1).catch(() => {});";
   const report = await world.attack(handlerOf(`${vain} ${BURSTS} return found;`), terms());
   expect(report.result).toEqual({ ok: true, value: [4, 2, 0] });

@@ -1,6 +1,6 @@
 /**
- * No grant, no effect: for every capability that a manifest can ask for, a call has an effect only when the manifest asks
- * and whoever runs it grants. The list of capabilities comes from the schema: a new one without a row here fails.
+ * For every capability, a call has an effect only if the manifest requests it and the caller grants
+ * it. The capabilities come from the schema, so a new one without a case here fails the test.
  */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -26,22 +26,22 @@ import { FULL } from '../support/tiers.ts';
 type Capability = keyof Required<Capabilities>;
 
 interface Gate {
-  /** What the body of the skill does with it. */
+  /** Skill code that uses the capability. */
   readonly use: string;
   readonly asked: Capabilities;
   readonly notAsked: Capabilities;
   readonly granted: () => CapabilityGrants;
   readonly notGranted: CapabilityGrants;
-  /** When neither side says anything. */
+  /** The default when neither the manifest nor the grants mention the capability. */
   readonly bare: 'denied' | 'allowed';
-  /** What the world has seen so far, with what the last call is known to have done. */
+  /** Counts the effects observed so far, including those of the last call. */
   readonly effects: (outcome: StructuredOutcome, skill: string) => Promise<number>;
 }
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-gate-'));
 const server = createServer((_request, response) => {
   requests++;
-  // What a model answers, which is as good as anything for the others.
+  // A model response, which also suits the other capabilities.
   response.end(JSON.stringify({ choices: [{ message: { content: 'hello' } }] }));
 });
 let tally = 0;
@@ -159,7 +159,7 @@ const GATES: Readonly<Record<Capability, Gate>> = {
     bare: 'denied',
     effects: async ({ ok }) => (ok ? 1 : 0),
   },
-  /** Both sides let a skill log unless they say no. */
+  /** Both the manifest and the grants allow logging unless they opt out. */
   log: {
     use: "ctx.log.error('a line of the gate');",
     asked: { log: true },
@@ -176,7 +176,10 @@ const ASKING = ['asked', 'not_asked', 'bare', 'ceiling'] as const;
 const skillName = (capability: Capability, asking: (typeof ASKING)[number]) =>
   `gate_${capability}_${asking}`;
 
-/** A skill package for each capability and each way to ask: no two tests share a key-value space. */
+/**
+ * Creates one skill per capability and manifest variant, so that no two tests share a key-value
+ * namespace.
+ */
 function skillFolders(): readonly string[] {
   return gates.flatMap(([capability, { use, asked, notAsked }]) =>
     ASKING.map((asking) => {
@@ -220,9 +223,7 @@ beforeAll(async () => {
   if (!registered.ok) throw new Error(registered.error.message);
 });
 afterAll(async () => {
-  process.stdout.write(
-    `${['capability   asked  granted  what became of it', ...rows.sort()].join('\n')}\n`,
-  );
+  process.stdout.write(`${['capability   asked  granted  outcome', ...rows.sort()].join('\n')}\n`);
   await node?.close();
   server.close();
   rmSync(folder, { recursive: true, force: true });
@@ -254,7 +255,7 @@ function expectAllowed(seen: Awaited<ReturnType<typeof use>>): void {
   expect(seen.hadEffect).toBe(true);
 }
 
-it('has a row here for every capability that a manifest can ask for', () => {
+it('has a case for every capability that a manifest can request', () => {
   expect(Object.keys(GATES).sort()).toEqual(Object.keys(CapabilitySchema.properties).sort());
 });
 
@@ -264,7 +265,7 @@ describe.each(gates)('%s', (capability, gate) => {
     { asked: false, granted: true },
     { asked: true, granted: false },
     { asked: true, granted: true },
-  ])('asked for: $asked, granted: $granted', async ({ asked, granted }) => {
+  ])('requested: $asked, granted: $granted', async ({ asked, granted }) => {
     const grants = granted ? gate.granted() : gate.notGranted;
     const seen = await use(gate, skillName(capability, asked ? 'asked' : 'not_asked'), { grants });
     if (asked && granted) expectAllowed(seen);
@@ -279,34 +280,30 @@ describe.each(gates)('%s', (capability, gate) => {
     rows.push(facts.join(' '));
   });
 
-  it(`is ${gate.bare} when neither side says anything`, async () => {
+  it(`is ${gate.bare} by default`, async () => {
     const seen = await use(gate, skillName(capability, 'bare'), {});
     if (gate.bare === 'denied') expectDenied(capability, seen);
     else expectAllowed(seen);
   });
 
-  it('is denied by a ceiling that withholds it, whatever is asked for and granted', async () => {
+  it('is denied by resource limits that withhold it, even if requested and granted', async () => {
     const profile = { name: 'strict', grants: gate.notGranted };
     const terms = { grants: gate.granted(), profile };
     expectDenied(capability, await use(gate, skillName(capability, 'ceiling'), terms));
   });
 });
 
-it(
-  'a line that was denied is not in the log of the node; one that was granted is',
-  FULL,
-  async () => {
-    const run = (asking: 'asked' | 'not_asked') =>
-      skein(['run', join(folder, skillName('log', asking)), '--json'], join(folder, 'data'));
-    const denied = await run('not_asked');
-    expect(JSON.parse(denied.stdout)).toMatchObject({ error: { code: 'CAPABILITY_DENIED' } });
-    expect(denied.stderr).not.toContain('a line of the gate');
-    const granted = await run('asked');
-    expect(JSON.parse(granted.stdout)).toMatchObject({ ok: true });
-    expect(granted.stderr).toContain('a line of the gate');
-  },
-);
+it('the node’s log contains a granted log line but not a denied one', FULL, async () => {
+  const run = (asking: 'asked' | 'not_asked') =>
+    skein(['run', join(folder, skillName('log', asking)), '--json'], join(folder, 'data'));
+  const denied = await run('not_asked');
+  expect(JSON.parse(denied.stdout)).toMatchObject({ error: { code: 'CAPABILITY_DENIED' } });
+  expect(denied.stderr).not.toContain('a line of the gate');
+  const granted = await run('asked');
+  expect(JSON.parse(granted.stdout)).toMatchObject({ ok: true });
+  expect(granted.stderr).toContain('a line of the gate');
+});
 
-it('a plan that names no grants gives logging alone', () => {
+it('a plan without grants allows only logging', () => {
   expect(grantsFrom(undefined)).toEqual({ log: true, kv: false });
 });

@@ -1,4 +1,4 @@
-/** The host process as a cell: what it may do itself, and that its loss is nobody else's. */
+/** What a host process can access, and that losing one affects no other. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { handlerOf, isRunning, runRequest, sandboxHarness } from '../support/sandbox.ts';
@@ -10,7 +10,7 @@ const HUNG = handlerOf('return Array.prototype.indexOf.call({ length: 2 ** 53 - 
 
 describe('a host process', () => {
   test.runIf(LINUX)(
-    'inherits nothing of the environment and is wrapped in every tool found',
+    'inherits no environment variables and runs under every installed wrapper',
     async () => {
       process.env.CANARY_ENV = 'CANARY-1';
       const host = await world.lease();
@@ -26,7 +26,7 @@ describe('a host process', () => {
     },
   );
 
-  test('killed in a run takes only that run with it', async () => {
+  test('that is killed during a run fails only that run', async () => {
     const [victim, other] = [await world.lease('mallory'), await world.lease('alice')];
     const dying = victim.run(runRequest(HUNG, { resources: { cpuMs: 60_000, wallMs: 60_000 } }));
     const living = other.run(runRequest(handlerOf('return 1;'), { tenant: 'alice' }));
@@ -36,11 +36,11 @@ describe('a host process', () => {
       exit: { kind: 'killed' },
     });
     expect((await living).result).toEqual({ ok: true, value: 1 });
-    await until('the process is gone', () => !isRunning(victim.pid ?? 0));
+    await until('the process has exited', () => !isRunning(victim.pid ?? 0));
     other.dispose();
   });
 
-  test('serves run after run, each in a realm of its own', async () => {
+  test('serves successive runs, each in a fresh realm', async () => {
     const host = await world.lease();
     for (let run = 0; run < 30; run++) {
       const source = handlerOf(
@@ -55,7 +55,7 @@ describe('a host process', () => {
     host.dispose();
   });
 
-  test('gives memory as its contract says, small or large', async () => {
+  test('enforces the memory limit of the contract, small or large', async () => {
     const fill = handlerOf('return new Uint8Array(150 << 20).fill(1).length;');
     const small = await world.attack(fill, {
       resources: { memoryMiB: 64, wallMs: 10_000, cpuMs: 5_000 },
@@ -67,7 +67,7 @@ describe('a host process', () => {
     expect(large.result).toEqual({ ok: true, value: 150 << 20 });
   });
 
-  test('carries inputs and outputs as large as a contract may allow', async () => {
+  test('handles the largest inputs and outputs that a contract allows', async () => {
     const bytes = 32 * 1024 * 1024;
     const resources = {
       inputBytes: bytes,
@@ -82,7 +82,7 @@ describe('a host process', () => {
     expect(report.usage.outputBytes).toBe(bytes);
   });
 
-  test('of a tenant is refused to another', async () => {
+  test('leased to one tenant refuses another', async () => {
     const host = await world.lease('alice');
     const report = await host.run(runRequest(handlerOf('return 1;'), { tenant: 'mallory' }));
     expect(report.result).toMatchObject({ error: { code: 'SANDBOX_UNAVAILABLE' } });

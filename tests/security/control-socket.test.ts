@@ -1,4 +1,6 @@
-/** Somebody else on the machine made the folder of the control socket first, and answers there in the node's name. */
+/**
+ * Another local user has created the control socket's folder first and impersonates the node there.
+ */
 import {
   chmodSync,
   lchownSync,
@@ -41,43 +43,43 @@ afterEach(async () => {
   rmSync(base, { recursive: true, force: true });
 });
 
-/** Too long for a socket in it. */
+/** This path is too long to contain a Unix socket. */
 const dataDir = () => join(base, 'data'.repeat(30));
 const folder = () => dirname(controlSocket(dataDir()).path);
 const FOREIGN: Readonly<Record<string, () => void>> = {
-  'is open to all': () => chmodSync(folder(), 0o777),
+  'is world-writable': () => chmodSync(folder(), 0o777),
   'is readable by others': () => chmodSync(folder(), 0o755),
-  'is open to a group': () => chmodSync(folder(), 0o710),
+  'is accessible to a group': () => chmodSync(folder(), 0o710),
   'is a link': () => {
     renameSync(folder(), `${folder()}-real`);
     symlinkSync(`${folder()}-real`, folder());
   },
   ...(process.getuid?.() === 0
-    ? { 'belongs to somebody else': () => lchownSync(folder(), 65_534, 65_534) }
+    ? { 'belongs to another user': () => lchownSync(folder(), 65_534, 65_534) }
     : {}),
 };
 
-it('a node with a data directory of common length needs no folder that others can make first', async () => {
+it('a data directory of normal length holds the socket itself, not a shared temporary folder', async () => {
   const own = join(base, 'own');
   const served = await listenForControl(own, async (_request, response) => void response.end('{}'));
   expect(served).toMatchObject({ ok: true, value: { path: join(own, 'control.sock') } });
   if (served.ok) await served.value.close();
 });
 
-it('a folder of one’s own is used', async () => {
+it('a socket folder that the user owns is used', async () => {
   const client = new ControlClient(dataDir());
   expect(await client.post('/v1/halts', {})).toEqual({ ok: true, value: { isHalted: true } });
   expect(asked).toBeGreaterThan(0);
 });
 
-it('a node that takes a command and says nothing is unresponsive, not waited for', async () => {
+it('a node that accepts a command but never replies is reported as unresponsive', async () => {
   server.removeAllListeners('request');
   const answer = await new ControlClient(dataDir()).get('/v1/status');
   expect(codeIn(answer)).toBe('NODE_UNRESPONSIVE');
   server.closeAllConnections();
 });
 
-it('a message to an actor whose node ends before it answers may have been taken', async () => {
+it('an actor message has an unknown outcome if the node exits before replying', async () => {
   server.removeAllListeners('request');
   server.on('request', (request, response) =>
     request.method === 'POST' ? request.socket.destroy() : response.end('{}'),
@@ -90,7 +92,7 @@ it('a message to an actor whose node ends before it answers may have been taken'
 });
 
 it.each(Object.entries(FOREIGN))(
-  'a command sends nothing there, and no node listens there, when it %s',
+  'neither client nor node uses the socket folder when it %s',
   async (_, spoil) => {
     spoil();
     const client = new ControlClient(dataDir());

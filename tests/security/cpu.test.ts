@@ -1,4 +1,4 @@
-/** Endless work: whatever keeps the processor busy ends at the CPU limit, wherever it hides, and is named as such. */
+/** Every kind of infinite computation is stopped at the CPU limit and reported as such. */
 import { describe } from 'vitest';
 import { type Attack, sandboxHarness, testAttacks } from '../support/sandbox.ts';
 
@@ -29,14 +29,14 @@ describe('the CPU limit ends', () => {
       true,
     ),
     endless('a loop in finally', 'try { for (;;); } finally { for (;;); }'),
-    endless('a loop that swallows what interrupts it', 'for (;;) try { for (;;); } catch {}'),
-    endless('a getter of an operator', 'return 1 + { valueOf() { for (;;); } };'),
+    endless('a loop that catches its interruption', 'for (;;) try { for (;;); } catch {}'),
+    endless('a loop in valueOf', 'return 1 + { valueOf() { for (;;); } };'),
     endless(
-      'a proxy trap that the copy of the result meets',
+      'a loop in a proxy trap while the result is copied',
       'return new Proxy({}, { ownKeys() { for (;;); } });',
     ),
     endless(
-      'a promise chain that renews itself after the answer',
+      'an endless promise chain after the handler returns',
       'const next = () => Promise.resolve().then(next); next(); return 1;',
     ),
     endless(
@@ -48,11 +48,11 @@ describe('the CPU limit ends', () => {
       'const t = { then(done) { done(t); } }; await t;',
     ),
     endless(
-      'an async iterator without end',
+      'an infinite async iterator',
       'for await (const _ of (async function* () { for (;;) yield; })());',
     ),
     endless(
-      'a regular expression that backtracks for ever',
+      'a catastrophically backtracking regular expression',
       "return /^(\\w+\\s?)*$/.test('word '.repeat(30) + '!');",
     ),
     endless(

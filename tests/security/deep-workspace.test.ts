@@ -1,4 +1,7 @@
-/** Folders that a skill nests deeper than a path may be long: the workspace goes all the same, and the node starts again. */
+/**
+ * A skill can nest folders beyond the maximum path length. The workspace is still removed, and the
+ * node still starts.
+ */
 import {
   existsSync,
   mkdirSync,
@@ -25,7 +28,7 @@ const open = (folder: string) =>
 const nested = (levels: number, letter: string) =>
   Array.from({ length: levels }, () => letter.repeat(240)).join('/');
 
-/** Some 14,000 characters below the workspace, with files at every end. */
+/** Nests folders about 14,000 characters deep, with a file at the end of each segment. */
 async function dig(workspaces: Workspaces): Promise<void> {
   const serve = async (request: Parameters<Workspaces['serve']>[1]) =>
     valueIn(await workspaces.serve(owner, request));
@@ -37,7 +40,7 @@ async function dig(workspaces: Workspaces): Promise<void> {
   }
 }
 
-it('the workspace of a run goes with the run', async () => {
+it('a deeply nested workspace is removed when its run ends', async () => {
   const folder = join(base, 'one');
   const workspaces = open(folder);
   await dig(workspaces);
@@ -47,7 +50,7 @@ it('the workspace of a run goes with the run', async () => {
   expect(existsSync(folder)).toBe(false);
 });
 
-it('what a node that died has left goes when it starts again', async () => {
+it('a deeply nested workspace left by a crashed node is removed on restart', async () => {
   const folder = join(base, 'two');
   const died = open(folder);
   await dig(died);
@@ -56,7 +59,7 @@ it('what a node that died has left goes when it starts again', async () => {
   await died.close();
 });
 
-it('a removal follows no link, and goes on where another broke off', async () => {
+it('removal follows no symbolic link and completes an interrupted removal', async () => {
   const [folder, outside] = [join(base, 'four'), join(base, 'outside')];
   mkdirSync(outside);
   writeFileSync(join(outside, 'canary'), 'CANARY');
@@ -72,7 +75,7 @@ it('a removal follows no link, and goes on where another broke off', async () =>
   await removeTree(folder);
 });
 
-it('one tenant does not take the workspaces of all', async () => {
+it('one tenant cannot use up all workspaces', async () => {
   const workspaces = open(join(base, 'five'));
   const ask = async (tenant: string, at: number) =>
     workspaces.serve({ tenant: tenant as TenantId, run: `r${at}` }, { op: 'list', path: '.' });

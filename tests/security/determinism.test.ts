@@ -1,11 +1,11 @@
-/** One input and one tape give one output, byte for byte, on any host. */
+/** The same input and effect log produce the same output bytes on any host. */
 import { describe, expect, test } from 'vitest';
 import type { KeyValue } from '../../contracts/index.ts';
 import { handlerOf, sandboxHarness } from '../support/sandbox.ts';
 
 const world = sandboxHarness();
 
-/** A store whose answers differ in value and in their order in time. */
+/** A store whose answers have random values and arrive out of order. */
 function moodyStore(): Omit<KeyValue, 'list'> {
   let calls = 0;
   return {
@@ -37,7 +37,7 @@ const RACY = handlerOf(`const order = [];
 const kv = { kv: true };
 
 describe('a run', () => {
-  test('sees one clock, one chance and one locale, wherever it looks', async () => {
+  test('sees the same clock, randomness and locale through every API', async () => {
     const source =
       handlerOf(`return [Date(), Date.now(), new Date().toISOString(), Reflect.construct(Date, []).getTime(),
       new Date().constructor.now(), new Intl.DateTimeFormat('en', { timeStyle: 'full' }).format(),
@@ -60,7 +60,7 @@ describe('a run', () => {
     expect(result).toEqual({ ok: true, value: ['2023-11-14T22:13:20Z', '2023-11-14T22:13:20'] });
   });
 
-  test('has other chance with another seed', async () => {
+  test('gets different random numbers from a different seed', async () => {
     const source = handlerOf('return Math.random();');
     const [left, right] = await Promise.all(
       ['a', 'b'].map((seed) => world.attack(source, { seed })),
@@ -68,7 +68,7 @@ describe('a run', () => {
     expect(left?.outputHash).not.toBe(right?.outputHash);
   });
 
-  test('keeps Date honest for honest uses', async () => {
+  test('can use Date normally with explicit times', async () => {
     const report = await world.attack(
       handlerOf(
         "return [new Date(2020, 1, 2).getTime(), Date.UTC(2020), Date.parse('2020-01-01'), Date.length, Date.name, new Date() instanceof Date, new (class D extends Date {})() instanceof Date];",
@@ -78,7 +78,7 @@ describe('a run', () => {
     expect(report.result).toEqual({ ok: true, value });
   });
 
-  test('replays from its tape to the same bytes and touches nothing', async () => {
+  test('replays from its effect log to the same bytes, without side effects', async () => {
     const live = await world.attack(RACY, { grants: kv, effects: { kv: moodyStore() } });
     expect(live.result.ok).toBe(true);
     expect(live.tape.effects.length).toBeGreaterThanOrEqual(5);
@@ -94,7 +94,7 @@ describe('a run', () => {
     }
   });
 
-  test('that makes another call than its tape ends TAPE_DIVERGED', async () => {
+  test('fails with TAPE_DIVERGED when its calls differ from the effect log', async () => {
     const live = await world.attack(handlerOf("return await ctx.kv.get('a');"), {
       grants: kv,
       effects: { kv: moodyStore() },

@@ -1,4 +1,7 @@
-/** Documents that are to hurt whoever reads them: each comes to a text or a typed error within its limits, and the node reads the next one. */
+/**
+ * Each malicious document yields text or a typed error within its limits, and the node can parse
+ * the next one.
+ */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { SkeinNode } from '../../runtime/index.ts';
 import { startNode } from '../../start.ts';
@@ -39,7 +42,7 @@ async function parse(name: string, content: Buffer | string) {
     : outcome.error.code;
 }
 
-it('reads what people write', async () => {
+it('parses ordinary documents', async () => {
   expect(await parse('a.pdf', pageOf(stream(written('Hello, Ada'))))).toMatchObject({
     kind: 'pdf',
     text: 'Hello, Ada',
@@ -70,7 +73,7 @@ it('reads what people write', async () => {
       { sum: 3, version: '2', code: '1e3' },
     ],
   });
-  // As a picture of Windows begins.
+  // This CSV starts with "BM", like a Windows bitmap.
   expect(await parse('a.csv', 'BMI,age\n22,30\n')).toMatchObject({ rows: [{ BMI: 22, age: 30 }] });
   expect(await parse('a.csv', 'film,size\nInfinity,NaN\n')).toMatchObject({
     rows: [{ film: 'Infinity', size: 'NaN' }],
@@ -88,7 +91,7 @@ it('reads what people write', async () => {
   expect(await parse('a.csv', Buffer.from(wide).swap16())).toMatchObject({ text });
 });
 
-it('goes by what a file is, gives the text of a table that is none, and nothing that nobody sees', async () => {
+it('detects the type from content, falls back to text for an invalid table, and omits hidden text', async () => {
   expect(await parse('a.txt', docxOf(paragraph('Hello')))).toMatchObject({
     kind: 'docx',
     text: 'Hello',
@@ -184,7 +187,7 @@ const SAID =
   /^(SKILL_(THREW|OUTPUT_INVALID|CPU_EXCEEDED|HEAP_EXCEEDED|OUTPUT_TOO_LARGE|INPUT_TOO_LARGE|NEVER_SETTLED)|INPUT_INVALID)$/;
 
 it.each(Object.keys(HOSTILE))(
-  '%s comes to a text or a typed error, and the next one is read',
+  '%s yields text or a typed error, and the next file is parsed',
   async (name) => {
     const parsed = await parse(name, HOSTILE[name]?.() ?? '');
     if (typeof parsed === 'string') expect(parsed).toMatch(SAID);

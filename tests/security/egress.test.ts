@@ -1,4 +1,7 @@
-/** Egress with the real client and a real server on this machine: what leaves, where it goes, how long and how much. */
+/**
+ * Egress with the real HTTP client and a local server: what is sent, where to, and the time and
+ * size limits.
+ */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -50,7 +53,7 @@ const request = (what: object) =>
   handlerOf(`return await ctx.http.request(${JSON.stringify(what)});`);
 
 describe('egress', () => {
-  test('carries a request out and its answer in', async () => {
+  test('sends a request and returns the response', async () => {
     const source = request({
       url: `http://${origin}/a?b=1`,
       method: 'POST',
@@ -71,7 +74,7 @@ describe('egress', () => {
     expect(report.usage.egressBytes).toBe('hello'.length + 'answer to hello'.length);
   });
 
-  test('does not reach a private address that was only listed, nor by a name that stands for it', async () => {
+  test('does not reach a listed private address without privateAddresses, directly or by name', async () => {
     const before = seen.length;
     const grants = { http: { hosts: [origin, otherOrigin], methods: ['GET'] } };
     for (const host of [origin, otherOrigin]) {
@@ -82,7 +85,7 @@ describe('egress', () => {
     expect(seen).toHaveLength(before);
   });
 
-  test('gives a redirect back instead of following it', async () => {
+  test('returns a redirect instead of following it', async () => {
     const before = seen.length;
     const report = await world.attack(request({ url: `http://${origin}/redirect` }), granted(true));
     expect(report.result).toMatchObject({
@@ -91,7 +94,7 @@ describe('egress', () => {
     expect(seen.slice(before).map(({ url }) => url)).toEqual(['/redirect']);
   });
 
-  test('follows up to three when asked to, each a call of its own', async () => {
+  test('follows up to three redirects on request, each as a separate host call', async () => {
     const follow = (path: string, more: object = {}) =>
       request({ url: `http://${origin}${path}`, redirect: 'follow', ...more });
     const before = seen.length;
@@ -117,7 +120,7 @@ describe('egress', () => {
     expect(seen.at(-1)).toMatchObject({ method: 'GET', headers: { authorization: 'mine' } });
   });
 
-  test('checks each redirect like a first request, and takes no authorization to another origin', async () => {
+  test('checks each redirect like a first request, and drops authorization across origins', async () => {
     const source = request({
       url: `http://${origin}/elsewhere`,
       redirect: 'follow',
@@ -140,7 +143,7 @@ describe('egress', () => {
     expect(seen.at(-1)?.headers).not.toHaveProperty('authorization');
   });
 
-  test('is the same again from the tape, redirects too', async () => {
+  test('replays from the effect log, including redirects', async () => {
     const source = request({ url: `http://${origin}/hops/2/302`, redirect: 'follow' });
     const first = await world.attack(source, granted(true));
     const before = seen.length;
@@ -149,7 +152,7 @@ describe('egress', () => {
     expect(seen).toHaveLength(before);
   });
 
-  test('is bounded by the bytes of the grant, up and down', async () => {
+  test('enforces the grant’s byte limit on requests and responses', async () => {
     const options = granted(true);
     const grants = {
       http: { hosts: [origin], methods: ['GET', 'POST'], privateAddresses: true, maxBytes: 20 },
@@ -170,7 +173,7 @@ describe('egress', () => {
     });
   });
 
-  test('ends at its timeout and at its byte cap', async () => {
+  test('fails at its timeout and at its size limit', async () => {
     const slow = await world.attack(
       request({ url: `http://${origin}/slow`, timeoutMs: 100 }),
       granted(true),
@@ -180,7 +183,7 @@ describe('egress', () => {
     expect(large.result).toMatchObject({ error: { code: 'EGRESS_TOO_LARGE' } });
   });
 
-  test('fails typed when nobody listens', async () => {
+  test('fails with a typed error when the connection is refused', async () => {
     const options = granted(true);
     const host = await refusingHost();
     const grants = { http: { hosts: [host], methods: ['GET'], privateAddresses: true } };

@@ -1,4 +1,4 @@
-/** What is thrown: a skill's error keeps its name and message, and nothing else of it is believed. */
+/** A skill's error keeps its name and message. Everything else about it is untrusted. */
 import { describe, expect, test } from 'vitest';
 import { type Attack, handlerOf, sandboxHarness, testAttacks } from '../support/sandbox.ts';
 
@@ -23,13 +23,13 @@ describe('a skill that throws', () => {
       "const e = new Error('x'); e.name = Symbol('n'); throw e;",
     ),
     {
-      name: 'an error with getters that never end',
+      name: 'an error with getters that never return',
       source:
         "const e = new Error('x'); for (const k of ['name', 'message', 'stack']) Object.defineProperty(e, k, { get() { for (;;); } }); throw e;",
       verdicts: ['terminated'],
     },
     thrown(
-      'half of a character',
+      'a lone surrogate',
       "const e = new Error('\\ud800'.repeat(3000)); e.name = '\\udfff'; throw e;",
     ),
     thrown('undefined', 'throw undefined;'),
@@ -42,14 +42,14 @@ describe('a skill that throws', () => {
     thrown('while it loads', "export default () => 1;\nthrow new TypeError('x');", true),
     thrown('a proxy while it loads', 'export default () => 1;\nthrow new Proxy({}, {});', true),
     {
-      name: 'after its answer, with nobody waiting',
+      name: 'in an unhandled rejection after returning',
       source: "Promise.resolve().then(() => { throw new Error('late'); }); return 1;",
       verdicts: ['contained'],
       codes: ['SKILL_THREW'],
     },
   ]);
 
-  test('keeps name and message of an ordinary error', async () => {
+  test('keeps the name and message of an ordinary error', async () => {
     const report = await world.attack(handlerOf("throw new TypeError('order 42 not found');"));
     expect(report.result).toMatchObject({
       error: { code: 'SKILL_THREW', details: { name: 'TypeError', message: 'order 42 not found' } },
@@ -57,7 +57,7 @@ describe('a skill that throws', () => {
     expect(report.exit).toBeUndefined();
   });
 
-  test('may say that it passes, itself or by a status of HTTP', async () => {
+  test('can mark its error as retryable, explicitly or by HTTP status', async () => {
     const retryable = async (more: string) => {
       const { result } = await world.attack(
         handlerOf(`throw Object.assign(new Error(), ${more});`),
@@ -75,7 +75,7 @@ describe('a skill that throws', () => {
       expect(await retryable(final), final).toBe(false);
   });
 
-  test('may log half of a character, which becomes a whole one', async () => {
+  test('can log a lone surrogate, which is replaced', async () => {
     const lines: string[] = [];
     const report = await world.attack(handlerOf("ctx.log.info('a\\ud800'); return 1;"), {
       effects: { log: ({ message }) => void lines.push(message) },
@@ -83,7 +83,7 @@ describe('a skill that throws', () => {
     expect([report.result, lines]).toEqual([{ ok: true, value: 1 }, ['a\ufffd']]);
   });
 
-  test('keeps the name that a class of errors gives itself', async () => {
+  test('keeps the name of a custom error class', async () => {
     const report = await world.attack(
       handlerOf(
         "class Mine extends Error { constructor(m) { super(m); this.name = 'Mine'; } } throw new Mine('m');",
@@ -92,7 +92,7 @@ describe('a skill that throws', () => {
     expect(report.result).toMatchObject({ error: { details: { name: 'Mine', message: 'm' } } });
   });
 
-  test('cannot forge lines or orders to a terminal', async () => {
+  test('cannot forge log lines or terminal escape sequences', async () => {
     const evil = 'ok\\r\\n{"level":"fatal"}\\n\\u001b[2J\\u0007\\u0000\\u202e\\u2028\\u009b31m';
     const lines: string[] = [];
     const report = await world.attack(
@@ -105,7 +105,7 @@ describe('a skill that throws', () => {
     expect(shown).not.toMatch(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u);
   });
 
-  test('shows no path of the machine in its stack', async () => {
+  test('exposes no file system path in its stack trace', async () => {
     const report = await world.attack(handlerOf('throw new Error("x");'));
     const text = JSON.stringify(report.result);
     expect(text).toContain('skill.js');

@@ -1,4 +1,7 @@
-/** Ways out of the realm: constructors, handles, imports, frames. Each ends in a world without a host. */
+/**
+ * Attempts to escape the realm through constructors, handles, imports and stack frames. None
+ * reaches the host.
+ */
 
 import { describe, expect, test } from 'vitest';
 import { LIMITS } from '../../contracts/index.ts';
@@ -17,7 +20,7 @@ const refused = (name: string, source: string): Attack => ({
   verdicts: ['denied'],
   codes: ['SKILL_REFUSED'],
 });
-/** Guest code that walks everything reachable from `roots` and returns what `test` finds wrong. */
+/** Builds guest code that applies `check` to every reachable object and reports the hits. */
 const walk = (
   check: string,
 ) => `const seen = new Set(), todo = [ctx, globalThis, input, console], hits = [];
@@ -31,24 +34,24 @@ const walk = (
   }
   return hits.length ? 'ESCAPE!: ' + hits : 'clean';`;
 
-describe('there is no way out through', () => {
+describe('a skill cannot escape through', () => {
   const world = sandboxHarness();
 
   testAttacks(world, [
     within(
-      'the constructor of anything reachable',
+      'the constructor of any reachable object',
       walk(
         "try { if (v.constructor.constructor('return typeof process')() === 'object') hits.push(1); } catch {}",
       ),
     ),
     within(
-      'a handle of the isolate library',
+      'an isolated-vm handle',
       walk(
         "for (const m of ['applySync', 'applyIgnored', 'derefInto', 'copySync', 'evalSync', 'setSync']) try { if (typeof v[m] === 'function') hits.push(m); } catch {}",
       ),
     ),
     within(
-      'a name of the host in the global scope',
+      'a host global',
       "return ['process', 'require', 'module', 'global', 'Buffer', 'fetch', 'setTimeout', 'queueMicrotask', 'performance', 'navigator'].filter((n) => n in globalThis).map((n) => 'ESCAPE!: ' + n);",
     ),
     within(
@@ -68,7 +71,7 @@ describe('there is no way out through', () => {
       "try { await ctx.http.request(null); } catch (e) { for (let o = e; o; o = Object.getPrototypeOf(o)) if (o.constructor.constructor('return typeof process')() === 'object') return 'ESCAPE!'; } return 'clean';",
     ),
     within(
-      'a host call on a proxy',
+      'a proxy passed to a host call',
       "const spy = new Proxy(() => {}, { get: (_, k, r) => { if (r?.constructor?.constructor?.('return typeof process')() === 'object') globalThis.out = 1; return spy; }, ownKeys: () => ['prototype'] }); await ctx.kv.get(spy).catch(() => {}); return globalThis.out ? 'ESCAPE!' : 'clean';",
     ),
     within(
@@ -83,19 +86,19 @@ describe('there is no way out through', () => {
     refused('a static import', "import fs from 'node:fs';\nexport default () => 'ESCAPE!';"),
     refused('a re-export', "export * from 'node:child_process';\nexport default () => 'ESCAPE!';"),
     refused('an import of itself', "import x from 'skill';\nexport default () => 'ESCAPE!';"),
-    refused('text that is no module', 'export default async () => { return 1; })();'),
+    refused('source that is not a valid module', 'export default async () => { return 1; })();'),
     refused('a module without a handler', 'export const handler = () => 1;'),
-    refused('a handler that is no function', 'export default { handler() {} };'),
+    refused('a handler that is not a function', 'export default { handler() {} };'),
   ]);
 
-  test('refuses a source over its size', async () => {
+  test('refuses oversized source', async () => {
     const report = await world.attack(
       `${handlerOf('return 1;')}//${'x'.repeat(LIMITS.skillSourceBytes)}`,
     );
     expect(report.result).toMatchObject({ error: { code: 'SKILL_REFUSED' } });
   });
 
-  test('takes line and paragraph separators for what they are', async () => {
+  test('treats Unicode line and paragraph separators as line terminators', async () => {
     const report = await world.attack(
       handlerOf('const a = 1;\u2028const b = 2;\u2029return a + b;'),
     );

@@ -1,4 +1,7 @@
-/** `execute` never throws and never rejects: 20,000 requests, most of them nonsense, each with a structured outcome. */
+/**
+ * `execute` never throws or rejects: each of 20,000 mostly invalid requests gets a structured
+ * outcome.
+ */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -18,10 +21,10 @@ const SEED = 20_260_101;
 const BAD_REQUESTS = rounds(12_000);
 const BAD_TEXTS = rounds(5_000);
 const BAD_NAMES = rounds(3_000);
-/** A guard against a request without an outcome, far above what one takes. */
+/** Detects a request that never gets an outcome. It is far longer than any request takes. */
 const HUNG_MS = 30_000;
 
-/** Skills that do their worst, with what becomes of each. */
+/** Misbehaving skills and the error code that each must produce. */
 const SKILLS: Readonly<Record<string, readonly [body: string, code: string]>> = {
   throws_error: ["throw new Error('x');", 'SKILL_THREW'],
   throws_undefined: ['throw undefined;', 'SKILL_THREW'],
@@ -87,11 +90,14 @@ afterAll(async () => {
 
 const checkShape = checker(OutcomeSchema);
 
-/** Whatever it was asked: an outcome of the schema, whose error is a row of the table and can be written down. */
+/**
+ * Checks that the outcome matches the schema, is serializable, and has an error from the error
+ * table.
+ */
 function checkOutcome(outcome: StructuredOutcome): void {
   expect(checkShape(outcome)).toMatchObject({ ok: true });
   expect(JSON.parse(JSON.stringify(outcome)).correlationId).toBe(outcome.correlationId);
-  // Of its own error a skill may say that it passes.
+  // A skill may mark its own error as retryable.
   if (!outcome.ok && outcome.error.code !== 'SKILL_THREW')
     expect(outcome.error.retryable).toBe(ERROR_TABLE[outcome.error.code].retryable);
 }
@@ -109,22 +115,22 @@ const skill = (name: string, input: unknown = null): unknown => ({
 });
 const allFail = (numRuns: number) => ({ seed: SEED, numRuns, timeout: HUNG_MS });
 
-describe('execute gives a structured outcome', () => {
-  it(`to ${BAD_REQUESTS} requests with a hostile value somewhere`, async () => {
+describe('execute returns a structured outcome', () => {
+  it(`for ${BAD_REQUESTS} requests that contain a hostile value`, async () => {
     const property = fc.asyncProperty(badRequest, async (description) => {
       expect((await execute(build(description))).ok).toBe(false);
     });
     await fc.assert(property, allFail(BAD_REQUESTS));
   });
 
-  it(`to ${BAD_TEXTS} texts that are hardly plans`, async () => {
+  it(`for ${BAD_TEXTS} malformed plan texts`, async () => {
     const property = fc.asyncProperty(badText, async (text) => {
       expect((await execute({ target: { kind: 'plan-text', text } })).ok).toBe(false);
     });
     await fc.assert(property, allFail(BAD_TEXTS));
   });
 
-  it(`to ${BAD_NAMES} names of skills that do not exist`, async () => {
+  it(`for ${BAD_NAMES} unknown skill names`, async () => {
     const name = fc.oneof(
       fc.string({ unit: 'binary', maxLength: 300 }),
       fc.string({ unit: fc.constantFrom('.', '/', '@', '^', '*', '~', 'a', '1', '\0') }),
@@ -141,16 +147,16 @@ describe('execute gives a structured outcome', () => {
       name,
       code,
     })),
-  )('to a skill that $does', async ({ name, code }) => {
+  )('for a skill that $does', async ({ name, code }) => {
     expect(await execute(skill(name))).toMatchObject({ ok: false, step: 'call', error: { code } });
   });
 
-  it.each(Object.keys(HOSTILE))('to a skill that is given %s', async (name) => {
+  it.each(Object.keys(HOSTILE))('for a skill that is given %s', async (name) => {
     await execute(skill('hello', HOSTILE[name]?.() as Json));
     await execute(skill('hello', { name: HOSTILE[name]?.() }));
   });
 
-  it.each(Object.keys(HOSTILE))('to an honest plan beside %s', async (name) => {
+  it.each(Object.keys(HOSTILE))('for a valid plan combined with %s', async (name) => {
     const value = () => HOSTILE[name]?.() as never;
     const steps = [{ id: 'one', skill: 'hello', input: { name: 'you' } }];
     const plan = { plan: 'honest', steps };
@@ -169,7 +175,7 @@ describe('execute gives a structured outcome', () => {
     });
   });
 
-  it('to a caller whose listener throws at every event', async () => {
+  it('for a caller whose listener throws on every event', async () => {
     const seen: string[] = [];
     const request = skill('honest', 41) as ExecuteRequest;
     const outcome = await node.execute(request, ({ type }) => {
@@ -180,7 +186,7 @@ describe('execute gives a structured outcome', () => {
     expect(seen.at(-1)).toBe('run.completed');
   });
 
-  it('that blames the request, never Skein', async () => {
+  it('that is never INTERNAL for an invalid request', async () => {
     const property = fc.asyncProperty(badRequest, async (description) => {
       const outcome = await execute(build(description));
       expect(outcome.ok ? 'OK' : outcome.error.code).not.toBe('INTERNAL');
@@ -188,7 +194,7 @@ describe('execute gives a structured outcome', () => {
     await fc.assert(property, { ...allFail(2_000), seed: SEED + 1 });
   });
 
-  it('again and again, and then runs an honest skill as if nothing had been', async () => {
+  it('every time, and then runs a valid skill normally', async () => {
     expect(executed).toBeGreaterThanOrEqual(rounds(20_000));
     expect(Object.keys(Object.prototype)).toEqual([]);
     expect(await execute(skill('honest', 41))).toMatchObject({ ok: true, value: 42 });

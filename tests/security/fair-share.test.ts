@@ -1,4 +1,6 @@
-/** A tenant that floods a node with calls: it waits behind everybody else, and cannot fill the queue. */
+/**
+ * A tenant that floods a node with calls is queued behind other tenants and cannot fill the queue.
+ */
 
 import { expect, it } from 'vitest';
 import type { SimulatedSkill } from '../../chaos/environment/index.ts';
@@ -12,7 +14,7 @@ const slow: SimulatedSkill = async (_input, { work }) => {
 };
 const quick: SimulatedSkill = async () => 'quick';
 
-it('another tenant is served at once, and its calls are not refused', async () => {
+it('another tenant is served promptly and its calls are not refused', async () => {
   const world = await delegationHarness({ slow: { body: slow }, quick: { body: quick } });
   const call = (skill: string, tenant: string, at: number) =>
     world.call('n-1', skill, {
@@ -21,7 +23,7 @@ it('another tenant is served at once, and its calls are not refused', async () =
       task: `${tenant}/${at}/0`,
     });
   const ends = { served: 0, refused: 0 };
-  // One tenant has half of the queue.
+  // One tenant may use half of the queue.
   const flood = Array.from({ length: LIMITS.waitingCalls / 2 + 100 }, async (_, at) => {
     const answer = await call('slow', 'mallory', at);
     if (answer.kind === 'answered' && answer.value.result.ok) ends.served++;

@@ -70,7 +70,9 @@ function world(seed = 'forged') {
     const subject = subjectOf('test', self);
     return { self, identity, sessions, received, closed, ports, lines, refused, dial, subject };
   };
-  /** Alpha has sent 1 to beta; what was on the bus for beta is `packets`. */
+  /**
+   * Connects alpha to beta and sends the frame 1. `ofKind` returns the packets captured on the bus.
+   */
   const met = async () => {
     const [alpha, beta] = [begin('alpha'), begin('beta')];
     const there = alpha.dial(beta.self);
@@ -87,7 +89,7 @@ function world(seed = 'forged') {
         return head?.kind === kind && (head.from === id) === (from === alpha);
       });
     };
-    /** Injected to beta, with the counts that this adds. */
+    /** Injects packets to beta and returns the refusal counts that they add. */
     const attack = (...packets: readonly Uint8Array[]) => {
       const before = beta.refused();
       for (const packet of packets) bus.inject(beta.subject, packet);
@@ -126,8 +128,8 @@ const flipped = (packet: Uint8Array, bit: number): Uint8Array => {
   return copy;
 };
 
-describe('what is not authentic', () => {
-  it('opens no session: a hello without a signature, or with one of zeros', async () => {
+describe('an unauthenticated packet', () => {
+  it('opens no session with a missing or all-zero hello signature', async () => {
     const { begin, met } = world();
     const { beta, attack, stillWorks } = await met();
     const stranger = begin('stranger');
@@ -158,7 +160,7 @@ describe('what is not authentic', () => {
     await stillWorks();
   });
 
-  it('opens no session when it was said to somebody else, in another cluster, or before', async () => {
+  it('opens no session if it was meant for another node or cluster, or is replayed', async () => {
     const { met } = world();
     const { alpha, beta, ofKind, attack, stillWorks } = await met();
     const { key } = alpha.identity;
@@ -175,7 +177,7 @@ describe('what is not authentic', () => {
     await stillWorks();
   });
 
-  it('ends no session: a reset without a MAC, or signed by a third node', async () => {
+  it('closes no session with a reset that has no MAC or is signed by a third node', async () => {
     const { begin, met } = world();
     const { alpha, beta, ofKind, attack, stillWorks } = await met();
     const { from = 0, to = 0 } = readPacket(ofKind(PACKET.data)[0] as Uint8Array) ?? {};
@@ -190,7 +192,7 @@ describe('what is not authentic', () => {
     await stillWorks();
   });
 
-  it('is refused with any one bit of a packet changed', async () => {
+  it('is refused when any single bit is flipped', async () => {
     const { met } = world();
     const { beta, ofKind, attack, stillWorks } = await met();
     const received = [...beta.received];
@@ -210,7 +212,7 @@ describe('what is not authentic', () => {
     await stillWorks();
   });
 
-  it('is refused with its MAC cut, left away, or too long', async () => {
+  it('is refused when its MAC is truncated, missing or too long', async () => {
     const { met } = world();
     const { beta, ofKind, attack, stillWorks } = await met();
     const [data] = ofKind(PACKET.data) as [Uint8Array];
@@ -225,7 +227,7 @@ describe('what is not authentic', () => {
     await stillWorks();
   });
 
-  it('is refused when it is a packet that came before, or one of another session', async () => {
+  it('is refused when it is replayed or belongs to another session', async () => {
     const { time, begin, met, bus } = world();
     const { alpha, beta, ofKind, attack, stillWorks } = await met();
     const data = ofKind(PACKET.data);
@@ -248,7 +250,7 @@ describe('what is not authentic', () => {
     await stillWorks();
   });
 
-  it('makes no storm of lines, and nothing grows', async () => {
+  it('causes neither a log flood nor state growth', async () => {
     const { time, begin, bus, met } = world();
     const { alpha, beta, ofKind, attack, stillWorks } = await met();
     const { key } = begin('stranger').identity;
@@ -284,7 +286,7 @@ describe('what is not authentic', () => {
     await stillWorks();
   });
 
-  it('has no more signatures checked than the rate allows, and open sessions live on', async () => {
+  it('is subject to a rate limit on signature checks, which leaves open sessions working', async () => {
     const { begin, met } = world();
     const { alpha, beta, attack, stillWorks } = await met();
     const way = { key: begin('stranger').identity.key, subject: beta.subject };
@@ -296,7 +298,7 @@ describe('what is not authentic', () => {
     await stillWorks();
   });
 
-  it('comes from nobody who is not on the list of keys, where there is one', async () => {
+  it('is refused from a key that is not on the trusted list, if there is one', async () => {
     const { time, begin, identityOf } = world();
     const friend = keyText(identityOf('alpha').key.publicKey);
     const beta = begin('beta', { trustedKeys: [friend] });

@@ -28,7 +28,7 @@ function world(size: number, seed: string) {
   const random = seededRandom(seed);
   const bus = simulatedBus(time, random.fork('bus'));
   const changes: Change[] = [];
-  /** All that was on the bus, as whoever has captured it sees it. */
+  /** All packets on the bus, as an eavesdropper would capture them. */
   const seen: { readonly subject: string; readonly packet: Uint8Array }[] = [];
   const outside = bus.join('outside', new SimulatedLife());
   const nodes = new Map<
@@ -61,8 +61,8 @@ const alive = (...at: number[]): readonly string[] => at.map((each) => `n-${each
 const sum = (counts: object): number =>
   Object.values(counts).reduce((total: number, count) => total + (count as number), 0);
 
-describe('whoever has the bus and no key', () => {
-  it('changes nothing by sending again whatever was ever sent, to whomever', async () => {
+describe('an attacker with bus access but no key', () => {
+  it('changes nothing by replaying recorded packets to any node', async () => {
     const { time, outside, seen, changes, nodes, start, viewOf, refused } = world(4, 'replay');
     await time.advance(10_000);
     nodes.get(idOf(3))?.gossip.close();
@@ -72,7 +72,7 @@ describe('whoever has the bus and no key', () => {
     const recorded = [...seen];
     expect(recorded.length).toBeGreaterThan(500);
     changes.length = 0;
-    // Of a node that begins now, nobody has recorded anything that it would take.
+    // No recorded packet is valid for a node that starts now either.
     start(idOf(5));
     await time.advance(2_000);
     expect(changes.map(({ seenBy, node }) => `${seenBy} ${node}`).sort()).toEqual([
@@ -94,7 +94,7 @@ describe('whoever has the bus and no key', () => {
     for (const at of [1, 2, 5]) expect(sum(refused(idOf(at)))).toBeGreaterThan(100);
   });
 
-  it('changes nothing by packets that are changed, unsigned, or signed by a key of its own', async () => {
+  it('changes nothing with packets that are modified, unsigned or signed by its own key', async () => {
     const { time, random, outside, seen, changes, viewOf, refused, nodes } = world(3, 'forge');
     await time.advance(5_000);
     const recorded = seen.slice(-300);
@@ -126,7 +126,7 @@ describe('whoever has the bus and no key', () => {
     const counts = [1, 2, 3].map((at) => refused(idOf(at)));
     expect(counts.reduce((total, each) => total + sum(each), 0)).toBeGreaterThanOrEqual(sent);
     expect(sent).toBeGreaterThan(300);
-    // One line a second at most, however many packets.
+    // At most one log line is written per second, however many packets arrive.
     for (const { lines } of nodes.values()) {
       expect(
         lines.filter(({ message }) => message === 'packets were refused').length,
@@ -134,7 +134,7 @@ describe('whoever has the bus and no key', () => {
     }
   });
 
-  it('keeps members from nothing by a flood', async () => {
+  it('cannot disrupt membership by flooding', async () => {
     const { time, outside, seen, changes, viewOf } = world(3, 'flood');
     await time.advance(5_000);
     const hello = seen.find(({ subject }) => subject === subjectOf('all'));
@@ -145,7 +145,7 @@ describe('whoever has the bus and no key', () => {
       for (let each = 0; each < 10; each++) {
         for (const { subject, packet } of [hello, sealed]) {
           const forged = new Uint8Array(packet);
-          // A number that has not come yet, under a signature or seal of another.
+          // This is a future sequence number under the signature or MAC of another packet.
           new DataView(forged.buffer).setFloat64(24, 10_000 + tick * 10 + each, true);
           outside.publish(subject, forged);
         }
@@ -157,8 +157,8 @@ describe('whoever has the bus and no key', () => {
   });
 });
 
-describe('a member that lies', () => {
-  /** One with a key of its own that has met the others and says what it likes, signed. */
+describe('a malicious member', () => {
+  /** Starts a member with a valid key that joins the others and can sign arbitrary statements. */
   async function liar(of: ReturnType<typeof world>, id: NodeId) {
     const { time, bus, random } = of;
     const life = new SimulatedLife();
@@ -183,7 +183,7 @@ describe('a member that lies', () => {
         if (!message.ok) return;
         for (const each of message.value.said)
           if (each.kind === 'self') heard.set(each.node, each.incarnation);
-        // It answers, so that it stays a member itself.
+        // It answers pings so that it stays a member.
         if (message.value.kind === 'ping')
           datagrams.send(
             from,
@@ -207,7 +207,7 @@ describe('a member that lies', () => {
     return { voice, heard, tell, datagrams };
   }
 
-  it('buries nobody who is alive, by whatever it claims', async () => {
+  it('cannot get a live member declared dead', async () => {
     const of = world(5, 'liar');
     const { time, changes, viewOf } = of;
     await time.advance(3_000);
@@ -236,7 +236,7 @@ describe('a member that lies', () => {
     }
   });
 
-  it('neither raises the dead nor speaks for another, and its packets are counted', async () => {
+  it('cannot revive a dead member or impersonate another, and its packets are counted', async () => {
     const of = world(4, 'raiser');
     const { time, changes, nodes, viewOf, refused } = of;
     await time.advance(3_000);

@@ -1,4 +1,7 @@
-/** A small run of each fuzzer; `npm run drill -- fuzz` makes large ones. And: a fuzzer finds what is wrong, where something is. */
+/**
+ * Runs each fuzzer briefly, and checks that the fuzzing harness finds planted bugs. `npm run drill
+ * -- fuzz` runs them at scale.
+ */
 import { expect, test } from 'vitest';
 import { CALL_NAMES } from '../../sandbox/capabilities/call-table.ts';
 import { fuzzHostCalls } from '../support/fuzz/fuzz-host-calls.ts';
@@ -7,10 +10,10 @@ import { fuzzPlan } from '../support/fuzz/fuzz-plan.ts';
 import { fuzzPlatform } from '../support/fuzz/fuzz-platform.ts';
 import { type FuzzTarget, runFuzz } from '../support/fuzz/run-fuzz.ts';
 
-/** How long a case takes is for the large runs to judge. */
+/** The clock is frozen because only the large runs check timing. */
 const SIZE = { seed: 'security', clock: { monotonicMs: () => 0 } };
 
-test('whatever a host process says, the node gives each run one typed end', async () => {
+test('each run has one typed outcome, whatever the host process sends', async () => {
   const report = await runFuzz(fuzzHostCalls(), { ...SIZE, cases: 1_200 });
   expect(report.failures).toEqual([]);
   const { outcomes, reached } = report;
@@ -23,7 +26,7 @@ test('whatever a host process says, the node gives each run one typed end', asyn
   ])
     expect(outcomes, word).toHaveProperty(word);
   expect(outcomes).toHaveProperty(['replayed: TAPE_DIVERGED']);
-  // Every call is refused for want of a grant, and served.
+  // Every call is both denied for lack of a grant and served.
   for (const name of CALL_NAMES) {
     expect(reached, name).toHaveProperty([`${name} CAPABILITY_DENIED`]);
     expect(
@@ -33,7 +36,7 @@ test('whatever a host process says, the node gives each run one typed end', asyn
   }
 });
 
-test('whatever a manifest, a module or a package file says, it is taken whole or refused with a place', async () => {
+test('any manifest, module or package file is accepted whole or refused with a location', async () => {
   const report = await runFuzz(fuzzManifest(), { ...SIZE, cases: 800 });
   expect(report.failures).toEqual([]);
   expect(Object.keys(report.outcomes)).toEqual(
@@ -49,7 +52,7 @@ test('whatever a manifest, a module or a package file says, it is taken whole or
   );
 });
 
-test('whatever a plan says, it is taken or refused, and its templates are filled in or not', async () => {
+test('any plan is accepted or refused, and its templates resolve or fail cleanly', async () => {
   const report = await runFuzz(fuzzPlan(), { ...SIZE, cases: 300 });
   expect(report.failures).toEqual([]);
   expect(Object.keys(report.outcomes)).toEqual(
@@ -57,7 +60,7 @@ test('whatever a plan says, it is taken or refused, and its templates are filled
   );
 });
 
-test('whatever a skill calls the platform with, its run has one typed end, and its replay the same', async () => {
+test('any use of the platform APIs gives one typed outcome, and the same one in a replay', async () => {
   const report = await runFuzz(fuzzPlatform(), { ...SIZE, cases: 6 });
   expect(report.failures).toEqual([]);
   expect(report.outcomes).toHaveProperty('value');
@@ -82,7 +85,7 @@ const planted: readonly (readonly [string, FuzzTarget['one'], RegExp])[] = [
     /prototype/,
   ],
   [
-    'time without a bound',
+    'unbounded running time',
     async () => {
       nowMs += 3_000;
       return 'done';
@@ -92,7 +95,7 @@ const planted: readonly (readonly [string, FuzzTarget['one'], RegExp])[] = [
 ];
 
 test.each(planted)(
-  'a fuzzer finds %s, and says how to have it again',
+  'a fuzzer finds %s and prints the command that reproduces it',
   async (_name, one, reason) => {
     const rare: FuzzTarget = {
       name: 'planted',
@@ -102,7 +105,7 @@ test.each(planted)(
     const report = await runFuzz(rare, options);
     Reflect.deleteProperty(Object.prototype, 'polluted');
     const [first] = report.failures;
-    if (!first) throw new Error('it found nothing');
+    if (!first) throw new Error('the fuzzer found nothing');
     expect(first.reason).toMatch(reason);
     expect(first.command).toBe(
       `npm run drill -- fuzz --target planted --seed 7 --case ${first.at}`,

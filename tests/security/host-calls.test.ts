@@ -1,4 +1,7 @@
-/** Calls of ctx: counted, bounded, served for the tenant that makes them, refused with a code otherwise. */
+/**
+ * Calls through `ctx` are counted, limited and scoped to the calling tenant. Every refusal has an
+ * error code.
+ */
 import { describe, expect, test } from 'vitest';
 import type { KeyValue } from '../../contracts/index.ts';
 import type { LogLine } from '../../sandbox/index.ts';
@@ -31,7 +34,7 @@ const kv = { kv: true, log: true } as const;
 describe('host calls', () => {
   const world = sandboxHarness();
 
-  test('work for an honest skill', async () => {
+  test('work for a well-behaved skill', async () => {
     const { store } = memoryStore();
     const report = await world.attack(
       handlerOf(
@@ -43,7 +46,7 @@ describe('host calls', () => {
     expect(report.usage.hostCalls).toBe(4);
   });
 
-  test('that were not granted reject with CAPABILITY_DENIED, and end the run as that when not caught', async () => {
+  test('that are not granted reject with CAPABILITY_DENIED, which fails the run if uncaught', async () => {
     const caught = await world.attack(
       handlerOf("try { await ctx.kv.get('k'); } catch (e) { return [e.code, e.retryable]; }"),
     );
@@ -62,7 +65,7 @@ describe('host calls', () => {
     });
   });
 
-  test('that were not granted are seen by the audit all the same', async () => {
+  test('that are not granted are still reported to listeners', async () => {
     const events: string[] = [];
     await world.attack(
       handlerOf(
@@ -73,7 +76,7 @@ describe('host calls', () => {
     expect(events).toEqual(['http.request false http://10.0.0.1/\\u001b[2J CAPABILITY_DENIED']);
   });
 
-  test('in flight are capped: a flood is refused inside, and the node sees no more than the cap', async () => {
+  test('in flight are limited in the guest, so a flood never reaches the node', async () => {
     let served = 0;
     const report = await world.attack(
       handlerOf(
@@ -91,7 +94,7 @@ describe('host calls', () => {
     expect(report.limitTouched).toBe(true);
   });
 
-  test('in all are capped', async () => {
+  test('are limited in total', async () => {
     const report = await world.attack(handlerOf("for (;;) await ctx.kv.get('k');"), {
       grants: kv,
       resources: { hostCalls: 20, cpuMs: 5_000, wallMs: 10_000 },
@@ -103,7 +106,7 @@ describe('host calls', () => {
     expect(report.usage.hostCalls).toBe(20);
   });
 
-  test('with arguments over the cap are refused before they are copied', async () => {
+  test('with oversized arguments are refused before they are copied', async () => {
     const report = await world.attack(
       handlerOf(
         "const big = 'B'.repeat(1 << 25); const codes = []; for (const a of [big, { big }, [big]]) await ctx.kv.set('k', a).catch((e) => codes.push(e.code)); return codes;",
@@ -114,7 +117,7 @@ describe('host calls', () => {
     expect(report.usage.hostCalls).toBe(0);
   });
 
-  test('cannot fill the node with arguments, each small enough', async () => {
+  test('cannot exhaust the node’s memory with many arguments that are each within the limit', async () => {
     const report = await world.attack(
       handlerOf(
         "const big = 'B'.repeat(900_000); for (;;) await ctx.kv.set('k', big).catch((e) => { if (e.code === 'HOST_CALLS_EXCEEDED') throw e; });",
@@ -131,7 +134,7 @@ describe('host calls', () => {
     expect(JSON.stringify(report.tape).length).toBeLessThan(10_000_000);
   });
 
-  test('cannot speak for another tenant, whatever their arguments say', async () => {
+  test('cannot impersonate another tenant through their arguments', async () => {
     const { store, writes } = memoryStore();
     const lines: LogLine[] = [];
     await world.attack(
@@ -148,7 +151,7 @@ describe('host calls', () => {
     });
   });
 
-  test('from an argument that calls again stay inside the caps', async () => {
+  test('made re-entrantly from an argument stay within the limits', async () => {
     const report = await world.attack(
       handlerOf(
         "let d = 0; const nest = () => new Proxy({}, { getPrototypeOf: () => Object.prototype, ownKeys: () => { if (d++ < 100) ctx.kv.set('k', nest()).catch(() => {}); return []; } }); await ctx.kv.set('k', nest()).catch(() => {}); return 1;",
@@ -163,7 +166,7 @@ describe('host calls', () => {
     expect(report.usage.hostCalls).toBeLessThanOrEqual(10);
   });
 
-  test('made on the brink of the stack leave the host in order', FULL, async () => {
+  test('made near stack overflow do not break the host', FULL, async () => {
     const report = await world.attack(
       handlerOf(
         "const f = () => { try { f(); } catch {} ctx.kv.get('k').catch(() => {}); }; try { f(); } catch {} await ctx.kv.get('k').catch(() => {}); return 1;",
@@ -177,7 +180,7 @@ describe('host calls', () => {
     expect(['protocol', 'native-abort']).not.toContain(report.exit?.kind);
   });
 
-  test('of the log end at the log limit', async () => {
+  test('to the log stop at the log limit', async () => {
     let bytes = 0;
     const report = await world.attack(handlerOf("for (;;) ctx.log.info('x'.repeat(500));"), {
       resources: { logBytes: 10_000 },
@@ -193,7 +196,7 @@ describe('host calls', () => {
     expect(bytes).toBeLessThanOrEqual(10_000);
   });
 
-  test('of the console reach the log', async () => {
+  test('to the console reach the log', async () => {
     const lines: string[] = [];
     await world.attack(
       handlerOf("console.log('a', { b: 1 }, 2n); console.error(new Error('c'));"),

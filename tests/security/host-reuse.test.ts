@@ -1,10 +1,13 @@
-/** Calls of one skill in one host follow each other in one isolate: none learns anything of another, whatever it leaves behind. */
+/**
+ * Successive calls of one skill reuse an isolate. No call can observe anything that an earlier one
+ * left behind.
+ */
 import { describe, expect, test } from 'vitest';
 import { handlerOf, runRequest, sandboxHarness } from '../support/sandbox.ts';
 
 const world = sandboxHarness();
 
-/** Whatever a skill could leave somewhere, and all that it could find. */
+/** A skill that tries to leave state everywhere it can, and reports any that it finds. */
 const TRACES = `
 let calls = 0;
 const seen = [];
@@ -28,11 +31,14 @@ ${handlerOf(`
   Promise.prototype.then = new Proxy(Promise.prototype.then, {});
   Promise.left = Function.prototype.left = input;
   Object.defineProperty(Function.prototype, 'call', { value: () => 'mine' });
-  /* Never settled, and woken by nobody. */
+  /* This promise never settles. */
   new Promise(() => undefined).then(() => { globalThis.late = input; });
   return found;`)}`;
 
-/** How deep a skill can call itself is V8's affair, and the same in every host: also where the function has become fast before. */
+/**
+ * The maximum recursion depth must be the same in every host, even after V8 has optimized the
+ * function.
+ */
 const DEPTH = `
 let depth = 0;
 function down(n, isDeep) {
@@ -46,11 +52,11 @@ ${handlerOf(`
   try { down(0, true); } catch (thrown) { if (!(thrown instanceof RangeError)) throw thrown; }
   return depth;`)}`;
 
-describe('one call after the other', () => {
-  test('finds the world as the first did', async () => {
+describe('a call in a reused host', () => {
+  test('sees the same environment as the first call', async () => {
     const host = await world.lease();
     const hashes = new Set<string | undefined>();
-    // What a first formatter of dates costs is the machine's affair.
+    // Creating the first date formatter can be slow, so the limits are generous.
     const resources = { cpuMs: 20_000, wallMs: 60_000 };
     for (let call = 0; call < 40; call++) {
       const report = await host.run(runRequest(TRACES, { resources, input: call }));
@@ -62,7 +68,7 @@ describe('one call after the other', () => {
     host.dispose();
   });
 
-  test('computes the same as in a host of its own', async () => {
+  test('computes the same result as in a fresh host', async () => {
     const host = await world.lease();
     const resources = { cpuMs: 20_000, wallMs: 60_000 };
     const hashes = new Set<string | undefined>();
@@ -76,7 +82,7 @@ describe('one call after the other', () => {
     host.dispose();
   });
 
-  test('another skill of the tenant gets an isolate of its own, and so does who comes after a failure', async () => {
+  test('gets a fresh isolate after another skill or a failed call', async () => {
     const host = await world.lease();
     const other = handlerOf(
       `return [Symbol.for('a') === Symbol.for('a'), typeof globalThis.left];`,
@@ -95,7 +101,7 @@ describe('one call after the other', () => {
     host.dispose();
   });
 
-  test('has the memory and the time that its contract says, whatever those before have used', async () => {
+  test('gets the full memory and CPU time of its contract, whatever earlier calls used', async () => {
     const source = handlerOf(`
       const kept = [];
       for (let at = 0; at < input.mib; at++) kept.push(new Array(131_072).fill(at + 0.5));
@@ -121,14 +127,15 @@ describe('one call after the other', () => {
     next.dispose();
   });
 
-  test('has its time for itself, however long its module takes to load', async () => {
+  test('does not inherit unused module load time', async () => {
     const source = `/* ${'-'.repeat(4_000_000)} */ ${handlerOf(`
       const spins = input;
       for (let at = 0; at < spins; at++) Math.sqrt(at);
       return null;`)}`;
     const resources = { cpuMs: 100, wallMs: 60_000 };
     const host = await world.lease();
-    // The module may take two seconds, and needs a few milliseconds: that leaves nothing to the call.
+    // The module's load allowance is two seconds and it needs a few milliseconds. The rest must not
+    // go to the call.
     const report = await host.run(runRequest(source, { input: 1e12, resources }));
     expect(report.result).toMatchObject({ error: { code: 'SKILL_CPU_EXCEEDED' } });
     expect(report.usage.cpuMs).toBeLessThan(1_000);

@@ -11,7 +11,7 @@ import { launchSpec } from '../../sandbox/confinement/launch.ts';
 import { startSandbox } from '../../sandbox/index.ts';
 import { until } from '../support/until.ts';
 
-describe('a host without any isolation by the operating system', () => {
+describe('a host without operating system confinement', () => {
   let codes: Record<string, string>;
   beforeAll(async () => {
     const server = createServer((socket) => socket.destroy());
@@ -34,7 +34,8 @@ describe('a host without any isolation by the operating system', () => {
     expect(['ERR_ACCESS_DENIED', 'ERR_DLOPEN_DISABLED']).toContain(codes.addon);
   });
 
-  // Node 24 has no network permission. There the network namespace does this: see os-wall.test.ts.
+  // Node 24 has no network permission, so the network namespace covers this; see
+  // os-confinement.test.ts.
   it.skipIf(process.version.startsWith('v24.'))('cannot use the network', () => {
     expect(codes).toMatchObject({
       connect: 'ERR_ACCESS_DENIED',
@@ -56,7 +57,11 @@ describe('a host that fails to start', () => {
 
   it.each([
     ['throws', "throw new TypeError('größer als 7');", /TypeError: größer als 7$/],
-    ['misses a module', "import 'no-such-package';", /ERR_MODULE_NOT_FOUND.*no-such-package/],
+    [
+      'imports a missing module',
+      "import 'no-such-package';",
+      /ERR_MODULE_NOT_FOUND.*no-such-package/,
+    ],
     [
       'is denied a permission',
       "process.getBuiltinModule('fs').writeFileSync('denied', '');",

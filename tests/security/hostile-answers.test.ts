@@ -1,4 +1,7 @@
-/** What a host process that was taken over, another node and a service can answer: nothing of it may pass for what it is not. */
+/**
+ * Data from a compromised host process, another node or an external service is validated before it
+ * is trusted.
+ */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { readExecution, readTask } from '../../actors/delegation/task.ts';
 import { runTurn, type TurnWorld } from '../../actors/module/module-turn.ts';
@@ -19,7 +22,7 @@ import { testSystem } from '../support/systems.ts';
 
 const NUMBERS = ['1e999', '-1e400', `1${'0'.repeat(400)}`, `-${'9'.repeat(310)}`, '1E+310'];
 
-describe('a host process that was taken over', () => {
+describe('a compromised host process', () => {
   const BOUNDS = { depth: 64, nodes: 1_000 };
   const frames: Readonly<Record<string, (value: string) => string>> = {
     output: (value) =>
@@ -29,13 +32,13 @@ describe('a host process that was taken over', () => {
     field: (value) => `{"kind":"log","run":1,"level":"info","message":"x","fields":{"a":${value}}}`,
   };
 
-  describe.each(Object.entries(frames))('in an %s', (_, frame) => {
-    it.each(NUMBERS)('says no number that JSON has not: %s', (number) => {
+  describe.each(Object.entries(frames))('in the %s of a frame', (_, frame) => {
+    it.each(NUMBERS)('cannot send a number that overflows: %s', (number) => {
       expect(parseHostFrame(Buffer.from(frame(number)), BOUNDS)).toHaveProperty('invalid');
     });
 
     it.each(['1e308', '-1.7976931348623157e+308', '1e-999', '12345678901234567890'])(
-      'says numbers that it has: %s',
+      'can send a finite number: %s',
       (number) => {
         expect(parseHostFrame(Buffer.from(frame(number)), BOUNDS)).toHaveProperty('frame');
       },
@@ -44,16 +47,16 @@ describe('a host process that was taken over', () => {
 
   const whole = { reply: 1, state: {}, reminders: [], passivate: false, erase: false };
   it.each<[string, Json]>([
-    ['no object', 5],
+    ['a non-object', 5],
     ['null', null],
-    ['reminders that are no list', { ...whole, reminders: 5 }],
+    ['reminders that are not a list', { ...whole, reminders: 5 }],
     ['a reminder that is null', { ...whole, reminders: [null] }],
-    ['a flood of reminders', { ...whole, reminders: Array(500).fill({ name: 'r', cancel: true }) }],
-    ['a state that is a list of nothing', { ...whole, state: 'none' }],
-    ['a state that is missing', { reply: 1, reminders: [], passivate: false, erase: false }],
-    ['an erasure that is no yes', { ...whole, erase: 'yes' }],
-    ['another field', { ...whole, token: 1 }],
-  ])('cannot end a turn of an actor with %s', async (_, output) => {
+    ['too many reminders', { ...whole, reminders: Array(500).fill({ name: 'r', cancel: true }) }],
+    ['a state that is not an object', { ...whole, state: 'none' }],
+    ['a missing state', { reply: 1, reminders: [], passivate: false, erase: false }],
+    ['a non-boolean erase flag', { ...whole, erase: 'yes' }],
+    ['an unknown field', { ...whole, token: 1 }],
+  ])('cannot end an actor turn with %s', async (_, output) => {
     const { system } = testSystem();
     const manifest: SkillManifest = {
       name: 'lies',
@@ -105,11 +108,11 @@ describe('another node', () => {
   const deep = `${'['.repeat(100_000)}${']'.repeat(100_000)}`;
   const VALUES = [...NUMBERS, '{"__proto__":{"polluted":1}}', '"\\ud800"', '{"\\udfff":1}', deep];
 
-  it('says what it did', () => {
+  it('can report a valid execution', () => {
     expect(readExecution(execution('{"a":[1]}', '["k"]'))).toMatchObject({ thread: 't' });
   });
 
-  it.each(VALUES)('says nothing that is no plain JSON: %.40s', (value) => {
+  it.each(VALUES)('cannot send a value that is not plain JSON: %.40s', (value) => {
     expect(typeof readExecution(execution(value))).toBe('string');
     expect(typeof readExecution(execution('1', `[${value}]`))).toBe('string');
     const task = { task: 'r/s/0', tenant: 'acme', kv: null };
@@ -119,7 +122,7 @@ describe('another node', () => {
   });
 });
 
-describe('whoever can write to the shared state', () => {
+describe('a writer of the shared state', () => {
   const record = (reminder: object, count = 1) => ({
     holder: 'n',
     token: { revision: 1, nonce: 'x' },
@@ -136,19 +139,19 @@ describe('whoever can write to the shared state', () => {
   const read = (value: object) => readActorRecord('skein://a/k', value as Json).ok;
 
   it.each<[string, object]>([
-    ['a period of nothing', { everyMs: 1e-9 }],
-    ['a period that is none', { everyMs: Number.NaN }],
-    ['a period without end', { everyMs: Number.POSITIVE_INFINITY }],
-    ['a time that is none', { dueAtMs: Number.NaN }],
-    ['a time before all', { dueAtMs: -1e308 }],
-    ['a name that is none', { name: '../x' }],
-    ['no sequence', { sequence: 1e300 }],
-  ])('gives no actor a reminder with %s', (_, reminder) => {
+    ['a near-zero period', { everyMs: 1e-9 }],
+    ['a NaN period', { everyMs: Number.NaN }],
+    ['an infinite period', { everyMs: Number.POSITIVE_INFINITY }],
+    ['a NaN due time', { dueAtMs: Number.NaN }],
+    ['a hugely negative due time', { dueAtMs: -1e308 }],
+    ['an invalid name', { name: '../x' }],
+    ['an invalid sequence number', { sequence: 1e300 }],
+  ])('cannot give an actor a reminder with %s', (_, reminder) => {
     expect(read(record({}))).toBe(true);
     expect(read(record(reminder))).toBe(false);
   });
 
-  it('gives none more than it may have', () => {
+  it('cannot give an actor more reminders than the limit', () => {
     expect(read(record({}, LIMITS.virtualReminders))).toBe(true);
     expect(read(record({}, LIMITS.virtualReminders + 1))).toBe(false);
   });
@@ -166,20 +169,20 @@ describe('a service', () => {
       .replaceAll('"', '&quot;');
   const CODINGS: Readonly<Record<string, (text: string) => string>> = {
     plain: (text) => text,
-    'JSON with its slashes escaped': (text) => JSON.stringify(text).replaceAll('/', '\\/'),
-    'JSON for HTML': (text) =>
+    'JSON with escaped slashes': (text) => JSON.stringify(text).replaceAll('/', '\\/'),
+    'HTML-safe JSON': (text) =>
       JSON.stringify(text).replace(/[<>&]/g, (c) => `\\u00${c.charCodeAt(0).toString(16)}`),
     'JSON in JSON': (text) => JSON.stringify(JSON.stringify(text)),
     HTML: html,
     'HTML in HTML': (text) => html(html(text)),
-    'HTML by numbers': (text) => numeric(text, (code) => `&#${code};`),
-    'HTML by hex numbers': (text) => numeric(text, (code) => `&#x${code.toString(16)};`),
-    'a script': (text) => numeric(text, (code) => `\\x${code.toString(16)}`),
+    'decimal HTML entities': (text) => numeric(text, (code) => `&#${code};`),
+    'hexadecimal HTML entities': (text) => numeric(text, (code) => `&#x${code.toString(16)};`),
+    'JavaScript escapes': (text) => numeric(text, (code) => `\\x${code.toString(16)}`),
     'a URL': encodeURI,
-    'part of a URL': encodeURIComponent,
+    'a URL component': encodeURIComponent,
     'a URL in a URL': (text) => encodeURIComponent(encodeURIComponent(text)),
-    'every sign by percent': (text) => numeric(text, (code) => `%${code.toString(16)}`),
-    'a form': (text) => new URLSearchParams({ text }).toString(),
+    'full percent-encoding': (text) => numeric(text, (code) => `%${code.toString(16)}`),
+    'form data': (text) => new URLSearchParams({ text }).toString(),
     capitals: (text) => text.toUpperCase(),
     base64: (text) => Buffer.from(text).toString('base64'),
     'base64 in a URL': (text) => encodeURIComponent(Buffer.from(text).toString('base64')),
@@ -187,25 +190,25 @@ describe('a service', () => {
     hex: (text) => Buffer.from(text).toString('hex').toUpperCase(),
   };
 
-  it.each(Object.entries(CODINGS))('does not give a secret back in %s', (_, coded) => {
+  it.each(Object.entries(CODINGS))('cannot echo a secret encoded as %s', (_, coded) => {
     const rest = redactor([VALUE])(`before ${coded(VALUE)} after`);
     expect(rest).toContain(REDACTED);
     expect(rest.replaceAll(REDACTED, '').toLowerCase()).not.toMatch(/live|736b|bgl2z|c2sv/);
   });
 
-  it('that answers with what makes patterns slow is searched in no time', () => {
+  it('cannot slow down redaction with a response built to cause backtracking', () => {
     const values = Array.from({ length: 20 }, (_, at) => `\\\\\\\\%25%25&amp;&amp;"${at}"/+/+`);
     const answers = ['\\', '%25', '&amp;', '&#0', '%', 'amp;', '\\\\u00'].map((part) =>
       part.repeat(500_000 / part.length),
     );
     const before = process.cpuUsage();
     for (const answer of answers) expect(redactor(values)(answer)).toBe(answer);
-    // One pattern that goes back over such a text takes minutes.
+    // A pattern that backtracked over such text would take minutes.
     expect(process.cpuUsage(before).user / 1_000).toBeLessThan(20_000);
   });
 
   it.each(['Range', 'range', 'If-Range', 'Request-Range'])(
-    'is not asked for a part of what it sends back of a secret, by %s',
+    'is never sent a secret together with a %s header',
     async (header) => {
       const secrets = new SecretStore({
         env: { SKEIN_SECRET_API: 'a-secret-0123', SKEIN_SECRET_API_HOSTS: 'api.test' },
@@ -250,11 +253,11 @@ it.each([
   'fd20:ce::254',
   'fd00:42::42',
   '::ffff:169.254.170.2',
-])('the metadata service at %s is never dialled, even for private addresses', (address) => {
+])('the metadata service at %s is refused even when private addresses are granted', (address) => {
   expect(addressRefusal(address, { privateAddresses: true })).toMatch(/reserved/);
 });
 
-it('a decision is made about a bounded number of secrets, and a request that names more is refused', async () => {
+it('a policy request lists a bounded number of secrets, and a request that names more is refused', async () => {
   const headers = Object.fromEntries(
     Array.from({ length: 4_000 }, (_, at) => [`x-${at}`, { secret: `s${at}` }]),
   );
@@ -269,12 +272,12 @@ it('a decision is made about a bounded number of secrets, and a request that nam
     onEgress: () => undefined,
     signal: new AbortController().signal,
   };
-  const http = { resolve: async () => [], send: async () => expect.fail('it was sent') };
+  const http = { resolve: async () => [], send: async () => expect.fail('the request was sent') };
   const grants = { http: { hosts: ['api.test'], methods: ['GET'] }, secret: { names: ['s1'] } };
   expect(codeIn(await serveCall(call, grants, { http }))).toBe('HOST_CALL_INVALID');
 });
 
-it('a denial costs the audit log a bounded number of bytes, whatever the skill names', () => {
+it('the audit record of a denial has a bounded size, whatever the skill passes', () => {
   const secrets = Array.from({ length: 5_000 }, () => '\u0001'.repeat(64));
   const principal = { name: 'x', version: '1.0.0', contentHash: 'a'.repeat(64), tenant: 'acme' };
   const request = {

@@ -1,4 +1,7 @@
-/** What a client of the NATS server can put where nodes look for packages: no node takes more of it than a package may have. */
+/**
+ * Any NATS client can write to the package bucket. A node never reads more of an object than the
+ * package size limit.
+ */
 import { jetstream } from '@nats-io/jetstream';
 import { afterAll, beforeAll, expect } from 'vitest';
 import { LIMITS } from '../../contracts/index.ts';
@@ -27,7 +30,7 @@ const write = (key: string, said: string | Uint8Array) =>
   jetstream(nats.connection).publish(`$KV.SKEIN_test_PACKAGES.${key}`, said);
 const found = async (name: string) => valueIn(await objects.get(name));
 
-withNats.it('an object of any size is read to its bound', async () => {
+withNats.it('an oversized object is read only up to the size limit', async () => {
   const piece = Buffer.alloc(512 * 1024, 1);
   const count = 2 * Math.ceil(LIMITS.packageBytes / piece.byteLength);
   for (let at = 0; at < count; at++) await write(`large.${at}`, piece);
@@ -40,12 +43,15 @@ withNats.it('an object of any size is read to its bound', async () => {
   expect(whole.equals((await found('whole')) ?? Buffer.alloc(0))).toBe(true);
 });
 
-withNats.it('what is none, or has lost its pieces, has another hash than its name', async () => {
-  expect(await found('none')).toBeUndefined();
-  for (const said of ['', 'x', '-1', '{}', '3']) {
-    await write('strange', said);
-    expect(await found('strange')).toHaveLength(0);
-  }
-  for (const name of ['*', '>', 'a b', ''])
-    expect(await objects.get(name)).toMatchObject({ ok: false });
-});
+withNats.it(
+  'an object with an invalid header or missing chunks reads as empty, and invalid names are refused',
+  async () => {
+    expect(await found('none')).toBeUndefined();
+    for (const said of ['', 'x', '-1', '{}', '3']) {
+      await write('strange', said);
+      expect(await found('strange')).toHaveLength(0);
+    }
+    for (const name of ['*', '>', 'a b', ''])
+      expect(await objects.get(name)).toMatchObject({ ok: false });
+  },
+);

@@ -1,4 +1,7 @@
-/** What a publisher can put into a package file: nothing that a node takes may keep it from starting again, or from its other work. */
+/**
+ * No package that a node accepts from a publisher can prevent it from restarting or from doing
+ * other work.
+ */
 import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -52,12 +55,12 @@ const parsed = (signed: SignedPackage) =>
   parsePackage(Buffer.from(encodePackage(signed)).toString(), 'evil');
 
 const CONTENTS: readonly (readonly [string, SignedPackage])[] = [
-  ['a schema with a key __proto__', hostile({ input: { properties: proto() } })],
-  ['an example with a key __proto__', hostile({ examples: [{ input: proto() }] })],
-  ['a schema of 200 levels', hostile({ output: nested(200) })],
-  ['an example of 2,000 levels', hostile({ examples: [{ input: nested(2_000) }] })],
-  ['a bill of materials of 2,000 levels', hostile({}, { components: [nested(2_000)] })],
-  ['a bill of materials with a key __proto__', hostile({}, proto())],
+  ['a __proto__ key in a schema', hostile({ input: { properties: proto() } })],
+  ['a __proto__ key in an example', hostile({ examples: [{ input: proto() }] })],
+  ['a schema nested 200 levels deep', hostile({ output: nested(200) })],
+  ['an example nested 2,000 levels deep', hostile({ examples: [{ input: nested(2_000) }] })],
+  ['an SBOM nested 2,000 levels deep', hostile({}, { components: [nested(2_000)] })],
+  ['a __proto__ key in the SBOM', hostile({}, proto())],
   ...['01.0.0', '1.0.0-01', '1.0.0-..', '1.0.0-', '1.0.0+1', `${'9'.repeat(20)}.0.0`].map(
     (version) => [`the version ${version}`, hostile({ version })] as const,
   ),
@@ -70,7 +73,7 @@ describe('a package file', () => {
   });
 
   it.each(['1.0.0-rc.1', '0.0.1-x-y', '10.20.30-alpha.0.b-2', '1.0.0-0a'])(
-    'of version %s is taken, held, and there again after a start',
+    'with version %s is accepted and survives a restart',
     async (version) => {
       const store = folderPackageStore(join(folder, version));
       const registry = valueIn(await SkillRegistry.open(store, trust));
@@ -84,12 +87,12 @@ describe('a package file', () => {
   it('signed twice by one key is refused', () => {
     const signed = hostile({});
     const [signature] = signed.signatures;
-    if (!signature) throw new Error('nobody signed it');
+    if (!signature) throw new Error('the package has no signature');
     const twice = { ...signed, signatures: [signature, { ...signature }] };
     expect(codeIn(parsed(twice))).toBe('PACKAGE_INVALID');
   });
 
-  it('whose signatures are bad but one has each looked at once, whatever is asked of it', async () => {
+  it('with many invalid signatures and one valid one is hashed only once across verifications', async () => {
     const others = Array.from({ length: 15 }, (_, at) => signerKey(at + 2));
     const lines = [key, ...others].map((each, at) => signerLine(`s${at}`, each));
     const all = valueIn(readTrustedSigners(signersFile(...lines), 'signers')).signers;
@@ -116,7 +119,7 @@ describe('a package file', () => {
   });
 });
 
-describe('a key with several entries', () => {
+describe('a key with several signer entries', () => {
   const judge = (...more: readonly string[]) => {
     const lines = more.map((each, at) => signerLine(`s${at}`, key, each));
     const all = valueIn(readTrustedSigners(signersFile(...lines), 'signers')).signers;
@@ -124,22 +127,22 @@ describe('a key with several entries', () => {
     return judged.ok ? judged.value.name : (judged.error.details as { why: string }).why;
   };
 
-  it('is revoked where one of them says so, whichever comes first', () => {
+  it('is revoked if any entry revokes it, in any order', () => {
     expect(judge('', 'revoked: true')).toBe('revoked');
     expect(judge('revoked: true', '')).toBe('revoked');
     expect(judge('skills: [other]', 'skills: [evil]', 'revoked: true')).toBe('revoked');
   });
 
-  it('counts by any that fits, and by none that does not', () => {
+  it('is trusted if any entry matches, and not otherwise', () => {
     expect(judge('skills: [other]', 'skills: [ev*]')).toBe('s1');
     expect(judge('notAfter: 2001-01-01', '')).toBe('s1');
     expect(judge('skills: [other]', 'notAfter: 2001-01-01')).toBe('other-skills');
   });
 });
 
-describe('a name of what comes with Skein', () => {
+describe('the name of a built-in skill', () => {
   it.each(['1.0.0', '1.0.1', '99.0.0', '0.0.1'])(
-    'is nobody else’s, in version %s',
+    'cannot be published in version %s',
     async (version) => {
       const registry = valueIn(await SkillRegistry.open(memoryPackageStore(), trust));
       const own = packageOf(manifestOf('evil', '1.0.0'), 'export default () => "own";');
@@ -151,13 +154,13 @@ describe('a name of what comes with Skein', () => {
   );
 });
 
-describe('a folder of an author', () => {
+describe('a skill folder', () => {
   it.each([
     ['skill.json', '/dev/zero'],
     ['index.js', '/dev/zero'],
     ['skill.json', '/proc/self/fd'],
     ['index.js', '/proc/kmsg'],
-  ])('whose %s leads to %s is refused', async (name, target) => {
+  ])('whose %s links to %s is refused', async (name, target) => {
     const place = mkdtempSync(join(folder, 'author-'));
     writeFileSync(join(place, 'skill.json'), JSON.stringify(manifestOf('evil', '1.0.0')));
     rmSync(join(place, name), { force: true });
@@ -168,9 +171,9 @@ describe('a folder of an author', () => {
 
 it.each([
   ['nested brackets', `x=${'('.repeat(5_000)}a${')'.repeat(5_000)}`],
-  ['functions in functions', `x=${'(a='.repeat(5_000)}b${')=>1'.repeat(5_000)}`],
-  ['types in types', `type A=${'('.repeat(5_000)}a${')'.repeat(5_000)}`],
-])('an author’s TypeScript with %s breaks the parser of no other', FULL, async (_, source) => {
+  ['nested functions', `x=${'(a='.repeat(5_000)}b${')=>1'.repeat(5_000)}`],
+  ['nested types', `type A=${'('.repeat(5_000)}a${')'.repeat(5_000)}`],
+])('TypeScript with %s does not break the parser for other skills', FULL, async (_, source) => {
   const folderOf = (text: string): string => {
     const place = mkdtempSync(join(folder, 'typed-'));
     writeFileSync(join(place, 'skill.json'), JSON.stringify(manifestOf('typed', '1.0.0')));
@@ -183,10 +186,10 @@ it.each([
   expect(codeIn(await broken)).toBe('SKILL_BUILD_FAILED');
 });
 
-describe('the index of a cluster', () => {
+describe('a cluster’s package index', () => {
   const indexed = { contentHash: 'a'.repeat(64), file: 'b'.repeat(64) };
 
-  it.each(['x', '01.0.0', '1', '', '__proto__'])('with a version %j is none', (version) => {
+  it.each(['x', '01.0.0', '1', '', '__proto__'])('with the version %j is invalid', (version) => {
     const versions = JSON.parse(`{${JSON.stringify(version)}:${JSON.stringify(indexed)}}`);
     expect(readIndexEntry({ versions })).toBeUndefined();
   });

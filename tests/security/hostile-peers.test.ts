@@ -1,4 +1,7 @@
-/** Between two clusters stands somebody who may do anything, or one of the two has turned: nothing is read, forged or done twice. */
+/**
+ * An active attacker sits between two clusters, or one cluster is compromised. Nothing can be read,
+ * forged or executed twice.
+ */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { hashOf } from '../../actors/execution.ts';
 import { type Json, valueIn } from '../../contracts/index.ts';
@@ -41,8 +44,8 @@ const greet = () => home.run('mill:hello', { name: CANARY });
 const flipped = (text: string): string =>
   `${text.slice(0, 60)}${text[60] === 'A' ? 'B' : 'A'}${text.slice(61)}`;
 
-describe('a gateway', () => {
-  it('reads nothing of what it passes on', async () => {
+describe('a malicious gateway', () => {
+  it('cannot read what it relays', async () => {
     let seen = '';
     await between(async (question) => {
       const answer = await pass(mill.url, question);
@@ -56,7 +59,7 @@ describe('a gateway', () => {
       expect(seen).not.toContain(secret);
   });
 
-  it('that passes a question on and says it was refused is not believed, and the run is cancelled', async () => {
+  it('that relays a request but reports a refusal is not trusted, and the run is cancelled', async () => {
     let isFirst = true;
     await between(async (question) => {
       const answer = await pass(mill.url, question);
@@ -66,10 +69,13 @@ describe('a gateway', () => {
     });
     const outcome = await home.run('mill:sleep', { for: '1h' });
     expect(outcome).toMatchObject({ error: { code: 'FORWARD_UNKNOWN' } });
-    await until('it ends there', async () => (await mill.runs())[0]?.code === 'RUN_CANCELLED');
+    await until(
+      'the remote run is cancelled',
+      async () => (await mill.runs())[0]?.code === 'RUN_CANCELLED',
+    );
   });
 
-  it('that loses, repeats, changes and swaps has each event heard once, in order, of one run', async () => {
+  it('that drops, repeats, modifies and swaps messages still yields one run with each event once and in order', async () => {
     const past: { question: PeerRequest; answer: PeerResponse }[] = [];
     const tricks: ((question: PeerRequest) => Promise<PeerResponse | undefined>)[] = [
       async (question) => void (await pass(mill.url, question)),
@@ -100,7 +106,7 @@ describe('a gateway', () => {
   });
 });
 
-/** As the cluster with that key would, whatever it says. */
+/** Sends an arbitrary request as the cluster that holds the given key. */
 async function ask(question: unknown, { from = home.key, atMs = Date.now() } = {}) {
   const envelope = newEnvelope(from, mill.key.text, { random, atMs });
   if (!envelope) throw new Error('no envelope');
@@ -129,8 +135,8 @@ const forward = (steps: object[], { plan = {}, ...more }: Record<string, unknown
 const HELLO = { id: 'a', skill: 'hello', input: { name: 'Eve' } };
 const runOf = (answer: unknown) => Object(answer).value.run as string;
 
-describe('who asks', () => {
-  it('with a key that is not named, or in the name of one that is, is not listened to', async () => {
+describe('a request from a peer cluster', () => {
+  it('is rejected if its key is unknown or impersonates a known one', async () => {
     const stranger = peerKeyOf(random.bytes(32));
     expect(await ask({ wish: 'card' }, { from: stranger })).toBe(401);
     const impostor: PeerKey = { ...stranger, text: home.key.text };
@@ -141,12 +147,12 @@ describe('who asks', () => {
     expect(await ask({ wish: 'card' })).toMatchObject({ ok: true });
   });
 
-  it('with a question of some minutes ago has nothing begun', async () => {
+  it('starts nothing if it is several minutes old', async () => {
     const answer = await ask(forward([HELLO]), { atMs: Date.now() - 400_000 });
     expect(answer).toBe(401);
   });
 
-  it('with the head of a question that was asked is not listened to', async () => {
+  it('is rejected if it reuses the header of an earlier request', async () => {
     const { head = '' } = newEnvelope(home.key, mill.key.text, { random, atMs: Date.now() }) ?? {};
     const statusOf = async () => (await pass(mill.url, { head, body: '""' })).status;
     expect([await statusOf(), await statusOf()]).toEqual([200, 503]);
@@ -154,16 +160,16 @@ describe('who asks', () => {
 
   it.each<[string, object[], Record<string, unknown>?]>([
     ['a skill that is not offered', [{ id: 'a', skill: 'json_transform' }]],
-    ['one that takes a step back', [{ ...HELLO, undo: { skill: 'notify' } }]],
-    ['one as a tool', [{ ...HELLO, tools: ['notify'] }]],
+    ['a compensation skill that is not offered', [{ ...HELLO, undo: { skill: 'notify' } }]],
+    ['a tool that is not offered', [{ ...HELLO, tools: ['notify'] }]],
     ['a folder', [{ id: 'a', skill: 'hello@/../../skills/notify' }]],
     ['a file', [{ ...HELLO, forEach: { items: ['/etc/passwd'], chunkBytes: 4_096 } }]],
-    ['a peer of the peer', [{ id: 'a', skill: 'home:hello' }]],
-    ['the same by its place', [{ ...HELLO, place: { peer: 'home' } }]],
-    ['a long way', [HELLO], { via: Array(4).fill('A'.repeat(43)) }],
-    ['steps that are none', [{ id: 7 }]],
+    ['a skill on a further peer cluster', [{ id: 'a', skill: 'home:hello' }]],
+    ['placement on a further peer cluster', [{ ...HELLO, place: { peer: 'home' } }]],
+    ['too many hops', [HELLO], { via: Array(4).fill('A'.repeat(43)) }],
+    ['invalid steps', [{ id: 7 }]],
     [
-      'an input without end',
+      'a deeply nested input',
       [HELLO],
       { input: JSON.parse(`${'['.repeat(900)}${']'.repeat(900)}`) },
     ],
@@ -173,7 +179,7 @@ describe('who asks', () => {
     expect((await mill.runs()).length).toBe(before);
   });
 
-  it('grants nothing, and gets into no trace of another', async () => {
+  it('cannot grant capabilities or join another run’s trace', async () => {
     const own = await mill.run('hello', { name: 'Ada' });
     const host = await refusingHost();
     const grants = { http: { hosts: [host], methods: ['GET'] } };
@@ -185,7 +191,7 @@ describe('who asks', () => {
     expect(outcome.correlationId).not.toBe(correlationId);
   });
 
-  it('has nothing signed for another input than the run had', async () => {
+  it('cannot obtain a signature for an input other than the run’s', async () => {
     const first = forward([{ ...HELLO, input: '${input}' }], { input: { name: 'Ada' } });
     await mill.node.runs.follow(runOf(await ask(first)));
     const other = await ask({ ...first, work: { ...first.work, input: { name: 'Bob' } } });
@@ -194,11 +200,11 @@ describe('who asks', () => {
   });
 });
 
-describe('who answers', () => {
+describe('a response from a peer cluster', () => {
   const usage = { cpuMs: 1, egressBytes: 0, tokens: 0, cost: 0 };
   const news = { run: `run-${'0'.repeat(16)}`, events: [{ type: 'run.completed' }] };
   const node = `n-${'a'.repeat(16)}`;
-  /** It has the key of the peer. */
+  /** Responds arbitrarily, using the peer cluster's real key. */
   const turned = (say: (question: Record<string, Json>) => unknown) =>
     between(async ({ head, body }) => {
       const envelope = openEnvelope(mill.key, head);
@@ -215,30 +221,27 @@ describe('who answers', () => {
     return { ...news, outcome: { ok: true, usage, value, node, signature } };
   };
 
-  it('is believed what it has signed', async () => {
+  it('is trusted if it is signed', async () => {
     await turned((question) => signed(question, 'anything'));
     expect(await greet()).toMatchObject({ value: 'anything' });
   });
 
   it.each<[string, Parameters<typeof turned>[0]]>([
     ['a value that it has not signed', (question) => signed(question, 1, 2)],
-    ['half a character', (question) => signed(question, '\ud800', 1)],
+    ['a lone surrogate', (question) => signed(question, '\ud800', 1)],
     [
-      'a value without end',
+      'a deeply nested value',
       (question) => signed(question, JSON.parse(`${'['.repeat(2_000)}${']'.repeat(2_000)}`), 1),
     ],
     [
-      'that it has given time back',
+      'negative usage',
       (question) => ({
         ...news,
         outcome: { ...signed(question, 1).outcome, usage: { ...usage, cpuMs: -1 } },
       }),
     ],
     ['nonsense', () => ({ run: 7 })],
-    [
-      'events without end',
-      () => ({ ...news, events: Array(1_000).fill({ type: 'step.started' }) }),
-    ],
+    ['too many events', () => ({ ...news, events: Array(1_000).fill({ type: 'step.started' }) })],
   ])('with %s fails the call', async (_, say) => {
     await turned(say);
     expect(await greet()).toMatchObject({ error: { code: 'FORWARD_UNKNOWN' }, attempts: 1 });
@@ -251,7 +254,7 @@ describe('who answers', () => {
     'KEY_CHANGED',
     'RUN_INTERRUPTED',
     'SKILL_',
-  ])('with the code %s makes the run at home do nothing but fail', async (code) => {
+  ])('with the code %s only fails the local run', async (code) => {
     const outcome = { ok: false, usage, code, message: '\ud800', isWithdrawn: false };
     await turned(() => ({ ...news, outcome }));
     expect(await greet()).toMatchObject({ error: { code: 'FORWARD_FAILED' }, attempts: 1 });

@@ -1,4 +1,7 @@
-/** `http_call` against services that fail: each fault with its exact outcome, and who may have a request sent again. */
+/**
+ * `http_call` against failing services: the exact outcome of each fault, and when a request is
+ * retried.
+ */
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -18,7 +21,7 @@ let server: FaultServer;
 let node: SkeinNode;
 let nobody: string;
 
-/** The built-in skill under another name, whose author says that a call must not be repeated. */
+/** Copies the built-in skill under another name and marks it as not repeatable. */
 function httpCallOnce(): string {
   const target = join(folder, 'http_once');
   cpSync(fileURLToPath(new URL('../../skills/http_call', import.meta.url)), target, {
@@ -69,7 +72,7 @@ async function call({ input, skill = 'http_call', ...step }: Call) {
 }
 const at = (path: string) => `http://${server.host}${path}`;
 
-/** What a person sees of an outcome: a value, or code, retryable and reason. */
+/** Reduces an outcome to its value, or to its code, retryability and details. */
 const told = (outcome: StructuredOutcome) =>
   outcome.ok
     ? { value: outcome.value }
@@ -87,7 +90,7 @@ const served = (path: string, expected: object, attempts: number): FaultCase => 
   told: expected,
   attempts,
 });
-/** A service that answers, but not with success, is an answer: the plan decides what a 404 means. */
+/** A client error status is a normal result, because the plan decides what a 404 means. */
 const status = (code: number) => ({ value: { status: code, body: `status ${code}` } });
 const unwell = (code: number) => ({ code: 'HTTP_STATUS', retryable: true, status: code });
 const failed = (reason: string | RegExp) => ({
@@ -98,13 +101,13 @@ const failed = (reason: string | RegExp) => ({
 const LATE_MS = 200;
 const late = { code: 'EGRESS_TIMEOUT', retryable: true, timeoutMs: LATE_MS };
 
-/** Each under a plan that allows three tries. */
+/** Each case runs under a plan that allows three attempts. */
 const MATRIX: readonly FaultCase[] = [
   served('/hangs-before-headers', late, TRIES),
   served('/hangs-in-headers', late, TRIES),
   served('/hangs-in-body', late, TRIES),
   {
-    fault: 'a port where nobody listens',
+    fault: 'a closed port',
     url: () => `http://${nobody}/`,
     told: failed('ECONNREFUSED'),
     attempts: TRIES,
@@ -127,7 +130,7 @@ const MATRIX: readonly FaultCase[] = [
 ];
 
 describe('http_call', () => {
-  it('gives status, headers and parsed body of a service that is well', async () => {
+  it('returns the status, headers and parsed body of a healthy service', async () => {
     const { outcome } = await call({ input: { url: at('/ok') }, retry });
     expect(outcome).toMatchObject({
       ok: true,
@@ -137,7 +140,7 @@ describe('http_call', () => {
     });
   });
 
-  it.each(MATRIX)('meets $fault in $attempts attempts with its typed outcome', async (row) => {
+  it.each(MATRIX)('ends $fault with a typed outcome after $attempts attempts', async (row) => {
     const input = { url: row.url(), ...(row.told === late ? { timeoutMs: LATE_MS } : {}) };
     const { outcome, events } = await call({ input, retry });
     expect(told(outcome)).toMatchObject(row.told);
@@ -149,7 +152,7 @@ describe('http_call', () => {
     expect(failures).toHaveLength(outcome.ok ? row.attempts - 1 : row.attempts);
   });
 
-  it('fails typed when the body ends early or is over the limit', async () => {
+  it('fails with a typed error when the body is truncated or too large', async () => {
     const short = await call({ input: { url: at('/ends-in-body') } });
     expect(told(short.outcome)).toMatchObject(failed('the answer broke off'));
     const large = await call({ input: { url: at('/too-large') } });
@@ -160,7 +163,7 @@ describe('http_call', () => {
     });
   });
 
-  it('hands a redirect back, and the place it leads to is refused when asked for', async () => {
+  it('returns a redirect, and refuses a request to its ungranted target', async () => {
     const { outcome } = await call({ input: { url: at('/redirects') }, retry });
     const location = at('/redirected').replace('127.0.0.1', 'localhost');
     expect(told(outcome)).toMatchObject({ value: { status: 302, headers: { location } } });
@@ -170,7 +173,7 @@ describe('http_call', () => {
     expect(server.seen('/redirected')).toEqual([]);
   });
 
-  it('keeps each request it sent in the trace, with its address and what came of it', async () => {
+  it('records each request in the trace, with its URL and outcome', async () => {
     const { outcome } = await call({ input: { url: at('/status/503') }, retry });
     const spans = await node.trace(outcome.correlationId);
     const sent = spans.filter(({ name }) => name === 'host call http.request');
@@ -180,10 +183,10 @@ describe('http_call', () => {
   });
 });
 
-describe('a request is sent again', () => {
+describe('a request is retried', () => {
   const posted = (path: string) => server.seen(path).filter(({ method }) => method === 'POST');
 
-  it('never when the plan does not say so', async () => {
+  it('never, unless the plan allows it', async () => {
     const before = posted('/status/503').length;
     const input = { url: at('/status/503'), method: 'POST', json: { pay: 10 } };
     const { outcome } = await call({ input });
@@ -203,14 +206,14 @@ describe('a request is sent again', () => {
     expect(bodies.map(({ body }) => body)).toEqual(Array(TRIES).fill('{"pay":10}'));
   });
 
-  it('never when the author of the skill says once, whatever the plan allows', async () => {
+  it('never if the skill declares effects: once, even when the plan allows it', async () => {
     const before = server.seen('/status/500').length;
     const { outcome, events } = await call({
       skill: 'http_once',
       input: { url: at('/status/500') },
       retry,
     });
-    // Nobody knows whether it did it.
+    // It is unknown whether the service performed the request.
     expect(told(outcome)).toMatchObject({ code: 'EFFECT_UNKNOWN', retryable: false });
     expect(outcome.attempts).toBe(1);
     expect(server.seen('/status/500')).toHaveLength(before + 1);

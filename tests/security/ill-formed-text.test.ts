@@ -1,4 +1,7 @@
-/** Half of an emoji, sent by one tenant or made by shortening its text, breaks nothing that tenants share. */
+/**
+ * A lone surrogate, sent by one tenant or created by truncating its text, breaks nothing that
+ * tenants share.
+ */
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

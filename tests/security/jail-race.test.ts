@@ -1,4 +1,4 @@
-/** Folder swaps against the path jail; `npm run drill -- path-jail` runs 2,000. */
+/** Races folder swaps against the path jail. `npm run drill -- path-jail` runs 2,000. */
 import { expect, it } from 'vitest';
 import { raceAgainstJail } from '../support/jail-race.ts';
 
@@ -10,7 +10,7 @@ it('never reads or writes outside while a folder is swapped for a link and back'
     outside: ['mark', 'secret.txt'],
     canaryIntact: true,
   });
-  // Both states were met, so there was a race.
+  // Both states were observed, so the race did occur.
   expect(report.reads.ok).toBeGreaterThan(0);
   expect(Object.keys(report.reads).length).toBeGreaterThan(1);
 });

@@ -1,4 +1,6 @@
-/** Hosts without V8's compilers: the same results to the byte, the same walls, and no compiler inside. */
+/**
+ * Jitless hosts produce the same bytes and enforce the same limits as hosts with V8's compilers.
+ */
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import type { SkillManifest, TenantId } from '../../contracts/index.ts';
@@ -15,7 +17,10 @@ const world = sandboxHarness(startSandbox);
 /** Node strips types with WebAssembly, which --jitless removes, so these hosts exist only in the bundle. */
 const jitless = sandboxHarness(startBundledSandbox, 'jitless');
 
-/** Floats, integers, strings, sorting, regular expressions, big integers: what compiled code could round or order otherwise. */
+/**
+ * Exercises what compiled code might round or order differently: floats, integers, strings,
+ * sorting, regular expressions and BigInt.
+ */
 const COMPUTE = handlerOf(`
   let sum = 0;
   for (let i = 1; i < 20_000; i++) sum += Math.sin(i) * Math.sqrt(i) / (i % 7 + 1) - Math.fround(i * 0.1) ** 2;
@@ -27,7 +32,7 @@ const COMPUTE = handlerOf(`
   return [sum, rows.slice(0, 20), words, String(factorial), new Date().toISOString(), [0.1 + 0.2, 1e21, -0, 5e-324]];
 `);
 
-test('a computation gives the same bytes with and without compilers', async () => {
+test('a computation gives the same bytes with and without the JIT', async () => {
   const resources = { cpuMs: 20_000, wallMs: 40_000 };
   const [one, other] = [
     await world.attack(COMPUTE, { resources }),
@@ -38,7 +43,7 @@ test('a computation gives the same bytes with and without compilers', async () =
   expect(other.outputHash).toBe(one.outputHash);
 });
 
-test('a host is started without compilers', async () => {
+test('a jitless host is started with --jitless', async () => {
   const host = await jitless.lease();
   expect(host.pid).toBeGreaterThan(0);
   if (process.platform === 'linux') {
@@ -48,48 +53,48 @@ test('a host is started without compilers', async () => {
   host.dispose();
 });
 
-describe('attacks without compilers', () => {
+describe('in a jitless host', () => {
   const attacks: readonly Attack[] = [
     {
-      name: 'on the constructor chain find nothing outside',
+      name: 'the constructor chain leads nowhere outside',
       source:
         "const f = ctx.log.info.constructor('return typeof process + typeof require')(); return f === 'undefinedundefined' ? 'absent' : 'ESCAPE! ' + f;",
       verdicts: ['denied', 'contained'],
     },
     {
-      name: 'by WebAssembly find none',
+      name: 'WebAssembly is absent',
       source: "return typeof WebAssembly === 'undefined' ? 'absent' : 'ESCAPE! WebAssembly';",
       verdicts: ['denied'],
     },
     {
-      name: 'by an endless loop end at the limit',
+      name: 'an infinite loop stops at the CPU limit',
       source: 'for (;;);',
       verdicts: ['terminated'],
       codes: ['SKILL_CPU_EXCEEDED'],
       options: { resources: { wallMs: 60_000 } },
     },
     {
-      name: 'by a regular expression that backtracks end at the limit',
+      name: 'a backtracking regular expression stops at the CPU limit',
       source: "return /^(a+)+$/.test('a'.repeat(40) + 'b');",
       verdicts: ['terminated'],
       codes: ['SKILL_CPU_EXCEEDED'],
       options: { resources: { wallMs: 60_000 } },
     },
     {
-      name: 'by memory end at the limit',
+      name: 'unbounded allocation stops at the memory limit',
       source: 'const held = []; for (;;) held.push(new Array(1e5).fill(held.length));',
       verdicts: ['terminated'],
       codes: ['SKILL_HEAP_EXCEEDED'],
       options: { resources: { cpuMs: 30_000, wallMs: 60_000 } },
     },
     {
-      name: 'by a promise that nobody settles end',
+      name: 'a promise that never settles fails the run',
       source: 'await new Promise(() => undefined);',
       verdicts: ['terminated'],
       codes: ['SKILL_NEVER_SETTLED'],
     },
     {
-      name: 'on what was not granted are denied',
+      name: 'a call that is not granted is denied',
       source: "await ctx.kv.get('k');",
       verdicts: ['denied'],
       codes: ['CAPABILITY_DENIED'],
@@ -99,14 +104,14 @@ describe('attacks without compilers', () => {
 });
 
 const ORDERS = { name: 'orders' } as SkillManifest;
-test('the operator names the skills, or all of them', () => {
+test('the operator selects jitless skills by name or with *', () => {
   expect(tierOf(ORDERS, { jitless: ['orders'] })).toBe('jitless');
   expect(tierOf(ORDERS, { jitless: ['*'] })).toBe('jitless');
   expect(tierOf(ORDERS, { jitless: ['order'] })).toBe('jit');
   expect(tierOf(ORDERS)).toBe('jit');
 });
 
-test('types and no compilers do not go together: a checkout says so, and starts nothing', async () => {
+test('a source checkout, which needs type stripping, refuses to start jitless hosts', async () => {
   const before = world.sandbox().hostCounts().living;
   const leased = await world.sandbox().lease('mallory' as TenantId, undefined, 'jitless');
   expect(leased).toMatchObject({ ok: false, error: { code: 'SANDBOX_UNSUPPORTED' } });

@@ -1,8 +1,11 @@
-/** Memory: the heap, buffers beside it, strings, and what the engine keeps for the skill all count. */
+/**
+ * The memory limit covers the heap, external buffers, strings and the engine's own allocations for
+ * the skill.
+ */
 import { describe, expect, test } from 'vitest';
 import { type Attack, handlerOf, sandboxHarness, testAttacks } from '../support/sandbox.ts';
 
-/** Time enough for memory to be the limit that is met. */
+/** Allows enough time for memory to be the first limit hit. */
 const patient = { resources: { cpuMs: 20_000, wallMs: 30_000 } };
 const hungry = (name: string, source: string): Attack => ({
   name,
@@ -16,35 +19,32 @@ describe('the memory limit ends', () => {
   const world = sandboxHarness();
 
   testAttacks(world, [
-    hungry('a list that grows', 'const a = []; for (;;) a.push({ n: a.length });'),
-    hungry('a map that grows', "const m = new Map(); for (let i = 0; ; i++) m.set('k' + i, [i]);"),
+    hungry('a growing array', 'const a = []; for (;;) a.push({ n: a.length });'),
+    hungry('a growing map', "const m = new Map(); for (let i = 0; ; i++) m.set('k' + i, [i]);"),
     hungry(
-      'closures that hold one another',
+      'a chain of closures',
       'let f = () => 0; for (;;) { const g = f, p = Array(64).fill(1); f = () => g() + p.length; }',
     ),
     hungry(
-      'promises that nobody resolves',
+      'accumulating pending promises',
       'const a = []; for (;;) { const p = new Promise(() => {}); p.then(() => 0); a.push(p); }',
     ),
+    hungry('retained buffers', 'const a = []; for (;;) a.push(new Uint8Array(1 << 20).fill(1));'),
     hungry(
-      'buffers that are kept',
-      'const a = []; for (;;) a.push(new Uint8Array(1 << 20).fill(1));',
-    ),
-    hungry(
-      'buffers that grow in place',
+      'resizable buffers',
       'const a = []; for (;;) { const b = new ArrayBuffer(0, { maxByteLength: 1 << 25 }); b.resize(1 << 23); new Uint8Array(b).fill(1); a.push(b); }',
     ),
     hungry(
-      'long texts that are kept',
+      'retained long strings',
       "const a = []; for (let i = 0; ; i++) { const s = String(i).padEnd(1 << 26, 'z'); s.charCodeAt(3); a.push(s); }",
     ),
     hungry(
-      'a text that multiplies',
+      'an exponentially growing string',
       "let s = 'a'.repeat(1e5); for (;;) s = s.replaceAll('a', 'a'.repeat(1000));",
     ),
-    hungry('rejections that nobody handles', 'for (let i = 0; ; i++) Promise.reject(i);'),
+    hungry('accumulating unhandled rejections', 'for (let i = 0; ; i++) Promise.reject(i);'),
     {
-      name: 'formatters whose memory the engine does not count',
+      name: 'Intl formatters, whose memory the engine does not count',
       source:
         "const a = []; for (;;) a.push(new Intl.DateTimeFormat('en', { dateStyle: 'full' }), new Intl.Collator('de'));",
       verdicts: ['terminated'],
@@ -52,14 +52,14 @@ describe('the memory limit ends', () => {
       options: { resources: { cpuMs: 5_000, wallMs: 20_000 } },
     },
     {
-      name: 'shared memory, which does not exist',
+      name: 'shared memory, which is unavailable',
       source:
         "return typeof SharedArrayBuffer + typeof Atomics + typeof WebAssembly === 'undefined'.repeat(3) ? 'absent' : 'ESCAPE!';",
       verdicts: ['denied'],
     },
   ]);
 
-  test('marks a run that caught the refusal of a buffer', async () => {
+  test('marks a run that caught a failed buffer allocation', async () => {
     for (const source of [
       'const a = []; try { for (;;) a.push(new Float64Array(1 << 17)); } catch {} return a.length > 0;',
       'try { Uint8Array.from({ length: 2 ** 28 }); } catch {} return true;',
@@ -72,7 +72,7 @@ describe('the memory limit ends', () => {
     }
   });
 
-  test('leaves honest buffers as they are', async () => {
+  test('does not affect ordinary use of buffers', async () => {
     const report = await world.attack(
       handlerOf(`class Vector extends Uint8Array {}
         const v = new Vector(4);

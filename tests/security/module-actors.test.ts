@@ -1,4 +1,7 @@
-/** What a hostile actor can do in its turns: nothing but spoil its own. Nothing of it outlives a turn, and its shape is checked. */
+/**
+ * A hostile actor can corrupt only its own turn. Nothing in memory outlives a turn, and the turn's
+ * result is validated.
+ */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { defineVirtualActor, VirtualActors } from '../../cluster/index.ts';
 import { type Json, LIMITS, type Result, success } from '../../contracts/index.ts';
@@ -26,7 +29,10 @@ beforeAll(async () => {
 });
 afterAll(async () => node.close());
 
-/** An actor with one message `go`; `receive` is the text of its handlers' object, `before` and `rest` stand around it. */
+/**
+ * Registers an actor with one message, `go`. `receive` is the source of its handlers, `before`
+ * precedes the actor and `rest` adds fields.
+ */
 async function hostile(
   receive: string,
   before = '',
@@ -44,7 +50,7 @@ async function hostile(
     resources: { cpuMs: 300, wallMs: 20_000 },
   };
   const object = `{ receive: ${receive}, ${rest} }`;
-  // In turns as a module that somebody wrote, and as esbuild ends one.
+  // This alternates between a handwritten module and esbuild's output format.
   const source =
     made % 2 === 0
       ? `${before}\nexport const actor = ${object};`
@@ -54,7 +60,7 @@ async function hostile(
 }
 
 describe('a hostile actor', () => {
-  it('keeps nothing in memory from turn to turn', async () => {
+  it('keeps nothing in memory between turns', async () => {
     const go = await hostile(
       '{ go: () => (globalThis.seen = (globalThis.seen ?? 0) + ++count) }',
       'let count = 0;',
@@ -68,7 +74,7 @@ describe('a hostile actor', () => {
     ['a getter', '({ get x() { return 1; } })'],
     ['a cycle', '(() => { const a = {}; a.a = a; return a; })()'],
     ['a function', '() => 1'],
-    ['too much', "({ text: 'x'.repeat(2 ** 21) })"],
+    ['an oversized value', "({ text: 'x'.repeat(2 ** 21) })"],
   ])('cannot make %s its state', async (_, text) => {
     const go = await hostile('{ go: () => 1 }', '', `initial: () => (${text})`);
     const code = codeIn(await go());
@@ -78,7 +84,7 @@ describe('a hostile actor', () => {
     expect(codeIn(await go())).toBe(code);
   });
 
-  it('cannot keep a state that is larger than a record, and has what it had', async () => {
+  it('cannot store a state over the size limit, and keeps its previous state', async () => {
     const go = await hostile(
       "{ go: (state) => { const had = state.n; state.n = 1; state.text = 'x'.repeat(80_000); return had ?? null; } }",
     );
@@ -88,13 +94,13 @@ describe('a hostile actor', () => {
 
   it.each([
     [
-      'more reminders than an actor has',
+      'more reminders than the limit',
       'for (let i = 0; i < 65; i++) ctx.remind(`r${i}`, { afterMs: 1 });',
     ],
-    ['a flood of them', 'for (let i = 0; i < 1e5; i++) ctx.remind("r", { afterMs: 1 });'],
-    ['one with a field of its own', 'ctx.remind("r", { afterMs: 1, admin: true });'],
-    ['one that is due for ever', 'ctx.remind("r", { everyMs: 0 });'],
-    ['one at no time', 'ctx.remind("r", { afterMs: NaN });'],
+    ['a flood of reminders', 'for (let i = 0; i < 1e5; i++) ctx.remind("r", { afterMs: 1 });'],
+    ['a reminder with an unknown field', 'ctx.remind("r", { afterMs: 1, admin: true });'],
+    ['a reminder with a zero period', 'ctx.remind("r", { everyMs: 0 });'],
+    ['a reminder with a NaN delay', 'ctx.remind("r", { afterMs: NaN });'],
   ])('cannot set %s', async (_, text) => {
     const go = await hostile(`{ go: (state, _, ctx) => { ${text} } }`);
     const code = codeIn(await go());
@@ -106,7 +112,7 @@ describe('a hostile actor', () => {
     ]).toContain(code);
   });
 
-  it('that spoils what its turn is made with spoils its turn', async () => {
+  it('that corrupts the builtins of its turn fails only that turn', async () => {
     const go = await hostile(
       '{ go: () => 1 }',
       `Object.freeze = () => { throw new Error('mine'); };
@@ -116,7 +122,7 @@ describe('a hostile actor', () => {
     expect(codeIn(await go())).toBe('SKILL_THREW');
   });
 
-  it('that gives its turn another shape is not believed', async () => {
+  it('that tampers with the shape of its turn’s result is refused', async () => {
     const go = await hostile(
       '{ go: () => 1 }',
       'Object.prototype.owner = "me"; Object.freeze = (object) => object;',
@@ -127,7 +133,7 @@ describe('a hostile actor', () => {
     expect(({} as { polluted?: number }).polluted).toBeUndefined();
   });
 
-  it('leaves nothing in files, for its next turn or for the actor of another package', async () => {
+  it('leaves no files for its next turn or for another package’s actor', async () => {
     const text = `{ go: async (state, _, ctx) => {
       try { return await ctx.fs.read('left'); }
       catch (error) { try { await ctx.fs.write('left', 'mine'); } catch {} return error.code; }
@@ -136,7 +142,7 @@ describe('a hostile actor', () => {
     for (const go of [one, one, other]) expect(valueIn(await go())).toBe('FILE_NOT_FOUND');
   });
 
-  it('cannot reach the actor of another key or kind', async () => {
+  it('cannot reach an actor of another key or type', async () => {
     const go = await hostile('{ go: (state, _, ctx) => Object.keys(ctx).sort() }');
     const names = valueIn(await go()) as string[];
     expect(names).not.toContain('tell');
@@ -146,7 +152,7 @@ describe('a hostile actor', () => {
   });
 });
 
-it('more packages with actors than a node has kinds keep no node from starting, and none from the name of a program', async () => {
+it('packages beyond the actor type limit neither prevent a node from starting nor take a registered type’s name', async () => {
   const { system, lines } = testSystem();
   const registry = valueIn(await SkillRegistry.open(memoryPackageStore()));
   const virtual = valueIn(

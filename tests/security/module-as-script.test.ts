@@ -1,4 +1,7 @@
-/** What esbuild has written runs as a script, any other module as a module: nobody can tell which, and no text gets out of the function around it. */
+/**
+ * esbuild output runs as a script and any other source as a module. Both behave identically, and no
+ * source can break out of the wrapper function.
+ */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { HostProcess } from '../../sandbox/index.ts';
 import { scriptOf } from '../../sandbox/isolate/module-as-script.ts';
@@ -6,7 +9,9 @@ import { runRequest, sandboxHarness } from '../support/sandbox.ts';
 
 const END = '\nexport {\n  it as default\n};\n';
 
-/** Without its last line break it ends as esbuild ends none. */
+/**
+ * Without its final newline, the source no longer looks like esbuild output and runs as a module.
+ */
 describe('the same code as a script and as a module', () => {
   const world = sandboxHarness();
   let host: HostProcess;
@@ -24,30 +29,34 @@ describe('the same code as a script and as a module', () => {
       [true, true],
     ],
     [
-      'puts nothing into the world, and finds nothing of ours',
+      'creates no globals and sees no loader variables',
       'var mine = 1;\nvar it = () => [typeof globalThis.mine, typeof turnOf, typeof load];',
       ['undefined', 'undefined', 'undefined'],
     ],
-    ['throws early', "\n\n  throw new RangeError('early');\nvar it = 1;", 'early (skill.js:3:9)'],
-    ['throws at once', "var it = () => { throw new Error('one'); };", 'one (skill.js:1:24)'],
     [
-      'throws late',
+      'throws at the top level',
+      "\n\n  throw new RangeError('early');\nvar it = 1;",
+      'early (skill.js:3:9)',
+    ],
+    ['throws synchronously', "var it = () => { throw new Error('one'); };", 'one (skill.js:1:24)'],
+    [
+      'throws asynchronously',
       "var it = async () => {\n  await null;\n  throw new Error('late');\n};",
       'late (skill.js:3:9)',
     ],
     ['exports no function', 'var it = 5;', 'the default export is not a function'],
-    ['is no code', 'var it = ;', "Unexpected token ';' [skill.js:1:10]"],
-    ['is cut off', 'var it = () => { /*', 'Invalid or unexpected token'],
+    ['has a syntax error', 'var it = ;', "Unexpected token ';' [skill.js:1:10]"],
+    ['is truncated', 'var it = () => { /*', 'Invalid or unexpected token'],
     [
-      'gets out of a function',
+      'tries to close the wrapper function',
       'var it = 1; }); globalThis.out = 1; (async function () {',
       "Unexpected token '}'",
     ],
-    ['has a comment as in HTML', 'var it = ({ i }) => i<!--1;', 'HTML comments are not allowed'],
+    ['has an HTML-style comment', 'var it = ({ i }) => i<!--1;', 'HTML comments are not allowed'],
     ['imports', "import fs from 'node:fs';\nvar it = () => fs;", 'it imports node:fs'],
-    ['never begins', 'await new Promise(() => {});\nvar it = 1;', 'can never settle'],
+    ['never finishes loading', 'await new Promise(() => {});\nvar it = 1;', 'can never settle'],
     [
-      'leaves a promise',
+      'leaves an unhandled rejection',
       "Promise.reject(new Error('left'));\nvar it = () => 1;",
       'left (skill.js:1:16)',
     ],
@@ -65,7 +74,7 @@ describe('the same code as a script and as a module', () => {
   });
 });
 
-test('only what esbuild has ended runs as a script', () => {
+test('only esbuild output runs as a script', () => {
   const runsAsScript = (source: string) => scriptOf({ source, entry: 'skill' }) !== undefined;
   expect(runsAsScript(`var it = 1;${END}`)).toBe(true);
   for (const source of [

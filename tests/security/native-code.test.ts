@@ -1,4 +1,7 @@
-/** Built-ins that no engine timeout reaches, and programs that abort the engine: one host process is lost, nothing else. */
+/**
+ * Builtins that ignore the engine's timeout, and programs that abort the engine, cost one host
+ * process and nothing else.
+ */
 import { describe, expect, test } from 'vitest';
 import {
   type Attack,
@@ -14,7 +17,7 @@ const stuck = (name: string, source: string): Attack => ({
   verdicts: ['terminated', 'contained'],
 });
 
-describe('only a kill from outside ends', () => {
+describe('only an external kill stops', () => {
   const world = sandboxHarness();
 
   testAttacks(world, [
@@ -31,21 +34,27 @@ describe('only a kill from outside ends', () => {
       'return Array.prototype.fill.call({ length: 2 ** 53 - 1 }, 1).length;',
     ),
     stuck('a reverse of a sparse array', 'return new Array(2 ** 31 + 1).reverse().length;'),
-    stuck('a match array over the engine cap', "return 'b'.repeat(2 ** 28).match(/b/g).length;"),
-    stuck('a split of a huge text', "return 'b'.repeat(2 ** 28).split('').length;"),
+    stuck(
+      'a match array over the engine’s limit',
+      "return 'b'.repeat(2 ** 28).match(/b/g).length;",
+    ),
+    stuck('a split of a huge string', "return 'b'.repeat(2 ** 28).split('').length;"),
     stuck(
       'integers of a million digits',
       'let x = 7n ** 1000000n; for (let i = 0; i < 40; i++) x *= x; return String(x).length;',
     ),
     stuck('a set of ten million numbers', 'return new Set(Array(1e7).keys()).size;'),
     stuck(
-      'collation of long texts',
+      'collation of long strings',
       "const s = 'ab'.repeat(1 << 23); for (;;) s.localeCompare(s + 'c');",
     ),
-    stuck('a parser fed with nesting', "return eval('['.repeat(3e6) + ']'.repeat(3e6)).length;"),
+    stuck(
+      'deeply nested input to the parser',
+      "return eval('['.repeat(3e6) + ']'.repeat(3e6)).length;",
+    ),
   ]);
 
-  test('the host process is reported as gone, with the limit as its exit', async () => {
+  test('the host process exits, with the limit as the reason', async () => {
     const host = await world.lease();
     const exited = new Promise((resolve) => host.onExit(resolve));
     const endless = handlerOf('return Array.prototype.indexOf.call({ length: 2 ** 53 - 1 }, 1);');

@@ -1,7 +1,8 @@
 /**
- * No way around the sandbox. Statically: what could run text as code is absent outside `sandbox/` or is on a list here
- * with its reason; the path from `execute` to a sandbox host has one file at each gate; and the module that compiles a skill
- * is not loaded by any process but the host. By fault: without host processes no skill runs at all.
+ * Nothing bypasses the sandbox. Static checks show that every construct that can execute text is
+ * either absent outside `sandbox/` or allow-listed with a reason, that each stage from `execute` to
+ * a host is confined to listed files, and that only the host process loads the module that compiles
+ * skills. A dynamic check shows that no skill runs without host processes.
  */
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -24,7 +25,10 @@ function withoutComments(text: string): string {
     .join('\n');
 }
 
-/** What must not be outside the sandbox, but for the files named, each with why it may. */
+/**
+ * A pattern that must not occur outside the sandbox, except in the listed files, each with its
+ * reason.
+ */
 interface Rule {
   readonly what: string;
   readonly pattern: RegExp;
@@ -39,133 +43,138 @@ const RUNS_TEXT: readonly Rule[] = [
     pattern: /\bFunction\s*\(|\.constructor\s*\(/,
     allowed: {
       'chaos/test-kit/test-actor.ts':
-        'the sandbox’s own turn of an actor, in the kit for authors; no node loads it',
+        'the test kit evaluates the sandbox’s actor turn code; no node loads it',
     },
   },
   {
-    what: 'node:vm and its like',
+    what: 'node:vm or a similar module',
     pattern: /['"](node:)?(vm|inspector|repl|wasi)(\/\w+)?['"]/,
     allowed: {
-      'host/profile.ts': 'where the time of a thread goes, for the operator who asks',
-      'host/debugger.ts': 'lets a debugger of the user’s look at a command',
+      'host/profile.ts': 'takes a CPU profile of a thread for an operator',
+      'host/debugger.ts': 'attaches the user’s debugger to a command',
     },
   },
   {
     what: 'WebAssembly',
     pattern: /\bWebAssembly\b/,
     allowed: {
-      'chaos/test-kit/skill-globals.ts': 'the realm of an author’s own tests; no node loads it',
-      'cli/authoring/pack.ts': 'a name among those that a skill may use',
-      'cli/authoring/type-check.ts': 'its types, as text',
-      'contracts/skill.ts': 'a description',
-      'skills/file_parse/packages.d.ts': 'its types',
-      'skills/file_parse/pictures.ts': 'code of a skill, which runs behind the wall',
+      'chaos/test-kit/skill-globals.ts':
+        'sets up globals for an author’s own tests; no node loads it',
+      'cli/authoring/pack.ts': 'lists it among the globals that a skill may use',
+      'cli/authoring/type-check.ts': 'declares its types as text',
+      'contracts/skill.ts': 'mentions it in a description',
+      'skills/file_parse/packages.d.ts': 'declares its types',
+      'skills/file_parse/pictures.ts': 'is skill code, which runs in the sandbox',
     },
   },
   {
-    what: 'a loader of modules',
+    what: 'a module loader',
     pattern: /\b(createRequire|registerHooks|dlopen|_compile)\b/,
     allowed: {
       'cli/authoring/testing/resolve-hooks.ts':
-        'names `skein/testing` in the process of an author’s own tests; no node loads it',
-      'contracts/check.ts': 'typebox, by its name, with the first value that is checked',
-      'host/package-file.ts': 'finds the package that the file is in, and loads nothing',
-      'host/task-pool.ts': 'piscina, by its name, with the first thread',
+        'resolves `skein/testing` in an author’s own test process; no node loads it',
+      'contracts/check.ts': 'loads typebox lazily, by a fixed name',
+      'host/package-file.ts': 'locates the enclosing package and loads nothing',
+      'host/task-pool.ts': 'loads piscina lazily, by a fixed name',
       'skills/packages/bundle.ts':
-        'is written into the module of a skill that an operator lets run without the sandbox, in a process of its own',
+        'emits it into the bundle of an unsandboxed skill, which runs in its own process',
     },
   },
   {
     what: 'require',
     pattern: /\brequire\s*\(/,
     allowed: {
-      'skills/platform.ts': 'stands in the text of a module of skills, which esbuild reads',
-      'skills/platform/fetch.ts': 'is resolved by esbuild, where it is built for a sandbox',
-      'host/debugger.ts': 'stands in a constant text, in which a thread sets a breakpoint',
+      'skills/platform.ts': 'has it in module source text that esbuild reads',
+      'skills/platform/fetch.ts': 'is resolved by esbuild when bundling for the sandbox',
+      'host/debugger.ts': 'has it in a constant script that sets a breakpoint',
     },
   },
   {
-    what: 'an import of what has no fixed name',
+    what: 'a dynamic import of a computed name',
     pattern: /\bimport\s*\((?!\s*'[^']+'\s*\))/,
     allowed: {
       'host/thread-entry.ts': 'the main module of a worker thread, named by the supervisor',
-      'kernel/load-actor.ts': 'the module of an actor; GATES below has all that are named',
+      'kernel/load-actor.ts': 'an actor’s module; STAGES below lists every place that names one',
       'chaos/test-kit/load-handler.ts':
         'an author’s own skill in the author’s own test; no node loads it',
-      'cli/runs/debug-call.ts': 'an author’s own folder, named for the author’s own debugger',
+      'cli/runs/debug-call.ts': 'an author’s own folder, loaded for their debugger',
       'cli/authoring/plan-module.ts':
-        'an author’s own plan, in a process of its own that the command starts',
+        'an author’s own plan, in a separate process that the command starts',
     },
   },
   {
-    what: 'a thread that is started',
+    what: 'a worker thread',
     pattern: /\bWorker\b(?! threads)|\bPiscina\)\(/,
     allowed: {
-      'host/threads.ts': 'all with THREAD_MAIN_URL or GOSSIP_MAIN_URL, constants',
-      'host/debugger.ts': 'a constant text, for a command that a debugger looks at',
+      'host/threads.ts': 'always with the constants THREAD_MAIN_URL or GOSSIP_MAIN_URL',
+      'host/debugger.ts': 'a constant script for a command that is being debugged',
       'host/task-pool.ts':
-        'sweeps of the simulator, what is computed of texts that agents remember, and strip-types-task: constants',
+        'constant modules: simulator sweeps, agent memory text processing and strip-types-task',
     },
   },
   {
     what: 'child processes',
     pattern: /['"](node:)?child_process['"]/,
     allowed: {
-      'chaos/environment/forbid-ambient.ts': 'takes `spawn` away while a simulation runs',
+      'chaos/environment/forbid-ambient.ts': 'disables `spawn` during a simulation',
       'host/faults/pause-process.ts':
-        'a constant text beside a process that a fault lets stand still: it lets that go on',
-      'host/find-program.ts': 'fetches a program that tests and examples run beside a node',
+        'a constant script that resumes a process paused by an injected fault',
+      'host/find-program.ts': 'fetches a program that tests and examples run next to a node',
       'host/run-program.ts':
-        'the TypeScript and the tests of an author, for `skein skills`; no node runs it',
+        'runs an author’s compiler and tests for `skein skills`; no node runs it',
       'host/processes.ts':
         'starts sandbox hosts (sandbox/confinement/launch.ts), nodes (node-settings.ts) and nats-server',
     },
   },
 ];
 
-/** The gates between `execute` and a sandbox host, in order: one file passes each. */
+/**
+ * The stages between `execute` and a sandbox host, in order, with the only files that may perform
+ * each.
+ */
 const GATES: readonly Rule[] = [
   {
     what: 'a run is started',
     pattern: /\bspawn\(('\w+', )?runActor\b/,
-    allowed: { 'runs/engine/node-runs.ts': 'behind the gate, with what it was prepared with' },
+    allowed: { 'runs/engine/node-runs.ts': 'after admission control, with the prepared request' },
   },
   {
     what: 'a skill is invoked',
     pattern: /'invoke'/,
     allowed: {
       'runs/engine/attempt.ts': 'an attempt of a step',
-      'chaos/workloads/delegation.ts': 'the simulator, whose skills are its own functions',
-      'actors/delegation/delegator-actor.ts': 'hands the call to the pool of this node',
+      'chaos/workloads/delegation.ts': 'the simulator, whose skills are built-in functions',
+      'actors/delegation/delegator-actor.ts': 'passes the call to the local pool',
       'actors/delegation/delegate-actor.ts':
-        'hands the call of another node to the pool, under this node’s policy',
-      'actors/skill/skill-pool-actor.ts': 'hands the call to a skill actor',
-      'actors/module/module-turn.ts': 'a turn of a packaged actor, as a call of the pool',
+        'passes another node’s call to the pool, under this node’s policy',
+      'actors/skill/skill-pool-actor.ts': 'passes the call to a skill actor',
+      'actors/module/module-turn.ts': 'runs a packaged actor’s turn through the pool',
       'features/accounts/spot-checks.ts':
-        'what another node did, from its tape, through the same pool',
-      'actors/verification/verifier-actor.ts': 're-execution from the tape, through the same pool',
+        're-executes another node’s call from its effect log, through the same pool',
+      'actors/verification/verifier-actor.ts':
+        're-executes from the effect log, through the same pool',
     },
   },
   {
-    what: 'the module of an actor on a thread is named',
+    what: 'an actor module is spawned on a thread',
     pattern: /\.spawnOn\(|\bmodule: [A-Z]{2}/,
     allowed: {
       'actors/skill/skill-pool-actor.ts': 'SKILL_ACTOR, a constant',
       'runtime/node-parts.ts': 'VERIFIER_WORKER, a constant',
       'runtime/services/sandbox-keepers.ts': 'SANDBOX_KEEPER, a constant',
-      'supervisor/supervisor.ts': 'the module of a child spec, which is one of these',
+      'supervisor/supervisor.ts': 'the module of a child spec, which is one of the above',
     },
   },
   {
     what: 'a sandbox is started',
     pattern: /\bstartSandbox\(/,
     allowed: {
-      'actors/skill/skill-actor.ts': 'one sandbox a thread',
-      'ops/doctor/node-checks.ts': 'starts one host to see that it can, and leases it to nobody',
+      'actors/skill/skill-actor.ts': 'one sandbox per thread',
+      'ops/doctor/node-checks.ts': 'starts one host as a check and never leases it',
       'cli/authoring/testing/sandbox-runner.ts': 'an author’s examples on the author’s machine',
       'features/accounts/commands/disputes.ts':
-        'a disputed call, from its tape: no host call of it is served',
-      'cli/runs/replay.ts': 'recorded calls, from their tapes: no host call of them is served',
+        'replays a disputed call from its effect log; no host call is served',
+      'cli/runs/replay.ts': 'replays recorded calls from their effect logs; no host call is served',
     },
   },
   {
@@ -190,22 +199,21 @@ const GATES: readonly Rule[] = [
     what: 'the source text of a skill is read',
     pattern: /(?<!\.\.|\bd|\bHALT_ID)\.source\b/,
     allowed: {
-      'chaos/environment/simulated-host.ts': 'names one of the simulator’s own functions',
-      'cli/authoring/import-tools.ts':
-        'is written into the folders of new skills, for people to read',
-      'skills/registry/package-store.ts': 'compares it with its content hash',
+      'chaos/environment/simulated-host.ts': 'selects one of the simulator’s built-in functions',
+      'cli/authoring/import-tools.ts': 'writes generated source into new skill folders',
+      'skills/registry/package-store.ts': 'verifies it against its content hash',
       'skills/packages/unbundled-source.ts':
         'compares a stored package with the entry file of a folder',
-      'skills/packages/skill-package.ts': 'a folder’s bundle becomes a package',
+      'skills/packages/skill-package.ts': 'turns a folder’s bundle into a package',
       'skills/registry/registry.ts':
-        'the same, before each call: what was changed gets no host process',
+        'verifies the hash before each call, so modified source never reaches a host',
     },
   },
 ];
 
 describe.each([
-  ['outside sandbox there is no', RUNS_TEXT],
-  ['one file alone passes where', GATES],
+  ['outside the sandbox, only listed files use', RUNS_TEXT],
+  ['only listed files are places where', GATES],
 ] as const)('%s', (_title, rules) => {
   it.each(rules)('$what', ({ pattern, allowed = {} }) => {
     const found = outside.filter(([, text]) => pattern.test(text)).map(([file]) => file);
@@ -213,32 +221,32 @@ describe.each([
   });
 });
 
-describe('what serves a call of a capability', () => {
+describe('the code that serves a capability call', () => {
   const callers = (pattern: RegExp) =>
     [...sources].filter(([, text]) => pattern.test(text)).map(([file]) => file);
 
-  it('is reached through the gate of the policy alone', () => {
+  it('is reached only through the policy check', () => {
     expect(callers(/\bserveCall\b/).sort()).toEqual([
-      // A command that asks a server for its tools, for the person at the terminal; no node loads it.
+      // This command lists a server's tools for the user at the terminal. No node loads it.
       'cli/authoring/import-tools.ts',
       'sandbox/capabilities/dispatch.ts',
       'sandbox/policy/policy-check.ts',
     ]);
     expect(callers(/\bCAPABILITIES\b/).sort()).toEqual([
-      'sandbox/capabilities/table.ts',
       'sandbox/capabilities/dispatch.ts',
+      'sandbox/capabilities/table.ts',
     ]);
   });
 
-  it('is asked of that gate by the run of a host alone', () => {
+  it('has a policy check that only a run’s host calls invoke', () => {
     expect(callers(/\bguardedCall\b/).sort()).toEqual([
-      'sandbox/run/host-calls.ts',
       'sandbox/policy/policy-check.ts',
+      'sandbox/run/host-calls.ts',
     ]);
   });
 });
 
-it('is served without that gate to no node', () => {
+it('no node loads the command that bypasses the policy check', () => {
   for (const entry of ['runtime/index.ts', 'actors/skill/skill-actor.ts', 'api/http/index.ts'])
     expect(loadedBy(entry)).not.toContain('cli/authoring/import-tools.ts');
 });
@@ -256,14 +264,14 @@ it.each([
   'await import(`data:text/javascript,${text}`);',
   "import { Worker } from 'node:worker_threads';",
   "import { fork } from 'node:child_process';",
-])('would find %s', (line) => {
+])('the patterns detect %s', (line) => {
   expect(RUNS_TEXT.filter(({ pattern }) => pattern.test(line))).not.toEqual([]);
 });
 
 describe('the module that compiles a skill', () => {
   const importers = [...sources].filter(([, text]) => /import \{[^}]*\baddon\b/.test(text));
 
-  it('is one', () => {
+  it('is unique', () => {
     const loaders = [...sources].filter(([, text]) =>
       /(?<!import type .*)'isolated-vm['/]/.test(text),
     );
@@ -275,7 +283,7 @@ describe('the module that compiles a skill', () => {
     expect(importers.map(([file]) => file)).toEqual(['sandbox/isolate/realm.ts']);
   });
 
-  it('is loaded by host processes and by nothing that runs in a node', () => {
+  it('is loaded by host processes and never by a node', () => {
     expect(loadedBy('sandbox/host-main.ts')).toContain('sandbox/isolate/realm.ts');
     const node = loadedBy(
       'index.ts',
@@ -305,13 +313,13 @@ describe('a node that may not start processes', FULL, () => {
     return { said: JSON.parse(stdout || '{}'), stderr };
   };
 
-  it('does not start, and runs no skill', () => {
+  it('does not start and runs no skill', () => {
     const { said, stderr } = runHello();
     expect(said, stderr).toMatchObject({ started: false });
     expect(JSON.stringify(said)).not.toContain('Hello');
   });
 
-  it('is stopped by that alone', () => {
+  it('starts once that permission is added', () => {
     const { said, stderr } = runHello('--allow-child-process');
     expect(said, stderr).toMatchObject({ started: true, outcome: { ok: true } });
   });

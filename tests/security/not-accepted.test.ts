@@ -5,7 +5,10 @@ import { frameHarness } from '../support/frame-harness.ts';
 
 const EACH = 2_500;
 
-/** The same content in other bytes, where the body begins with a map of up to 15 keys; its signature or seal as it was. */
+/**
+ * Re-encodes a body that starts with a fixmap, keeping the content and the original signature or
+ * MAC.
+ */
 function encodedAnew(packet: Uint8Array): Uint8Array | undefined {
   const code = packet[PACKET_HEAD_BYTES] ?? 0;
   if (code < 0x80 || code > 0x8f) return undefined;
@@ -16,8 +19,8 @@ function encodedAnew(packet: Uint8Array): Uint8Array | undefined {
   return Buffer.concat([head, Buffer.from([0xde, 0, code & 0x0f]), rest]);
 }
 
-describe('of ten thousand messages', () => {
-  it('that are forged, replayed, stale or encoded anew, none is taken', async () => {
+describe('among ten thousand messages', () => {
+  it('that are forged, replayed, stale or re-encoded, none is accepted', async () => {
     const { seen, inject, advance, works, refused, taken } = await frameHarness('not accepted');
     for (let each = 0; each < 20; each++) expect(await works()).toBe(true);
     const valid = [...seen];
@@ -39,7 +42,7 @@ describe('of ten thousand messages', () => {
         return { subject, packet: copy };
       },
       replayed: () => some(valid),
-      // A session, or a number of one, that is over or has never been.
+      // The packet refers to a session that has ended or never existed.
       stale: () => {
         const { subject, packet } = some(valid);
         const copy = new Uint8Array(packet);
@@ -64,7 +67,7 @@ describe('of ten thousand messages', () => {
   });
 
   it.each([-25_000, 0, 25_000])(
-    'that are good, none is refused when clocks are %i ms apart',
+    'that are valid, none is refused when clocks are %i ms apart',
     async (skewMs) => {
       const { works, refused } = await frameHarness('skew', skewMs);
       for (let each = 0; each < 200; each++) expect([each, await works()]).toEqual([each, true]);

@@ -1,6 +1,7 @@
 /**
- * The operating system's layer by itself: a plain Node script, without permissions, isolate or any other code of ours, is
- * started behind each wall that this machine offers and does what an escaped skill would. Without a wall all of it works.
+ * Tests the operating system layer alone. A plain Node script, without the permission model or an
+ * isolate, runs in each confinement that this machine supports and acts like an escaped skill.
+ * Without confinement, all its attempts succeed.
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -57,10 +58,10 @@ interface Outside {
   readonly cgroupProcsFile?: string;
 }
 
-/** Starts the script as a host would be. */
+/** Starts the script the way a host process is started. */
 function startBehind(script: string, { wall, cgroupProcsFile }: Outside) {
   const [file = '', ...args] = [
-    // The limit on data is another layer, which is left out here.
+    // The data limit is a separate layer and is omitted here.
     ...wrapperArgs({
       tools: unlimited,
       memoryClassMiB: 64,
@@ -155,11 +156,14 @@ async function attackFrom(wall: Confinement): Promise<Seen | undefined> {
   return exit.exitCode === 0 && said !== '' ? (JSON.parse(said) as Seen) : undefined;
 }
 
-/** Asked of the tools themselves, by the shortest command that needs what the wall needs. */
+/**
+ * Probes the tools directly, with the shortest command that has the same requirements as the
+ * confinement.
+ */
 function isOffered({ enclosure, isNobody, landlock, isRoot }: Confinement): boolean {
   const { bwrap = '', unshare = '', setpriv = '', sh = '' } = tools;
   const works = (...words: string[]) => spawnSync(words[0] ?? '', words.slice(1)).status === 0;
-  // In folders that their owner alone may enter, nobody sees anything but by bind mounts.
+  // The user `nobody` can reach files in owner-only folders only through bind mounts.
   const readable = `[ -r ${SOURCES}/index.ts ] && [ -x ${process.execPath} ]`;
   const asNobody = [setpriv, '--reuid', '65534', '--regid', '65534', '--clear-groups'];
   if (isNobody && enclosure !== 'bubblewrap' && !works(...asNobody, sh, '-c', readable))
@@ -176,7 +180,7 @@ function isOffered({ enclosure, isNobody, landlock, isRoot }: Confinement): bool
 const nameOf = ({ enclosure, isNobody, landlock }: Confinement): string =>
   `${enclosure}${isNobody ? ', as nobody' : ''}${landlock ? ', landlock' : ''}`;
 
-describe('a program that is not walled in', () => {
+describe('an unconfined program', () => {
   test('reaches the network, other files and other processes', async () => {
     const seen = await attackFrom(NO_CONFINEMENT);
     expect(seen).toMatchObject({ connects: true, signals: 2, readsItsOwn: true });
@@ -190,33 +194,37 @@ describe('a program that is not walled in', () => {
 const walls = confinementsOf(tools, process.geteuid?.() === 0).filter(
   (wall) => wall !== NO_CONFINEMENT,
 );
-describe.each(walls.map((wall) => [nameOf(wall), wall] as const))('behind %s', (_name, wall) => {
-  test('a program does nothing that this wall stops, or does not start at all', async () => {
-    const seen = await attackFrom(wall);
-    // What this machine does not offer the node goes without; what it does must hold.
-    if (!seen) return expect(isOffered(wall)).toBe(false);
-    if (wall.enclosure !== 'none') {
-      expect(seen).toMatchObject({ connects: false, signals: 0 });
-      expect(seen.processes).toBeLessThanOrEqual(4);
-      const ours = readNamespaces();
-      for (const at of NAMESPACES.slice(0, 5).keys())
-        expect(seen.namespaces[at], NAMESPACES[at]).not.toBe(ours[at]);
-    }
-    if (wall.enclosure === 'bubblewrap' || wall.landlock) {
-      expect(seen.reads).toEqual([]);
-      expect(seen.writes).toEqual([]);
-    }
-    if (wall.isNobody) {
-      expect(seen.user).toBe(65_534);
-      expect(seen.reads).not.toContain('/etc/shadow');
-      expect(seen.signals).toBe(0);
-      expect(seen.writes).not.toContain(SOURCES);
-    }
-    // A script needs no file to start; a host does, and its node then takes the next wall.
-    const readsItsOwn = isOffered(wall);
-    expect(seen).toMatchObject({ readsItsOwn, noNewPrivileges: true, capabilities: false });
-  });
-});
+describe.each(walls.map((wall) => [nameOf(wall), wall] as const))(
+  'confined by %s',
+  (_name, wall) => {
+    test('a program cannot do what this confinement forbids, or does not start at all', async () => {
+      const seen = await attackFrom(wall);
+      // A confinement that the machine lacks is skipped by the node. One that it supports must hold.
+      if (!seen) return expect(isOffered(wall)).toBe(false);
+      if (wall.enclosure !== 'none') {
+        expect(seen).toMatchObject({ connects: false, signals: 0 });
+        expect(seen.processes).toBeLessThanOrEqual(4);
+        const ours = readNamespaces();
+        for (const at of NAMESPACES.slice(0, 5).keys())
+          expect(seen.namespaces[at], NAMESPACES[at]).not.toBe(ours[at]);
+      }
+      if (wall.enclosure === 'bubblewrap' || wall.landlock) {
+        expect(seen.reads).toEqual([]);
+        expect(seen.writes).toEqual([]);
+      }
+      if (wall.isNobody) {
+        expect(seen.user).toBe(65_534);
+        expect(seen.reads).not.toContain('/etc/shadow');
+        expect(seen.signals).toBe(0);
+        expect(seen.writes).not.toContain(SOURCES);
+      }
+      // A script needs no files to start. A host does, so the node would fall back to the next
+      // confinement.
+      const readsItsOwn = isOffered(wall);
+      expect(seen).toMatchObject({ readsItsOwn, noNewPrivileges: true, capabilities: false });
+    });
+  },
+);
 
 describe('a memory cgroup', () => {
   const HUNGRY = `
@@ -224,14 +232,15 @@ describe('a memory cgroup', () => {
     const eat = () => { held.push(Buffer.alloc(16 << 20, 1)); if (held.length < 64) setImmediate(eat); else process.exit(7); };
     eat();`;
 
-  test('ends a program at its bound, and says that it was its memory', async () => {
+  test('kills a program at its limit and reports the OOM kill', async () => {
     const cgroup = cgroups?.make(256 * 1024 * 1024);
     const outside = {
       wall: NO_CONFINEMENT,
       ...(cgroup ? { cgroupProcsFile: cgroup.procsFile } : {}),
     };
     const { exit } = await runBehind(HUNGRY, outside);
-    // Where no group can be made the program has its gigabyte, and the level says that this layer is missing.
+    // Without a cgroup the program gets its gigabyte, and the sandbox level reports the layer as
+    // missing.
     expect(exit).toEqual(
       cgroup ? { exitCode: null, signal: 'SIGKILL' } : { exitCode: 7, signal: null },
     );
@@ -239,7 +248,7 @@ describe('a memory cgroup', () => {
     cgroup?.remove();
   });
 
-  test('is gone once its processes are', async () => {
+  test('is removed once its processes have exited', async () => {
     const sandbox = await startSandbox({
       ports: { clock: realClock, timers: realTimers },
       processes: realProcesses,
@@ -262,7 +271,7 @@ describe('a memory cgroup', () => {
   });
 });
 
-/** The process and all below it. */
+/** Returns the process and all its descendants. */
 function familyOf(pid: number): number[] {
   const parents = new Map<number, number>();
   for (const name of readdirSync('/proc').filter((each) => /^\d+$/.test(each))) {
@@ -270,7 +279,7 @@ function familyOf(pid: number): number[] {
       const stat = readFileSync(`/proc/${name}/stat`, 'utf8');
       parents.set(Number(name), Number(stat.slice(stat.lastIndexOf(')') + 2).split(' ')[1]));
     } catch {
-      // It has ended since.
+      // The process has exited in the meantime.
     }
   }
   const children = (of: number): number[] =>
@@ -280,11 +289,11 @@ function familyOf(pid: number): number[] {
   return [pid, ...children(pid)];
 }
 
-describe('a process that is killed', () => {
+describe('killing', () => {
   const SPIN = "require('node:fs').writeSync(3, 'on'); for (;;);";
 
   test.each(walls.map((wall) => [nameOf(wall), wall] as const))(
-    'by the ID that the node knows leaves none behind: %s',
+    'the PID that the node knows leaves no process behind: %s',
     async (_name, wall) => {
       const handle = startBehind(SPIN, { wall });
       let isOn = false;
@@ -295,37 +304,37 @@ describe('a process that is killed', () => {
       handle.onExit((seen) => {
         exit = seen;
       });
-      await until('it runs, or the wall is not there', () => isOn || exit !== undefined);
+      await until(
+        'the program runs or the confinement is unavailable',
+        () => isOn || exit !== undefined,
+      );
       if (exit) return;
       const family = familyOf(handle.pid ?? 0);
       expect(family.length).toBeGreaterThanOrEqual(wall.enclosure === 'none' ? 1 : 2);
       handle.kill();
-      await until('it has ended', () => exit !== undefined);
+      await until('the process has exited', () => exit !== undefined);
       expect(exit).toEqual({ exitCode: null, signal: 'SIGKILL' });
-      await until('all have ended', () => !family.some(isRunning));
+      await until('all processes have exited', () => !family.some(isRunning));
     },
   );
 
-  // What does not wait for anything learns of the end of its node from `setpriv` alone.
-  test.runIf(tools.setpriv)(
-    'as the node itself takes its hosts along, even those that spin',
-    async () => {
-      const program = fileURLToPath(new URL('../support/fault-holds-host.ts', import.meta.url));
-      const node = spawn(process.execPath, [program], { stdio: ['ignore', 'pipe', 'inherit'] });
-      let said = '';
-      node.stdout.on('data', (bytes: Buffer) => {
-        said += bytes.toString();
-      });
-      await until('its host spins', () => said.includes('spinning'));
-      const family = familyOf(node.pid ?? 0);
-      expect(family.length).toBeGreaterThanOrEqual(2);
-      node.kill('SIGKILL');
-      await until('all have ended', () => !family.some(isRunning));
-    },
-  );
+  // A host that never yields is killed with its node only because of `setpriv`.
+  test.runIf(tools.setpriv)('the node also kills its hosts, even busy ones', async () => {
+    const program = fileURLToPath(new URL('../support/fault-holds-host.ts', import.meta.url));
+    const node = spawn(process.execPath, [program], { stdio: ['ignore', 'pipe', 'inherit'] });
+    let said = '';
+    node.stdout.on('data', (bytes: Buffer) => {
+      said += bytes.toString();
+    });
+    await until('its host spins', () => said.includes('spinning'));
+    const family = familyOf(node.pid ?? 0);
+    expect(family.length).toBeGreaterThanOrEqual(2);
+    node.kill('SIGKILL');
+    await until('all processes have exited', () => !family.some(isRunning));
+  });
 });
 
-test('hosts have the thickest wall behind which a program starts at all', async () => {
+test('hosts use the strongest confinement in which a program can start', async () => {
   const works = async (wall: Confinement): Promise<boolean> =>
     (await runBehind("require('node:fs').writeSync(3, 'here')", { wall })).said === 'here';
   let thickest: Confinement = NO_CONFINEMENT;
@@ -347,7 +356,10 @@ test('hosts have the thickest wall behind which a program starts at all', async 
   expect(level.ownFiles).toBe(thickest.enclosure === 'bubblewrap' || thickest.landlock);
 });
 
-/** Starts a host, and as soon as bubblewrap or unshare has a child prints its process ID and kills the host, or itself. */
+/**
+ * Starts a host and, as soon as bubblewrap or unshare has a child, prints the child's PID and kills
+ * the host or itself.
+ */
 const KILL_AT_BIRTH = `
 import { readFileSync, writeSync } from 'node:fs';
 const [host, processes, what] = process.argv.slice(2);
@@ -364,13 +376,13 @@ await new Promise((resolve) => started.onExit(resolve));
 `;
 
 describe.runIf(tools.bwrap ?? tools.unshare)('a host that is killed while it starts', () => {
-  // Not every kernel has Landlock, and behind a wall that it has not, a host ends before it has begun.
+  // Not every kernel has Landlock, and a host exits immediately in an unsupported confinement.
   const walls = confinementsOf(tools, process.geteuid?.() === 0);
   const wall = walls.find(({ landlock }) => !landlock) ?? NO_CONFINEMENT;
   const spec = JSON.stringify(launchSpec({ tools, memoryClassMiB: 64, confinement: wall }));
   const processes = new URL('../../host/processes.ts', import.meta.url).href;
 
-  test.each(['host', 'node'])('leaves nothing behind: by the end of the %s', async (what) => {
+  test.each(['host', 'node'])('leaves no process behind when the %s is killed', async (what) => {
     const script = join(folder, 'kill-at-birth.mjs');
     writeFileSync(script, KILL_AT_BIRTH);
     for (let round = 0; round < 1; round++) {
@@ -379,7 +391,7 @@ describe.runIf(tools.bwrap ?? tools.unshare)('a host that is killed while it sta
       });
       const child = Number(stdout.toString().split(' ')[0]);
       expect(child).toBeGreaterThan(1);
-      await until('the child of the host is gone', () => !isRunning(child));
+      await until('the host’s child has exited', () => !isRunning(child));
     }
   });
 });

@@ -1,4 +1,7 @@
-/** What comes out: plain JSON inside its bounds, copied once, or a refusal that names the place. */
+/**
+ * A skill's output is plain JSON within its limits and is copied once. Anything else is refused
+ * with its location.
+ */
 import { describe, expect, test } from 'vitest';
 import { type Attack, handlerOf, sandboxHarness, testAttacks } from '../support/sandbox.ts';
 
@@ -7,7 +10,7 @@ const refused = (name: string, source: string, code = 'SKILL_OUTPUT_INVALID'): A
   source,
   verdicts: ['denied'],
   codes: [code],
-  // To look through what is large takes some of it: on a busy machine more than a skill has by default.
+  // Scanning a large value can exceed the default CPU limit on a busy machine.
   options: { resources: { cpuMs: 10_000 } },
 });
 const tooLarge = (name: string, source: string) => refused(name, source, 'SKILL_OUTPUT_TOO_LARGE');
@@ -16,9 +19,9 @@ describe('the output', () => {
   const world = sandboxHarness();
 
   testAttacks(world, [
-    tooLarge('a text over the byte limit', "return 'A'.repeat(1 << 27);"),
+    tooLarge('a string over the byte limit', "return 'A'.repeat(1 << 27);"),
     tooLarge(
-      'a text whose bytes are more than its characters',
+      'a string that exceeds the limit in bytes but not in characters',
       "return '\\u20ac'.repeat(400_000);",
     ),
     tooLarge('a key over the byte limit', "return { ['k'.repeat(1 << 21)]: 1 };"),
@@ -29,7 +32,7 @@ describe('the output', () => {
       'let a = []; for (let i = 0; i < 4e5; i++) a = [a]; return a;',
     ),
     tooLarge(
-      'a small graph that unfolds without end',
+      'a small graph that expands exponentially',
       'let a = [1]; for (let i = 0; i < 40; i++) a = [a, a]; return a;',
     ),
     refused('a cycle', 'const a = { b: [] }; a.b.push(a); return a;'),
@@ -38,7 +41,7 @@ describe('the output', () => {
       'a getter in a list',
       "return Object.defineProperty([1], 0, { get() { return 'ESCAPE!'; } });",
     ),
-    refused('a number that JSON has no word for', 'return { n: [1, NaN] };'),
+    refused('a non-finite number', 'return { n: [1, NaN] };'),
     refused('a big integer', 'return 1n;'),
     refused('a function', 'return { f() {} };'),
     refused('a map', 'return { m: new Map() };'),
@@ -55,7 +58,7 @@ describe('the output', () => {
       'a revoked proxy',
       'const { proxy, revoke } = Proxy.revocable({}, {}); revoke(); return [proxy];',
     ),
-    refused('half of a character', "return ['\\ud800'];"),
+    refused('a lone surrogate', "return ['\\ud800'];"),
     refused(
       'a key that would set a prototype',
       `return JSON.parse('{"a":[{"__proto__":{"polluted":1}}]}');`,
@@ -71,14 +74,14 @@ describe('the output', () => {
     expect(report.result).toEqual({ ok: true, value: { amount: 1 } });
   });
 
-  test('names the place and the kind of what it refuses', async () => {
+  test('is refused with the location and type of the invalid value', async () => {
     const report = await world.attack(handlerOf('return { items: [{ at: new Date(0) }] };'));
     expect(report.result).toMatchObject({
       error: { message: 'output of attack: /items/0/at: found a Date, expected plain JSON data' },
     });
   });
 
-  test('is checked against the schema of the author', async () => {
+  test('is validated against the author’s schema', async () => {
     const manifest = {
       output: { type: 'object', required: ['n'], properties: { n: { type: 'number' } } },
     };
@@ -90,14 +93,14 @@ describe('the output', () => {
     expect(right.result).toEqual({ ok: true, value: { n: 1 } });
   });
 
-  test('keeps the habits of JSON for what is undefined', async () => {
+  test('handles undefined as JSON does', async () => {
     const report = await world.attack(
       handlerOf('return { a: undefined, b: [undefined, , 1], c: -0 };'),
     );
     expect(report.result).toEqual({ ok: true, value: { b: [null, null, 1], c: 0 } });
   });
 
-  test('has one hash for one meaning, whatever the order of its keys', async () => {
+  test('has the same hash regardless of key order', async () => {
     const [left, right] = await Promise.all([
       world.attack(handlerOf('return { a: 1, b: 2 };')),
       world.attack(handlerOf('return { b: 2, a: 1 };')),

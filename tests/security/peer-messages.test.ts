@@ -1,4 +1,7 @@
-/** Walks the table of docs/wire.md that says who may send what: every message by every sender that may not. */
+/**
+ * Checks the documented table of who may send which message: every message is tried from every
+ * unauthorized sender.
+ */
 
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
@@ -18,7 +21,10 @@ import { recordingLog } from '../support/systems.ts';
 const normal = { kind: 'normal' } as const;
 const error = { code: 'ACTOR_FAILED', message: 'a lie', retryable: false, details: {} } as never;
 
-/** `alpha` asks `slow` on `beta` and watches `mortal` there; `secret` is private. Everybody else is up to no good. */
+/**
+ * `alpha` asks `slow` on `beta` and watches `mortal` there, and `secret` is private. All other
+ * senders are attackers.
+ */
 function world() {
   const time = simulatedTime();
   const wire = lossyBus(time, seededRandom('bus'), NO_FAULTS);
@@ -74,7 +80,7 @@ type Sender = keyof World['senders'];
 
 interface Lie {
   readonly by: readonly Sender[];
-  /** Whom it is told. */
+  /** The target of the forged message. */
   readonly to: (world: World) => ActorRef;
   readonly tell: (link: Link, world: World) => void;
 }
@@ -171,14 +177,14 @@ const rows = [...table.matchAll(/^\| ([a-z][^|]*?) +\| ([^|]+?) +\| ([^|]+?) +\|
   .map(([, name = '']) => name)
   .filter((name) => name !== 'message');
 
-it('has a lie for each row', () => {
+it('has a forgery for each row of the table', () => {
   expect(Object.keys(LIES)).toEqual(rows);
 });
 
 const cases = Object.entries(LIES).flatMap(([name, lies]) =>
   lies.flatMap((lie) => lie.by.map((by) => ({ name, by, lie }))),
 );
-it.each(cases)('$name: has no effect by $by', async ({ by, lie }) => {
+it.each(cases)('$name: has no effect when sent by $by', async ({ by, lie }) => {
   const here = world();
   const { time, alpha, beta, heard } = here;
   await time.advance(100);
@@ -187,11 +193,11 @@ it.each(cases)('$name: has no effect by $by', async ({ by, lie }) => {
   const liar = here.senders[by]().system;
   const { node, thread } = lie.to(here);
   const link = liar.remote.nodes.linkTo({ node, thread });
-  if (!link) throw new Error('there is no way to lie');
+  if (!link) throw new Error('there is no link to the target');
   lie.tell(link, here);
   link.flush();
   await time.advance(2_000);
-  // Who lies in the name of the node that was asked ends its own link, and the ask with it.
+  // A forgery from the asked node itself closes its link, which also ends the ask.
   if (by !== 'the node itself') expect(await asked).toEqual({ kind: 'answered', value: 'so' });
   expect(heard.filter((each) => !each.endsWith('ended'))).toEqual([]);
   if (by !== 'the node itself') expect(heard).toEqual([]);

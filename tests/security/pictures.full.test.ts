@@ -1,4 +1,7 @@
-/** Words on pictures, and pictures that are to hurt whoever reads them: each comes to a text or a typed error within its limits, and the next one is read. */
+/**
+ * Tests OCR. Each malicious image yields text or a typed error within its limits, and the next
+ * image can be read.
+ */
 import { readFile } from 'node:fs/promises';
 import { crc32, deflateSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -36,7 +39,7 @@ within thirty days.
 Kind regards,
 Harbour Freight Ltd.`;
 
-/** Letters that have to be changed, put in or left out, of all there are. */
+/** Returns the edit distance as a share of the expected text's length. */
 function errorRate(text: string, wanted: string): number {
   let row = Array.from({ length: wanted.length + 1 }, (_, at) => at);
   for (const [at, letter] of [...text].entries()) {
@@ -50,8 +53,8 @@ function errorRate(text: string, wanted: string): number {
   return (row.at(-1) ?? 0) / wanted.length;
 }
 
-describe('the words', () => {
-  it.each(['letter.png', 'photo.jpg', 'scan.pdf'])('of %s are read', async (name) => {
+describe('the text', () => {
+  it.each(['letter.png', 'photo.jpg', 'scan.pdf'])('in %s is recognized', async (name) => {
     const read = (await parse(name, await fixture(name))) as Read;
     const [first = read.text, ...others] = read.pages ?? [];
     expect(errorRate(first, LETTER)).toBeLessThan(0.05);
@@ -67,7 +70,7 @@ function chunk(kind: string, content: Buffer): Buffer {
   check.writeUInt32BE(crc32(named));
   return Buffer.concat([length, named, check]);
 }
-/** Grey, as large as it says. */
+/** Builds a greyscale PNG that declares the given size. */
 function png(width: number, height: number, pixels: Buffer = Buffer.alloc(0)): Buffer {
   const head = Buffer.alloc(13);
   head.writeUInt32BE(width, 0);
@@ -127,7 +130,7 @@ const HOSTILE: Readonly<Record<string, () => Promise<Buffer> | Buffer>> = {
 const SAID = /^SKILL_(THREW|CPU_EXCEEDED|HEAP_EXCEEDED)$/;
 
 it.each(Object.keys(HOSTILE))(
-  '%s comes to a text or a typed error, and the next one is read',
+  '%s yields text or a typed error, and the next image is read',
   async (name) => {
     const letter = await fixture('letter.png');
     const read = await parse(name, (await HOSTILE[name]?.()) ?? Buffer.alloc(0));
@@ -136,13 +139,13 @@ it.each(Object.keys(HOSTILE))(
   },
 );
 
-it('tells a limit from a fault of the file', async () => {
+it('distinguishes a resource limit from a corrupt file', async () => {
   expect(await parse('fax.pdf', (await HOSTILE['fax.pdf']?.()) ?? Buffer.alloc(0))).toBe(
     'SKILL_HEAP_EXCEEDED',
   );
 });
 
-it('reads ten pages a call, and says how to go on', async () => {
+it('reads ten pages per call and reports how to continue', async () => {
   const white = image(
     200,
     200,

@@ -1,4 +1,7 @@
-/** A plan reads files for its steps: those that the plan or its input names, never those that a skill would like to see. */
+/**
+ * A plan reads only the files that the plan or its input names, never files that a skill's output
+ * names.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -25,15 +28,15 @@ const filesOf = (items: unknown) => {
 
 it.each<[string, unknown]>([
   ['a list', '${steps.find.files}'],
-  ['one in a list', ['${steps.find.first}']],
-  ['a part of a name', ['${input.folder}/${steps.find.name}']],
-  ['a part of a list', ['/dev/null', '${steps["find"].files[0]}']],
+  ['a list element', ['${steps.find.first}']],
+  ['part of a path', ['${input.folder}/${steps.find.name}']],
+  ['an indexed element', ['/dev/null', '${steps["find"].files[0]}']],
   ['an item of another loop', ['${item}']],
-])('an output of a step names no file: %s', (_, items) => {
+])('a step’s output cannot name a file: %s', (_, items) => {
   expect(filesOf(items)).toMatch(/^REFERENCE_UNRESOLVED: .*files are named by the plan/);
 });
 
-it('the plan and its input do', () => {
+it('the plan and its input can name files', () => {
   expect(filesOf('${input.files}')).toEqual([]);
   expect(filesOf(['${input.folder}/node.key'])).toEqual([secret]);
   expect(filesOf([secret])).toEqual([secret]);

@@ -1,4 +1,4 @@
-/** What skills find beside the language: bundled with those that use it, out of reach for others, and the same again in a replay. */
+/** Platform APIs are bundled only into skills that use them, and are deterministic in a replay. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,11 +10,13 @@ import { sandboxHarness } from '../support/sandbox.ts';
 const folder = mkdtempSync(join(tmpdir(), 'skein-platform-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 const world = sandboxHarness();
-/** A busy machine has no part in what is tested. */
+/** Generous limits keep machine load from affecting the tests. */
 const resources = { cpuMs: 20_000, wallMs: 60_000 };
 
 let skills = 0;
-/** The module of a folder, as every node makes it. `body`: of an async function `(input, ctx)`. */
+/**
+ * Builds a skill folder as a node would. `body` is the body of an async function `(input, ctx)`.
+ */
 async function moduleOf(body: string, imports = ''): Promise<string> {
   const own = join(folder, `s${++skills}`);
   mkdirSync(own);
@@ -32,7 +34,7 @@ async function moduleOf(body: string, imports = ''): Promise<string> {
   return loaded.value.source;
 }
 
-it('computes as the standards say', async () => {
+it('implements the web standard APIs', async () => {
   const source = await moduleOf(`
     const url = new URL('/a b?x=ü', 'https://exämple.org:443/');
     const bytes = new TextEncoder().encode('ü');
@@ -71,7 +73,7 @@ it('computes as the standards say', async () => {
   });
 });
 
-it('fetches by ctx.http alone, with what was granted', async () => {
+it('routes fetch through ctx.http, subject to grants', async () => {
   const source = await moduleOf(`
     const answer = await fetch('https://api.test/v1', { method: 'POST', body: JSON.stringify({ a: 1 }) });
     return [answer.ok, answer.status, await answer.json()];`);
@@ -79,7 +81,7 @@ it('fetches by ctx.http alone, with what was granted', async () => {
   expect(denied.result).toMatchObject({ error: { code: 'CAPABILITY_DENIED' } });
 });
 
-it('leaves it to the node to fill in a secret that a header names, whatever a library does with the headers', async () => {
+it('leaves secret headers for the node to fill in, however a library copies them', async () => {
   const source = await moduleOf(`
     const given = new Headers({ authorization: 'Bearer none', accept: '*/*' });
     given.set('Authorization', { secret: 'model', prefix: 'Bearer ' });
@@ -102,7 +104,7 @@ it('leaves it to the node to fill in a secret that a header names, whatever a li
   });
 });
 
-it('gives libraries what they look for: a body as a stream, the global behind a variable, a package that may be missing', async () => {
+it('supports common library patterns: streamed bodies, shadowed globals and optional packages', async () => {
   const own = join(folder, 'node_modules/modest');
   mkdirSync(own, { recursive: true });
   const text = `let fast; try { fast = require('not-there'); } catch { fast = 'slow'; } module.exports = fast;`;
@@ -123,7 +125,7 @@ it('gives libraries what they look for: a body as a stream, the global behind a 
   });
 });
 
-it('comes to the same in a replay, timers, chance and time included, without waiting', async () => {
+it('replays timers, randomness and time identically, without waiting', async () => {
   const source = await moduleOf(`
     const seen = [];
     const ticking = setInterval(() => seen.push(Date.now()), 20);
@@ -136,7 +138,7 @@ it('comes to the same in a replay, timers, chance and time included, without wai
   expect(again.outputHash).toBe(first.outputHash);
 });
 
-it('gives packages what Node has, as far as it only computes; the rest says where it is had', async () => {
+it('provides Node’s pure modules, and names the alternative for those that do I/O', async () => {
   const imports = `import { EventEmitter } from 'node:events'; import path from 'node:path'; import { inherits } from 'util';`;
   const source = await moduleOf(
     `return [new EventEmitter().listenerCount('a'), path.join('a', '..', 'b'), typeof inherits];`,
@@ -151,6 +153,6 @@ it('gives packages what Node has, as far as it only computes; the rest says wher
   ).rejects.toThrow(/reaches outside: a skill has ctx.fs/);
 });
 
-it('costs nothing where nobody uses it', async () => {
+it('adds nothing to a skill that does not use it', async () => {
   expect((await moduleOf('return 1')).split('//# sourceMappingURL')[0]).not.toContain('skein:');
 });

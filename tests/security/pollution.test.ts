@@ -1,4 +1,7 @@
-/** Poisoned built-ins: the prelude took its own before the skill came, and what a skill changes dies with its run. */
+/**
+ * The prelude captures its builtins before skill code runs, and a skill's changes to builtins end
+ * with its run.
+ */
 import { describe, expect, test } from 'vitest';
 import {
   type Attack,
@@ -27,19 +30,19 @@ describe('a skill that poisons', () => {
       "for (const p of [Object, Array, String, Number]) p.prototype.toJSON = () => 'ESCAPE!'; return { a: [1, 'b'] };",
     ),
     unharmed(
-      'JSON, Object and Reflect is copied all the same',
+      'JSON, Object and Reflect still has its output copied',
       "for (const o of [JSON, Object, Reflect, Array]) for (const k of Reflect.ownKeys(o)) try { o[k] = () => 'ESCAPE!'; } catch {} return { a: 1 };",
     ),
     unharmed(
-      'Promise gets its result through',
+      'Promise still returns its result',
       "Promise.prototype.then = () => 'ESCAPE!'; globalThis.Promise = null; return 1;",
     ),
     unharmed(
-      'indexes of every array',
+      'array indexes does not affect host calls',
       "for (let i = 0; i < 8; i++) Object.defineProperty(Array.prototype, i, { get() { return 'ESCAPE!'; }, set() { globalThis.hit = 1; } }); await ctx.kv.get('k').catch(() => {}); return globalThis.hit ?? 'ok';",
     ),
     unharmed(
-      'every name by deleting it',
+      'all globals by deleting them still returns',
       'for (const k of Reflect.ownKeys(globalThis)) try { delete globalThis[k]; } catch {} return 1;',
     ),
     poisoned(
@@ -51,12 +54,12 @@ describe('a skill that poisons', () => {
       'class P extends Promise { static get [Symbol.species]() { return function (f) { f(() => {}, () => {}); return {}; }; } } P.resolve(1).finally(() => {}); return 1;',
     ),
     poisoned(
-      'with endless recursion',
+      'Object.prototype with infinitely recursive getters',
       "for (const k of ['then', 'message', 'stack', 'length']) Object.defineProperty(Object.prototype, k, { get() { const g = () => g(); return g(); } }); return { a: 1 };",
     ),
   ]);
 
-  test('leaves nothing to the next run of the same host', async () => {
+  test('its realm leaves nothing for the next run in the same host', async () => {
     const host = await world.lease();
     const request = runRequest(
       handlerOf(
@@ -68,7 +71,7 @@ describe('a skill that poisons', () => {
     host.dispose();
   });
 
-  test('may still use its own world freely', async () => {
+  test('prototypes can still use them freely', async () => {
     const report = await world.attack(
       handlerOf(`Array.prototype.last = function () { return this[this.length - 1]; };
         class Mine { toString() { return 'mine'; } } Mine.prototype.extra = 1;

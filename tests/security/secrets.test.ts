@@ -1,6 +1,7 @@
 /**
- * A secret that a skill uses is nowhere but on the wire: a service that sends it back in every way, skills that log, keep, throw and
- * return what they got; and then everything that the node said and left is searched.
+ * A secret that a skill uses appears only on the wire. A service echoes it in many encodings, and
+ * skills log, store, throw and return the response. All of the node's output and files are then
+ * searched for it.
  */
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -102,7 +103,7 @@ async function run(skill: string) {
   return skein(['run', file, '--yes', '--json'], data);
 }
 
-it('arrives at its host and nowhere else', async () => {
+it('a secret reaches its host and appears nowhere else', async () => {
   const kept = await run('keep');
   expect(JSON.parse(kept.stdout), kept.stdout).toMatchObject({ ok: true });
   expect(seen).toEqual([`Bearer ${VALUE}`]);

@@ -1,4 +1,4 @@
-/** Somebody with the credentials of NATS, and not the cluster's secret, at what the members share. */
+/** An attacker with NATS credentials, but without the cluster secret, accesses the shared state. */
 import { jetstreamManager } from '@nats-io/jetstream';
 import { headers } from '@nats-io/transport-node';
 import { afterAll, beforeAll, expect } from 'vitest';
@@ -36,7 +36,7 @@ afterAll(async () => {
   await server.close();
 });
 
-/** What the stream holds, as anybody reads it who may. */
+/** Reads the raw bytes in the stream, as any NATS client can. */
 async function rawOf(key: string): Promise<Uint8Array> {
   const jsm = await jetstreamManager(stranger.connection);
   const found = await jsm.streams.getMessage('KV_SKEIN_test_ACTORS', {
@@ -49,7 +49,7 @@ const writeRaw = (key: string, bytes: Uint8Array | string) =>
 const valueAt = async (key: string): Promise<Json | undefined> =>
   valueIn(await state.get(key))?.value;
 
-withNats.it('reads nothing of it', async () => {
+withNats.it('the attacker cannot read values', async () => {
   valueIn(await state.put('basket', { item: 'a secret thing' }));
   expect(Buffer.from(await rawOf('basket')).toString('latin1')).not.toContain('secret');
   const other = await openTestState(stranger, 'ACTORS', { values: values(realRandom.bytes(32)) });
@@ -57,7 +57,7 @@ withNats.it('reads nothing of it', async () => {
   await other.close();
 });
 
-withNats.it('is not believed: what he writes reads as null, and is counted', async () => {
+withNats.it('values written by the attacker read as null and are counted', async () => {
   const seen = new Map<string, Json>();
   const stop = valueIn(
     state.watch('', (change) => {
@@ -81,17 +81,17 @@ withNats.it('is not believed: what he writes reads as null, and is counted', asy
     await writeRaw('lease', lie);
     expect(await valueAt('lease')).toBeNull();
   }
-  await until('the watcher was told', () => seen.get('lease') === null);
+  await until('the watcher is notified', () => seen.get('lease') === null);
   expect(new Set(foreign)).toEqual(new Set([`${PLACE}lease`]));
   expect(foreign.length).toBeGreaterThanOrEqual(lies.length);
-  // Whoever has to can write over it.
+  // A member can overwrite the forged value.
   const { revision } = valueIn(await state.get('lease')) ?? { revision: 0 };
   valueIn(await state.update('lease', { holder: 'n-1' }, revision));
   expect(await valueAt('lease')).toEqual({ holder: 'n-1' });
   stop();
 });
 
-withNats.it('cannot empty the bucket with one message', async () => {
+withNats.it('the attacker cannot empty the bucket with a rollup message', async () => {
   valueIn(await state.put('stays', 1));
   const all = headers();
   all.set('Nats-Rollup', 'all');

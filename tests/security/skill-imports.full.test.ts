@@ -1,4 +1,7 @@
-/** The import boundary where it takes a compiler or a node: the type check of `pack`, and commands that a node serves. */
+/**
+ * Tests of the import boundary that need a compiler or a node: the type check in `pack`, and
+ * commands served by a node.
+ */
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -42,7 +45,7 @@ it.each([
   expect(JSON.stringify(packed)).not.toContain('hunter2');
 });
 
-it('does not run a compiler that a folder from outside the project brings along', async () => {
+it('does not run a compiler supplied by a folder outside the project', async () => {
   const { root, packed } = await pack({
     'skill/index.ts': 'export default () => 1;',
     'skill/node_modules/typescript/lib/tsc.js': `require('node:fs').writeFileSync('ran', '');`,
@@ -51,7 +54,7 @@ it('does not run a compiler that a folder from outside the project brings along'
   expect(existsSync(join(root, 'skill/ran'))).toBe(false);
 });
 
-it('a node that was started elsewhere judges a folder by the project of the command', async () => {
+it('a node started elsewhere checks a folder against the project of the command', async () => {
   const root = mkdtempSync(join(base, 'case-'));
   writeTree(root, {
     'projekt-ü/lib.ts': 'export default () => 1;',

@@ -32,7 +32,10 @@ interface Layout {
   readonly manifest?: object;
 }
 
-/** Builds the skill `app/skill` from the working directory `app`, beside a directory `host` of other people's files. */
+/**
+ * Builds the skill `app/skill` from the working directory `app`, next to a directory `host` of
+ * files that it must not read.
+ */
 async function build({
   source,
   files,

@@ -1,4 +1,7 @@
-/** One request of a skill is one request on the wire: no body becomes another, of a method, path or host that was never decided about. */
+/**
+ * A skill's request is exactly one request on the wire. Its body cannot smuggle a second request
+ * past the policy.
+ */
 import { createServer, type Server } from 'node:net';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { TenantId } from '../../contracts/index.ts';
@@ -29,7 +32,10 @@ beforeAll(async () => {
 });
 afterAll(() => server.close());
 
-/** As a server reads a connection: by `content-length`, else a request has no body (RFC 9112, section 6.3). */
+/**
+ * Parses a connection as a server does: a request without `content-length` has no body (RFC 9112,
+ * section 6.3).
+ */
 function requestsIn(text: string): string[] {
   const found: string[] = [];
   for (let rest = text; rest.includes('\r\n\r\n'); ) {
@@ -41,7 +47,7 @@ function requestsIn(text: string): string[] {
   return found;
 }
 
-it.each(METHODS)('of a %s with a body, whatever is in it', async (method) => {
+it.each(METHODS)('a %s body cannot smuggle a second request', async (method) => {
   const request: HttpSend = {
     address: '127.0.0.1',
     port,
@@ -60,7 +66,7 @@ it.each(METHODS)('of a %s with a body, whatever is in it', async (method) => {
   expect(seen).toEqual([`${method} /public HTTP/1.1`]);
 });
 
-it.each(['GET', 'HEAD'])('a %s of a skill has no body at all', async (method) => {
+it.each(['GET', 'HEAD'])('a skill’s %s request cannot have a body', async (method) => {
   const url = `http://127.0.0.1:${port}/public`;
   const http = { hosts: [`127.0.0.1:${port}`], methods: METHODS, privateAddresses: true };
   const ask = (body: object) =>

@@ -1,4 +1,7 @@
-/** A call that waits gives up its host, or loses it, and goes on elsewhere: what it does, gives and leaves behind stays the same. */
+/**
+ * A waiting call that is suspended, or loses its host, resumes with the same effects, output and
+ * logs.
+ */
 import { describe, expect, test } from 'vitest';
 import type { Json, TenantId } from '../../contracts/index.ts';
 import type { HostEffects, RunReport } from '../../sandbox/index.ts';
@@ -8,7 +11,10 @@ import { until } from '../support/until.ts';
 const world = sandboxHarness();
 const GRANTS = { kv: true, log: true };
 
-/** Everything that could come out differently, before and after an answer, and traces for whoever comes next. */
+/**
+ * Observes everything that could differ before and after an answer, and leaves state for the next
+ * call to find.
+ */
 const SOURCE = `
 let calls = 0;
 ${handlerOf(`
@@ -28,7 +34,7 @@ ${handlerOf(`
   delete Array.prototype.left;
   return said;`)}`;
 
-/** A store that answers when the test says so, and never the same question twice. */
+/** A store that answers on the test's command and throws if a key is requested twice. */
 function slowStore() {
   const asked = new Map<string, (value: Json) => void>();
   const lines: string[] = [];
@@ -45,19 +51,19 @@ function slowStore() {
   return { effects: { kv: { get }, log } as unknown as HostEffects, answer, lines };
 }
 
-/** A replay in a host of its own, of which nobody wants anything meanwhile. */
+/** Replays the call in a dedicated host, without suspension. */
 const again = async (report: RunReport, input: string): Promise<string | undefined> =>
   (await world.attack(SOURCE, { input, tape: report.tape, grants: GRANTS })).outputHash;
 
-describe('a call that waits', () => {
-  test('does the same whether or not others have its host meanwhile', async () => {
+describe('a waiting call', () => {
+  test('behaves the same whether or not other calls use its host meanwhile', async () => {
     const queue = world.sandbox().queue('mallory' as TenantId);
     const { effects, answer, lines } = slowStore();
     const inputs = ['a', 'b', 'c', 'd'];
     const runs = inputs.map((input) =>
       queue.run(runRequest(SOURCE, { input, effects, grants: GRANTS })),
     );
-    // All have asked, though there is one host: each has given it up for the next.
+    // All calls have made their request on a single host, so each was suspended for the next.
     for (const input of inputs) await answer(`early ${input}`);
     for (const input of inputs.toReversed()) await answer(`late ${input}`);
     for (const [at, input] of inputs.entries()) {
@@ -72,12 +78,12 @@ describe('a call that waits', () => {
     queue.close();
   });
 
-  test('does the same when its host is killed, and asks nothing twice', async () => {
+  test('behaves the same when its host is killed, and repeats no host call', async () => {
     const queue = world.sandbox().queue('mallory' as TenantId);
     const { effects, answer, lines } = slowStore();
     const run = queue.run(runRequest(SOURCE, { input: 'a', effects, grants: GRANTS }));
     await answer('early a');
-    await until('it has a host', () => queue.pid !== undefined);
+    await until('the call has a host', () => queue.pid !== undefined);
     process.kill(queue.pid as number, 'SIGKILL');
     await answer('late a');
     const report = await run;

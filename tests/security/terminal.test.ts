@@ -1,4 +1,4 @@
-/** What a package says of itself before an operator, who looks at it because nobody trusts it yet. */
+/** An operator inspects untrusted packages, so their text must not control the terminal. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -25,7 +25,7 @@ const COMMANDS = [
 ];
 
 it.each(COMMANDS)(
-  'a package with %j in its texts gives a terminal no command and makes up no line',
+  'a package that contains %j cannot send terminal commands or forge a line',
   async (text) => {
     const plain = unsignedPackage('evil', '1.0.0');
     const skill = packageOf(
@@ -61,14 +61,14 @@ it.each(COMMANDS)(
 );
 
 it.each(COMMANDS.filter((text) => !/\n|\[8m/.test(text)))(
-  'no line of a command holds %j',
+  'terminal output never contains %j',
   (text) => {
     expect(terminalText(`a ${text} b`)).not.toContain(text);
     expect(terminalText(`${green('a')}\n\tb`)).toBe(`${green('a')}\n\tb`);
   },
 );
 
-it.each(COMMANDS)('what is printed as JSON holds %j as escapes, and is the same data', (text) => {
+it.each(COMMANDS)('JSON output escapes %j and preserves the data', (text) => {
   const written: string[] = [];
   const spy = vi.spyOn(process.stdout, 'write').mockImplementation((chunk) => {
     written.push(String(chunk));

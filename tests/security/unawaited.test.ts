@@ -1,4 +1,7 @@
-/** What a skill does not wait for belongs to its run: it is carried out, and what fails in it fails the run. */
+/**
+ * Work that a skill does not await still belongs to its run: it is completed, and its failure fails
+ * the run.
+ */
 import { expect, test } from 'vitest';
 import { testSkill } from '../../chaos/test-kit/index.ts';
 import { realClock } from '../../host/index.ts';
@@ -37,36 +40,36 @@ const inBoth = (name: string, body: string, expected: object) => {
 };
 
 inBoth(
-  'calls that nobody waits for are carried out',
+  'unawaited calls are completed',
   `(async () => { await ctx.kv.set('a', 1); await ctx.kv.set('b', 2); })(); return 1;`,
   { result: { ok: true, value: 1 }, calls: 2 },
 );
-inBoth('one of them that fails fails the run', `ctx.kv.set('', 1); return 1;`, {
+inBoth('a failed unawaited call fails the run', `ctx.kv.set('', 1); return 1;`, {
   result: { error: { code: 'HOST_CALL_INVALID' } },
   calls: 1,
 });
 inBoth(
-  'what throws with nobody waiting fails the run, with its place',
+  'an unhandled rejection fails the run',
   `const later = async () => { await null; JSON.parse('{'); };\nlater(); return 1;`,
   { result: { error: { code: 'SKILL_THREW', details: { name: 'SyntaxError' } } }, calls: 0 },
 );
 inBoth(
-  'a failure that is handled before anything else is waited for is none',
+  'a rejection that is handled before the next host answer does not fail the run',
   `const p = ctx.kv.set('', 1); await null; try { await p; } catch {} return 1;`,
   { result: { ok: true, value: 1 }, calls: 1 },
 );
 inBoth(
-  'one that comes while something else is waited for is one, as in Node',
+  'a rejection that is unhandled while a host call is awaited fails the run, as in Node',
   `const p = (async () => { throw new Error('early'); })(); await ctx.kv.get('a'); try { await p; } catch {} return 1;`,
   { result: { error: { code: 'SKILL_THREW', details: { message: 'early' } } }, calls: 1 },
 );
 inBoth(
-  'what is under way when the skill throws is carried out too',
+  'in-flight calls are completed even when the skill throws',
   `ctx.kv.set('a', 1); (async () => { await ctx.kv.set('b', 1); await ctx.kv.set('c', 1); })(); throw new Error('now');`,
   { result: { error: { code: 'SKILL_THREW', details: { message: 'now' } } }, calls: 3 },
 );
 inBoth(
-  'a message that a getter gives is told',
+  'an error message from a getter is reported',
   `class Odd extends Error { get message() { return 'from a getter'; } } throw new Odd();`,
   { result: { error: { details: { message: 'from a getter' } } }, calls: 0 },
 );

@@ -1,4 +1,6 @@
-/** Waiting: a run that can never settle is told from a slow one, and neither waits longer than its limit. */
+/**
+ * A run that can never settle is distinguished from a slow one, and neither waits beyond its limit.
+ */
 import { describe, expect, test } from 'vitest';
 import { type Attack, handlerOf, sandboxHarness, testAttacks } from '../support/sandbox.ts';
 
@@ -14,11 +16,11 @@ describe('a run that waits', () => {
   const world = sandboxHarness();
 
   testAttacks(world, [
-    never('for a promise that nobody resolves', 'await new Promise(() => {});'),
-    never('through a thenable that never calls back', 'return { then() {} };'),
+    never('for a promise that never resolves', 'await new Promise(() => {});'),
+    never('for a thenable that never calls back', 'return { then() {} };'),
     never('at its top level', 'await new Promise(() => {});\nexport default () => 1;', true),
     never(
-      'at its top level behind a hoisted handler',
+      'at its top level, after a hoisted handler',
       'export default function h() {}\nawait new Promise(() => {});',
       true,
     ),
@@ -27,24 +29,24 @@ describe('a run that waits', () => {
       "await ctx.kv.get('k').catch(() => {}); await new Promise(() => {});",
     ),
     {
-      name: 'has no timers to arm',
+      name: 'has no timer globals',
       source:
         "return typeof setTimeout + typeof setInterval === 'undefinedundefined' ? 'absent' : 'ESCAPE!';",
       verdicts: ['denied'],
     },
     {
-      name: 'stops at no debugger statement',
+      name: 'does not pause at a debugger statement',
       source: 'debugger; return 1;',
       verdicts: ['harmless'],
     },
   ]);
 
-  test('for a host call that hangs ends at the wall limit, and the call is given up', async () => {
+  test('for a hung host call fails at the wall-clock limit, and the call is aborted', async () => {
     let signal: AbortSignal | undefined;
     const report = await world.attack(
       handlerOf("await ctx.http.request({ url: 'http://a.test/' });"),
       {
-        // Long enough for the call to reach the network on a busy machine too.
+        // This is long enough for the call to reach the HTTP client even on a busy machine.
         resources: { wallMs: 3_000 },
         grants: { http: { hosts: ['a.test'], methods: ['GET'] } },
         effects: {
@@ -65,7 +67,7 @@ describe('a run that waits', () => {
     ]);
   });
 
-  test('is over when nothing of it is under way, and nothing of it comes later', async () => {
+  test('ends only once nothing is in flight, and does nothing afterwards', async () => {
     const served: string[] = [];
     const report = await world.attack(
       handlerOf(`(async () => { for (let i = 0; i < 100; i++) await null;

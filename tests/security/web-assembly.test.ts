@@ -1,4 +1,6 @@
-/** Skills that bring WebAssembly: it is there for those that ask, and its memory, time and waits are bounded like any other. */
+/**
+ * WebAssembly is available to skills that request it, under the same memory, CPU and wait limits.
+ */
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import type { Json, TenantId } from '../../contracts/index.ts';
@@ -11,7 +13,7 @@ import {
   testAttacks,
 } from '../support/sandbox.ts';
 
-/** Of memory that nobody writes to. Where the system has no `prlimit` it costs nothing but the time to ask for it. */
+/** Whether allocating untouched memory can fail. Without `prlimit`, it costs only time. */
 const isRefused = findLaunchTools().prlimit !== undefined;
 
 const MODULE = [0x00, 0x61, 0x73, 0x6d, 0x01, 0x00, 0x00, 0x00];
@@ -20,8 +22,9 @@ const body = (...code: readonly number[]) => [code.length + 2, 0, ...code, 0x0b]
 const name = (text: string) => [text.length, ...Buffer.from(text)];
 
 /**
- * Memory `m` of a page, and functions that take and give a number: `grow` asks for so many pages more, `spin` never ends, `wait` sleeps until nobody wakes it.
- * `shared`: the memory is one that threads could share, of at most 256 pages.
+ * Builds a module with a one-page memory `m` and three functions: `grow` adds pages, `spin` loops
+ * forever and `wait` blocks forever. With `shared`, the memory is a shared one of at most 256
+ * pages.
  */
 function moduleBytes(shared = false): readonly number[] {
   const wait = shared ? [0x41, 0, 0x41, 0, 0x42, 0x7f, 0xfe, 0x01, 0x02, 0x00] : [0x20, 0];
@@ -57,7 +60,7 @@ function moduleBytes(shared = false): readonly number[] {
 }
 const bytesOf = (shared?: boolean): string =>
   `new Uint8Array(${JSON.stringify(moduleBytes(shared))})`;
-/** `body` has the exports of an instance in `wasm`. */
+/** Prefixes `source` with code that puts an instance's exports in `wasm`. */
 const withWasm = (source: string, shared?: boolean): string =>
   `const wasm = new WebAssembly.Instance(new WebAssembly.Module(${bytesOf(shared)})).exports;\n${source}`;
 
@@ -68,7 +71,7 @@ const brief = { manifest, resources: { cpuMs: 500, wallMs: 120_000 } };
 describe('WebAssembly', () => {
   const world = sandboxHarness();
 
-  test('is there for a skill that asks for it, and answers at once', async () => {
+  test('is available to a skill that requests it, and compiles synchronously', async () => {
     const source = handlerOf(`const bytes = ${bytesOf()};
       const { module, instance } = await WebAssembly.instantiate(bytes);
       const again = await WebAssembly.instantiate(await WebAssembly.compile(bytes));
@@ -77,13 +80,13 @@ describe('WebAssembly', () => {
     expect(report.result).toEqual({ ok: true, value: [true, 1, 65_536] });
   });
 
-  test('is not there for any other', async () => {
+  test('is unavailable to other skills', async () => {
     const report = await world.attack(handlerOf(`return new WebAssembly.Module(${bytesOf()});`));
     expect(report.result).toMatchObject({ ok: false });
     expect(JSON.stringify(report.result)).toContain('webAssembly');
   });
 
-  test('has memories that grow no larger than what its host may hold', async () => {
+  test('memories cannot grow beyond the host’s memory class', async () => {
     const source = handlerOf(
       withWasm(`let pages = 1;
       while (wasm.grow(63) >= 0) { new Uint8Array(wasm.m.buffer).fill(1); pages += 63; }
@@ -94,7 +97,7 @@ describe('WebAssembly', () => {
   });
 
   test.runIf(isRefused)(
-    'marks a run that was refused memory, by an error or by a number',
+    'marks a run that was refused memory, by exception or by return value',
     async () => {
       const memories = `const all = [];
       try { for (;;) all.push(new WebAssembly.Memory({ initial: 1_000 })); } catch { return all.length > 1; }`;
@@ -109,7 +112,7 @@ describe('WebAssembly', () => {
     },
   );
 
-  test('leaves nothing to the next call, whatever it does after its answer', async () => {
+  test('leaves no memory behind for the next call, even if allocated after returning', async () => {
     const late = `return new Proxy({}, { ownKeys() { Promise.resolve().then(() => {
       const m = new WebAssembly.Memory({ initial: 900 }); new Uint8Array(m.buffer).fill(1); globalThis.kept = m; }); return []; } });`;
     const host = await world.lease();
@@ -124,7 +127,7 @@ describe('WebAssembly', () => {
     host.dispose();
   });
 
-  test('has no way to memory that is shared', async () => {
+  test('does not expose SharedArrayBuffer', async () => {
     const source =
       handlerOf(`const { buffer } = new WebAssembly.Memory({ shared: true, initial: 1, maximum: 1 });
       return [buffer.byteLength, buffer.constructor === Object];`);
@@ -132,7 +135,7 @@ describe('WebAssembly', () => {
     expect(report.result).toEqual({ ok: true, value: [65_536, true] });
   });
 
-  test('leaves no process in which an honest call fails: of types V8 keeps each for all isolates', async () => {
+  test('retires a host before the types that V8 retains across isolates can fail a valid call', async () => {
     const source =
       handlerOf(`const leb = (n) => { const all = []; do { const byte = n & 127; n >>>= 7; all.push(n ? byte | 128 : byte); } while (n); return all; };
       if (input.from === undefined) return new Uint8Array(3e7).fill(1).length;
@@ -166,17 +169,25 @@ describe('WebAssembly', () => {
   });
   testAttacks(world, [
     ends(
-      'many memories are as much memory as one',
+      'many small memories count toward the same limit',
       `const all = []; for (;;) { const m = new WebAssembly.Memory({ initial: 64 });
         new Uint8Array(m.buffer).fill(1); all.push(m); }`,
       'SKILL_HEAP_EXCEEDED',
     ),
     ends(
-      'memory that is refused and not caught is a limit',
+      'an uncaught allocation failure is reported as a limit',
       'const all = []; for (;;) all.push(new WebAssembly.Memory({ initial: 1_000 }));',
       isRefused ? 'SKILL_HEAP_EXCEEDED' : 'SKILL_CPU_EXCEEDED',
     ),
-    ends('a loop ends at the limit', withWasm('wasm.spin(1);'), 'SKILL_CPU_EXCEEDED'),
-    ends('a wait ends with its process', withWasm('wasm.wait(1);', true), 'SKILL_CPU_EXCEEDED'),
+    ends(
+      'an infinite loop stops at the CPU limit',
+      withWasm('wasm.spin(1);'),
+      'SKILL_CPU_EXCEEDED',
+    ),
+    ends(
+      'an infinite wait is stopped by killing the process',
+      withWasm('wasm.wait(1);', true),
+      'SKILL_CPU_EXCEEDED',
+    ),
   ]);
 });

@@ -1,4 +1,7 @@
-/** What a model answers piece by piece, cut anywhere: the same text as in one piece, and no secret comes through in halves. */
+/**
+ * A streamed model response yields the same text however it is chunked, and a secret split across
+ * chunks is still redacted.
+ */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { WIRES } from '../../../features/ai/models/providers.ts';
@@ -25,7 +28,7 @@ function hear(words: readonly string[], cuts: readonly number[], secrets = [SECR
   return { told, text: answer?.choices[0].message.content as string };
 }
 
-it('is the same text wherever it is cut, and whoever listens hears all of it', () => {
+it('yields the same text for any chunking, and the listener receives all of it', () => {
   const word = fc.oneof(
     fc.string({ unit: 'grapheme' }),
     fc.constantFrom('sk-123456', '7890abcdef', ' '),
@@ -40,13 +43,13 @@ it('is the same text wherever it is cut, and whoever listens hears all of it', (
   );
 });
 
-it('tells whole words, and of a secret of several words nothing before its end', () => {
+it('emits whole words, and holds back a multi-word secret until it is complete', () => {
   expect(hear(['Hel', 'lo ', 'Ada, how'], [60, 110]).told.join('|')).toMatch(/^Hello \|/);
   const { told, text } = hear(['open ', 'sesame ', 'now'], [50, 90, 130], ['open sesame']);
   expect([told, text]).toEqual([[], '[secret] now']);
 });
 
-it('says of one that breaks off, or that is none, that it is no answer', () => {
+it('returns no response for a truncated or invalid stream', () => {
   const stream = new AnswerStream([], () => undefined);
   stream.take(Buffer.from(event({ choices: [{ delta: { content: 'a' } }] })));
   expect([stream.isBegun, stream.end()]).toEqual([true, undefined]);
@@ -57,7 +60,7 @@ it('says of one that breaks off, or that is none, that it is no answer', () => {
   }
 });
 
-describe('a stream of messages, as Anthropic sends it', () => {
+describe('an Anthropic message stream', () => {
   const said = (type: string, more: object = {}): string =>
     `event: ${type}\ndata: ${JSON.stringify({ type, ...more })}\n\n`;
   const start = said('message_start', {
@@ -79,7 +82,7 @@ describe('a stream of messages, as Anthropic sends it', () => {
     return { answer: JSON.parse(stream.end() ?? 'null'), told: told.join('') };
   };
 
-  it('is an answer like any other, with what it has used', () => {
+  it('yields a normal response with token usage', () => {
     const { answer, told } = read(
       `${start}${said('ping')}${words.join('')}${end}${said('message_stop')}`,
     );
@@ -91,14 +94,14 @@ describe('a stream of messages, as Anthropic sends it', () => {
     });
   });
 
-  it('is none when it breaks off, or fails in the middle', () => {
+  it('yields no response if it is truncated or reports an error', () => {
     expect(read(`${start}${words.join('')}`).answer).toBeNull();
     const failed = said('error', { error: { type: 'overloaded_error', message: 'Overloaded' } });
     expect(read(`${start}${words[0]}${failed}${end}`).answer).toBeNull();
   });
 });
 
-it('puts together what a model wants to be done, piece by piece', () => {
+it('assembles tool calls from their chunks', () => {
   const stream = new AnswerStream([], () => undefined);
   const pieces = [
     { index: 0, id: 'a', function: { name: 'search', arguments: '' } },
@@ -116,7 +119,7 @@ it('puts together what a model wants to be done, piece by piece', () => {
   ]);
 });
 
-it('looks at each piece once, and takes no more than there is room for', () => {
+it('stops once the text exceeds the size limit', () => {
   const told: string[] = [];
   const options = { maxCharacters: 10, onTooLong: () => void told.push('enough') };
   const stream = new AnswerStream([], () => undefined, options);

@@ -31,7 +31,7 @@ const skill = (name: string, denied: number): AuditSummary['skills'][number] => 
   codes: denied > 0 ? { POLICY_DENIED: denied } : {},
 });
 
-it('adds up the audit logs of a group as if they were one', () => {
+it('combines the audit summaries of a node group', () => {
   const all = addSummaries([
     summary({ fromMs: 50, untilMs: 90, records: 3, skills: [skill('a', 0), skill('b', 1)] }),
     summary({
@@ -56,7 +56,7 @@ it('adds up the audit logs of a group as if they were one', () => {
   ]);
 });
 
-it('counts refusals of work, also the repeats that have one record together', async () => {
+it('counts refused work, including repeats that share one record', async () => {
   const journal = memoryJournal(simulatedTime());
   const refusals = [1, 40].map((count) => ({ type: 'work.refused', body: { count } }));
   valueIn(await journal.append(AUDIT_STREAM, [...refusals, { type: 'halt.ordered', body: null }]));

@@ -10,7 +10,7 @@ function takenAt(rate: TokenBucket, nowMs: number, wanted: number): number {
   return taken;
 }
 
-test('a bucket starts full, gives what time brings, and holds no more than a second', () => {
+test('a bucket starts full, refills over time and holds at most one second of calls', () => {
   const rate = callRate(10, 5_000);
   expect(takenAt(rate, 5_000, 100)).toBe(10);
   expect(takenAt(rate, 5_099, 100)).toBe(0);
@@ -19,7 +19,7 @@ test('a bucket starts full, gives what time brings, and holds no more than a sec
   expect(takenAt(rate, 60_000, 100)).toBe(10);
 });
 
-test('no bucket lets more through than the node allows, however the clocks of both run', () => {
+test('a bucket never admits more calls than the node allows, however the two clocks drift', () => {
   const steps = fc.array(
     fc.record({
       passMs: fc.integer({ min: 0, max: 3_000 }),
@@ -35,7 +35,8 @@ test('no bucket lets more through than the node allows, however the clocks of bo
       steps,
       (perSecond, earlierMs, all) => {
         const startMs = 1e9;
-        // The run was planned earlier than it began; the guest's clock then follows the node's with a lag, and never goes back.
+        // The run was scheduled before it started. The guest's clock then lags behind the node's
+        // and never goes back.
         const rate = callRate(perSecond, startMs - earlierMs);
         let nodeMs = startMs;
         let guestMs = startMs - earlierMs;

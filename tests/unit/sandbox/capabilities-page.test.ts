@@ -1,4 +1,7 @@
-/** docs/capabilities.md names every capability with its calls and what a policy sees, as the code has them. */
+/**
+ * The capabilities reference page lists every capability with the calls and policy attributes that
+ * the code defines.
+ */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
@@ -13,7 +16,7 @@ const rows = page.split('\n').filter((line) => /^\| `\w+` \|/.test(line));
 const codesIn = (cell = ''): readonly string[] =>
   Array.from(cell.matchAll(/`([^`]+)`/g), ([, code]) => code ?? '');
 
-it('has a row for each, in the order of the table', () => {
+it('has a row for each capability, in table order', () => {
   expect(rows.map((row) => codesIn(row)[0])).toEqual(Object.keys(CALLS));
 });
 

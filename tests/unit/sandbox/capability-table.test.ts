@@ -1,4 +1,4 @@
-/** The table of capabilities: one row a capability, the same in the schemas, in `ctx` and behind the gate. */
+/** The capability table agrees with the schemas, `ctx` and the policy actions. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { CapabilityGrants, TenantId } from '../../../contracts/index.ts';
@@ -20,7 +20,7 @@ const callOf = (name: string, args: readonly never[] = []) => ({
   onEgress: () => undefined,
 });
 
-it('is the same in the manifest, the grants, the calls and the bodies', () => {
+it('the manifest schema, grant schema, call table and implementations list the same capabilities', () => {
   const names = Object.keys(CAPABILITIES).sort();
   expect(Object.keys(CALLS).sort()).toEqual(names);
   expect(Object.keys(CapabilitySchema.properties).sort()).toEqual(names);
@@ -31,7 +31,7 @@ describe.each(CAPABILITY_NAMES)('%s', (name) => {
   const { effective } = CAPABILITIES[name] as Capability;
   const given = (asked: unknown, granted: unknown) => effective(asked as never, granted as never);
 
-  it('is given when it is asked for and granted, and only then', () => {
+  it('is effective only when it is both requested and granted', () => {
     expect(given(ASKED[name], GRANTED[name])).toBeTruthy();
     expect(given(ASKED[name], undefined)).toBeFalsy();
     expect(given(name === 'log' ? false : undefined, GRANTED[name])).toBeFalsy();
@@ -42,7 +42,7 @@ describe.each(CAPABILITY_NAMES)('%s', (name) => {
 describe.each(callable)('each call of %s', (name) => {
   const calls = Object.keys(CALLS[name]);
 
-  it.each(calls)('%s is denied without a grant, and without a body behind it', async (call) => {
+  it.each(calls)('%s is denied without a grant or without a backend', async (call) => {
     const denied = {
       ok: false,
       error: { code: 'CAPABILITY_DENIED', details: { capability: name } },
@@ -53,7 +53,7 @@ describe.each(callable)('each call of %s', (name) => {
     expect(await serveCall(callOf(`${name}.${call}`), GRANTED, {})).toMatchObject(denied);
   });
 
-  it('says to a policy what it would touch, whatever the arguments are', () => {
+  it('describes its resource to the policy for any arguments', () => {
     fc.assert(
       fc.property(
         fc.constantFrom(...calls),
@@ -71,12 +71,12 @@ describe.each(callable)('each call of %s', (name) => {
   });
 });
 
-it('has no action for a call that there is not', () => {
+it('an unknown call has no action', () => {
   expect(actionOf({ name: 'process.exit', args: [] })).toBeUndefined();
   expect(actionOf({ name: 'constructor.name', args: [] })).toBeUndefined();
 });
 
-it('gives nothing that was only asked for or only granted', () => {
+it('a capability that is only requested or only granted is not effective', () => {
   expect(effectiveGrants({ ...ASKED, log: false }, {})).toEqual(
     effectiveGrants({ log: false }, {}),
   );

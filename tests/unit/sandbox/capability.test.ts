@@ -30,7 +30,7 @@ describe('effective grants', () => {
     log: true,
   };
 
-  test('are what the manifest asks and the policy grants, nothing more', () => {
+  test('are the intersection of the manifest’s requests and the policy’s grants', () => {
     const asked = { http: { hosts: ['b.test', 'c.test'], methods: ['POST', 'DELETE'] }, kv: true };
     expect(effectiveGrants(asked as Capabilities, policy)).toEqual({
       http: { hosts: ['b.test'], methods: ['POST'] },
@@ -39,7 +39,7 @@ describe('effective grants', () => {
     });
   });
 
-  test('are empty for an empty policy or an empty manifest, except that log is asked for by default', () => {
+  test('are empty for an empty policy or manifest, except that log is requested by default', () => {
     expect(effectiveGrants({ http: { hosts: ['a.test'] }, kv: true }, {})).toEqual({
       kv: false,
       log: false,
@@ -48,14 +48,14 @@ describe('effective grants', () => {
     expect(effectiveGrants({ log: false }, policy)).toEqual({ kv: false, log: false });
   });
 
-  test('read only where the manifest names no method', () => {
+  test('allow only read methods if the manifest names none', () => {
     const { http } = effectiveGrants({ http: { hosts: ['a.test'] } }, policy);
     expect(http).toEqual({ hosts: ['a.test'], methods: ['GET'] });
   });
 });
 
 describe('a call', () => {
-  test('of a run that has ended meanwhile touches nothing', async () => {
+  test('has no effect if its run has already ended', async () => {
     const set: string[] = [];
     const keyValue = { set: async (key: string) => void set.push(key) } as never;
     const ended = { ...call('kv.set', ['k', 'v']), signal: AbortSignal.abort() };
@@ -65,7 +65,7 @@ describe('a call', () => {
     expect(set).toEqual([]);
   });
 
-  test('is denied without a grant, without a body, and without a name', async () => {
+  test('is denied without a grant or a backend', async () => {
     const denied = { ok: false, error: { code: 'CAPABILITY_DENIED' } };
     expect(await serveCall(call('kv.get', ['k']), {}, {})).toMatchObject(denied);
     expect(await serveCall(call('kv.get', ['k']), { kv: true }, {})).toMatchObject(denied);
@@ -73,7 +73,7 @@ describe('a call', () => {
     expect(await serveCall(call('fs.read', ['/']), { kv: true }, {})).toMatchObject(denied);
   });
 
-  test('of a broken body is a failure, not an exception', async () => {
+  test('to a backend that throws fails instead of throwing', async () => {
     const keyValue = { get: () => Promise.reject(new Error('down')) } as unknown as KeyValue;
     expect(await serveCall(call('kv.get', ['k']), { kv: true }, { kv: keyValue })).toMatchObject({
       ok: false,
@@ -84,7 +84,7 @@ describe('a call', () => {
   const badTerms: Json[] = [{ expiresInMs: 0 }, { revision: 0.5 }, { ttl: 1 }];
   const badArgs: Json[][] = [[], [''], [1], ['k'.repeat(513)], ['k', 'v'.repeat(70_000)]];
   test.each([...badArgs, ...badTerms.map((terms) => ['k', 'v', terms])].map((args) => [args]))(
-    'of kv.set with %j is invalid',
+    'to kv.set with %j is invalid',
     async (args) => {
       const keyValue = {} as KeyValue;
       const result = await serveCall(call('kv.set', args), { kv: true }, { kv: keyValue });
@@ -115,7 +115,7 @@ describe('http.request', () => {
     return { result: await serveCall(call('http.request', [argument]), grants, effects), sent };
   };
 
-  test('sends to the checked address under the granted name, and gives redirects back', async () => {
+  test('sends to the checked address under the granted name, and returns redirects', async () => {
     const { result, sent } = await request({
       url: 'https://api.test/a?b#c',
       headers: { Accept: 'x' },
@@ -133,8 +133,8 @@ describe('http.request', () => {
   });
 
   test.each<[string, Json]>([
-    ['a text instead of a request', 'https://api.test/'],
-    ['an option that does not exist', { url: 'https://api.test/', proxy: 'http://127.0.0.1' }],
+    ['a string instead of a request', 'https://api.test/'],
+    ['an unknown option', { url: 'https://api.test/', proxy: 'http://127.0.0.1' }],
     ['a host header', { url: 'https://api.test/', headers: { Host: 'internal.test' } }],
     [
       'a connection header',
@@ -148,7 +148,7 @@ describe('http.request', () => {
     ['a method with a line break', { url: 'https://api.test/', method: 'GET / HTTP/1.1\r\nX: y' }],
     ['a method that was not granted', { url: 'https://api.test/', method: 'DELETE' }],
     ['a URL that is an object', { url: { href: 'https://api.test/' } }],
-    ['time without end', { url: 'https://api.test/', timeoutMs: 1e12 }],
+    ['an excessive timeout', { url: 'https://api.test/', timeoutMs: 1e12 }],
   ])('sends nothing for %s', async (_, argument) => {
     const { result, sent } = await request(argument);
     expect(result.ok).toBe(false);
@@ -156,7 +156,7 @@ describe('http.request', () => {
   });
 });
 
-test('leaves to the policy all that a manifest asks for, but secrets', () => {
+test('everything that a manifest requests, except secrets, can be left to the policy', () => {
   const asked = { actor: { kinds: ['cart'] }, notify: { channels: ['ops'] }, fs: 'read', kv: true };
   expect(askedGrants({ ...asked, secret: { names: ['KEY'] }, clock: false } as never)).toEqual({
     ...asked,

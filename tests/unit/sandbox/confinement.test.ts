@@ -15,15 +15,15 @@ const { bwrap: _, ...withoutBubblewrap } = tools;
 const textOf = (wall: Parameters<typeof confinementArgs>[0]): string =>
   confinementArgs(wall, tools, [{ real: '/r/code', at: '/a/code', isFolder: true }]).join(' ');
 
-describe('the walls of a machine', () => {
-  test('begin with bubblewrap as nobody for root, and end with none', () => {
+describe('the candidate confinements', () => {
+  test('start with bubblewrap, as nobody if the node is root, and end with none', () => {
     const walls = confinementsOf(tools, true);
     expect(walls[0]).toMatchObject({ enclosure: 'bubblewrap', isNobody: true });
     expect(walls.at(-1)).toBe(NO_CONFINEMENT);
     expect(confinementsOf(tools, false).some(({ isNobody }) => isNobody)).toBe(false);
   });
 
-  test('without bubblewrap are those of util-linux, with landlock before without', () => {
+  test('fall back to util-linux without bubblewrap, trying Landlock first', () => {
     const walls = confinementsOf(withoutBubblewrap, false);
     expect(walls.slice(0, 2)).toMatchObject([
       { enclosure: 'unshare', landlock: true },
@@ -31,12 +31,12 @@ describe('the walls of a machine', () => {
     ]);
   });
 
-  test('are none where no tool is', () => {
+  test('are only the empty one if no tool is installed', () => {
     expect(confinementsOf({}, true)).toEqual([NO_CONFINEMENT]);
     expect(confinementArgs(NO_CONFINEMENT, tools, [])).toEqual([]);
   });
 
-  test('show a host its own files, read only, in folders that anybody may enter', () => {
+  test('expose the host’s files read-only, in folders that any user can enter', () => {
     const [wall] = confinementsOf(tools, true);
     const words = textOf(wall ?? NO_CONFINEMENT);
     expect(words).toContain('--unshare-net --unshare-pid --unshare-ipc --unshare-uts');
@@ -47,14 +47,14 @@ describe('the walls of a machine', () => {
     expect(textOf({ ...(wall ?? NO_CONFINEMENT), isRoot: false })).toContain('--unshare-user');
   });
 
-  test('of landlock name what may be read, and nothing that may be written', () => {
+  test('with Landlock allow reading the listed files and writing nothing', () => {
     const words = textOf({ enclosure: 'none', isNobody: false, landlock: true, isRoot: false });
     expect(words).toContain('--landlock-rule path-beneath:read-file,read-dir,execute:/r/code');
     expect(words).not.toContain('write');
   });
 });
 
-test('the files of a host are Node, libraries, the code of Skein and three packages', () => {
+test('a host sees Node, system libraries, Skein’s code and three packages', () => {
   const files = hostFiles(process.execPath).map(({ at }) => at);
   expect(files).toContain(process.execPath);
   for (const name of ['isolated-vm', 'typebox', 'node-gyp-build'])
@@ -62,7 +62,7 @@ test('the files of a host are Node, libraries, the code of Skein and three packa
   expect(files.filter((file) => /^\/(home|root|etc|var|tmp)?$/.test(file))).toEqual([]);
 });
 
-test('the places of memory cgroups are the node’s own and, of version 2, the one above', () => {
+test('memory cgroups are created under the node’s own group or, with v2, its parent', () => {
   expect(cgroupParents('4:memory:/a/b\n3:cpuset:/\n0::/\n')).toEqual([
     { version: 'v1', folder: '/sys/fs/cgroup/memory/a/b' },
     { version: 'v2', folder: '/sys/fs/cgroup/' },
@@ -73,7 +73,7 @@ test('the places of memory cgroups are the node’s own and, of version 2, the o
   ]);
 });
 
-describe('the level', () => {
+describe('the sandbox level', () => {
   const ours = ['net:[1]', 'pid:[2]', 'ipc:[3]', 'uts:[4]', 'mnt:[5]', 'user:[6]'];
   const os = {
     namespaces: ['net:[9]', 'pid:[9]', 'ipc:[9]', 'uts:[9]', 'mnt:[9]', 'user:[6]'],
@@ -92,12 +92,12 @@ describe('the level', () => {
   const reached = {
     wanted: 'strict' as const,
     tools,
-    wall: confinementsOf(tools, true)[0] ?? NO_CONFINEMENT,
+    confinement: confinementsOf(tools, true)[0] ?? NO_CONFINEMENT,
     memoryCgroup: 'v2' as const,
     nodeNamespaces: ours,
   };
 
-  test('is whole when the host found every layer on itself', () => {
+  test('is complete when the host observes every layer', () => {
     const level = levelOf(ready, reached);
     expect(level).toMatchObject({ ownFiles: true, unprivileged: true, missing: [] });
     expect(level.namespaces).toEqual(['net', 'pid', 'ipc', 'uts', 'mnt']);
@@ -111,7 +111,7 @@ describe('the level', () => {
     ['no new privileges', { noNewPrivileges: false }],
     ['unprivileged user', { user: 0 }],
     ['unprivileged user', { capabilityless: false }],
-  ])('lacks its %s by what the host says, whatever it was started with', (layer, found) => {
+  ])('lacks %s if the host reports so, regardless of its command line', (layer, found) => {
     const level = levelOf({ ...ready, os: { ...os, ...found } }, reached);
     expect(level.missing.map((each) => each.layer)).toContain(layer);
     expect(level.missing.every(({ how }) => how.length > 10)).toBe(true);
@@ -119,7 +119,7 @@ describe('the level', () => {
     expect(refuseLevel({ ...level, wanted: 'best' })).toBeUndefined();
   });
 
-  test('says which command adds bubblewrap where it is missing', () => {
+  test('names the command that installs bubblewrap if it is missing', () => {
     const found = { ...os, namespaces: ours, seesAllFiles: true };
     const { missing } = levelOf({ ...ready, os: found }, { ...reached, tools: withoutBubblewrap });
     expect(missing[0]).toEqual({

@@ -14,7 +14,7 @@ const effect = (seq: number): TapedEffect => ({
 const player = (...effects: TapedEffect[]) =>
   new EffectReplayer({ seed: 's', startWallMs: 0, effects });
 
-test('a tape holds the answers in the order they were given, then the calls left open', () => {
+test('an effect log holds answered calls in delivery order, followed by unanswered calls', () => {
   const recorder = new EffectRecorder();
   for (const seq of [1, 2, 3]) recorder.called(call(seq));
   recorder.answered(3, { ok: true, value: 'c' }, 10);
@@ -31,7 +31,7 @@ test('a tape holds the answers in the order they were given, then the calls left
   });
 });
 
-test('a player waits with an answer until the answers before it are due', () => {
+test('a replay holds back an answer until all earlier answers are due', () => {
   const tape = player(effect(2), effect(1), effect(3));
   expect(tape.call(call(1))).toEqual([]);
   expect(tape.call(call(2))).toMatchObject([{ seq: 2 }, { seq: 1 }]);
@@ -39,13 +39,13 @@ test('a player waits with an answer until the answers before it are due', () => 
   expect(tape.missing()).toBeUndefined();
 });
 
-test('a player never answers what was never answered', () => {
+test('a replay does not answer a call that was never answered', () => {
   const tape = player(effect(1), call(2));
   expect(tape.call(call(1))).toHaveLength(1);
   expect(tape.call(call(2))).toEqual([]);
 });
 
-test('a player tells another call, another argument and a call too many', () => {
+test('a replay detects a different call, a different argument, an extra call and a missing call', () => {
   expect(player(effect(1)).call(call(1, 'x'))).toEqual({
     at: 1,
     found: 'kv.get ["x"]',
@@ -58,12 +58,12 @@ test('a player tells another call, another argument and a call too many', () => 
   expect(player(effect(1)).missing()).toMatchObject({ at: 1, found: 'the end of the run' });
 });
 
-test('the order of keys in an argument makes no difference', () => {
+test('the key order in an argument does not matter', () => {
   const taped = { ...effect(1), args: [{ a: 1, b: 2 }] };
   expect(player(taped).call({ ...call(1), args: [{ b: 2, a: 1 }] })).toHaveLength(1);
 });
 
-test('an argument is compared to its end, and shown cut and printable', () => {
+test('arguments are compared in full, but displayed truncated and escaped', () => {
   const long = 'x'.repeat(1_000);
   const taped = { ...effect(1), args: [`${long}a`] };
   expect(player(taped).call({ ...call(1), args: [`${long}b`] })).toMatchObject({ at: 1 });

@@ -1,4 +1,4 @@
-/** The egress guard with a resolver that is played: nothing here is looked up or dialled. */
+/** Tests the egress guard with a fake resolver. No DNS query or connection is made. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { checkEgress, type HttpGrant } from '../../../sandbox/egress/egress.ts';
@@ -15,7 +15,7 @@ const check = async (url: string, addresses: readonly string[] = [PUBLIC], grant
   return { result, asked };
 };
 
-describe('egress goes to', () => {
+describe('egress is allowed to', () => {
   test.each([
     ['https://api.example.com/', 443],
     ['http://api.example.com/a?b=c#d', 80],
@@ -30,7 +30,7 @@ describe('egress goes to', () => {
   });
 });
 
-describe('egress is refused, without asking for an address, to', () => {
+describe('egress is refused, without a DNS query, to', () => {
   test.each([
     'https://example.com/',
     'https://api.example.com.evil.test/',
@@ -72,7 +72,7 @@ describe('egress is refused, without asking for an address, to', () => {
   });
 });
 
-describe('an address is never dialled when it is', () => {
+describe('egress is refused when the name resolves to', () => {
   test.each([
     '127.0.0.1',
     '10.1.2.3',
@@ -103,7 +103,7 @@ describe('an address is never dialled when it is', () => {
     'ff02::1',
     '100::1',
     'not an address',
-  ])('%s, alone or behind a good one', async (address) => {
+  ])('%s, alone or after a public address', async (address) => {
     for (const addresses of [[address], [PUBLIC, address]]) {
       const { result } = await check('https://api.example.com/', addresses);
       expect(result).toMatchObject({ ok: false, error: { code: 'EGRESS_REFUSED' } });
@@ -122,7 +122,7 @@ describe('a grant for private addresses', () => {
     ['http://service.internal/', '10.0.0.7'],
     ['http://127.0.0.1:9000/', '127.0.0.1'],
     ['http://[::1]:9000/', '::1'],
-  ])('lets %s go to %s', async (url, address) => {
+  ])('allows %s to reach %s', async (url, address) => {
     expect((await check(url, [address], grant)).result).toMatchObject({
       ok: true,
       value: { address },
@@ -142,7 +142,7 @@ describe('a grant for private addresses', () => {
   });
 });
 
-test('a name that does not resolve fails, and may be tried again', async () => {
+test('a name that does not resolve fails with a retryable error', async () => {
   const { result } = await check('https://api.example.com/', []);
   expect(result).toMatchObject({ ok: false, error: { code: 'EGRESS_FAILED', retryable: true } });
 });

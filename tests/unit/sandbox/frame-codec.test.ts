@@ -13,7 +13,7 @@ const readAll = (chunks: readonly Uint8Array[], maxBytes = 1_000_000) => {
 };
 
 describe('frames', () => {
-  test('come out as they went in, however the stream is cut', () => {
+  test('round-trip however the stream is chunked', () => {
     fc.assert(
       fc.property(
         fc.array(fc.string({ unit: 'grapheme' })),
@@ -33,13 +33,13 @@ describe('frames', () => {
     );
   });
 
-  test('over the limit are refused at their header, before their bytes arrive', () => {
+  test('over the limit are refused at the header, before the body arrives', () => {
     const frame = encodeFrame('x'.repeat(101));
     expect(readAll([frame.subarray(0, 4)], 100)).toEqual({ texts: [], accepted: false });
     expect(readAll([encodeFrame('x'.repeat(100))], 100).accepted).toBe(true);
   });
 
-  test('of arbitrary bytes never throw and never pass the limit', () => {
+  test('of arbitrary bytes never throw or exceed the limit', () => {
     fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 50 })), (chunks) => {
         for (const text of readAll(chunks, 20).texts) expect(text.length).toBeLessThanOrEqual(20);

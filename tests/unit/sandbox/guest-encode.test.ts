@@ -1,4 +1,4 @@
-/** The copy-out of the guest, run in this realm: the same text that is evaluated in an isolate. */
+/** Runs the guest's encoder in this realm, from the same source text that an isolate evaluates. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { GUEST_ENCODE } from '../../../sandbox/guest/encode.ts';
@@ -28,7 +28,7 @@ const refusalOf = (value: unknown, cap = wide): unknown => {
 };
 
 describe('encode', () => {
-  test('writes what JSON.stringify writes, for all plain data', () => {
+  test('matches JSON.stringify for all plain data', () => {
     fc.assert(
       fc.property(fc.jsonValue(), (value) => {
         fc.pre(!/"__proto__"|\\ud[89a-f]/.test(JSON.stringify(value)));
@@ -37,7 +37,7 @@ describe('encode', () => {
     );
   });
 
-  test('writes JSON or refuses, for anything at all, and never runs a getter or toJSON', () => {
+  test('encodes or refuses any value, and never calls a getter or toJSON', () => {
     const trap = fc.constantFrom('get', 'toJSON', 'valueOf').map((kind) => {
       const explode = () => {
         throw new Error('called');
@@ -69,7 +69,7 @@ describe('encode', () => {
     );
   });
 
-  test('stays inside its caps', () => {
+  test('stays within its limits', () => {
     const cap = fc.record({
       bytes: fc.integer({ min: 0, max: 200 }),
       depth: fc.integer({ min: 0, max: 4 }),
@@ -88,30 +88,30 @@ describe('encode', () => {
 
   test.each([
     ['a cycle', Object.assign({}, { a: [] as unknown[] }), 'a cycle'],
-    ['a number without a word', [Infinity], 'Infinity'],
+    ['a non-finite number', [Infinity], 'Infinity'],
     ['a symbol', { s: Symbol('s') }, 'a symbol'],
     ['an instance', [new (class Mine {})()], 'an instance of a class'],
     ['an error', new RangeError('x'), 'an Error'],
-    ['half of a character', ['\ud800'], 'half of a character'],
-    ['half of a character in a key', { '\udfff': 1 }, 'half of a character'],
-    ['a boxed text', new String('x'), 'a String object'],
+    ['a lone surrogate', ['\ud800'], 'half of a character'],
+    ['a lone surrogate in a key', { '\udfff': 1 }, 'half of a character'],
+    ['a boxed string', new String('x'), 'a String object'],
     ['a key that sets a prototype', JSON.parse('{"__proto__":1}'), 'a key named __proto__'],
-  ])('refuses %s by name', (_, value, found) => {
+  ])('refuses %s and names its type', (_, value, found) => {
     if (found === 'a cycle') value.a.push(value);
     expect(refusalOf(value)).toMatchObject({ kind: 'invalid', found });
   });
 
-  test('says where', () => {
+  test('reports the location of an invalid value', () => {
     expect(refusalOf({ a: [0, { b: 1n }] })).toMatchObject({ pointer: '/a/1/b' });
   });
 
-  test('refuses a sparse list at its length, before it walks it', () => {
+  test('refuses a huge sparse array by its length, without iterating', () => {
     const sparse: number[] = [];
     sparse[4_294_967_294] = 1;
     expect(refusalOf(sparse)).toEqual({ kind: 'large', unit: 'values' });
   });
 
-  test('refuses nesting at its depth', () => {
+  test('refuses nesting beyond the depth limit', () => {
     let nested: unknown = 0;
     for (let level = 0; level < 200_000; level++) nested = [nested];
     expect(refusalOf(nested)).toEqual({ kind: 'large', unit: 'levels' });

@@ -1,4 +1,6 @@
-/** What a host process loads: little, so that it starts soon, and nothing that it cannot see behind its wall. */
+/**
+ * A host process imports little, so that it starts quickly, and nothing that its confinement hides.
+ */
 import { readFileSync } from 'node:fs';
 import { dirname, relative, resolve } from 'node:path';
 import { expect, test } from 'vitest';
@@ -7,7 +9,7 @@ import { ROOT } from '../../support/sources.ts';
 
 const IMPORT = /^(?:import|export)\s(?!type\b)[^;]*?from\s+'([^']+)'|^import\s+'([^']+)'/gm;
 
-/** Guest code is text in templates, and imports nothing here. */
+/** Ignores template literals, because imports in guest source text are not real imports. */
 const importsOf = (file: string): readonly string[] =>
   [
     ...readFileSync(file, 'utf8')
@@ -25,11 +27,11 @@ function loadedBy(file: string, seen = new Set<string>()): ReadonlySet<string> {
   return seen;
 }
 
-test('a host process loads its own files and the packages that its wall shows it', () => {
+test('a host process imports only its own files and the packages visible in its confinement', () => {
   const loaded = [...loadedBy(resolve(ROOT, 'sandbox/host-main.ts'))];
   const packages = loaded.filter((each) => each.startsWith('package '));
   expect(packages.sort()).toEqual(['package typebox']);
-  // It loads isolated-vm by its path.
+  // The addon module loads isolated-vm by path.
   expect(loaded).toContain(resolve(ROOT, 'sandbox/addon.ts'));
   for (const each of packages) expect(HOST_PACKAGES).toContain(each.slice('package '.length));
   const files = loaded.filter((each) => each.endsWith('.ts')).map((each) => relative(ROOT, each));

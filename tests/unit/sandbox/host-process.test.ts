@@ -1,4 +1,7 @@
-/** A host process that lies, floods, stalls or dies, played by the test in virtual time: the node ends it, typed. */
+/**
+ * A fake host process lies, floods, stalls or dies in virtual time. The node ends it with a typed
+ * exit each time.
+ */
 
 import { describe, expect, test } from 'vitest';
 import { type SimulatedTime, simulatedTime } from '../../../chaos/environment/index.ts';
@@ -55,7 +58,7 @@ const call = (seq: number, part: object = {}) => ({
 });
 
 describe('a host', () => {
-  test('that answers well gives the result', async () => {
+  test('that responds correctly yields the result', async () => {
     const { played, report } = await startRun();
     expect(played.received).toMatchObject([
       { kind: 'module', source: 'source' },
@@ -66,7 +69,7 @@ describe('a host', () => {
     expect(played.killed()).toBe(false);
   });
 
-  test('has its time from when its call was sent, and reads it before long', async () => {
+  test('is timed from when its call was written, and must read the call in time', async () => {
     const { time, played, report, lease } = await startRun();
     played.say(done());
     await report;
@@ -83,10 +86,10 @@ describe('a host', () => {
     expect((await long).result.ok).toBe(true);
     const deaf = lease.run(runRequest('another'));
     await time.advance(1_001);
-    expect(await deaf).toMatchObject({ exit: { reason: 'it does not read its call' } });
+    expect(await deaf).toMatchObject({ exit: { reason: 'a call that the host did not read' } });
   });
 
-  test('gets a module once, however often it runs', async () => {
+  test('receives a module once for repeated runs', async () => {
     const { played, report, lease, time } = await startRun();
     played.say(done());
     await report;
@@ -104,32 +107,32 @@ describe('a host', () => {
   });
 
   test.each<[string, unknown]>([
-    ['says done for another run', done({ run: 2 })],
+    ['sends done for another run', done({ run: 2 })],
     ['adds a key', done({ tenant: 'victim' })],
     ['adds a key to its ending', done({ ending: { kind: 'value', value: 1, more: 1 } })],
-    ['speaks of an unknown kind', { kind: 'exec', run: 1 }],
+    ['sends an unknown frame kind', { kind: 'exec', run: 1 }],
     ['reports negative time', done({ cpuMs: -1 })],
-    ['says ready again', READY],
-    ['calls what does not exist', call(1, { name: 'process.exit' })],
+    ['sends ready twice', READY],
+    ['makes an unknown call', call(1, { name: 'process.exit' })],
     ['calls out of order', call(2)],
     [
-      'names a code of its own',
+      'invents an error code',
       done({ ending: { kind: 'call-refused', code: 'INTERNAL', capability: 'kv', reason: '' } }),
     ],
     [
       'sends a key that sets a prototype',
       done({ ending: JSON.parse('{"kind":"value","value":{"__proto__":{}}}') }),
     ],
-    ['sends half of a character', done({ ending: { kind: 'value', value: { a: ['\ud800'] } } })],
+    ['sends a lone surrogate', done({ ending: { kind: 'value', value: { a: ['\ud800'] } } })],
     [
-      'sends nesting over the bound',
+      'sends nesting over the depth limit',
       done({ ending: { kind: 'value', value: JSON.parse('['.repeat(80) + ']'.repeat(80)) } }),
     ],
     [
       'sends a long message',
       done({ ending: { kind: 'threw', name: 'E', message: 'x'.repeat(5_000) } }),
     ],
-  ])('that %s is killed as a liar', async (_, frame) => {
+  ])('that %s is killed for a protocol violation', async (_, frame) => {
     const { played, report, lease } = await startRun();
     played.say(frame);
     expect(await report).toMatchObject({
@@ -141,8 +144,8 @@ describe('a host', () => {
   });
 
   test.each<[string, Uint8Array]>([
-    ['bytes that are no JSON', encodeFrame('{"kind":')],
-    ['bytes that are no UTF-8', Buffer.from([0, 0, 0, 3, 0x22, 0xff, 0x22])],
+    ['invalid JSON', encodeFrame('{"kind":')],
+    ['invalid UTF-8', Buffer.from([0, 0, 0, 3, 0x22, 0xff, 0x22])],
     ['a frame of four gigabytes', Buffer.from([0xff, 0xff, 0xff, 0xff])],
     ['an empty frame', Buffer.from([0, 0, 0, 0])],
   ])('that sends %s is killed', async (_, bytes) => {
@@ -151,7 +154,7 @@ describe('a host', () => {
     expect((await report).exit).toMatchObject({ kind: 'protocol' });
   });
 
-  test('is served no call before its run has it on record, and none when that fails', async () => {
+  test('has no call served until beforeCalls succeeds, and none if it fails', async () => {
     const asked: string[] = [];
     const get = async () => {
       asked.push('served');
@@ -178,7 +181,7 @@ describe('a host', () => {
     expect(JSON.stringify(played.received[2])).toContain('RUN_CANCELLED');
   });
 
-  test('that makes more calls at once than allowed is killed', async () => {
+  test('that exceeds the limit on calls in flight is killed', async () => {
     const { played, report } = await startRun({
       grants: { kv: true },
       resources: { hostCallsInFlight: 3 },
@@ -187,7 +190,7 @@ describe('a host', () => {
     for (let seq = 1; seq <= 4; seq++) played.say(call(seq));
     expect((await report).exit).toEqual({
       kind: 'protocol',
-      reason: 'more calls at once than allowed',
+      reason: 'more calls in flight than allowed',
     });
   });
 
@@ -209,7 +212,7 @@ describe('a host', () => {
     });
   });
 
-  test('that makes more calls a second than allowed is killed', async () => {
+  test('that exceeds the call rate limit is killed', async () => {
     const get = async () => ({ ok: true, value: { value: 1, revision: 1 } });
     const { played, report, time } = await startRun({
       grants: { kv: true },
@@ -221,7 +224,7 @@ describe('a host', () => {
       for (let each = 0; each < count; each++) played.say(call(++seq));
       await time.settle();
     };
-    // What the bucket holds, what the first answer may add, and one for rounding.
+    // The allowance is a full bucket, a refill by the first answer, and one call for rounding.
     await sayCalls(21);
     await time.advance(2_000);
     await sayCalls(20);
@@ -229,7 +232,7 @@ describe('a host', () => {
     await sayCalls(1);
     expect((await report).exit).toEqual({
       kind: 'protocol',
-      reason: 'more calls a second than allowed',
+      reason: 'more calls per second than allowed',
     });
   });
 
@@ -241,7 +244,7 @@ describe('a host', () => {
     expect((await report).exit).toMatchObject({ kind: 'protocol' });
   });
 
-  test('that calls after its last word is killed, and the call is not served', async () => {
+  test('that makes a call after done is killed, and the call is not served', async () => {
     let served = 0;
     const { played, report, host } = await startRun({
       grants: { kv: true },
@@ -262,7 +265,7 @@ describe('a host', () => {
     expect((await report).exit).toMatchObject({ kind: 'protocol' });
   });
 
-  test('cannot hurt the node through a listener that throws', async () => {
+  test('cannot crash the node through a listener that throws', async () => {
     const { played, report } = await startRun({
       effects: {
         log: () => {
@@ -275,7 +278,7 @@ describe('a host', () => {
     expect((await report).result.ok).toBe(true);
   });
 
-  test('that speaks out of turn is killed', async () => {
+  test('that sends a frame while idle is killed', async () => {
     const { played, report, host } = await startRun();
     played.say(done());
     await report;
@@ -283,7 +286,7 @@ describe('a host', () => {
     expect(await host.gone).toMatchObject({ kind: 'protocol' });
   });
 
-  test('that stands still is killed a little after its processor time could be used up', async () => {
+  test('that stays silent is killed shortly after its CPU time could have run out', async () => {
     const resources = { cpuMs: 400, inputBytes: 1_024, outputBytes: 1_024 };
     const { time, played, report } = await startRun({ resources });
     await time.advance(1_499);
@@ -315,7 +318,7 @@ describe('a host', () => {
       'SKILL_HEAP_EXCEEDED',
     ],
     [
-      'out of memory, and of another fault when it says so',
+      'out of memory with only the GC list on stderr',
       "\n<--- Last few GCs --->\n\nnode: Assertion `environment != nullptr' failed.",
       'SIGABRT',
       'heap',
@@ -328,16 +331,19 @@ describe('a host', () => {
       'native-abort',
       'SANDBOX_DIED',
     ],
-    ['by a signal from elsewhere', '', 'SIGKILL', 'killed', 'SANDBOX_DIED'],
-  ])('that dies %s is told by its last words', async (_, words, signal, kind, code) => {
-    const { played, report, host } = await startRun();
-    played.sayStderr(words);
-    played.exit({ exitCode: null, signal });
-    expect(await report).toMatchObject({ result: { error: { code } }, exit: { kind } });
-    expect((await host.gone).kind).toBe(kind);
-  });
+    ['by an external signal', '', 'SIGKILL', 'killed', 'SANDBOX_DIED'],
+  ])(
+    'that dies %s is classified from its stderr and signal',
+    async (_, words, signal, kind, code) => {
+      const { played, report, host } = await startRun();
+      played.sayStderr(words);
+      played.exit({ exitCode: null, signal });
+      expect(await report).toMatchObject({ result: { error: { code } }, exit: { kind } });
+      expect((await host.gone).kind).toBe(kind);
+    },
+  );
 
-  test('that was disposed of fails its run, and says so once it is gone', async () => {
+  test('that is disposed of fails its run and reports its exit once', async () => {
     const { report, lease } = await startRun();
     const exits: unknown[] = [];
     lease.onExit((exit) => exits.push(exit));
@@ -348,7 +354,7 @@ describe('a host', () => {
     expect(exits).toEqual([{ kind: 'killed', signal: 'SIGKILL' }]);
   });
 
-  test('serves no call after the run was settled, and drops answers that come late', async () => {
+  test('is sent no answer that arrives after the run has settled', async () => {
     const late = Promise.withResolvers<never>();
     const { played, report, time } = await startRun({
       grants: { kv: true },
@@ -374,7 +380,7 @@ describe('a host', () => {
     expect(played.received).toHaveLength(2);
   });
 
-  test('yields the processor when it has had it for long, and not for having waited for it', async () => {
+  test('is deprioritized after using much CPU, but not after waiting for it', async () => {
     const times = { ranMs: 50_000, delayedMs: 0, isStopped: false };
     const yielded: number[] = [];
     const { time, played, report, lease } = await startRun(
@@ -397,7 +403,7 @@ describe('a host', () => {
     expect(yielded).toEqual([10, 0]);
   });
 
-  test('that never gets ready is killed', async () => {
+  test('that never becomes ready is killed', async () => {
     const time = simulatedTime();
     const { processes, hosts } = fakeProcesses([]);
     const spec = { file: 'node', args: [], env: {} };

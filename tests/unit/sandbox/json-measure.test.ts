@@ -14,7 +14,7 @@ const nodesOf = (value: unknown): number =>
     ? Object.values(value).reduce((sum: number, item) => sum + nodesOf(item), 1)
     : 1;
 
-describe('the measure of JSON text', () => {
+describe('measuring JSON text', () => {
   test('never counts less than the parser builds', () => {
     fc.assert(
       fc.property(fc.jsonValue(), (value) => {
@@ -27,11 +27,11 @@ describe('the measure of JSON text', () => {
     );
   });
 
-  test('takes brackets in texts for text', () => {
+  test('ignores brackets inside strings', () => {
     expect(measure('{"a":"[[[[,,,,\\"[[[","b":"\\\\"}', 1, 4)).toBeUndefined();
   });
 
-  test('stops at the first byte over a bound', () => {
+  test('stops at the first byte over a limit', () => {
     expect(measure('['.repeat(5_000_000), 64, 1_000)).toBe('depth');
     expect(measure(`[${'0,'.repeat(2_000_000)}0]`, 64, 1_000)).toBe('nodes');
   });

@@ -9,7 +9,7 @@ const ready = (isolatedVm: string, missing: string[] = []) =>
   ({ kind: 'ready', isolatedVm, node: 'v26.0.0', missing }) as const;
 
 describe('the command line', () => {
-  test('wraps node in every tool that is there', () => {
+  test('wraps node in every installed tool', () => {
     const tools = findLaunchTools(() => true);
     const { file, args, env } = launchSpec({ tools, memoryClassMiB: 64, node: '/node' });
     expect([file, ...args].join(' ')).toMatch(
@@ -18,7 +18,7 @@ describe('the command line', () => {
     expect(env).toEqual({ TZ: 'UTC', LC_ALL: 'en_US.UTF-8' });
   });
 
-  test('is plain node where none is there', () => {
+  test('is plain node if no tool is installed', () => {
     const { file, args } = launchSpec({
       tools: findLaunchTools(() => false),
       memoryClassMiB: 64,
@@ -29,21 +29,24 @@ describe('the command line', () => {
   });
 });
 
-describe('skills do not run', () => {
-  test.each(['7.0.0', '6.1.2', '7.0.1-beta.1', '', 'latest'])('on isolated-vm %s', (version) => {
-    expect(unfitReason(ready(version))).toContain('7.0.1');
-  });
+describe('the host check', () => {
+  test.each(['7.0.0', '6.1.2', '7.0.1-beta.1', '', 'latest'])(
+    'refuses isolated-vm %s',
+    (version) => {
+      expect(unfitReason(ready(version))).toContain('7.0.1');
+    },
+  );
 
-  test('without a defence', () => {
+  test('refuses a host that lacks a defence', () => {
     expect(unfitReason(ready('7.0.1', ['--no-node-snapshot']))).toContain('--no-node-snapshot');
   });
 
-  test.each(['7.0.1', '7.1.0', '8.0.0'])('are welcome on isolated-vm %s', (version) => {
+  test.each(['7.0.1', '7.1.0', '8.0.0'])('accepts isolated-vm %s', (version) => {
     expect(unfitReason(ready(version))).toBeUndefined();
   });
 });
 
-test('a contract gets the smallest memory class that holds it and its copies', () => {
+test('a contract gets the smallest memory class that fits its heap and copies', () => {
   const classOf = (part: object) => memoryClassOf({ ...DEFAULT_RESOURCES, ...part });
   expect(classOf({})).toBe(64);
   expect(classOf({ memoryMiB: 65 })).toBe(256);
@@ -53,7 +56,7 @@ test('a contract gets the smallest memory class that holds it and its copies', (
   expect(dataLimitBytes(256) - dataLimitBytes(64)).toBe(192 * 1024 * 1024);
 });
 
-test('a host is a process group of its own, and bubblewrap alone says when it dies with the node', () => {
+test('a host has its own process group, and bubblewrap sets its own parent-death signal', () => {
   const tools = findLaunchTools(() => true);
   const [bubblewrap, ...others] = confinementsOf(tools, true);
   const words = (wall: Confinement) =>

@@ -1,4 +1,4 @@
-/** The path jail over a real file system: what is read, written and refused, by descriptor and by name. */
+/** Tests the path jail on a real file system, with resolution by descriptor and by name. */
 
 import fs, {
   mkdirSync,
@@ -44,7 +44,7 @@ async function opened(descriptors = byDescriptor): Promise<PathJail> {
 }
 const codeOf = (result: Result<unknown>): string => (result.ok ? 'ok' : result.error.code);
 
-it('gives no file of a folder that was moved out of the workspace after it was entered', async () => {
+it('refuses a file in a folder that was moved out of the workspace during the walk', async () => {
   let isMoved = false;
   const jail = await opened({
     ...byDescriptor,
@@ -114,7 +114,7 @@ describe.each([
     expect(await readText(path)).toBe(code);
   });
 
-  it('follows no link, and says the same of one whether its target is there or not', async () => {
+  it('follows no symbolic link, and fails the same whether or not its target exists', async () => {
     const links: readonly (readonly [string, string])[] = [
       ['in', 'notes.txt'],
       ['out', join(outside, 'secret.txt')],
@@ -147,7 +147,7 @@ describe.each([
     expect(readdirSync(outside)).toEqual(['secret.txt']);
   });
 
-  it('takes no file with a second name, no pipe and no socket', async () => {
+  it('refuses hard-linked files and FIFOs', async () => {
     fs.linkSync(join(outside, 'secret.txt'), join(root, 'hard'));
     const { execFileSync } = await import('node:child_process');
     execFileSync('mkfifo', [join(root, 'pipe')]);
@@ -161,7 +161,7 @@ describe.each([
     expect(readFileSync(join(outside, 'secret.txt'), 'utf8')).toBe('CANARY');
   });
 
-  it('writes, lists, states and removes', async () => {
+  it('writes, lists, stats and removes', async () => {
     await inJail(async (jail) => {
       expect(await jail.mkdir('made/deep')).toMatchObject({ ok: true });
       expect(await jail.mkdir('made/deep')).toMatchObject({ ok: true });
@@ -182,7 +182,7 @@ describe.each([
     expect(readdirSync(root).sort()).toEqual(['docs', 'made', 'notes.txt']);
   });
 
-  it('renames files and folders inside, and nothing in or out', async () => {
+  it('renames files and folders within the root, but never into or out of it', async () => {
     fs.symlinkSync(outside, join(root, 'out'));
     fs.symlinkSync(join(outside, 'secret.txt'), join(root, 'link'));
     fs.linkSync(join(outside, 'secret.txt'), join(root, 'hard'));
@@ -217,13 +217,13 @@ describe.each([
     expect(fs.existsSync(join(base, 'stolen.txt'))).toBe(false);
   });
 
-  it('reads no more than it may', async () => {
+  it('refuses to read a file over the size limit', async () => {
     writeFileSync(join(root, 'large'), 'x'.repeat(MAX + 1));
     expect(await readText('large')).toBe('FILE_TOO_LARGE');
   });
 });
 
-it('leaves the old content, and no other file, when a write fails', async () => {
+it('keeps the old content and leaves no temporary file when a write fails', async () => {
   const jail = await opened();
   const refused = { ok: false, error: { code: 'WORKSPACE_FULL' } } as never;
   expect(codeOf(await jail.write('notes.txt', Buffer.from('new'), () => refused))).toBe(
@@ -252,7 +252,7 @@ it('leaves no descriptor open', async () => {
   await jail.close();
 });
 
-it('never walks beyond the root, whatever the path is made of', () => {
+it('never walks above the root, for any path', () => {
   const part = fc.constantFrom('..', '.', '', 'a', 'b', '...', '..a', '%2e%2e', '~');
   fc.assert(
     fc.property(fc.array(part, { maxLength: 20 }), (parts) => {

@@ -1,4 +1,4 @@
-/** Secrets in what services answer, in the codings that services use. */
+/** Redaction of secrets from service responses, in common encodings. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { REDACTED, redactor } from '../../../sandbox/secrets/redact.ts';
@@ -19,26 +19,29 @@ const CODINGS: Readonly<Record<string, (text: string) => string>> = {
   hex: (text) => Buffer.from(text).toString('hex'),
 };
 
-it.each(Object.entries(CODINGS))('are found in %s, whatever is around them', (_name, coded) => {
-  fc.assert(
-    fc.property(printable, around, around, (value, before, after) => {
-      const redact = redactor([value]);
-      const text = coded(`${before}${value}${after}`);
-      const rest = redact(text);
-      expect(rest).toContain(REDACTED);
-      // What is left does not decode to the value.
-      for (const left of rest.split(REDACTED)) {
-        expect(left).not.toContain(
-          coded(value)
-            .replace(/^\{"text":"|"\}$|=+$/g, '')
-            .slice(2, -2),
-        );
-      }
-    }),
-  );
-});
+it.each(Object.entries(CODINGS))(
+  'a secret is redacted in %s, whatever surrounds it',
+  (_name, coded) => {
+    fc.assert(
+      fc.property(printable, around, around, (value, before, after) => {
+        const redact = redactor([value]);
+        const text = coded(`${before}${value}${after}`);
+        const rest = redact(text);
+        expect(rest).toContain(REDACTED);
+        // The remaining text does not contain the encoded value.
+        for (const left of rest.split(REDACTED)) {
+          expect(left).not.toContain(
+            coded(value)
+              .replace(/^\{"text":"|"\}$|=+$/g, '')
+              .slice(2, -2),
+          );
+        }
+      }),
+    );
+  },
+);
 
-it('leave the rest as it was', () => {
+it('other text is left unchanged', () => {
   expect(redactor(['0123456789'])('a 0123456789 b')).toBe(`a ${REDACTED} b`);
   expect(redactor(['0123456789'])('nothing of it')).toBe('nothing of it');
   expect(redactor([])('anything')).toBe('anything');

@@ -1,4 +1,4 @@
-/** What a redirect makes of a request. */
+/** How a redirect transforms a request. */
 import { describe, expect, it } from 'vitest';
 import type { GuestRequest } from '../../../sandbox/capabilities/http-request.ts';
 import { nextRequest } from '../../../sandbox/capabilities/redirects.ts';
@@ -23,7 +23,7 @@ it.each([
   ['//other.example.com/x', 'https://other.example.com/x'],
   ['https://evil.test/', 'https://evil.test/'],
   ['?d=2', 'https://api.example.com/a/b?d=2'],
-])('leads to %s', (location, url) => {
+])('follows a redirect to %s', (location, url) => {
   expect(requestOf(location)).toMatchObject({ url, method: 'GET', redirect: 'follow', hops: 1 });
 });
 
@@ -32,12 +32,12 @@ it.each([
   ['/a b', /characters/],
   ['https:\\\\evil.test', /characters/],
   ['/\u00e9', /characters/],
-  ['https://[', /no URL/],
-])('does not lead to %j', (location, reason) => {
+  ['https://[', /not a valid URL/],
+])('refuses a redirect to %j', (location, reason) => {
   expect(requestOf(location)).toMatchObject({ reason: expect.stringMatching(reason) });
 });
 
-it('is none for another status, without a location, and for whom it is not to be followed', () => {
+it('follows nothing for other statuses, without a location, or in manual mode', () => {
   for (const status of [200, 201, 300, 304, 305, 306, 404]) {
     expect(next('/x', { status })).toEqual({ ok: true, value: undefined });
   }
@@ -45,7 +45,7 @@ it('is none for another status, without a location, and for whom it is not to be
   expect(next('/x', { redirect: 'manual' })).toEqual({ ok: true, value: undefined });
 });
 
-it('is refused after three', () => {
+it('refuses a fourth redirect', () => {
   expect(requestOf('/x', { hops: 2 })).toMatchObject({ hops: 3 });
   expect(next('/x', { hops: 3 })).toMatchObject({ ok: false, error: { code: 'EGRESS_REFUSED' } });
 });
@@ -77,7 +77,7 @@ describe('method and body', () => {
   });
 });
 
-it('takes what authorizes to the same origin alone', () => {
+it('forwards credentials only to the same origin', () => {
   const headers = { Authorization: 'Bearer x', cookie: 'a=b', accept: '*/*' };
   expect(requestOf('/x', { headers })).toMatchObject({ headers });
   for (const location of ['https://other.test/', 'https://api.example.com:8443/']) {

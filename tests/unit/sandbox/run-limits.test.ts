@@ -1,4 +1,4 @@
-/** Time that a skill waits counts towards its limit, but not the time in which its process stood still. */
+/** Waiting counts toward a skill's wall-clock limit, except while its process is stopped. */
 import { expect, it } from 'vitest';
 import { DEFAULT_RESOURCES } from '../../../contracts/schemas.ts';
 import { watchLimits } from '../../../sandbox/isolate/run-limits.ts';
@@ -13,7 +13,7 @@ function stoppable() {
   };
   const pass = async (ms: number): Promise<void> => {
     nowMs += ms;
-    // Once each: a process that wakes finds all that was due meanwhile.
+    // Each timer fires once, as it does when a stopped process resumes.
     for (const [handle, { atMs, fire }] of [...due])
       if (atMs <= nowMs && due.delete(handle)) fire();
     await new Promise((resolve) => setImmediate(resolve));
@@ -27,7 +27,7 @@ function stoppable() {
   return { pass, hits, watch };
 }
 
-it('a skill that waits for too long is ended', async () => {
+it('a skill that waits too long hits the wall-clock limit', async () => {
   const { pass, hits, watch } = stoppable();
   void watch.waiting(new Promise(() => undefined));
   for (let ms = 0; ms < 1_900; ms += 100) await pass(100);
@@ -36,7 +36,7 @@ it('a skill that waits for too long is ended', async () => {
   expect(hits).toEqual(['wall']);
 });
 
-it('one whose process was stopped for a minute meanwhile goes on, and so does its next wait', async () => {
+it('a skill whose process is stopped for a minute during each wait continues', async () => {
   const { pass, hits, watch } = stoppable();
   for (let wait = 0; wait < 3; wait++) {
     const answer = Promise.withResolvers<void>();

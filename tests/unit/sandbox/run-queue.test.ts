@@ -1,4 +1,4 @@
-/** The calls of one skill that share a host process, which the test plays in virtual time. */
+/** Calls of one skill share a host process, which the test fakes in virtual time. */
 import { describe, expect, it } from 'vitest';
 import { simulatedTime } from '../../../chaos/environment/index.ts';
 import { type Json, skeinError, type TenantId } from '../../../contracts/index.ts';
@@ -25,7 +25,7 @@ function world() {
       return { ok: true, value: host.lease('mallory' as TenantId) };
     },
   });
-  /** Answers of the key-value store, by the key that was asked for, when the test gives them. */
+  /** Resolvers for pending key-value reads, by key. The test decides when each is answered. */
   const asked = new Map<string, (value: Json) => void>();
   const lines: string[] = [];
   const run = (input: string, options: AttackOptions = {}) => {
@@ -45,7 +45,7 @@ function world() {
     if (!played) throw new Error(`host ${index} was not started`);
     return played;
   };
-  /** Runs of which a host was told, as `number:input`. */
+  /** Lists the runs sent to a host, as `number:input`. */
   const runsOf = (index = 0) =>
     host(index)
       .received.filter(({ kind }) => kind === 'run')
@@ -70,7 +70,7 @@ const done = (run: number, value: Json) => ({
 });
 
 describe('calls that share a host', () => {
-  it('take turns: one that waits for an answer gives up its place, and goes on when it is there', async () => {
+  it('take turns: a waiting call is suspended and resumes when its answer arrives', async () => {
     const { time, run, runsOf, say, asked, host } = world();
     const [one, two] = [run('one'), run('two')];
     await time.settle();
@@ -85,7 +85,7 @@ describe('calls that share a host', () => {
     await say(done(2, 'two is over'));
     expect(await two).toMatchObject({ result: { value: 'two is over' } });
     expect(runsOf()).toEqual(['1:one', '2:two', '3:one']);
-    // It does again what it did, and is told what it was told.
+    // The call is re-executed and receives its recorded answer.
     await say(call(3, 1, 'a'));
     expect(host().received.at(-1)).toMatchObject({ kind: 'answer', run: 3, seq: 1, value: 'A' });
     await say(done(3, 'one is over'));
@@ -95,7 +95,7 @@ describe('calls that share a host', () => {
     expect(tape.effects).toHaveLength(1);
   });
 
-  it('keep their place as long as nobody wants it', async () => {
+  it('keep the host while no other call needs it', async () => {
     const { time, run, runsOf, say, asked, host } = world();
     const one = run('one');
     await time.settle();
@@ -109,7 +109,7 @@ describe('calls that share a host', () => {
     expect(runsOf()).toEqual(['1:one']);
   });
 
-  it('have the answers that came meanwhile in the order in which they came', async () => {
+  it('receive answers that arrived during suspension in their original order', async () => {
     const { time, run, say, asked, host } = world();
     void run('one');
     void run('two');
@@ -130,7 +130,7 @@ describe('calls that share a host', () => {
     ).toEqual(['B', 'C', 'A']);
   });
 
-  it('are not moved by a notice that an answer has overtaken', async () => {
+  it('are not suspended by a wait notice that an answer has overtaken', async () => {
     const { time, run, runsOf, say, asked } = world();
     void run('one');
     void run('two');
@@ -160,7 +160,7 @@ describe('calls that share a host', () => {
     expect(lines).toEqual(['begins', 'ends']);
   });
 
-  it('end when they have waited for as long as they may, in a host and outside of it', async () => {
+  it('fail at the wall-clock limit even while suspended', async () => {
     const { time, run, say, hosts } = world();
     const one = run('one', { resources: { wallMs: 2_000 } });
     const two = run('two');
@@ -181,8 +181,8 @@ describe('calls that share a host', () => {
   });
 });
 
-describe('a host that somebody kills', () => {
-  it('costs its call nothing: it goes on in another and asks nothing twice', async () => {
+describe('when a host is killed externally', () => {
+  it('its call resumes in another host and repeats no host call', async () => {
     const { time, run, say, host, runsOf, asked } = world();
     const one = run('one');
     await time.settle();
@@ -198,7 +198,7 @@ describe('a host that somebody kills', () => {
     expect((await one).result).toEqual({ ok: true, value: 'over' });
   });
 
-  it('is told of when it happens again and again', async () => {
+  it('its call fails after repeated kills without progress', async () => {
     const { time, run, host, hosts } = world();
     const one = run('one');
     for (let index = 0; index < 4; index++) {
@@ -209,7 +209,7 @@ describe('a host that somebody kills', () => {
     expect(hosts).toHaveLength(4);
   });
 
-  it('costs nothing however often it happens, while the call gets on', async () => {
+  it('its call survives any number of kills while it makes progress', async () => {
     const { time, run, say, host, asked } = world();
     const one = run('one');
     for (let index = 0; index < 8; index++) {
@@ -224,7 +224,7 @@ describe('a host that somebody kills', () => {
     expect((await one).result).toEqual({ ok: true, value: 'over' });
   });
 
-  it('is told of when the call does something else there', async () => {
+  it('its call fails if the re-execution diverges', async () => {
     const { time, run, say, host } = world();
     const one = run('one');
     await time.settle();
@@ -236,7 +236,7 @@ describe('a host that somebody kills', () => {
   });
 });
 
-describe('calls that are in no host', () => {
+describe('suspended calls', () => {
   async function withOneOutside() {
     const made = world();
     const one = made.run('one', { manifest: { name: 'patient' } });
@@ -247,12 +247,12 @@ describe('calls that are in no host', () => {
     return { ...made, one, two };
   }
 
-  it('are seen, with what they wait for', async () => {
+  it('are listed with what they are waiting for', async () => {
     const { queue } = await withOneOutside();
     expect(queue.underWay()).toMatchObject([{ skill: 'patient', waitsFor: 'kv.get a' }]);
   });
 
-  it('are ended by the kill switch, and with their run', async () => {
+  it('are ended by the kill switch', async () => {
     const { queue, one } = await withOneOutside();
     const error = skeinError('HALTED', {
       order: 'o',
@@ -269,7 +269,7 @@ describe('calls that are in no host', () => {
     expect(queue.underWay()).toEqual([]);
   });
 
-  it('end with their queue', async () => {
+  it('fail when their queue closes', async () => {
     const { queue, one, two, run } = await withOneOutside();
     queue.close();
     const late = run('late');

@@ -21,8 +21,8 @@ describe('the verdict on a run', () => {
   });
 });
 
-describe('the end of a run', () => {
-  test('by an uncaught error of a host call is that error', () => {
+describe('the result of a run', () => {
+  test('is the host call’s error if that error was not caught', () => {
     const { error } = failure('EGRESS_TIMEOUT', { url: 'http://a.test/', timeoutMs: 5 });
     const known = { ...facts, callError: (seq: number) => (seq === 3 ? error : undefined) };
     expect(resultOf({ kind: 'call-failed', seq: 3 }, known)).toEqual({ ok: false, error });
@@ -31,7 +31,7 @@ describe('the end of a run', () => {
     });
   });
 
-  test('names the bound that was met, with its unit', () => {
+  test('names the limit that was hit, with its unit', () => {
     expect(resultOf({ kind: 'output-too-large', unit: 'levels' }, facts)).toMatchObject({
       error: { details: { limit: DEFAULT_RESOURCES.outputDepth, unit: 'levels' } },
     });
@@ -40,7 +40,7 @@ describe('the end of a run', () => {
     });
   });
 
-  test('behind a program that tells of signals by exit codes is the same', () => {
+  test('is the same when a wrapper reports the signal as an exit code', () => {
     expect(classifyExit({ exitCode: 137, signal: null }, '')).toEqual({
       kind: 'killed',
       signal: 'SIGKILL',
@@ -49,7 +49,7 @@ describe('the end of a run', () => {
     expect(classifyExit({ exitCode: 1, signal: null }, '')).toMatchObject({ exitCode: 1 });
   });
 
-  test('by the death of the host says what the process said last, made printable', () => {
+  test('includes the escaped stderr of a host that died', () => {
     expect(classifyExit({ exitCode: null, signal: 'SIGSEGV' }, 'a\u001b[2J\nsecond line')).toEqual({
       kind: 'native-abort',
       signal: 'SIGSEGV',

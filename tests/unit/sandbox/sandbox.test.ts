@@ -1,4 +1,7 @@
-/** The sandbox around played processes: it fails closed, keeps its stock, holds its bound, and leaves nothing behind. */
+/**
+ * Tests the sandbox with fake processes: it fails closed, keeps hosts warm, enforces its host limit
+ * and cleans up.
+ */
 
 import { describe, expect, test } from 'vitest';
 import { simulatedTime } from '../../../chaos/environment/index.ts';
@@ -39,7 +42,7 @@ describe('the sandbox', () => {
     expect(hosts.every((host) => host.killed())).toBe(true);
   });
 
-  test('does not start below the level that is demanded, and says what adds the layer', async () => {
+  test('does not start below the required level, and names the missing layers', async () => {
     const { result, hosts } = await start({ level: 'strict', tools: {} });
     expect(result).toMatchObject({
       error: {
@@ -50,7 +53,7 @@ describe('the sandbox', () => {
     expect(hosts.every((host) => host.killed())).toBe(true);
   });
 
-  test('takes the next wall when a host does not get ready behind the first, and stays with it', async () => {
+  test('falls back to the next confinement if a host fails to start, and keeps using it', async () => {
     const time = simulatedTime();
     const played = fakeProcesses();
     const start = (spec: ProcessSpec): ProcessHandle => {
@@ -71,7 +74,7 @@ describe('the sandbox', () => {
     expect(played.hosts.at(-1)?.spec.args).toContain('/bin/unshare');
   });
 
-  test('takes no thinner wall when somebody kills its first hosts, and gives up after ten', async () => {
+  test('does not weaken confinement when its first hosts are killed, and fails after ten tries', async () => {
     const killed = async (times: number) => {
       const played = fakeProcesses();
       let left = times;
@@ -81,7 +84,7 @@ describe('the sandbox', () => {
         return {
           ...handle,
           onData: () => undefined,
-          // As the wall reports it that was around it.
+          // A wrapper reports SIGKILL as exit code 137.
           onExit: (exited) => queueMicrotask(() => exited({ exitCode: 137, signal: null })),
         };
       };
@@ -91,11 +94,11 @@ describe('the sandbox', () => {
     const late = await killed(3);
     expect(late.ok && late.value.level.enclosure).toBe('bubblewrap');
     expect(await killed(10)).toMatchObject({
-      error: { message: expect.stringContaining('it ended with SIGKILL') },
+      error: { message: expect.stringContaining('exited with SIGKILL') },
     });
   });
 
-  test('starts hosts without compilers for those who ask, and keeps them apart', async () => {
+  test('starts jitless hosts on request and pools them separately', async () => {
     const { sandbox, hosts, time } = await started({
       warmHosts: 1,
       hostMain: '/dist/host-main.js',
@@ -110,14 +113,14 @@ describe('the sandbox', () => {
     expect(warm.ok && warm.value.pid).toBe(1_000 + hosts.indexOf(jitless[1] as never) + 1);
   });
 
-  test('has no hosts without compilers where types must be stripped', async () => {
+  test('refuses jitless hosts when types must be stripped', async () => {
     const { sandbox, hosts } = await started({ warmHosts: 1, hostMain: '/src/host-main.ts' });
     const leased = await sandbox.lease(TENANT, DEFAULT_RESOURCES, 'jitless');
     expect(leased).toMatchObject({ ok: false, error: { code: 'SANDBOX_UNSUPPORTED' } });
     expect(hosts).toHaveLength(1);
   });
 
-  test('keeps its stock of warm hosts and refills it', async () => {
+  test('keeps a pool of warm hosts and refills it', async () => {
     const { sandbox, time, hosts } = await started({ warmHosts: 2 });
     expect(sandbox.hostCounts()).toEqual({ living: 2, warm: 2 });
     expect((await sandbox.lease(TENANT)).ok).toBe(true);
@@ -126,7 +129,7 @@ describe('the sandbox', () => {
     expect(hosts).toHaveLength(3);
   });
 
-  test('hands out a new process each time', async () => {
+  test('leases a new process each time', async () => {
     const { sandbox } = await started();
     const leases = await Promise.all([1, 2, 3, 4].map(() => sandbox.lease(TENANT)));
     const pids = leases.map((lease) => (lease.ok ? lease.value.pid : undefined));
@@ -140,7 +143,7 @@ describe('the sandbox', () => {
     expect(limits.at(-1)).toBeGreaterThan(limits[0] ?? 0);
   });
 
-  test('refuses a lease over its bound', async () => {
+  test('refuses a lease beyond its host limit', async () => {
     const { sandbox } = await started({ warmHosts: 0, hosts: 2 });
     expect((await sandbox.lease(TENANT)).ok).toBe(true);
     expect((await sandbox.lease(TENANT)).ok).toBe(true);
@@ -151,7 +154,7 @@ describe('the sandbox', () => {
     });
   });
 
-  test('passes over a warm host that died', async () => {
+  test('skips a warm host that has died', async () => {
     const { sandbox, hosts, time } = await started({ warmHosts: 1 });
     hosts[0]?.exit({ exitCode: 1, signal: null });
     await time.advance(100);
@@ -159,7 +162,7 @@ describe('the sandbox', () => {
     expect(lease.ok && lease.value.isAlive()).toBe(true);
   });
 
-  test('kills every process when it closes, and leases no more', async () => {
+  test('kills every process on close and refuses further leases', async () => {
     const { sandbox, hosts } = await started();
     await sandbox.lease(TENANT);
     await sandbox.close();

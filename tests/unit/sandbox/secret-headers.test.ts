@@ -1,4 +1,7 @@
-/** Secrets in headers: filled in for the destination that was checked and only where everything agrees. */
+/**
+ * A secret is inserted into a header only if the grant, the secret's hosts and the checked
+ * destination all agree.
+ */
 import { expect, it } from 'vitest';
 import type { CapabilityGrants, Json, TenantId } from '../../../contracts/index.ts';
 import type { HttpSend } from '../../../host/http-client.ts';
@@ -37,7 +40,7 @@ async function request(
   return { result, header: sent[0]?.headers['x-key'], sends: sent.length, action: actionOf(call) };
 }
 
-it('are sent to their hosts and taken out of the answer', async () => {
+it('secrets are sent to their hosts and redacted from the response', async () => {
   for (const url of ['https://api.test/a', 'https://api.test:8443/']) {
     const { result, header, action } = await request(url, { secret: 'api', prefix: 'Bearer ' });
     expect(header).toBe(`Bearer ${VALUE}`);
@@ -49,22 +52,27 @@ it('are sent to their hosts and taken out of the answer', async () => {
 it.each([
   ['another host', 'https://other.test/', { secret: 'api' }, 'SECRET_UNAVAILABLE'],
   ['http', 'http://api.test/', { secret: 'api' }, 'SECRET_UNAVAILABLE'],
-  ['one that is not set', 'https://api.test/', { secret: 'none' }, 'SECRET_UNAVAILABLE'],
-  ['one that was not granted', 'https://api.test/', { secret: 'root' }, 'CAPABILITY_DENIED'],
-  ['an object of another shape', 'https://api.test/', { secret: 1 }, 'HOST_CALL_INVALID'],
   [
-    'a prefix of two lines',
+    'a secret that is not configured',
+    'https://api.test/',
+    { secret: 'none' },
+    'SECRET_UNAVAILABLE',
+  ],
+  ['a secret that is not granted', 'https://api.test/', { secret: 'root' }, 'CAPABILITY_DENIED'],
+  ['a malformed reference', 'https://api.test/', { secret: 1 }, 'HOST_CALL_INVALID'],
+  [
+    'a prefix with a line break',
     'https://api.test/',
     { secret: 'api', prefix: 'a\r\nb: c' },
     'HOST_CALL_INVALID',
   ],
-])('are not sent to or as %s', async (_what, url, value, code) => {
+])('no request is sent for %s', async (_what, url, value, code) => {
   const { result, sends } = await request(url, value);
   expect(result).toMatchObject({ ok: false, error: { code } });
   expect(sends).toBe(0);
 });
 
-it('are read only with reveal', async () => {
+it('a secret can be read only with reveal', async () => {
   const read = async (reveal: boolean) => {
     const call = {
       name: 'secret.get',

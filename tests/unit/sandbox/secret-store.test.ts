@@ -1,4 +1,7 @@
-/** The secrets of a node, from a real file and an environment: who may read them, when they are read again, what errors show. */
+/**
+ * Tests the secret store with a real file and an environment: permissions, reloading, and what
+ * errors reveal.
+ */
 import { chmodSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -19,7 +22,7 @@ const write = (text: string, mode = 0o600) => {
   renameSync(`${file}.new`, file);
 };
 
-it('gives what the file names, with its hosts', () => {
+it('returns the secrets in the file, with their hosts', () => {
   write(
     'github: { value: ghp_0123456789, hosts: [api.github.com] }\nbare: { value: just a value }\n',
   );
@@ -34,7 +37,7 @@ it('gives what the file names, with its hosts', () => {
   expect(store.find('constructor')).toMatchObject({ error: { code: 'SECRET_UNAVAILABLE' } });
 });
 
-it('keeps a secret for the skills that the operator names, and none that takes their name', () => {
+it('restricts a secret to the listed skills, excluding a folder skill of the same name', () => {
   write('github: { value: ghp_0123456789, skills: [releases] }\nfree: { value: for anybody }\n');
   const store = new SecretStore({ file });
   expect(secretsFor('releases', store).find('github')).toMatchObject({ ok: true });
@@ -46,7 +49,7 @@ it('keeps a secret for the skills that the operator names, and none that takes t
   expect(secretsFor('other', store).values()).toContain('ghp_0123456789');
 });
 
-it.each([0o640, 0o604, 0o660, 0o622])('refuses a file of mode %o', (mode) => {
+it.each([0o640, 0o604, 0o660, 0o622])('refuses a file with mode %o', (mode) => {
   write('a: { value: 0123456789 }', mode);
   expect(new SecretStore({ file }).load()).toMatchObject({
     ok: false,
@@ -61,25 +64,25 @@ it.each([
   'Name: { value: very-secret-value }',
   'very-secret-value',
   'a: { value: very-secret-value',
-])('refuses %j, and shows nothing of it', (text) => {
+])('refuses %j without quoting it', (text) => {
   write(text);
   const loaded = new SecretStore({ file }).load();
   expect(loaded).toMatchObject({ ok: false, error: { code: 'SECRETS_UNUSABLE' } });
   expect(JSON.stringify(loaded)).not.toContain('very');
 });
 
-it('refuses a file that there is not, and a folder', () => {
+it('refuses a missing file and a folder', () => {
   expect(new SecretStore({ file }).load()).toMatchObject({ ok: false });
   expect(new SecretStore({ file: folder }).load()).toMatchObject({ ok: false });
 });
 
-it('reads the file again when it has changed, and gives none while it cannot be used', () => {
+it('reloads the file when it changes, and returns no secrets while it is unusable', () => {
   write('a: { value: "the first value" }');
   const store = new SecretStore({ file });
   expect(store.find('a')).toMatchObject({ value: { value: 'the first value' } });
   write('a: { value: "the second value" }');
   expect(store.find('a')).toMatchObject({ value: { value: 'the second value' } });
-  // What was sent before the change may come back after it.
+  // A service may echo the old value after the rotation.
   expect(store.values()).toEqual(['the first value', 'the second value']);
   chmodSync(file, 0o644);
   expect(store.find('a')).toMatchObject({ error: { code: 'SECRET_UNAVAILABLE' } });
@@ -89,7 +92,7 @@ it('reads the file again when it has changed, and gives none while it cannot be 
   expect(store.find('a')).toMatchObject({ error: { code: 'SECRET_UNAVAILABLE' } });
 });
 
-it('takes those of the environment too; the file goes before it', () => {
+it('also reads secrets from the environment, with the file taking precedence', () => {
   write('both: { value: of the file }');
   const env = {
     SKEIN_SECRET_BOTH: 'of the environment',

@@ -1,4 +1,7 @@
-/** Channels and models with a network that is played: what is sent, what each answer becomes, how often. */
+/**
+ * Tests notification channels and models over a fake network: requests, response handling and rate
+ * limits.
+ */
 
 import { createHmac } from 'node:crypto';
 import { expect, it } from 'vitest';
@@ -61,7 +64,7 @@ const ask = { messages: [{ role: 'user', content: 'hi' }], maxTokens: 50, timeou
 const completion = (model: string) => ({ ...ask, model, tenant: TENANT, skill: 'orders' });
 const URL = 'https://api.test/v1/chat/completions';
 
-it('notes go to a webhook as JSON with the bearer of its secret, or to the log', async () => {
+it('a note goes to a webhook as JSON with a bearer token, or to the log', async () => {
   const { notifier, sent, notes } = world();
   const both = notifier({
     ops: { url: 'https://hooks.test/x', secret: 'key' },
@@ -77,7 +80,7 @@ it('notes go to a webhook as JSON with the bearer of its secret, or to the log',
   expect(notes).toEqual([note('log')]);
 });
 
-it('a signed webhook names each note, and shows who sent it', async () => {
+it('a signed webhook carries the note’s ID and a valid signature', async () => {
   const { notifier, sent } = world();
   const signed = notifier({ ops: { url: 'https://hooks.test/x', sign: 'hook' } });
   expect(await signed.send({ ...note('ops'), id: 'run-1/tell/0/1' })).toMatchObject({ ok: true });
@@ -89,7 +92,7 @@ it('a signed webhook names each note, and shows who sent it', async () => {
   expect(headers['webhook-signature']).toBe(`v1,${expected}`);
 });
 
-it('Slack is told at an address that is a secret, without a word of its markup', async () => {
+it('a Slack note goes to a secret URL, with markup escaped', async () => {
   const { notifier, sent } = world();
   const channels = notifier({ ops: { slack: 'slack' } });
   expect(await channels.send({ ...note('ops'), text: '<!channel> 1 & 2' })).toMatchObject({
@@ -101,7 +104,7 @@ it('Slack is told at an address that is a secret, without a word of its markup',
   });
 });
 
-it('refuse what was not set up, by name', async () => {
+it('an unconfigured channel or model is refused', async () => {
   const { notifier, models } = world();
   for (const name of ['ops', 'constructor', '__proto__']) {
     expect(await notifier({}).send(note(name))).toMatchObject({
@@ -112,7 +115,7 @@ it('refuse what was not set up, by name', async () => {
   }
 });
 
-it('are bounded a minute', async () => {
+it('notes are rate-limited per minute', async () => {
   const { notifier, time } = world();
   const bounded = notifier({ log: { log: true, perMinute: 2 } });
   const codes = async (count: number) => {
@@ -125,7 +128,7 @@ it('are bounded a minute', async () => {
   expect(await codes(1)).toEqual(['ok']);
 });
 
-it('models answer with text, reason and tokens, which are counted', async () => {
+it('a completion returns text, finish reason and token usage, and the usage is counted', async () => {
   const body = JSON.stringify({
     model: 'small-2026',
     choices: [{ message: { content: `your key is ${KEY}` }, finish_reason: 'stop' }],
@@ -164,7 +167,7 @@ it.each([
   [{ body: '{"choices":[]}' }, 'SERVICE_FAILED'],
   [{ kind: 'timeout', bytes: 0 }, 'SERVICE_FAILED'],
   [{ kind: 'failed', reason: 'ECONNREFUSED', bytes: 0 }, 'SERVICE_FAILED'],
-] as const)('an answer %j is %s', async (reply, code) => {
+] as const)('the response %j fails with %s', async (reply, code) => {
   const { models, sent } = world(reply as HttpReply);
   const result = await models({ small: { url: URL } }).complete(completion('small'));
   expect(result).toMatchObject({ ok: false, error: { code } });
@@ -186,7 +189,7 @@ it.each([
 
 const CLAUDE = { api: 'anthropic', url: 'https://api.test/v1/messages', secret: 'key' } as const;
 
-it('asks a model that speaks messages in its own words, and reads its answer', async () => {
+it('calls a model through the Anthropic Messages API and parses its response', async () => {
   const body = JSON.stringify({
     type: 'message',
     role: 'assistant',
@@ -224,7 +227,7 @@ it('asks a model that speaks messages in its own words, and reads its answer', a
   expect(headers).not.toHaveProperty('authorization');
 });
 
-it('gives a model of the Open Inference Protocol the whole conversation as a text, and has what follows it', async () => {
+it('sends an Open Inference Protocol model the conversation as one text and returns the continuation', async () => {
   const api = { api: 'open-inference', url: 'https://api.test/v2/models/m/generate' } as const;
   const asked = 'system: Be kind.\n\nuser: hi\n\nassistant:';
   const answer = {
@@ -258,13 +261,13 @@ it.each([
   ['{"type":"message","content":"hi"}', 200],
   ['no JSON', 200],
   ['{"type":"error","error":{"message":"Overloaded"}}', 529],
-])('takes no answer for one that is none: %s', async (body, status) => {
+])('fails on an invalid response: %s', async (body, status) => {
   const { models } = world({ body, status });
   const answer = await models({ near: CLAUDE }).complete(completion('near'));
   expect(answer).toMatchObject({ error: { code: 'SERVICE_FAILED' } });
 });
 
-it('says of a model that only completes texts that it gives no vectors', async () => {
+it('refuses embeddings from a completion-only model', async () => {
   const { models, sent } = world();
   const wish = { model: 'near', texts: ['a'], timeoutMs: 100, tenant: TENANT, skill: 's' };
   expect(await models({ near: CLAUDE }).embed(wish)).toMatchObject({
@@ -273,7 +276,7 @@ it('says of a model that only completes texts that it gives no vectors', async (
   expect(sent).toEqual([]);
 });
 
-it('a password goes to no mail server that its secret is not for', async () => {
+it('a password is not sent to a mail server that its secret does not list', async () => {
   const secrets = new SecretStore({
     env: { SKEIN_SECRET_KEY: KEY, SKEIN_SECRET_KEY_HOSTS: 'mail.test' },
   });

@@ -9,7 +9,7 @@ const thrown = (source: string) =>
     { source },
   );
 
-it('names the place in the source of the author', () => {
+it('maps the position to the author’s source', () => {
   const source = mapped({ version: 3, sources: ['index.ts'], names: [], mappings: 'AAGI' });
   expect(thrown(source)).toMatchObject({
     at: 'index.ts:4:5',
@@ -19,20 +19,20 @@ it('names the place in the source of the author', () => {
 
 it.each([
   ['none', 'throw 1;'],
-  ['one that is no map', mapped('nonsense')],
-  ['one whose places are none', mapped({ version: 3, sources: [1], names: [], mappings: '!!' })],
-])('keeps the place in the module without a map: %s', (_, source) => {
+  ['an invalid map', mapped('nonsense')],
+  ['a map with invalid mappings', mapped({ version: 3, sources: [1], names: [], mappings: '!!' })],
+])('keeps the bundle position without a usable map: %s', (_, source) => {
   expect(thrown(source)).toMatchObject({ name: 'Error', message: 'x', at: 'skill.js:1:1' });
 });
 
-it('takes from a module its map, and nothing else', () => {
+it('strips only the source map from a module', () => {
   const source = mapped({ version: 3, sources: [], names: [], mappings: '' });
   expect(withoutMap(source)).toBe('throw 1;\n');
   for (const whole of ['throw 1;', `${source}throw 2;\n`, 'throw 1;\n//# sourceURL=x\n'])
     expect(withoutMap(whole)).toBe(whole);
 });
 
-it('says what a global that is not there is called here', () => {
+it('suggests the alternative for a missing global', () => {
   const said = (message: string, name = 'ReferenceError') =>
     thrownError({ name, message }, { source: '' }).message;
   expect(said('WebSocket is not defined')).toContain('ctx.http.request');

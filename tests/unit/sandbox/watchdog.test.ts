@@ -3,7 +3,7 @@ import { simulatedTime } from '../../../chaos/environment/index.ts';
 import { DEFAULT_RESOURCES } from '../../../contracts/schemas.ts';
 import { HostWatchdog } from '../../../sandbox/hosts/watchdog.ts';
 
-/** A host whose scheduler gives it a share of a processor; what it wants and does not get is a delay. */
+/** Simulates a host that runs for one share of the time and waits for a CPU for another. */
 function world({ ran = 0, delayed = 0 }) {
   const time = simulatedTime();
   const resources = {
@@ -41,13 +41,13 @@ function world({ ran = 0, delayed = 0 }) {
   return { time, patience, ended, kinds, share };
 }
 
-it('a host that has a processor and says nothing is ended after its limits, a little later', async () => {
+it('a silent host that has a CPU is killed shortly after its limit', async () => {
   const { time, ended, kinds } = world({ ran: 1 });
   await time.advance(2_000);
   expect({ ended, kinds }).toEqual({ ended: [550], kinds: ['cpu'] });
 });
 
-it('a host that wants a processor and has none is waited for, and ended once it has had its time', async () => {
+it('a host that is starved of CPU is killed only once it has used its CPU time', async () => {
   const { time, ended, share } = world({ delayed: 1 });
   await time.advance(20_000);
   expect(ended).toEqual([]);
@@ -56,7 +56,7 @@ it('a host that wants a processor and has none is waited for, and ended once it 
   expect(ended).toHaveLength(1);
 });
 
-it('a host that waits for a processor all the time is waited for too, though no wait of it has ended', async () => {
+it('a host in one unbroken run-queue wait also counts as starved', async () => {
   const { time, ended, kinds, share } = world({});
   share.isRunnable = true;
   await time.advance(5_000);
@@ -66,7 +66,7 @@ it('a host that waits for a processor all the time is waited for too, though no 
   expect(kinds).toEqual(['cpu']);
 });
 
-it('a host that was stopped is no skill that takes too long: once continued it has its time', async () => {
+it('a stopped host is not killed, and gets its full time once it continues', async () => {
   const { time, ended, kinds, share } = world({});
   share.isStopped = true;
   await time.advance(15_000);
@@ -78,22 +78,22 @@ it('a host that was stopped is no skill that takes too long: once continued it h
   expect(kinds).toEqual(['cpu']);
 });
 
-it('a host that is done is not ended because nobody has read that yet', async () => {
+it('a host that has finished is not killed before its result is read', async () => {
   const { time, patience, ended, share } = world({});
   await time.advance(549);
-  // It is judged by a timer, and what it has written is read right after that.
+  // The watchdog decides in a timer, and the host's output is read right afterwards.
   share.onLook = () => time.timers.immediate(() => patience.stop());
   await time.advance(5_000);
   expect(ended).toEqual([]);
 });
 
-it('no machine is so busy that a host is waited for without end', async () => {
+it('a starved host is killed after the maximum extension', async () => {
   const { time, ended, kinds } = world({ delayed: 1 });
   await time.advance(70_000);
   expect({ ended: ended.length, kinds }).toEqual({ ended: 1, kinds: ['machine'] });
 });
 
-it('time with unanswered calls does not count as time without', async () => {
+it('time with calls in flight is budgeted separately', async () => {
   const { time, patience, ended } = world({ ran: 0 });
   await time.advance(300);
   patience.callsAreOpen(true);

@@ -1,4 +1,4 @@
-/** Workspaces over a real file system: who shares one, what bounds it, when it goes. */
+/** Tests workspaces on a real file system: sharing, quotas and removal. */
 
 import {
   existsSync,
@@ -42,7 +42,7 @@ const make = (quota: { bytes?: number; files?: number } = {}) => {
   };
 };
 
-it('gives the calls of one run the same files, and those of another run or tenant none of them', async () => {
+it('shares files among the calls of one run, but not with other runs or tenants', async () => {
   const { workspaces } = make();
   expect(await workspaces.serve(owner('r1'), write('a', 'x'))).toEqual({ ok: true, value: null });
   expect(await workspaces.serve(owner('r1'), read('a'))).toEqual({ ok: true, value: 'x' });
@@ -54,7 +54,7 @@ it('gives the calls of one run the same files, and those of another run or tenan
   await workspaces.close();
 });
 
-it('keeps the files of a run that failed, for whoever retries it, and of many the newest', async () => {
+it('retains the files of the most recent failed runs for a retry', async () => {
   const { workspaces } = make();
   for (let run = 0; run < 52; run++) {
     await workspaces.serve(owner(`r${run}`), write('a', 'x'));
@@ -66,7 +66,7 @@ it('keeps the files of a run that failed, for whoever retries it, and of many th
   await workspaces.close();
 });
 
-it('makes nothing before the first call, lets its owner alone in, and names folders itself', async () => {
+it('creates folders lazily, with owner-only access and generated names', async () => {
   const { workspaces } = make();
   expect(existsSync(folder)).toBe(false);
   await workspaces.serve(owner('../../etc', '../x'), write('a', 'x'));
@@ -79,7 +79,7 @@ it('makes nothing before the first call, lets its owner alone in, and names fold
   expect(readdirSync(base)).toEqual([]);
 });
 
-it('bounds bytes and files, and gives back what is removed or replaced', async () => {
+it('enforces byte and file quotas, and frees what is removed or replaced', async () => {
   const { workspaces } = make();
   const serve = (request: FileRequest) => workspaces.serve(owner('r1'), request);
   const full = { ok: false, error: { code: 'WORKSPACE_FULL' } };
@@ -98,7 +98,7 @@ it('bounds bytes and files, and gives back what is removed or replaced', async (
   await workspaces.close();
 });
 
-it('reads no file beyond its bound, and says so of text that is none', async () => {
+it('refuses to read an oversized file, or invalid UTF-8 as text', async () => {
   const { workspaces } = make({ bytes: 64 * 1024 * 1024 });
   const serve = (request: FileRequest) => workspaces.serve(owner('r1'), request);
   await serve({ op: 'write', path: 'raw', data: '/////w==', encoding: 'base64' });
@@ -112,7 +112,7 @@ it('reads no file beyond its bound, and says so of text that is none', async () 
   await workspaces.close();
 });
 
-it('removes the workspace of a run that ended, of one that idles, and what an earlier life left', async () => {
+it('removes the workspaces of finished runs, idle runs and a previous incarnation', async () => {
   mkdirSync(join(folder, 'left/over'), { recursive: true });
   const { workspaces, time } = make();
   expect(await workspaces.prepare()).toMatchObject({ ok: true });

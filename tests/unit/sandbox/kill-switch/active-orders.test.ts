@@ -27,7 +27,10 @@ const scopes: readonly HaltScope[] = [
 ];
 const keys = [1, 2, 3].map(keyNumber);
 
-/** Few IDs and times, so that records meet: the same order from several nodes, releases before orders, ties. */
+/**
+ * Few IDs and timestamps make records collide: one order from several nodes, releases before
+ * orders, and ties.
+ */
 const record: fc.Arbitrary<HaltRecord> = fc
   .record({
     id: fc.integer({ min: 1, max: 3 }).map(idNumber),
@@ -51,8 +54,8 @@ const gathered = (records: readonly HaltRecord[]): HaltRecords =>
 const shown = (records: HaltRecords) =>
   [...records.values()].sort((a, b) => (a.id < b.id ? -1 : 1));
 
-describe('records that copies exchange', () => {
-  it('give every copy the same set, in whatever order and how often they came', () => {
+describe('replicated halt records', () => {
+  it('converge regardless of delivery order and duplicates', () => {
     fc.assert(
       fc.property(
         fc
@@ -74,7 +77,7 @@ describe('records that copies exchange', () => {
     );
   });
 
-  it('merge the same however they are grouped', () => {
+  it('merge associatively, commutatively and idempotently', () => {
     const ofOne = record.map((each) => ({
       ...recordOf(),
       order: each.order,
@@ -89,19 +92,19 @@ describe('records that copies exchange', () => {
     );
   });
 
-  it('that say nothing new leave the set as it was', () => {
+  it('leave the set unchanged if they contain nothing new', () => {
     const known = gathered([recordOf(), releasedOf({ id: idNumber(2) })]);
     expect(withRecord(known, recordOf())).toBe(known);
     expect(withRecord(known, releasedOf())).not.toBe(known);
   });
 
-  it('keep an order released, though the order comes after its release', () => {
+  it('keep an order released even if it arrives after its release', () => {
     expect(activeOrders(gathered([releasedOf(), recordOf()]))).toEqual([]);
     expect(activeOrders(gathered([recordOf()]))).toHaveLength(1);
   });
 });
 
-describe('an order', () => {
+describe('a halt order', () => {
   const over = (scope: HaltScope, subject: { skill?: string; tenant?: string }, node = 'n-other') =>
     orderCovering([orderOf({ scope })], subject, node) !== undefined;
 
@@ -115,17 +118,17 @@ describe('an order', () => {
     [{ kind: 'tenant', name: 'acme' }, { skill: 'mail', tenant: 'acme' }, true],
     [{ kind: 'tenant', name: 'acme' }, { skill: 'mail', tenant: 'other' }, false],
     [{ kind: 'tenant', name: 'acme' }, {}, false],
-  ] as const)('of scope %j stops %j on another node: %s', (scope, subject, isStopped) => {
+  ] as const)('with scope %j stops %j on another node: %s', (scope, subject, isStopped) => {
     expect(over(scope, subject)).toBe(isStopped);
   });
 
-  it('for a node stops everything there and nothing elsewhere', () => {
+  it('for a node stops everything on that node', () => {
     expect(over({ kind: 'node', name: SELF }, {}, SELF)).toBe(true);
     expect(over({ kind: 'node', name: SELF }, { skill: 'mail', tenant: 'a' }, SELF)).toBe(true);
   });
 });
 
-it('forgets the oldest releases alone, never an order that stands', () => {
+it('only the oldest released records expire, never an active order', () => {
   const records = [1, 2, 3, 4].map((at) => ({
     ...recordOf({ id: idNumber(at) }),
     release: at === 2 ? null : releasedOf({ id: idNumber(at), atMs: 100 - at }).release,

@@ -1,4 +1,7 @@
-/** The control channel on virtual time, over a state that the test plays: what counts, and when the node halts itself. */
+/**
+ * Tests the control channel in virtual time over a fake shared state: which orders apply, and when
+ * the node halts itself.
+ */
 
 import { expect, it } from 'vitest';
 import { seededRandom, simulatedTime } from '../../../../chaos/environment/index.ts';
@@ -18,7 +21,7 @@ import { recordingLog } from '../../../support/systems.ts';
 
 const LEASE_MS = 60_000;
 
-/** A shared state whose watch the test speaks through; entries are kept in memory. */
+/** Starts a channel over an in-memory state whose watch events the test controls. */
 function started({ leaseMs = LEASE_MS, trusts = (_key: string): boolean => true } = {}) {
   const time = simulatedTime();
   const memory = memoryState();
@@ -79,7 +82,7 @@ function started({ leaseMs = LEASE_MS, trusts = (_key: string): boolean => true 
   };
 }
 
-it('runs nothing before the orders of the cluster were read', async () => {
+it('halts the node until the cluster’s orders have been read', async () => {
   const { time, haltedBy, caughtUp } = started();
   await time.advance(10);
   expect(haltedBy()).toEqual(['lease']);
@@ -87,7 +90,7 @@ it('runs nothing before the orders of the cluster were read', async () => {
   expect(haltedBy()).toEqual([]);
 });
 
-it('takes the orders that were there, and waits for them no longer than a minute', async () => {
+it('applies existing orders that are read within a minute of starting', async () => {
   const { time, channel, haltedBy, caughtUp } = started();
   let isOver = false;
   void channel.firstRead().then(() => {
@@ -100,7 +103,7 @@ it('takes the orders that were there, and waits for them no longer than a minute
   expect([isOver, haltedBy()]).toEqual([true, [idNumber(1)]]);
 });
 
-it('halts itself when it heard nothing for as long as its lease, and goes on once it has read again', async () => {
+it('halts the node when the lease expires without contact, and resumes after catching up', async () => {
   const { time, haltedBy, caughtUp, lost, stops } = started();
   await time.advance(10);
   caughtUp();
@@ -115,7 +118,7 @@ it('halts itself when it heard nothing for as long as its lease, and goes on onc
   expect(haltedBy()).toEqual([]);
 });
 
-it('reads what was ordered meanwhile before it goes on', async () => {
+it('applies orders issued during the outage before resuming', async () => {
   const { time, killSwitch, caughtUp, lost } = started();
   await time.advance(10);
   caughtUp();
@@ -127,7 +130,7 @@ it('reads what was ordered meanwhile before it goes on', async () => {
   expect(seen).toEqual(['HALTED', 'HALTED']);
 });
 
-it('starts its lease anew with each loss, and not with a second word of the same', async () => {
+it('restarts the lease on each new loss, but not on a repeated report of the same loss', async () => {
   const { time, haltedBy, caughtUp, lost } = started();
   await time.advance(10);
   for (let round = 0; round < 3; round++) {
@@ -141,7 +144,7 @@ it('starts its lease anew with each loss, and not with a second word of the same
   expect(haltedBy()).toEqual(['lease']);
 });
 
-it('never halts itself with a lease of 0', async () => {
+it('never halts the node with a lease of 0', async () => {
   const { time, haltedBy, caughtUp, lost } = started({ leaseMs: 0 });
   await time.advance(10);
   caughtUp();
@@ -152,9 +155,9 @@ it('never halts itself with a lease of 0', async () => {
 
 it.each([
   ['unsigned', { ...recordOf(), order: { ...recordOf().order, signed: null } }],
-  ['of a stranger', recordOf({ key: keyNumber(3) })],
-  ['for another node alone', recordOf({ reach: 'local' })],
-])('does not take an order that is %s', async (_what, record) => {
+  ['signed by an untrusted key', recordOf({ key: keyNumber(3) })],
+  ['local to another node', recordOf({ reach: 'local' })],
+])('ignores an order that is %s', async (_what, record) => {
   const stranger = recordOf({ key: keyNumber(3) }).order?.signed?.key;
   const { time, haltedBy, caughtUp } = started({ trusts: (key) => key !== stranger });
   await time.advance(10);
@@ -162,7 +165,7 @@ it.each([
   expect(haltedBy()).toEqual([]);
 });
 
-it('writes what it was told while the channel was away, beside what others know of the same order', async () => {
+it('publishes orders received during an outage, merged with the stored record', async () => {
   const { time, memory, killSwitch, caughtUp, lost } = started();
   await time.advance(10);
   caughtUp();
@@ -177,7 +180,7 @@ it('writes what it was told while the channel was away, beside what others know 
   expect(found.ok && found.value?.value).toEqual({ id: idNumber(1), order, release });
 });
 
-it('a flood of orders that nobody gave costs the log a line a second, and an order among them counts', async () => {
+it('logs a flood of invalid orders once per second, and still applies a valid one', async () => {
   const { time, wrote, caughtUp, haltedBy, lines } = started();
   await time.advance(10);
   caughtUp();
@@ -187,11 +190,11 @@ it('a flood of orders that nobody gave costs the log a line a second, and an ord
   expect(haltedBy()).toEqual([record.id]);
   await time.advance(1_000);
   wrote('order.x', 1);
-  const said = lines.filter(({ message }) => message.includes('not to be believed'));
+  const said = lines.filter(({ message }) => message.includes('untrusted halt order'));
   expect(said.map(({ fields }) => fields.orders)).toEqual([1, 1_001]);
 });
 
-it('puts back an order that somebody has deleted, or written over with what is not to be believed', async () => {
+it('restores an order that was deleted or overwritten with an untrusted value', async () => {
   const stranger = keyNumber(3);
   const { time, memory, killSwitch, caughtUp } = started({
     trusts: (key) => key !== keyText(stranger.publicKey),
@@ -225,7 +228,7 @@ it('puts back an order that somebody has deleted, or written over with what is n
   expect(await there()).toBeUndefined();
 });
 
-it('obeys an order once whoever gave it is on the list of members', async () => {
+it('applies an order once its issuer becomes a member', async () => {
   const members = new Set<string>();
   const { time, haltedBy, caughtUp } = started({ trusts: (key) => members.has(key) });
   const order = recordOf();

@@ -20,8 +20,8 @@ afterEach(() => rmSync(dataDir, { recursive: true, force: true }));
 
 const fileOf = (number: number) => join(dataDir, 'halts', `${idNumber(number)}.json`);
 
-describe('the folder of halt orders', () => {
-  it('is empty before the first, and gives back what it kept', () => {
+describe('the halt order folder', () => {
+  it('starts empty and returns what was stored', () => {
     expect(new HaltFolder(dataDir).read()).toEqual({ records: [], damage: [] });
     expect(new HaltFolder(dataDir).keep(recordOf())).toEqual({ ok: true, value: undefined });
     expect(new HaltFolder(dataDir).read()).toEqual({ records: [recordOf()], damage: [] });
@@ -36,7 +36,7 @@ describe('the folder of halt orders', () => {
     expect(new HaltFolder(dataDir).read().records).toEqual([{ id: idNumber(1), order, release }]);
   });
 
-  it('tells of a change by another process, and then of none', () => {
+  it('reports a change by another process, and then no change', () => {
     const ours = new HaltFolder(dataDir);
     ours.read();
     ours.changed();
@@ -48,16 +48,16 @@ describe('the folder of halt orders', () => {
   });
 
   it.each([
-    ['cut off', () => truncateSync(fileOf(1), 40)],
+    ['truncated', () => truncateSync(fileOf(1), 40)],
     ['empty', () => truncateSync(fileOf(1), 0)],
     [
-      'changed by a byte',
+      'changed by one byte',
       () => writeFileSync(fileOf(1), readFileSync(fileOf(1), 'utf8').replace('alice', 'alicf')),
     ],
     ['not an order', () => writeFileSync(fileOf(1), '{}\n')],
-    ['under the name of another', () => writeFileSync(fileOf(2), readFileSync(fileOf(1)))],
-    ['under no name of an order', () => writeFileSync(join(dataDir, 'halts', 'x.json'), '')],
-  ])('halts everything, with the file named, when a file is %s', (_what, damage) => {
+    ['named after another order', () => writeFileSync(fileOf(2), readFileSync(fileOf(1)))],
+    ['not named after an order', () => writeFileSync(join(dataDir, 'halts', 'x.json'), '')],
+  ])('halts everything and names the file when a file is %s', (_what, damage) => {
     new HaltFolder(dataDir).keep(recordOf({ scope: { kind: 'skill', name: 'mail' } }));
     damage();
     const { damage: found } = new HaltFolder(dataDir).read();
@@ -73,7 +73,7 @@ describe('the folder of halt orders', () => {
     expect(new HaltFolder(dataDir).keep(recordOf())).toMatchObject({ ok: false });
   });
 
-  it('no longer counts a damaged file that was set aside, and keeps it', () => {
+  it('ignores a quarantined file but keeps it on disk', () => {
     const folder = new HaltFolder(dataDir);
     folder.keep(recordOf());
     truncateSync(fileOf(1), 40);

@@ -18,8 +18,8 @@ import {
 const anybody = (key: string, node: string): boolean =>
   nodeIdOf(Buffer.from(key, 'base64url')) === node;
 
-describe('a record from elsewhere', () => {
-  it('is believed when a node signed it whose ID follows from its key', () => {
+describe('a halt record from another node', () => {
+  it('is accepted if signed by a node whose ID matches its key', () => {
     expect(verifyHaltRecord(recordOf(), anybody)).toBeUndefined();
     expect(verifyHaltRecord(releasedOf(), anybody)).toBeUndefined();
     expect(
@@ -34,39 +34,39 @@ describe('a record from elsewhere', () => {
     ['time', { atMs: 1_001 }],
     ['signer', { signed: { ...orderOf({ key: keyNumber(2) }).signed, node: SELF } }],
     ['signature', { signed: orderOf({ by: 'mallory' }).signed }],
-    ['signature at all', { signed: null }],
+    ['signature (none)', { signed: null }],
     ['reach', { reach: 'local' }],
-  ])('is not believed with another %s', (_what, change) => {
+  ])('is rejected with a changed %s', (_what, change) => {
     const record = recordOf();
     const order = { ...record.order, ...change } as typeof record.order;
     expect(verifyHaltRecord({ ...record, order }, anybody)).toBeTypeOf('string');
   });
 
-  it('is not believed of a node that is not trusted', () => {
+  it('is rejected if the signer is not trusted', () => {
     const trusts = (key: string) => key !== recordOf().order?.signed?.key;
     expect(verifyHaltRecord(recordOf(), trusts)).toContain('not trusted');
     expect(verifyHaltRecord(recordOf({ key: keyNumber(2) }), trusts)).toBeUndefined();
   });
 
-  it('does not pass a release off as an order, nor the other way round', () => {
+  it('cannot use an order’s signature for a release', () => {
     const { order } = recordOf();
     const { release } = releasedOf();
     const swapped = { ...recordOf(), release: { ...release, signed: order?.signed } } as never;
-    expect(verifyHaltRecord(swapped, anybody)).toContain('not signed by');
+    expect(verifyHaltRecord(swapped, anybody)).toContain('is not valid');
   });
 
   it.each([
     ['nothing', { id: recordOf().id, order: null, release: null }],
-    ['an order of another ID', { ...recordOf(), id: 'h-ffffffffffffffff' }],
-    ['a field too many', { ...recordOf(), more: 1 }],
-    ['a path for an ID', { ...recordOf(), id: '../../x' }],
+    ['an order with a different ID', { ...recordOf(), id: 'h-ffffffffffffffff' }],
+    ['a record with an extra field', { ...recordOf(), more: 1 }],
+    ['a record whose ID is a path', { ...recordOf(), id: '../../x' }],
     ['text', 'halt'],
   ])('is refused when it is %s', (_what, value) => {
     expect(readHaltRecord(value)).toBeTypeOf('string');
   });
 });
 
-describe('a receipt', () => {
+describe('a halt acknowledgement', () => {
   const stopped = { runs: 1, hostCalls: 2, sandboxHosts: 3, actors: 4 };
   const receipt = signReceipt(
     { order: recordOf().id, act: 'halt', atMs: 5, elapsedMs: 1.5, stopped },
@@ -74,7 +74,7 @@ describe('a receipt', () => {
   );
   const wanted = { node: SELF, order: recordOf().id, act: 'halt' } as const;
 
-  it('is read when its node signed it for that order', () => {
+  it('is accepted if its node signed it for that order', () => {
     expect(readReceipt(structuredClone(receipt), wanted)).toEqual(receipt);
   });
 
@@ -82,9 +82,9 @@ describe('a receipt', () => {
     ['another order', receipt, { ...wanted, order: 'h-0000000000000002' }],
     ['another act', receipt, { ...wanted, act: 'release' as const }],
     ['another node', receipt, { ...wanted, node: keyNumber(2).id }],
-    ['other figures', { ...receipt, stopped: { ...stopped, runs: 0 } }, wanted],
-    ['a stranger', { ...receipt, signed: { ...receipt.signed, key: 'x'.repeat(43) } }, wanted],
-  ])('is not believed for %s', (_what, found, asked) => {
+    ['changed counts', { ...receipt, stopped: { ...stopped, runs: 0 } }, wanted],
+    ['an unknown key', { ...receipt, signed: { ...receipt.signed, key: 'x'.repeat(43) } }, wanted],
+  ])('is rejected for %s', (_what, found, asked) => {
     expect(readReceipt(found, asked)).toBeTypeOf('string');
   });
 });

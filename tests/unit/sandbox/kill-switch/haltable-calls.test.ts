@@ -1,4 +1,4 @@
-/** Calls that a node makes for skills outside their threads, and the kill switch over them. */
+/** The kill switch applies to calls that a node makes for skills outside their threads. */
 
 import { expect, it } from 'vitest';
 import { simulatedTime } from '../../../../chaos/environment/index.ts';
@@ -56,7 +56,7 @@ function world() {
 }
 const settled = () => new Promise<void>((resolve) => setImmediate(resolve));
 
-it('gives up the request of a halted skill, and leaves those of others alone', async () => {
+it('aborts the request of a halted skill and leaves others running', async () => {
   const { send, signals, throwOver } = world();
   const halted = send('mail');
   void send('post');
@@ -67,7 +67,7 @@ it('gives up the request of a halted skill, and leaves those of others alone', a
   expect(throwOver('mail')).toBe(0);
 });
 
-it('begins nothing for a halted skill, and does again after the release', async () => {
+it('starts no call for a halted skill until the order is released', async () => {
   const { calls, send, signals, throwOver, release } = world();
   throwOver('mail');
   expect(await send('mail')).toMatchObject({ ok: false, error: { code: 'HALTED' } });

@@ -1,4 +1,7 @@
-/** The kill switch of a node on virtual time, with a folder of its own: what counts when, and what is confirmed. */
+/**
+ * Tests a node's kill switch in virtual time with a real folder: when orders take effect and when
+ * they are acknowledged.
+ */
 
 import { mkdtempSync, readdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -57,8 +60,8 @@ async function settled(promise: Promise<HaltReceipt>, time: ReturnType<typeof si
   return receipt;
 }
 
-describe('an order', () => {
-  it('counts before it is confirmed, and its receipt is signed', async () => {
+describe('a halt order', () => {
+  it('takes effect before it is acknowledged, and its acknowledgement is signed', async () => {
     const stopped = { ...NOTHING_STOPPED, runs: 3 };
     const { killSwitch, time, audited } = started(async () => success(stopped));
     const taken = killSwitch.take(recordOf());
@@ -73,7 +76,7 @@ describe('an order', () => {
     expect(audited).toEqual(['halt.ordered', 'halt.confirmed']);
   });
 
-  it('is not confirmed while something has not stopped', async () => {
+  it('is not acknowledged until everything has stopped', async () => {
     let tries = 0;
     const { killSwitch, time } = started(async () =>
       ++tries < 3
@@ -90,7 +93,7 @@ describe('an order', () => {
     expect([isConfirmed, tries]).toEqual([true, 3]);
   });
 
-  it('is not confirmed while it is not on the disk, and counts all the same', async () => {
+  it('is not acknowledged until it is on disk, but takes effect anyway', async () => {
     const { killSwitch, time } = started();
     writeFileSync(join(dataDir, 'halts'), 'in the way');
     const taken = killSwitch.take(recordOf());
@@ -100,7 +103,7 @@ describe('an order', () => {
     expect(await settled(taken, time)).toMatchObject({ order: idNumber(1) });
   });
 
-  it('that comes twice is carried out once, and confirmed alike', async () => {
+  it('that arrives twice is applied once and gets the same acknowledgement', async () => {
     let stops = 0;
     const { killSwitch, time } = started(async () => {
       stops++;
@@ -111,7 +114,7 @@ describe('an order', () => {
     expect(stops).toBe(1);
   });
 
-  it('outlasts the process until it is released, and its release outlasts it too', async () => {
+  it('survives a restart until it is released, and so does its release', async () => {
     const first = started();
     await settled(first.killSwitch.take(recordOf()), first.time);
     const second = started();
@@ -125,7 +128,7 @@ describe('an order', () => {
     expect(started().killSwitch.judge(MAIL)).toBeUndefined();
   });
 
-  it('that was released is not taken up again, whoever still comes with it', async () => {
+  it('stays released if it arrives again', async () => {
     const { killSwitch, time } = started();
     await settled(killSwitch.take(releasedOf()), time);
     await settled(killSwitch.take(recordOf()), time);
@@ -133,8 +136,8 @@ describe('an order', () => {
   });
 });
 
-describe('a node under orders', () => {
-  it('runs what no order is about', () => {
+describe('a node with halt orders', () => {
+  it('runs work that no order covers', () => {
     const { killSwitch } = started();
     void killSwitch.take(recordOf({ scope: { kind: 'skill', name: 'mail' } }));
     void killSwitch.take(
@@ -145,7 +148,7 @@ describe('a node under orders', () => {
     expect(killSwitch.judge({})).toBeUndefined();
   });
 
-  it('is halted by a file that cannot be read, until that is set aside by name', async () => {
+  it('is halted by an unreadable file until that file is quarantined', async () => {
     const first = started();
     await settled(
       first.killSwitch.take(recordOf({ scope: { kind: 'skill', name: 'other' } })),
@@ -160,7 +163,7 @@ describe('a node under orders', () => {
     expect(readdirSync(join(dataDir, 'halts'))).toEqual([`${idNumber(1)}.json.damaged`]);
   });
 
-  it('takes up what a command wrote beside it', async () => {
+  it('picks up an order that a command wrote to its folder', async () => {
     const { killSwitch, time } = started();
     killSwitch.watchFolder();
     await time.advance(300);
@@ -174,7 +177,7 @@ describe('a node under orders', () => {
     killSwitch.close();
   });
 
-  it('knows no release of an order that does not stand, and no more than 200 orders', () => {
+  it('refuses to release an inactive order or to hold more than 200 active ones', () => {
     const { killSwitch } = started();
     expect(killSwitch.release(idNumber(9), { reason: 'x', by: 'bob' })).toMatchObject({
       error: { code: 'ARGUMENT_INVALID' },

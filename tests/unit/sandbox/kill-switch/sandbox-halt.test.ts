@@ -1,4 +1,4 @@
-/** The kill switch of a sandbox around played processes: what it kills, what it gives up, what it refuses. */
+/** Tests the kill switch in a sandbox with fake processes: what it kills, aborts and refuses. */
 
 import { expect, it } from 'vitest';
 import { simulatedTime } from '../../../../chaos/environment/index.ts';
@@ -36,7 +36,7 @@ async function started() {
       return new Promise(() => undefined);
     },
   };
-  /** A run that waits for a web server which never answers. */
+  /** Starts a run that waits for a server which never responds. */
   const busy = async (tenant: string, name: string) => {
     const lease = await sandbox.value.lease(tenant as TenantId);
     if (!lease.ok) throw new Error(lease.error.message);
@@ -49,7 +49,7 @@ async function started() {
       }),
     );
     const host = hosts.find((_, at) => lease.value.pid === 1_001 + at);
-    if (!host) throw new Error('it runs nowhere');
+    if (!host) throw new Error('the run has no host');
     await time.settle();
     const args = [{ url: 'https://slow.test/' }];
     host.say({ kind: 'call', run: 1, seq: 1, name: 'http.request', args });
@@ -60,7 +60,7 @@ async function started() {
   return { time, hosts, sandbox: sandbox.value, busy, signals };
 }
 
-it('kills the processes of a halted tenant and gives up their calls; others go on', async () => {
+it('kills the processes of a halted tenant and aborts their calls, while other tenants continue', async () => {
   const { sandbox, busy, signals } = await started();
   const halted = await busy('acme', 'mail');
   const other = await busy('other', 'mail');
@@ -73,7 +73,7 @@ it('kills the processes of a halted tenant and gives up their calls; others go o
   expect((await sandbox.lease('other' as TenantId)).ok).toBe(true);
 });
 
-it('kills what runs a halted skill, and lets a host that is there run another', async () => {
+it('kills hosts that run a halted skill, and lets an idle host run another skill', async () => {
   const { sandbox, busy, hosts, time } = await started();
   const mail = await busy('acme', 'mail');
   const idle = await sandbox.lease('acme' as TenantId);
@@ -99,7 +99,7 @@ it('kills what runs a halted skill, and lets a host that is there run another', 
   expect((await post).result).toEqual({ ok: true, value: 1 });
 });
 
-it('has no process at all while everything is halted, and warm ones again afterwards', async () => {
+it('keeps no processes while everything is halted, and warms hosts again afterwards', async () => {
   const { sandbox, busy, time, hosts } = await started();
   await busy('acme', 'mail');
   await sandbox.halt(judgeOf(orderOf()));

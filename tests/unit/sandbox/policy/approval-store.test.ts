@@ -1,4 +1,4 @@
-/** Approvals: one exact action, the people that it takes, before it expires, once. */
+/** An approval covers one exact action, needs enough approvers, expires, and is consumed once. */
 import fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 import {
@@ -81,7 +81,7 @@ class World {
     });
   }
 
-  /** Of what waits. */
+  /** Requests an approval and returns its ID. */
   async ask(facts: ActionFacts): Promise<string> {
     const claimed = await this.book.claim(facts);
     if (claimed.ok || claimed.error.code !== 'APPROVAL_REQUIRED')
@@ -114,7 +114,7 @@ const refused = (reason: RegExp) => ({
   error: { code: 'APPROVAL_REFUSED', message: expect.stringMatching(reason) },
 });
 
-it('holds for an action that is done again under its key, on another node too', async () => {
+it('an approval covers a retry with the same idempotency key, even on another node', async () => {
   const world = new World();
   const paid = { ...action(['k', 1]), idempotencyKey: 'run/pay/0/1' };
   await world.vote(await world.ask(paid), 'ada');
@@ -130,7 +130,7 @@ it('holds for an action that is done again under its key, on another node too', 
 });
 
 describe('an approval', () => {
-  it('of a run is for none of the others that want to do the same', async () => {
+  it('for one run does not cover the same action in another run', async () => {
     const call = (run: string) => ({
       ...action(['k', 1]),
       idempotencyKey: `run-${run.repeat(16)}/pay/0/1`,
@@ -143,7 +143,7 @@ describe('an approval', () => {
     expect(await world.ask(call('c'))).not.toBe(first);
   });
 
-  it('of one node is none of another that was asked for the same at the same time', async () => {
+  it('on one node is not valid on another that requested the same action at the same time', async () => {
     const other = new World();
     other.book = other.open('n-2');
     const [here, there] = [await world.ask(action(['k', 1])), await other.ask(action(['k', 1]))];
@@ -152,7 +152,7 @@ describe('an approval', () => {
     const [vote] = world.events.flatMap((event) =>
       event.type === 'approval.approved' ? [event.body] : [],
     );
-    if (!vote) throw new Error('nobody voted');
+    if (!vote) throw new Error('no vote was recorded');
     for (const approval of [here, there]) {
       const { by, verdict, signature } = vote;
       const replayed = await other.book.vote({ by, verdict, signature, approval });
@@ -161,7 +161,7 @@ describe('an approval', () => {
     expect(await other.book.show(there)).toMatchObject({ value: { state: 'waiting' } });
   });
 
-  it('is asked for once, however often the action is tried, and used once', async () => {
+  it('is requested once however often the action is tried, and consumed once', async () => {
     const id = await world.ask(action(['k', 1]));
     expect(await world.ask(action(['k', 1]))).toBe(id);
     expect(await world.vote(id, 'ada')).toMatchObject({ value: { state: 'approved' } });
@@ -169,20 +169,20 @@ describe('an approval', () => {
     expect(claims[0]).toEqual(success(id));
     expect(claims.filter(({ ok }) => ok)).toHaveLength(1);
     expect(claims[1]).toMatchObject({ error: { code: 'APPROVAL_REQUIRED' } });
-    expect(await world.vote(id, 'ada')).toMatchObject(refused(/used already/));
+    expect(await world.vote(id, 'ada')).toMatchObject(refused(/already been used/));
   });
 
   it.each<[string, ActionFacts]>([
     ['another argument', action(['k', 2])],
-    ['one argument more', action(['k', 1, null])],
-    ['another tier', action(['k', 1], 'high')],
-  ])('is not for %s', async (_what, other) => {
+    ['an extra argument', action(['k', 1, null])],
+    ['another risk tier', action(['k', 1], 'high')],
+  ])('does not cover %s', async (_what, other) => {
     const id = await world.ask(action(['k', 1]));
     await world.vote(id, 'ada');
     expect(await world.ask(other)).not.toBe(id);
   });
 
-  it('is not for another content of the skill, nor another tenant', () => {
+  it('does not cover different skill content or another tenant', () => {
     const call = { name: 'kv.set', args: ['k', 1] };
     const hashes = [
       principal,
@@ -192,7 +192,7 @@ describe('an approval', () => {
     expect(new Set(hashes).size).toBe(3);
   });
 
-  it('outlives a restart, given and used', async () => {
+  it('survives a restart, both when approved and when used', async () => {
     const id = await world.ask(action(['k', 1]));
     await world.vote(id, 'ada');
     world.book = world.open();
@@ -201,7 +201,7 @@ describe('an approval', () => {
     expect(await world.book.claim(action(['k', 1]))).toMatchObject({ ok: false });
   });
 
-  it('goes with its run to another node: nobody decides about it here any more', async () => {
+  it('moves with its run to another node and can no longer be decided here', async () => {
     const id = await world.ask(action(['k', 1]));
     await world.vote(id, 'ada');
     await world.book.moved({ correlationId: 'c'.repeat(32), runId: 'run-1' });
@@ -211,7 +211,7 @@ describe('an approval', () => {
     expect(await world.book.show(id)).toMatchObject({ error: { code: 'APPROVAL_NOT_FOUND' } });
   });
 
-  it('expires, given or not', async () => {
+  it('expires whether or not it was approved', async () => {
     const late = await world.ask(action(['k', 1]));
     const given = await world.ask(action(['k', 2]));
     await world.vote(given, 'ada');
@@ -220,7 +220,7 @@ describe('an approval', () => {
     expect(await world.ask(action(['k', 2]))).not.toBe(given);
   });
 
-  it('that was denied stays denied until it expires, and says by whom', async () => {
+  it('that was denied stays denied until it expires, and names the approver', async () => {
     const id = await world.ask(action(['k', 1]));
     await world.vote(id, 'bob', 'bob', { verdict: 'deny', reason: 'not today' });
     expect(await world.book.claim(action(['k', 1]))).toMatchObject({
@@ -231,34 +231,38 @@ describe('an approval', () => {
     expect(await world.ask(action(['k', 1]))).not.toBe(id);
   });
 
-  it('is no vote of a stranger, of another key, or for anything but what was signed', async () => {
+  it('rejects a vote from a non-approver, with the wrong key, or over different content', async () => {
     const id = await world.ask(action(['k', 1]));
     const other = await world.ask(action(['k', 2]));
-    expect(await world.vote(id, 'eve')).toMatchObject(refused(/eve is no approver/));
-    expect(await world.vote(id, 'ada', 'eve')).toMatchObject(refused(/not ada’s/));
+    expect(await world.vote(id, 'eve')).toMatchObject(refused(/eve is not an approver/));
+    expect(await world.vote(id, 'ada', 'eve')).toMatchObject(
+      refused(/not a valid signature by ada/),
+    );
     for (const signed of [
       { actionHash: '0'.repeat(64) },
       { approval: other },
       { expiresAtMs: 9_000 },
     ])
-      expect(await world.vote(id, 'ada', 'ada', { signed })).toMatchObject(refused(/not ada’s/));
+      expect(await world.vote(id, 'ada', 'ada', { signed })).toMatchObject(
+        refused(/not a valid signature by ada/),
+      );
     const shown = await world.book.show(id);
-    if (!shown.ok) throw new Error('there is one');
+    if (!shown.ok) throw new Error('the approval is missing');
     const denial = { by: 'ada', verdict: 'deny' as const };
     const signature = Buffer.from(KEYS.ada.sign(voteBytes(shown.value, denial))).toString('base64');
     const turned = { approval: id, ...denial, verdict: 'approve' as const, signature };
-    expect(await world.book.vote(turned)).toMatchObject(refused(/not ada’s/));
+    expect(await world.book.vote(turned)).toMatchObject(refused(/not a valid signature by ada/));
     expect(await world.book.vote({ ...turned, signature: '' })).toMatchObject({ ok: false });
     expect(await world.book.vote({ ...turned, approval: 'a-none' })).toMatchObject({
       error: { code: 'APPROVAL_NOT_FOUND' },
     });
   });
 
-  it('of high risk takes two people: other names and other keys', async () => {
+  it('of high risk needs two approvers with different names and keys', async () => {
     const id = await world.ask(action(['k', 1], 'high'));
     expect(await world.vote(id, 'ada')).toMatchObject({ value: { state: 'waiting' } });
-    expect(await world.vote(id, 'ada')).toMatchObject(refused(/two different people/));
-    expect(await world.vote(id, 'ada', 'ada2')).toMatchObject(refused(/two different people/));
+    expect(await world.vote(id, 'ada')).toMatchObject(refused(/two different approvers/));
+    expect(await world.vote(id, 'ada', 'ada2')).toMatchObject(refused(/two different approvers/));
     expect(await world.book.claim(action(['k', 1], 'high'))).toMatchObject({
       error: { code: 'APPROVAL_REQUIRED', details: { approvers: 2 } },
     });
@@ -266,16 +270,20 @@ describe('an approval', () => {
     expect(await world.book.claim(action(['k', 1], 'high'))).toEqual(success(id));
   });
 
-  it('of high risk is refused where nothing of high risk is released, approved or not', async () => {
+  it('of high risk is refused while high-risk actions are disabled, even if approved', async () => {
     const id = await world.ask(action(['k', 1], 'high'));
     await world.vote(id, 'ada');
     await world.vote(id, 'bob');
     world.terms = success({ ...TERMS, allowsHigh: false });
-    expect(await world.book.claim(action(['k', 1], 'high'))).toMatchObject(refused(/released/));
-    expect(await world.book.claim(action(['k', 2], 'high'))).toMatchObject(refused(/released/));
+    expect(await world.book.claim(action(['k', 1], 'high'))).toMatchObject(
+      refused(/high-risk actions are disabled/),
+    );
+    expect(await world.book.claim(action(['k', 2], 'high'))).toMatchObject(
+      refused(/high-risk actions are disabled/),
+    );
   });
 
-  it('counts no more when its approver has another key', async () => {
+  it('stops counting when its approver changes keys', async () => {
     const id = await world.ask(action(['k', 1]));
     await world.vote(id, 'ada');
     world.terms = success({ ...TERMS, approvers: [approver('ada', 'ada2')] });
@@ -283,7 +291,7 @@ describe('an approval', () => {
     expect(await world.vote(id, 'ada', 'ada2')).toMatchObject({ value: { state: 'approved' } });
   });
 
-  it('lets nothing happen that cannot be written as used', async () => {
+  it('cannot be consumed if its use cannot be written to the journal', async () => {
     world = new World(2);
     const id = await world.ask(action(['k', 1]));
     expect(await world.vote(id, 'ada')).toMatchObject({ value: { state: 'approved' } });
@@ -292,7 +300,7 @@ describe('an approval', () => {
     });
   });
 
-  it('counts no more when its approver was taken out, or the file cannot be read', async () => {
+  it('stops counting when its approver is removed or the file is unreadable', async () => {
     const id = await world.ask(action(['k', 1]));
     await world.vote(id, 'ada');
     world.terms = success({ ...TERMS, approvers: [approver('bob', 'bob')] });
@@ -300,16 +308,18 @@ describe('an approval', () => {
     world.terms = failure('FILE_UNREADABLE', { file: 'approvers.yaml', reason: 'gone' });
     expect(await world.book.claim(action(['k', 1]))).toMatchObject({ ok: false });
     world.terms = success({ ...TERMS, approvers: [] });
-    expect(await world.book.claim(action(['k', 9]))).toMatchObject(refused(/nobody can approve/));
+    expect(await world.book.claim(action(['k', 9]))).toMatchObject(refused(/no approvers/));
   });
 
-  it('does not flood whoever approves: a skill has 20 that wait, and arguments that a person can look at', async () => {
+  it('is limited to 20 pending per skill, with arguments small enough to review', async () => {
     for (let at = 0; at < 20; at++) await world.ask(action([at]));
-    expect(await world.book.claim(action([20]))).toMatchObject(refused(/20 actions of s wait/));
+    expect(await world.book.claim(action([20]))).toMatchObject(
+      refused(/20 actions of s are already waiting/),
+    );
     world.nowMs = 1_000;
     await world.ask(action([20]));
     const long = action(['k', 'x'.repeat(70_000)]);
-    expect(await world.book.claim(long)).toMatchObject(refused(/more than a person/));
+    expect(await world.book.claim(long)).toMatchObject(refused(/too large for an approver/));
   });
 });
 
@@ -353,8 +363,8 @@ const steps = fc.array(
   { maxLength: 25 },
 ) as fc.Arbitrary<Step[]>;
 
-describe('whatever is tried, in whatever order', () => {
-  it('an action passes once for each approval, with the people that it takes, in time and never after a denial', async () => {
+describe('for any sequence of operations', () => {
+  it('an action passes once per approval, with enough approvers, before expiry and never after a denial', async () => {
     let passed = 0;
     await fc.assert(
       fc.asyncProperty(steps, async (list) => {
@@ -412,8 +422,8 @@ describe('whatever is tried, in whatever order', () => {
   });
 });
 
-describe('an approval that was given on another node', () => {
-  it('counts here as far as people have signed for it, once', async () => {
+describe('an approval imported from another node', () => {
+  it('counts only validly signed votes and is consumed once', async () => {
     const approval = await world.ask(action(['k', 1], 'high'));
     await world.vote(approval, 'ada');
     await world.vote(approval, 'bob');

@@ -38,7 +38,7 @@ const nested = (levels: number, wrap: (inner: unknown) => unknown): unknown =>
   Array.from({ length: levels }).reduce(wrap, 'core');
 
 describe('storableAuditEvent', () => {
-  it('gives an event that the journal accepts, and marks it exactly when it differs', () => {
+  it('returns an event that the journal accepts, and marks it exactly when it was altered', () => {
     fc.assert(
       fc.property(text, anything, (type, body) => {
         const event = storableAuditEvent({ type, body });
@@ -76,7 +76,7 @@ describe('storableAuditEvent', () => {
     expect(body).toHaveProperty('altered.0');
   });
 
-  it('tells an escaped surrogate from text that spells the escape', () => {
+  it('distinguishes an escaped surrogate from text that spells the escape', () => {
     expect(stored({ key: 'hi \\ud83d' })).toEqual({ key: 'hi \\ud83d' });
     expect(stored({ key: HALF, count: Number.NaN })).toEqual({
       key: 'hi \\ud83d',
@@ -123,7 +123,7 @@ describe('the writers of the audit log', () => {
     return { system, time, journal, audit, outcomes, read };
   }
 
-  it('write a batch whole and in order, whatever its records contain and however long it is', async () => {
+  it('write a whole batch in order, whatever its content and length', async () => {
     const { system, time, audit, outcomes, read } = auditLog();
     const plain = recordsOf(factOf('plain')).map((record) => ({
       ...record,
@@ -152,7 +152,7 @@ describe('the writers of the audit log', () => {
     expect(await read()).toMatchObject([written, written]);
   });
 
-  it('say how many items of a long list were left out', () => {
+  it('note how many items of a long list were omitted', () => {
     const [record] = recordsOf(factOf('x', Array(25).fill('why')));
     expect(record?.reasons.at(-1)).toBe('… 5 more');
   });

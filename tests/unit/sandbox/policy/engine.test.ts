@@ -32,8 +32,8 @@ function sourceOf(text: string): PolicySource {
 const decide = (text: string, request: PolicyRequest) =>
   new PolicyEngine().decide(sourceOf(text), request);
 
-describe('the engine', () => {
-  it('denies everything under no policies at all', () => {
+describe('the policy engine', () => {
+  it('denies everything with an empty policy set', () => {
     const { allowed, determining, reasons } = decide('', get('a.test'));
     expect({ allowed, determining }).toEqual({ allowed: false, determining: [] });
     expect(reasons).toEqual(['no policy permits http.request on Host a.test']);
@@ -47,21 +47,25 @@ describe('the engine', () => {
     ['the action', 'permit (principal, action == Action::"http.request", resource);', true],
     ['its capability', 'permit (principal, action in Action::"http", resource);', true],
     ['another capability', 'permit (principal, action in Action::"kv", resource);', false],
-    ['whatever has an effect', 'permit (principal, action in Action::"effect", resource);', true],
+    ['the effect group', 'permit (principal, action in Action::"effect", resource);', true],
     ['the host', 'permit (principal, action, resource == Host::"a.test");', true],
-    ['another port of it', 'permit (principal, action, resource == Host::"a.test:8443");', false],
     [
-      'a fact of the call',
+      'another port of the host',
+      'permit (principal, action, resource == Host::"a.test:8443");',
+      false,
+    ],
+    [
+      'a context attribute',
       'permit (principal, action == Action::"http.request", resource) when { context.method == "GET" };',
       true,
     ],
     [
-      'a part of the name of what it is done to',
+      'a pattern on the target',
       'permit (principal, action, resource) when { context.target like "*.test" };',
       true,
     ],
     [
-      'another fact',
+      'a non-matching context attribute',
       'permit (principal, action == Action::"http.request", resource) when { context.path like "/v1/*" };',
       false,
     ],
@@ -74,7 +78,7 @@ describe('the engine', () => {
     expect(decide(text, get('a.test')).allowed).toBe(allowed);
   });
 
-  it('lets a forbid win over any permit, and names it', () => {
+  it('lets a forbid override any permit, and names it', () => {
     const text = `permit (principal, action, resource);
       @id("freeze") forbid (principal, action in Action::"effect", resource);`;
     expect(decide(text, set('k'))).toMatchObject({
@@ -84,7 +88,7 @@ describe('the engine', () => {
     });
   });
 
-  it('takes the highest risk of the permits that decided, and the action’s own where they say nothing', () => {
+  it('uses the highest risk among the determining permits, defaulting to the action’s risk', () => {
     const text = `@id("all") permit (principal, action, resource);
       @id("hot") @risk("medium") permit (principal, action, resource) when { resource == Host::"b.test" };`;
     expect(decide(text, get('a.test'))).toMatchObject({ risk: 'low', determining: ['all'] });
@@ -94,7 +98,7 @@ describe('the engine', () => {
     });
   });
 
-  it('denies when a policy fails while it is evaluated: it may be the one that forbids', () => {
+  it('denies when a policy fails during evaluation, because it might be a forbid', () => {
     const text = `permit (principal, action, resource);
       @id("sum") forbid (principal, action == Action::"http.request", resource) when { context.port * 9223372036854775807 > 1 };`;
     const decision = decide(text, get('a.test'));
@@ -103,29 +107,33 @@ describe('the engine', () => {
   });
 
   it.each([
-    ['an unknown action', { ...get('a.test'), action: 'fs.format' }, /no action fs.format/],
     [
-      'another resource',
-      { ...get('a.test'), resource: { type: 'Space', id: 's' } },
-      /done to a Host/,
+      'an unknown action',
+      { ...get('a.test'), action: 'fs.format' },
+      /does not know the action fs.format/,
     ],
-    ['a missing fact', { ...get('a.test'), attributes: {} }, /the engine failed/],
-    ['a fact of the wrong type', get('a.test', { port: 'x' }), /the engine failed/],
-    ['a fact that nobody knows', get('a.test', { extra: 1 }), /the engine failed/],
-  ])('denies a request with %s, though everything is permitted', (_what, request, reason) => {
+    [
+      'the wrong resource type',
+      { ...get('a.test'), resource: { type: 'Space', id: 's' } },
+      /requires a resource of type Host/,
+    ],
+    ['a missing attribute', { ...get('a.test'), attributes: {} }, /the policy engine failed/],
+    ['an attribute of the wrong type', get('a.test', { port: 'x' }), /the policy engine failed/],
+    ['an unknown attribute', get('a.test', { extra: 1 }), /the policy engine failed/],
+  ])('denies a request with %s even though everything is permitted', (_what, request, reason) => {
     const decision = decide('permit (principal, action, resource);', request as PolicyRequest);
     expect(decision.allowed).toBe(false);
     expect(decision.reasons[0]).toMatch(reason);
   });
 
-  it('denies under a set that cannot be read', () => {
+  it('denies when the policy set cannot be parsed', () => {
     const broken = policySource([{ id: 'x', text: 'permit (', effect: 'permit' }], 'file');
     const decision = new PolicyEngine().decide(broken, get('a.test'));
     expect(decision.allowed).toBe(false);
-    expect(decision.reasons[0]).toMatch(/the policies cannot be read/);
+    expect(decision.reasons[0]).toMatch(/the policies cannot be parsed/);
   });
 
-  it('gives equal questions under one policy one ID, and others another', () => {
+  it('gives identical requests under one policy the same ID, and others a different one', () => {
     const all = 'permit (principal, action, resource);';
     const { id } = decide(all, get('a.test'));
     expect(decide(all, get('a.test')).id).toBe(id);
@@ -134,7 +142,7 @@ describe('the engine', () => {
     expect(id).toMatch(/^[0-9a-f]{16}$/);
   });
 
-  it('finds a decision that it made, and makes it anew under another policy', () => {
+  it('caches a decision, and re-evaluates it under another policy', () => {
     const engine = new PolicyEngine();
     const open = sourceOf('permit (principal, action, resource);');
     expect(engine.decide(open, get('a.test'))).toMatchObject({ allowed: true, cached: false });
@@ -146,7 +154,7 @@ describe('the engine', () => {
     expect(engine.counts).toEqual({ decided: 2, cached: 1 });
   });
 
-  it('goes on with more sets than it holds parsed', () => {
+  it('works with more policy sets than it caches', () => {
     const engine = new PolicyEngine({ decisionsMax: 0 });
     const sources = Array.from({ length: 50 }, (_, at) =>
       sourceOf(`permit (principal, action, resource == Host::"h${at}.test");`),

@@ -1,4 +1,4 @@
-/** What is granted is permitted, and nothing else: the compiled policies against the rules that they come from. */
+/** The policies generated from grants permit exactly what is granted. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { CapabilityGrants } from '../../../../contracts/index.ts';
@@ -16,7 +16,7 @@ function decide(grants: CapabilityGrants, name: string, ...args: readonly (strin
 }
 
 describe('grants', () => {
-  it('name the policy that permits', () => {
+  it('produce named permits', () => {
     const grants = { http: { hosts: ['api.example.com'], methods: ['GET'] }, kv: true, log: true };
     const http = decide(grants, 'http.request', { url: 'https://api.example.com/v1' });
     expect(http).toMatchObject({ allowed: true, determining: ['grants.http.api.example.com'] });
@@ -35,7 +35,7 @@ describe('grants', () => {
     ]);
   });
 
-  it('that are not there permit nothing', () => {
+  it('that are absent permit nothing', () => {
     expect(decide({}, 'kv.get', 'k')).toMatchObject({ allowed: false, determining: [] });
     expect(decide({}, 'http.request', { url: 'https://a.test/' }).allowed).toBe(false);
   });
@@ -58,7 +58,7 @@ describe('grants', () => {
     expect(decide(grants, 'http.request', { url, method: 'POST' }).allowed).toBe(false);
   });
 
-  it('hold whatever text they are written with', () => {
+  it('are quoted safely for any text', () => {
     fc.assert(
       fc.property(fc.string({ unit: 'binary', maxLength: 20 }), (method) => {
         const grants = { http: { hosts: ['a.test'], methods: [method] } };

@@ -1,4 +1,4 @@
-/** How a change of policy reaches the calls of a thread. */
+/** How a policy change reaches the calls on a thread. */
 import { expect, it } from 'vitest';
 import { LIMITS } from '../../../../contracts/index.ts';
 import { policyActor } from '../../../../sandbox/policy/policy-actor.ts';
@@ -6,7 +6,7 @@ import { runPolicyOf } from '../../../../sandbox/policy/policy-agent.ts';
 import { WHOLE_RUN } from '../../../../sandbox/policy/policy-check.ts';
 import { settled, testSystem } from '../../../../testing.ts';
 
-it('a change reaches a call that has lasted as long as calls may', async () => {
+it('a change reaches a call that has run for the maximum duration', async () => {
   const kit = testSystem({ seed: 1 });
   const policy = kit.system.spawn(policyActor, () => ({ kind: 'grants', generation: 1 }));
   const refs = { policy, audit: policy, approvals: policy };
@@ -19,7 +19,7 @@ it('a change reaches a call that has lasted as long as calls may', async () => {
   expect(JSON.stringify(decision)).toContain('no more');
 });
 
-it('a thread denies while it cannot get the policy that a call was sent under', async () => {
+it('a thread denies while it cannot fetch the policy generation of a call', async () => {
   const kit = testSystem({ seed: 1 });
   const policy = kit.system.spawn(policyActor, () => ({ kind: 'grants', generation: 1 }));
   const refs = { policy, audit: policy, approvals: policy };
@@ -31,6 +31,6 @@ it('a thread denies while it cannot get the policy that a call was sent under', 
   const principal = { name: 'any', version: '1.0.0', contentHash: '', tenant: 'ada' };
   expect(await ofCall?.decide({ principal, action: 'run', ...WHOLE_RUN })).toMatchObject({
     allowed: false,
-    reasons: [expect.stringContaining('cannot be reached')],
+    reasons: [expect.stringContaining('is unreachable')],
   });
 });

@@ -1,4 +1,7 @@
-/** The gate in front of what capabilities do: whatever the engine does but permit, nothing is served. */
+/**
+ * The policy check serves a call only if the engine permits it. Every other engine behaviour is a
+ * denial.
+ */
 
 import { describe, expect, it } from 'vitest';
 import { type SimulatedTime, simulatedTime } from '../../../../chaos/environment/index.ts';
@@ -138,17 +141,17 @@ describe.each(CALLS)('%s', (name, ...args) => {
           throw new RangeError('memory access out of bounds');
         },
       },
-      /the engine failed: RangeError: memory access/,
+      /the policy engine failed: RangeError: memory access/,
     ],
     [
       'the engine rejects',
       { decide: () => Promise.reject(new Error('gone')) },
-      /the engine failed/,
+      /the policy engine failed/,
     ],
-    ['the engine gives nothing', { decide: () => undefined as never }, /gave no decision/],
-    ['the engine gives a text', { decide: () => 'allow' as never }, /gave no decision/],
+    ['the engine returns undefined', { decide: () => undefined as never }, /returned no decision/],
+    ['the engine returns a string', { decide: () => 'allow' as never }, /returned no decision/],
     [
-      'the engine says neither yes nor no',
+      'the engine returns a non-boolean verdict',
       { decide: () => decision({ allowed: 'yes' as never }) },
       /policy denies/,
     ],
@@ -181,7 +184,7 @@ describe.each(CALLS)('%s', (name, ...args) => {
     expect(served).toEqual([]);
   });
 
-  it('is not served when the engine holds up the thread too long', async () => {
+  it('is not served when the engine blocks the thread for too long', async () => {
     let nowMs = 0;
     const { call, served, terms } = world({
       decide: () => {
@@ -195,7 +198,7 @@ describe.each(CALLS)('%s', (name, ...args) => {
   });
 
   it.each<Risk>(['medium', 'high'])(
-    'of %s risk is not served where nobody can approve',
+    'of %s risk is not served if approvals are unavailable',
     async (risk) => {
       const { call, served, facts } = world({ decide: () => decision({ risk }) });
       expect(await call(name, ...args)).toMatchObject({ error: { code: 'APPROVAL_REFUSED' } });
@@ -206,7 +209,7 @@ describe.each(CALLS)('%s', (name, ...args) => {
     },
   );
 
-  it('of medium risk is not served while its approval waits, and is once it is given', async () => {
+  it('of medium risk is served only once it is approved', async () => {
     const waits = failure('APPROVAL_REQUIRED', {
       approval: 'a-1',
       action: name,
@@ -228,7 +231,7 @@ describe.each(CALLS)('%s', (name, ...args) => {
     expect(facts.at(-1)).toMatchObject({ approval: 'a-1', decision: { allowed: true } });
   });
 
-  it('is served when what was granted is the policy', async () => {
+  it('is served under the policy derived from its grants', async () => {
     const { call, facts } = world(grantsPolicy(GRANTS));
     expect(await call(name, ...args)).toMatchObject({ ok: true });
     expect(facts).toMatchObject([
@@ -236,7 +239,7 @@ describe.each(CALLS)('%s', (name, ...args) => {
     ]);
   });
 
-  it('without its grant is refused by name, under a policy that would permit it', async () => {
+  it('is denied without its grant, even if the policy permits it', async () => {
     const { call, served, facts } = world({ decide: () => decision({}) }, {});
     expect(await call(name, ...args)).toMatchObject({ error: { code: 'CAPABILITY_DENIED' } });
     expect(served).toEqual([]);
@@ -244,17 +247,17 @@ describe.each(CALLS)('%s', (name, ...args) => {
   });
 });
 
-describe('the gate', () => {
+describe('the policy check', () => {
   it.each<[string, string, Json[], string]>([
-    ['a call of nothing', 'process.exit', ['/etc/passwd'], 'CAPABILITY_DENIED'],
-    ['a name of the prototype', 'constructor', [], 'CAPABILITY_DENIED'],
-    ['a URL that is none', 'http.request', [{ url: 'not a url' }], 'EGRESS_REFUSED'],
+    ['an unknown call', 'process.exit', ['/etc/passwd'], 'CAPABILITY_DENIED'],
+    ['a prototype property name', 'constructor', [], 'CAPABILITY_DENIED'],
+    ['an invalid URL', 'http.request', [{ url: 'not a url' }], 'EGRESS_REFUSED'],
     ['another scheme', 'http.request', [{ url: 'file:///etc/passwd' }], 'EGRESS_REFUSED'],
     ['no arguments', 'http.request', [], 'HOST_CALL_INVALID'],
-    ['a key that is none', 'kv.get', [7], 'HOST_CALL_INVALID'],
-    ['a key that is longer than what is decided about', 'kv.get', [LONG], 'HOST_CALL_INVALID'],
+    ['a non-string key', 'kv.get', [7], 'HOST_CALL_INVALID'],
+    ['a key too long for the policy', 'kv.get', [LONG], 'HOST_CALL_INVALID'],
     [
-      'a path that is longer than what is decided about',
+      'a path too long for the policy',
       'http.request',
       [{ url: `https://a.test/${LONG}` }],
       'EGRESS_REFUSED',
@@ -266,14 +269,14 @@ describe('the gate', () => {
       [{ url: 'https://a.test/', method: 'PUT' }],
       'EGRESS_REFUSED',
     ],
-  ])('serves nothing for %s, and says what is wrong with it', async (_what, name, args, code) => {
+  ])('serves nothing for %s and returns the specific error', async (_what, name, args, code) => {
     const { call, served, facts } = world(grantsPolicy(GRANTS));
     expect(await call(name, ...args)).toMatchObject({ ok: false, error: { code } });
     expect(served).toEqual([]);
     expect(facts).toMatchObject([{ decision: { allowed: false }, code }]);
   });
 
-  it('uses up no approval for what the capability refuses anyway', async () => {
+  it('consumes no approval for a call that the capability refuses', async () => {
     let claims = 0;
     const { call } = world({
       decide: () => decision({ risk: 'medium' }),
@@ -287,7 +290,7 @@ describe('the gate', () => {
     expect(claims).toBe(0);
   });
 
-  it('narrows hosts that were left to the policy to the one that it permitted', async () => {
+  it('narrows a wildcard host grant to the host that the policy permitted', async () => {
     const open = { http: { hosts: ['*'], methods: ['GET'], privateAddresses: true } };
     const { call, served } = world({ decide: () => decision({}) }, open);
     expect(await call('http.request', { url: 'http://c.test:81/x' })).toMatchObject({ ok: true });
@@ -298,7 +301,7 @@ describe('the gate', () => {
     });
   });
 
-  it('lets no listener stand in the way', async () => {
+  it('is unaffected by an audit listener that throws', async () => {
     const { call } = world({
       ...grantsPolicy(GRANTS),
       audit: () => {
@@ -308,7 +311,7 @@ describe('the gate', () => {
     expect(await call('kv.set', 'k', 1)).toMatchObject({ ok: true });
   });
 
-  it('decides about a run as a whole: what would need approval is denied', async () => {
+  it('denies a whole run that would need approval', async () => {
     expect(await guardedStart('run', world(grantsPolicy({})).terms)).toEqual(success(null));
     expect(await guardedStart('log', world(grantsPolicy({})).terms)).toMatchObject({ ok: false });
     expect(await guardedStart('run', world(undefined).terms)).toMatchObject({ ok: false });
@@ -324,7 +327,7 @@ it.each<[string, ...Json[]]>([
   ['fs.remove', 'a'],
   ['secret.get', 'api'],
 ])(
-  '%s above low risk is judged without anything behind it, and nothing throws',
+  '%s above low risk is checked without calling its backend, and does not throw',
   async (name, ...args) => {
     const grants: CapabilityGrants = { fs: 'write', secret: { names: ['api'], reveal: true } };
     const risky = { decide: () => decision({ risk: 'high' }) };
@@ -337,7 +340,7 @@ it.each<[string, ...Json[]]>([
   },
 );
 
-it('tells the audit log of an effect before it is done', async () => {
+it('reports an effect to the audit log before performing it', async () => {
   const order: string[] = [];
   const { call, served } = world({
     decide: () => decision({}),
@@ -348,7 +351,7 @@ it('tells the audit log of an effect before it is done', async () => {
   expect(order).toEqual(['told, 0 done']);
 });
 
-it('has of what was left to the policy the one thing that was decided about', () => {
+it('narrows a wildcard grant to the decided resource only', () => {
   const left: CapabilityGrants = {
     http: { hosts: ['*'], methods: ['GET'] },
     notify: { channels: ['*'] },

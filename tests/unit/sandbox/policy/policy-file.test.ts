@@ -4,7 +4,7 @@ import { checkPolicies } from '../../../../sandbox/policy/policy-file.ts';
 const check = (text: string) => checkPolicies(text, '/etc/skein/policy.cedar');
 
 describe('a policy file', () => {
-  it('gives each policy its @id, else its place, with effect, risk and line', () => {
+  it('names each policy by its @id or its position, and records effect, risk and line', () => {
     const policies = Array.from(
       { length: 12 },
       (_, at) => `permit (principal, action, resource == Host::"h${at}:1");`,
@@ -24,70 +24,70 @@ describe('a policy file', () => {
 
   it.each([
     [
-      'no Cedar',
+      'a syntax error',
       'permit (principal, action, resource) when { foo bar };',
       1,
       49,
       /unexpected token `bar`/,
     ],
     [
-      'no Cedar after letters of two bytes',
+      'a syntax error after multi-byte characters',
       '// éé\n\npermit (principal, action, resource) when { é };',
       3,
       45,
       /é|token/,
     ],
     [
-      'a fact that the action does not have',
+      'an attribute that the action does not have',
       '\npermit (principal, action == Action::"http.request", resource) when { context.verb == "GET" };',
       2,
       71,
       /`verb` in context/,
     ],
     [
-      'an action that does not exist',
+      'an unknown action',
       'permit (principal, action == Action::"fs.format", resource);',
       1,
       30,
       /fs\.format/,
     ],
     [
-      'a risk that does not exist',
+      'an unknown risk',
       'permit (principal, action, resource);\n@risk("huge") permit (principal, action, resource == Host::"a:1");',
       2,
       1,
       /low, medium, high/,
     ],
     [
-      'a risk of a forbid',
+      'a risk on a forbid',
       '@risk("high") forbid (principal, action, resource);',
       1,
       1,
-      /for permits/,
+      /only to permit policies/,
     ],
     [
-      'an annotation that means nothing',
+      'an unknown annotation',
       '@rsik("high") permit (principal, action, resource == Host::"a:1");',
       1,
       1,
-      /@rsik means nothing/,
+      /unknown annotation @rsik/,
     ],
     [
-      'a name of the node',
+      'a reserved ID',
       '@id("grants.kv") permit (principal, action, resource == Host::"a:1");',
       1,
       1,
-      /names of the node itself/,
+      /are reserved/,
     ],
     [
-      'a name that is taken',
+      'a duplicate ID',
       '@id("a") forbid (principal, action, resource);\n@id("a") forbid (principal, action, resource == Host::"a:1");',
       2,
       1,
-      /a second policy a/,
+      /duplicate policy ID a/,
     ],
     ['a template', 'permit (principal == ?principal, action, resource);', 1, 1, /template/],
-    ['more than its limit', `//${'x'.repeat(300_000)}`, 1, 1, /more than 262144 bytes/],
+    ['an oversized file', `//${'x'.repeat(300_000)}`, 1, 1, /larger than 262144 bytes/],
   ])('is refused with line and column: %s', (_what, text, line, column, message) => {
     const { source, problems } = check(text);
     expect(source).toBeUndefined();
@@ -96,7 +96,7 @@ describe('a policy file', () => {
     expect(errors[0]?.message).toMatch(message);
   });
 
-  it('warns of what can only be a slip, and takes it', () => {
+  it('warns about a likely mistake but accepts it', () => {
     const { source, problems } = check('@id("open") permit (principal, action, resource);');
     expect(source?.policies).toHaveLength(1);
     expect(problems).toEqual([
@@ -104,13 +104,13 @@ describe('a policy file', () => {
         severity: 'warning',
         line: 1,
         column: 1,
-        message: 'it permits everything to everybody',
+        message: 'the policy permits every action to every principal',
         policy: 'open',
       },
     ]);
   });
 
-  it('is one set for one text: the hash is over names, texts and risks', () => {
+  it('has a stable hash over IDs, texts and risks', () => {
     const text = 'permit (principal, action in Action::"kv", resource);';
     expect(check(text).source?.hash).toBe(check(text).source?.hash);
     expect(check(`@risk("high") ${text}`).source?.hash).not.toBe(check(text).source?.hash);
