@@ -96,7 +96,8 @@ export class SimulatedCluster {
     const victim = living[Math.floor(random.fork('victim').next() * living.length)];
     if (!victim) return;
     hear({ kind: 'phase', phase: 'failing' });
-    for (const node of living) if (node !== victim) void node.delegation?.burden(victim.id);
+    for (const node of living)
+      if (node !== victim) void node.delegation?.delegateLongSteps(victim.id);
     await time.advance(IN_PROGRESS_MS);
     hear({ kind: 'loss', what: `${victim.name} is killed` });
     victim.crash();
@@ -193,7 +194,7 @@ export class SimulatedCluster {
     for (const { name, delegation } of living) void delegation?.probe().then(checkResult(name));
     const first = Math.floor(random.fork('crowd').next() * living.length);
     const [from, to] = [living[first], living[(first + 1) % living.length]];
-    if (from && to) void from.delegation?.crowd(to.id).then(checkResult(from.name));
+    if (from && to) void from.delegation?.delegateBurst(to.id).then(checkResult(from.name));
   }
 
   /**

@@ -63,13 +63,13 @@ import {
   simulatedThreads,
 } from '../environment/index.ts';
 import { delegatedImplementations } from '../workloads/delegated-skills.ts';
-import { SimulatedDelegation } from '../workloads/delegation.ts';
+import { DelegationWorkload } from '../workloads/delegation.ts';
 import { type ClusterContext, KeyOwnerWorkload } from '../workloads/key-owner.ts';
 import { observedJournal, RunWorkload, readBack } from '../workloads/runs.ts';
 import { bankClient, SIMULATED_PACKAGES, SIMULATED_SKILLS } from '../workloads/skills.ts';
 import { VirtualActorWorkload, virtualFactOf } from '../workloads/virtual-actors.ts';
 
-export interface NodeWorld {
+export interface SimulatedNodeOptions {
   readonly time: SimulatedTime;
   readonly random: Random;
   readonly bus: SimulatedBus;
@@ -119,7 +119,7 @@ provideModule(SKILL_ACTOR.url, { default: skillActor });
 provideModule(SANDBOX_KEEPER.url, { default: sandboxKeeper });
 provideModule(VERIFIER_WORKER.url, { default: verifierWorker });
 /** Must match the log message in `runs/failover/run-failover.ts`. */
-const ADOPTED = 'goes on with runs of a node that is gone';
+const FAILOVER_MESSAGE = 'goes on with runs of a node that is gone';
 
 /** Returns the labels of a node. */
 const labelsOf = (node: NodeId): Readonly<Record<string, string>> => ({
@@ -132,40 +132,43 @@ export class SimulatedNode {
   /** The incarnation's name: `n-1#2` is the second of `n-1`. */
   readonly name: string;
   readonly life = new SimulatedLife();
-  readonly bornMs: number;
+  readonly startedMs: number;
   readonly threadNames: readonly ThreadName[];
   runs: RunWorkload | undefined;
   owner: KeyOwnerWorkload | undefined;
-  delegation: SimulatedDelegation | undefined;
+  delegation: DelegationWorkload | undefined;
   virtual: VirtualActorWorkload | undefined;
-  readonly #world: NodeWorld;
+  readonly #options: SimulatedNodeOptions;
   readonly #ports: Ports;
-  readonly #lifeNumber: number;
+  readonly #incarnation: number;
   readonly #threads: SimulatedThreads;
   readonly #gossip: SimulatedThreads;
   readonly #hosts = new Map<string, SimulatedProcesses>();
-  readonly #seenAs = new Map<NodeId, string>();
+  readonly #statuses = new Map<NodeId, string>();
   readonly #victims: Random;
   #node: SkeinNode | undefined;
   #journal: Journal | undefined;
   #listeners = 0;
 
   /** `incarnation` starts at 1. */
-  constructor(id: NodeId, lifeNumber: number, world: NodeWorld) {
-    const { time, clock, hear } = world;
+  constructor(id: NodeId, incarnation: number, options: SimulatedNodeOptions) {
+    const { time, clock, hear } = options;
     this.id = id;
-    this.name = `${id}#${lifeNumber}`;
-    this.threadNames = Array.from({ length: world.threads }, (_, at) => `t${at + 1}` as ThreadName);
-    this.#world = world;
-    this.#lifeNumber = lifeNumber;
-    this.bornMs = time.clock.monotonicMs();
+    this.name = `${id}#${incarnation}`;
+    this.threadNames = Array.from(
+      { length: options.threads },
+      (_, at) => `t${at + 1}` as ThreadName,
+    );
+    this.#options = options;
+    this.#incarnation = incarnation;
+    this.startedMs = time.clock.monotonicMs();
     const { life } = this;
     life.onDeath(() => hear({ kind: 'node ended', node: this.name }));
     this.#ports = portsOf(life, time, this.#randomFor('main'), clock);
     this.#victims = this.#randomFor('victims');
-    this.#threads = this.#simulateThreads('threads', (start) => this.#liveThread(start));
-    this.#gossip = this.#simulateThreads('gossip', (start) => this.#liveGossip(start));
-    void this.#begin();
+    this.#threads = this.#simulateThreads('threads', (start) => this.#runWorker(start));
+    this.#gossip = this.#simulateThreads('gossip', (start) => this.#runGossip(start));
+    void this.#start();
   }
 
   get isAlive(): boolean {
@@ -180,7 +183,7 @@ export class SimulatedNode {
   /** Returns the members that the main thread knows, each with its status on the gossip thread. */
   view(): string {
     return this.members()
-      .map((member) => `${member} ${this.#seenAs.get(member)}`)
+      .map((member) => `${member} ${this.#statuses.get(member)}`)
       .join(', ');
   }
 
@@ -218,19 +221,19 @@ export class SimulatedNode {
    * Lets the node run for only a fraction of each period. Returns a function that lifts the limit.
    */
   starve(share: number): () => void {
-    const { timers } = this.#world.time;
+    const { timers } = this.#options.time;
     let isOver = false;
     let wake = this.pause();
-    const rest = (): void => {
+    const resume = (): void => {
       wake();
       if (isOver) return;
       timers.after(PERIOD_MS * share, () => {
         if (isOver) return;
         wake = this.pause();
-        timers.after(PERIOD_MS * (1 - share), rest);
+        timers.after(PERIOD_MS * (1 - share), resume);
       });
     };
-    timers.after(PERIOD_MS * (1 - share), rest);
+    timers.after(PERIOD_MS * (1 - share), resume);
     return () => {
       isOver = true;
       wake();
@@ -298,7 +301,7 @@ export class SimulatedNode {
 
   /** Emits the contents of the journal as facts. */
   async readBack(): Promise<void> {
-    if (this.#journal) await readBack(this.name, this.#journal, this.#world.hear);
+    if (this.#journal) await readBack(this.name, this.#journal, this.#options.hear);
   }
 
   /** Stops the workloads and shuts the node down gracefully. */
@@ -309,9 +312,9 @@ export class SimulatedNode {
     await this.#node?.close();
   }
 
-  async #begin(): Promise<void> {
+  async #start(): Promise<void> {
     const { id, life } = this;
-    const { cluster, onReady, onEnd } = this.#world;
+    const { cluster, onReady, onEnd } = this.#options;
     const { lease: terms, patienceMs, handOverAfterMs } = cluster;
     const started = await startNodeWith(
       NODE_FEATURES,
@@ -334,11 +337,11 @@ export class SimulatedNode {
       if (life.isAlive && reason.kind !== 'shutdown')
         onEnd(this, `it gave itself up: ${reason.kind}`);
     });
-    this.#beginClients(started.value);
+    this.#startWorkloads(started.value);
     onReady(this, started.value.system);
   }
 
-  #beginClients(node: SkeinNode): void {
+  #startWorkloads(node: SkeinNode): void {
     const { id, name, life } = this;
     const {
       hasRuns,
@@ -349,7 +352,7 @@ export class SimulatedNode {
       isQuiet,
       isEnding,
       log,
-    } = this.#world;
+    } = this.#options;
     const portsFor = (part: string): Ports => ({ ...this.#ports, random: this.#randomFor(part) });
     const shared = { id, name, life, node, hear };
     const journal = this.#journal;
@@ -363,7 +366,7 @@ export class SimulatedNode {
       });
     if (!hasCluster) return;
     const { isTroubled } = terms;
-    this.delegation = new SimulatedDelegation({
+    this.delegation = new DelegationWorkload({
       ...shared,
       ports: portsFor('delegation'),
       isTroubled,
@@ -391,10 +394,10 @@ export class SimulatedNode {
   #machine(): NodePorts {
     const { id, life } = this;
     const { key } = simulatedIdentity(id);
-    const { cluster, log } = this.#world;
+    const { cluster, log } = this.#options;
     return {
       ...this.#ports,
-      openKey: () => success({ key, seed: Buffer.alloc(32, 1), life: this.#lifeNumber }),
+      openKey: () => success({ key, seed: Buffer.alloc(32, 1), life: this.#incarnation }),
       openStores: () => this.#openStores(),
       openRegistry: async (_options, trust) => {
         const registry = await SkillRegistry.open(memoryPackageStore(), trust);
@@ -408,7 +411,7 @@ export class SimulatedNode {
       openCluster: async () => success(this.#cluster()),
       threads: ({ main }) => (main === GOSSIP_MAIN_URL ? this.#gossip : this.#threads),
       http: this.#httpFor(life, this.#randomFor('http')),
-      createLog: ({ bindings }) => this.#heardLog(log(`${id}/${bindings.thread}`)),
+      createLog: ({ bindings }) => this.#observedLog(log(`${id}/${bindings.thread}`)),
       startTracing: () => NO_TRACING,
       equip: (system) => this.#equip(system, life, this.#randomFor('equip')),
       threadStrategy: STRATEGY,
@@ -420,7 +423,7 @@ export class SimulatedNode {
 
   async #openStores(): ReturnType<NodePorts['openStores']> {
     const { name, life } = this;
-    const { disk, hear } = this.#world;
+    const { disk, hear } = this.#options;
     const { clock, timers } = this.#ports;
     const opened = await openSimulatedJournal({ disk, clock, timers, onDamage: 'keep-prefix' });
     if (!opened.ok) {
@@ -432,8 +435,8 @@ export class SimulatedNode {
     if (life.isAlive) hear({ kind: 'journal opened', node: name, damagedAt: damage?.sequence });
     this.#journal = journal;
     if (life.isAlive) await this.readBack();
-    const heard = observedJournal(journal, { name, hear, life });
-    const { journal: watched, problem } = watchJournal(heard, { clock, timers });
+    const observed = observedJournal(journal, { name, hear, life });
+    const { journal: watched, problem } = watchJournal(observed, { clock, timers });
     this.#journal = watched;
     const stores: Stores = {
       journal: watched,
@@ -446,7 +449,7 @@ export class SimulatedNode {
 
   #cluster(): Cluster {
     const { id, life } = this;
-    const { state, objects } = this.#world.cluster;
+    const { state, objects } = this.#options.cluster;
     const shared = (bucket: string) => prefixedState(state.join(id, life), `${bucket}.`);
     return {
       options: {
@@ -454,14 +457,14 @@ export class SimulatedNode {
         natsUrl: 'nats://simulated',
         memberKeysFile: '',
         keySeed: Buffer.alloc(32, 1),
-        life: this.#lifeNumber,
+        life: this.#incarnation,
       },
       book: simulatedIdentity(id).book,
 
       operatorOf: () => OWN_OPERATOR,
       // Behaves like a refused connection.
       join: async (system) =>
-        this.#world.bus.isDown()
+        this.#options.bus.isDown()
           ? failure('NATS_FAILED', { reason: 'the server of the bus is away' })
           : success(joinedBy(this.#join(system, life))),
       openState: async (bucket) => success(shared(bucket)),
@@ -473,7 +476,7 @@ export class SimulatedNode {
   }
 
   #simulateThreads(part: string, main: (start: ThreadStart) => Promise<void>): SimulatedThreads {
-    const { time, clock } = this.#world;
+    const { time, clock } = this.#options;
     return simulatedThreads({
       time,
       clock,
@@ -485,11 +488,11 @@ export class SimulatedNode {
     });
   }
 
-  #liveThread(start: ThreadStart): Promise<void> {
+  #runWorker(start: ThreadStart): Promise<void> {
     const { thread } = start.boot as { readonly thread: ThreadName };
     const life = this.#threads.life(thread);
     return runWorkerThread(start, {
-      log: this.#world.log(`${this.id}/${thread}`),
+      log: this.#options.log(`${this.id}/${thread}`),
       tracing: NO_TRACING,
       join: async (system) => {
         if (!life) return undefined;
@@ -499,22 +502,22 @@ export class SimulatedNode {
     });
   }
 
-  #liveGossip(start: ThreadStart): Promise<void> {
+  #runGossip(start: ThreadStart): Promise<void> {
     const { id } = this;
-    const { bus, log } = this.#world;
+    const { bus, log } = this.#options;
     const life = this.#gossip.life('gossip');
     if (!life) return Promise.resolve();
     return runGossipThread(start, {
       log: log(`${id}/gossip`),
       bus: bus.join(id, life),
       identity: simulatedIdentity(id),
-      onChange: (member) => this.#seen(member),
+      onChange: (member) => this.#onMemberChange(member),
     });
   }
 
-  #seen({ node, status, incarnation }: MemberReport): void {
-    const { hear, time } = this.#world;
-    this.#seenAs.set(node, status);
+  #onMemberChange({ node, status, incarnation }: MemberReport): void {
+    const { hear, time } = this.#options;
+    this.#statuses.set(node, status);
     hear({ kind: 'member seen', by: this.name, node, status, incarnation });
     // The delay lets the main thread learn of the change first.
     time.timers.after(1, () => this.life.act(() => this.owner?.reconsider()));
@@ -522,7 +525,7 @@ export class SimulatedNode {
 
   /** Gives a thread simulated sandbox hosts and an HTTP client. */
   #equip(system: ActorSystem, life: SimulatedLife, random: Random): void {
-    const { time, hear } = this.#world;
+    const { time, hear } = this.#options;
     const hosts = simulatedProcesses({
       time,
       random: random.fork('hosts'),
@@ -537,14 +540,14 @@ export class SimulatedNode {
   }
 
   #httpFor(life: SimulatedLife, random: Random) {
-    const { time, hear, cluster } = this.#world;
+    const { time, hear, cluster } = this.#options;
     const bank = bankClient({
       uniform: random.fork('bank').next,
       sleep: (ms) => sleep(time.timers, ms),
       paid: (key) => hear({ kind: 'effect', key }),
     });
     return breakableServices(cluster.ledger.client(this.name, life, bank), {
-      faults: () => [...this.#world.brokenServices],
+      faults: () => [...this.#options.brokenServices],
       hit: () => undefined,
       timers: time.timers,
       random: random.fork('services'),
@@ -552,7 +555,7 @@ export class SimulatedNode {
   }
 
   #join(system: ActorSystem, life: SimulatedLife): PeerSessions {
-    const { bus, streams } = this.#world;
+    const { bus, streams } = this.#options;
     const sessions = joinBus(system, {
       cluster: CLUSTER,
       bus: bus.join(this.id, life),
@@ -568,23 +571,24 @@ export class SimulatedNode {
     return sessions;
   }
 
-  #heardLog(log: Log): Log {
+  #observedLog(log: Log): Log {
     return {
       ...log,
       info: (message, fields = {}) => {
-        if (message === ADOPTED) this.#world.hear({ kind: 'runs adopted', node: this.name });
+        if (message === FAILOVER_MESSAGE)
+          this.#options.hear({ kind: 'runs adopted', node: this.name });
         log.info(message, fields);
       },
       debug: (message, fields = {}) => {
         const fact = virtualFactOf(this.name, message, fields);
-        if (fact) this.#world.hear(fact);
+        if (fact) this.#options.hear(fact);
         log.debug(message, fields);
       },
     };
   }
 
   #randomFor(part: string): Random {
-    return this.#world.random.fork(`${this.name}/${part}`);
+    return this.#options.random.fork(`${this.name}/${part}`);
   }
 }
 

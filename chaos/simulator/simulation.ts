@@ -258,7 +258,7 @@ class Simulation {
   /** Restarts a node that has exited, as a group's supervisor does. */
   #restartLater(node: SimulatedNode, reason: string): void {
     this.#log.add(node.id, `ends: ${reason}`);
-    const afterMs = this.#time.clock.monotonicMs() - node.bornMs;
+    const afterMs = this.#time.clock.monotonicMs() - node.startedMs;
     if (!node.system && afterMs > START_FAILS_MS)
       this.violate(
         'start',
@@ -426,7 +426,7 @@ class Simulation {
     const reconnect = state.cut(victim.id);
     this.#start(victim.id);
     for (let offeredMs = 0; offeredMs < CUT_MS; offeredMs += OFFER_EVERY_MS) {
-      void other.delegation?.give(victim.id).then((reason) => {
+      void other.delegation?.delegateTo(victim.id).then((reason) => {
         if (reason?.startsWith('HALTED'))
           this.violate('start', `${victim.id} accepted work before it was ready: ${reason}`);
       });
@@ -444,12 +444,12 @@ class Simulation {
     this.#network.setServerDown(false);
     await this.#time.advance(STARTED_MS * 5);
     this.#hear({ kind: 'loss', what: `${victim.id} is stopped` });
-    void other.delegation?.burden(victim.id);
+    void other.delegation?.delegateLongSteps(victim.id);
     await this.#time.advance(IN_PROGRESS_MS);
     const last = this.#nodes.get(victim.id);
     void last?.stop();
     for (let offer = 0; offer < LAST_OFFERS; offer++) {
-      void other.delegation?.give(victim.id).then((reason) => {
+      void other.delegation?.delegateTo(victim.id).then((reason) => {
         if (reason?.startsWith('ACTOR_FAILED'))
           this.violate('end', `${victim.id} accepted work during shutdown: ${reason}`);
       });

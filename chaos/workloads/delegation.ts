@@ -21,7 +21,7 @@ import {
   EFFECTS,
 } from './delegated-skills.ts';
 
-export interface DelegationWorld {
+export interface DelegationWorkloadOptions {
   /** The node's incarnation, such as `n-1#2`. */
   readonly name: string;
   readonly node: SkeinNode;
@@ -32,7 +32,7 @@ export interface DelegationWorld {
   readonly isTroubled: () => boolean;
 }
 
-interface Wish {
+interface TaskSpec {
   readonly skill: DelegatedSkill;
   readonly place: StepPlace;
   readonly workMs: number;
@@ -40,31 +40,31 @@ interface Wish {
 }
 
 /** More than a node's limit of concurrent delegated tasks. */
-const CROWD = 8;
+const BURST_STEPS = 8;
 const EVERY_MS = 2_000;
-const AT_ONCE_MAX = 3;
+const CONCURRENT_MAX = 3;
 const RUN_WALL_MS = 20_000;
 const ASK_MS = 40_000;
-const FULL_EVERY_MS = 4_000;
-const FULL_FOR_MS = 800;
-const TWICE_SHARE = 0.15;
-const AGAIN_MS = 400;
+const DRAIN_EVERY_MS = 4_000;
+const DRAIN_FOR_MS = 800;
+const DUPLICATE_SHARE = 0.15;
+const DUPLICATE_DELAY_MS = 400;
 /** Attempts allowed beyond the plan's, for lost threads. */
 const FREE_ATTEMPTS = 2;
 const RETRY = { minMs: 50, maxMs: 500 } as const;
 
-export class SimulatedDelegation {
-  readonly #world: DelegationWorld;
+export class DelegationWorkload {
+  readonly #options: DelegationWorkloadOptions;
   #count = 0;
   #active = 0;
   #refused = 0;
   #isClosed = false;
   #onIdle: (() => void) | undefined;
 
-  constructor(world: DelegationWorld) {
-    this.#world = world;
+  constructor(options: DelegationWorkloadOptions) {
+    this.#options = options;
     this.#next();
-    this.#refuseNowAndThen();
+    this.#drainPeriodically();
   }
 
   /** Delegates one step to any other node. Returns the error if it fails. */
@@ -74,7 +74,7 @@ export class SimulatedDelegation {
   }
 
   /** Delegates one short step to `node`. Returns the error if it fails. */
-  give(node: NodeId): Promise<string | undefined> {
+  delegateTo(node: NodeId): Promise<string | undefined> {
     return this.#run({ skill: 'far-sum', place: { labels: { node } }, workMs: 1, attempts: 1 });
   }
 
@@ -82,15 +82,15 @@ export class SimulatedDelegation {
    * Delegates more consecutive steps to `node` than it has slots, which exposes a leaked slot.
    * Returns the first error.
    */
-  async crowd(node: NodeId): Promise<string | undefined> {
-    for (let step = 0; step < CROWD; step++) {
-      const wish = {
+  async delegateBurst(node: NodeId): Promise<string | undefined> {
+    for (let step = 0; step < BURST_STEPS; step++) {
+      const spec = {
         skill: 'far-sum',
         place: { labels: { node } },
         workMs: 1,
         attempts: 1,
       } as const;
-      const reason = await this.#run(wish);
+      const reason = await this.#run(spec);
       if (reason !== undefined) return reason;
     }
     return undefined;
@@ -100,8 +100,8 @@ export class SimulatedDelegation {
    * Delegates long steps to `node` and one to any other node. Resolves when they have finished,
    * successfully or not.
    */
-  async burden(node: NodeId): Promise<void> {
-    const held = new Set(this.#world.node.skills().map(({ manifest }) => manifest.name));
+  async delegateLongSteps(node: NodeId): Promise<void> {
+    const held = new Set(this.#options.node.skills().map(({ manifest }) => manifest.name));
     const skills = (['far-pay', 'far-book'] as const).filter((skill) => held.has(skill));
     const long = { workMs: 2_500, attempts: 1 };
     await Promise.all([
@@ -117,33 +117,33 @@ export class SimulatedDelegation {
   }
 
   #next(): void {
-    const { ports, isTroubled } = this.#world;
+    const { ports, isTroubled } = this.#options;
     const { random, timers } = ports;
     timers.after(-Math.log(1 - random.next()) * EVERY_MS, () => {
       if (this.#isClosed || !isTroubled()) return;
-      const takesRuns = this.#world.node.facts().work === 'ready';
-      if (takesRuns && this.#active < AT_ONCE_MAX) {
-        if (random.next() < TWICE_SHARE) void this.#twice();
+      const takesRuns = this.#options.node.facts().work === 'ready';
+      if (takesRuns && this.#active < CONCURRENT_MAX) {
+        if (random.next() < DUPLICATE_SHARE) void this.#sendDuplicate();
         else void this.#run(this.#draw());
       }
       this.#next();
     });
   }
 
-  #draw(): Wish {
-    const { random } = this.#world.ports;
-    const chance = random.next();
+  #draw(): TaskSpec {
+    const { random } = this.#options.ports;
+    const roll = random.next();
     const skill = (['far-sum', 'far-book', 'far-pay', 'far-keep'] as const)[
       Math.floor(random.next() * 4)
     ] as DelegatedSkill;
     const workMs = random.next() < 0.3 ? 500 + random.next() * 2_500 : random.next() * 60;
-    const zone = chance < 0.6 ? 'odd' : 'even';
-    const place = chance < 0.45 ? { elsewhere: true } : chance < 0.75 ? { labels: { zone } } : {};
+    const zone = roll < 0.6 ? 'odd' : 'even';
+    const place = roll < 0.45 ? { elsewhere: true } : roll < 0.75 ? { labels: { zone } } : {};
     return { skill, place, workMs: Math.floor(workMs), attempts: 3 };
   }
 
   /** Executes one task. Returns the error if it fails. */
-  async #run({ skill, place, workMs, attempts }: Wish): Promise<string | undefined> {
+  async #run({ skill, place, workMs, attempts }: TaskSpec): Promise<string | undefined> {
     const length = skill === 'far-keep' ? 2 : 1;
     const task = this.#begin(skill, length * (attempts + FREE_ATTEMPTS));
     const input: DelegatedInput = { task, value: this.#count, workMs };
@@ -157,15 +157,15 @@ export class SimulatedDelegation {
       ...(at > 0 ? { needs: [`s${at - 1}`] } : {}),
     }));
     const plan = { plan: task, steps, grants: DELEGATED_GRANTS, budget: { wallMs: RUN_WALL_MS } };
-    const outcome = await this.#world.node.execute({ target: { kind: 'plan', plan } });
+    const outcome = await this.#options.node.execute({ target: { kind: 'plan', plan } });
     if (outcome.ok) this.#end(task, undefined, outcome.value === input.value);
     else this.#end(task, outcome.error, false);
     return outcome.ok ? undefined : `${outcome.error.code}: ${outcome.error.message}`;
   }
 
   /** Sends the same call to one node twice, like a retry after an unknown outcome. */
-  async #twice(): Promise<void> {
-    const { node: self, ports } = this.#world;
+  async #sendDuplicate(): Promise<void> {
+    const { node: self, ports } = this.#options;
     const { random, timers, clock } = ports;
     const others = self.facts().members.filter((node) => node !== self.id);
     const node = others[Math.floor(random.next() * others.length)];
@@ -198,11 +198,11 @@ export class SimulatedDelegation {
       else this.#end(task, result.error, false);
     };
     void call();
-    timers.after(random.next() * AGAIN_MS, () => void call());
+    timers.after(random.next() * DUPLICATE_DELAY_MS, () => void call());
   }
 
   #begin(skill: DelegatedSkill, attempts: number, calls = 1): string {
-    const { name, hear } = this.#world;
+    const { name, hear } = this.#options;
     const task = `${name} task ${++this.#count}`;
     this.#active += calls;
     hear({ kind: 'task began', task, effects: EFFECTS[skill], attempts, calls });
@@ -214,7 +214,7 @@ export class SimulatedDelegation {
     error: { readonly code: string; readonly details: unknown } | undefined,
     isRight: boolean,
   ): void {
-    const { life, hear } = this.#world;
+    const { life, hear } = this.#options;
     const { code } = error ?? {};
     const { node } = Object(error?.details) as { readonly node?: string };
     const lost = code === 'DELEGATION_UNKNOWN' ? node : undefined;
@@ -223,29 +223,29 @@ export class SimulatedDelegation {
   }
 
   /** Drains the node at random times and resumes it shortly afterwards. */
-  #refuseNowAndThen(): void {
-    const { name, ports, node, isTroubled, hear } = this.#world;
+  #drainPeriodically(): void {
+    const { name, ports, node, isTroubled, hear } = this.#options;
     const { random, timers } = ports;
-    timers.after(-Math.log(1 - random.next()) * FULL_EVERY_MS, () => {
+    timers.after(-Math.log(1 - random.next()) * DRAIN_EVERY_MS, () => {
       if (this.#isClosed || !isTroubled()) return;
-      void node.drain({ timeoutMs: FULL_FOR_MS }).then(({ ok }) => {
+      void node.drain({ timeoutMs: DRAIN_FOR_MS }).then(({ ok }) => {
         const { work, members } = node.facts();
         // A node without other members has nowhere to hand its actors over to.
         if (ok && work === 'drained' && members.length > 1)
           hear({ kind: 'node drained', node: name });
       });
-      timers.after(FULL_FOR_MS, () => {
+      timers.after(DRAIN_FOR_MS, () => {
         hear({ kind: 'node resumed', node: name });
         node.resume();
         if (this.#isClosed) return;
-        void this.#tellRefused();
-        this.#refuseNowAndThen();
+        void this.#emitRefusals();
+        this.#drainPeriodically();
       });
     });
   }
 
-  async #tellRefused(): Promise<void> {
-    const { name, node, hear, life } = this.#world;
+  async #emitRefusals(): Promise<void> {
+    const { name, node, hear, life } = this.#options;
     const { cluster } = await node.status();
     const refused = cluster?.delegation?.refusedToOthers ?? 0;
     if (refused > this.#refused && life.isAlive) hear({ kind: 'offer refused', by: name });
