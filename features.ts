@@ -5,7 +5,7 @@
 
 import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
-import type { HttpExtension } from './api/http/index.ts';
+import type { HttpExtension } from './api/http/extension.ts';
 import { moduleBeside } from './host/module-beside.ts';
 import type { Gate } from './ops/index.ts';
 import type { FeatureEntry, FeatureModule } from './runtime/index.ts';

@@ -58,7 +58,6 @@ export { realClock, realRandom, realTimers };
 
 export const realPorts: Ports = { clock: realClock, timers: realTimers, random: realRandom };
 
-export { configIn, readConfig, readConfigSync } from './config-file.ts';
 export { ConfigReloader, FileChanges } from './config-reloader.ts';
 export { fingerprintOf } from './fingerprint.ts';
 export { moduleBeside } from './module-beside.ts';

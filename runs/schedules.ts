@@ -25,7 +25,8 @@ import {
   timeSpan,
 } from '../contracts/index.ts';
 import { SchedulesFileSchema } from '../contracts/schemas.ts';
-import { readBounded, readConfig } from '../host/index.ts';
+import { readConfig } from '../host/config-file.ts';
+import { readBounded } from '../host/index.ts';
 import type { ExecuteRequest } from './engine/prepare-run.ts';
 import type { RunEvent } from './history/events.ts';
 import type { RunReport } from './history/run-report.ts';

@@ -12,9 +12,9 @@ import { type SpanRecord, SpanStore } from '../telemetry/index.ts';
 import type { NodeOptions } from './node-options.ts';
 import type { NodePorts } from './node-ports.ts';
 import { threadsLinked } from './node-threads.ts';
-import { measureSpans } from './observability/node-metrics.ts';
 import type { LiveSpans } from './observability/node-traces.ts';
-import type { OpenedNode } from './start-node.ts';
+import { measureSpans } from './observability/run-metrics.ts';
+import type { OpenedNode } from './opened-node.ts';
 
 export const DRAIN_MS = 1_000;
 const THREADS = 2;

@@ -1,4 +1,6 @@
 /** What a node is started with. Every setting has a default that suits one machine. */
+
+import type { LeaseTerms, VirtualActorsOptions } from '../cluster/index.ts';
 import type {
   CapabilityGrants,
   Ceiling,
@@ -9,7 +11,6 @@ import type {
 import type { KeepSettings, Schedules } from '../runs/index.ts';
 import type { SandboxSettings } from '../sandbox/index.ts';
 import type { Logging, MetricsOptions } from '../telemetry/index.ts';
-import type { VirtualSettings } from './cluster/node-virtual.ts';
 
 export interface ClusterMembership {
   /** Letters, digits, `-` and `_`, 64 characters at most. Default: that of the invitation, else `default`. */
@@ -58,6 +59,15 @@ export interface EffectSettings {
   readonly llm?: EffectsFile['llm'];
   /** How what agents remember is searched. */
   readonly memory?: EffectsFile['memory'];
+}
+
+/** How the leases and the state of virtual actors are kept. */
+export interface VirtualSettings
+  extends Partial<Pick<VirtualActorsOptions, 'patienceMs' | 'handOverAfterMs'>> {
+  /** Of the lease of each active key; default VIRTUAL_TERMS and, for the rest, DEFAULT_TERMS. */
+  readonly terms?: Partial<LeaseTerms>;
+  /** Servers that keep a copy of the state, when this node is the first to open it; default 1. */
+  readonly replicas?: number;
 }
 
 /** What a node is started with. */

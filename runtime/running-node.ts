@@ -27,11 +27,11 @@ import type { NodePorts } from './node-ports.ts';
 import { factsOf, readinessOf, statusOf } from './node-status.ts';
 import { activityOf, profileThread } from './observability/node-activity.ts';
 import { observeNode } from './observability/node-metrics.ts';
+import type { OpenedNode } from './opened-node.ts';
 import { isOfCluster, type Query, type QueryAnswers } from './queries/query.ts';
 import type { NodeActors } from './services/node-actors.ts';
 import { promote } from './services/promotions.ts';
 import type { SkeinNode } from './skein-node.ts';
-import type { OpenedNode } from './start-node.ts';
 
 export class RunningNode implements SkeinNode {
   readonly id: NodeId;

@@ -1,9 +1,6 @@
-/** Starts a node: its stores, key, skills and way into the cluster are opened in this order, and closed in the other. */
 import { resolve } from 'node:path';
 import {
   failure,
-  type KeyValue,
-  type Log,
   type NodeId,
   type Result,
   settingOf,
@@ -22,11 +19,9 @@ import {
   resourceOf,
   startMetrics,
 } from '../telemetry/index.ts';
-import { type NodeKey, withoutPassword } from '../transport/index.ts';
+import { withoutPassword } from '../transport/index.ts';
 import { hasOwnValues, keyValueOfCluster, shareOwnValues } from './cluster/cluster-key-value.ts';
-import type { Cluster } from './cluster/open-cluster.ts';
-import type { NodeSecret } from './data-directory/node-key-file.ts';
-import { closeStores, type Stores } from './data-directory/stores.ts';
+import { closeStores } from './data-directory/stores.ts';
 import type { FeatureEntry } from './features/feature.ts';
 import { joinGuardReader, standaloneHook } from './features/standalone-hooks.ts';
 import { inheritOrders } from './halt/kin-orders.ts';
@@ -36,25 +31,6 @@ import { type NodePorts, realNode } from './node-ports.ts';
 import { RunningNode } from './running-node.ts';
 import { NodeSkills } from './services/node-skills.ts';
 import type { SkeinNode } from './skein-node.ts';
-
-/** What a node has before it begins to work. */
-export interface OpenedNode {
-  readonly features: readonly FeatureEntry[];
-  readonly startedMs: number;
-  readonly secret: NodeSecret & { readonly key: NodeKey };
-  readonly log: Log;
-  readonly logging: Logging;
-  readonly stores: Stores;
-  /** What skills remember. */
-  readonly values: KeyValue;
-  /** What the journal has lost. */
-  readonly damage: string | undefined;
-  readonly skills: NodeSkills;
-  readonly metrics: Metrics | undefined;
-  /** Where telemetry goes. */
-  readonly otlp: OtlpWish | undefined;
-  readonly cluster: Cluster | undefined;
-}
 
 /** Programs without types may pass anything. */
 function wrongFigure(options: NodeOptions): Result<never> | undefined {

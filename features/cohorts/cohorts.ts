@@ -17,7 +17,7 @@ import {
   success,
   timeSpan,
 } from '../../contracts/index.ts';
-import { readConfigSync } from '../../host/index.ts';
+import { readConfigSync } from '../../host/config-file.ts';
 import { type Ends, levelOf } from '../../ops/index.ts';
 import { writeFileDurably } from '../../store/index.ts';
 import type { MemberLine } from '../../transport/index.ts';

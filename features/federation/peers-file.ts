@@ -14,7 +14,8 @@ import {
   timeSpan,
 } from '../../contracts/index.ts';
 import { PEER_NAME } from '../../contracts/schemas.ts';
-import { ConfigReloader, configIn, readConfigSync } from '../../host/index.ts';
+import { configIn, readConfigSync } from '../../host/config-file.ts';
+import { ConfigReloader } from '../../host/index.ts';
 import { groupDirOf, inspectNodeKey } from '../../runtime/index.ts';
 import { type PeerKey, parseKeyText, peerKeyOf } from '../../transport/index.ts';
 

@@ -20,7 +20,7 @@ import {
   success,
   valueIn,
 } from '../../contracts/index.ts';
-import { readConfig } from '../../host/index.ts';
+import { readConfig } from '../../host/config-file.ts';
 import { nodeOptionsOf, settingFields } from '../../runtime/index.ts';
 import type { WantedNode } from './group-options.ts';
 

@@ -5,13 +5,8 @@ import { join } from 'node:path';
 import { OWN_LIST } from '../../cluster/index.ts';
 import { LIMITS, type Result } from '../../contracts/index.ts';
 import { checkTerms } from '../../contracts/schemas.ts';
-import {
-  fileStamp,
-  findProgram,
-  readBounded,
-  readConfig,
-  realProcesses,
-} from '../../host/index.ts';
+import { readConfig } from '../../host/config-file.ts';
+import { fileStamp, findProgram, readBounded, realProcesses } from '../../host/index.ts';
 import { FAILURE_RULES_FILE, readFailureRules } from '../../runs/index.ts';
 import {
   describeFormat,

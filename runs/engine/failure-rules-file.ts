@@ -13,7 +13,8 @@ import {
   type SkeinError,
   success,
 } from '../../contracts/index.ts';
-import { fileStamp, readConfigSync } from '../../host/index.ts';
+import { readConfigSync } from '../../host/config-file.ts';
+import { fileStamp } from '../../host/index.ts';
 import { writeFileDurably } from '../../store/index.ts';
 import { type FailureRule, FailureRulesSchema, problemInRules } from './failure-rules.ts';
 

@@ -10,12 +10,13 @@ import {
   type MemberReport,
   Members,
 } from '../../cluster/index.ts';
+import type { Threads, Timers } from '../../contracts/index.ts';
 import { EPOCHS_PER_INCARNATION, type NodeId } from '../../contracts/index.ts';
+import type { RealThreadsOptions } from '../../host/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import { type ClusterOptions, natsAccessOf } from '../../supervisor/index.ts';
 import type { Logging } from '../../telemetry/index.ts';
 import { WIRE_VERSIONS } from '../../transport/index.ts';
-import type { NodePorts } from '../node-ports.ts';
 
 export interface NodeMembers {
   readonly list: () => readonly MemberReport[];
@@ -25,7 +26,9 @@ export interface NodeMembers {
   readonly close: () => Promise<void>;
 }
 
-export interface NodeMembersOptions extends Pick<NodePorts, 'threads' | 'timers'> {
+export interface NodeMembersOptions {
+  readonly threads: (options: RealThreadsOptions) => Threads;
+  readonly timers: Timers;
   readonly cluster: ClusterOptions;
   readonly labels: Readonly<Record<string, string>>;
   readonly system: ActorSystem;

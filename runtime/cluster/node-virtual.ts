@@ -8,11 +8,9 @@ import { join } from 'node:path';
 import {
   candidatesAmong,
   forgetLeases,
-  type LeaseTerms,
   type MemberReport,
   moveActors,
   VirtualActors,
-  type VirtualActorsOptions,
 } from '../../cluster/index.ts';
 import {
   type Ports,
@@ -23,15 +21,8 @@ import {
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import { memoryState, openSqliteState } from '../../store/index.ts';
+import type { VirtualSettings } from '../node-options.ts';
 import type { Cluster } from './open-cluster.ts';
-
-export interface VirtualSettings
-  extends Partial<Pick<VirtualActorsOptions, 'patienceMs' | 'handOverAfterMs'>> {
-  /** Of the lease of each active key; default VIRTUAL_TERMS and, for the rest, DEFAULT_TERMS. */
-  readonly terms?: Partial<LeaseTerms>;
-  /** Servers that keep a copy of the state, when this node is the first to open it; default 1. */
-  readonly replicas?: number;
-}
 
 export interface NodeVirtual {
   readonly actors: VirtualActors;

@@ -1,7 +1,7 @@
 /** Reads a ceiling (a policy or a profile) from YAML or JSON. */
 import { type Ceiling, checker, type Result } from '../../contracts/index.ts';
 import { CeilingSchema } from '../../contracts/schemas.ts';
-import { readConfig } from '../../host/index.ts';
+import { readConfig } from '../../host/config-file.ts';
 
 const check = checker(CeilingSchema);
 

@@ -2,7 +2,7 @@
 import { dirname, resolve } from 'node:path';
 import { checker, failure, type Result, success } from '../../contracts/index.ts';
 import { EffectsFileSchema } from '../../contracts/schemas.ts';
-import { readConfig } from '../../host/index.ts';
+import { readConfig } from '../../host/config-file.ts';
 import type { EffectSettings } from '../node-options.ts';
 
 const check = checker(EffectsFileSchema);

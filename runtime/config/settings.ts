@@ -9,7 +9,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { checkTerms } from '../../contracts/schemas.ts';
-import { readConfig } from '../../host/index.ts';
+import { readConfig } from '../../host/config-file.ts';
 import { readSchedules } from '../../runs/index.ts';
 import { isPolicyFile, readPolicyFile } from '../../sandbox/index.ts';
 import type { ClusterMembership, EffectSettings, NodeOptions } from '../node-options.ts';

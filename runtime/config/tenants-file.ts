@@ -12,7 +12,8 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { CeilingSchema } from '../../contracts/schemas.ts';
-import { ConfigReloader, fileStamp, readConfigSync } from '../../host/index.ts';
+import { readConfigSync } from '../../host/config-file.ts';
+import { ConfigReloader, fileStamp } from '../../host/index.ts';
 
 /** In the data directory. */
 export const TENANTS_FILE = 'tenants.yaml';

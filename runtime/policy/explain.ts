@@ -2,7 +2,9 @@
  * Explains a decision: which policies permit and forbid it, and what it would take. Of one that was made, by its ID from the audit
  * log; of one that would be, by a dry decision on a call that nobody makes.
  */
+
 import type { CallContract } from '../../actors/index.ts';
+import type { CapabilityGrants, SkillPackage } from '../../contracts/index.ts';
 import {
   DEFAULT_TENANT,
   failure,
@@ -30,7 +32,6 @@ import {
   WHOLE_RUN,
   withinDecision,
 } from '../../sandbox/index.ts';
-import type { SkeinNode } from '../skein-node.ts';
 import type { NodePolicy } from './node-policy.ts';
 
 /** A decision that was made, or a call that might be. */
@@ -73,7 +74,13 @@ export interface ExplainParts {
   readonly journal: Journal;
   readonly pause?: Pause | undefined;
   readonly rules: NodePolicy;
-  readonly node: Pick<SkeinNode, 'describe' | 'resourceContract'>;
+  readonly node: {
+    readonly describe: (skill: string) => Promise<Result<SkillPackage>>;
+    readonly resourceContract: (
+      skill: string,
+      terms?: { readonly grants?: CapabilityGrants },
+    ) => Promise<Result<CallContract>>;
+  };
 }
 
 /** Failures: DECISION_NOT_FOUND, SKILL_NOT_FOUND, ARGUMENT_INVALID, and those of the journal. */

@@ -28,7 +28,7 @@ import {
 import { treeOf } from '../../supervisor/index.ts';
 import { groupDirOf } from '../data-directory/last-start.ts';
 import type { NodeOptions } from '../node-options.ts';
-import { countDenials } from '../observability/node-metrics.ts';
+import { countDenials } from '../observability/run-metrics.ts';
 import { judgePerson } from './authorize-operator.ts';
 import { approvalsOf } from './node-approvals.ts';
 

@@ -10,7 +10,8 @@ import { refuseNewerData } from '../data-format/marker.ts';
 import { upcasting } from '../data-format/upcast.ts';
 import type { FeatureEntry } from '../features/feature.ts';
 import { standaloneHook } from '../features/standalone-hooks.ts';
-import { answerFromJournal, type JournalQuery } from './query.ts';
+import { answerFromJournal } from './answer-query.ts';
+import type { JournalQuery } from './query.ts';
 
 /** Failures: as of a running node; JOURNAL_UNAVAILABLE also while a process has the journal that answers no command. */
 export async function askStoppedNode(

@@ -6,8 +6,8 @@ import { NodeHalts } from '../halt/node-halts.ts';
 import type { NodeMain } from '../node-main.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { NodePorts } from '../node-ports.ts';
+import type { OpenedNode } from '../opened-node.ts';
 import { type NodePolicy, openNodePolicy } from '../policy/node-policy.ts';
-import type { OpenedNode } from '../start-node.ts';
 import { type NodeEffectsParts, type OpenedEffects, openNodeEffects } from './node-effects.ts';
 import { startKeepers } from './sandbox-keepers.ts';
 

@@ -6,7 +6,8 @@
 import { join } from 'node:path';
 import Type from 'typebox';
 import { checker, closed, failure, type Result, success } from '../../contracts/index.ts';
-import { fileStamp, readConfig } from '../../host/index.ts';
+import { readConfig } from '../../host/config-file.ts';
+import { fileStamp } from '../../host/index.ts';
 import { parseKeyText } from '../../transport/index.ts';
 import type { ApprovalTerms, Approver } from './approval.ts';
 

@@ -1,80 +1,156 @@
 import { readFileSync } from 'node:fs';
 import { posix as path } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { LAYERS, loadedBy, ROOT, sourceFiles } from '../../support/sources.ts';
+import {
+  type Import,
+  importsOf,
+  LAYERS,
+  loadedBy,
+  ROOT,
+  sourceFiles,
+} from '../../support/sources.ts';
 
-/** The sandbox's host process loads these bodies alone: the whole room would bring the thread pool into it. */
-const SIDE_DOORS = new Set([
+/** Imports that bypass a layer's index.ts, each for a reason. */
+const DIRECT_IMPORTS = new Set([
+  // The whole of host/ would load the thread pool into the sandbox host process.
   'sandbox/host-main.ts > host/clock.ts',
   'sandbox/host-main.ts > host/timers.ts',
   'sandbox/plain-main.ts > host/timers.ts',
-  // The world of the test kit, which authors do not import.
+  // These parts of the test kit are not public.
   'cli/authoring/testing/sandbox-runner.ts > chaos/test-kit/fake-effects.ts',
   'cli/authoring/testing/sandbox-runner.ts > chaos/test-kit/stepped-time.ts',
-  // Its other files run inside the wall alone.
+  // The other platform files run only inside the sandbox.
   'chaos/test-kit/skill-globals.ts > skills/platform/for-tests.ts',
+  // A skill's unit test should not load the whole runtime.
+  'chaos/test-kit/fake-effects.ts > runtime/features/standalone-hooks.ts',
 ]);
-/** Commands name the file of what they need, so that each loads only its own; the names are those of the room's index all the same. */
-const isQuickWay = (file: string, target: string): boolean => {
-  if (!file.startsWith('cli/')) return false;
-  const index = path.join(floorRoom(target), 'index.ts');
-  const door = readFileSync(path.join(ROOT, index), 'utf8');
-  return door.includes(`'./${path.relative(floorRoom(target), target)}'`);
-};
-const floorRoom = (file: string): string => file.split('/')[0] ?? '';
-/** Files of no room: what authors write against, types alone, and what outsiders check receipts and releases with, which imports nothing of ours. */
-const OF_NO_ROOM = new Set(['skill.ts', 'bin/verify-receipt.mjs', 'bin/install.mjs']);
+/** Files that any layer may import: the types of skills, and programs that import nothing of Skein. */
+const STANDALONE = new Set(['skill.ts', 'bin/verify-receipt.mjs', 'bin/install.mjs']);
+/** These load the schema and YAML packages, so their layers' indexes leave them out. */
+const HEAVY_MODULES = new Set(['contracts/schemas.ts', 'host/config-file.ts']);
+const FEATURE_LIST = 'features.ts';
 
-const floorOf = (file: string): number => LAYERS.findIndex((room) => file.startsWith(`${room}/`));
+const read = (file: string): string => readFileSync(path.join(ROOT, file), 'utf8');
+const layerOf = (file: string): string => file.split('/')[0] ?? '';
+const rankOf = (file: string): number => LAYERS.findIndex((layer) => file.startsWith(`${layer}/`));
+const isCommand = (file: string): boolean => /^(cli|features\/[^/]+\/commands)\//.test(file);
+const isCommandToolkit = ({ file, target }: Import): boolean =>
+  isCommand(file) && target.startsWith('cli/shared/');
+const described = (imports: readonly Import[]) =>
+  imports.map(({ file, target }) => `${file} > ${target}`);
 
-interface Arrow {
-  readonly file: string;
-  readonly target: string;
-}
+/** A command may import a file that the index exports from, so that it loads only what it uses. */
+const isCommandShortcut = ({ file, target }: Import): boolean =>
+  isCommand(file) &&
+  layerOf(target) !== 'cli' &&
+  read(`${layerOf(target)}/index.ts`).includes(`'./${path.relative(layerOf(target), target)}'`);
 
-const arrows: readonly Arrow[] = sourceFiles()
-  .filter((file) => file.includes('/'))
-  .flatMap((file) =>
-    Array.from(
-      readFileSync(path.join(ROOT, file), 'utf8').matchAll(/(?:from|import)\s*\(?\s*'(\.[^']+)'/g),
-      (match) => ({ file, target: path.join(path.dirname(file), match[1] ?? '') }),
-    ),
-  )
-  .filter(({ file, target }) => floorOf(file) !== floorOf(target) && !OF_NO_ROOM.has(target));
+const allImports = sourceFiles().flatMap(importsOf);
+const betweenLayers = allImports.filter(
+  (each) =>
+    each.file.includes('/') &&
+    layerOf(each.file) !== layerOf(each.target) &&
+    each.target !== FEATURE_LIST &&
+    !STANDALONE.has(each.target) &&
+    !isCommandToolkit(each),
+);
 
-describe('floors', () => {
-  it('finds the arrows that there are', () => {
-    expect(arrows.length).toBeGreaterThan(500);
-    expect(new Set(arrows.map(({ file }) => file.split('/')[0]))).toEqual(
-      new Set(LAYERS.filter((room) => room !== 'contracts')),
+describe('layers', () => {
+  it('finds imports in every layer', () => {
+    expect(betweenLayers.length).toBeGreaterThan(500);
+    expect(new Set(betweenLayers.map(({ file }) => layerOf(file)))).toEqual(
+      new Set(LAYERS.filter((layer) => layer !== 'contracts')),
     );
   });
 
-  it('lets a room import those before it alone', () => {
-    const wrong = arrows.filter(({ file, target }) => floorOf(target) >= floorOf(file));
-    expect(
-      wrong.map(({ file, target }) => `${file} may not import ${target}: move the code down`),
-    ).toEqual([]);
-    expect(arrows.filter(({ target }) => floorOf(target) < 0)).toEqual([]);
+  it('lets a layer import only the layers before it', () => {
+    const upward = betweenLayers.filter(
+      ({ file, target }) => rankOf(target) >= rankOf(file) || rankOf(target) < 0,
+    );
+    expect(described(upward)).toEqual([]);
   });
 
-  it('lets rooms, and folders that have one, be entered by their index alone', () => {
-    const wrong = arrows.filter(
-      ({ file, target }) =>
-        !/^[^/]+(?:\/[^/]+)?\/index\.ts$/.test(target) &&
-        target !== 'contracts/schemas.ts' &&
-        !SIDE_DOORS.has(`${file} > ${target}`) &&
-        !isQuickWay(file, target),
+  it('lets a layer be imported only through an index.ts', () => {
+    const deep = betweenLayers.filter(
+      (each) =>
+        !/^[^/]+(?:\/[^/]+)?\/index\.ts$/.test(each.target) &&
+        !HEAVY_MODULES.has(each.target) &&
+        !DIRECT_IMPORTS.has(`${each.file} > ${each.target}`) &&
+        !isCommandShortcut(each),
     );
-    expect(
-      wrong.map(
-        ({ file, target }) => `${file} reaches ${target}: export the name from its index.ts`,
-      ),
-    ).toEqual([]);
+    expect(described(deep)).toEqual([]);
   });
 });
 
-/** Whoever halts a cluster does not wait for the engine to load. */
+describe('features', () => {
+  it('are imported only by the feature list, and as a type by start.ts', () => {
+    const others = allImports.filter(
+      ({ file, target, kind }) =>
+        layerOf(target) === 'features' &&
+        layerOf(file) !== 'features' &&
+        !(file === FEATURE_LIST && kind === 'dynamic') &&
+        !(file === 'start.ts' && kind === 'type'),
+    );
+    expect(described(others)).toEqual([]);
+  });
+
+  it('are passed to the core, which does not import their list', () => {
+    const fromCore = allImports.filter(
+      ({ file, target }) =>
+        target === FEATURE_LIST && file.includes('/') && rankOf(file) <= LAYERS.indexOf('ops'),
+    );
+    expect(described(fromCore)).toEqual([]);
+  });
+
+  it('do not load each other inside a node', () => {
+    const modules = sourceFiles().filter((file) => /^features\/[^/]+\/index\.ts$/.test(file));
+    expect(modules).toHaveLength(6);
+    for (const module of modules) {
+      const features = [...loadedBy(module)].filter((file) => layerOf(file) === 'features');
+      expect(features.filter((file) => !file.startsWith(`${path.dirname(module)}/`))).toEqual([]);
+    }
+  });
+});
+
+/** Returns the cycles among some imports, each as a chain of files. */
+function cyclesIn(imports: readonly Import[]): readonly string[] {
+  const targetsOf = Map.groupBy(imports, ({ file }) => file);
+  const finished = new Set<string>();
+  const cycles: string[] = [];
+  const visit = (file: string, trail: readonly string[]): void => {
+    if (trail.includes(file)) cycles.push([...trail.slice(trail.indexOf(file)), file].join(' > '));
+    else if (!finished.has(file)) {
+      for (const { target } of targetsOf.get(file) ?? []) visit(target, [...trail, file]);
+      finished.add(file);
+    }
+  };
+  for (const file of targetsOf.keys()) visit(file, []);
+  return cycles;
+}
+
+describe('import cycles', () => {
+  it('are detected', () => {
+    const cycle: Import[] = [
+      { file: 'a', target: 'b', kind: 'value' },
+      { file: 'b', target: 'a', kind: 'value' },
+    ];
+    expect(cyclesIn(cycle)).toEqual(['a > b > a']);
+  });
+
+  it('do not exist among the modules that are loaded', () => {
+    expect(cyclesIn(allImports.filter(({ kind }) => kind === 'value'))).toEqual([]);
+  });
+
+  // An actor, its context, its ref and its system are defined in terms of each other.
+  it('do not exist among types either, except in the kernel', () => {
+    const declared = allImports.filter(
+      ({ file, kind }) => kind !== 'dynamic' && layerOf(file) !== 'kernel',
+    );
+    expect(cyclesIn(declared)).toEqual([]);
+  });
+});
+
+/** An operator who halts a cluster should not have to wait for the engine to load. */
 it.each([
   'skills/actors',
   'policy/halt',
@@ -88,45 +164,43 @@ it.each([
   'policy/audit',
   'policy/policy',
   'skills/registry',
-])('a command that asks a running node loads no engine: %s', (command) => {
-  const heavy = [...loadedBy(`cli/${command}.ts`)].filter((file) => {
-    const text = readFileSync(path.join(ROOT, file), 'utf8');
-    return /^import (?!type\b)[^;]*?from '(?!\.|node:|commander)/m.test(text);
-  });
+])('a command that only calls a running node loads no package: %s', (command) => {
+  const heavy = [...loadedBy(`cli/${command}.ts`)].filter((file) =>
+    /^import (?!type\b)[^;]*?from '(?!\.|node:|commander)/m.test(read(file)),
+  );
   expect(heavy).toEqual([]);
 });
 
-it('every name that a room exports has a sentence that says what it is for', () => {
-  const mute = LAYERS.filter((room) => room !== 'cli').flatMap((room) => {
-    const index = readFileSync(path.join(ROOT, room, 'index.ts'), 'utf8');
-    return [...index.matchAll(/export (?:type )?\{([^}]*)\} from '(\.[^']+)'/g)].flatMap(
-      ([, names = '', specifier = '']) => {
-        const file = path.join(room, specifier);
-        const text = readFileSync(path.join(ROOT, file), 'utf8');
-        return names
-          .split(',')
-          .map(
-            (name) =>
-              name
-                .replace(/^\s*type /, '')
-                .split(' as ')[0]
-                ?.trim() ?? '',
-          )
-          .filter((name) => {
-            const declared = new RegExp(`\n(?:// biome-ignore.*\n)*export [^=({]*\\b${name}\\b`);
-            const [before] = text.split(declared);
-            return name !== '' && before !== text && !before?.endsWith('*/');
-          })
-          .map((name) => `${file} ${name}`);
-      },
+it('documents every name that a layer exports', () => {
+  const layers = LAYERS.filter((layer) => layer !== 'cli' && layer !== 'features');
+  const undocumented = layers.flatMap((layer) => {
+    const exports = read(`${layer}/index.ts`).matchAll(
+      /export (?:type )?\{([^}]*)\} from '(\.[^']+)'/g,
     );
+    return [...exports].flatMap(([, names = '', specifier = '']) => {
+      const file = path.join(layer, specifier);
+      const text = read(file);
+      return names
+        .split(',')
+        .map(
+          (name) =>
+            name
+              .replace(/^\s*type /, '')
+              .split(' as ')[0]
+              ?.trim() ?? '',
+        )
+        .filter((name) => {
+          const declared = new RegExp(`\n(?:// biome-ignore.*\n)*export [^=({]*\\b${name}\\b`);
+          const [before] = text.split(declared);
+          return name !== '' && before !== text && !before?.endsWith('*/');
+        })
+        .map((name) => `${file} ${name}`);
+    });
   });
-  expect(mute).toEqual([]);
+  expect(undocumented).toEqual([]);
 });
 
-it('folders are made by `makeFolder` alone: that of Node may never end', () => {
-  const others = sourceFiles().filter((file) =>
-    /mkdir(?:Sync)?\([^;]*recursive/.test(readFileSync(path.join(ROOT, file), 'utf8')),
-  );
+it('never uses recursive mkdir, which can loop forever in Node', () => {
+  const others = sourceFiles().filter((file) => /mkdir(?:Sync)?\([^;]*recursive/.test(read(file)));
   expect(others).toEqual([]);
 });

@@ -1,0 +1,83 @@
+import type { Meter } from '@opentelemetry/api';
+import { SLOT_WAIT } from '../../actors/index.ts';
+import type { Clock, Usage } from '../../contracts/index.ts';
+import type { RunCounter } from '../../runs/index.ts';
+import type { Metrics, SpanRecord } from '../../telemetry/index.ts';
+import { METRICS, type MetricName } from '../../telemetry/index.ts';
+
+const SECONDS = [
+  0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300,
+];
+const MICROSECONDS = [
+  0.000_01, 0.000_025, 0.000_05, 0.000_1, 0.000_25, 0.000_5, 0.001, 0.002_5, 0.005, 0.01, 0.05,
+  0.25, 1,
+];
+
+const counterOf = (meter: Meter, name: MetricName) =>
+  meter.createCounter(name, { description: METRICS[name].help });
+const histogramOf = (meter: Meter, name: MetricName, explicitBucketBoundaries = SECONDS) =>
+  meter.createHistogram(name, {
+    description: METRICS[name].help,
+    advice: { explicitBucketBoundaries },
+  });
+
+export function countRuns({ meter, exemplars }: Metrics, clock: Clock): RunCounter {
+  const calls = counterOf(meter, 'skein_calls_total');
+  const errors = counterOf(meter, 'skein_errors_total');
+  const cpu = counterOf(meter, 'skein_cost_cpu_seconds_total');
+  const egress = counterOf(meter, 'skein_cost_egress_bytes_total');
+  const verifications = counterOf(meter, 'skein_verifications_total');
+  const runs = counterOf(meter, 'skein_runs_total');
+  const callSeconds = histogramOf(meter, 'skein_call_duration_seconds');
+  const runSeconds = histogramOf(meter, 'skein_run_duration_seconds');
+  const called = (skill: string, usage: Usage): void => {
+    calls.add(1, { skill });
+    callSeconds.record(usage.wallMs / 1_000, { skill });
+    cpu.add(usage.cpuMs / 1_000, { skill });
+    egress.add(usage.egressBytes, { skill });
+  };
+  return {
+    event: (event) => {
+      if (event.type === 'step.verified') {
+        const { skill, usage, output } = event;
+        verifications.add(1, { skill, result: output ? 'agreed' : 'disputed' });
+        return cpu.add(usage.cpuMs / 1_000, { skill });
+      }
+      if (event.type !== 'attempt.succeeded' && event.type !== 'attempt.failed') return;
+      called(event.skill, event.usage);
+      if (event.type === 'attempt.failed')
+        errors.add(1, { skill: event.skill, code: event.error.code });
+    },
+    outcome: (outcome) => {
+      const code = outcome.ok ? 'OK' : outcome.error.code;
+      const [seconds, end] = [outcome.elapsedMs / 1_000, outcome.ok ? 'ok' : 'failed'];
+      runs.add(1, { code });
+      runSeconds.record(seconds, { outcome: end });
+      const request = { trace: outcome.correlationId, atMs: clock.wallMs() };
+      exemplars.note('skein_runs_total', ['code', code], { ...request, value: 1 });
+      const measured = { ...request, value: seconds };
+      exemplars.note('skein_run_duration_seconds', ['outcome', end], measured);
+    },
+  };
+}
+
+/** Denials of the policy and of what was granted, by the code that the skill got. */
+export function countDenials(meter: Meter): (count: number, code: string) => void {
+  const denials = counterOf(meter, 'skein_policy_denials_total');
+  return (count, code) => denials.add(count, { code });
+}
+
+/** How long messages are on their way, and calls wait, from the spans of runs: nothing is measured on the path itself. */
+export function measureSpans(meter: Meter): (spans: readonly SpanRecord[]) => void {
+  const propagation = histogramOf(meter, 'skein_epoch_propagation_seconds', MICROSECONDS);
+  const dispatch = histogramOf(meter, 'skein_dispatch_seconds', MICROSECONDS);
+  const slots = histogramOf(meter, 'skein_slot_wait_seconds');
+  return (spans) => {
+    for (const { name, startMs, endMs, thread, attributes } of spans) {
+      const seconds = Math.max(0, endMs - startMs) / 1_000;
+      if (name === 'mailbox wait') dispatch.record(seconds, { thread });
+      else if (attributes['skein.wait'] === SLOT_WAIT) slots.record(seconds);
+      else if (name.startsWith('thread hop ')) propagation.record(seconds, { thread });
+    }
+  };
+}

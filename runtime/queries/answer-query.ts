@@ -1,0 +1,181 @@
+/** Answers the queries of `query.ts` from the data of one node. */
+import { join } from 'node:path';
+import {
+  assertNever,
+  type Ceiling,
+  DEFAULT_TENANT,
+  failure,
+  type Journal,
+  type KeyValue,
+  type Result,
+  type RunId,
+  type StructuredOutcome,
+  success,
+} from '../../contracts/index.ts';
+import {
+  outcomeOf,
+  type RunIndex,
+  type RunSummary,
+  readRequest,
+  recordingOf,
+  reportRun,
+  traceIn,
+} from '../../runs/index.ts';
+import { type Pause, readAudit, summariseAudit } from '../../sandbox/index.ts';
+import type { JournalReader } from '../../store/index.ts';
+import { LOG_FOLDER, readLogs } from '../../telemetry/index.ts';
+import type { FeatureHost } from '../features/feature-host.ts';
+import { type ExplainParts, explain } from '../policy/explain.ts';
+import type { NodePolicy } from '../policy/node-policy.ts';
+import type { SkeinNode } from '../skein-node.ts';
+import { type SimulateParts, simulate } from './forecast.ts';
+import type { JournalQuery, Query, QueryAnswers } from './query.ts';
+
+export interface QueryParts {
+  readonly dataDir: string;
+  readonly journal: Journal;
+  readonly keyValue: KeyValue;
+  readonly policy: Ceiling | undefined;
+  readonly rules: NodePolicy;
+  readonly node: ExplainParts['node'] & Pick<SkeinNode, 'skills' | 'memories'>;
+  readonly runs: RunIndex;
+  readonly simulated: SimulateParts;
+  readonly features: Pick<FeatureHost, 'load'>;
+  /** Whether its record waits for NATS. */
+  readonly awaitsNats: (run: RunId) => boolean;
+}
+
+const RUNS_MAX = 1_000;
+
+/** Failures: ARGUMENT_INVALID, RUN_NOT_FOUND, and those of the journal. */
+export async function answerQuery<Q extends Query>(
+  query: Q,
+  parts: QueryParts,
+): Promise<Result<QueryAnswers[Q['kind']]>> {
+  return (await answer(query, parts)) as Result<QueryAnswers[Q['kind']]>;
+}
+
+/** Failures: as of `answerQuery`. */
+export async function answerFromJournal(
+  query: JournalQuery,
+  {
+    dataDir,
+    journal,
+    runs,
+    pause,
+  }: { dataDir: string; journal: JournalReader; runs: RunIndex; pause?: Pause | undefined },
+): Promise<Result<unknown>> {
+  switch (query.kind) {
+    case 'runs':
+      return listRuns(query, runs);
+    case 'budget':
+      return reportRun(query.runId, journal, runs);
+    case 'run':
+      return reportRun(query.run, journal, runs, query);
+    case 'recording':
+      return recordingOf(query.run, journal, runs);
+    case 'trace':
+      return success(await traceIn(journal, runs, query.trace));
+    case 'ends':
+      return runs.ends(query.sinceMs);
+    case 'logs':
+      return success(await readLogs(join(dataDir, LOG_FOLDER), query));
+    case 'last-outcome':
+      return lastOutcome(query.plan, journal, runs);
+    case 'audit':
+      return readAudit(journal, query, pause);
+    case 'audit-summary':
+      return summariseAudit(journal, query, pause);
+    default:
+      return assertNever(query, 'question to a journal');
+  }
+}
+
+async function answer(query: Query, parts: QueryParts): Promise<Result<unknown>> {
+  switch (query.kind) {
+    case 'run': {
+      const found = await reportRun(query.run, parts.journal, parts.runs, query);
+      if (!found.ok || found.value.run.state !== 'running') return found;
+      const { run, waits } = found.value;
+      const nats = parts.awaitsNats(run.runId) ? [{ kind: 'nats', untilMs: null } as const] : [];
+      return success({ ...found.value, waits: [...waits, ...nats] });
+    }
+    case 'runs':
+    case 'budget':
+    case 'recording':
+    case 'trace':
+    case 'logs':
+    case 'ends':
+    case 'last-outcome':
+    case 'audit':
+    case 'audit-summary':
+      return answerFromJournal(query, { ...parts, pause: () => parts.runs.pause() });
+    case 'skills':
+      return success(allowedSkills(parts, query.profile));
+    case 'memories': {
+      const { skill, tenant = DEFAULT_TENANT, prefix = '', limit = 100 } = query;
+      return parts.keyValue.list(`skill/${tenant}/${skill}`, { prefix, limit });
+    }
+    case 'relevant-memories': {
+      const { kind: _, agent, tenant = DEFAULT_TENANT, ...wanted } = query;
+      return parts.node.memories.recall({ tenant, agent }, wanted);
+    }
+    case 'agents':
+      return parts.node.memories.agents(query.tenant);
+    case 'explain':
+      return explain(query, { ...parts, pause: () => parts.runs.pause() });
+    case 'simulate': {
+      const request = readRequest(query.request);
+      return request.ok ? simulate(request.value, parts.simulated) : request;
+    }
+    case 'receipt':
+      return parts.features.load('receipts').receiptOf(query);
+    case 'spent':
+      return parts.features.load('modelSpend')(query.day);
+    case 'permit': {
+      const { kind: _, ...call } = query;
+      return parts.rules.permit(call);
+    }
+    case 'policy':
+      return success(parts.rules.view);
+    default: {
+      const found = JSON.stringify((query as { readonly kind?: unknown }).kind) ?? 'nothing';
+      const expected =
+        'runs, run, budget, recording, receipt, trace, logs, ends, skills, last-outcome, memories, relevant-memories, agents, audit, audit-summary, explain, simulate, permit, spent or policy';
+      return failure('ARGUMENT_INVALID', { argument: 'kind', found, expected });
+    }
+  }
+}
+
+async function listRuns(
+  { kind: _, isHere: __, limit = 20, ...filter }: Extract<Query, { readonly kind: 'runs' }>,
+  runs: RunIndex,
+): Promise<Result<readonly RunSummary[]>> {
+  if (Number.isInteger(limit) && limit >= 1 && limit <= RUNS_MAX)
+    return runs.search({ ...filter, limit });
+  const expected = `a whole number from 1 to ${RUNS_MAX}`;
+  return failure('ARGUMENT_INVALID', { argument: 'limit', found: String(limit), expected });
+}
+
+const allowedSkills = ({ node, policy }: QueryParts, profile: Ceiling | undefined) =>
+  node
+    .skills()
+    .filter(({ manifest }) =>
+      [policy, profile].every((each) => each?.skills?.includes(manifest.name) ?? true),
+    )
+    .map(({ manifest }) => `${manifest.name}@${manifest.version}`);
+
+async function lastOutcome(
+  plan: string | undefined,
+  journal: JournalReader,
+  runs: RunIndex,
+): Promise<Result<StructuredOutcome | null>> {
+  const found = await runs.search({
+    isOver: true,
+    limit: 1,
+    ...(plan === undefined ? {} : { plan }),
+  });
+  if (!found.ok) return found;
+  const [last] = found.value;
+  return last ? outcomeOf(last.runId, journal) : success(null);
+}
