@@ -30,7 +30,7 @@ export async function runCommandLine(
   const isJson = args.includes('--json') || process.env.SKEIN_JSON !== undefined;
   const before = process.exitCode;
   try {
-    const program = await buildProgram();
+    const program = await buildProgram(args);
     program.hook('preSubcommand', (_program, chosen) => onCommand?.(chosen.name()));
     program.hook('preAction', async (_program, action) => {
       if (!EDIT_DATA_FILES.includes(program.args[0] ?? '')) return;

@@ -7,7 +7,7 @@ import { cannotStart, nodeUnavailable, outcomeUnknown, row, runError } from './e
 export const NODE_ERRORS = {
   RELEASE_REFUSED: runError<{ reason: string }>(
     (d) => `the release was rejected: ${d.reason}`,
-    'Do not run a release that was modified or signed with another key. `skein upgrade --back` returns to an older installed release. docs/releases.md explains how to install and repair one.',
+    'Do not run a release that was modified or signed with another key. `skein upgrade --rollback` returns to an older installed release. docs/releases.md explains how to install and repair one.',
   ),
   UPGRADE_FAILED: runError<{ reason: string }>(
     (d) => `the upgrade failed: ${d.reason}`,
@@ -92,7 +92,7 @@ export const NODE_ERRORS = {
     'final',
   )<{ by: string }>(
     (d) => `fault injection is disabled here: ${d.by} stopped all experiments`,
-    'When it is safe, allow fault injection again with `skein chaos stop --lift`.',
+    'When it is safe, allow fault injection again with `skein chaos stop --unblock`.',
   ),
   FAULTS_UNDER_WAY: row(
     'node',

@@ -82,7 +82,7 @@ function filesOf(manifest: SkillManifest, folder: string): Readonly<Record<strin
     'index.ts': `import type { Handler } from './${TYPES_FILE}';
 
 const ${handler}Skill: Handler = async ({ name }, ctx) => {
-  ctx.log.info('greeting somebody', { name });
+  ctx.log.info('greeting', { name });
   return { greeting: \`Hello, \${name}!\` };
 };
 
@@ -100,7 +100,7 @@ test('greets by name, and logs it', async () => {
   assert.equal(lines.length, 1);
 });
 
-test('takes no empty name', async () => {
+test('rejects an empty name', async () => {
   const { result } = await testSkill({ skill, manifest, input: { name: '' } });
   assert.equal(result.ok, false);
 });
@@ -113,12 +113,12 @@ test('takes no empty name', async () => {
 
 ${manifest.description}
 
-    npx skein dev                     # runs and tests it at each save
-    npx skein skills test             # types, examples, tapes and *.test.ts
+    npx skein dev                     # run and test it on every save
+    npx skein skills test             # types, examples, recordings and *.test.ts
     npx skein run ./ --input '{"name":"Ada"}'
     npx skein skills pack             # ${name}-${manifest.version}.skein.json
 
-\`skill.json\` says what the skill takes, gives and may use; \`${TYPES_FILE}\` is made from it.
+\`skill.json\` declares the skill's input, output and capabilities. \`${TYPES_FILE}\` is generated from it.
 `,
     '.gitignore': 'node_modules/\n.skein/\n.dev.secrets\n*.skein.json\n*.key\n',
   };

@@ -5,39 +5,18 @@
 
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import {
-  faultProfiles,
-  type PreparedExperiment,
-  prepareExperiment,
-  reportName,
-  runExperiment,
-  stopFaults,
-} from '../../api/experiments/index.ts';
-import {
-  describeEvent,
-  type LiveNode,
-  liveSchedule,
-  plannedId,
-  targetIn,
-} from '../../chaos/index.ts';
+import { faultProfiles, type PreparedExperiment, prepareExperiment, reportName, runExperiment, stopFaults } from '../../api/experiments/index.ts';
+import { describeEvent, type LiveNode, liveSchedule, plannedId, targetIn } from '../../chaos/index.ts';
 import { failure, type Result, success } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { nodeDirsIn } from '../../runtime/index.ts';
-import {
-  bold,
-  dim,
-  type GlobalOptions,
-  green,
-  printJson,
-  printLine,
-  printNote,
-  red,
-  reportError,
-  wrap,
-} from '../shared/output.ts';
+import { bold, type GlobalOptions, green, printJson, printLine, printNote, red, reportError, wrap } from '../shared/output.ts';
 import { onStopSignal } from '../shared/stop-signals.ts';
 import { userName } from '../shared/user-name.ts';
 import { phaseStatistics, showReport } from './reports.ts';
+import { askUser } from '../shared/confirm.ts';
+import { readInput } from '../shared/input.ts';
+import { printTable, timedLine } from '../shared/table.ts';
 
 export interface ChaosOptions extends GlobalOptions {
   readonly seed?: number;
@@ -63,10 +42,13 @@ export async function chaosListCommand({ json }: GlobalOptions): Promise<number>
   const profiles = await faultProfiles();
   if (json) printJson(profiles);
   else
-    for (const { name, title, isLive } of profiles)
-      printLine(
-        `${bold(name.padEnd(22))} ${wrap(isLive ? title : `${title} (in \`skein sim\` alone)`, 23)}`,
-      );
+    printTable(
+      profiles.map(({ name, title, isLive }) => [
+        bold(name),
+        isLive ? title : `${title} (\`skein sim\` only)`,
+      ]),
+      { header: ['profile', 'description'], fit: 'wrap' },
+    );
   if (!json)
     printNote(
       'A single fault, such as disk-full, also works as a profile. List them: skein sim --list',
@@ -79,7 +61,7 @@ export async function chaosRunCommand(profile: string, options: ChaosOptions): P
   const wanted = { ...options, profile, forMs, figures: options.with };
   const ready = await prepareExperiment(options.data, wanted);
   if (!ready.ok) return reportError(ready.error, json);
-  const { readInput, requestOf } = await import('../runs/run.ts');
+  const { requestOf } = await import('../runs/run.ts');
   const { input = options.run === 'hello' ? GREETING : undefined } = options;
   const request = await requestOf(options.run, [], input, options.data);
   if (!request.ok) return reportError(request.error, json);
@@ -99,10 +81,8 @@ export async function chaosRunCommand(profile: string, options: ChaosOptions): P
     stop.abort(userName());
   });
   const startedMs = realPorts.clock.monotonicMs();
-  const tell = (what: string): void => {
-    const at = `${((realPorts.clock.monotonicMs() - startedMs) / 1_000).toFixed(1)} s`;
-    printNote(`${dim(at.padStart(8))}  ${wrap(what, 10)}`);
-  };
+  const tell = (text: string): void =>
+    printNote(timedLine(realPorts.clock.monotonicMs() - startedMs, text));
   const { report, folder } = await runExperiment({
     name: reportName(profile, realPorts.clock.wallMs()),
     dataDir: options.data,
@@ -171,7 +151,7 @@ async function confirm(
       found: 'no terminal for a confirmation prompt',
       expected: `--yes to confirm ${what}`,
     });
-  const { askUser } = await import('../runs/plan-consent.ts');
+
   if (await askUser([], 'Inject these faults? [y/N] ')) return success(undefined);
   return failure('RUN_CANCELLED', { reason: `you declined ${what}` });
 }
@@ -191,25 +171,25 @@ function showReady(ready: PreparedExperiment): void {
 }
 
 export interface ChaosStopOptions extends GlobalOptions {
-  readonly lift?: boolean;
+  readonly unblock?: boolean;
 }
 
 /**
  * Removes all faults from these nodes and blocks new ones. It needs neither NATS nor the
  * supervisor.
  */
-export async function chaosStopCommand({ data, json, lift }: ChaosStopOptions): Promise<number> {
+export async function chaosStopCommand({ data, json, unblock }: ChaosStopOptions): Promise<number> {
   if (!existsSync(nodeDirsIn(data)[0] ?? data)) {
     const reason = "the directory does not exist; pass the nodes' data directory with --data DIR";
     return reportError(failure('NODE_UNREACHABLE', { endpoint: data, reason }).error, json);
   }
-  const results = await stopFaults(data, { by: userName(), isLifted: lift === true });
+  const results = await stopFaults(data, { by: userName(), isLifted: unblock === true });
   const isDone = results.every(({ isSilent }) => !isSilent);
   if (json) printJson(results);
   else {
     for (const { folder, state, isSilent } of results)
       printLine(`${folder}: ${isSilent ? red(state) : green(state)}`);
-    if (!lift) printNote('New faults are blocked. To allow them: skein chaos stop --unblock');
+    if (!unblock) printNote('New faults are blocked. To allow them: skein chaos stop --unblock');
   }
   return isDone ? 0 : 1;
 }

@@ -1,4 +1,5 @@
 /** Prints and compares the reports of chaos experiments. */
+
 import { join } from 'node:path';
 import { readReport, reportsIn } from '../../api/experiments/index.ts';
 import {
@@ -12,7 +13,6 @@ import {
 import { failure } from '../../contracts/index.ts';
 import {
   bold,
-  dim,
   formatDuration,
   type GlobalOptions,
   green,
@@ -23,6 +23,7 @@ import {
   reportError,
   wrap,
 } from '../shared/output.ts';
+import { printTable, truncate } from '../shared/table.ts';
 
 export interface ChaosReportOptions extends GlobalOptions {
   readonly all?: boolean;
@@ -52,26 +53,27 @@ export function showReport(report: ExperimentReport): void {
   if (sums.size > 0)
     printLine(`  ${wrap([...sums].map(([what, count]) => `${count} ${what}`).join(', '), 2)}`);
   printLine();
-  printLine(
-    dim(
-      `${''.padEnd(18)}${['count', 'answered', 'failed', 'unknown', 'p50', 'p99'].map((name) => name.padStart(10)).join('')}`,
-    ),
-  );
-  for (const what of ['run', 'ask'] as const)
-    for (const phase of PHASES) {
-      const found = statsOf(report, what, phase);
-      const { count, failed, unknown, p50Ms, p99Ms } = found;
-      const cells = [
-        String(count),
-        successRateOf(found),
-        String(failed),
-        String(unknown),
-        ...[p50Ms, p99Ms].map((ms) => (ms === null ? '-' : formatDuration(ms))),
+  const rows = (['run', 'ask'] as const).flatMap((what) =>
+    PHASES.map((phase) => {
+      const stats = statsOf(report, what, phase);
+      const { count, failed, unknown, p50Ms, p99Ms } = stats;
+      const name = `${what === 'run' ? 'runs' : 'requests'} ${phase}`;
+      return [
+        name,
+        `${count}`,
+        successRateOf(stats),
+        `${failed}`,
+        `${unknown}`,
+        latency(p50Ms),
+        latency(p99Ms),
       ];
-      const name = `${what === 'run' ? 'runs' : 'questions'} ${phase}`;
-      printLine(`${name.padEnd(18)}${cells.map((cell) => cell.padStart(10)).join('')}`);
-    }
+    }),
+  );
+  const header = ['phase', 'count', 'succeeded', 'failed', 'unknown', 'p50', 'p99'];
+  printTable(rows, { header, right: [1, 2, 3, 4, 5, 6] });
 }
+
+const latency = (ms: number | null): string => (ms === null ? '-' : formatDuration(ms));
 
 /** Prints one report in full, or compares several in a table. */
 export async function chaosReportCommand(
@@ -109,15 +111,19 @@ export async function chaosReportCommand(
 function compare(
   reports: readonly { readonly name: string; readonly report: ExperimentReport }[],
 ): void {
-  const cells = (of: readonly string[]): string => of.map((each) => each.padStart(9)).join('');
-  printLine(dim(`${'runs during the faults'.padEnd(44)}${cells(['answered', 'p50', 'p99'])}`));
-  for (const { name, report } of reports) {
-    const found = statsOf(report, 'run', 'during');
-    const times = [found.p50Ms, found.p99Ms].map((ms) => (ms === null ? '-' : formatDuration(ms)));
-    const { verdict } = report;
-    const shown = (verdict === 'passed' ? green : red)(verdict.padEnd(10));
-    printLine(
-      `${name.slice(5).padEnd(34).slice(0, 34)}${shown}${cells([successRateOf(found), ...times])}`,
-    );
-  }
+  const rows = reports.map(({ name, report }) => {
+    const stats = statsOf(report, 'run', 'during');
+    const verdict = (report.verdict === 'passed' ? green : red)(report.verdict);
+    return [
+      truncate(name.slice(5), 34),
+      verdict,
+      successRateOf(stats),
+      latency(stats.p50Ms),
+      latency(stats.p99Ms),
+    ];
+  });
+  printTable(rows, {
+    header: ['experiment', 'verdict', 'succeeded', 'p50', 'p99'],
+    right: [2, 3, 4],
+  });
 }

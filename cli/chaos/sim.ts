@@ -2,6 +2,7 @@
  * `skein sim`: simulates clusters in virtual time, one per seed. `replay` shows one seed, and
  * `shrink` minimises a failing one.
  */
+
 import { writeFile } from 'node:fs/promises';
 import { stringify } from 'yaml';
 import {
@@ -30,6 +31,7 @@ import {
   red,
   reportError,
 } from '../shared/output.ts';
+import { printTable } from '../shared/table.ts';
 
 export interface SimulationFlags extends GlobalOptions {
   /** Nodes and threads default to the profile's values, or else to 3 and 1. */
@@ -45,7 +47,7 @@ export interface SimulationFlags extends GlobalOptions {
 export interface SimOptions extends SimulationFlags {
   readonly seeds: readonly [first: number, last: number];
   readonly twice: boolean;
-  readonly toFirst: boolean;
+  readonly failFast: boolean;
   readonly jobs: number;
   readonly list: boolean;
 }
@@ -54,7 +56,7 @@ const PROGRESS_MS = 2_000;
 const FAILURES_SHOWN = 5;
 
 export async function simCommand(options: SimOptions): Promise<number> {
-  const { seeds, json, twice: isTwice, toFirst: isToFirst, jobs } = options;
+  const { seeds, json, twice: isTwice, failFast: isToFirst, jobs } = options;
   if (options.list) return listFaults(json);
   const simulation = await simulationOptionsOf(options);
   if (!simulation.ok) return reportError(simulation.error, json);
@@ -174,10 +176,12 @@ function listFaults(json: boolean): number {
   });
   if (json) printJson(faults);
   else {
-    for (const { name, title, target, attributes } of faults) {
-      const given = attributes.length > 0 ? ` (${attributes.join(', ')})` : '';
-      printLine(`${bold(name.padEnd(16))} ${target.padEnd(8)} ${title}${given}`);
-    }
+    const rows = faults.map(({ name, title, target, attributes }) => [
+      bold(name),
+      target,
+      attributes.length > 0 ? `${title} (${attributes.join(', ')})` : title,
+    ]);
+    printTable(rows, { header: ['fault', 'target', 'description'] });
   }
   return 0;
 }

@@ -47,7 +47,7 @@ export function nodeLines(status: NodeStatus): string[] {
   if (policy.ceiling !== null) addLine(`    resource limits ${policy.ceiling}`);
   if (policy.problem !== null) addLine(`    ${policy.problem}`);
   if (cluster) {
-    const state = cluster.isConnected ? 'connected' : 'away';
+    const state = cluster.isConnected ? 'connected' : 'disconnected';
     addLine(`  cluster ${cluster.name}  NATS ${state} at ${cluster.nats}`);
     if (cluster.natsCredsFile) addLine(`    credentials in ${cluster.natsCredsFile}`);
     const slow = cluster.slowConsumers;

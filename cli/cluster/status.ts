@@ -18,6 +18,7 @@ import {
 } from '../shared/output.ts';
 import { clientOf } from '../shared/running.ts';
 import { drawLines, refreshUntilStopped } from '../shared/screen.ts';
+import { table } from '../shared/table.ts';
 import { groupOrderLines, nodeLines } from './node-status.ts';
 
 export interface StatusOptions extends GlobalOptions {
@@ -70,7 +71,7 @@ const linesOf = async (client: ControlClient, status: Status): Promise<readonly 
     ? [...groupLines(status), ...(await groupOrderLines(client)).map((line) => `  ${line}`)]
     : nodeLines(status);
 
-const HEAD = ['name', 'node', 'pid', 'state', 'heard', 'up', 'load', 'runs', 'restarts'];
+const HEADER = ['name', 'node', 'pid', 'state', 'seen', 'up', 'load', 'runs', 'restarts'];
 
 /** Formats a group's status. Each row shows how long ago its node last reported. */
 export function groupLines(status: GroupStatus & { readonly waitingRuns?: number }): string[] {
@@ -91,7 +92,7 @@ export function groupLines(status: GroupStatus & { readonly waitingRuns?: number
       node.name,
       node.node ?? '-',
       String(node.pid ?? '-'),
-      stateOf(node),
+      tint(stateOf(node)),
       heardMsAgo === null ? '-' : `${(heardMsAgo / 1_000).toFixed(1)} s`,
       upMs > 0 ? formatUptime(upMs) : '-',
       facts?.load.toFixed(2) ?? '-',
@@ -99,19 +100,14 @@ export function groupLines(status: GroupStatus & { readonly waitingRuns?: number
       String(node.restarts),
     ];
   });
-  const widths = HEAD.map((title, at) =>
-    Math.max(title.length, ...rows.map((row) => row[at]?.length ?? 0)),
-  );
-  const line = (cells: readonly string[]): string =>
-    cells.map((cell, at) => cell.padEnd(widths[at] ?? 0)).join(' ');
+
   const doing = isRedeploying ? ', redeploy in progress' : '';
   const waiting = waitingRuns > 0 ? `, ${waitingRuns} runs waiting for a node` : '';
   return [
     `${bold(`cluster ${cluster}`)}  ${ready} of ${nodes.length} nodes ready${doing}${waiting}`,
     `  ${pid === 0 ? red('no supervisor (skein up starts one)') : `supervisor ${pid}, up ${formatUptime(uptimeMs)}`}, NATS at ${nats}${status.isNatsAnswering === false ? red(' is not responding') : ''}`,
     ...otherRelease(status),
-    `  ${line(HEAD).trimEnd()}`,
-    ...rows.map((row) => `  ${tint(row[3] ?? '')(line(row).trimEnd())}`),
+    ...table(rows, { header: HEADER, indent: 2, gap: 1 }),
     ...problemLines(nodes),
     ...(parts.length > 1 && status.isNatsAnswering !== false
       ? [red(`  network partition: ${parts.join(' | ')}`)]
@@ -166,8 +162,11 @@ function formatUptime(ms: number): string {
   return hours < 48 ? `${hours} h` : `${Math.floor(hours / 24)} days`;
 }
 
-const same = (text: string): string => text;
-const tint = (state: string) => (state === 'ready' ? green : BAD.has(state) ? red : same);
+function tint(state: string): string {
+  if (state === 'ready') return green(state);
+  return BAD.has(state) ? red(state) : state;
+}
+
 const BAD: ReadonlySet<string> = new Set([
   'failed',
   'waiting',

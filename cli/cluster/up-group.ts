@@ -2,51 +2,22 @@
 
 import { join, resolve } from 'node:path';
 import { ControlClient, startGroupServer } from '../../api/index.ts';
-import {
-  ERROR_TABLE,
-  failure,
-  type Result,
-  type Settings,
-  sleep,
-  success,
-} from '../../contracts/index.ts';
-import { watchCohorts } from '../../features/cohorts/commands/cohort.ts';
+import { ERROR_TABLE, failure, type Result, type Settings, sleep, success } from '../../contracts/index.ts';
 import { NODE_FEATURES } from '../../features.ts';
-import {
-  endNoted,
-  isProcessAlive,
-  notedIn,
-  realPorts,
-  SUPERVISOR_FILE,
-  signalProcess,
-} from '../../host/index.ts';
+import { endNoted, isProcessAlive, notedIn, realPorts, SUPERVISOR_FILE, signalProcess } from '../../host/index.ts';
 import { VERSION } from '../../host/package-file.ts';
-import {
-  equalNodes,
-  GroupOperator,
-  type GroupStatus,
-  type RunningGroup,
-  readClusterFile,
-  type StartGroupOptions,
-  startGroupWith,
-} from '../../ops/index.ts';
+import { equalNodes, GroupOperator, type GroupStatus, type RunningGroup, readClusterFile, type StartGroupOptions, startGroupWith } from '../../ops/index.ts';
 import type { GroupEvent } from '../../supervisor/index.ts';
 import { startGatewayProcess } from '../gateway/gateway-process.ts';
 import { settingsAmong } from '../shared/flags.ts';
 import { TERM_DRAIN_MS } from '../shared/local-node.ts';
-import {
-  bold,
-  formatDuration,
-  printJson,
-  printLine,
-  printNote,
-  red,
-  reportError,
-} from '../shared/output.ts';
+import { bold, formatDuration, printJson, printLine, printNote, red, reportError } from '../shared/output.ts';
 import { asJson } from '../shared/report.ts';
 import { onStopSignal } from '../shared/stop-signals.ts';
 import { Timeline } from '../shared/timeline.ts';
 import type { UpOptions } from './up.ts';
+import { printTable } from '../shared/table.ts';
+import { startFeatureMonitors } from './feature-monitors.ts';
 
 type GroupPlan = Pick<StartGroupOptions, 'settings' | 'nodes' | 'file'>;
 
@@ -257,9 +228,9 @@ async function serve(
       printNote(
         `Adopted ${group.takenOver.join(', ')}, still running with their old settings. To apply the new ones: skein redeploy`,
       );
-    const endWatch = watchCohorts(options.data);
+    const stopMonitors = startFeatureMonitors(options.data);
     await interrupted;
-    endWatch();
+    stopMonitors();
   } else if (down[0]?.error) code = reportError(down[0].error, options.json);
   gateway?.close();
   await control.value.close();
@@ -296,10 +267,12 @@ function printReady(
       `cluster ${cluster}: ${down.length > 0 ? `${nodes.length} of ${all.length}` : nodes.length} nodes are ready after ${formatDuration(elapsedMs)}`,
     ),
   );
-  for (const { name, node, pid: nodePid, dataDir } of nodes)
-    printLine(`  ${name.padEnd(12)} ${node}  process ${nodePid}  ${dataDir}`);
+  printTable(
+    nodes.map((each) => [each.name, `${each.node}`, `process ${each.pid}`, each.dataDir]),
+    { indent: 2 },
+  );
   for (const { name, state, error } of down) {
-    printLine(`  ${red(`${name.padEnd(12)} is down`)}: ${error?.message ?? state}`);
+    printLine(`  ${red(`${name} is down`)}: ${error?.message ?? state}`);
     if (error) printLine(`    ${ERROR_TABLE[error.code].advice}`);
   }
   if (url !== undefined) printLine(`  HTTP API: ${url}`);

@@ -12,7 +12,6 @@ import {
   shownStore,
   skeinError,
 } from '../../contracts/index.ts';
-import { watchCohorts } from '../../features/cohorts/commands/cohort.ts';
 import { type LastStart, lastingOf, readLastStart } from '../../runtime/index.ts';
 import { startGatewayProcess } from '../gateway/gateway-process.ts';
 import { settingsAmong } from '../shared/flags.ts';
@@ -28,6 +27,7 @@ import {
 import { asJson } from '../shared/report.ts';
 import { groupFlags } from '../shared/temporary-node.ts';
 import { Timeline } from '../shared/timeline.ts';
+import { startFeatureMonitors } from './feature-monitors.ts';
 import { upGroupCommand } from './up-group.ts';
 
 /**
@@ -61,7 +61,7 @@ function withPreviousGroup(options: UpOptions, last: LastStart | undefined): UpO
  * Returns the rules carried over from the last start, and prints each so that none is a surprise.
  */
 function keptRules(options: UpOptions, last: LastStart | undefined): Settings {
-  if (options.forgetRules || options.file !== undefined) return {};
+  if (options.resetRules || options.file !== undefined) return {};
   const given = settingsAmong(options);
   const kept = Object.entries(lastingOf(last ?? {})).filter(
     ([name]) => given[name as SettingName] === undefined,
@@ -80,7 +80,7 @@ export interface UpOptions extends GlobalOptions, Settings {
   /** Adopts the nodes of a running supervisor. */
   readonly takeOver?: boolean;
   /** Drops the rules of the last start. */
-  readonly forgetRules?: boolean;
+  readonly resetRules?: boolean;
   readonly httpPort?: number;
 }
 
@@ -144,9 +144,9 @@ export async function upCommand(given: UpOptions): Promise<number> {
     if (gateway?.url) printLine(`HTTP API and console: ${gateway.url}`);
     printLine(`Node ${node.id} is ready, with data in ${options.data}. Press Ctrl-C to stop.`);
   }
-  const endWatch = watchCohorts(options.data);
+  const stopMonitors = startFeatureMonitors(options.data);
   await node.ended;
-  endWatch();
+  stopMonitors();
   gateway?.close();
   await control.value.close();
   await node.close();

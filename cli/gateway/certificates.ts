@@ -2,10 +2,12 @@
  * `skein keys certs`: generates a throwaway certificate authority with a server and a client
  * certificate, for testing TLS.
  */
-import { createHash, generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
+
+import { KeyObject, type webcrypto } from 'node:crypto';
 import { existsSync, writeFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join, relative } from 'node:path';
+import { type Extension } from '@peculiar/x509';
 import { failure, type Result, reasonOf, success } from '../../contracts/index.ts';
 import { makeFolder, realPorts } from '../../host/index.ts';
 import {
@@ -17,129 +19,83 @@ import {
 } from '../shared/output.ts';
 
 const DAY_MS = 86_400_000;
-const LASTS_DAYS = 30;
+const VALID_DAYS = 30;
 
-const der = (tag: number, ...parts: readonly Uint8Array[]): Buffer => {
-  const body = Buffer.concat(parts);
-  const { length } = body;
-  const long = length < 128 ? [] : [...Buffer.from(length.toString(16).padStart(4, '0'), 'hex')];
-  const size = length < 128 ? [length] : [0x80 + long.length, ...long];
-  return Buffer.concat([Buffer.from([tag, ...size]), body]);
-};
-const sequence = (...parts: readonly Uint8Array[]): Buffer => der(0x30, ...parts);
-const bits = (bytes: Uint8Array, unused = 0): Buffer => der(0x03, Buffer.from([unused]), bytes);
-const octets = (bytes: Uint8Array): Buffer => der(0x04, bytes);
-/** Its first two numbers are one byte; of the others each byte but the last has its high bit set. */
-const oid = (text: string): Buffer => {
-  const [first = 0, second = 0, ...rest] = text.split('.').map(Number);
-  const bytes = rest.flatMap((value) => {
-    const digits = [value & 0x7f];
-    for (let left = value >> 7; left > 0; left >>= 7) digits.unshift(0x80 | (left & 0x7f));
-    return digits;
-  });
-  return der(0x06, Buffer.from([first * 40 + second, ...bytes]));
-};
-const time = (ms: number): Buffer => {
-  const text = new Date(ms).toISOString().replace(/[-:T]|\.\d+/g, '');
-  return der(0x18, Buffer.from(text));
-};
-const nameOf = (common: string): Buffer =>
-  sequence(der(0x31, sequence(oid('2.5.4.3'), der(0x0c, Buffer.from(common)))));
-const address = (name: string): Buffer => {
-  if (isIP(name) === 4) return der(0x87, Buffer.from(name.split('.').map(Number)));
-  // Of IPv6 this machine has one name that people use.
-  if (name === '::1') return der(0x87, Buffer.concat([Buffer.alloc(15), Buffer.from([1])]));
-  return der(0x82, Buffer.from(name));
-};
-const extension = (id: string, value: Uint8Array, isCritical = false): Buffer =>
-  sequence(oid(id), ...(isCritical ? [der(0x01, Buffer.from([0xff]))] : []), octets(value));
-
-const ECDSA = sequence(oid('1.2.840.10045.4.3.2'));
-/** What a certificate is for. */
-const USES = { server: '1.3.6.1.5.5.7.3.1', client: '1.3.6.1.5.5.7.3.2' } as const;
+const ECDSA = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
+const CA_NAME = 'CN=Skein trial authority';
 
 /** PEM texts by file name. */
 export type Certificates = Readonly<
   Record<'ca.pem' | `${'server' | 'client'}.${'pem' | 'key'}`, string>
 >;
 
-interface Party {
-  readonly name: string;
-  readonly publicKey: KeyObject;
-  readonly privateKey: KeyObject;
+/**
+ * The library's dependency injector refuses to load without the Reflect metadata API. It only reads
+ * constructor parameters from it, and the library injects none, so empty answers are enough.
+ */
+async function loadX509() {
+  const reflect = Reflect as { getMetadata?: unknown; getOwnMetadata?: unknown };
+  reflect.getMetadata ??= () => undefined;
+  reflect.getOwnMetadata ??= () => undefined;
+  return await import('@peculiar/x509');
 }
-const partyOf = (name: string): Party => ({
-  name,
-  ...generateKeyPairSync('ec', { namedCurve: 'prime256v1' }),
-});
-const keyId = ({ publicKey }: Party): Buffer =>
-  createHash('sha1')
-    .update(publicKey.export({ type: 'spki', format: 'der' }))
-    .digest();
 
-/** `names`: by which it is reached; none: it is an authority itself. */
-function certificateOf(
-  nowMs: number,
-  subject: Party,
-  issuer: Party,
-  names?: readonly string[],
-): string {
-  // The high bit would make the number negative, and leading zeros are not allowed.
-  const serial = Buffer.from(realPorts.random.bytes(16)).map((byte, at) =>
-    at ? byte : 0x40 | (byte & 0x3f),
-  );
-  const extensions = [
-    extension('2.5.29.19', names ? sequence() : sequence(der(0x01, Buffer.from([0xff]))), true),
-    // To sign certificates; or to sign what is said at the beginning of a connection.
-    extension(
-      '2.5.29.15',
-      names ? bits(Buffer.from([0x80]), 7) : bits(Buffer.from([0x04]), 2),
-      true,
-    ),
-    extension('2.5.29.14', octets(keyId(subject))),
-    extension('2.5.29.35', sequence(der(0x80, keyId(issuer)))),
-    ...(names
-      ? [
-          extension('2.5.29.37', sequence(oid(USES[subject.name as keyof typeof USES]))),
-          extension('2.5.29.17', sequence(...names.map(address))),
-        ]
-      : []),
-  ];
-  const facts = sequence(
-    der(0xa0, der(0x02, Buffer.from([2]))),
-    der(0x02, serial),
-    ECDSA,
-    nameOf(issuer.name),
-    sequence(time(nowMs - DAY_MS), time(nowMs + LASTS_DAYS * DAY_MS)),
-    nameOf(subject.name),
-    subject.publicKey.export({ type: 'spki', format: 'der' }),
-    der(0xa3, sequence(...extensions)),
-  );
-  const whole = sequence(facts, ECDSA, bits(sign('sha256', facts, issuer.privateKey)));
-  const lines = whole.toString('base64').match(/.{1,64}/g) ?? [];
-  return `-----BEGIN CERTIFICATE-----\n${lines.join('\n')}\n-----END CERTIFICATE-----\n`;
-}
+const generateKeys = (): Promise<webcrypto.CryptoKeyPair> =>
+  crypto.subtle.generateKey(ECDSA, true, ['sign', 'verify']);
+
+const privateKeyPem = ({ privateKey }: webcrypto.CryptoKeyPair): string =>
+  KeyObject.from(privateKey).export({ type: 'pkcs8', format: 'pem' }) as string;
 
 /**
- * Generates the files. The CA's private key is discarded, so it can never sign another certificate.
+ * Generates the files. `names` are the server's host names or addresses, in addition to loopback.
+ * The CA's private key is discarded, so it can never sign another certificate.
  */
-export function makeAuthority(names: readonly string[], nowMs: number): Certificates {
-  const [authority, server, client] = ['Skein trial authority', 'server', 'client'].map(
-    partyOf,
-  ) as [Party, Party, Party];
-  const keyIn = ({ privateKey }: Party): string =>
-    privateKey.export({ type: 'pkcs8', format: 'pem' }) as string;
+export async function makeAuthority(
+  names: readonly string[],
+  nowMs: number,
+): Promise<Certificates> {
+  const x509 = await loadX509();
+  const [ca, server, client] = await Promise.all([generateKeys(), generateKeys(), generateKeys()]);
+  const issue = async (
+    subject: string,
+    { publicKey }: webcrypto.CryptoKeyPair,
+    extensions: readonly Extension[],
+  ): Promise<string> => {
+    const certificate = await x509.X509CertificateGenerator.create({
+      subject,
+      issuer: CA_NAME,
+      notBefore: new Date(nowMs - DAY_MS),
+      notAfter: new Date(nowMs + VALID_DAYS * DAY_MS),
+      publicKey,
+      signingKey: ca.privateKey,
+      signingAlgorithm: ECDSA,
+      extensions: [
+        ...extensions,
+        await x509.SubjectKeyIdentifierExtension.create(publicKey),
+        await x509.AuthorityKeyIdentifierExtension.create(ca.publicKey),
+      ],
+    });
+    return `${certificate.toString('pem')}\n`;
+  };
+  const leafExtensions = (usage: string, hosts: readonly string[]): readonly Extension[] => [
+    new x509.BasicConstraintsExtension(false, undefined, true),
+    new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
+    new x509.ExtendedKeyUsageExtension([usage]),
+    new x509.SubjectAlternativeNameExtension(
+      hosts.map((value) => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value })),
+    ),
+  ];
+  const { serverAuth, clientAuth } = x509.ExtendedKeyUsage;
+  const serverHosts = ['localhost', '127.0.0.1', '::1', ...names];
   return {
-    'ca.pem': certificateOf(nowMs, authority, authority),
-    'server.pem': certificateOf(nowMs, server, authority, [
-      'localhost',
-      '127.0.0.1',
-      '::1',
-      ...names,
+    'ca.pem': await issue(CA_NAME, ca, [
+      new x509.BasicConstraintsExtension(true, undefined, true),
+      new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign, true),
     ]),
-    'server.key': keyIn(server),
-    'client.pem': certificateOf(nowMs, client, authority, ['client']),
-    'client.key': keyIn(client),
+    'server.pem': await issue('CN=server', server, leafExtensions(serverAuth, serverHosts)),
+    'server.key': privateKeyPem(server),
+    'client.pem': await issue('CN=client', client, leafExtensions(clientAuth, ['client'])),
+    'client.key': privateKeyPem(client),
   };
 }
 
@@ -147,14 +103,17 @@ export interface AuthorityOptions extends GlobalOptions {
   readonly name: readonly string[];
 }
 
-export function authorityCommand(folder: string, { json, name }: AuthorityOptions): number {
-  const written = write(folder, makeAuthority(name, realPorts.clock.wallMs()));
+export async function authorityCommand(
+  folder: string,
+  { json, name }: AuthorityOptions,
+): Promise<number> {
+  const written = write(folder, await makeAuthority(name, realPorts.clock.wallMs()));
   if (!written.ok) return reportError(written.error, json);
   if (json) printJson({ folder, files: written.value });
   else {
     const place = relative('.', folder) || '.';
     printLine(
-      `Created ${written.value.join(', ')} in ${place}, valid for ${LASTS_DAYS} days. To try them:`,
+      `Created ${written.value.join(', ')} in ${place}, valid for ${VALID_DAYS} days. To try them:`,
     );
     printLine(`  npx skein serve --tls-cert ${place}/server.pem --tls-key ${place}/server.key \\`);
     printLine(`    --tls-client-ca ${place}/ca.pem`);

@@ -1,15 +1,17 @@
 /** Declares the commands for the HTTP gateway, its API keys and its tenants. */
-import { type Command, Option } from 'commander';
-import type { AddPeerOptions, InitPeersOptions } from '../../features/federation/commands/peers.ts';
-import { add, does } from '../shared/command.ts';
+import { Option } from 'commander';
+import { type CliCommand, HELP_GROUPS } from '../shared/command.ts';
 import { timeSpan, wholeNumber } from '../shared/flags.ts';
 import type { GlobalOptions } from '../shared/output.ts';
 import type { AuthorityOptions } from './certificates.ts';
 import type { CreateKeyOptions, ServeOptions } from './serve.ts';
 
-export function addServing(program: Command): void {
+export function addGatewayCommands(program: CliCommand): void {
   const commands = () => import('./serve.ts');
-  add(program, 'serve', 'Serve the HTTP API and the console')
+  program
+    .add('serve', 'Serve the HTTP API and the console')
+    .helpGroup(HELP_GROUPS.gateway)
+    .example('skein serve --port 7420')
     .addOption(
       new Option('--port <port>', 'port to listen on; 0 picks a free one')
         .env('SKEIN_HTTP_PORT')
@@ -40,45 +42,25 @@ export function addServing(program: Command): void {
       ).env('SKEIN_HTTP_TLS_CLIENT_CA'),
     )
     .addOption(new Option('--supervised', 'exit when the parent process exits').hideHelp())
-    .action(does(async (options: ServeOptions) => (await commands()).serveCommand(options)));
-  add(program, 'tenants', 'List tenants with their usage and quotas').action(
-    does(async (options: GlobalOptions) => (await commands()).tenantsCommand(options)),
-  );
+    .handle(async (options: ServeOptions) => (await commands()).serveCommand(options));
+  program
+    .add('tenants', 'List tenants with their usage and quotas')
+    .helpGroup(HELP_GROUPS.gateway)
+    .example('skein tenants')
+    .handle(async (options: GlobalOptions) => (await commands()).tenantsCommand(options));
   addKeys(program);
-  addPeers(program);
 }
 
-function addPeers(program: Command): void {
-  const commands = () => import('../../features/federation/commands/peers.ts');
-  const peers = add(program, 'peers', 'List and configure peer clusters (federation)').action(
-    does(async (options: GlobalOptions) => (await commands()).peersCommand(options)),
-  );
-  add(peers, 'init', "Create this cluster's federation key and print it")
-    .argument('<name>', 'name to advertise to peers')
-    .option('--offer <skills...>', 'skills that peers may run here (default: none)')
-    .option('--gateway <url>', 'NATS URL through which peers can also reach this cluster')
-    .action(
-      does(async (options: InitPeersOptions, name: string) =>
-        (await commands()).initPeersCommand(name, options),
-      ),
-    );
-  add(peers, 'add', 'Add a peer cluster')
-    .argument('<name>', 'name to use in plans: lower-case letters, digits and -')
-    .argument('<key>', "the peer's public key, as shown by its skein peers")
-    .option('--url <url>', "the peer's HTTP or NATS URL (default: only accept work from it)")
-    .action(
-      does(async (options: AddPeerOptions, name: string, key: string) =>
-        (await commands()).addPeerCommand([name, key], options),
-      ),
-    );
-}
-
-function addKeys(program: Command): void {
+function addKeys(program: CliCommand): void {
   const commands = () => import('./serve.ts');
-  const keys = add(program, 'keys', 'List and manage API keys').action(
-    does(async (options: GlobalOptions) => (await commands()).listKeysCommand(options)),
-  );
-  add(keys, 'create', 'Create an API key and print it once')
+  const keys = program
+    .add('keys', 'List and manage API keys')
+    .helpGroup(HELP_GROUPS.gateway)
+    .example('skein keys create ci --role runner')
+    .handle(async (options: GlobalOptions) => (await commands()).listKeysCommand(options));
+  keys
+    .add('create', 'Create an API key and print it once')
+    .example('skein keys create ci --tenant acme --for 90d')
     .argument('<name>', 'descriptive name of the key')
     .option('--tenant <name>', 'tenant whose runs the key can access', 'default')
     .addOption(
@@ -90,24 +72,23 @@ function addKeys(program: Command): void {
         .default('runner'),
     )
     .option('--for <time>', 'lifetime, e.g. 90d (default: valid until revoked)', timeSpan)
-    .action(
-      does(async (options: CreateKeyOptions, name: string) =>
-        (await commands()).createKeyCommand(name, options),
-      ),
+    .handle(async (options: CreateKeyOptions, name: string) =>
+      (await commands()).createKeyCommand(name, options),
     );
-  add(keys, 'authority', 'Generate a CA and certificates for testing TLS')
+  keys
+    .add('certs', 'Generate a CA and certificates for testing TLS')
+    .alias('authority')
+    .example('skein keys certs ./tls')
     .argument('<folder>', 'output directory')
     .option('--name <names...>', 'server host names in addition to localhost', [])
-    .action(
-      does(async (options: AuthorityOptions, folder: string) =>
-        (await import('./certificates.ts')).authorityCommand(folder, options),
-      ),
+    .handle(async (options: AuthorityOptions, folder: string) =>
+      (await import('./certificates.ts')).authorityCommand(folder, options),
     );
-  add(keys, 'revoke', 'Revoke an API key')
+  keys
+    .add('revoke', 'Revoke an API key')
+    .example('skein keys revoke ci')
     .argument('<key>', 'key ID or name')
-    .action(
-      does(async (options: GlobalOptions, key: string) =>
-        (await commands()).revokeKeyCommand(key, options),
-      ),
+    .handle(async (options: GlobalOptions, key: string) =>
+      (await commands()).revokeKeyCommand(key, options),
     );
 }

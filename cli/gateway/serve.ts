@@ -2,15 +2,31 @@
 
 import { existsSync, readFileSync, watchFile } from 'node:fs';
 import { ControlClient } from '../../api/control/client.ts';
-import { API_KEYS_FILE, type ApiKey, ApiKeys, type HttpServer, type HttpTls, startHttpServer } from '../../api/http/index.ts';
+import {
+  API_KEYS_FILE,
+  type ApiKey,
+  ApiKeys,
+  type HttpServer,
+  type HttpTls,
+  startHttpServer,
+} from '../../api/http/index.ts';
 import { failure, printable, type Result, reasonOf, success } from '../../contracts/index.ts';
+import { loadHttpExtensions } from '../../features.ts';
 import { openParentPipe, realPorts } from '../../host/index.ts';
 import { VERSION } from '../../host/package-file.ts';
 import { type QueryAnswers, readTenants, type Tenant } from '../../runtime/index.ts';
 import { askJournals } from '../shared/ask-node.ts';
-import { bold, dim, type GlobalOptions, printJson, printLine, printNote, reportError, shortTime, wrap } from '../shared/output.ts';
+import {
+  bold,
+  type GlobalOptions,
+  printJson,
+  printLine,
+  printNote,
+  reportError,
+  shortTime,
+} from '../shared/output.ts';
 import { onStopSignal } from '../shared/stop-signals.ts';
-import { loadHttpExtensions } from '../../features.ts';
+import { printTable, type Row } from '../shared/table.ts';
 
 const RUNS_MAX = 1_000;
 const RENEWAL_MS = 2_000;
@@ -138,7 +154,7 @@ export async function tenantsCommand({ data, json }: GlobalOptions): Promise<num
   if (json) printJson(tenants);
   else if (tenants.length === 0)
     printLine('No tenants. To create one: skein keys create NAME --tenant TENANT');
-  else for (const tenant of tenants) showTenant(tenant);
+  else printTable(tenants.map(tenantRow), { fit: 'wrap' });
   return 0;
 }
 
@@ -150,7 +166,7 @@ interface TenantSummary {
   readonly terms: Tenant;
 }
 
-function showTenant({ name, keys, openRuns, spentToday, terms }: TenantSummary): void {
+function tenantRow({ name, keys, openRuns, spentToday, terms }: TenantSummary): Row {
   const { runsAtOnce, runsPerSecond, tokensPerDay, costPerDay, skills, grants } = terms;
   const limits = [
     ...(runsAtOnce === undefined ? [] : [`${runsAtOnce} concurrent runs`]),
@@ -164,8 +180,8 @@ function showTenant({ name, keys, openRuns, spentToday, terms }: TenantSummary):
   const used = spentToday
     ? `; today ${spentToday.tokens} tokens, cost ${Number(spentToday.cost.toPrecision(4))}`
     : '';
-  const said = `${has}${used}${limits.length === 0 ? '' : `; limits: ${limits.join(', ')}`}`;
-  printLine(`${bold(printable(name).padEnd(12))} ${wrap(printable(said), 13)}`);
+  const summary = `${has}${used}${limits.length === 0 ? '' : `; limits: ${limits.join(', ')}`}`;
+  return [bold(printable(name)), printable(summary)];
 }
 
 export interface CreateKeyOptions extends GlobalOptions, Pick<ApiKey, 'tenant' | 'role'> {
@@ -191,16 +207,24 @@ export async function listKeysCommand({ data, json }: GlobalOptions): Promise<nu
   const seen = keys.value.map(({ hash: _, ...key }) => key);
   if (json) printJson(seen);
   else if (seen.length === 0) printLine('No API keys. To create one: skein keys create NAME');
-  else for (const key of seen) showKey(key);
+  else
+    printTable(seen.map(keyRow), {
+      header: ['id', 'name', 'role', 'tenant', 'created', 'expires'],
+    });
   return 0;
 }
 
-function showKey({ id, name, tenant, role, createdAtMs, expiresAtMs }: Omit<ApiKey, 'hash'>): void {
-  const isOver = expiresAtMs !== null && expiresAtMs <= realPorts.clock.wallMs();
-  const until =
-    expiresAtMs === null ? '' : `, ${isOver ? 'over since' : 'until'} ${shortTime(expiresAtMs)}`;
-  const about = `${role} of ${tenant}, made ${shortTime(createdAtMs)}${until}`;
-  printLine(`${bold(id)}  ${wrap(`${printable(name)}: ${dim(about)}`, 10)}`);
+function keyRow({ id, name, tenant, role, createdAtMs, expiresAtMs }: Omit<ApiKey, 'hash'>): Row {
+  const isExpired = expiresAtMs !== null && expiresAtMs <= realPorts.clock.wallMs();
+  const expiry = expiresAtMs === null ? 'never' : shortTime(expiresAtMs);
+  return [
+    bold(id),
+    printable(name),
+    role,
+    tenant,
+    shortTime(createdAtMs),
+    isExpired ? red(`expired ${expiry}`) : expiry,
+  ];
 }
 
 export async function revokeKeyCommand(

@@ -1,4 +1,5 @@
 /** `skein logs`: prints the logs of all nodes, including stopped ones. */
+
 import { printable, type RunId, sleep } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import type { LogFilter, LogLine } from '../../telemetry/index.ts';
@@ -13,9 +14,9 @@ import {
   red,
   reportError,
   shortTime,
-  wrap,
 } from '../shared/output.ts';
 import { withNodeNames } from '../shared/running.ts';
+import { table } from '../shared/table.ts';
 
 export interface LogsOptions extends GlobalOptions, Omit<LogFilter, 'of' | 'sinceMs' | 'untilMs'> {
   readonly run?: string;
@@ -72,7 +73,6 @@ const findRun = (id: string, data: string) =>
   askJournals(data, { kind: 'budget', runId: id as RunId });
 
 const FIRST: ReadonlySet<string> = new Set(['level', 'time', 'message', 'node', 'thread']);
-const INDENT = 21;
 const NODE_LENGTH = 10;
 
 /** Collapses consecutive identical lines into one, with a count. */
@@ -98,10 +98,17 @@ function lineOf(line: LogLine, times: number): string {
     .filter(([key]) => !FIRST.has(key))
     .map(([key, value]) => `${key}=${typeof value === 'string' ? value : JSON.stringify(value)}`);
   const again = times === 1 ? '' : ` (repeated ${times} times; first shown)`;
-  const said = printable(`${message}${again}`);
-  const facts = printable([...fields, `on ${node.slice(0, NODE_LENGTH)}`].join(' '));
-  const head = `${shortTime(Date.parse(time))} ${level.padEnd(INDENT - 16)} `;
+  const text = printable(`${message}${again}`);
+  const details = printable([...fields, `on ${node.slice(0, NODE_LENGTH)}`].join(' '));
+  const head = [shortTime(Date.parse(time)), level];
+  const layout = { gap: 1, widths: [0, 5] };
   // Piped output keeps each entry on one line, for grep.
-  if (!process.stdout.isTTY) return `${head}${said}  ${facts}`;
-  return `${head}${paint(wrap(said, INDENT))}\n${' '.repeat(INDENT)}${dim(wrap(facts, INDENT))}`;
+  if (!process.stdout.isTTY) return table([[...head, `${text}  ${details}`]], layout).join('');
+  return table(
+    [
+      [...head, paint(text)],
+      ['', '', dim(details)],
+    ],
+    { ...layout, fit: 'wrap' },
+  ).join('\n');
 }

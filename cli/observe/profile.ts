@@ -1,4 +1,5 @@
 /** `skein profile`: captures a CPU profile or heap snapshot of a running node. */
+
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { printable } from '../../contracts/index.ts';
@@ -12,6 +13,7 @@ import {
   reportError,
 } from '../shared/output.ts';
 import { clientOf, findRunning } from '../shared/running.ts';
+import { printTable } from '../shared/table.ts';
 
 export interface ProfileOptions extends GlobalOptions {
   readonly heap?: boolean;
@@ -63,10 +65,14 @@ export async function profileCommand(
     printJson({ node, thread, file, costs });
     return 0;
   }
-  for (const { what, where, share } of costs.slice(0, SHOWN))
-    printLine(
-      `${`${share.toFixed(1)} %`.padStart(7)}  ${printable(what)}  ${dim(printable(where))}`,
-    );
+  const rows = costs
+    .slice(0, SHOWN)
+    .map(({ what, where, share }) => [
+      `${share.toFixed(1)} %`,
+      printable(what),
+      dim(printable(where)),
+    ]);
+  printTable(rows, { right: [0] });
   if (!heap) printLine(dim('Skills run in separate processes. Use skein top to see their usage.'));
   printLine(
     `Wrote ${file}. Open it in the ${heap ? 'Memory' : 'Performance'} panel of Chrome DevTools.`,

@@ -2,6 +2,7 @@
  * `skein slo`: compares the run success rate with its objective, and prints Prometheus rules and a
  * Grafana dashboard.
  */
+
 import { realPorts } from '../../host/index.ts';
 import type { Ends } from '../../ops/index.ts';
 import { askJournals } from '../shared/ask-node.ts';
@@ -13,6 +14,7 @@ import {
   reportError,
   wrap,
 } from '../shared/output.ts';
+import { printTable } from '../shared/table.ts';
 
 export interface SloOptions extends GlobalOptions {
   /** The percentage of runs that should succeed. */
@@ -41,12 +43,17 @@ export async function sloCommand({ objective: percent, data, json }: SloOptions)
   }
   printLine(`Objective: ${percent} % of runs succeed`);
   printLine();
-  printLine(dim(lineOf(['', 'runs', 'failed', 'well', 'error budget'])));
-  for (const [span, { runs, notWell, well, burnRate }] of Object.entries(levels)) {
-    const share = `${(Math.floor(well * 10_000) / 100).toFixed(2)} %`;
-    const spent = `${Math.round(burnRate * 100)} % used`;
-    printLine(lineOf([span, String(runs), String(notWell), share, runs === 0 ? '' : spent]));
-  }
+  const rows = Object.entries(levels).map(([span, { runs, notWell, well, burnRate }]) => [
+    span,
+    String(runs),
+    String(notWell),
+    `${(Math.floor(well * 10_000) / 100).toFixed(2)} %`,
+    runs === 0 ? '' : `${Math.round(burnRate * 100)} % used`,
+  ]);
+  printTable(rows, {
+    header: ['window', 'runs', 'failed', 'success', 'error budget'],
+    right: [1, 2, 3],
+  });
   if (causes.length === 0) return 0;
   const named = causes.slice(0, SHOWN).map(([code, count]) => `${code} ${count}`);
   printLine();
@@ -54,9 +61,6 @@ export async function sloCommand({ objective: percent, data, json }: SloOptions)
   printLine(dim('To list the failed runs: skein traces --errors'));
   return 0;
 }
-
-const lineOf = ([span = '', runs = '', bad = '', well = '', spent = '']: readonly string[]) =>
-  `${span.padEnd(14)} ${runs.padStart(8)} ${bad.padStart(9)} ${well.padStart(9)}  ${spent}`.trimEnd();
 
 export async function rulesCommand({ objective: percent }: SloOptions): Promise<number> {
   const { prometheusRules } = await import('../../ops/index.ts');

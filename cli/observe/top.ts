@@ -6,6 +6,7 @@ import { realPorts } from '../../host/index.ts';
 import { type BusyActor, describeRing, ringsIn } from '../../kernel/index.ts';
 import type { NodeActivity } from '../../runtime/index.ts';
 import {
+  COLUMNS,
   dim,
   formatDuration,
   type GlobalOptions,
@@ -17,6 +18,7 @@ import {
 } from '../shared/output.ts';
 import { clientOf } from '../shared/running.ts';
 import { drawLines, refreshUntilStopped } from '../shared/screen.ts';
+import { type Row, table, truncate } from '../shared/table.ts';
 
 /** The sampling interval over which CPU percentages are computed. */
 const SAMPLE_MS = 1_000;
@@ -24,7 +26,6 @@ const CALLS_SHOWN = 10;
 const ACTORS_SHOWN = 8;
 /** An actor with an empty mailbox is listed once its turn has lasted this long. */
 const LONG_MS = 1_000;
-const COLUMNS = 80;
 
 type Samples = readonly NodeSnapshot[];
 
@@ -110,7 +111,7 @@ function nodeLines(now: Samples, used: readonly Shares[]): readonly string[] {
       threads.join(', '),
     ];
   });
-  return table(['node', 'processor', 'memory', 'runs', 'queued calls', 'threads'], rows);
+  return section(['node', 'cpu', 'memory', 'runs', 'queued calls', 'threads'], rows);
 }
 
 function callLines(now: Samples, used: readonly Shares[]): readonly string[] {
@@ -122,17 +123,17 @@ function callLines(now: Samples, used: readonly Shares[]): readonly string[] {
     )
     .toSorted((a, b) => b.forMs - a.forMs);
   const shown = calls.slice(0, CALLS_SHOWN);
-  const rows = shown.map(({ skill, version, name, forMs, share, waitsFor }) => [
-    `${skill} ${version}`,
-    name,
-    formatDuration(forMs),
-    percent(share),
-    waitsFor === null ? 'computes' : 'waits',
+  const rows = shown.flatMap(({ skill, version, name, forMs, share, task, waitsFor }): Row[] => [
+    [
+      `${skill} ${version}`,
+      name,
+      formatDuration(forMs),
+      percent(share),
+      waitsFor === null ? 'running' : 'waiting',
+    ],
+    `  ${task}${waitsFor === null ? '' : `: ${waitsFor}`}`,
   ]);
-  const below = shown.map(
-    ({ task, waitsFor }) => `  ${task}${waitsFor === null ? '' : `: ${waitsFor}`}`,
-  );
-  return table(['skill', 'node', 'for', 'processor', 'doing'], rows, { below, all: calls.length });
+  return section(['skill', 'node', 'elapsed', 'cpu', 'state'], rows, calls.length - shown.length);
 }
 
 function actorLines(now: Samples): readonly string[] {
@@ -147,7 +148,7 @@ function actorLines(now: Samples): readonly string[] {
       String(waiting),
       turn ? `${turn.type}, for ${formatDuration(turn.forMs)}` : '',
     ]);
-  return table(['actor', 'mailbox', 'doing'], rows, { all: actors.length });
+  return section(['actor', 'mailbox', 'processing'], rows, actors.length - rows.length);
 }
 
 const actorsIn = (now: Samples): readonly BusyActor[] =>
@@ -155,29 +156,14 @@ const actorsIn = (now: Samples): readonly BusyActor[] =>
 
 const shortOf = (address: string): string => address.replace('skein://', '');
 
-/** Under a line of titles; `below`: what stands under each row; `all`: how many there are. Nothing when there are none. */
-function table(
-  titles: readonly string[],
-  rows: readonly (readonly string[])[],
-  { below = [], all = rows.length }: { below?: readonly string[]; all?: number } = {},
-): readonly string[] {
+/** Formats a table that never wraps, followed by a blank line. An empty table is left out. */
+function section(header: readonly string[], rows: readonly Row[], omitted = 0): readonly string[] {
   if (rows.length === 0) return [];
-  const widths = titles.map((title, at) =>
-    Math.max(title.length, ...rows.map((row) => row[at]?.length ?? 0)),
+  const safe = rows.map((row) =>
+    typeof row === 'string' ? printable(row) : row.map((cell) => printable(cell)),
   );
-  const line = (cells: readonly string[]): string =>
-    cells
-      .map((cell, at) => cell.padEnd(widths[at] ?? 0))
-      .join('  ')
-      .trimEnd();
-  const lines = rows.flatMap((row, at) => [line(row), ...below.slice(at, at + 1)]);
-  const more = all > rows.length ? [dim(`and ${all - rows.length} more`)] : [];
-  return [
-    dim(line(titles)),
-    ...lines.map((each) => printable(each).slice(0, COLUMNS)),
-    ...more,
-    '',
-  ];
+  const lines = table(safe, { header }).map((line) => truncate(line, COLUMNS));
+  return [...lines, ...(omitted > 0 ? [dim(`… ${omitted} more`)] : []), ''];
 }
 
 /** Reports deadlocks: cycles of actors that each wait for a reply from the next. */

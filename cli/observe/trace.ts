@@ -1,4 +1,5 @@
 /** `skein trace` shows one trace and where its time went. `skein traces` lists recent ones. */
+
 import {
   failure,
   isCorrelationId,
@@ -10,8 +11,8 @@ import {
 import { realPorts } from '../../host/index.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
 import { firstFailure, runIn, timeIn } from '../../telemetry/work.ts';
-import { readStdin } from '../runs/run.ts';
 import { askJournals, warnOfMissingNodes } from '../shared/ask-node.ts';
+import { readStdin } from '../shared/input.ts';
 import {
   bold,
   dim,
@@ -26,6 +27,7 @@ import {
   wrap,
 } from '../shared/output.ts';
 import { clientOf, withNodeNames } from '../shared/running.ts';
+import { printTable } from '../shared/table.ts';
 import { summarise, waterfall, workLines } from './waterfall.ts';
 
 export interface TraceOptions extends GlobalOptions {
@@ -181,7 +183,7 @@ async function spansOfInput(): Promise<Result<readonly SpanRecord[]>> {
       ? success(checked.value as readonly SpanRecord[])
       : invalid(`${checked.mismatch.pointer} ${checked.mismatch.found}`);
   } catch {
-    return invalid('no JSON');
+    return invalid('invalid JSON');
   }
 }
 
@@ -219,15 +221,24 @@ export async function tracesCommand(options: TracesOptions): Promise<number> {
     : found.value;
   if (json) printJson(runs);
   else if (runs.length === 0) printLine('No matching traces.');
-  else printLine(dim(`${'began'.padEnd(14)} ${'trace'.padEnd(32)} ${'took'.padStart(8)} of`));
-  for (const run of json ? [] : runs) {
-    const { startedAtMs, correlationId, code, plan, state } = run;
-    const took = formatDuration(tookOf(run)).padStart(8);
-    const end = code === null ? (state === 'succeeded' ? '' : `${state} `) : `${code} `;
-    const of = `${end}${printable(plan)}`.slice(0, 23);
-    const line = `${shortTime(startedAtMs)} ${correlationId} ${took} `;
-    printLine(`${line}${state === 'failed' ? red(of) : of}`);
+  else {
+    const rows = runs.map((run) => {
+      const { startedAtMs, correlationId, code, plan, state } = run;
+      const what = `${state === 'succeeded' ? '' : `${code ?? state} `}${printable(plan)}`;
+      return [
+        shortTime(startedAtMs),
+        correlationId,
+        formatDuration(tookOf(run)),
+        state === 'failed' ? red(what) : what,
+      ];
+    });
+    printTable(rows, {
+      header: ['started', 'trace', 'duration', 'run'],
+      gap: 1,
+      right: [2],
+      fit: 'truncate',
+    });
+    printNote('To inspect one: skein trace ID');
   }
-  if (!json && runs.length > 0) printNote('To inspect one: skein trace ID');
   return 0;
 }

@@ -1,8 +1,10 @@
 /** Draws a trace as a text waterfall, either by step or span by span. */
+import stringWidth from 'fast-string-width';
 import { printable } from '../../contracts/index.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
 import { childrenIn, type Work, workIn } from '../../telemetry/work.ts';
 import { dim, formatDuration, red, wrap } from '../shared/output.ts';
+import { type Row, table, truncate } from '../shared/table.ts';
 
 /** With their separators, the three columns fill 80 characters. */
 const LABEL_COLUMNS = 43;
@@ -35,38 +37,39 @@ const wholeOf = (spans: readonly SpanRecord[]): Times => ({
   endMs: Math.max(...spans.map((span) => span.endMs)),
 });
 
-/** Draws a span's position within the whole trace. */
-function barOf({ startMs, endMs }: Times, whole: Times): string {
+/** Returns two cells: a span's duration, and a bar for its position within the whole trace. */
+function timeCells({ startMs, endMs }: Times, whole: Times, suffix = ''): readonly string[] {
   const scale = BAR_COLUMNS / Math.max(whole.endMs - whole.startMs, 0.001);
   const left = Math.min(BAR_COLUMNS - 1, Math.floor((startMs - whole.startMs) * scale));
   const width = Math.round((endMs - startMs) * scale);
   const bar = '█'.repeat(Math.max(1, Math.min(BAR_COLUMNS - left, width)));
-  return `${formatDuration(endMs - startMs).padStart(TIME_COLUMNS)} ${' '.repeat(left)}${bar}`;
+  return [formatDuration(endMs - startMs), `${' '.repeat(left)}${bar}${suffix}`];
 }
 
 /** Draws a run's steps with their calls, waits and failures, in 80 columns. */
 export function workLines(spans: readonly SpanRecord[]): readonly string[] {
   const whole = wholeOf(spans);
-  const draw = (work: Work, depth: number, before?: Work): readonly string[] => {
+  const draw = (work: Work, depth: number, before?: Work): readonly Row[] => {
     const { error, isOpen, thread } = work;
     const isInLabel = error !== null && work.label.includes(error);
     const place = thread === undefined || thread.endsWith('main') ? '' : ` on ${thread}`;
-    const label = cut(`${' '.repeat(depth)}${printable(work.label)}`, LABEL_COLUMNS);
-    const where = label.length + place.length <= LABEL_COLUMNS ? place : '';
-    const gap = ' '.repeat(LABEL_COLUMNS - label.length - where.length);
-    const name = isInLabel ? red(label) : label;
-    const line = `${name}${dim(where)}${gap} ${barOf(work, whole)}${isOpen ? '…' : ''}`;
+    const label = truncate(`${' '.repeat(depth)}${printable(work.label)}`, LABEL_COLUMNS);
+    const where = stringWidth(label + place) <= LABEL_COLUMNS ? place : '';
+    const row = [
+      `${isInLabel ? red(label) : label}${dim(where)}`,
+      ...timeCells(work, whole, isOpen ? '…' : ''),
+    ];
     const indent = ' '.repeat(depth + 2);
     const isSame = error !== null && error === before?.error;
     const text = isSame ? 'same error' : printable(error ?? '').slice(0, ERROR_LENGTH);
     const why = error && !isInLabel && wrap(text, indent.length);
     return [
-      line,
+      row,
       ...(why ? why.split('\n').map((text) => `${indent}${red(text.trim())}`) : []),
       ...drawAll(work.parts, depth + 2),
     ];
   };
-  const drawAll = (works: readonly Work[], depth: number): readonly string[] =>
+  const drawAll = (works: readonly Work[], depth: number): readonly Row[] =>
     works.flatMap((work, at) =>
       draw(
         work,
@@ -74,30 +77,33 @@ export function workLines(spans: readonly SpanRecord[]): readonly string[] {
         works.slice(0, at).findLast((each) => each.error !== null),
       ),
     );
-  return drawAll(workIn(spans), 0);
+  return table(drawAll(workIn(spans), 0), {
+    gap: 1,
+    right: [1],
+    widths: [LABEL_COLUMNS, TIME_COLUMNS],
+  });
 }
 
 /** Draws every span as a tree, with the thread that it ran on. */
 export function waterfall(spans: readonly SpanRecord[]): readonly string[] {
   const whole = wholeOf(spans);
   const children = childrenIn(spans);
-  const threadColumns = Math.max(...spans.map(({ thread }) => thread.length));
-  const lines: string[] = [];
+  const rows: Row[] = [];
   const draw = (span: SpanRecord, depth: number): void => {
-    const name = cut(`${' '.repeat(depth)}${printable(span.name)}`, LABEL_COLUMNS);
-    const bar = barOf(span, whole).padEnd(TIME_COLUMNS + 1 + BAR_COLUMNS);
+    const name = truncate(`${' '.repeat(depth)}${printable(span.name)}`, LABEL_COLUMNS);
+
     const detail = span.error ?? span.attributes['skein.wait'] ?? span.attributes['skein.detail'];
     const note = detail === undefined ? '' : printable(String(detail));
-    const place = span.thread.padEnd(threadColumns);
-    const said = span.error === null ? dim(note) : red(note);
-    lines.push(`${name.padEnd(LABEL_COLUMNS)} ${place} ${bar} ${said}`.trimEnd());
+    rows.push([
+      name,
+      span.thread,
+      ...timeCells(span, whole),
+      (span.error === null ? dim : red)(note),
+    ]);
     for (const child of children.get(span.spanId) ?? []) draw(child, depth + 1);
   };
   for (const root of children.get(null) ?? []) draw(root, 0);
-  if (lines.length <= SPANS_MAX) return lines;
-  const more = dim(`… ${lines.length - SPANS_MAX} more spans; use --json to see all`);
-  return [...lines.slice(0, SPANS_MAX), more];
+  const lines = table(rows.slice(0, SPANS_MAX), { gap: 1, right: [2] });
+  if (rows.length <= SPANS_MAX) return lines;
+  return [...lines, dim(`… ${rows.length - SPANS_MAX} more spans; use --json to see all`)];
 }
-
-const cut = (text: string, width: number): string =>
-  text.length > width ? `${text.slice(0, width - 1)}…` : text;

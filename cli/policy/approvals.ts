@@ -3,6 +3,7 @@
  * hash from the tenant, skill content, call and arguments, so the approver signs exactly what is
  * shown.
  */
+
 import { resolve } from 'node:path';
 import { failure, printable, type Result } from '../../contracts/index.ts';
 import type { ApprovalView, Vote } from '../../sandbox/index.ts';
@@ -17,6 +18,7 @@ import {
   red,
   reportError,
 } from '../shared/output.ts';
+import { printTable } from '../shared/table.ts';
 
 export async function listApprovalsCommand(options: GlobalOptions): Promise<number> {
   const found = await askNode<readonly ApprovalView[]>(options.data, {
@@ -124,7 +126,7 @@ function showApproval(view: ApprovalView): void {
     ['arguments', JSON.stringify(args)],
     ['hash', view.actionHash],
     [
-      'asked',
+      'requested',
       `${at(view.requestedAtMs)}; see skein runs ${view.askedBy === undefined ? view.correlationId : runOf(view.askedBy)}`,
     ],
     ['expires', at(view.expiresAtMs)],
@@ -133,5 +135,8 @@ function showApproval(view: ApprovalView): void {
     ...(view.usedBy === null ? [] : [['used by', view.usedBy] as const]),
   ];
   printLine(bold(view.approval));
-  for (const [label, value] of rows) printLine(`  ${dim(label.padEnd(12))} ${printable(value)}`);
+  printTable(
+    rows.map(([label, value]) => [dim(label), printable(value)]),
+    { indent: 2 },
+  );
 }

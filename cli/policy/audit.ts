@@ -1,4 +1,5 @@
 /** `skein audit`: prints the audit log of denials, permitted actions and approvals. */
+
 import { type Json, printable } from '../../contracts/index.ts';
 import { type AuditEntry, decisionIn } from '../../sandbox/policy/read-audit-log.ts';
 import { askJournals } from '../shared/ask-node.ts';
@@ -14,6 +15,7 @@ import {
   shortTime,
 } from '../shared/output.ts';
 import { asJson, saveReport, timed } from '../shared/report.ts';
+import { printTable, type Row } from '../shared/table.ts';
 
 export interface AuditOptions extends GlobalOptions {
   readonly since?: number;
@@ -41,7 +43,7 @@ export async function auditCommand(options: AuditOptions): Promise<number> {
   if (!found.ok) return reportError(found.error, options.json);
   if (options.json) for (const entry of found.value) printJson(entry);
   else if (found.value.length === 0) printLine('No matching audit log entries.');
-  else for (const entry of found.value) printLine(lineOf(entry));
+  else printTable(found.value.flatMap(rowsOf));
   if (found.value.length === limit)
     printNote(`Showing the newest ${limit} entries. Use --limit to see more.`);
   return 0;
@@ -80,10 +82,10 @@ async function reportCommand({
   return 0;
 }
 
-function lineOf(entry: AuditEntry): string {
+function rowsOf(entry: AuditEntry): readonly Row[] {
   const at = shortTime(entry.atMs);
   const record = decisionIn(entry);
-  if (!record) return `${at}  ${entry.type.padEnd(18)} ${printable(factsOf(entry.body))}`;
+  if (!record) return [[at, `${entry.type}  ${printable(factsOf(entry.body))}`]];
   const { request, code, decision, count, correlationId, determining, approval, risk } = record;
   const { name, version, tenant } = request.principal;
   const what = `${request.action} on ${request.resource.type} ${request.resource.id}`;
@@ -94,10 +96,10 @@ function lineOf(entry: AuditEntry): string {
   const approved = approval === undefined ? '' : ` approval ${approval}`;
   const who = `${version ? `${name}@${version}` : name} of ${tenant}${by}${tier}${approved}${times}`;
   return [
-    `${at}  ${end}  ${printable(what)}`,
-    `${' '.repeat(16)}${printable(who)}`,
-    `${' '.repeat(16)}${dim(`decision ${decision}, ${printable(correlationId)}`)}`,
-  ].join('\n');
+    [at, `${end}  ${printable(what)}`],
+    ['', printable(who)],
+    ['', dim(`decision ${decision}, ${printable(correlationId)}`)],
+  ];
 }
 
 /** Fields that only `--json` shows. */

@@ -1,37 +1,48 @@
-/**
- * Declares the commands that control what skills may do: policy, audit log, approvals and kill
- * switch.
- */
-import { type Command, Option } from 'commander';
-import { add, does } from '../shared/command.ts';
-import { timeSince, wholeNumber } from '../shared/flags.ts';
+/** Declares the commands for the policy, the audit log, approvals and the kill switch. */
+import { Option } from 'commander';
+import { type CliCommand, HELP_GROUPS } from '../shared/command.ts';
+import { timeSince, timeSpan, wholeNumber } from '../shared/flags.ts';
 import type { VoteOptions } from './approvals.ts';
 import type { AuditOptions } from './audit.ts';
+import type { HaltFlags } from './halt.ts';
 import type { ExplainOptions } from './policy.ts';
 
-export function addPolicy(program: Command): void {
+export function addPolicyCommands(program: CliCommand): void {
+  addPolicy(program);
+  addApprovals(program);
+  addHalt(program);
+}
+
+function addPolicy(program: CliCommand): void {
   const policies = () => import('./policy.ts');
-  const policy = add(program, 'policy', 'Check, show and explain the access policy');
-  add(policy, 'check', 'Validate a policy file')
-    .argument('<file>', 'policy.cedar')
-    .action(
-      does(async (options, file: string) => (await policies()).checkPolicyCommand(file, options)),
-    );
-  add(policy, 'show', 'Show the active policy').action(
-    does(async (options) => (await policies()).showPolicyCommand(options)),
-  );
-  add(policy, 'explain', 'Explain why a call is permitted or denied')
+  const policy = program
+    .add('policy', 'Check, show and explain the access policy')
+    .helpGroup(HELP_GROUPS.policy)
+    .example('skein policy check policy.cedar');
+  policy
+    .add('check', 'Validate a policy file')
+    .example('skein policy check policy.cedar')
+    .argument('<file>', 'Cedar policy, or YAML file of resource limits')
+    .handle(async (options, file: string) => (await policies()).checkPolicyCommand(file, options));
+  policy
+    .add('show', 'Show the active policy')
+    .example('skein policy show')
+    .handle(async (options) => (await policies()).showPolicyCommand(options));
+  policy
+    .add('explain', 'Explain why a call is permitted or denied')
+    .example(`skein policy explain --skill hello --call kv.get --args '["a"]'`)
     .argument('[decision]', 'decision ID from an error or from skein audit')
     .option('--skill <name>', 'instead of a decision ID: the skill, as name or name@range')
     .option('--call <call>', 'host call to evaluate, e.g. http.request or kv.set')
     .option('--args <json>', 'call arguments: a JSON array, or a single value')
     .option('--tenant <name>', 'tenant to evaluate the call for')
-    .action(
-      does(async (options: ExplainOptions, decision?: string) =>
-        (await policies()).explainPolicyCommand(decision, options),
-      ),
+    .handle(async (options: ExplainOptions, decision?: string) =>
+      (await policies()).explainPolicyCommand(decision, options),
     );
-  add(program, 'audit', 'Show the audit log')
+  program
+    .add('audit', 'Show the audit log')
+    .helpGroup(HELP_GROUPS.policy)
+    .example('skein audit --denied --since 1h')
     .option(
       '--since <time>',
       'start time: a duration ago (30m) or a timestamp (2027-01-31T12:00)',
@@ -47,27 +58,31 @@ export function addPolicy(program: Command): void {
         .default(100)
         .argParser(wholeNumber(1, 1_000)),
     )
-    .action(
-      does(async (options: AuditOptions) => (await import('./audit.ts')).auditCommand(options)),
-    );
+    .handle(async (options: AuditOptions) => (await import('./audit.ts')).auditCommand(options));
 }
 
-export function addApprovals(program: Command): void {
+function addApprovals(program: CliCommand): void {
   const votes = () => import('./approvals.ts');
-  const approvals = add(program, 'approvals', 'Review, approve or deny high-risk actions');
-  add(approvals, 'ls', 'List pending and past approval requests').action(
-    does(async (options) => (await votes()).listApprovalsCommand(options)),
-  );
-  add(approvals, 'show', 'Show the action, votes and expiry of a request')
-    .argument('<approval>', 'its ID')
-    .action(does(async (options, id: string) => (await votes()).showApprovalCommand(id, options)));
+  const approvals = program
+    .add('approvals', 'Review, approve or deny high-risk actions')
+    .helpGroup(HELP_GROUPS.policy)
+    .example('skein approvals ls');
+  approvals
+    .add('ls', 'List pending and past approval requests')
+    .example('skein approvals ls')
+    .handle(async (options) => (await votes()).listApprovalsCommand(options));
+  approvals
+    .add('show', 'Show the action, votes and expiry of a request')
+    .example('skein approvals show APPROVAL_ID')
+    .argument('<approval>', 'approval ID')
+    .handle(async (options, id: string) => (await votes()).showApprovalCommand(id, options));
   for (const verdict of ['approve', 'deny'] as const) {
-    const vote = add(
-      approvals,
-      verdict,
-      `${verdict === 'approve' ? 'Approve' : 'Deny'} a request, signed with your key`,
-    )
-      .argument('<approval>', 'its ID')
+    const vote = approvals
+      .add(verdict, `${verdict === 'approve' ? 'Approve' : 'Deny'} a request, signed with your key`)
+      .example(
+        `skein approvals ${verdict} APPROVAL_ID --key ada.key --as ada${verdict === 'deny' ? ' --reason fraud' : ''}`,
+      )
+      .argument('<approval>', 'approval ID')
       .addOption(
         new Option('--key <file>', 'your private key, from skein skills keygen')
           .env('SKEIN_APPROVER_KEY')
@@ -80,10 +95,32 @@ export function addApprovals(program: Command): void {
       );
     if (verdict === 'deny')
       vote.requiredOption('--reason <text>', 'reason to record in the audit log');
-    vote.action(
-      does(async (options: VoteOptions, id: string) =>
-        (await votes()).voteCommand(verdict, id, options),
-      ),
+    vote.handle(async (options: VoteOptions, id: string) =>
+      (await votes()).voteCommand(verdict, id, options),
     );
   }
+}
+
+function addHalt(program: CliCommand): void {
+  program
+    .add('halt', 'Stop skill execution immediately (kill switch)')
+    .helpGroup(HELP_GROUPS.policy)
+    .example('skein halt --skill mailer --reason "sends duplicates"')
+    .option('--all', 'halt all skills on all nodes')
+    .option('--node <node>', 'halt all skills on one node, by name or ID')
+    .option('--skill <name>', 'halt one skill on all nodes')
+    .option('--tenant <name>', 'halt one tenant on all nodes')
+    .option('--reason <text>', 'reason to record in the audit log', 'none given')
+    .option('--by <name>', 'who issues the order (default: user@host)')
+    .option('--local', 'apply only to this data directory, even if its node is hung or stopped')
+    .addOption(
+      new Option(
+        '--timeout <time>',
+        'how long each node has to acknowledge (default: 2s, or 10s with --release)',
+      ).argParser(timeSpan),
+    )
+    .option('--release <order>', 'release a halt order by ID, or all')
+    .option('--list', 'list active halt orders')
+    .option('--force', 'halt the skill even if no node has it registered')
+    .handle(async (options: HaltFlags) => (await import('./halt.ts')).haltCommand(options));
 }

@@ -1,4 +1,5 @@
 /** `skein policy check`, `show` and `explain`. */
+
 import {
   DEFAULT_TENANT,
   type Json,
@@ -19,6 +20,7 @@ import {
   red,
   reportError,
 } from '../shared/output.ts';
+import { printTable } from '../shared/table.ts';
 
 /** Exits with 2 if the file has errors. Warnings do not count. */
 export async function checkPolicyCommand(file: string, { json }: GlobalOptions): Promise<number> {
@@ -67,15 +69,20 @@ const DECIDED_BY = {
 
 function showPolicy(view: PolicyView): void {
   const { decidedBy, file, ceiling, hash, problem, denials, list } = view;
-  printLine(`${bold('decided by')} ${DECIDED_BY[decidedBy]}`);
-  if (file !== null) printLine(`${bold('file')}       ${file}`);
+  const rows = [[bold('decided by'), DECIDED_BY[decidedBy]]];
+  if (file !== null) rows.push([bold('file'), file]);
   if (ceiling !== null)
-    printLine(`${bold('ceiling')}    ${printable(ceiling)}: no run gets past it, whoever decides`);
-  if (hash !== null) printLine(`${bold('hash')}       ${hash}`);
-  if (problem !== null) printLine(`${red('problem')}    ${printable(problem)}`);
-  printLine(`${bold('denials')}    ${denials} since the node started`);
-  for (const { id, effect, risk = '', line } of list)
-    printLine(`  ${effect.padEnd(7)} ${id.padEnd(32)} ${line ? `line ${line}` : ''} ${risk}`);
+    rows.push([
+      bold('limits'),
+      `${printable(ceiling)} (applies to every run, whatever the policy)`,
+    ]);
+  if (hash !== null) rows.push([bold('hash'), hash]);
+  if (problem !== null) rows.push([red('problem'), printable(problem)]);
+  printTable([...rows, [bold('denials'), `${denials} since the node started`]]);
+  printTable(
+    list.map(({ id, effect, risk = '', line }) => [effect, id, line ? `line ${line}` : '', risk]),
+    { indent: 2 },
+  );
 }
 
 export interface ExplainOptions extends GlobalOptions {

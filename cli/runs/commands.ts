@@ -1,18 +1,58 @@
 /** Declares the commands that start, inspect, control and replay runs. */
-import { type Command, Option } from 'commander';
-import type { MemoryOptions } from '../../features/ai/commands/memory.ts';
-import type { ReceiptOptions, VerifyOptions } from '../../features/receipts/commands/receipt.ts';
-import { add, does } from '../shared/command.ts';
-import { oneLabel, timeSince, timeSpan, wholeNumber } from '../shared/flags.ts';
+import { Option } from 'commander';
+import { type CliCommand, HELP_GROUPS } from '../shared/command.ts';
+import {
+  addSettings,
+  labels,
+  oneLabel,
+  RULES,
+  timeSince,
+  timeSpan,
+  wholeNumber,
+} from '../shared/flags.ts';
 import type { GlobalOptions } from '../shared/output.ts';
-import type { FailuresOptions } from '../troubleshoot/failures.ts';
+import type { PlanOptions } from './plan.ts';
 import type { ForkOptions, ReplayRunOptions } from './replay.ts';
+import type { RunOptions } from './run.ts';
 import type { RunAction, RunActionOptions, RunsOptions } from './runs.ts';
 import type { SimulateOptions } from './simulate.ts';
 
-export function addSteering(program: Command): void {
-  const steering = () => import('./runs.ts');
-  const runs = add(program, 'runs', 'List, inspect and control runs')
+export function addRunCommands(program: CliCommand): void {
+  addRun(program);
+  addRuns(program);
+  addPlanning(program);
+  addSchedules(program);
+  addReplays(program);
+}
+
+function addRun(program: CliCommand): void {
+  const run = program
+    .add('run', 'Run a plan or a skill')
+    .helpGroup(HELP_GROUPS.common)
+    .example(`skein run hello --input '{"name":"Ada"}'`)
+    .argument('<target>', 'plan file, skill folder, or name@range')
+    .argument('[files...]', 'files to pass as input.files')
+    .option('--input <json>', 'input as JSON, @file, or - for standard input')
+    .option('--out <file>', 'write the result to a file')
+    .option('--label <key=value...>', 'labels to attach to the run', labels)
+    .option('--tenant <name>', 'tenant that owns the run (default: default)')
+    .option('--detach', 'start the run, print its ID and exit')
+    .option('--each <file>', 'start one run per line of JSON, print the IDs and exit')
+    .option('--profile <file>', "YAML file that limits the run's skills, resources and grants")
+    .option('--quiet', 'print only the result or the error')
+    .option('--yes', 'skip confirmation prompts for grants and external plans')
+    .option('--local', 'use a temporary node even if the directory belongs to a stopped group');
+  addSettings(run, ...RULES).handle(async (options: RunOptions, target: string, files: string[]) =>
+    (await import('./run.ts')).runCommand(target, files, options),
+  );
+}
+
+function addRuns(program: CliCommand): void {
+  const commands = () => import('./runs.ts');
+  const runs = program
+    .add('runs', 'List, inspect and control runs')
+    .helpGroup(HELP_GROUPS.common)
+    .example('skein runs --state failed --since 1h')
     .argument('[ids...]', 'show these runs, by run ID or correlation ID')
     .addOption(
       new Option('--limit <n>', 'maximum number of runs')
@@ -39,52 +79,49 @@ export function addSteering(program: Command): void {
       timeSince,
     )
     .option('--until <time>', 'started before: a duration ago (5m) or a timestamp', timeSince)
-    .option(
-      '--longer <time>',
-      'only runs that took, or have been running, longer than this',
-      timeSpan,
-    )
-    .action(
-      does(async (options: RunsOptions, ids: readonly string[]) => {
-        const { runsCommand, showRuns } = await steering();
-        const wishes = runs.commands.map((command) => command.name());
-        return ids.length === 0 ? runsCommand(options) : showRuns(ids, wishes, options);
-      }),
-    );
-  const one = (name: string, description: string): Command =>
-    add(runs, name, description).argument('<id>', 'run ID or correlation ID');
+    .option('--min-duration <time>', 'only runs that have taken longer than this', timeSpan)
+    .formerly('--longer')
+    .handle(async (options: RunsOptions, ids: readonly string[]) => {
+      const { runsCommand, showRuns } = await commands();
+      const subcommands = runs.commands.map((command) => command.name());
+      return ids.length === 0 ? runsCommand(options) : showRuns(ids, subcommands, options);
+    });
+  const one = (name: string, description: string): CliCommand =>
+    runs.add(name, description).argument('<id>', 'run ID or correlation ID');
   one('show', 'Show the state, steps and errors of a run')
+    .example(`skein runs show RUN_ID`)
     .option('--picture <file.svg>', 'also draw the run as an SVG graph')
     .option('--step <id>', 'show the input and output of each call of this step')
-    .action(
-      does(async (options: GlobalOptions & { picture?: string; step?: string }, id: string) =>
-        options.step === undefined
-          ? (await steering()).showCommand(id, options)
-          : (await import('./step-calls.ts')).callsCommand(id, options.step, options),
-      ),
+    .handle(async (options: GlobalOptions & { picture?: string; step?: string }, id: string) =>
+      options.step === undefined
+        ? (await commands()).showCommand(id, options)
+        : (await import('./step-calls.ts')).callsCommand(id, options.step, options),
     );
   one('follow', "Stream a run's progress and print its result")
+    .example(`skein runs follow RUN_ID`)
     .option('--out <file>', 'write the result to a file')
     .option('--quiet', 'print only the result or the error')
-    .action(does(async (options, id: string) => (await steering()).followCommand(id, options)));
-  const steers = (wish: RunAction) =>
-    does(async (options: RunActionOptions, ids: readonly string[]) =>
-      (await steering()).runActionCommand(wish, ids, options),
-    );
-  const some = (name: string, description: string, argument = '<ids...>'): Command =>
-    add(runs, name, description).argument(argument, 'run IDs or correlation IDs');
-  some('cancel', 'Cancel runs and their active calls').action(steers('cancel'));
-  some('pause', 'Pause runs until they are resumed, even across restarts').action(steers('pause'));
-  some('resume', 'Resume paused runs').action(steers('resume'));
+    .handle(async (options, id: string) => (await commands()).followCommand(id, options));
+  const apply = (action: RunAction) => async (options: RunActionOptions, ids: readonly string[]) =>
+    (await commands()).runActionCommand(action, ids, options);
+  const some = (name: string, description: string, argument = '<ids...>'): CliCommand =>
+    runs.add(name, description).argument(argument, 'run IDs or correlation IDs');
+  some('cancel', 'Cancel runs and their active calls')
+    .example(`skein runs cancel RUN_ID`)
+    .handle(apply('cancel'));
+  some('pause', 'Pause runs until they are resumed, even across restarts')
+    .example(`skein runs pause RUN_ID`)
+    .handle(apply('pause'));
+  some('resume', 'Resume paused runs').example(`skein runs resume RUN_ID`).handle(apply('resume'));
   one('signal', 'Send a signal to a run')
+    .example(`skein runs signal RUN_ID paid '{"amount":42}'`)
     .argument('<name>', 'signal name')
     .argument('[value]', 'payload as JSON, @file, or - for standard input')
-    .action(
-      does(async (options, id: string, name: string, value?: string) =>
-        (await steering()).signalCommand(id, name, value, options),
-      ),
+    .handle(async (options, id: string, name: string, value?: string) =>
+      (await commands()).signalCommand(id, name, value, options),
     );
   some('retry', 'Retry failed runs from the failed step', '[ids...]')
+    .example(`skein runs retry --since 1h --new-skills`)
     .option(
       '--since <time>',
       'instead of IDs: retry all failed runs started after this time',
@@ -94,61 +131,75 @@ export function addSteering(program: Command): void {
     .option('--plan <name>', 'with --since: only runs of this plan')
     .option('--output <json>', 'treat the failed call as done, with this output (JSON, @file or -)')
     .option('--new-skills', 'use the current versions of the skills')
-    .action(steers('retry'));
+    .handle(apply('retry'));
 }
 
-export function addSimulation(program: Command): void {
-  add(program, 'simulate', 'Dry-run a plan: estimate permissions, time and cost')
+function addPlanning(program: CliCommand): void {
+  const plan = program
+    .add('plan', 'Generate a YAML plan from a goal or a module')
+    .helpGroup(HELP_GROUPS.runs)
+    .example('skein plan "http call then json transform"')
+    .argument(
+      '<goal>',
+      'clauses separated by "then", free text with --model, or a file such as order.ts',
+    )
+    .option('--model <name>', 'generate the plan with this language model; the plan is not run');
+  addSettings(plan, 'effects', 'secrets').handle(async (options: PlanOptions, goal: string) =>
+    (await import('./plan.ts')).planCommand(goal, options),
+  );
+  program
+    .add('simulate', 'Dry-run a plan: estimate permissions, time and cost')
+    .helpGroup(HELP_GROUPS.runs)
+    .example('skein simulate order.yaml --input @order.json')
     .argument('<plan>', 'plan file, skill folder, or name@range')
     .argument('[files...]', 'files to pass as input.files')
     .option('--input <json>', 'input as JSON, @file, or - for standard input')
     .option('--picture <file.svg>', 'also draw the plan as an SVG graph')
-    .action(
-      does(async (options: SimulateOptions, target: string, files: readonly string[]) =>
-        (await import('./simulate.ts')).simulateCommand(target, files, options),
-      ),
+    .handle(async (options: SimulateOptions, target: string, files: readonly string[]) =>
+      (await import('./simulate.ts')).simulateCommand(target, files, options),
     );
 }
 
-export function addFailures(program: Command): void {
-  const commands = () => import('../troubleshoot/failures.ts');
-  add(program, 'failures', 'Group recent run failures by cause')
-    .option(
-      '--since <time>',
-      'start time: a duration ago (12h) or a timestamp (default: 1d)',
-      timeSince,
-    )
-    .option('--plan <name>', 'filter by plan')
-    .option('--rules', 'print a draft failure-rules.yaml with one rule per cause')
-    .addOption(
-      new Option('--limit <n>', 'maximum number of failed runs to examine')
-        .default(200)
-        .argParser(wholeNumber(1, 1_000)),
-    )
-    .action(does(async (options: FailuresOptions) => (await commands()).failuresCommand(options)));
-  add(program, 'explain', 'Explain an error code and what to do about it')
-    .argument('<code>', 'as SKILL_THREW')
-    .action(
-      does(async (options: GlobalOptions, code: string) =>
-        (await commands()).explainCommand(code, options),
-      ),
-    );
+function addSchedules(program: CliCommand): void {
+  const commands = () => import('./schedules.ts');
+  const schedules = program
+    .add('schedules', 'List, trigger, pause and resume schedules')
+    .helpGroup(HELP_GROUPS.runs)
+    .example('skein schedules');
+  schedules.handle(async (options) => (await commands()).schedulesCommand(options));
+  const actions = {
+    run: 'Trigger a schedule now',
+    pause: 'Pause a schedule',
+    resume: 'Resume a paused schedule',
+  };
+  for (const [action, description] of Object.entries(actions))
+    schedules
+      .add(action, description)
+      .example(`skein schedules ${action} nightly`)
+      .argument('<name>', 'schedule name')
+      .handle(async (options, name: string) =>
+        (await commands()).scheduleActionCommand(action as keyof typeof actions, name, options),
+      );
 }
 
-export function addReplays(program: Command): void {
+function addReplays(program: CliCommand): void {
   const commands = () => import('./replay.ts');
-  add(program, 'replay', 'Replay a run from its history, without side effects')
+  program
+    .add('replay', 'Replay a run from its history, without side effects')
+    .helpGroup(HELP_GROUPS.runs)
+    .example('skein replay RUN_ID --with ./greeter')
     .argument('<run>', 'run ID, correlation ID, or a file from skein export')
     .option('--step <id>', 'replay only this step')
     .option('--with <folder>', 'use the skill in this folder instead of the recorded one')
     .option('--keep', 'with --with: save calls that now succeed as tests of the skill')
     .option('--inspect', 'with --with: break in a debugger at the line that threw')
-    .action(
-      does(async (options: ReplayRunOptions, run: string) =>
-        (await commands()).replayRunCommand(run, options),
-      ),
+    .handle(async (options: ReplayRunOptions, run: string) =>
+      (await commands()).replayRunCommand(run, options),
     );
-  add(program, 'fork', 'Start a new run from a step of an earlier one')
+  program
+    .add('fork', 'Start a new run from a step of an earlier one')
+    .helpGroup(HELP_GROUPS.runs)
+    .example('skein fork RUN_ID --from charge')
     .argument('<run>', 'run ID or correlation ID')
     .option(
       '--from <step>',
@@ -158,88 +209,25 @@ export function addReplays(program: Command): void {
     .option('--new-skills', 'use the current versions of the skills')
     .option('--plan <file>', 'use this plan; changed steps and their dependents are re-executed')
     .option('--yes', 'allow side effects to be repeated')
-    .action(
-      does(async (options: ForkOptions, run: string) =>
-        (await commands()).forkCommand(run, options),
-      ),
+    .handle(async (options: ForkOptions, run: string) =>
+      (await commands()).forkCommand(run, options),
     );
-  add(program, 'diff', 'Compare two runs')
+  program
+    .add('diff', 'Compare two runs')
+    .helpGroup(HELP_GROUPS.runs)
+    .example('skein diff RUN_ID OTHER_RUN_ID')
     .argument('<one>', 'run ID, correlation ID, or a file from skein export')
-    .argument('<other>', 'another')
-    .action(
-      does(async (options: GlobalOptions, one: string, other: string) =>
-        (await import('./diff.ts')).diffCommand(one, other, options),
-      ),
+    .argument('<other>', 'the run to compare it with')
+    .handle(async (options: GlobalOptions, one: string, other: string) =>
+      (await import('./diff.ts')).diffCommand(one, other, options),
     );
-  add(program, 'export', 'Export a run to a file for replay elsewhere')
+  program
+    .add('export', 'Export a run to a file for replay elsewhere')
+    .helpGroup(HELP_GROUPS.runs)
+    .example('skein export RUN_ID run.json')
     .argument('<run>', 'run ID or correlation ID')
     .argument('[file]', 'new file, or - for standard output (default: RUN_ID.json)')
-    .action(
-      does(async (options: GlobalOptions, run: string, file?: string) =>
-        (await commands()).exportCommand(run, file, options),
-      ),
-    );
-}
-
-export function addReceipts(program: Command): void {
-  const commands = () => import('../../features/receipts/commands/receipt.ts');
-  add(program, 'receipt', 'Write a signed receipt for a run')
-    .argument('<run>', 'run ID or correlation ID')
-    .argument('[file]', 'new file, or - for standard output (default: RUN_ID.receipt)')
-    .option('--step <id>', 'cover only this step')
-    .action(
-      does(async (options: ReceiptOptions, run: string, file?: string) =>
-        (await commands()).receiptCommand(run, file, options),
-      ),
-    );
-  add(program, 'verify', 'Verify a run receipt offline')
-    .argument('<file>', 'file from skein receipt')
-    .option('--run <file>', 'also compare it with this file from skein export')
-    .option('--key <node>', 'require a signature by this node ID or public key')
-    .action(
-      does(async (options: VerifyOptions, file: string) =>
-        (await commands()).verifyCommand(file, options),
-      ),
-    );
-}
-
-export function addSchedules(program: Command): void {
-  const commands = () => import('./schedules.ts');
-  const schedules = add(program, 'schedules', 'List, trigger, pause and resume schedules');
-  schedules.action(does(async (options) => (await commands()).schedulesCommand(options)));
-  const steers = {
-    run: 'Trigger a schedule now',
-    pause: 'Pause a schedule',
-    resume: 'Resume a paused schedule',
-  };
-  for (const [wish, description] of Object.entries(steers))
-    add(schedules, wish, description)
-      .argument('<name>', 'schedule name')
-      .action(
-        does(async (options, name: string) =>
-          (await commands()).scheduleActionCommand(wish as keyof typeof steers, name, options),
-        ),
-      );
-}
-
-export function addMemory(program: Command): void {
-  add(program, 'memory', 'List, search and delete agent memories')
-    .argument('[agent]', 'agent name (default: list all agents)')
-    .argument('[goal]', 'show the facts most relevant to this text (default: the newest)')
-    .option('--tenant <name>', 'tenant that owns the agent (default: default)')
-    .option('--limit <facts>', 'maximum number of facts (default: 20)', wholeNumber(1, 1_000))
-    .option(
-      '--tokens <number>',
-      'maximum total size of the facts, in tokens',
-      wholeNumber(1, 100_000),
-    )
-    .addOption(
-      new Option('--forget <ids...>', 'permanently delete these facts').conflicts('forgetAll'),
-    )
-    .option('--forget-all', "permanently delete all of the agent's facts")
-    .action(
-      does(async (options: MemoryOptions, agent?: string, goal?: string) =>
-        (await import('../../features/ai/commands/memory.ts')).memoryCommand(agent, goal, options),
-      ),
+    .handle(async (options: GlobalOptions, run: string, file?: string) =>
+      (await commands()).exportCommand(run, file, options),
     );
 }

@@ -169,7 +169,11 @@ function startLine(
     const input = isMore ? { ...(request.input as object), ...(own as object) } : own;
     return startRun({ ...request, input }, client);
   } catch {
-    const wrong = { argument: '--each', found: 'no JSON', expected: 'one JSON value per line' };
+    const wrong = {
+      argument: '--each',
+      found: 'invalid JSON',
+      expected: 'one JSON value per line',
+    };
     return Promise.resolve(failure('ARGUMENT_INVALID', wrong));
   }
 }

@@ -4,20 +4,12 @@
  * it uses.
  */
 
-import { createHash } from 'node:crypto';
-import { appendFile, readFile, realpath } from 'node:fs/promises';
-import { homedir } from 'node:os';
-import { dirname, isAbsolute, join, relative } from 'node:path';
-import { createInterface } from 'node:readline/promises';
-import { failure, type Json, type Plan, type Result, success } from '../../contracts/index.ts';
-import { makeFolder } from '../../host/index.ts';
+import { realpath } from 'node:fs/promises';
+import { isAbsolute, relative } from 'node:path';
+import { type Json, type Plan, type Result, success } from '../../contracts/index.ts';
 import { mergeInput, readsFiles, resolveReferences } from '../../runs/index.ts';
-import { bold, printNote, wrap } from '../shared/output.ts';
-
-const AGREED_FILE = join(
-  process.env.XDG_STATE_HOME || join(homedir(), '.local/state'),
-  'skein/agreed-plans',
-);
+import { confirmOnce } from '../shared/confirm.ts';
+import { bold } from '../shared/output.ts';
 
 export interface PlanFile {
   readonly plan: Plan;
@@ -33,7 +25,7 @@ export async function confirmPlan(
 ): Promise<Result<void>> {
   const access = accessOf(plan, input);
   if (access.length === 0 || (await isInWorkingFolder(file))) return success(undefined);
-  return agreeOnce(JSON.stringify(plan), {
+  return confirmOnce(JSON.stringify(plan), {
     question: 'Run it? [y/N] ',
     isAgreed,
     lines: [
@@ -42,47 +34,6 @@ export async function confirmPlan(
     ],
     what: `a plan from outside the current directory that ${access.join('; ')}`,
   });
-}
-
-export interface Consent {
-  readonly lines: readonly string[];
-  readonly question: string;
-  readonly what: string;
-  /** The user passed `--yes`. */
-  readonly isAgreed: boolean;
-}
-
-/**
- * Asks for confirmation and remembers a yes permanently. Fails with ARGUMENT_INVALID if there is no
- * terminal, or RUN_CANCELLED if the user declines.
- */
-export async function agreeOnce(thing: string, consent: Consent): Promise<Result<void>> {
-  const { lines: shown, question, what, isAgreed } = consent;
-  const hash = createHash('sha256').update(thing).digest('hex');
-  const agreed = await readFile(AGREED_FILE, 'utf8').catch(() => '');
-  if (agreed.includes(hash)) return success(undefined);
-  if (!isAgreed) {
-    if (process.stdin.isTTY !== true)
-      return failure('ARGUMENT_INVALID', {
-        argument: '--yes',
-        found: 'no terminal for a confirmation prompt',
-        expected: `--yes to confirm: ${what}`,
-      });
-    if (!(await askUser(shown, question)))
-      return failure('RUN_CANCELLED', { reason: `you declined: ${what}` });
-  }
-  makeFolder(dirname(AGREED_FILE));
-  await appendFile(AGREED_FILE, `${hash}\n`, { mode: 0o600 });
-  return success(undefined);
-}
-
-/** Asks a yes/no question on the terminal. */
-export async function askUser(shown: readonly string[], question: string): Promise<boolean> {
-  for (const line of shown) printNote(wrap(line, 2));
-  const lines = createInterface({ input: process.stdin, output: process.stderr });
-  const answer = await lines.question(question);
-  lines.close();
-  return /^y(es)?$/i.test(answer.trim());
 }
 
 async function isInWorkingFolder(file: string): Promise<boolean> {

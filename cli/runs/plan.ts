@@ -4,8 +4,15 @@
  */
 
 import { stringify } from 'yaml';
-import { type Json, LIMITS, type Plan, printable, success } from '../../contracts/index.ts';
-import { type AskModel, planByModel } from '../../features/ai/model-planner.ts';
+import {
+  type Json,
+  LIMITS,
+  type Plan,
+  printable,
+  type Result,
+  success,
+} from '../../contracts/index.ts';
+import { loadModelPlanner } from '../../features.ts';
 import { readBounded } from '../../host/index.ts';
 import { planFor, readPlan, unplannedWords } from '../../runs/index.ts';
 import { openRegistry } from '../../runtime/index.ts';
@@ -28,6 +35,7 @@ export async function planCommand(goal: string, options: PlanOptions): Promise<n
   if (!registry.ok) return reportError(registry.error, options.json);
   if (options.model !== undefined) {
     const ask = askWith(options.model, options);
+    const { planByModel } = await loadModelPlanner();
     const made = await planByModel({ goal }, registry.value.list(), ask);
     if (!made.ok) return reportError(made.error, options.json);
     printNote(
@@ -48,8 +56,8 @@ export async function planCommand(goal: string, options: PlanOptions): Promise<n
 
 /** Each model call is a run, so its cost is recorded. */
 const askWith =
-  (model: string, options: PlanOptions): AskModel =>
-  async (messages) => {
+  (model: string, options: PlanOptions) =>
+  async (messages: readonly object[]): Promise<Result<string>> => {
     const input = { model, messages, maxTokens: ANSWER_TOKENS } as unknown as Json;
     const steps = [{ id: 'ask', skill: 'ask_model', input: '${input}' }];
     const plan = { plan: `plan with ${model}`, grants: { llm: { models: [model] } }, steps };

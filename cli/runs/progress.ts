@@ -3,6 +3,7 @@
 import { printable } from '../../contracts/index.ts';
 import type { RunEvent } from '../../runs/index.ts';
 import { dim, formatDuration, green, red } from '../shared/output.ts';
+import { table } from '../shared/table.ts';
 
 /** Steps with more calls than this report progress in tenths instead of call by call. */
 const FEW_CALLS = 5;
@@ -19,8 +20,10 @@ export function progressPrinter(
 ): (event: RunEvent) => void {
   const startMs = nowMs();
   const calls = new Map<string, { total: number; done: number }>();
-  const printTimed = (text: string): void =>
-    print(`${dim(`${((nowMs() - startMs) / 1_000).toFixed(2).padStart(7)}s`)} ${text}`);
+  const printTimed = (text: string): void => {
+    const elapsed = dim(`${((nowMs() - startMs) / 1_000).toFixed(2)}s`);
+    print(table([[elapsed, text]], { gap: 1, right: [0], widths: [8] }).join(''));
+  };
   /** Names a call, with its index if the step has several. */
   const nameOf = ({ step, call, ...made }: CallRef): string => {
     if ((calls.get(step)?.total ?? 1) > 1) return `${step}[${call}]`;

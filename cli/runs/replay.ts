@@ -4,14 +4,13 @@
  * an old one.
  */
 
-import { existsSync, writeFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import {
   failure,
   type Json,
   printable,
   type Result,
-  reasonOf,
   type SkillPackage,
   success,
   whyFailed,
@@ -31,6 +30,9 @@ import {
 import { startSandbox } from '../../sandbox/index.ts';
 import { loadSkillPackage } from '../../skills/index.ts';
 import { askJournals, askNode } from '../shared/ask-node.ts';
+import { askUser } from '../shared/confirm.ts';
+import { writeNewJson } from '../shared/files.ts';
+import { readInput } from '../shared/input.ts';
 import {
   bold,
   dim,
@@ -45,8 +47,9 @@ import {
   wrap,
 } from '../shared/output.ts';
 import { clientOf, findRunning } from '../shared/running.ts';
+import { printTable } from '../shared/table.ts';
 import { userName } from '../shared/user-name.ts';
-import { readInput, requestOf } from './run.ts';
+import { requestOf } from './run.ts';
 import { followCommand } from './runs.ts';
 
 export interface ReplayRunOptions extends GlobalOptions {
@@ -73,7 +76,7 @@ export async function exportCommand(
     return 0;
   }
   const path = resolve(file ?? `${runId}.json`);
-  const written = writeNew(path, recording.value);
+  const written = writeNewJson(path, recording.value);
   if (!written.ok) return reportError(written.error, json);
   const lacking = calls.flatMap(
     (call) => whyNotReplayable(recording.value, call)?.error.message ?? [],
@@ -163,7 +166,6 @@ export async function forkCommand(id: string, options: ForkOptions): Promise<num
   let forked = await ask(yes === true);
   const mayAsk = !forked.ok && forked.error.code === 'EFFECT_REPEATED' && process.stdin.isTTY;
   if (!forked.ok && mayAsk) {
-    const { askUser } = await import('./plan-consent.ts');
     if (await askUser([forked.error.message], 'Repeat the side effect? [y/N] '))
       forked = await ask(true);
   }
@@ -246,20 +248,8 @@ function keepAsTest(
   const { step, call } = made;
   const path = join(resolve(folder), 'tapes', `${runId.slice(0, 8)}-${step}-${call}.json`);
   makeFolder(join(resolve(folder), 'tapes'), 0o777);
-  const written = writeNew(path, tapeFileOf(recording, made, now));
+  const written = writeNewJson(path, tapeFileOf(recording, made, now));
   printNote(written.ok ? `Saved as a test: ${path}` : written.error.message);
-}
-
-/** Writes JSON to a new private file. Fails with FILE_UNWRITABLE, also if the file exists. */
-export function writeNew(path: string, value: object): Result<void> {
-  try {
-    writeFileSync(path, `${JSON.stringify(value)}\n`, { mode: 0o600, flag: 'wx' });
-    return success(undefined);
-  } catch (thrown) {
-    const isThere = (thrown as { readonly code?: unknown }).code === 'EEXIST';
-    const reason = isThere ? 'the file already exists; choose another name' : reasonOf(thrown);
-    return failure('FILE_UNWRITABLE', { file: path, reason });
-  }
 }
 
 function showRun({ plan, startedAtMs, outcome }: RunRecording): void {
@@ -271,6 +261,14 @@ function showRun({ plan, startedAtMs, outcome }: RunRecording): void {
 const SHOWN_MAX = 20;
 const PROGRESS_MS = 5_000;
 const BAD = ['different', 'not repeated', 'cannot tell'] as const;
+/** `--json` keeps the original names of these verdicts. */
+const LABELS: Readonly<Record<string, string>> = {
+  mended: 'fixed',
+  'cannot tell': 'inconclusive',
+  'not repeated': 'not replayed',
+  'cut off': 'aborted',
+};
+const labelOf = (verdict: string): string => LABELS[verdict] ?? verdict;
 const VALUE_LENGTH = 300;
 const many = (calls: number): string => (calls === 1 ? '1 call' : `${calls} calls`);
 /** Truncates a value for display. */
@@ -325,10 +323,15 @@ class Tally {
     if (this.#isJson) return printJson({ step, call, attempt, verdict: label, then, now });
     if ((label === 'same' && then.ok) || ++this.#reported > SHOWN_MAX) return;
     const paint = label === 'different' ? red : label === 'mended' ? green : dim;
-    printLine(`${nameOfCall(this.#recording, made)}: ${paint(label)}`);
+    printLine(`${nameOfCall(this.#recording, made)}: ${paint(labelOf(label))}`);
     if (label === 'same') return printLine(`  ${wrap(textOf(then), 2)}`);
-    printLine(`  then  ${wrap(textOf(then), 8)}`);
-    printLine(`  now   ${wrap(textOf(now), 8)}`);
+    printTable(
+      [
+        ['recorded', textOf(then)],
+        ['replayed', textOf(now)],
+      ],
+      { indent: 2, fit: 'wrap' },
+    );
     const place = then.ok && now.ok ? firstDifference(then.value, now.value) : undefined;
     if (place) printLine(`  first difference at ${printable(place.pointer || '/')}`);
   }
@@ -337,7 +340,7 @@ class Tally {
     if (this.#isJson) return;
     if (this.#reported > SHOWN_MAX) printLine(`… ${this.#reported - SHOWN_MAX} more`);
     const calls = [...this.#counts.values()].reduce((sum, count) => sum + count, 0);
-    const counts = [...this.#counts].map(([label, count]) => `${count} ${label}`);
+    const counts = [...this.#counts].map(([label, count]) => `${count} ${labelOf(label)}`);
     const left = this.#counts.get('not repeated') ?? 0;
     const all = left === 0 ? many(calls) : `${calls - left} of ${many(calls)}`;
     printLine(`${all} replayed without external effects: ${counts.join(', ')}`);

@@ -1,6 +1,6 @@
 /** `skein run`: runs a plan or a skill on the running node, or on a temporary one. */
 
-import { access, constants, readFile, stat, writeFile } from 'node:fs/promises';
+import { access, constants, stat, writeFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import type { ControlClient, ControlRun, RunAnswer } from '../../api/control/client.ts';
 import {
@@ -26,6 +26,7 @@ import type { RunReport } from '../../runs/index.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
 import { retryWhileBusy } from '../shared/ask-node.ts';
 import { RULES } from '../shared/flags.ts';
+import { readInput } from '../shared/input.ts';
 import {
   bold,
   formatDuration,
@@ -430,36 +431,4 @@ async function callForEach(
     ],
     output: length === 1 ? '${steps.call[0]}' : '${steps.call}',
   };
-}
-
-/** Reads a JSON argument, given inline, as `@file`, or as `-` for standard input. */
-export async function readInput(
-  text: string | undefined,
-  argument = '--input',
-): Promise<Result<Json | undefined>> {
-  if (text === undefined) return success(undefined);
-  const file = text.startsWith('@') ? text.slice(1) : undefined;
-  let json = text;
-  try {
-    if (file !== undefined) json = await readFile(file, 'utf8');
-    else if (text === '-') json = await readStdin();
-  } catch (thrown) {
-    return failure('FILE_UNREADABLE', { file: file ?? 'standard input', reason: reasonOf(thrown) });
-  }
-  try {
-    return success(JSON.parse(json) as Json);
-  } catch {
-    const isFile = file === undefined && (await stat(text).catch(() => undefined))?.isFile();
-    return failure('ARGUMENT_INVALID', {
-      argument,
-      found: file === undefined ? 'no JSON' : `invalid JSON in ${file}`,
-      expected: isFile ? `@${text}` : 'JSON, @file, or - for standard input',
-    });
-  }
-}
-
-export async function readStdin(): Promise<string> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of process.stdin) chunks.push(chunk as Buffer);
-  return Buffer.concat(chunks).toString('utf8');
 }

@@ -2,6 +2,7 @@
  * `skein runs`: lists and shows runs, and follows, signals, cancels, pauses, resumes or retries
  * them.
  */
+
 import { ControlClient } from '../../api/control/client.ts';
 import {
   failure,
@@ -15,6 +16,7 @@ import {
 import { realPorts } from '../../host/index.ts';
 import type { RunFilter, RunReport, RunState, RunSummary } from '../../runs/index.ts';
 import { askJournals, askNode } from '../shared/ask-node.ts';
+import { readInput } from '../shared/input.ts';
 import {
   bold,
   dim,
@@ -30,6 +32,7 @@ import {
   wrap,
 } from '../shared/output.ts';
 import { clientOf, findRunning, withNodeNames } from '../shared/running.ts';
+import { printTable, type Row, table, truncate } from '../shared/table.ts';
 import { userName } from '../shared/user-name.ts';
 import type { DrawnStep } from './picture.ts';
 
@@ -40,7 +43,7 @@ export interface RunsOptions
   readonly since?: number;
   readonly until?: number;
   /** In milliseconds. */
-  readonly longer?: number;
+  readonly minDuration?: number;
 }
 
 const COLOUR: Readonly<Record<RunState, (text: string) => string>> = {
@@ -51,15 +54,13 @@ const COLOUR: Readonly<Record<RunState, (text: string) => string>> = {
   paused: bold,
   interrupted: red,
 };
-const RUN_WIDTH = 20;
 const STATE_WIDTH = 18;
-const PLAN_WIDTH = 17;
 /** How much of a node ID is shown. */
 const NODE_WIDTH = 10;
 
 export async function runsCommand(options: RunsOptions): Promise<number> {
   const { data, json, limit, state, plan, skill, label, tenant } = options;
-  const { since: sinceMs, until: untilMs, longer: thanMs } = options;
+  const { since: sinceMs, until: untilMs, minDuration: thanMs } = options;
   const atMs = realPorts.clock.wallMs();
   const longer = thanMs === undefined ? undefined : { thanMs, atMs };
   const filter = {
@@ -86,14 +87,15 @@ export async function runsCommand(options: RunsOptions): Promise<number> {
   else {
     // The node column is only useful if there are several nodes.
     const hasSeveralNodes = new Set(runs.value.map(({ node }) => node)).size > 1;
-    printLine(dim(lineOf(['began', 'run', 'state', 'took', 'plan', 'node'], hasSeveralNodes)));
     const named = hasSeveralNodes ? await withNodeNames(runs.value, data) : runs.value;
-    const waits = await waitsOf(runs.value, data);
-    for (const run of named) {
-      printLine(summaryLine(run, hasSeveralNodes));
-      const text = waits.get(run.runId);
-      if (text) printLine(dim(`${' '.repeat(15)}${cut(text, 64)}`));
-    }
+const waits = await waitsOf(runs.value, data);
+const rows = named.flatMap((run): Row[] => {
+const row = summaryRow(run, hasSeveralNodes);
+const wait = waits.get(run.runId);
+return wait ? [row, dim(`  ${truncate(wait, 78)}`)] : [row];
+});
+const header = ['started', 'run', 'state', 'duration', ...(hasSeveralNodes ? ['node'] : []), 'plan'];
+printTable(rows, { header, gap: 1, right: [3], fit: 'truncate' });
     if (runs.value.length === limit)
       printNote(`Showing the newest ${limit} runs. Use --limit to see more.`);
   }
@@ -121,30 +123,16 @@ async function waitsOf(
   return new Map(await Promise.all(texts));
 }
 
-const lineOf = (
-  [began = '', run = '', state = '', took = '', plan = '', node = '']: readonly string[],
-  hasSeveralNodes: boolean,
-): string => {
-  const head = `${began.padEnd(14)} ${run.padEnd(RUN_WIDTH)}`;
-  if (!hasSeveralNodes) return `${head} ${state.padEnd(STATE_WIDTH)} ${took.padStart(7)} ${plan}`;
-  const name = cut(plan, PLAN_WIDTH - NODE_WIDTH).padEnd(PLAN_WIDTH - NODE_WIDTH);
-  return `${head} ${state.padEnd(STATE_WIDTH - 1)} ${took.padStart(7)} ${name} ${node.slice(0, NODE_WIDTH)}`;
 };
 
-function summaryLine(
-  { runId, plan, startedAtMs, state, code, elapsedMs, changedAtMs, node }: RunSummary,
-  hasSeveralNodes: boolean,
-): string {
-  // The duration includes time spent waiting.
-  const took = elapsedMs === null ? '' : formatDuration(changedAtMs - startedAtMs);
-  const end = cut(code ?? state, STATE_WIDTH - 1);
-  const name = cut(printable(plan), PLAN_WIDTH);
-  const line = lineOf([shortTime(startedAtMs), runId, end, took, name, node], hasSeveralNodes);
-  return line.replace(end, COLOUR[state](end));
-}
 
-const cut = (text: string, width: number): string =>
-  text.length <= width ? text : `${text.slice(0, width - 1)}…`;
+
+function summaryRow({ runId, plan, startedAtMs, state, code, elapsedMs, changedAtMs, node }: RunSummary, hasSeveralNodes: boolean): Row {
+// The duration includes time spent waiting.
+const duration = elapsedMs === null ? '' : formatDuration(changedAtMs - startedAtMs);
+const nodeCell = hasSeveralNodes ? [node.slice(0, NODE_WIDTH)] : [];
+return [shortTime(startedAtMs), runId, COLOUR[state](truncate(code ?? state, STATE_WIDTH)), duration, ...nodeCell, printable(plan)];
+}
 
 /** Shows each run. An ID that resembles one of `subcommands` is reported as a typo. */
 export async function showRuns(
@@ -193,6 +181,10 @@ const DRAWN: Readonly<Record<RunReport['steps'][number]['state'], DrawnStep['col
   'left out': 'faint',
 };
 
+/** `--json` keeps the original names of these states. */
+const STATE_LABELS: Readonly<Record<string, string>> = { 'cut off': 'aborted', 'not begun': 'not started', 'left out': 'skipped' };
+const stepState = (state: string): string => STATE_LABELS[state] ?? state;
+
 /** `failed` is the step whose failure triggered the compensation. */
 function drawnStep(
   { step, needs: own, state, calls, elapsedMs }: RunReport['steps'][number],
@@ -202,7 +194,7 @@ function drawnStep(
   const needs = isFirst ? [failed] : own;
   const many = calls > 1 ? `, ${calls} calls` : '';
   const took = elapsedMs === null || state === 'left out' ? '' : ` in ${formatDuration(elapsedMs)}`;
-  return { id: step, needs, about: `${state}${took}${many}`, colour: DRAWN[state] };
+  return { id: step, needs, about: `${stepState(state)}${took}${many}`, colour: DRAWN[state] };
 }
 
 const VALUE_LENGTH = 300;
@@ -210,31 +202,25 @@ const VALUE_LENGTH = 300;
 function reportLines(report: RunReport): readonly string[] {
   const { run, error, failed, steps, waits, labels } = report;
   const { runId, plan, state, correlationId, startedAtMs, node } = run;
-  const row = (name: string, value: string): string => `${name.padEnd(11)}${wrap(value, 11)}`;
   const place = failed?.item == null ? failed?.step : `${failed.step}[${failed.item}]`;
-  const given = failed && cut(JSON.stringify(failed.input), VALUE_LENGTH);
-  return [
-    `${bold(cut(printable(plan), 60))}  ${COLOUR[state](state)}`,
-    row('run', runId),
-    row('trace', correlationId),
-    row('began', `${shortTime(startedAtMs)} on ${node}`),
-    ...(labels.length > 0 ? [row('labels', labels.join(' '))] : []),
-    ...(error === null ? [] : [row('why', red(printable(error)))]),
-    ...(failed ? [row('there', `step ${place}, skill ${failed.skill}, input ${given}`)] : []),
-    ...waits.map((wait) => row('waits', waitText(wait, report.signals))),
-    ...waits.flatMap((wait) =>
-      wait.kind === 'signal' && wait.question ? row('asks', printable(wait.question)) : [],
-    ),
-    ...(report.isUndoing ? [row('now', 'compensating completed steps')] : []),
-    '',
-    dim(stepLine(['step', 'state', 'calls', 'attempts', 'took'])),
-    ...steps.map((step) => {
-      const took = step.elapsedMs === null ? '' : formatDuration(step.elapsedMs);
-      const calls = step.calls === 0 ? '' : `${step.done} of ${step.calls}`;
-      const attempts = step.attempts === 0 ? '' : String(step.attempts);
-      const name = `${step.step} (${step.skill})`;
-      return stepLine([cut(name, 30), step.state, calls, attempts, took]);
-    }),
+const input = failed && truncate(JSON.stringify(failed.input), VALUE_LENGTH);
+const fields = [['run', runId], ['trace', correlationId], ['started', `${shortTime(startedAtMs)} on ${node}`]];
+if (labels.length > 0) fields.push(['labels', labels.join(' ')]);
+if (error !== null) fields.push(['error', red(printable(error))]);
+if (failed) fields.push(['failed at', `step ${place}, skill ${failed.skill}, input ${input}`]);
+for (const wait of waits) {
+fields.push(['waiting', waitText(wait, report.signals)]);
+if (wait.kind === 'signal' && wait.question) fields.push(['question', printable(wait.question)]);
+}
+if (report.isUndoing) fields.push(['status', 'compensating completed steps']);
+const stepRows = steps.map((step) => [
+truncate(`${step.step} (${step.skill})`, 30), stepState(step.state),
+step.calls === 0 ? '' : `${step.done} of ${step.calls}`, step.attempts === 0 ? '' : String(step.attempts), step.elapsedMs === null ? '' : formatDuration(step.elapsedMs)]);
+return [
+`${bold(truncate(printable(plan), 60))}  ${COLOUR[state](state)}`,
+...table(fields, { widths: [9], fit: 'wrap' }),
+'',
+...table(stepRows, { header: ['step', 'state', 'calls', 'attempts', 'duration'], right: [2, 3, 4] }),
     ...steps
       .filter(({ failed: some }) => some > 0)
       .map(({ step, failed: some, calls }) =>
@@ -249,7 +235,7 @@ function reportLines(report: RunReport): readonly string[] {
         ),
       ),
     '',
-    ...spentLines(report),
+    ...table(usageRows(report), { widths: [9] }),
     ...nextLines(report),
   ];
 }
@@ -271,20 +257,18 @@ export function waitText(
   return `for ${what}${until}`;
 }
 
-const stepLine = ([step = '', state = '', calls = '', attempts = '', took = '']: string[]) =>
-  `${step.padEnd(30)} ${state.padEnd(10)} ${calls.padStart(14)} ${attempts.padStart(9)} ${took.padStart(10)}`;
 
 const USAGE = [
-  ['worked', 'ms', 'wallMs'],
+  ['time', 'ms', 'wallMs'],
   ['attempts', '', 'attempts'],
-  ['processor', 'ms', 'cpuMs'],
+  ['cpu', 'ms', 'cpuMs'],
   ['network', 'bytes', 'egressBytes'],
   ['models', 'tokens', 'tokens'],
-  ['money', '', 'cost'],
+  ['cost', '', 'cost'],
 ] as const;
 
 /** Lists the run's usage and what is left of its budget. */
-function spentLines({ run, budget, used, attempts, left }: RunReport): readonly string[] {
+function usageRows({ run, budget, used, attempts, left }: RunReport): readonly Row[] {
   const spent = { ...used, attempts, wallMs: run.elapsedMs };
   return USAGE.flatMap(([name, unit, key]) => {
     const value = spent[key];
@@ -295,7 +279,7 @@ function spentLines({ run, budget, used, attempts, left }: RunReport): readonly 
       key === 'cost' ? Number(amount.toFixed(4)) : Math.round(amount);
     const rest = most === undefined ? '' : `, ${rounded(left[key] ?? most)} of ${most} left`;
     const figure = value === null ? 'still running' : `${rounded(value ?? 0)} ${unit}`.trimEnd();
-    return [`${name.padEnd(11)}${figure}${rest}`];
+    return [[name, `${figure}${rest}`]];
   });
 }
 
@@ -316,7 +300,7 @@ function nextLines({ run, steps, waits, signals, failed }: RunReport): readonly 
       dim(`  skein runs retry ${runId}`),
       dim('If it did, continue with its result:'),
       dim(`  skein runs retry ${runId} --output JSON`),
-      dim('goes on with what it gave.'),
+      
     ];
   const next: Partial<Record<RunState, string | readonly string[]>> = {
     failed: [
@@ -372,7 +356,7 @@ export async function signalCommand(
   given: string | undefined,
   { data, json }: GlobalOptions,
 ): Promise<number> {
-  const value = await (await import('./run.ts')).readInput(given, 'value');
+  const value = await readInput(given, 'value');
   if (!value.ok) return reportError(value.error, json);
   const sent = { by: userName(), ...(value.value === undefined ? {} : { value: value.value }) };
   const path = `/v1/runs/${encodeURIComponent(id)}/signal`;
@@ -433,7 +417,7 @@ export async function runActionCommand(
   options: RunActionOptions,
 ): Promise<number> {
   const { json, output } = options;
-  const { readInput } = await import('./run.ts');
+  
   const value = await readInput(output, '--output');
   if (!value.ok) return reportError(value.error, json);
   const given = value.value === undefined ? {} : { output: value.value as Json };

@@ -1,4 +1,5 @@
 /** `skein schedules`: lists and controls scheduled plans. */
+
 import { printable } from '../../contracts/index.ts';
 import type { ScheduleView } from '../../runs/index.ts';
 import {
@@ -11,6 +12,7 @@ import {
   shortTime,
 } from '../shared/output.ts';
 import { clientOf } from '../shared/running.ts';
+import { printTable, type Row, truncate } from '../shared/table.ts';
 import { userName } from '../shared/user-name.ts';
 
 export async function schedulesCommand({ data, json }: GlobalOptions): Promise<number> {
@@ -19,29 +21,20 @@ export async function schedulesCommand({ data, json }: GlobalOptions): Promise<n
   if (json) printJson(found.value);
   else if (found.value.length === 0)
     printLine('No schedules. To load some: skein up --schedules FILE');
-  else {
-    printLine(dim(lineOf(['name', 'next', 'last', 'run', 'state'])));
-    for (const view of found.value) for (const line of linesOf(view)) printLine(line);
-  }
+  else
+    printTable(found.value.flatMap(rowsOf), {
+      header: ['name', 'next', 'last', 'run', 'state'],
+      gap: 1,
+    });
   return 0;
 }
 
-const lineOf = ([name = '', next = '', last = '', run = '', state = '']: readonly string[]) =>
-  `${name.padEnd(16)} ${next.padEnd(14)} ${last.padEnd(14)} ${run.padEnd(20)} ${state}`;
-
-function linesOf({
-  name,
-  isPaused,
-  nextAtMs,
-  last,
-  skipped,
-  error,
-}: ScheduleView): readonly string[] {
+function rowsOf({ name, isPaused, nextAtMs, last, skipped, error }: ScheduleView): readonly Row[] {
   const next = nextAtMs === null ? (isPaused ? 'paused' : 'now') : shortTime(nextAtMs);
-  const before = last ? [shortTime(last.atMs), last.runId, last.state ?? 'forgotten'] : [];
-  const short = name.length > 16 ? `${name.slice(0, 15)}…` : name;
+  const before = last ? [shortTime(last.atMs), last.runId, last.state ?? 'expired'] : [];
+
   return [
-    lineOf([short, next, ...before]),
+    [truncate(name, 16), next, ...before],
     ...(skipped > 0
       ? [dim(`  ${skipped} runs skipped: too late, or the previous run was still active`)]
       : []),
@@ -58,6 +51,6 @@ export async function scheduleActionCommand(
   const view = await clientOf(data).post<ScheduleView>(path, { wish, by: userName() });
   if (!view.ok) return reportError(view.error, json);
   if (json) printJson(view.value);
-  else for (const line of linesOf(view.value)) printLine(line);
+  else printTable(rowsOf(view.value));
   return 0;
 }

@@ -16,6 +16,7 @@ import {
   reportError,
   wrap,
 } from '../shared/output.ts';
+import { printTable } from '../shared/table.ts';
 import { requestedCapabilities } from '../skills/consent.ts';
 import { findManifest } from '../skills/describe.ts';
 import { type DrawnStep, drawTo } from './picture.ts';
@@ -79,7 +80,7 @@ const UNITS = {
   attempts: 'calls',
   egressBytes: 'network bytes',
   tokens: 'tokens',
-  cost: 'money',
+  cost: 'cost',
 } as const;
 
 function show({ plan, steps, runs, expected, short, risks }: Forecast): void {
@@ -92,19 +93,22 @@ function show({ plan, steps, runs, expected, short, risks }: Forecast): void {
   printLine();
   for (const { step, reference } of risks)
     printLine(wrap(`${step} reads ${printable(reference)} and fails if that step is skipped`, 2));
-  for (const [figure, span] of Object.entries(expected) as [keyof typeof UNITS, Span][])
-    printLine(`${UNITS[figure].padEnd(17)} ${between(span, figure)}`);
+  const totals = Object.entries(expected) as [keyof typeof UNITS, Span][];
+  printTable(totals.map(([figure, span]) => [UNITS[figure], between(span, figure)]));
   for (const { figure, most, isCertain } of short) {
     const budget = `${UNITS[figure]}: the budget of ${formatAmount(most, figure)}`;
     printLine(isCertain ? red(`${budget} is not enough`) : `${budget} may not be enough`);
   }
 }
 
-const SAID = {
-  asks: ['waits  ', bold],
-  depends: ['depends', bold],
-  denied: ['denied ', red],
+const VERDICTS = {
+  asks: bold('approval'),
+  depends: bold('depends'),
+  denied: red('denied'),
 } as const;
+
+const printDetail = (label: string, text: string): void =>
+  printTable([[label, text]], { indent: 2, gap: 1, widths: [8], fit: 'wrap' });
 
 function showStep({ step, skill, needs, when, calls, elapsedMs, asks, quote }: ForecastStep): void {
   const made = calls === 0 ? ', skipped' : calls === null || calls === 1 ? '' : `, ${calls} calls`;
@@ -112,17 +116,14 @@ function showStep({ step, skill, needs, when, calls, elapsedMs, asks, quote }: F
   const after = needs.length > 0 ? dim(` after ${needs.join(', ')}`) : '';
   printLine();
   printLine(`${bold(step)}  ${skill}${made}${took}${after}`);
-  if (when !== null) printLine(`  only if ${wrap(printable(when), 10)}`);
+  if (when !== null) printDetail('only if', printable(when));
   if (quote) showQuote(quote, calls);
   const allowed = asks.filter(({ verdict, call }) => verdict === 'allowed' && call !== 'run');
   if (allowed.length > 0)
-    printLine(
-      `  ${green('may')}     ${wrap(printable(allowed.map(({ call }) => call).join(', ')), 10)}`,
-    );
+    printDetail(green('allowed'), printable(allowed.map(({ call }) => call).join(', ')));
   for (const { call, verdict, why } of asks) {
     if (verdict === 'allowed') continue;
-    const [word, paint] = SAID[verdict];
-    printLine(`  ${paint(word)} ${wrap(printable(`${call}: ${why.join('; ')}`), 10)}`);
+    printDetail(VERDICTS[verdict], printable(`${call}: ${why.join('; ')}`));
   }
 }
 
@@ -132,11 +133,11 @@ function showQuote(quote: NonNullable<ForecastStep['quote']>, calls: number | nu
     verifiers === 1 ? 'another operator' : `${verifiers} operators, who must all agree`;
   const share = `${Number((auditRatio * 100).toFixed(2))} % of results from other nodes`;
   const audit = `confidence ${confidence}: ${share} are re-executed ${verifiers > 0 ? `by ${others} (locally if there are too few)` : 'locally'}`;
-  if (confidence > 0) printLine(`  audit   ${wrap(audit, 10)}`);
+  if (confidence > 0) printDetail('checks', audit);
   const checked = held === most ? '' : `, ${held} including verifiers`;
   const all = calls !== null && calls > 1 ? `; ${BigInt(held) * BigInt(calls)} for all calls` : '';
   const price = `up to ${most} units per call on another node${checked}${all}`;
-  if (held !== '0') printLine(`  price   ${wrap(price, 10)}`);
+  if (held !== '0') printDetail('price', price);
 }
 
 const between = ([least, most]: Span, figure: keyof typeof UNITS): string => {

@@ -2,6 +2,7 @@
  * `skein runs show ID --step STEP`: prints the input and output of each call of a step. For a step
  * with tools, this is the conversation, round by round.
  */
+
 import { stringify } from 'yaml';
 import { failure, type Json, printable } from '../../contracts/index.ts';
 import type { RecordedCall } from '../../runs/index.ts';
@@ -13,8 +14,8 @@ import {
   printLine,
   red,
   reportError,
-  wrap,
 } from '../shared/output.ts';
+import { printTable } from '../shared/table.ts';
 import { recordingOn, stepsOf } from './replay.ts';
 
 export async function callsCommand(
@@ -56,7 +57,7 @@ export async function callsCommand(
 const nameOf = (skill: number | undefined, skills: readonly { manifest: { name: string } }[]) =>
   skill === undefined ? null : (skills[skill]?.manifest.name ?? null);
 
-const INDENT = 9;
+const DETAIL = { indent: 5, gap: 1, widths: [6] };
 
 function show(
   { call, attempt, input, result }: Pick<RecordedCall, 'call' | 'attempt' | 'input' | 'result'>,
@@ -64,13 +65,18 @@ function show(
   fixed: readonly string[],
 ): void {
   const again = attempt > 1 ? dim(`, attempt ${attempt}`) : '';
-  printLine(`${String(call).padStart(3)}  ${bold(skill ?? '(no skill called)')}${again}`);
-  const row = (name: string, text: string): void =>
-    printLine(`     ${dim(name.padEnd(6))} ${wrap(text, INDENT + 3)}`);
-  const given = input.ok ? newInput(input.value, call > 0 ? fixed : []) : undefined;
-  if (given !== undefined) block('given', given);
-  if (result.ok) block('gave', essentialOutput(result.value));
-  else row('failed', red(printable(`${result.error.code}: ${result.error.message}`)));
+  printTable([[String(call), `${bold(skill ?? '(no skill called)')}${again}`]], {
+    right: [0],
+    widths: [3],
+  });
+  const shownInput = input.ok ? newInput(input.value, call > 0 ? fixed : []) : undefined;
+  if (shownInput !== undefined) block('input', shownInput);
+  if (result.ok) block('output', essentialOutput(result.value));
+  else
+    printTable([[dim('error'), red(printable(`${result.error.code}: ${result.error.message}`))]], {
+      ...DETAIL,
+      fit: 'wrap',
+    });
 }
 
 /**
@@ -87,10 +93,10 @@ function newInput(input: Json, fixed: readonly string[]): Json | undefined {
 function essentialOutput(output: Json): Json {
   const { text, value, calls, usage } = Object(output) as Readonly<Record<string, Json>>;
   if (typeof text !== 'string' || usage === undefined) return output;
-  const wants: Readonly<Record<string, Json>> = Array.isArray(calls)
-    ? { wants: calls.map(toolCallIn) }
+  const toolCalls: Readonly<Record<string, Json>> = Array.isArray(calls)
+    ? { calls: calls.map(toolCallIn) }
     : {};
-  const all: Readonly<Record<string, Json>> = { ...(text ? { text } : {}), ...wants };
+  const all: Readonly<Record<string, Json>> = { ...(text ? { text } : {}), ...toolCalls };
   return value === undefined ? all : value;
 }
 const toolCallIn = (call: Json): Json => {
@@ -107,10 +113,10 @@ function block(name: string, value: Json): void {
     // Long unbroken strings are usually encoded files.
     .replace(/\S{300,}/g, (word) => `${word.slice(0, 50)}… (${word.length} characters)`)
     .split('\n')
-    .flatMap((line) => printable(line).match(/.{1,69}(?: |$)|.{1,69}/g) ?? ['']);
+    .flatMap((line) => printable(line).match(/.{1,67}(?: |$)|.{1,67}/g) ?? ['']);
   const shown = lines.slice(0, LINES_MAX);
+  const rows = shown.map((line, at) => [at === 0 ? dim(name) : '', line]);
   const more = lines.length - shown.length;
-  for (const [at, line] of shown.entries())
-    printLine(`     ${dim((at === 0 ? name : '').padEnd(6))}${line.trimEnd()}`);
-  if (more > 0) printLine(dim(`           … ${more} more lines; use --json to see all`));
+  if (more > 0) rows.push(['', dim(`… ${more} more lines; use --json to see all`)]);
+  printTable(rows, DETAIL);
 }

@@ -1,28 +1,70 @@
-/** Helpers for declaring commands. Each folder's `commands.ts` and each feature uses them. */
+/** The class with which every folder of `cli/` and every feature declares its commands. */
 import { statSync } from 'node:fs';
-import type { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { keepAlive } from '../../host/keep-alive.ts';
 import type { GlobalOptions } from './output.ts';
 
-export const add = (parent: Command, name: string, description: string): Command =>
-  parent.command(name).description(description).exitOverride();
+/** The headings of `skein --help`, in the order in which they are shown. */
+export const HELP_GROUPS = {
+  common: 'Common commands:',
+  runs: 'Plan, replay and verify runs:',
+  skills: 'Develop skills and actors:',
+  cluster: 'Operate a cluster:',
+  gateway: 'Serve the HTTP API:',
+  observe: 'Monitor:',
+  troubleshoot: 'Troubleshoot:',
+  policy: 'Control what skills may do:',
+  chaos: 'Test resilience:',
+  federation: 'Work with other operators:',
+  other: 'Other commands:',
+} as const;
 
-/** Wraps a command's handler as a commander action whose result becomes the exit code. */
-export const does =
-  <O extends GlobalOptions, A extends readonly unknown[]>(
-    work: (options: O, ...given: A) => Promise<number>,
-  ) =>
-  async (...parts: unknown[]): Promise<void> => {
-    const command = parts.at(-1) as Command;
-    const options = command.optsWithGlobals();
-    if (statSync(options.data, { throwIfNoEntry: false })?.isDirectory() === false)
-      command.error(`error: --data must be a directory, but ${options.data} is a file`);
-    const typed = Object.keys(options).filter(
-      (name) => command.getOptionValueSourceWithGlobals(name) === 'cli',
-    );
-    // Timers and connections may be unreferenced, so the process is kept alive until the handler
-    // ends.
-    const letGo = keepAlive();
-    const given = parts.slice(0, -2) as [...A];
-    process.exitCode = await work({ ...options, typed } as unknown as O, ...given).finally(letGo);
-  };
+export class CliCommand extends Command {
+  /** A complete command line, shown in the help. */
+  exampleLine = '';
+
+  override createCommand(name?: string): CliCommand {
+    return new CliCommand(name);
+  }
+
+  /** Adds a subcommand and returns it. */
+  add(name: string, description: string): CliCommand {
+    return this.command(name).description(description);
+  }
+
+  example(line: string): this {
+    this.exampleLine = line;
+    return this;
+  }
+
+  /** Keeps the former flag of the option that was added last working, without showing it in help. */
+  formerly(flag: string): this {
+    const current = this.options.at(-1) as Option;
+    const former = new Option(current.flags.replace(/^\S+/, flag)).hideHelp();
+    former.attributeName = () => current.attributeName();
+    if (current.parseArg) former.parseArg = current.parseArg;
+    return this.addOption(former);
+  }
+
+  /**
+   * Sets the handler, whose result is the exit code. A handler imports its implementation lazily,
+   * so that a command loads only the code that it needs.
+   */
+  handle<O extends GlobalOptions, A extends readonly unknown[]>(
+    handler: (options: O, ...args: A) => Promise<number>,
+  ): this {
+    return this.action(async () => {
+      const options = this.optsWithGlobals();
+      if (statSync(options.data, { throwIfNoEntry: false })?.isDirectory() === false)
+        this.error(`error: --data must be a directory, but ${options.data} is a file`);
+      const typed = Object.keys(options).filter(
+        (name) => this.getOptionValueSourceWithGlobals(name) === 'cli',
+      );
+      // Timers and connections may be unreferenced, which would let the process exit too early.
+      const release = keepAlive();
+      const args = this.processedArgs as [...A];
+      const exitCode = handler({ ...options, typed } as unknown as O, ...args);
+      process.exitCode = await exitCode.finally(release);
+    });
+  }
+}

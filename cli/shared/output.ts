@@ -1,4 +1,5 @@
 /** Terminal output. Results go to stdout, and everything else goes to stderr. */
+import stringWidth from 'fast-string-width';
 import { ERROR_TABLE, printable, type SkeinError } from '../../contracts/index.ts';
 
 export interface GlobalOptions {
@@ -56,13 +57,13 @@ export function reportError(error: SkeinError, json: boolean): number {
   return exitCode;
 }
 
-const COLUMNS = 80;
+export const COLUMNS = 80;
 /** Wraps text that starts at column `indent`, and indents the following lines to match. */
 export function wrap(text: string, indent: number): string {
   const lines = [''];
   let width = indent;
   for (const word of text.split(' ').flatMap((word) => parts(word, COLUMNS - indent))) {
-    const needed = columnsOf(word);
+    const needed = stringWidth(word);
     const isFirst = lines.at(-1) === '';
     if (!isFirst && width + 1 + needed > COLUMNS) {
       lines.push(word);
@@ -75,20 +76,12 @@ export function wrap(text: string, indent: number): string {
   return lines.join(`\n${' '.repeat(indent)}`);
 }
 
-const WIDE =
-  /[\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6]|\p{Emoji_Presentation}/u;
-/** Chinese, Japanese and Korean characters take two, as emoji do. */
-const columnsOf = (text: string): number =>
-  /^[ -~]*$/.test(text)
-    ? text.length
-    : [...text].reduce((sum, character) => sum + (WIDE.test(character) ? 2 : 1), 0);
-
 /** Splits a word that is longer than a line, because some languages do not use spaces. */
 function parts(word: string, columns: number): readonly string[] {
-  if (columnsOf(word) <= columns || !/[^ -~]/.test(word)) return [word];
+  if (stringWidth(word) <= columns || !/[^ -~]/.test(word)) return [word];
   const pieces = [''];
   for (const character of word)
-    if (columnsOf(`${pieces.at(-1)}${character}`) > columns) pieces.push(character);
+    if (stringWidth(`${pieces.at(-1)}${character}`) > columns) pieces.push(character);
     else pieces[pieces.length - 1] += character;
   return pieces;
 }

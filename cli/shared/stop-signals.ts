@@ -34,3 +34,16 @@ export function onStopSignal(
     for (const signal of STOP_SIGNALS) process.off(signal, onSignal);
   };
 }
+
+/** Returns a signal that the first Ctrl-C aborts. The second Ctrl-C exits the process. */
+export function abortOnStopSignal(): {
+  readonly signal: AbortSignal;
+  readonly release: () => void;
+} {
+  const controller = new AbortController();
+  const release = onStopSignal((_signal, isAgain) => {
+    if (isAgain) process.exit(130);
+    controller.abort();
+  });
+  return { signal: controller.signal, release };
+}

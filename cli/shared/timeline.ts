@@ -2,8 +2,9 @@
 
 import type { Json } from '../../contracts/index.ts';
 import type { OperatorReport } from '../../ops/index.ts';
-import { dim, type GlobalOptions, green, printJson, printLine, red } from './output.ts';
+import { dim, type GlobalOptions, green, printJson, red } from './output.ts';
 import { saveReport, timed } from './report.ts';
+import { printTable } from './table.ts';
 
 type Phase = OperatorReport['phases'][number];
 
@@ -43,9 +44,12 @@ export class Timeline {
     const { ok, detail } = phase;
     if (this.#options.json) printJson({ phase });
     else {
-      const at = `${Math.round(phase.elapsedMs)} ms`.padStart(9);
-      const shown = ok ? green(name.padEnd(24)) : red(name.padEnd(24));
-      printLine(`${dim(at)}  ${shown} ${detail ?? ''}`.trimEnd());
+      const row = [
+        dim(`${Math.round(phase.elapsedMs)} ms`),
+        (ok ? green : red)(name),
+        detail ?? '',
+      ];
+      printTable([row], { right: [0], widths: [9, 23] });
     }
   }
 

@@ -1,180 +1,211 @@
 /** Declares the commands for developing, packaging and managing skills and their actors. */
-import type { Command } from 'commander';
-import { add, does } from '../shared/command.ts';
-import { timeSpan } from '../shared/flags.ts';
+
+import { type CliCommand, HELP_GROUPS } from '../shared/command.ts';
+import { addSettings, RULES, timeSpan } from '../shared/flags.ts';
 import type { GlobalOptions } from '../shared/output.ts';
 import type { AskOptions } from './actors.ts';
+import type { DevOptions } from './dev.ts';
 import type { PromoteOptions } from './promote.ts';
 import type { PublishOptions, YankOptions } from './registry.ts';
 import type { SignOptions } from './signing.ts';
 import type { ImportOptions, TestOptions } from './testing.ts';
 
-export function addSkills(program: Command, skills: Command): void {
-  add(skills, 'ls', 'List skills with their origin and signer').action(
-    does(async (options) => (await import('./registry.ts')).listSkillsCommand(options)),
+export function addSkillCommands(program: CliCommand): void {
+  const dev = program
+    .add('dev', 'Run and test a skill on every save')
+    .helpGroup(HELP_GROUPS.common)
+    .example('skein dev ./greeter')
+    .argument('[folder]', 'skill folder', '.')
+    .option('--input <json>', 'input as JSON or @file (default: the first example in skill.json)')
+    .option('--yes', "grant the skill's declared capabilities without asking", false);
+  addSettings(dev, ...RULES).handle(async (options: DevOptions, folder: string) =>
+    (await import('./dev.ts')).devCommand(folder, options),
   );
-  add(skills, 'add', 'Register skill folders with the node')
-    .argument('<folders...>', 'skill folders')
-    .action(
-      does(async (options, folders: string[]) =>
-        (await import('./contract.ts')).addSkillsCommand(folders, options),
-      ),
-    );
-  add(skills, 'import', 'Generate a skill for each tool of an MCP server')
-    .argument('<url>', 'URL of the MCP server')
-    .argument('<folder>', 'output folder; its name prefixes the skill names')
-    .option('--secret <name>', 'secret to send as a bearer token')
-    .option('--secrets <file>', 'secrets file (default: the variable SKEIN_SECRET_NAME)')
-    .action(
-      does(async (options: ImportOptions, url: string, folder: string) =>
-        (await import('./testing.ts')).importCommand(url, folder, options),
-      ),
-    );
-  add(skills, 'remove', 'Remove a version that was added from a folder')
-    .argument('<skill>', 'NAME@VERSION')
-    .action(
-      does(async (options, skill: string) =>
-        (await import('./registry.ts')).removeCommand(skill, options),
-      ),
-    );
-  add(skills, 'contract', 'Show the limits and grants that apply to a call')
-    .argument('<skill>', 'name, name@range or folder')
-    .option('--profile <file>', "YAML file with the caller's resource limits")
-    .action(
-      does(async (options: GlobalOptions & { readonly profile?: string }, skill: string) =>
-        (await import('./contract.ts')).contractCommand(skill, options),
-      ),
-    );
-  for (const [parent, name] of [
-    [skills, 'describe'],
-    [program, 'describe-skill'],
-  ] as const) {
-    add(parent, name, "Show a skill's manifest and content hash")
-      .argument('<skill>', 'name, name@range or folder')
-      .action(
-        does(async (options, skill: string) =>
-          (await import('./describe.ts')).describeSkillCommand(skill, options),
-        ),
-      );
-  }
+  const skills = program
+    .add('skills', 'Create, test, publish and manage skills')
+    .helpGroup(HELP_GROUPS.skills)
+    .example('skein skills init greeter');
+  addPackages(skills);
+  addRegistry(program, skills);
+  addPromotions(skills);
+  addActors(program);
 }
 
-export function addPackages(skills: Command): void {
+function addPackages(skills: CliCommand): void {
   const testing = () => import('./testing.ts');
   const packing = () => import('./packing.ts');
   const signing = () => import('./signing.ts');
   const registry = () => import('./registry.ts');
-  add(skills, 'init', 'Create a skill with tests and types')
+  skills
+    .add('init', 'Create a skill with tests and types')
+    .example('skein skills init greeter')
     .argument('[folder]', 'folder to create, which also names the skill (default: .)')
-    .action(
-      does(async (options, folder?: string) => (await testing()).initCommand(folder, options)),
-    );
-  add(skills, 'test', 'Check types and run examples, recordings and tests')
+    .handle(async (options, folder?: string) => (await testing()).initCommand(folder, options));
+  skills
+    .add('test', 'Check types and run examples, recordings and tests')
+    .example('skein skills test ./greeter')
     .argument('[folders...]', 'skill folders (default: .)')
     .option('--record', 'save a recording of each example in tapes/')
-    .action(
-      does(async (options: TestOptions, folders: string[]) =>
-        (await testing()).testCommand(folders, options),
-      ),
+    .handle(async (options: TestOptions, folders: string[]) =>
+      (await testing()).testCommand(folders, options),
     );
-  add(skills, 'dev', 'Test a skill on every save, without a node')
+  skills
+    .add('dev', 'Test a skill on every save, without a node')
+    .example('skein skills dev ./greeter')
     .argument('[folder]', 'skill folder', '.')
-    .action(
-      does(async (options, folder: string) =>
-        (await import('./watch.ts')).watchCommand(folder, options),
-      ),
+    .handle(async (options, folder: string) =>
+      (await import('./watch.ts')).watchCommand(folder, options),
     );
-  add(skills, 'types', 'Generate skill-types.d.ts from skill.json')
+  skills
+    .add('types', 'Generate skill-types.d.ts from skill.json')
+    .example('skein skills types ./greeter')
     .argument('[folder]', 'skill folder', '.')
-    .action(
-      does(async (options, folder: string) => (await packing()).typesCommand(folder, options)),
-    );
-  add(skills, 'pack', 'Type-check and bundle a skill into a package file')
+    .handle(async (options, folder: string) => (await packing()).typesCommand(folder, options));
+  skills
+    .add('pack', 'Type-check and bundle a skill into a package file')
+    .example('skein skills pack ./greeter')
     .argument('[folder]', 'skill folder', '.')
     .option('--out <file>', 'output file (default: NAME-VERSION.skein.json)')
-    .action(
-      does(async (options, folder: string) => (await packing()).packCommand(folder, options)),
-    );
-  add(skills, 'keygen', 'Generate a key for signing packages')
+    .handle(async (options, folder: string) => (await packing()).packCommand(folder, options));
+  skills
+    .add('keygen', 'Generate a key for signing packages')
+    .example('skein skills keygen signer.key')
     .argument('[file]', 'new key file', 'signer.key')
-    .action(does(async (options, file: string) => (await signing()).keygenCommand(file, options)));
-  add(skills, 'sign', 'Sign a package file')
+    .handle(async (options, file: string) => (await signing()).keygenCommand(file, options));
+  skills
+    .add('sign', 'Sign a package file')
+    .example('skein skills sign greeter-0.1.0.skein.json --key signer.key')
     .argument('<file>', 'NAME-VERSION.skein.json')
     .requiredOption('--key <file>', 'private key from skein skills keygen')
-    .action(
-      does(async (options: SignOptions, file: string) =>
-        (await signing()).signCommand(file, options),
-      ),
+    .handle(async (options: SignOptions, file: string) =>
+      (await signing()).signCommand(file, options),
     );
-  add(skills, 'publish', 'Publish a signed package to the node or cluster')
+  skills
+    .add('publish', 'Publish a signed package to the node or cluster')
+    .example('skein skills publish greeter-0.1.0.skein.json')
     .argument('<file>', 'NAME-VERSION.skein.json')
     .option('--allow-older', 'publish even if a higher version exists')
-    .action(
-      does(async (options: PublishOptions, file: string) =>
-        (await registry()).publishCommand(file, options),
-      ),
+    .handle(async (options: PublishOptions, file: string) =>
+      (await registry()).publishCommand(file, options),
     );
-  add(skills, 'yank', 'Exclude a published version from version ranges')
+  skills
+    .add('yank', 'Exclude a published version from version ranges')
+    .example('skein skills yank greeter@0.1.0 --reason "wrong totals"')
     .argument('<skill>', 'NAME@VERSION')
     .option('--reason <text>', 'reason to show to users of the version')
     .option('--undo', 'restore a yanked version')
-    .action(
-      does(async (options: YankOptions, skill: string) =>
-        (await registry()).yankCommand(skill, options),
-      ),
+    .handle(async (options: YankOptions, skill: string) =>
+      (await registry()).yankCommand(skill, options),
     );
-  add(skills, 'inspect', "Show a package file's contents and whether it is trusted")
+  skills
+    .add('inspect', "Show a package file's contents and whether it is trusted")
+    .example('skein skills inspect greeter-0.1.0.skein.json')
     .argument('<file>', 'NAME-VERSION.skein.json')
     .option(
       '--signers <file>',
       'trusted signers file (default: trusted-signers.yaml in the data directory)',
     )
-    .action(
-      does(async (options, file: string) => (await signing()).inspectPackageCommand(file, options)),
+    .handle(async (options, file: string) =>
+      (await signing()).inspectPackageCommand(file, options),
     );
 }
 
-export function addPromotions(skills: Command): void {
+function addRegistry(program: CliCommand, skills: CliCommand): void {
+  skills
+    .add('ls', 'List skills with their origin and signer')
+    .example('skein skills ls')
+    .handle(async (options) => (await import('./registry.ts')).listSkillsCommand(options));
+  skills
+    .add('add', 'Register skill folders with the node')
+    .example('skein skills add ./greeter')
+    .argument('<folders...>', 'skill folders')
+    .handle(async (options, folders: string[]) =>
+      (await import('./contract.ts')).addSkillsCommand(folders, options),
+    );
+  skills
+    .add('import', 'Generate a skill for each tool of an MCP server')
+    .example('skein skills import https://mcp.example.com/mcp ./crm')
+    .argument('<url>', 'URL of the MCP server')
+    .argument('<folder>', 'output folder; its name prefixes the skill names')
+    .option('--secret <name>', 'secret to send as a bearer token')
+    .option('--secrets <file>', 'secrets file (default: the variable SKEIN_SECRET_NAME)')
+    .handle(async (options: ImportOptions, url: string, folder: string) =>
+      (await import('./testing.ts')).importCommand(url, folder, options),
+    );
+  skills
+    .add('remove', 'Remove a version that was added from a folder')
+    .example('skein skills remove greeter@0.1.0')
+    .argument('<skill>', 'NAME@VERSION')
+    .handle(async (options, skill: string) =>
+      (await import('./registry.ts')).removeCommand(skill, options),
+    );
+  skills
+    .add('contract', 'Show the limits and grants that apply to a call')
+    .example('skein skills contract hello')
+    .argument('<skill>', 'name, name@range or folder')
+    .option('--profile <file>', "YAML file with the caller's resource limits")
+    .handle(async (options: GlobalOptions & { readonly profile?: string }, skill: string) =>
+      (await import('./contract.ts')).contractCommand(skill, options),
+    );
+  const describe = (command: CliCommand): CliCommand =>
+    command
+      .argument('<skill>', 'name, name@range or folder')
+      .handle(async (options, skill: string) =>
+        (await import('./describe.ts')).describeSkillCommand(skill, options),
+      );
+  describe(skills.add('describe', "Show a skill's manifest and content hash")).example(
+    'skein skills describe hello',
+  );
+  describe(program.add('describe-skill', 'Same as skills describe'))
+    .helpGroup(HELP_GROUPS.other)
+    .example('skein describe-skill hello');
+}
+
+function addPromotions(skills: CliCommand): void {
   const commands = () => import('./promote.ts');
-  add(skills, 'promote', 'Make a version the default if run receipts show it is better')
+  skills
+    .add('promote', 'Make a version the default if run receipts show it is better')
+    .example('skein skills promote greeter@0.2.0 --dry-run')
     .argument('<skill>', 'NAME@VERSION')
     .option('--dry-run', 'compare the versions without promoting')
     .option('--force <reason>', 'promote regardless of the comparison, and record this reason')
-    .action(
-      does(async (options: PromoteOptions, skill: string) =>
-        (await commands()).promoteCommand(skill, options),
-      ),
+    .handle(async (options: PromoteOptions, skill: string) =>
+      (await commands()).promoteCommand(skill, options),
     );
-  add(skills, 'lineage', 'Show the promotion history of a skill')
+  skills
+    .add('lineage', 'Show the promotion history of a skill')
+    .example('skein skills lineage greeter')
     .argument('<name>', 'skill name')
-    .action(
-      does(async (options, name: string) => (await commands()).lineageCommand(name, options)),
-    );
-  add(skills, 'rollback', 'Make an earlier promoted version the default again')
+    .handle(async (options, name: string) => (await commands()).lineageCommand(name, options));
+  skills
+    .add('rollback', 'Make an earlier promoted version the default again')
+    .example('skein skills rollback greeter')
     .argument('<name>', 'skill name')
     .argument('[generation]', 'version or generation hash prefix (default: the previous one)')
-    .action(
-      does(async (options, name: string, to?: string) =>
-        (await commands()).rollbackCommand(name, to, options),
-      ),
+    .handle(async (options, name: string, to?: string) =>
+      (await commands()).rollbackCommand(name, to, options),
     );
 }
 
-export function addActors(program: Command): void {
-  const actors = add(program, 'actors', 'Call and list the actors of skill packages');
-  add(actors, 'ask', 'Send a message to an actor and print its reply')
+function addActors(program: CliCommand): void {
+  const actors = program
+    .add('actors', 'Call and list the actors of skill packages')
+    .helpGroup(HELP_GROUPS.skills)
+    .example('skein actors ls');
+  actors
+    .add('ask', 'Send a message to an actor and print its reply')
+    .example('skein actors ask counter visits add 1')
     .argument('<skill>', 'package that defines the actor')
     .argument('<key>', 'actor key')
     .argument('<type>', 'message type from the manifest')
     .argument('[payload]', 'payload as JSON (default: null)')
     .option('--tenant <name>', 'tenant that owns the actor (default: default)')
     .option('--timeout <time>', 'total timeout, including retries (default: 10s)', timeSpan)
-    .action(
-      does(async (options: AskOptions, skill: string, key: string, type: string, text?: string) =>
-        (await import('./actors.ts')).askCommand({ skill, key, type }, text, options),
-      ),
+    .handle(async (options: AskOptions, skill: string, key: string, type: string, text?: string) =>
+      (await import('./actors.ts')).askCommand({ skill, key, type }, text, options),
     );
-  add(actors, 'ls', 'List the active actors').action(
-    does(async (options) => (await import('./actors.ts')).listCommand(options)),
-  );
+  actors
+    .add('ls', 'List the active actors')
+    .example('skein actors ls')
+    .handle(async (options) => (await import('./actors.ts')).listCommand(options));
 }

@@ -16,7 +16,7 @@ import {
 } from '../../contracts/index.ts';
 import { makeFolder, realPorts } from '../../host/index.ts';
 import { readTrustedSigners } from '../../skills/index.ts';
-import { agreeOnce, askUser } from '../runs/plan-consent.ts';
+import { askUser, confirmOnce } from '../shared/confirm.ts';
 import { bold, printNote } from '../shared/output.ts';
 
 export interface ConsentOptions {
@@ -58,7 +58,7 @@ export async function grantsFor(
   const requests = Object.entries(grants).map(([capability, request]) =>
     request === true ? capability : `${capability} ${JSON.stringify(request)}`,
   );
-  const agreed = await agreeOnce(`${place} ${JSON.stringify(grants)}`, {
+  const agreed = await confirmOnce(`${place} ${JSON.stringify(grants)}`, {
     lines: [
       `${bold(name)} requests these capabilities:`,
       ...requests.map((request) => `  ${request}`),

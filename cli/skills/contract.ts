@@ -2,6 +2,7 @@
  * `skein skills add` registers skills. `skein skills contract` shows the limits and grants of a
  * call.
  */
+
 import { resolve } from 'node:path';
 import type { CallContract } from '../../actors/index.ts';
 import type { Ceiling, Result, SkillPackage } from '../../contracts/index.ts';
@@ -16,6 +17,7 @@ import {
   printNote,
   reportError,
 } from '../shared/output.ts';
+import { printTable } from '../shared/table.ts';
 
 /**
  * Adds the folders in order.
@@ -70,9 +72,8 @@ export async function contractCommand(
   else {
     const { resources, grants } = contract.value;
     printLine(bold(`Limits and grants for a call of ${skill}`));
-    for (const [name, value] of Object.entries(resources))
-      printLine(`  ${name.padEnd(20)} ${value}`);
-    printLine(`  ${'grants'.padEnd(20)} ${JSON.stringify(grants)}`);
+    const limits = Object.entries(resources).map(([name, value]) => [name, String(value)]);
+    printTable([...limits, ['grants', JSON.stringify(grants)]], { indent: 2 });
   }
   return 0;
 }

@@ -2,6 +2,7 @@
  * `skein dev`: the skill author's edit loop. On each save the skill runs on a node and is then
  * tested. It gets its declared capabilities once the author has confirmed them.
  */
+
 import { resolve } from 'node:path';
 import {
   type Json,
@@ -15,7 +16,7 @@ import { realPorts } from '../../host/index.ts';
 import { readManifest } from '../../skills/index.ts';
 import { testSkillFolder, watchFolder } from '../authoring/index.ts';
 import { progressPrinter } from '../runs/progress.ts';
-import { readInput } from '../runs/run.ts';
+import { readInput } from '../shared/input.ts';
 import {
   bold,
   dim,
@@ -27,9 +28,10 @@ import {
   printNote,
   reportError,
 } from '../shared/output.ts';
+import { abortOnStopSignal } from '../shared/stop-signals.ts';
 import { grantsFor } from './consent.ts';
 import { DevNode } from './dev-node.ts';
-import { abortOnStopSignal, printReport } from './testing.ts';
+import { printReport } from './testing.ts';
 
 export interface DevOptions extends GlobalOptions, Settings {
   readonly input?: string;

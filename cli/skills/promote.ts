@@ -2,36 +2,19 @@
  * `skein skills promote`, `lineage` and `rollback`: choose a skill's default version, based on run
  * receipts.
  */
+
 import { hash } from 'node:crypto';
 import { checkProof, verifyReceipt } from '../../bin/verify-receipt.mjs';
 import { canonicalJson, errorOf, failure, valueIn } from '../../contracts/index.ts';
-import { disputesOf } from '../../features/accounts/commands/disputes.ts';
 import { isCutOff, type RunSummary } from '../../runs/index.ts';
-import type { Receipt } from '../../runtime/index.ts';
 import { skillsFolderOf } from '../../runtime/index.ts';
-import {
-  type Comparison,
-  compareVersions,
-  type Generation,
-  Lineages,
-  type Promotion,
-  type Sample,
-} from '../../skills/index.ts';
+import { type Comparison, compareVersions, type Generation, Lineages, type Promotion, type Sample } from '../../skills/index.ts';
 import { type NodeClients, withNodes } from '../shared/each-node.ts';
-import {
-  bold,
-  type GlobalOptions,
-  green,
-  printJson,
-  printLine,
-  printNote,
-  reportError,
-  shortTime,
-  wrap,
-} from '../shared/output.ts';
+import { bold, type GlobalOptions, green, printJson, printLine, printNote, reportError, shortTime, wrap } from '../shared/output.ts';
 import { nodesOf } from '../shared/running.ts';
 import { userName } from '../shared/user-name.ts';
 import { registryReport, versionIn } from './registry.ts';
+import { printTable } from '../shared/table.ts';
 
 export interface PromoteOptions extends GlobalOptions {
   /** The reason for promoting regardless of the comparison. */
@@ -39,6 +22,16 @@ export interface PromoteOptions extends GlobalOptions {
   readonly dryRun?: boolean;
 }
 type Version = Pick<Promotion, 'name' | 'version' | 'contentHash'>;
+
+/** The fields of a dispute and of a run receipt that a promotion reads. */
+interface Dispute {
+  readonly id: string;
+  readonly skill: string;
+  readonly isDismissed: boolean;
+}
+interface Receipt {
+  readonly payload: string;
+}
 
 const RUNS_MAX = 1_000;
 
@@ -64,10 +57,8 @@ export const promoteCommand = (named: string, options: PromoteOptions) =>
     let last = lineageOf(name, data).at(-1);
     if (last?.said.contentHash === candidate.contentHash)
       return printPromotion(last, undefined, json);
-    const isOpen = ({ skill, isDismissed }: { skill: string; isDismissed: boolean }) =>
-      skill === named && !isDismissed;
-    const disputes = await disputesOf(nodes);
-    const open = disputes.find(isOpen);
+    const disputes = await Promise.all(nodes.map(({ ask }) => ask<Dispute[]>('disputes')));
+    const open = disputes.flat().find(({ skill, isDismissed }) => skill === named && !isDismissed);
     if (open) refuse(`${open.id} about one of its results is still open`);
     const inUse = last?.said ?? held.findLast((each) => each !== candidate);
     const { receipts = {}, comparison } = inUse ? await compare(inUse, candidate, nodes, data) : {};
@@ -151,21 +142,14 @@ function show(
   { verdict, why, inputs, inUse, candidate }: Comparison,
   versions: readonly string[],
 ): void {
-  const row = (name: string, cells: readonly string[]) =>
-    inputs > 0 &&
-    printLine(`${name.padEnd(14)}${cells.map((cell) => ` ${cell.padStart(11)}`).join('')}`);
   const both = [inUse, candidate];
-  row('', versions);
-  for (const factor of ['finished', 'reproducible', 'agreed', 'lean', 'score'] as const)
-    row(
-      factor,
-      both.map((each) => each[factor].toFixed(2)),
-    );
+  const rows = (['finished', 'reproducible', 'agreed', 'lean', 'score'] as const).map((factor) => [
+    factor,
+    ...both.map((each) => each[factor].toFixed(2)),
+  ]);
   if (inUse.hollow ?? candidate.hollow)
-    row(
-      'answers',
-      both.map(({ hollow = '' }) => hollow),
-    );
+    rows.push(['answers', ...both.map(({ hollow = '' }) => hollow)]);
+  if (inputs > 0) printTable([['', ...versions], ...rows], { right: [1, 2] });
   printLine(wrap(`${bold(verdict)}: ${why}`, 2));
 }
 

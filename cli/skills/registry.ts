@@ -1,4 +1,5 @@
 /** `skein skills publish`, `ls`, `remove` and `yank`: read and change the skill registry. */
+
 import { resolve } from 'node:path';
 import { failure, printable, type Result, success } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
@@ -14,9 +15,9 @@ import {
   printLine,
   red,
   reportError,
-  wrap,
 } from '../shared/output.ts';
 import { clientOf } from '../shared/running.ts';
+import { printTable } from '../shared/table.ts';
 
 interface Published {
   readonly name: string;
@@ -93,11 +94,11 @@ export async function listSkillsCommand(options: GlobalOptions): Promise<number>
     printJson(entries);
     return 0;
   }
-  for (const entry of entries) {
-    const name = `${entry.name}@${entry.version}`.padEnd(24);
-    printLine(`${bold(name)} ${wrap(printable(entry.description), 25)}`);
-    for (const note of notesOf(entry)) printLine(`  ${note}`);
-  }
+  const rows = entries.flatMap((entry) => [
+    [bold(`${entry.name}@${entry.version}`), printable(entry.description)],
+    ...notesOf(entry).map((note) => `  ${note}`),
+  ]);
+  printTable(rows, { header: ['skill', 'description'], fit: 'wrap' });
   if (isFollowing === false)
     printLine(red("The cluster registry is unavailable. This list is the node's local copy."));
   if (signersProblem !== null) printLine(red(`Cannot load the trusted signers: ${signersProblem}`));

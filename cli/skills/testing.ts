@@ -1,4 +1,5 @@
 /** `skein skills init`, `import` and `test`. */
+
 import { existsSync } from 'node:fs';
 import { basename, relative, resolve } from 'node:path';
 import { failure, printable } from '../../contracts/index.ts';
@@ -22,7 +23,7 @@ import {
   red,
   reportError,
 } from '../shared/output.ts';
-import { onStopSignal } from '../shared/stop-signals.ts';
+import { abortOnStopSignal } from '../shared/stop-signals.ts';
 
 export async function initCommand(
   named: string | undefined,
@@ -43,7 +44,7 @@ export async function initCommand(
     return 0;
   }
   printLine(`${green('created')} ${name} in ${folder}: ${files.join(', ')}`);
-  printLine('next:');
+  printLine('Next steps:');
   const place = named === undefined ? '' : ` ./${relative('.', folder)}`;
   printLine(`  npx skein dev${place}    # run and test it on every save`);
   printLine(`  npx skein run${place || ' ./'} --input '{"name":"Ada"}'`);
@@ -114,19 +115,6 @@ async function testOne(folder: string, options: TestOptions, signal: AbortSignal
   if (options.json) printJson({ ...tested.value, elapsedMs });
   else printReport(tested.value, folder, elapsedMs);
   return tested.value.ok ? 0 : 1;
-}
-
-/** Returns a signal that the first Ctrl-C aborts. The second Ctrl-C exits the process. */
-export function abortOnStopSignal(): {
-  readonly signal: AbortSignal;
-  readonly release: () => void;
-} {
-  const controller = new AbortController();
-  const release = onStopSignal((_signal, isAgain) => {
-    if (isAgain) process.exit(130);
-    controller.abort();
-  });
-  return { signal: controller.signal, release };
 }
 
 export function printReport(report: FolderReport, folder: string, elapsedMs: number): void {

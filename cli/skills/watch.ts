@@ -1,11 +1,13 @@
 /**
  * `skein skills dev`: tests a folder on every save. Unlike `skein dev`, it needs no node or grants.
  */
+
 import { resolve } from 'node:path';
 import { realPorts } from '../../host/index.ts';
 import { testSkillFolder, watchFolder } from '../authoring/index.ts';
 import { dim, type GlobalOptions, printJson, printLine, reportError } from '../shared/output.ts';
-import { abortOnStopSignal, printReport } from './testing.ts';
+import { abortOnStopSignal } from '../shared/stop-signals.ts';
+import { printReport } from './testing.ts';
 
 export async function watchCommand(path: string, { json }: GlobalOptions): Promise<number> {
   const folder = resolve(path);

@@ -26,8 +26,8 @@ import {
 import { keyIdOf, preAuthentication } from '../../skills/index.ts';
 import type { LogLine } from '../../telemetry/index.ts';
 import { keyText, type NodeKey, nodeKeyOf } from '../../transport/index.ts';
-import { askUser } from '../runs/plan-consent.ts';
 import { askJournals } from '../shared/ask-node.ts';
+import { askUser } from '../shared/confirm.ts';
 import {
   type GlobalOptions,
   printJson,

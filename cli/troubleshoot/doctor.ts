@@ -1,4 +1,5 @@
 /** `skein doctor`: checks each layer from the bottom up, and names the first that fails. */
+
 import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
 import { controlSocket } from '../../api/index.ts';
@@ -21,6 +22,7 @@ import {
 } from '../shared/output.ts';
 import { asJson, type Step, saveReport, timed } from '../shared/report.ts';
 import { findRunning, type Running, unresponsiveError } from '../shared/running.ts';
+import { printTable } from '../shared/table.ts';
 
 export interface DoctorCommandOptions extends GlobalOptions {
   readonly nats?: string;
@@ -124,9 +126,9 @@ function accessOf(
 }
 
 const MARKS: Readonly<Record<CheckReport['verdict'], string>> = {
-  ok: green('ok     '),
-  warn: bold('warn   '),
-  fail: red('FAIL   '),
+  ok: green('ok'),
+  warn: bold('warn'),
+  fail: red('FAIL'),
   skipped: dim('skipped'),
 };
 
@@ -139,8 +141,8 @@ function showSkipped(checks: readonly CheckReport[]): void {
     );
 }
 
-const INDENT = 28;
 function show({ layer, verdict, found, advice }: CheckReport): void {
-  printLine(`${MARKS[verdict]} ${layer.padEnd(19)} ${wrap(printable(found), INDENT)}`);
-  if (advice !== undefined) printLine(`${' '.repeat(INDENT)}${wrap(advice, INDENT)}`);
+  const rows = [[MARKS[verdict], layer, printable(found)]];
+  if (advice !== undefined) rows.push(['', '', advice]);
+  printTable(rows, { gap: 1, widths: [7, 19], fit: 'wrap' });
 }

@@ -32,6 +32,7 @@ import {
 } from '../shared/output.ts';
 import { withNodeNames } from '../shared/running.ts';
 import { onStopSignal } from '../shared/stop-signals.ts';
+import { printTable, type Row, timedLine } from '../shared/table.ts';
 import {
   containsLine,
   loadRunbook,
@@ -43,7 +44,7 @@ import {
 export interface DrillOptions extends GlobalOptions {
   readonly all?: boolean;
   /** The user fixes the problem instead of the runbook's commands. */
-  readonly byHand?: boolean;
+  readonly manual?: boolean;
 }
 
 interface DrillResult {
@@ -73,7 +74,7 @@ const END_MS = 60_000;
 const FAULTS_STARTED = /\d+ faults? in /;
 
 export async function drillCommand(
-  { json, all = false, byHand = false }: DrillOptions,
+  { json, all = false, manual = false }: DrillOptions,
   wanted: readonly string[],
 ): Promise<number> {
   const names = all ? runbookNames() : wanted;
@@ -89,24 +90,26 @@ export async function drillCommand(
     runbooks.push(runbook.value);
   }
   const results: DrillResult[] = [];
-  for (const book of runbooks) {
-    const drill = new Drill(book, json ? () => undefined : printLine);
+  for (const page of runbooks) {
+    const drill = new Drill(page, json ? () => undefined : printLine);
     const removeHandler = onStopSignal(() => void drill.end().then(() => process.exit(130)));
-    results.push(await drill.run(byHand).finally(() => drill.end()));
+    results.push(await drill.run(manual).finally(() => drill.end()));
     removeHandler();
   }
   if (json) printJson(results);
-  else for (const result of results) show(result);
+  else printTable(results.flatMap(rowsOf));
   return results.every(({ problems }) => problems.length === 0) ? 0 : 1;
 }
 
-function show({ name, toldAfterMs, wellAfterMs, problems }: DrillResult): void {
+function rowsOf({ name, toldAfterMs, wellAfterMs, problems }: DrillResult): readonly Row[] {
   const alerted = toldAfterMs === null ? 'no alert' : `alert after ${formatDuration(toldAfterMs)}`;
   const recovered =
     wellAfterMs === null ? 'not recovered' : `recovered after ${formatDuration(wellAfterMs)}`;
   const verdict = problems.length === 0 ? green('passed') : red('failed');
-  printLine(`${bold(name.padEnd(20))} ${verdict}  ${alerted}, ${recovered}`);
-  for (const problem of problems) printLine(`  ${wrap(problem, 2)}`);
+  return [
+    [bold(name), verdict, `${alerted}, ${recovered}`],
+    ...problems.map((problem) => `  ${wrap(problem, 2)}`),
+  ];
 }
 
 /**
@@ -252,7 +255,7 @@ class Drill {
     }
     const missing = expected.filter((line) => !containsLine(output, line));
     // A diagnosis changes nothing, so it is repeated when a busy node was left out of its output.
-    const isIncomplete = !isRepair && missing.length > 0 && output.includes('is not responding');
+    const isIncomplete = !isRepair && missing.length > 0 && /not\s+responding/.test(output);
     if (isIncomplete && attempt < COMMAND_ATTEMPTS)
       return this.#follow(step, isRepair, attempt + 1);
     for (const line of expected)
@@ -341,8 +344,7 @@ class Drill {
   }
 
   #log(what: string): void {
-    const at = `${(this.#nowMs() / 1_000).toFixed(1)} s`.padStart(8);
-    this.#print(`${dim(at)}  ${wrap(what, 10)}`);
+    this.#print(timedLine(this.#nowMs(), what));
   }
 }
 

@@ -36,6 +36,7 @@ import {
   shortTime,
   wrap,
 } from '../shared/output.ts';
+import { printTable } from '../shared/table.ts';
 
 export interface FailuresOptions extends GlobalOptions {
   /** Unix time in milliseconds. */
@@ -130,12 +131,13 @@ function rulesFor(causes: readonly Cause[]): string {
 function showCause({ code, plan, step, skill, why, lastAtMs, runs }: Cause): void {
   const where = [plan, step === null ? '' : `step ${step}`, skill ?? ''].filter(Boolean).join(', ');
   printLine();
-  printLine(
-    `${bold(String(runs.length).padStart(5))}  ${red(code)}  ${dim(`last ${shortTime(lastAtMs)}`)}`,
-  );
-  printLine(`       ${wrap(printable(where), 7)}`);
-  printLine(`       ${wrap(printable(why), 7)}`);
-  printLine(dim(`       skein runs show ${runs[0]}`));
+  const details = [printable(where), printable(why), dim(`skein runs show ${runs[0]}`)];
+  const head = [bold(String(runs.length)), `${red(code)}  ${dim(`last ${shortTime(lastAtMs)}`)}`];
+  printTable([head, ...details.map((detail) => ['', detail])], {
+    right: [0],
+    widths: [5],
+    fit: 'wrap',
+  });
 }
 
 async function causesOf(

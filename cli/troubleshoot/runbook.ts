@@ -2,11 +2,13 @@
  * Loads runbooks: Markdown pages that explain an alert, with commands that `skein drill` can
  * execute.
  */
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { failure, nearest, type Result, reasonOf, success } from '../../contracts/index.ts';
 import { packageFile } from '../../host/index.ts';
 import { bold, type GlobalOptions, printJson, printLine, reportError } from '../shared/output.ts';
+import { printTable } from '../shared/table.ts';
 
 /** A command with its expected output, or a manual step. */
 export type RunbookStep =
@@ -60,20 +62,30 @@ export function readRunbook(text: string, file: string): Result<Runbook> {
   ) as Record<Section, readonly RunbookStep[]>;
   const empty = SECTIONS.find((section) => steps[section].length === 0);
   if (empty)
-    return wrong(`## ${empty}`, 'a ```console block with a command, such as: $ skein status');
+    return wrong(
+      `## ${HEADINGS[empty]}`,
+      'a ```console block with a command, such as: $ skein status',
+    );
   const isLoaded = steps.Practise.some(
     (step) => 'command' in step && /^skein chaos run .*&$/.test(step.command),
   );
   if (!isLoaded)
     return wrong(
-      '## Practise',
+      '## Drill',
       'a background load, such as: $ skein chaos run noop --for 10m --yes &',
     );
   return success({ ...steps, name: basename(file, '.md'), title, alert, text });
 }
 
+/** The heading of each section. Its key, the former heading, is accepted too. */
+const HEADINGS: Readonly<Record<Section, string>> = {
+  Look: 'Diagnose',
+  Mend: 'Fix',
+  Practise: 'Drill',
+};
+
 function sectionOf(text: string, name: Section): string {
-  const [, rest = ''] = text.split(`\n## ${name}\n`, 2);
+  const [, rest = ''] = text.split(new RegExp(`\n## (?:${HEADINGS[name]}|${name})\n`), 2);
   return rest.split(/^## /m, 1)[0] ?? '';
 }
 
@@ -115,7 +127,11 @@ export async function runbookCommand(
   if (json) printJson(wanted === undefined ? runbooks : runbooks[0]);
   else if (wanted !== undefined) printLine(runbooks[0]?.text.trimEnd());
   else
-    for (const { name, title, alert } of runbooks)
-      printLine(`${bold(name.padEnd(20))} ${title}\n${''.padEnd(21)}${alert}`);
+    printTable(
+      runbooks.flatMap(({ name, title, alert }) => [
+        [bold(name), title],
+        ['', alert],
+      ]),
+    );
   return 0;
 }

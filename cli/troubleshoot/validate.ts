@@ -16,10 +16,10 @@ import {
   printLine,
   red,
   reportError,
-  wrap,
 } from '../shared/output.ts';
 import { asJson, type Step, saveReport, timed } from '../shared/report.ts';
 import { findRunning, unresponsiveError } from '../shared/running.ts';
+import { printTable } from '../shared/table.ts';
 
 export interface ValidateOptions extends GlobalOptions {
   readonly policy?: string;
@@ -78,8 +78,8 @@ const MARKS: Readonly<Record<GateReport['result'], string>> = {
   skip: dim('skip'),
 };
 
-const INDENT = 22;
 function show({ id, result, why, advice }: GateReport): void {
-  printLine(`${MARKS[result]} ${id.padEnd(16)} ${wrap(printable(why), INDENT)}`);
-  if (advice !== undefined) printLine(`${' '.repeat(INDENT)}${wrap(advice, INDENT)}`);
+  const rows = [[MARKS[result], id, printable(why)]];
+  if (advice !== undefined) rows.push(['', '', advice]);
+  printTable(rows, { gap: 1, widths: [4, 16], fit: 'wrap' });
 }

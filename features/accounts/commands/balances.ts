@@ -18,6 +18,7 @@ import {
   shortTime,
   wrap,
 } from '../../../cli/shared/output.ts';
+import { printTable, type Row } from '../../../cli/shared/table.ts';
 import { errorOf, failure, valueIn } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
 import type { AccountStatement } from '../ledger/ledger.ts';
@@ -57,7 +58,11 @@ export const accountsCommand = (account: string | undefined, options: EachNodeOp
       const where = nodes.length > 1 ? ` in the ledger of ${node.name}` : '';
       if (options.json) printJson({ node: node.name, account, balance, entries });
       else printLine(bold(`${account} has ${balance}${where}`));
-      for (const entry of options.json ? [] : entries) showEntry(entry, account);
+      if (!options.json)
+        printTable(
+          entries.map((entry) => entryRow(entry, account)),
+          { right: [1], fit: 'wrap' },
+        );
     }
     return 0;
   });
@@ -65,18 +70,21 @@ export const accountsCommand = (account: string | undefined, options: EachNodeOp
 export function showBalances(rows: readonly Balance[]): void {
   if (rows.length === 0)
     printLine('The ledger is empty. To add funds: skein accounts deposit tenant:default 1000');
-  for (const { account, balance, operator } of rows)
-    printLine(
-      `${account.padEnd(28)} ${balance.padStart(14)}${operator ? dim(`  of ${operator}`) : ''}`,
-    );
+  printTable(
+    rows.map(({ account, balance, operator }) => [
+      account,
+      balance,
+      operator ? dim(`of ${operator}`) : '',
+    ]),
+    { right: [1] },
+  );
 }
 
-function showEntry({ atMs, order, moves }: Entry, account: string): void {
+function entryRow({ atMs, order, moves }: Entry, account: string): Row {
   const of = (end: 'from' | 'to') =>
     sum(moves.flatMap((move) => (move[end] === account ? move.amount : [])));
   const change = of('to') - of('from');
-  const signed = `${change > 0n ? '+' : ''}${change}`.padStart(10);
-  printLine(`${shortTime(atMs)} ${signed}  ${wrap(describeOrder(order), 27)}`);
+  return [shortTime(atMs), `${change > 0n ? '+' : ''}${change}`, describeOrder(order)];
 }
 
 /** Describes a ledger order in one line. */

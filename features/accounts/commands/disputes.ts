@@ -1,11 +1,11 @@
 /** `skein dispute`: lists results that spot checks found wrong, and lets anyone re-check them. */
 
-import { writeNew } from '../../../cli/runs/replay.ts';
 import {
   type EachNodeOptions,
   type NodeClients,
   withNodes,
 } from '../../../cli/shared/each-node.ts';
+import { readJson, writeNewJson } from '../../../cli/shared/files.ts';
 import {
   bold,
   type GlobalOptions,
@@ -15,13 +15,13 @@ import {
   printNote,
   reportError,
   shortTime,
-  wrap,
 } from '../../../cli/shared/output.ts';
+import { printTable } from '../../../cli/shared/table.ts';
 import { userName } from '../../../cli/shared/user-name.ts';
 import { failure, preview, valueIn } from '../../../contracts/index.ts';
 import { realPorts, realProcesses } from '../../../host/index.ts';
 import { startSandbox } from '../../../sandbox/index.ts';
-import { readJson } from '../../receipts/commands/receipt.ts';
+
 import { type DisputeFile, readDispute, ruleOn } from '../dispute-file.ts';
 import type { Dispute } from '../ledger/tables.ts';
 
@@ -49,7 +49,7 @@ export const disputeCommand = (
     const found = all.find((each) => each.id === id || each.task.startsWith(`${id}/`));
     if (!found) return valueIn(failure('DISPUTE_NOT_FOUND', { id }));
     const file = to ?? `${found.id}.json`;
-    valueIn(writeNew(file, await found.ask<DisputeFile>('dispute', { id: found.id })));
+    valueIn(writeNewJson(file, await found.ask<DisputeFile>('dispute', { id: found.id })));
     if (options.json) printJson({ dispute: found.id, file });
     else printLine(`${green('written')} ${file}`);
     printNote('The file contains the skill, the input of the call and the service responses.');
@@ -103,11 +103,12 @@ export async function replayCommand(file: string, { json }: GlobalOptions): Prom
     'signed by': `${claim.node}, for ${claim.keeper}`,
     call: `${manifest.name}@${manifest.version} ${preview(question.input)}`,
     claimed: preview(answer),
-    here: here?.ok ? preview(here.value) : `${here?.error.message}`,
+    replayed: here?.ok ? preview(here.value) : `${here?.error.message}`,
   };
   if (json) printJson({ verdict, claim, answer, here });
-  else printLine(bold(VERDICTS[verdict]));
-  for (const [name, text] of json ? [] : Object.entries(lines))
-    printLine(`${name.padEnd(10)} ${wrap(text, 11)}`);
+  else {
+    printLine(bold(VERDICTS[verdict]));
+    printTable(Object.entries(lines), { fit: 'wrap' });
+  }
   return verdict === 'wrong' ? 0 : 1;
 }

@@ -207,7 +207,7 @@ const compareBills = (keeper: string, statuses: JobStatuses, options: CheckOptio
         `\nThe nodes in ${options.data} sent ${bills.length} bills to this ledger's owner.`,
       );
     for (const row of options.json ? [] : rows) {
-      const text = `${row.bills} for ${row.units} units: ${row.fate}`;
+      const text = `${row.bills} for ${row.units} units: ${row.fate.replace('these books', 'this ledger')}`;
       printLine(`  ${isGood(row) ? text : red(wrap(`${text}; use --json to list the jobs`, 4))}`);
     }
     const own = new Set(bills.map(({ node }) => node));

@@ -127,11 +127,25 @@ async function ofLedgers(nodes: NodeClients, sinceMs: number): Promise<Record<st
   };
 }
 
+/** `--json` keeps the original names of these sections and counts. */
+const LABELS: Readonly<Record<string, string>> = {
+  'Other records (each node has its own of one halt)':
+    'Other records (each node records a halt separately)',
+  'Admission, of all time': 'Admission (all time)',
+  'Balances now, by kind of account': 'Current balances by account type',
+  'times that a node refused a version': 'versions rejected by a node',
+  'of all these, about forwarding to a peer, each try counted':
+    'of these, attempts to forward to a peer cluster',
+  'of answers that had been used': 'about results that had already been used',
+};
+
 function show(period: string, sections: Record<string, Counts>, lastHash: string | null): void {
   printLine(`# Transparency report\n\n${period}`);
   for (const [title, figures] of Object.entries(sections)) {
-    const rows = Object.entries(figures).map(([name, value]) => `- ${name}: ${value}`);
-    printLine(`\n## ${title}\n\n${rows.join('\n') || 'None.'}`);
+    const rows = Object.entries(figures).map(
+      ([name, value]) => `- ${LABELS[name] ?? name}: ${value}`,
+    );
+    printLine(`\n## ${LABELS[title] ?? title}\n\n${rows.join('\n') || 'None.'}`);
   }
   const limits =
     'Not counted: expired runs, requests rejected before they became runs, and other data directories.';

@@ -10,6 +10,7 @@ import {
   reportError,
   wrap,
 } from '../../../cli/shared/output.ts';
+import { printTable } from '../../../cli/shared/table.ts';
 import { DEFAULT_TENANT, failure, printable, type TenantId } from '../../../contracts/index.ts';
 import type { QueryAnswers } from '../../../runtime/index.ts';
 
@@ -51,9 +52,12 @@ async function agentsCommand({ data, json, tenant }: MemoryOptions): Promise<num
   if (!found.ok) return reportError(found.error, json);
   if (json) printJson(found.value);
   else if (found.value.length === 0) printLine('No agent has any memories.');
-  for (const { agent, facts, tenant: of } of json ? [] : found.value)
-    printLine(
-      `${printable(agent).padEnd(24)} ${countOf(facts)}${of === DEFAULT_TENANT ? '' : `, tenant ${of}`}`,
+  else
+    printTable(
+      found.value.map(({ agent, facts, tenant: of }) => [
+        printable(agent),
+        `${countOf(facts)}${of === DEFAULT_TENANT ? '' : `, tenant ${of}`}`,
+      ]),
     );
   return 0;
 }

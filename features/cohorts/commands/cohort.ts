@@ -1,87 +1,19 @@
-/**
- * `skein cohort status` shows the progress of staged admission. `skein up` runs the monitor that
- * measures it.
- */
+/** `skein cohort status`: shows the progress of staged admission. */
+
 import { join } from 'node:path';
-import { ControlClient } from '../../../api/control/client.ts';
 import {
   bold,
   type GlobalOptions,
   printJson,
   printLine,
-  printNote,
   reportError,
   shortTime,
-  wrap,
 } from '../../../cli/shared/output.ts';
+import { printTable } from '../../../cli/shared/table.ts';
 import { memberListsOf } from '../../../cluster/index.ts';
-import { failure, type TimerHandle } from '../../../contracts/index.ts';
-import { realPorts } from '../../../host/index.ts';
-import type { Ends, GroupStatus } from '../../../ops/index.ts';
-import type { NodeStatus } from '../../../runtime/index.ts';
-import {
-  afterLook,
-  COHORTS_FILE,
-  keepSeen,
-  LOOK_EVERY_MS,
-  openCohort,
-  readCohorts,
-  seatsTaken,
-  type Watch,
-} from '../cohorts.ts';
-
-/**
- * Counts the live cluster members that this directory's nodes see. Returns undefined if none is
- * running.
- */
-async function aliveIn(dataDir: string): Promise<number | undefined> {
-  const status = await new ControlClient(dataDir).get<GroupStatus | NodeStatus>('/v1/status');
-  if (!status.ok) return undefined;
-  if ('nodes' in status.value)
-    return Math.max(0, ...status.value.nodes.map(({ facts }) => facts?.members.length ?? 0));
-  const { members = [] } = status.value.cluster ?? {};
-  return members.filter((member) => ['alive', 'suspect'].includes(member.status)).length;
-}
-
-/**
- * Checks the cluster periodically and records the cohort's progress. A failed check is ignored.
- * @returns a function that stops the monitor
- */
-export function watchCohorts(dataDir: string): () => void {
-  const { clock, timers } = realPorts;
-  let lastNote = '';
-  const check = async (): Promise<string | undefined> => {
-    const first = readCohorts(dataDir);
-    if (!first.ok || !first.value)
-      return first.ok ? undefined : `${first.error.message}; no node can join`;
-    const query = { kind: 'ends', sinceMs: first.value.seen.watch?.sinceMs ?? clock.wallMs() };
-    const ends = await new ControlClient(dataDir).post<Ends>('/v1/queries', query);
-    const alive = await aliveIn(dataDir);
-    // The file is read again, because a node may have joined during the queries.
-    const now = readCohorts(dataDir);
-    if (!ends.ok || alive === undefined || !now.ok || !now.value) return undefined;
-    const { file, seen } = now.value;
-    const next = afterLook(file, seen, { nowMs: clock.wallMs(), alive, ends: ends.value });
-    const kept = keepSeen(dataDir, next);
-    if (!kept.ok) return kept.error.message;
-    const isOpened = next.kept.length > seen.kept.length;
-    return isOpened ? `cohort ${openCohort(file, next).name} is open` : undefined;
-  };
-  let timer: TimerHandle | undefined;
-  const scheduleCheck = (): void => {
-    timer = timers.after(LOOK_EVERY_MS, async () => {
-      const note = (await check()) ?? '';
-      if (note !== '' && note !== lastNote) printNote(note);
-      lastNote = note;
-      if (timer) scheduleCheck();
-    });
-  };
-  scheduleCheck();
-  return () => {
-    timer?.cancel();
-    timer = undefined;
-  };
-}
+import { failure } from '../../../contracts/index.ts';
+import { COHORTS_FILE, openCohort, readCohorts, seatsTaken, type Watch } from '../cohorts.ts';
+import { aliveIn } from './monitor.ts';
 
 export async function cohortStatusCommand({ data, json }: GlobalOptions): Promise<number> {
   const read = readCohorts(data);
@@ -107,8 +39,11 @@ export async function cohortStatusCommand({ data, json }: GlobalOptions): Promis
   }
   for (const each of kept) {
     printLine(`${bold(each.cohort)} met its objectives`);
-    row('when', `${shortTime(each.sinceMs)} to ${shortTime(each.lookedMs)}`);
-    row('ran', `${formatPeriod(each.keptMs)}, with up to ${each.aliveMost} nodes; ${runsOf(each)}`);
+    row('period', `${shortTime(each.sinceMs)} to ${shortTime(each.lookedMs)}`);
+    row(
+      'progress',
+      `${formatPeriod(each.keptMs)}, with up to ${each.aliveMost} nodes; ${runsOf(each)}`,
+    );
   }
   printLine(`${bold(open.name)} is open`);
   row(
@@ -122,7 +57,7 @@ export async function cohortStatusCommand({ data, json }: GlobalOptions): Promis
       : `${alive}; time counts with at least ${open.aliveMin}`,
   );
   row(
-    'ran',
+    'progress',
     watch
       ? `${formatPeriod(watch.keptMs)} since ${shortTime(watch.sinceMs)}; ${runsOf(watch)}`
       : 'not measured yet',
@@ -132,11 +67,12 @@ export async function cohortStatusCommand({ data, json }: GlobalOptions): Promis
   const needs = `${file.keptFor} and ${open.runsMin} runs with ${open.percent} % success`;
   row('next', open.next ? `${open.next.name}, ${open.next.nodes} nodes, after ${needs}` : 'none');
   const refusals = Object.entries(refused).map(([rule, count]) => `${count} by ${rule}`);
-  if (refusals.length > 0) row('refused', refusals.join(', '));
+  if (refusals.length > 0) row('rejected', refusals.join(', '));
   return 0;
 }
 
-const row = (name: string, text: string): void => printLine(`  ${name.padEnd(9)}${wrap(text, 11)}`);
+const row = (name: string, text: string): void =>
+  printTable([[name, text]], { indent: 2, widths: [8], fit: 'wrap' });
 const runsOf = ({ runs, notWell }: Watch): string => `${runs} runs, ${notWell} failed`;
 
 /** Formats a duration, rounded down. */

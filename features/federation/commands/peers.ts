@@ -2,6 +2,7 @@
  * `skein peers`: lists peer clusters with their current reachability. `init` and `add` write
  * `peers.yaml`.
  */
+
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseDocument, stringify } from 'yaml';
@@ -15,8 +16,8 @@ import {
   printNote,
   red,
   reportError,
-  wrap,
 } from '../../../cli/shared/output.ts';
+import { printTable } from '../../../cli/shared/table.ts';
 import { failure, printable, type Result, reasonOf, success } from '../../../contracts/index.ts';
 import { realHttpClient, realPorts } from '../../../host/index.ts';
 import { groupDirOf, keySeedOf } from '../../../runtime/index.ts';
@@ -70,17 +71,17 @@ async function probe(federation: Federation, peer: Peer) {
 }
 
 function show({ name, key, url, offers, answerMs, problem }: Awaited<ReturnType<typeof probe>>) {
-  const answers = answerMs === null ? 'may send work to this cluster' : green('answers');
+  const answers = answerMs === null ? 'may send work to this cluster' : green('responded');
   const took = answerMs === null ? '' : ` in ${formatDuration(answerMs)}`;
   printLine(`\n${bold(name)} ${problem === null ? `${answers}${took}` : red('is unavailable')}`);
   row('key', key);
-  if (problem !== null) row('why', problem);
-  else if (url !== null) row('at', url);
+  if (problem !== null) row('error', problem);
+  else if (url !== null) row('url', url);
   if (offers) row('offers', offers.join(', ') || 'nothing');
 }
 
 const row = (name: string, text: string): void =>
-  printLine(`  ${name.padEnd(8)}${wrap(printable(text), 10)}`);
+  printTable([[name, printable(text)]], { indent: 2, widths: [7], fit: 'wrap' });
 
 export interface InitPeersOptions extends GlobalOptions {
   readonly offer?: readonly string[];

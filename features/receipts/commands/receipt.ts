@@ -1,19 +1,11 @@
 /** `skein receipt` writes a signed run receipt, and `skein verify` checks one. */
-import { readFileSync } from 'node:fs';
+
 import { resolve } from 'node:path';
-import { writeNew } from '../../../cli/runs/replay.ts';
 import { askNode } from '../../../cli/shared/ask-node.ts';
-import {
-  type GlobalOptions,
-  green,
-  printJson,
-  printLine,
-  printNote,
-  red,
-  reportError,
-} from '../../../cli/shared/output.ts';
-import { failure, type Result, reasonOf, success } from '../../../contracts/index.ts';
+import { type GlobalOptions, green, printJson, printLine, printNote, red, reportError } from '../../../cli/shared/output.ts';
+import { failure, success } from '../../../contracts/index.ts';
 import type { Receipt } from '../../../runtime/index.ts';
+import { readJson, writeNewJson } from '../../../cli/shared/files.ts';
 
 export interface ReceiptOptions extends GlobalOptions {
   readonly step?: string;
@@ -33,7 +25,7 @@ export async function receiptCommand(
     return 0;
   }
   const path = resolve(file ?? `${run}${step === undefined ? '' : `-${step}`}.receipt`);
-  const written = writeNew(path, asked.value);
+  const written = writeNewJson(path, asked.value);
   if (!written.ok) return reportError(written.error, json);
   if (json) printJson({ file: path });
   else {
@@ -69,13 +61,5 @@ export async function verifyCommand(file: string, options: VerifyOptions): Promi
       failure('RECEIPT_REFUSED', { file, reason: (thrown as Error).message }).error,
       json,
     );
-  }
-}
-
-export function readJson(file: string): Result<unknown> {
-  try {
-    return success(JSON.parse(readFileSync(file, 'utf8')));
-  } catch (thrown) {
-    return failure('FILE_UNREADABLE', { file, reason: reasonOf(thrown) });
   }
 }

@@ -83,7 +83,7 @@ export async function selfVerifyCommand(
 
 export interface UpgradeOptions extends GlobalOptions {
   /** An installed version, or true for the newest one that is older than the group's. */
-  readonly back?: string | true;
+  readonly rollback?: string | true;
   /** In milliseconds. */
   readonly timeout: number;
 }
@@ -141,7 +141,7 @@ export async function upgradeCommand(
 function targetRelease(
   release: string | undefined,
   { into, key, versions, now }: { into: string; key: string; versions: string[]; now: string },
-  { back }: UpgradeOptions,
+  { rollback: back }: UpgradeOptions,
 ): Result<{ readonly version: string; readonly folder: string }> {
   const wrong = (argument: string, found: string, expected: string) =>
     failure('ARGUMENT_INVALID', { argument, found, expected });
@@ -162,7 +162,7 @@ function targetRelease(
   );
   const found = back === true ? `no version older than ${now}` : `${back}`;
   if (version === undefined)
-    return wrong('--back', found, `an installed version: ${versions.join(', ')}`);
+    return wrong('--rollback', found, `an installed version: ${versions.join(', ')}`);
   const folder = join(into, 'releases', version);
   return checked(() => ({ ...installer.checkInstalled(folder, key), folder }));
 }

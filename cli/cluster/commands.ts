@@ -1,0 +1,98 @@
+/** Declares the commands that start, grow, restart, back up and remove nodes. */
+import { Option } from 'commander';
+import { LIMITS } from '../../contracts/limits.ts';
+import { type CliCommand, HELP_GROUPS } from '../shared/command.ts';
+import { ALL_SETTINGS, addSettings, timeSpan, wholeNumber } from '../shared/flags.ts';
+import type { GlobalOptions } from '../shared/output.ts';
+import type { DrainOptions, RedeployOptions } from './drain-redeploy.ts';
+import type { NodeCommandOptions } from './node.ts';
+import type { NukeOptions } from './nuke.ts';
+import type { StatusOptions } from './status.ts';
+import type { UpOptions } from './up.ts';
+
+export function addClusterCommands(program: CliCommand): void {
+  const up = program
+    .add('up', 'Start a node or a node group in the foreground')
+    .helpGroup(HELP_GROUPS.common)
+    .example('skein up --nodes 3')
+    .option(
+      '--nodes <n>',
+      'start a supervised group of this many nodes',
+      wholeNumber(1, LIMITS.groupNodes),
+    )
+    .option('-f, --file <cluster.yaml>', 'start the node groups defined in this file')
+    .option('--take-over', 'adopt the running nodes from their current supervisor')
+    .option('--reset-rules', 'discard rule flags remembered from the last start')
+    .formerly('--forget-rules')
+    .addOption(
+      new Option('--http-port <port>', 'also serve the HTTP API on this port, like skein serve')
+        .env('SKEIN_HTTP_PORT')
+        .argParser(wholeNumber(0, 65_535)),
+    );
+  addSettings(up, ...ALL_SETTINGS).handle(async (options: UpOptions) =>
+    (await import('./up.ts')).upCommand(options),
+  );
+  const node = program
+    .add('node', 'Start one node and join a cluster')
+    .helpGroup(HELP_GROUPS.cluster)
+    .example('skein node --join INVITATION')
+    .addOption(new Option('--supervised', 'run under a group supervisor').hideHelp());
+  addSettings(node, ...ALL_SETTINGS).handle(async (options: NodeCommandOptions) =>
+    (await import('./node.ts')).nodeCommand(options),
+  );
+  program
+    .add('status', 'Show the status of the node or group')
+    .helpGroup(HELP_GROUPS.common)
+    .example('skein status --watch')
+    .option('--watch', 'refresh every second')
+    .option('--wait <time>', 'wait up to this long for readiness; exit with 1 on timeout', timeSpan)
+    .handle(async (options: StatusOptions) => (await import('./status.ts')).statusCommand(options));
+  program
+    .add('invite', 'Create an invitation for a node or group to join')
+    .helpGroup(HELP_GROUPS.cluster)
+    .example('skein invite rack-2')
+    .argument('<name>', 'name of the new member')
+    .handle(async (options, name: string) =>
+      (await import('./invite.ts')).inviteCommand(name, options),
+    );
+  const timeout = (forWhat: string): Option =>
+    new Option('--timeout <time>', forWhat).default(60_000, '60s').argParser(timeSpan);
+  program
+    .add('drain', 'Let a node finish its runs and stop accepting new ones')
+    .helpGroup(HELP_GROUPS.cluster)
+    .example('skein drain n2 --timeout 5m')
+    .argument('[node]', 'node name or ID (default: the only node)')
+    .addOption(timeout('how long to wait for active runs, e.g. 30s or 5m'))
+    .option('--undo', 'accept new runs again')
+    .handle(async (options: DrainOptions, node?: string) =>
+      (await import('./drain-redeploy.ts')).drainCommand(node, options),
+    );
+  program
+    .add('redeploy', "Restart a group's nodes one by one, without failing runs")
+    .helpGroup(HELP_GROUPS.cluster)
+    .example('skein redeploy --file cluster.yaml')
+    .argument('[node]', 'restart only this node, e.g. n2')
+    .option('--group <name>', 'restart only the nodes of this group')
+    .option('-f, --file <cluster.yaml>', 'apply the settings in this file')
+    .option('--recover-journal', 'start nodes with a damaged journal from its valid part')
+    .addOption(timeout('how long to wait for each drain and each start'))
+    .handle(async (options: RedeployOptions, node?: string) =>
+      (await import('./drain-redeploy.ts')).redeployCommand(options, node),
+    );
+  program
+    .add('backup', 'Back up the data directory, even while it is in use')
+    .helpGroup(HELP_GROUPS.cluster)
+    .example('skein backup /var/backups/skein')
+    .argument('<folder>', 'new directory for the backup; usable as a data directory')
+    .handle(async (options: GlobalOptions, folder: string) =>
+      (await import('./backup.ts')).backupCommand(folder, options),
+    );
+  program
+    .add('nuke', "Delete all of Skein's files in the data directory")
+    .helpGroup(HELP_GROUPS.cluster)
+    .example('skein nuke --dry-run')
+    .option('--dry-run', 'list the files without deleting them', false)
+    .option('--yes', 'skip the confirmation prompt', false)
+    .option('--report <dir>', 'write a report to this directory')
+    .handle(async (options: NukeOptions) => (await import('./nuke.ts')).nukeCommand(options));
+}

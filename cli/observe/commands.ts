@@ -1,0 +1,107 @@
+/** Declares the commands for logs, traces, alerts, SLOs and resource use. */
+import { Option } from 'commander';
+import { type CliCommand, HELP_GROUPS } from '../shared/command.ts';
+import { percentage, timeSince, timeSpan, wholeNumber } from '../shared/flags.ts';
+import type { GlobalOptions } from '../shared/output.ts';
+import type { LogsOptions } from './logs.ts';
+import type { ProfileOptions } from './profile.ts';
+import type { SloOptions } from './slo.ts';
+import type { TracesOptions } from './trace.ts';
+
+export function addObserveCommands(program: CliCommand): void {
+  program
+    .add('logs', 'Show the logs of all nodes')
+    .helpGroup(HELP_GROUPS.common)
+    .example('skein logs --level warn --since 30m')
+    .option('--run <id>', 'filter by run ID or correlation ID')
+    .option('--skill <name>', 'filter by skill')
+    .addOption(
+      new Option('--level <level>', 'minimum level').choices(['debug', 'info', 'warn', 'error']),
+    )
+    .option(
+      '--since <time>',
+      'start time: a duration ago (30m) or a timestamp (2027-01-31T12:00)',
+      timeSince,
+    )
+    .option('--until <time>', 'end time: a duration ago (5m) or a timestamp', timeSince)
+    .addOption(
+      new Option('--limit <n>', 'maximum number of lines, counted from the newest')
+        .default(100)
+        .argParser(wholeNumber(1, 1_000)),
+    )
+    .addOption(new Option('-f, --follow', 'stream new lines').conflicts('until'))
+    .handle(async (options: LogsOptions) => (await import('./logs.ts')).logsCommand(options));
+  program
+    .add('trace', 'Show the trace of a run and where its time went')
+    .helpGroup(HELP_GROUPS.common)
+    .example('skein trace RUN_ID')
+    .argument('<id>', 'run ID, correlation ID, or - to read skein run --json from stdin')
+    .option('--explain', 'print only a summary')
+    .option('--all', 'show every span, including messages between actors')
+    .handle(async (options, id: string) => (await import('./trace.ts')).traceCommand(id, options));
+  program
+    .add('traces', 'List recent, slow or failed traces')
+    .helpGroup(HELP_GROUPS.observe)
+    .example('skein traces --slow --since 1h')
+    .option('--errors', 'only failed runs')
+    .option('--slow', 'sort by duration, longest first')
+    .option('--skill <name>', 'filter by skill')
+    .option(
+      '--since <time>',
+      'start time: a duration ago (30m) or a timestamp (2027-01-31T12:00)',
+      timeSince,
+    )
+    .option('--until <time>', 'end time: a duration ago (5m) or a timestamp', timeSince)
+    .addOption(
+      new Option('--limit <n>', 'maximum number of traces')
+        .default(20)
+        .argParser(wholeNumber(1, 1_000)),
+    )
+    .handle(async (options: TracesOptions) => (await import('./trace.ts')).tracesCommand(options));
+  program
+    .add('top', 'Show live CPU and memory use by node, skill and actor')
+    .helpGroup(HELP_GROUPS.observe)
+    .example('skein top')
+    .handle(async (options: GlobalOptions) => (await import('./top.ts')).topCommand(options));
+  program
+    .add('profile', 'Capture a CPU profile or heap snapshot of a node')
+    .helpGroup(HELP_GROUPS.observe)
+    .example('skein profile n2 --for 30s')
+    .argument('[node]', 'node name or ID (default: the first node)')
+    .option('--heap', 'capture a heap snapshot, which pauses the node')
+    .option('--thread <name>', 'thread to profile: main, t1, t2, …', 'main')
+    .addOption(
+      new Option('--for <time>', 'how long to profile').default(10_000, '10s').argParser(timeSpan),
+    )
+    .option('--out <file>', 'output file (default: a new file in the current directory)')
+    .handle(async (options: ProfileOptions, node?: string) =>
+      (await import('./profile.ts')).profileCommand(node, options),
+    );
+  const alerts = program
+    .add('alerts', 'List active alerts')
+    .helpGroup(HELP_GROUPS.observe)
+    .example('skein alerts')
+    .handle(async (options) => (await import('./alerts.ts')).alertsCommand(options));
+  alerts
+    .add('test', 'Send a test notification')
+    .example('skein alerts test')
+    .handle(async (options) => (await import('./alerts.ts')).testAlertsCommand(options));
+  const objective = () =>
+    new Option('--objective <percent>', 'percentage of runs that should succeed')
+      .default(99)
+      .argParser(percentage);
+  const slo = program
+    .add('slo', 'Show the run success rate and error budget')
+    .helpGroup(HELP_GROUPS.observe)
+    .example('skein slo --objective 99.5')
+    .addOption(objective())
+    .handle(async (options: SloOptions) => (await import('./slo.ts')).sloCommand(options));
+  slo
+    .add('rules', 'Print Prometheus alerting rules')
+    .example('skein slo rules --objective 99.5')
+    .handle(async (options: SloOptions) => (await import('./slo.ts')).rulesCommand(options));
+  slo
+    .add('dashboard', 'Print a Grafana dashboard')
+    .example('skein slo dashboard')
+    .handle(async () => (await import('./slo.ts')).dashboardCommand());
+}

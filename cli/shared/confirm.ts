@@ -1,0 +1,55 @@
+/** Confirmation prompts. */
+import { createHash } from 'node:crypto';
+import { appendFile, readFile } from 'node:fs/promises';
+import { homedir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { createInterface } from 'node:readline/promises';
+import { failure, type Result, success } from '../../contracts/index.ts';
+import { makeFolder } from '../../host/index.ts';
+import { printNote, wrap } from './output.ts';
+
+const AGREED_FILE = join(
+  process.env.XDG_STATE_HOME || join(homedir(), '.local/state'),
+  'skein/agreed-plans',
+);
+
+export interface Consent {
+  readonly lines: readonly string[];
+  readonly question: string;
+  readonly what: string;
+  /** The user passed `--yes`. */
+  readonly isAgreed: boolean;
+}
+
+/**
+ * Asks for confirmation and remembers a yes permanently. Fails with ARGUMENT_INVALID if there is no
+ * terminal, or RUN_CANCELLED if the user declines.
+ */
+export async function confirmOnce(thing: string, consent: Consent): Promise<Result<void>> {
+  const { lines: shown, question, what, isAgreed } = consent;
+  const hash = createHash('sha256').update(thing).digest('hex');
+  const agreed = await readFile(AGREED_FILE, 'utf8').catch(() => '');
+  if (agreed.includes(hash)) return success(undefined);
+  if (!isAgreed) {
+    if (process.stdin.isTTY !== true)
+      return failure('ARGUMENT_INVALID', {
+        argument: '--yes',
+        found: 'no terminal for a confirmation prompt',
+        expected: `--yes to confirm: ${what}`,
+      });
+    if (!(await askUser(shown, question)))
+      return failure('RUN_CANCELLED', { reason: `you declined: ${what}` });
+  }
+  makeFolder(dirname(AGREED_FILE));
+  await appendFile(AGREED_FILE, `${hash}\n`, { mode: 0o600 });
+  return success(undefined);
+}
+
+/** Asks a yes/no question on the terminal. */
+export async function askUser(shown: readonly string[], question: string): Promise<boolean> {
+  for (const line of shown) printNote(wrap(line, 2));
+  const lines = createInterface({ input: process.stdin, output: process.stderr });
+  const answer = await lines.question(question);
+  lines.close();
+  return /^y(es)?$/i.test(answer.trim());
+}
