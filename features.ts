@@ -9,6 +9,7 @@ import type { HttpExtension } from './api/http/extension.ts';
 import { moduleBeside } from './host/module-beside.ts';
 import type { Gate } from './ops/index.ts';
 import type { FeatureEntry, FeatureModule } from './runtime/index.ts';
+import type { CliCommand } from './cli/shared/command.ts';
 
 export interface Feature {
   readonly name: string;
@@ -18,6 +19,19 @@ export interface Feature {
   readonly checks?: () => Promise<{ readonly checks: readonly Gate[] }>;
   /** The feature's routes. Only the HTTP API server loads them. */
   readonly http?: () => Promise<{ readonly http: HttpExtension }>;
+  /** The feature's top-level commands. The CLI loads them when one is named, or for help. */
+  readonly commands?: {
+    readonly names: readonly string[];
+    readonly load: () => Promise<{ readonly addCommands: (program: CliCommand) => void }>;
+  };
+  readonly monitor?: FeatureMonitor;
+}
+
+/** A background task that `skein up` starts once `file` exists in the data directory. */
+export interface FeatureMonitor {
+  readonly file: string;
+  /** `startMonitor` returns a function that stops it. */
+  readonly load: () => Promise<{ readonly startMonitor: (dataDir: string) => () => void }>;
 }
 
 export const FEATURES: readonly Feature[] = [
@@ -29,6 +43,8 @@ export const FEATURES: readonly Feature[] = [
     name: 'cohorts',
     node: { provides: ['readJoinGuard'], neededBy: { files: ['cohorts.yaml'] } },
     checks: () => import('./features/cohorts/checks.ts'),
+    commands: { names: ['cohort'], load: () => import('./features/cohorts/commands/index.ts') },
+    monitor: { file: 'cohorts.yaml', load: () => import('./features/cohorts/commands/monitor.ts') },
   },
   {
     name: 'ai',
@@ -40,10 +56,15 @@ export const FEATURES: readonly Feature[] = [
       },
     },
     http: () => import('./features/ai/http/index.ts'),
+    commands: { names: ['memory'], load: () => import('./features/ai/commands/index.ts') },
   },
   {
     name: 'receipts',
     node: { provides: ['receipts'] },
+    commands: {
+      names: ['receipt', 'verify'],
+      load: () => import('./features/receipts/commands/index.ts'),
+    },
   },
   {
     name: 'accounts',
@@ -55,15 +76,24 @@ export const FEATURES: readonly Feature[] = [
       },
     },
     http: () => import('./features/accounts/http/index.ts'),
+    commands: {
+      names: ['accounts', 'dispute', 'report'],
+      load: () => import('./features/accounts/commands/index.ts'),
+    },
   },
   {
     name: 'federation',
     node: { provides: ['remoteSteps'], neededBy: { files: ['peers.yaml'] } },
     checks: () => import('./features/federation/checks.ts'),
     http: () => import('./features/federation/http/index.ts'),
+    commands: { names: ['peers'], load: () => import('./features/federation/commands/index.ts') },
   },
   {
     name: 'releases',
+    commands: {
+      names: ['self', 'upgrade'],
+      load: () => import('./features/releases/commands/index.ts'),
+    },
   },
 ];
 
@@ -95,3 +125,6 @@ export async function loadChecks(): Promise<readonly Gate[]> {
   const modules = await Promise.all(FEATURES.flatMap((feature) => feature.checks?.() ?? []));
   return modules.flatMap(({ checks }) => checks);
 }
+
+/** Loads the planner behind `skein plan --model`. */
+export const loadModelPlanner = () => import('./features/ai/model-planner.ts');

@@ -36,7 +36,7 @@ const POLL_MS = 500;
  * Resolves once the signal has aborted and the last round has ended. Fails with FILE_UNREADABLE.
  */
 export async function watchFolder(options: WatchOptions): Promise<Result<void>> {
-  const { folder, timers, signal, extraFile: besides } = options;
+  const { folder, timers, signal, extraFile } = options;
   let wake: () => void = () => undefined;
   let changed: string | undefined;
   let isDue = true;
@@ -78,8 +78,8 @@ export async function watchFolder(options: WatchOptions): Promise<Result<void>> 
       });
     };
     follow();
-    if (besides !== undefined)
-      watchFile(besides, { interval: POLL_MS }, () => onChange(basename(besides)));
+    if (extraFile !== undefined)
+      watchFile(extraFile, { interval: POLL_MS }, () => onChange(basename(extraFile)));
     signal.addEventListener('abort', stop);
     while (!signal.aborted) {
       if (!isDue)
@@ -94,7 +94,7 @@ export async function watchFolder(options: WatchOptions): Promise<Result<void>> 
     quiet?.cancel();
     back?.cancel();
     watcher?.close();
-    if (besides !== undefined) unwatchFile(besides);
+    if (extraFile !== undefined) unwatchFile(extraFile);
     return success(undefined);
   } catch (thrown) {
     return failure('FILE_UNREADABLE', { file: folder, reason: reasonOf(thrown) });

@@ -47,7 +47,7 @@ interface Demo {
 }
 
 export async function clusterDemo(options: DemoOptions & { nodes: number }): Promise<number> {
-  const say = options.json ? () => undefined : printLine;
+  const print = options.json ? () => undefined : printLine;
   const startedMs = realPorts.clock.monotonicMs();
   const started = await startGroupWith(NODE_FEATURES, {
     dataDir: join(options.data, 'demo'),
@@ -57,7 +57,7 @@ export async function clusterDemo(options: DemoOptions & { nodes: number }): Pro
       group: 'demo',
       settings: { labels: { role: at === 0 ? 'front' : 'worker' } },
     })),
-    onEvent: (event) => say(eventLine(event)),
+    onEvent: (event) => print(eventLine(event)),
   });
   if (!started.ok) return reportError(started.error, options.json);
   const group = started.value;
@@ -68,18 +68,18 @@ export async function clusterDemo(options: DemoOptions & { nodes: number }): Pro
     return reportError(ready.error, options.json);
   }
   const readyMs = realPorts.clock.monotonicMs() - startedMs;
-  say(
+  print(
     `${bold(`${options.nodes} nodes`)} connected through ${group.nats}, ready in ${formatDuration(readyMs)}`,
   );
-  const demo = { group, say, feed: await startPriceFeed(), desk: await startReportService() };
+  const demo = { group, print, feed: await startPriceFeed(), reports: await startReportService() };
   const code = await show(demo, options);
   await demo.feed.close();
-  await demo.desk.close();
+  await demo.reports.close();
   if (!options.once && code === 0) {
-    say(
+    print(
       `\nThe nodes keep running. In another terminal: npx skein --data ${dataOf(group, FRONT)} status`,
     );
-    say('Press Ctrl-C to stop them.');
+    print('Press Ctrl-C to stop them.');
     await interrupted;
   }
   await group.stop();
@@ -87,14 +87,19 @@ export async function clusterDemo(options: DemoOptions & { nodes: number }): Pro
 }
 
 async function show(demo: Demo, options: DemoOptions): Promise<number> {
-  const { feed, reports: desk, group, print: say } = demo;
-  say(`The price feed at ${feed.url} hangs once, returns 503 once, then returns sample data.`);
-  say(`The report service at ${desk.url} stores reports, but never answers the first request.\n`);
+  const { feed, reports, group, print } = demo;
+  print(`The price feed at ${feed.url} hangs once, returns 503 once, then returns sample data.`);
+  print(
+    `The report service at ${reports.url} stores reports, but never answers the first request.\n`,
+  );
   const onEvent = options.json
     ? () => undefined
     : progressPrinter(realPorts.clock.monotonicMs, printLine);
   const client = new ControlClient(dataOf(group, FRONT));
-  const running = client.run({ target: { kind: 'plan', plan: clusterPlan(feed, desk) } }, onEvent);
+  const running = client.run(
+    { target: { kind: 'plan', plan: clusterPlan(feed, reports) } },
+    onEvent,
+  );
   const killed = await Promise.race([killReportingNode(demo), running.then(() => undefined)]);
   const answer: Result<RunAnswer> = await running;
   if (!answer.ok) return reportError(answer.error, options.json);
@@ -102,36 +107,32 @@ async function show(demo: Demo, options: DemoOptions): Promise<number> {
   const trace = await client.get<readonly SpanRecord[]>(`/v1/traces/${outcome.correlationId}`);
   const spans = trace.ok ? trace.value : [];
   const nodes = [...new Set(spans.flatMap(({ thread }) => nodeOf(thread)))];
-  const isOnce = desk.stored().length === 1 && desk.requests() > 1;
+  const isOnce = reports.stored().length === 1 && reports.requests() > 1;
   if (options.json) {
-    const effects = { requests: desk.requests(), booked: desk.stored().length };
+    const effects = { requests: reports.requests(), booked: reports.stored().length };
     printJson({ ...outcome, killed: killed ?? null, effects, nodesInTrace: nodes, spans });
   } else {
-    say();
-    say(JSON.stringify(outcome.ok ? outcome.value : outcome.error, null, 2));
-    say();
+    print();
+    print(JSON.stringify(outcome.ok ? outcome.value : outcome.error, null, 2));
+    print();
     showTrace(spans);
-    say();
-    say(`Nodes in the trace: ${FRONT} (owner of the run) and ${nodes.join(', ') || 'no others'}`);
-    const asked = `the report service got ${desk.requests()} requests with one idempotency key and stored ${desk.stored().length} report`;
-    say(`${isOnce ? green('exactly once:') : red('not exactly once:')} ${asked}`);
+    print();
+    print(`Nodes in the trace: ${FRONT} (owner of the run) and ${nodes.join(', ') || 'no others'}`);
+    const asked = `the report service got ${reports.requests()} requests with one idempotency key and stored ${reports.stored().length} report`;
+    print(`${isOnce ? green('exactly once:') : red('not exactly once:')} ${asked}`);
   }
   return outcome.ok && isOnce && killed ? 0 : 1;
 }
 
 /** Kills the node that sent the first report, while it waits for a response. */
-async function killReportingNode({
-  reports: desk,
-  group,
-  print: say,
-}: Demo): Promise<Killed | undefined> {
-  await desk.firstRequest;
+async function killReportingNode({ reports, group, print }: Demo): Promise<Killed | undefined> {
+  await reports.firstRequest;
   for (let poll = 0; poll < POLLS_MAX; poll++) {
     for (const { name, node, pid } of group.supervisor.nodes()) {
       const status = await new ControlClient(dataOf(group, name)).get<NodeStatus>('/v1/status');
       const isAtWork = status.ok && (status.value.cluster?.delegation?.activeForOthers ?? 0) > 0;
       if (!isAtWork || pid === null) continue;
-      say(`${red('kill -9')} ${name} (${node}), process ${pid}, in the middle of its step`);
+      print(`${red('kill -9')} ${name} (${node}), process ${pid}, in the middle of its step`);
       process.kill(pid, 'SIGKILL');
       return { name, node, pid };
     }

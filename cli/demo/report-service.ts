@@ -18,7 +18,7 @@ export interface ReportService {
 export async function startReportService(): Promise<ReportService> {
   const receipts = new Map<string, number>();
   let requests = 0;
-  const { promise: firstCame, resolve: came } = Promise.withResolvers<void>();
+  const { promise: firstRequest, resolve: came } = Promise.withResolvers<void>();
   const server = createServer((request, response) => {
     const key = keyOf(request);
     requests++;
@@ -33,7 +33,7 @@ export async function startReportService(): Promise<ReportService> {
   return {
     host,
     url: `http://${host}/reports`,
-    firstRequest: firstCame,
+    firstRequest,
     requests: () => requests,
     stored: () => [...receipts.keys()],
     close: () =>

@@ -7,7 +7,7 @@ import { KeyObject, type webcrypto } from 'node:crypto';
 import { existsSync, writeFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join, relative } from 'node:path';
-import { type Extension } from '@peculiar/x509';
+import type { Extension } from '@peculiar/x509';
 import { failure, type Result, reasonOf, success } from '../../contracts/index.ts';
 import { makeFolder, realPorts } from '../../host/index.ts';
 import {

@@ -22,6 +22,7 @@ import {
   printJson,
   printLine,
   printNote,
+  red,
   reportError,
   shortTime,
 } from '../shared/output.ts';

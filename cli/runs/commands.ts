@@ -49,7 +49,7 @@ function addRun(program: CliCommand): void {
 
 function addRuns(program: CliCommand): void {
   const commands = () => import('./runs.ts');
-  const runs = program
+  const runs: CliCommand = program
     .add('runs', 'List, inspect and control runs')
     .helpGroup(HELP_GROUPS.common)
     .example('skein runs --state failed --since 1h')

@@ -186,12 +186,12 @@ export async function execute(
   // A single run would not use a second thread.
   const threads = options.threads ?? 1;
   let over: Promise<unknown> = Promise.resolve();
-  const patience = () => over;
+  const beforeClose = () => over;
   const node = await startTemporaryNode({
     ...options,
     threads,
     mayBeLocal: true,
-    beforeClose: patience,
+    beforeClose,
   });
   if (!node.ok) return node;
   if (!options.quiet && !options.json)

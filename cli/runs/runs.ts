@@ -88,14 +88,21 @@ export async function runsCommand(options: RunsOptions): Promise<number> {
     // The node column is only useful if there are several nodes.
     const hasSeveralNodes = new Set(runs.value.map(({ node }) => node)).size > 1;
     const named = hasSeveralNodes ? await withNodeNames(runs.value, data) : runs.value;
-const waits = await waitsOf(runs.value, data);
-const rows = named.flatMap((run): Row[] => {
-const row = summaryRow(run, hasSeveralNodes);
-const wait = waits.get(run.runId);
-return wait ? [row, dim(`  ${truncate(wait, 78)}`)] : [row];
-});
-const header = ['started', 'run', 'state', 'duration', ...(hasSeveralNodes ? ['node'] : []), 'plan'];
-printTable(rows, { header, gap: 1, right: [3], fit: 'truncate' });
+    const waits = await waitsOf(runs.value, data);
+    const rows = named.flatMap((run): Row[] => {
+      const row = summaryRow(run, hasSeveralNodes);
+      const wait = waits.get(run.runId);
+      return wait ? [row, dim(`  ${truncate(wait, 78)}`)] : [row];
+    });
+    const header = [
+      'started',
+      'run',
+      'state',
+      'duration',
+      ...(hasSeveralNodes ? ['node'] : []),
+      'plan',
+    ];
+    printTable(rows, { header, gap: 1, right: [3], fit: 'truncate' });
     if (runs.value.length === limit)
       printNote(`Showing the newest ${limit} runs. Use --limit to see more.`);
   }
@@ -123,15 +130,21 @@ async function waitsOf(
   return new Map(await Promise.all(texts));
 }
 
-};
-
-
-
-function summaryRow({ runId, plan, startedAtMs, state, code, elapsedMs, changedAtMs, node }: RunSummary, hasSeveralNodes: boolean): Row {
-// The duration includes time spent waiting.
-const duration = elapsedMs === null ? '' : formatDuration(changedAtMs - startedAtMs);
-const nodeCell = hasSeveralNodes ? [node.slice(0, NODE_WIDTH)] : [];
-return [shortTime(startedAtMs), runId, COLOUR[state](truncate(code ?? state, STATE_WIDTH)), duration, ...nodeCell, printable(plan)];
+function summaryRow(
+  { runId, plan, startedAtMs, state, code, elapsedMs, changedAtMs, node }: RunSummary,
+  hasSeveralNodes: boolean,
+): Row {
+  // The duration includes time spent waiting.
+  const duration = elapsedMs === null ? '' : formatDuration(changedAtMs - startedAtMs);
+  const nodeCell = hasSeveralNodes ? [node.slice(0, NODE_WIDTH)] : [];
+  return [
+    shortTime(startedAtMs),
+    runId,
+    COLOUR[state](truncate(code ?? state, STATE_WIDTH)),
+    duration,
+    ...nodeCell,
+    printable(plan),
+  ];
 }
 
 /** Shows each run. An ID that resembles one of `subcommands` is reported as a typo. */
@@ -182,7 +195,11 @@ const DRAWN: Readonly<Record<RunReport['steps'][number]['state'], DrawnStep['col
 };
 
 /** `--json` keeps the original names of these states. */
-const STATE_LABELS: Readonly<Record<string, string>> = { 'cut off': 'aborted', 'not begun': 'not started', 'left out': 'skipped' };
+const STATE_LABELS: Readonly<Record<string, string>> = {
+  'cut off': 'aborted',
+  'not begun': 'not started',
+  'left out': 'skipped',
+};
 const stepState = (state: string): string => STATE_LABELS[state] ?? state;
 
 /** `failed` is the step whose failure triggered the compensation. */
@@ -203,24 +220,36 @@ function reportLines(report: RunReport): readonly string[] {
   const { run, error, failed, steps, waits, labels } = report;
   const { runId, plan, state, correlationId, startedAtMs, node } = run;
   const place = failed?.item == null ? failed?.step : `${failed.step}[${failed.item}]`;
-const input = failed && truncate(JSON.stringify(failed.input), VALUE_LENGTH);
-const fields = [['run', runId], ['trace', correlationId], ['started', `${shortTime(startedAtMs)} on ${node}`]];
-if (labels.length > 0) fields.push(['labels', labels.join(' ')]);
-if (error !== null) fields.push(['error', red(printable(error))]);
-if (failed) fields.push(['failed at', `step ${place}, skill ${failed.skill}, input ${input}`]);
-for (const wait of waits) {
-fields.push(['waiting', waitText(wait, report.signals)]);
-if (wait.kind === 'signal' && wait.question) fields.push(['question', printable(wait.question)]);
-}
-if (report.isUndoing) fields.push(['status', 'compensating completed steps']);
-const stepRows = steps.map((step) => [
-truncate(`${step.step} (${step.skill})`, 30), stepState(step.state),
-step.calls === 0 ? '' : `${step.done} of ${step.calls}`, step.attempts === 0 ? '' : String(step.attempts), step.elapsedMs === null ? '' : formatDuration(step.elapsedMs)]);
-return [
-`${bold(truncate(printable(plan), 60))}  ${COLOUR[state](state)}`,
-...table(fields, { widths: [9], fit: 'wrap' }),
-'',
-...table(stepRows, { header: ['step', 'state', 'calls', 'attempts', 'duration'], right: [2, 3, 4] }),
+  const input = failed && truncate(JSON.stringify(failed.input), VALUE_LENGTH);
+  const fields = [
+    ['run', runId],
+    ['trace', correlationId],
+    ['started', `${shortTime(startedAtMs)} on ${node}`],
+  ];
+  if (labels.length > 0) fields.push(['labels', labels.join(' ')]);
+  if (error !== null) fields.push(['error', red(printable(error))]);
+  if (failed) fields.push(['failed at', `step ${place}, skill ${failed.skill}, input ${input}`]);
+  for (const wait of waits) {
+    fields.push(['waiting', waitText(wait, report.signals)]);
+    if (wait.kind === 'signal' && wait.question)
+      fields.push(['question', printable(wait.question)]);
+  }
+  if (report.isUndoing) fields.push(['status', 'compensating completed steps']);
+  const stepRows = steps.map((step) => [
+    truncate(`${step.step} (${step.skill})`, 30),
+    stepState(step.state),
+    step.calls === 0 ? '' : `${step.done} of ${step.calls}`,
+    step.attempts === 0 ? '' : String(step.attempts),
+    step.elapsedMs === null ? '' : formatDuration(step.elapsedMs),
+  ]);
+  return [
+    `${bold(truncate(printable(plan), 60))}  ${COLOUR[state](state)}`,
+    ...table(fields, { widths: [9], fit: 'wrap' }),
+    '',
+    ...table(stepRows, {
+      header: ['step', 'state', 'calls', 'attempts', 'duration'],
+      right: [2, 3, 4],
+    }),
     ...steps
       .filter(({ failed: some }) => some > 0)
       .map(({ step, failed: some, calls }) =>
@@ -256,7 +285,6 @@ export function waitText(
   const what = wait.kind === 'signal' ? `signal ${wait.name}` : `approval ${wait.approval}`;
   return `for ${what}${until}`;
 }
-
 
 const USAGE = [
   ['time', 'ms', 'wallMs'],
@@ -300,7 +328,6 @@ function nextLines({ run, steps, waits, signals, failed }: RunReport): readonly 
       dim(`  skein runs retry ${runId}`),
       dim('If it did, continue with its result:'),
       dim(`  skein runs retry ${runId} --output JSON`),
-      
     ];
   const next: Partial<Record<RunState, string | readonly string[]>> = {
     failed: [
@@ -417,7 +444,7 @@ export async function runActionCommand(
   options: RunActionOptions,
 ): Promise<number> {
   const { json, output } = options;
-  
+
   const value = await readInput(output, '--output');
   if (!value.ok) return reportError(value.error, json);
   const given = value.value === undefined ? {} : { output: value.value as Json };

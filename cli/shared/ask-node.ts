@@ -47,17 +47,15 @@ export const askNode = <T>(dataDir: string, request: NodeRequest): Promise<Resul
 
 async function askOnce<T>(
   dataDir: string,
-  { path, body, isReadOnly: isQuestion = false, isClusterWide: isOfCluster = false }: NodeRequest,
+  { path, body, isReadOnly = false, isClusterWide = false }: NodeRequest,
 ): Promise<Result<T>> {
   const client = clientOf(dataDir);
   const remote = await (body ? client.post<T>(path, body) : client.get<T>(path));
-  if (isQuestion && !isUnreachable(remote)) await warnOfMissingNodes(dataDir);
+  if (isReadOnly && !isUnreachable(remote)) await warnOfMissingNodes(dataDir);
   if (remote.ok || remote.error.code !== 'NODE_UNREACHABLE') return remote;
   const { withTemporaryNode, callInProcess } = await import('./temporary-node.ts');
-  return withTemporaryNode(
-    dataDir,
-    { isReadOnly: isQuestion, isClusterWide: isOfCluster },
-    (node) => callInProcess<T>(node, path, body),
+  return withTemporaryNode(dataDir, { isReadOnly, isClusterWide }, (node) =>
+    callInProcess<T>(node, path, body),
   );
 }
 

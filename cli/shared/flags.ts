@@ -100,7 +100,10 @@ class SettingOption extends Option {
   }
 }
 
-export function addSettings(command: Command, ...names: readonly kinds.SettingName[]): Command {
+export function addSettings<C extends Command>(
+  command: C,
+  ...names: readonly kinds.SettingName[]
+): C {
   for (const name of names) command.addOption(new SettingOption(name));
   return command;
 }

@@ -45,8 +45,8 @@ export async function startTemporaryNode(
   options: TemporaryNodeOptions,
 ): Promise<Result<SkeinNode>> {
   const { data, local = false, mayBeLocal = false, isInMemory = false } = options;
-  const { endsByInterrupt = false, beforeClose: patience } = options;
-  const ends = { endsByInterrupt, patience };
+  const { endsByInterrupt = false, beforeClose } = options;
+  const ends = { endsByInterrupt, beforeClose };
   const given = settingsAmong(options);
   const last = readLastStart(data);
   if (!last.ok) return last;
@@ -66,7 +66,7 @@ const rulesOf = (last: LastStart | undefined): Settings => settingsOf(last ?? {}
 const start = (
   dataDir: string,
   settings: Settings,
-  ends: Pick<LocalNodeOptions, 'endsByInterrupt' | 'patience'>,
+  ends: Pick<LocalNodeOptions, 'endsByInterrupt' | 'beforeClose'>,
 ): Promise<Result<SkeinNode>> =>
   startLocalNode({
     dataDir,
@@ -90,13 +90,10 @@ export const groupFlags = ({ nodes = [], file }: Pick<LastStart, 'nodes' | 'file
 /** Serves one request with a temporary node. */
 export async function withTemporaryNode<T>(
   dataDir: string,
-  {
-    isReadOnly: isQuestion = false,
-    isClusterWide: isOfCluster = false,
-  }: Pick<NodeRequest, 'isQuestion' | 'isOfCluster'>,
+  { isReadOnly = false, isClusterWide = false }: Pick<NodeRequest, 'isReadOnly' | 'isClusterWide'>,
   work: (node: SkeinNode) => Promise<Result<T>>,
 ): Promise<Result<T>> {
-  if (isOfCluster && isInCluster(dataDir))
+  if (isClusterWide && isInCluster(dataDir))
     return failure('NODE_UNREACHABLE', {
       endpoint: dataDir,
       reason:
@@ -104,17 +101,17 @@ export async function withTemporaryNode<T>(
     });
   const isUnused = !existsSync(join(dataDir, 'journal.db'));
   // The user probably meant another directory, so a write here would be lost.
-  if (!isQuestion && isUnused && !existsSync(dataDir)) {
+  if (!isReadOnly && isUnused && !existsSync(dataDir)) {
     const reason = 'no node has ever run there; pass your data directory with --data DIR';
     return failure('NODE_UNREACHABLE', { endpoint: resolve(dataDir), reason });
   }
-  const isNew = isQuestion && isUnused;
+  const isNew = isReadOnly && isUnused;
   const policy = join(dataDir, POLICY_FILE);
   const rules = existsSync(policy) ? { policy } : {};
   const wanted = { data: dataDir, threads: 1 };
   const node = await startTemporaryNode(isNew ? { ...wanted, ...rules, isInMemory: true } : wanted);
   if (!node.ok) return node;
-  if (!isQuestion)
+  if (!isReadOnly)
     printNote(
       `No node is running on ${resolve(dataDir)}. A temporary node will store the changes there.`,
     );

@@ -27,7 +27,7 @@ export async function askCommand(
     ...(tenant === undefined ? {} : { tenant }),
     ...(timeout === undefined ? {} : { timeoutMs: timeout }),
   };
-  const question = { path: '/v1/actors', body: message, isOfCluster: true };
+  const question = { path: '/v1/actors', body: message, isClusterWide: true };
   const reply = await askNode<Json>(data, question);
   if (!reply.ok) return reportError(reply.error, json);
   if (json) printJson(reply.value);

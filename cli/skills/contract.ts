@@ -64,7 +64,7 @@ export async function contractCommand(
   const request = {
     path: '/v1/contracts',
     body: { skill: wanted, ...terms },
-    isQuestion: true,
+    isReadOnly: true,
   } as const;
   const contract: Result<CallContract> = await askNode(options.data, request);
   if (!contract.ok) return reportError(contract.error, options.json);

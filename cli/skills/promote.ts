@@ -7,14 +7,31 @@ import { hash } from 'node:crypto';
 import { checkProof, verifyReceipt } from '../../bin/verify-receipt.mjs';
 import { canonicalJson, errorOf, failure, valueIn } from '../../contracts/index.ts';
 import { isCutOff, type RunSummary } from '../../runs/index.ts';
-import { skillsFolderOf } from '../../runtime/index.ts';
-import { type Comparison, compareVersions, type Generation, Lineages, type Promotion, type Sample } from '../../skills/index.ts';
+import { type Receipt, skillsFolderOf } from '../../runtime/index.ts';
+import {
+  type Comparison,
+  compareVersions,
+  type Generation,
+  Lineages,
+  type Promotion,
+  type Sample,
+} from '../../skills/index.ts';
 import { type NodeClients, withNodes } from '../shared/each-node.ts';
-import { bold, type GlobalOptions, green, printJson, printLine, printNote, reportError, shortTime, wrap } from '../shared/output.ts';
+import {
+  bold,
+  type GlobalOptions,
+  green,
+  printJson,
+  printLine,
+  printNote,
+  reportError,
+  shortTime,
+  wrap,
+} from '../shared/output.ts';
 import { nodesOf } from '../shared/running.ts';
+import { printTable } from '../shared/table.ts';
 import { userName } from '../shared/user-name.ts';
 import { registryReport, versionIn } from './registry.ts';
-import { printTable } from '../shared/table.ts';
 
 export interface PromoteOptions extends GlobalOptions {
   /** The reason for promoting regardless of the comparison. */
@@ -23,14 +40,11 @@ export interface PromoteOptions extends GlobalOptions {
 }
 type Version = Pick<Promotion, 'name' | 'version' | 'contentHash'>;
 
-/** The fields of a dispute and of a run receipt that a promotion reads. */
+/** The fields of a dispute that a promotion reads. */
 interface Dispute {
   readonly id: string;
   readonly skill: string;
   readonly isDismissed: boolean;
-}
-interface Receipt {
-  readonly payload: string;
 }
 
 const RUNS_MAX = 1_000;

@@ -13,7 +13,7 @@ const run = (args: readonly string[], input?: string) => skein(args, data.path, 
 
 describe('skein demo --once', () => {
   it(
-    'gets through a feed that hangs and then fails, verifies, and prints one JSON document',
+    'retries a feed that hangs and then fails, verifies the result, and prints one JSON document',
     FULL,
     async () => {
       const { code, stdout } = await run(['demo', '--once', '--json']);
@@ -32,13 +32,17 @@ describe('skein demo --once', () => {
   );
 });
 
-it('a node works on when the file that it prints to is full', FULL, async () => {
+it('a node keeps running when its output cannot be written', FULL, async () => {
   const [folder, full] = [join(data.path, 'mute'), openSync('/dev/full', 'w')];
   const args = [join(root, 'bin/skein.js'), '--data', folder, 'up', '--threads', '1'];
   using up = spawn(process.execPath, args, { stdio: ['ignore', full, full] });
   const isUp = async () => (await skein(['status'], folder)).code === 0;
-  await until('it is ready, or has ended', async () => up.exitCode !== null || isUp(), 100_000);
-  // A run that fails is logged.
+  await until(
+    'the node is ready or has exited',
+    async () => up.exitCode !== null || isUp(),
+    100_000,
+  );
+  // A failed run makes the node write a log line.
   await skein(['run', 'hello', '--input', '{}'], folder);
   expect(await isUp()).toBe(true);
   up.kill('SIGINT');
@@ -46,7 +50,7 @@ it('a node works on when the file that it prints to is full', FULL, async () => 
 });
 
 describe('skein run', () => {
-  it('gives a trace without orphans that shows mailbox wait and thread hop', async () => {
+  it('produces a trace without orphans that includes the mailbox wait and the thread hop', async () => {
     const ran = await run(['run', 'examples/plans/hello.yaml', '--json']);
     expect(ran.code).toBe(0);
     expect(JSON.parse(ran.stdout)).toMatchObject({ ok: true, value: 'Hello, world!' });
@@ -77,7 +81,7 @@ describe('skein run', () => {
     expect(readFileSync(report, 'utf8')).toMatch(/\| package\.json \|[\s\S]*\| biome\.json \|/);
   });
 
-  it('calls a skill for documents once for each file', FULL, async () => {
+  it('calls a document skill once per file', FULL, async () => {
     const read = ['run', 'file_parse', 'tests/fixtures/pictures/letter.png', '--quiet'];
     const { stdout } = await run(read);
     expect(JSON.parse(stdout)).toMatchObject({ name: 'letter.png', kind: 'picture' });
@@ -85,13 +89,13 @@ describe('skein run', () => {
     expect(JSON.parse(both.stdout)).toMatchObject([{ kind: 'picture' }, { kind: 'pdf' }]);
   });
 
-  it('runs a skill folder, and ends with 1 when the skill fails', async () => {
+  it('runs a skill folder, and exits with 1 when the skill fails', async () => {
     const { code, stdout } = await run(['run', 'examples/skills/endless', '--json']);
     expect(code).toBe(1);
     expect(JSON.parse(stdout)).toMatchObject({ ok: false, error: { code: 'SKILL_CPU_EXCEEDED' } });
   });
 
-  it('names file, line and pointer of what is wrong in a plan, and ends with 2', async () => {
+  it('reports the file, line and pointer of an error in a plan, and exits with 2', async () => {
     const plan = join(data.path, 'bad.yaml');
     writeFileSync(
       plan,
@@ -103,7 +107,7 @@ describe('skein run', () => {
     expect(stderr).toContain('did you mean two?');
   });
 
-  it('does not do here, without a cluster, what a plan wants done in a place', FULL, async () => {
+  it('rejects a step with a placement when there is no cluster', FULL, async () => {
     const plan = join(data.path, 'placed.yaml');
     writeFileSync(
       plan,
@@ -115,7 +119,7 @@ describe('skein run', () => {
   });
 
   it(
-    'asks before it first runs a plan from elsewhere that reads files and reaches hosts',
+    'asks for confirmation before the first run of an external plan that reads files and reaches hosts',
     FULL,
     async () => {
       vi.stubEnv('XDG_STATE_HOME', join(data.path, 'state'));
@@ -143,27 +147,27 @@ describe('skein run', () => {
     },
   );
 
-  it('gives all of a long answer to a slow reader', FULL, async () => {
+  it('writes a long result in full to a slow reader', FULL, async () => {
     const value = 'x'.repeat(300_000);
     const input = JSON.stringify({ value, ops: [] });
     const { stdout } = await run(['run', 'json_transform', '--input', '-', '--quiet'], input);
     expect(stdout.length).toBeGreaterThan(value.length);
   });
 
-  it('refuses input that does not fit the schema, before the skill runs', async () => {
+  it('rejects input that does not match the schema, before the skill runs', async () => {
     const { code, stdout } = await run(['run', 'hello', '--input', '{"nmae":"x"}', '--json']);
     expect(code).toBe(2);
     expect(JSON.parse(stdout)).toMatchObject({ error: { code: 'INPUT_INVALID' } });
   });
 
-  it('keeps the value of a run whose file cannot be written', FULL, async () => {
+  it('fails when the output file cannot be written', FULL, async () => {
     const input = ['--input', '{"name":"x"}'];
     const { code, stderr } = await run(['run', 'hello', ...input, '--out', 'no/such/file']);
     expect(code).toBe(1);
     expect(stderr).toMatch(/^error FILE_UNWRITABLE/);
   });
 
-  it('names the field of a bad manifest', async () => {
+  it('names the invalid field of a manifest', async () => {
     const folder = join(data.path, 'bad-skill');
     mkdirSync(folder);
     writeFileSync(
@@ -182,7 +186,7 @@ it('exits with the code of a usage error, and prints nothing on stdout', async (
   expect(stderr).toContain('Did you mean run?');
 });
 
-it('Tab runs nothing that is typed', async () => {
+it('completion never executes the typed words', async () => {
   const { stdout: script } = await run(['completion', 'bash']);
   const mark = join(data.path, 'ran');
   const typed = `COMP_WORDS=(skein run '$(touch ${mark})' ''); COMP_CWORD=3; _skein`;
@@ -193,7 +197,7 @@ it('Tab runs nothing that is typed', async () => {
   expect({ offered, hasRun: existsSync(mark) }).toEqual({ offered: 'publish\n', hasRun: false });
 });
 
-it('needs no folder of the user for what it has compiled', async () => {
+it('works without a writable home directory for the compile cache', async () => {
   vi.stubEnv('HOME', '/proc');
   vi.stubEnv('XDG_CACHE_HOME', undefined);
   vi.stubEnv('NODE_COMPILE_CACHE', undefined);
@@ -202,8 +206,8 @@ it('needs no folder of the user for what it has compiled', async () => {
   expect({ code, stdout }).toMatchObject({ code: 0, stdout: expect.stringMatching(/^\d/) });
 });
 
-describe('a reader that leaves first', FULL, () => {
-  it('ends no command', async () => {
+describe('a closed output pipe', FULL, () => {
+  it('does not abort the command', async () => {
     const doctor = startSkein(['doctor', '--nats', `nats://${await refusingHost()}`], data.path);
     const over = finished(doctor);
     doctor.stdout?.once('data', () => doctor.stdout?.destroy());
@@ -214,10 +218,10 @@ describe('a reader that leaves first', FULL, () => {
 const names = (spans: readonly { readonly name: string }[]) => spans.map(({ name }) => name).sort();
 
 describe('skein up', () => {
-  it('serves status, runs and traces of other commands, and leaves nothing behind after Ctrl-C', async () => {
+  it('serves status, runs and traces to other commands, and cleans up after Ctrl-C', async () => {
     const node = startSkein(['up', '--json', '--log', 'silent'], data.path);
     const end = finished(node);
-    const status = await until('the node answers', async () => {
+    const status = await until('the node responds', async () => {
       const { code, stdout } = await run(['status', '--json']);
       return code === 0 && JSON.parse(stdout);
     });
@@ -243,7 +247,7 @@ describe('skein up', () => {
     node.kill('SIGINT');
     expect((await end).code).toBe(0);
     expect((await run(['status'])).code).toBe(3);
-    // What happened can be looked up without the node.
+    // Traces are still available after the node has stopped.
     const later = JSON.parse((await run(['trace', correlationId, '--json'])).stdout);
     expect(later).toMatchObject({ orphans: 0 });
     expect(names(later.tree)).toEqual(names(JSON.parse(traced.stdout).tree));

@@ -465,9 +465,9 @@ it('offers its skills as tools to agents', async () => {
 
 it('lets in who has a certificate of its authority, where that is asked for', async () => {
   const nowMs = realPorts.clock.wallMs();
-  const [own, other, old] = [nowMs, nowMs, nowMs - 90 * 86_400_000].map((at) =>
-    makeAuthority([], at),
-  ) as [Certificates, Certificates, Certificates];
+  const [own, other, old] = (await Promise.all(
+    [nowMs, nowMs, nowMs - 90 * 86_400_000].map((at) => makeAuthority([], at)),
+  )) as [Certificates, Certificates, Certificates];
   const tls = { cert: own['server.pem'], key: own['server.key'], clientCa: own['ca.pem'] };
   const place = { dataDir, host: '127.0.0.1', port: 0, keys, ports: realPorts, version: '1' };
   const guarded = valueIn(await startHttpServer({ ...place, tls }));

@@ -1,4 +1,7 @@
-/** The installer, as people run it, on small packages that are signed as Skein is: what is changed, older or of another key is not installed. */
+/**
+ * Runs the installer on small signed packages. It must reject a release that is modified, older or
+ * signed with another key.
+ */
 import { execFileSync, spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -65,44 +68,44 @@ const withOtherVersion = (bytes: Buffer): string => {
 };
 
 it.each<[string, () => string, RegExp]>([
-  ['a package that was changed', changed('skein-1.10.0.tgz', longer), /tgz has been changed/],
-  ['other dependencies', changed('package-lock.json', longer), /lock.json has been changed/],
-  ['other checksums', changed('SHA256SUMS', longer), /SUMS has been changed/],
-  ['a file that is missing', changed('status.md', () => undefined), /status.md is missing/],
+  ['a modified package', changed('skein-1.10.0.tgz', longer), /tgz has been changed/],
+  ['a modified lock file', changed('package-lock.json', longer), /lock.json has been changed/],
+  ['modified checksums', changed('SHA256SUMS', longer), /SUMS has been changed/],
+  ['a missing file', changed('status.md', () => undefined), /status.md is missing/],
+  ['a modified statement', changed('release.json', withOtherVersion), /json has been changed/],
+  ['an invalid statement', changed('release.json', () => 'null'), /no signed statement/],
+  ['a release signed with another key', () => release('2.0.0', { key: theirs }), /another key/],
+  ['an older release', () => release('1.8.9'), /older than 1.9.0/],
   [
-    'a statement that was changed',
-    changed('release.json', withOtherVersion),
-    /json has been changed/,
+    'a different release with the same version',
+    () => release('1.9.0', { says: 'mine' }),
+    /another release/,
   ],
-  ['a statement that is none', changed('release.json', () => 'null'), /no signed statement/],
-  ['that of another key', () => release('2.0.0', { key: theirs }), /another key/],
-  ['an older one', () => release('1.8.9'), /older than 1.9.0/],
-  ['another under the same number', () => release('1.9.0', { says: 'mine' }), /another release/],
-])('refuses %s, and leaves all as it is', (_, make, why) => {
+])('rejects %s and changes nothing', (_, make, why) => {
   const said = installer(make());
   expect(said).toMatch(/^1 .*refused: /s);
   expect(said).toMatch(why);
   expect([inUse(), fs.readdirSync(join(into, 'releases'))]).toEqual(['1.9.0', ['1.9.0']]);
 });
 
-it('is not talked into another key', () => {
+it('does not accept another key through --key', () => {
   const said = installer(release('2.0.0', { key: theirs }), `--key=${keyText(theirs.publicKey)}`);
   expect(said).toMatch(/^1 .*takes releases of another key/s);
 });
 
-it('is asked the same by skein self verify', async () => {
+it('skein self verify applies the same checks', async () => {
   const verify = (at: string) => skein(['self', 'verify', at, `--key=${KEY}`, '--json'], fresh());
   expect(JSON.parse((await verify(next)).stdout)).toMatchObject({ version: '1.10.0', key: KEY });
   const older = await verify(release('0.0.1'));
   expect([older.code, JSON.parse(older.stdout).error.code]).toEqual([1, 'RELEASE_REFUSED']);
 });
 
-it('installs the next beside the last, runs no code of it, and finds what is changed later', () => {
+it('installs a release next to the previous one without running its scripts, and detects later changes', () => {
   const holder = join(into, 'changed-by.pid');
   fs.symlinkSync(`${process.pid}`, holder);
   expect(installer(next)).toMatch(/^2 .*installs or upgrades/s);
   fs.rmSync(holder);
-  // As one leaves it that was killed.
+  // A killed installer leaves these behind.
   fs.symlinkSync('99999999', holder);
   fs.mkdirSync(join(into, 'releases/1.10.0.partial-x'));
   expect(installer(next)).toMatch(/^0 installed/);
@@ -130,7 +133,7 @@ it('installs the next beside the last, runs no code of it, and finds what is cha
   expect(installer('--check')).toMatch(/^1 .*bin\/skein has been changed/);
 });
 
-it('lists in the bill of materials what is installed or bundled, and no tool', () => {
+it('the SBOM lists installed and bundled packages, but no development tools', () => {
   const lock = JSON.parse(fs.readFileSync(join(root, 'package-lock.json'), 'utf8'));
   const bundled = ['preact', 'isolated-vm']
     .map((name) => `${name} ${lock.packages[`node_modules/${name}`].version}, MIT`)

@@ -13,7 +13,7 @@ const file = (name: string, text: string): string => {
   return join(folder, name);
 };
 
-it('a plan in TypeScript is run as any other, and what its file throws is told', async () => {
+it('a TypeScript plan loads like any other, and errors that its module throws are reported', async () => {
   const sound = file(
     'greet.ts',
     `import { plan } from 'skein/plan';

@@ -1,4 +1,7 @@
-/** Wrong command lines and completion, run in process. `e2e/command.test.ts` shows that a process exits with the same code. */
+/**
+ * Usage errors and completion, tested in process. `e2e/command.test.ts` checks the exit code of a
+ * real process.
+ */
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
@@ -18,10 +21,14 @@ describe('usage errors', () => {
     [['run', 'hello', '--input', '{'], 2, /ARGUMENT_INVALID/],
     [['up', '--threads', '99'], 2, /whole number from 1 to 16/],
     [['trace', 'xyz'], 2, /32 hex characters/],
-    [['skills', 'remove', 'a@1.0.0', '--data', 'no/such'], 3, /none ever has; --data DIR/],
+    [
+      ['skills', 'remove', 'a@1.0.0', '--data', 'no/such'],
+      3,
+      /no node has ever run there; pass your data directory with --data DIR/,
+    ],
     [['run', 'hello', '--input', '{"name":"x"}', '--data', '/proc/none'], 1, /FILE_UNWRITABLE/],
     [['status'], 3, /NODE_UNREACHABLE/],
-  ])('%j ends with %i and says why', async (args, expected, message) => {
+  ])('%j exits with %i and explains why', async (args, expected, message) => {
     const { code, stderr, stdout } = await run(args as string[]);
     expect(code).toBe(expected);
     expect(stderr).toMatch(message as RegExp);
@@ -29,7 +36,7 @@ describe('usage errors', () => {
   });
 });
 
-it('a wrong command line is JSON too where JSON is wanted', async () => {
+it('a usage error is printed as JSON with --json', async () => {
   const { code, stdout } = await run(['rnu', '--json']);
   expect({ code, ...JSON.parse(stdout) }).toMatchObject({
     code: 2,

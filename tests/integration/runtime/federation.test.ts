@@ -484,7 +484,7 @@ describe('a peer is reached', FULL, () => {
   });
 
   it('by TLS, with an authority of its own', async () => {
-    const made = makeAuthority([], Date.now());
+    const made = await makeAuthority([], Date.now());
     const tls = { cert: made['server.pem'], key: made['server.key'] };
     const far = await startPeerCluster('far', { tls });
     far.says({ offers, peers: { home: { key: home.key.text } } });

@@ -1,4 +1,4 @@
-/** A plan as a picture: boxes do not lie on each other, and no arrow goes through one. */
+/** The SVG graph of a plan: boxes do not overlap, and no edge crosses a box. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { type DrawnStep, pictureOf } from '../../../cli/runs/picture.ts';
@@ -12,7 +12,7 @@ const steps = fc
     }),
   );
 
-it('has each step once, right of what it waits for, and nothing lies on anything', () => {
+it('draws each step once, to the right of its dependencies, without overlaps', () => {
   fc.assert(
     fc.property(steps, (drawn) => {
       const picture = pictureOf('a "plan"', drawn);
@@ -25,7 +25,7 @@ it('has each step once, right of what it waits for, and nothing lies on anything
       for (const [at, { needs }] of drawn.entries())
         for (const need of needs)
           expect(boxes[Number(need.slice(1))]?.[0]).toBeLessThan(boxes[at]?.[0] ?? 0);
-      // Where an arrow goes straight through a column no box stands.
+      // No box is where an edge passes through a column.
       for (const [, x, y] of picture.matchAll(/ L(\d+) (\d+)/g))
         expect(boxes).not.toContainEqual([Number(x) - 200, Number(y) - 22]);
     }),

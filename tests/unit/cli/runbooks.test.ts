@@ -13,7 +13,7 @@ const PAGE = `# A disk is full
 
 Alert: \`n2 takes no work: …\`
 
-## Look
+## Diagnose
 
 \`\`\`console
 $ skein status
@@ -21,14 +21,14 @@ n2 … in trouble
 its journal takes nothing
 \`\`\`
 
-## Mend
+## Fix
 
 \`\`\`console
 # Make room.
 $ skein status --wait 2m
 \`\`\`
 
-## Practise
+## Drill
 
 \`\`\`console
 $ skein chaos run disk-full --yes &
@@ -36,7 +36,7 @@ $ skein chaos run disk-full --yes &
 `;
 
 describe('a runbook', () => {
-  it('is a page whose commands are its steps', () => {
+  it('is parsed into commands and manual steps', () => {
     expect(readRunbook(PAGE, 'a/full.md')).toMatchObject({
       value: {
         name: 'full',
@@ -51,18 +51,26 @@ describe('a runbook', () => {
     });
   });
 
+  it('accepts the former section headings', () => {
+    const former = PAGE.replace('## Diagnose', '## Look')
+      .replace('## Fix', '## Mend')
+      .replace('## Drill', '## Practise');
+    const { value } = readRunbook(PAGE, 'full.md') as { value: object };
+    expect(readRunbook(former, 'full.md')).toEqual({ ok: true, value: { ...value, text: former } });
+  });
+
   it.each([
     ['# A disk', 'A disk', 'title'],
     ['Alert:', 'Alarm:', 'alert'],
-    ['## Mend', '## Repair', '## Mend'],
-    ['$ skein chaos', 'skein chaos', '## Practise'],
-  ])('without %s is refused with the place', (there, instead, pointer) => {
+    ['## Fix', '## Repair', '## Fix'],
+    ['$ skein chaos', 'skein chaos', '## Drill'],
+  ])('is rejected without %s, naming the place', (there, instead, pointer) => {
     expect(readRunbook(PAGE.replace(there, instead), 'full.md')).toMatchObject({
       error: { code: 'CONFIG_INVALID', details: { file: 'full.md', pointer } },
     });
   });
 
-  it('that there is not is refused with the one that was meant', () => {
+  it('with an unknown name is rejected with a suggestion', () => {
     expect(loadRunbook('ful-disk')).toMatchObject({
       error: { details: { expected: 'full-disk' } },
     });
@@ -70,7 +78,7 @@ describe('a runbook', () => {
   });
 });
 
-it('finds the words of a line in what a command has printed, with anything where it says …', () => {
+it('matches a line against output, ignoring whitespace and with … as a wildcard', () => {
   const output =
     '  n1   n-1   ready\n  n2   n-2   in trouble  0.3 s\n  n2: its journal takes\n    nothing';
   expect(containsLine(output, 'n2 … in trouble')).toBe(true);
@@ -79,7 +87,7 @@ it('finds the words of a line in what a command has printed, with anything where
   expect(containsLine(output, 'n2 n-.')).toBe(false);
 });
 
-it('every runbook that comes with Skein can be followed, and every one that a message names is there', () => {
+it('every built-in runbook is valid, and every runbook that a message names exists', () => {
   for (const name of runbookNames()) expect(loadRunbook(name), name).toMatchObject({ ok: true });
   const texts = ['ops/alerts/alerts.ts', 'ops/doctor/node-checks.ts', 'docs/observing.md'];
   const named = texts

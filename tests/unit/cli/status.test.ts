@@ -40,7 +40,7 @@ const linesOf = (nodes: readonly object[], more: object = {}): readonly string[]
     ...more,
   } as unknown as Shown).map((line) => stripVTControlCharacters(line));
 
-it('calls no node ready that is halted, in trouble or silent, and says why in a line for all of them', () => {
+it('does not count halted, unhealthy or unresponsive nodes as ready, and groups their reasons', () => {
   const halted = { facts: { ...facts, troubles: ['it is halted: a leak'] } };
   const silent = skeinError('NODE_UNRESPONSIVE', { endpoint: 'd', waitedMs: 3_000 });
   const lines = linesOf(
@@ -54,24 +54,24 @@ it('calls no node ready that is halted, in trouble or silent, and says why in a 
     { isNatsAnswering: false },
   );
   expect(lines[0]).toContain('1 of 5 nodes ready');
-  expect(lines[1]).toContain('does not answer');
+  expect(lines[1]).toContain('is not responding');
   const rowOf = (name: string) => lines.find((line) => line.startsWith(`  ${name} `)) ?? '';
   expect(rowOf('n1')).toMatch(/ halted /);
-  expect(rowOf('n3')).toMatch(/ in trouble /);
+  expect(rowOf('n3')).toMatch(/ unhealthy /);
   expect(rowOf('n4')).toMatch(/ unresponsive +12\.0 s /);
   expect(lines).toContain('  n1, n2: it is halted: a leak');
   expect(lines.at(-2)).toMatch(/^ {2}n4: /);
   expect(lines.at(-1)).toContain('also in the cluster: n-far');
 });
 
-it('says who does not hear whom, though all are ready', () => {
+it('reports a network partition even if all nodes are ready', () => {
   const seeing = (name: string, names: readonly string[]) =>
     node(name, { facts: { ...facts, members: names.map((each) => `n-${each}abcdef`) } });
   const [one, two, three] = [['n1'], ['n2', 'n3'], ['n3', 'n2']];
   const nodes = [seeing('n1', one), seeing('n2', two), seeing('n3', three)] as GroupNode[];
   expect(partsOf(nodes)).toEqual(['n1', 'n2, n3']);
   expect(partsOf(nodes.slice(1))).toEqual(['n2, n3']);
-  const parted = '  they do not hear each other: n1 | n2, n3';
+  const parted = '  network partition: n1 | n2, n3';
   expect(linesOf(nodes, { parts: partsOf(nodes) })).toContain(parted);
   expect(linesOf(nodes, { parts: ['n1'] })).not.toContain(parted);
 });
@@ -81,11 +81,11 @@ it('fits a terminal of 80 columns', () => {
     expect(line.length, line).toBeLessThanOrEqual(80);
 });
 
-it('says when the supervisor is of another release than the command, and only then', () => {
+it("mentions the supervisor's version only if it differs from the command's", () => {
   const said = (version: string) =>
-    linesOf([node('n1', {})], { release: { version } }).filter((line) => line.includes('release'));
+    linesOf([node('n1', {})], { release: { version } }).filter((line) => line.includes('version'));
   expect(said('9.0.0')).toEqual([
-    `  the supervisor is of release 9.0.0, this command of ${VERSION}`,
+    `  the supervisor runs version 9.0.0, but this command is ${VERSION}`,
   ]);
   expect(said(VERSION)).toEqual([]);
 });

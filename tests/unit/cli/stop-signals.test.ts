@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { simulatedTime } from '../../../chaos/environment/index.ts';
 import { onStopSignal } from '../../../cli/shared/stop-signals.ts';
 
-it('a signal that comes from the terminal and from whoever started the process counts once', async () => {
+it('a signal delivered by both the terminal and the parent process counts once', async () => {
   const time = simulatedTime();
   const heard: string[] = [];
   const forget = onStopSignal(

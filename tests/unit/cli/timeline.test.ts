@@ -39,17 +39,17 @@ it('prints each phase as it happens, and reports all of them', async () => {
   ]);
 });
 
-it('prints one document a line where JSON is wanted', () => {
+it('prints one document per line with --json', () => {
   const lines = written(process.stdout);
   new Timeline('up', { json: true, data: folder }).note('n1 ready');
   expect(JSON.parse(lines.join(''))).toMatchObject({ phase: { name: 'n1 ready', ok: true } });
 });
 
-it('says on stderr that a report could not be written, and nothing worse happens', async () => {
+it('only warns on stderr if the report cannot be written', async () => {
   const lines = written(process.stderr);
   writeFileSync(folder, '');
   expect(await new Timeline('up', { json: false, data: folder }).report('done', null)).toBe(
     undefined,
   );
-  expect(lines.join('')).toMatch(/^the report was not written: cannot write /);
+  expect(lines.join('')).toMatch(/^warning: the report was not written: cannot write /i);
 });

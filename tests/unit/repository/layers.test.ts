@@ -1,14 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { posix as path } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import {
-  type Import,
-  importsOf,
-  LAYERS,
-  loadedBy,
-  ROOT,
-  sourceFiles,
-} from '../../support/sources.ts';
+import { type Import, importsOf, LAYERS, loadedBy, ROOT, sourceFiles } from '../../support/sources.ts';
 
 /** Imports that bypass a layer's index.ts, each for a reason. */
 const DIRECT_IMPORTS = new Set([
@@ -166,7 +159,7 @@ it.each([
   'skills/registry',
 ])('a command that only calls a running node loads no package: %s', (command) => {
   const heavy = [...loadedBy(`cli/${command}.ts`)].filter((file) =>
-    /^import (?!type\b)[^;]*?from '(?!\.|node:|commander)/m.test(read(file)),
+    /^import (?!type\b)[^;]*?from '(?!\.|node:|commander|fast-string-width)/m.test(read(file)),
   );
   expect(heavy).toEqual([]);
 });

@@ -1,4 +1,6 @@
-/** The tools of an MCP server as skills: each with the server's own schema, reaching that server alone, with its secret. */
+/**
+ * Importing an MCP server's tools: each skill has the tool's schema and reaches only that server.
+ */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -67,7 +69,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-it('makes a skill of each, which runs behind the wall by its grants', async () => {
+it('generates one skill per tool, which runs in the sandbox with its grants', async () => {
   const wish = { url, folder: join(folder, 'calc'), secret: 'calc', secretsFile };
   const made = valueIn(await importTools(wish));
   expect(made.map(({ skill }) => skill)).toEqual(['calc_add_numbers', 'calc_say', 'calc_fail']);
@@ -89,7 +91,7 @@ it('makes a skill of each, which runs behind the wall by its grants', async () =
   expect(await call(2, {})).toMatchObject({ error: { message: expect.stringContaining('fail') } });
 });
 
-it('says why there is nothing to import, and overwrites nothing', async () => {
+it('reports why an import failed, and overwrites nothing', async () => {
   const place = join(folder, 'calc');
   const refused = (wish: Parameters<typeof importTools>[0]) => importTools(wish);
   expect(await refused({ url, folder: place, secret: 'calc', secretsFile })).toMatchObject({

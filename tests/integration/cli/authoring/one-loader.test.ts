@@ -1,4 +1,4 @@
-/** Whatever loads a folder makes the same of it: what passes its tests runs, is added and is packed. */
+/** Running, adding and packing a folder all produce the same skill. */
 import { symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
@@ -38,7 +38,7 @@ async function node(): Promise<SkeinNode> {
 }
 
 it(
-  'a folder whose skill imports runs by its path, in a plan and by its name, as it is packed',
+  'a skill with imports runs by path, in a plan and by name, with the same content as its package',
   FULL,
   async () => {
     const folder = folders.make(fields, ADDER);
@@ -61,7 +61,7 @@ it(
   },
 );
 
-it('a version that was added from a folder can be forgotten, and then names other content', async () => {
+it('a version added from a folder can be removed and added again with other content', async () => {
   const { register, remove } = await node();
   const load = async (source: string) =>
     valueIn(await loadSkillPackage(folders.make(fields, { 'index.ts': source })));
@@ -74,7 +74,7 @@ it('a version that was added from a folder can be forgotten, and then names othe
   expect(codeIn(await remove('adder', '9.0.0'))).toBe('SKILL_NOT_FOUND');
 });
 
-it('a folder takes no data from elsewhere into its skill', async () => {
+it('a skill cannot import files from outside its folder', async () => {
   const secret = join(folders.root, 'secret.json');
   writeFileSync(secret, '{"password":"hunter2"}');
   const outside = `import secret from ${JSON.stringify(secret)};\nexport default () => secret;\n`;

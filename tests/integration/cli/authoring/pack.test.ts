@@ -35,12 +35,12 @@ export default weather;
 const pack = async (folder: string) => valueIn(await packSkill(folder));
 const refusal = async (source: string, more: object = {}) => {
   const packed = await packSkill(folders.make({ ...fields, ...more }, { 'index.ts': source }));
-  if (packed.ok) throw new Error('it was packed');
+  if (packed.ok) throw new Error('packing unexpectedly succeeded');
   return packed.error;
 };
 
 describe('packing a folder', () => {
-  it('notes what a package uses and a skill has not, and nothing that it only asks for', async () => {
+  it('warns about unavailable globals that a dependency uses, but not those it only tests for', async () => {
     const index =
       'const isThere = typeof document === "undefined";\nexport const round = (value) => (isThere ? new URL(value) : new WebSocket(value));\n';
     const folder = folders.make(fields, { ...files, 'node_modules/tiny-round/index.js': index });
@@ -50,7 +50,7 @@ describe('packing a folder', () => {
     ]);
   });
 
-  it('gives one module without imports, with its types checked and its parts listed', async () => {
+  it('produces one module without imports, with checked types and an SBOM', async () => {
     const folder = folders.make(fields, files);
     const { signed, types } = await pack(folder);
     expect(types).toEqual({ kind: 'checked' });
@@ -82,7 +82,7 @@ describe('packing a folder', () => {
     );
   });
 
-  it('lists a package once that was bundled from two places', async () => {
+  it('lists a package once when it is bundled from two places', async () => {
     const nested = 'node_modules/other/node_modules/tiny-round';
     const again = Object.fromEntries(
       Object.entries(files)
@@ -104,7 +104,7 @@ export default ({ city }: { city: string }) => ({ degrees: round(again(city.leng
     expect(refs).toEqual(['file:index.ts', 'pkg:npm/other@1.0.0', 'pkg:npm/tiny-round@2.1.0']);
   });
 
-  it('gives the same bytes again, in whatever folder', async () => {
+  it('produces the same bytes in any folder', async () => {
     const [one, other] = [folders.make(fields, files), folders.make(fields, files)];
     const first = encodePackage((await pack(one)).signed);
     expect(encodePackage((await pack(one)).signed)).toEqual(first);
@@ -118,13 +118,13 @@ export default ({ city }: { city: string }) => ({ degrees: round(again(city.leng
     'skills/hello',
     'skills/http_call',
     'skills/json_transform',
-  ])('packs %s, whose types fit', async (path) => {
+  ])('packs %s without type errors', async (path) => {
     const folder = join(folders.root, path);
     cpSync(path, folder, { recursive: true });
     expect((await pack(folder)).types).toEqual({ kind: 'checked' });
   });
 
-  it('refuses a module of Node, with file and line', async () => {
+  it('rejects a Node module, with file and line', async () => {
     const error = await refusal(
       "import { readFileSync } from 'node:fs';\nexport default () => readFileSync('x');\n",
     );
@@ -137,18 +137,18 @@ export default ({ city }: { city: string }) => ({ degrees: round(again(city.leng
 
   it.each([
     [
-      'an import that is nowhere',
+      'an unresolvable import',
       "import x from 'not-there';\nexport default () => x;\n",
       /not-there/,
     ],
     ['no default export', 'export const a = 1;\n', /no default export/],
-    ['a fault of syntax', 'export default () => {\n', /^index\.ts:\d+:\d+: /],
+    ['a syntax error', 'export default () => {\n', /^index\.ts:\d+:\d+: /],
     [
-      'a part of Skein itself',
+      'an import of Skein itself',
       "import { startNode } from 'skein';\nexport default () => startNode;\n",
       /not for skills/,
     ],
-  ])('refuses %s', async (_what, source, message) => {
+  ])('rejects %s', async (_what, source, message) => {
     expect((await refusal(source)).message).toMatch(message);
   });
 
@@ -157,7 +157,7 @@ export default ({ city }: { city: string }) => ({ degrees: round(again(city.leng
 
   it.each([
     [
-      'an output of another type',
+      'an output of the wrong type',
       typed("return { degrees: 'warm' + city + ctx };"),
       2,
       /not assignable to type 'number'/,
@@ -169,18 +169,18 @@ export default ({ city }: { city: string }) => ({ degrees: round(again(city.leng
       /town/,
     ],
     [
-      'a capability that the manifest does not ask for',
+      'an undeclared capability',
       typed('await ctx.kv.get(city);\nreturn { degrees: 1 };'),
       3,
       /'kv' does not exist/,
     ],
     [
-      'what only browsers have',
+      'a browser global',
       typed('document.title = city;\nreturn { degrees: ctx ? 1 : 2 };'),
       3,
       /document/,
     ],
-  ])('refuses %s, with file and line', async (_what, source, line, message) => {
+  ])('rejects %s, with file and line', async (_what, source, line, message) => {
     const error = await refusal(source);
     expect(error).toMatchObject({
       code: 'SKILL_BUILD_FAILED',
@@ -189,7 +189,7 @@ export default ({ city }: { city: string }) => ({ degrees: round(again(city.leng
     expect(error.message).toMatch(message);
   });
 
-  it('types every capability that a manifest may ask for', async () => {
+  it('has types for every capability that a manifest can declare', async () => {
     const calls: Readonly<Record<string, readonly [asked: unknown, call: string]>> = {
       http: [{ hosts: ['a.example'] }, `ctx.http.request({ url: 'https://a.example' })`],
       fs: ['write', `ctx.fs.write('a', 'b')`],
@@ -212,7 +212,7 @@ export default ({ city }: { city: string }) => ({ degrees: round(again(city.leng
     expect(types).toEqual({ kind: 'checked' });
   });
 
-  it('has WebAssembly where the manifest says so', async () => {
+  it('has WebAssembly types only if the manifest enables it', async () => {
     const uses = typed(`const { instance } = await WebAssembly.instantiate(new Uint8Array(8));
       return { degrees: Object.keys(instance.exports).length + city.length };`);
     const folder = folders.make({ ...fields, webAssembly: true }, { 'index.ts': uses });
@@ -221,7 +221,7 @@ export default ({ city }: { city: string }) => ({ degrees: round(again(city.leng
     expect(message).toContain('"webAssembly": true');
   });
 
-  it('knows that who reads files writes none, and that who uses secrets in headers reads none', async () => {
+  it('omits fs.write for read access, and secret.get without reveal', async () => {
     const capabilities = { fs: 'read', secret: { names: ['a'] } };
     const writes = await refusal(typed("await ctx.fs.write('a', city);\nreturn { degrees: 1 };"), {
       capabilities,
@@ -233,21 +233,21 @@ export default ({ city }: { city: string }) => ({ degrees: round(again(city.leng
     expect(reads.message).toMatch(/'secret' does not exist/);
   });
 
-  it('refuses a function that does not fit the manifest though it fits its own types', async () => {
+  it('rejects a well-typed function that does not match the manifest', async () => {
     const error = await refusal(
       'export default (input: { city: number }) => ({ degrees: input.city });\n',
     );
-    expect(error.message).toMatch(/does not fit skill\.json: TS\d+/);
+    expect(error.message).toMatch(/does not match skill\.json: TS\d+/);
   });
 
-  it('refuses a manifest with the line of what is wrong', async () => {
+  it('rejects an invalid manifest, with the line of the error', async () => {
     expect(await refusal('export default () => 1;\n', { version: 'one' })).toMatchObject({
       code: 'MANIFEST_INVALID',
       details: { pointer: '/version', line: 3 },
     });
   });
 
-  it('holds an exported actor to its messages and state', async () => {
+  it('checks an exported actor against its messages and state', async () => {
     const message = { input: { type: 'integer' }, output: { type: 'integer' } };
     const state = { type: 'object', properties: { n: { type: 'integer' } }, required: ['n'] };
     const more = { input: false, output: false, actor: { messages: { add: message }, state } };

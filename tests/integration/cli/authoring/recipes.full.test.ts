@@ -1,4 +1,4 @@
-/** The recipes of the docs build, fit their types, and pass their own tests. */
+/** The recipes in the docs build, type-check and pass their own tests. */
 import { cpSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

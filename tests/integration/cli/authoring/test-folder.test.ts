@@ -28,17 +28,20 @@ const edit = (folder: string, file: string, from: string, to: string): void => {
 const shown = ({ cases }: FolderReport) =>
   cases.map(({ name, ok, file, line }) => [basename(name), ok, basename(file ?? ''), line]);
 
-describe('a folder that was just made', () => {
-  it('has types that fit, an example and tests that pass, and records its example', async () => {
+describe('a newly created skill folder', () => {
+  it('type-checks, passes its example and tests, and records the example', async () => {
     const folder = await init('fresh-one');
     const report = valueIn(await testSkillFolder(folder, { isRecording: true }));
     expect(report).toMatchObject({ ok: true, fault: null, types: { kind: 'checked' } });
     const manifest = valueIn(await readManifest(folder));
-    expect(valueIn(await writeSkillTypes(folder, manifest)), 'the types drift').toBe(false);
+    expect(
+      valueIn(await writeSkillTypes(folder, manifest)),
+      'the generated types are out of date',
+    ).toBe(false);
     expect(report.cases.map(({ name }) => name).toSorted()).toEqual([
       'example 1',
       'greets by name, and logs it',
-      'takes no empty name',
+      'rejects an empty name',
     ]);
     expect(report.gave).toMatchObject([
       { name: 'example 1', output: '{"greeting":"Hello, Ada!"}' },
@@ -47,7 +50,7 @@ describe('a folder that was just made', () => {
   });
 
   it(
-    'plays examples by the platform of skills, and leaves out those that need a network',
+    "runs examples with the skill platform's globals, and skips those that need a network",
     FULL,
     async () => {
       const folder = await init('platform');
@@ -73,7 +76,7 @@ describe('a folder that was just made', () => {
     },
   );
 
-  it('plays WebAssembly as the sandbox does: it is there at once', FULL, async () => {
+  it('instantiates WebAssembly immediately, as the sandbox does', FULL, async () => {
     const folder = await init('assembly');
     const module = 'Uint8Array.from([0, 0x61, 0x73, 0x6d, 1, 0, 0, 0])';
     const made = `await WebAssembly.instantiate(${module})`;
@@ -85,7 +88,7 @@ describe('a folder that was just made', () => {
     expect(cases).toMatchObject([{ name: 'example 1', ok: true }]);
   });
 
-  it('says, once it is broken, which test, example and tape fail, and where', FULL, async () => {
+  it('reports which test, example and recording fail, and where', FULL, async () => {
     const folder = await init('broken');
     valueIn(await testSkillFolder(folder, { isRecording: true }));
     edit(folder, 'index.ts', 'Hello', 'Hi');
@@ -95,7 +98,7 @@ describe('a folder that was just made', () => {
     expect(shown(report)).toEqual(
       expect.arrayContaining([
         ['greets by name, and logs it', false, 'index.test.ts', 9],
-        ['takes no empty name', true, 'index.test.ts', 13],
+        ['rejects an empty name', true, 'index.test.ts', 13],
         ['example 1', false, expect.any(String), expect.anything()],
         ['tape example-1.json', false, expect.any(String), expect.anything()],
         ['odd.test.ts', false, 'odd.test.ts', expect.anything()],
@@ -106,38 +109,42 @@ describe('a folder that was just made', () => {
     expect(messages).toContain('the replay gave {"greeting":"Hi, Ada!"}');
   });
 
-  it('names what never ends, and runs no test that would not end either', FULL, async () => {
+  it('reports an infinite loop in an example, and skips the tests', FULL, async () => {
     const folder = await init('endless');
     edit(folder, 'index.ts', 'return {', 'for (;;);\n  return {');
     const report = valueIn(await testSkillFolder(folder));
     expect(report.cases).toMatchObject([
       { name: 'example 1', ok: false, message: expect.stringContaining('SKILL_CPU_EXCEEDED') },
     ]);
-    expect(report.fault).toMatch(/^no test of yours was run/);
+    expect(report.fault).toMatch(/^your tests were skipped/);
   });
 
-  it('is told what the wall does not let through, though the test kit does', FULL, async () => {
-    const folder = await init('greedy');
-    edit(
-      folder,
-      'index.ts',
-      'return {',
-      "if ('x'.repeat(1e8).split('').length < 0) throw 1;\n  return {",
-    );
-    edit(folder, 'skill.json', '"effects"', '"resources": { "memoryMiB": 16 },\n  "effects"');
-    const { cases } = valueIn(await testSkillFolder(folder));
-    expect(cases).toMatchObject([{ name: 'example 1', ok: false }]);
-    expect(cases[0]?.message).toMatch(/gave SKILL_\w+/);
-  });
+  it(
+    'fails an example that exceeds a sandbox limit which the test kit does not enforce',
+    FULL,
+    async () => {
+      const folder = await init('greedy');
+      edit(
+        folder,
+        'index.ts',
+        'return {',
+        "if ('x'.repeat(1e8).split('').length < 0) throw 1;\n  return {",
+      );
+      edit(folder, 'skill.json', '"effects"', '"resources": { "memoryMiB": 16 },\n  "effects"');
+      const { cases } = valueIn(await testSkillFolder(folder));
+      expect(cases).toMatchObject([{ name: 'example 1', ok: false }]);
+      expect(cases[0]?.message).toMatch(/failed with SKILL_\w+/);
+    },
+  );
 
-  it('is told what a skill has instead of a global of browsers', async () => {
+  it('explains that a browser global is unavailable', async () => {
     const folder = await init('global');
     edit(folder, 'index.ts', 'return {', 'document.title;\n  return {');
     const tested = await testSkillFolder(folder);
     expect(JSON.stringify(tested)).toMatch(/Cannot find name 'document'\..*no browser/);
   });
 
-  it('is not made over another, nor under a name that no skill can have', async () => {
+  it('is not created over existing files or with an invalid name', async () => {
     const folder = join(folders.root, 'taken');
     mkdirSync(folder);
     writeFileSync(join(folder, 'README.md'), 'mine');
@@ -160,42 +167,38 @@ function isAlive(pid: number): boolean {
   }
 }
 
-describe('developing', () => {
-  it(
-    'tests again at each save, and ends when it is told to, though a test never would',
-    FULL,
-    async () => {
-      const folder = await init('dev');
-      const rounds: string[] = [];
-      const stop = new AbortController();
-      const ended = watchFolder({
-        folder,
-        timers: realTimers,
-        signal: stop.signal,
-        round: async (signal) => {
-          const result = await testSkillFolder(folder, { signal });
-          if (!signal.aborted) rounds.push(result.ok ? String(result.value.ok) : result.error.code);
-        },
-      });
-      const saw = (what: string) => until(what, () => rounds.at(-1) === what, 60_000);
-      await saw('true');
-      edit(folder, 'index.ts', 'greeting:', 'greetings:');
-      await saw('SKILL_BUILD_FAILED');
-      edit(folder, 'index.ts', 'greetings:', 'greeting:');
-      await saw('true');
-      const alive = join(folder, 'alive.txt');
-      const endless = `import { writeFileSync } from 'node:fs';\nwriteFileSync(${JSON.stringify(alive)}, String(process.pid));\nfor (;;);\n`;
-      writeFileSync(join(folder, 'endless.test.ts'), endless);
-      const pid = Number(
-        await until(
-          'the endless test runs',
-          () => existsSync(alive) && readFileSync(alive, 'utf8'),
-          60_000,
-        ),
-      );
-      stop.abort();
-      valueIn(await ended);
-      await until('no process is left', () => !isAlive(pid));
-    },
-  );
+describe('watching a folder', () => {
+  it('tests again on every save, and stops on request even if a test hangs', FULL, async () => {
+    const folder = await init('dev');
+    const rounds: string[] = [];
+    const stop = new AbortController();
+    const ended = watchFolder({
+      folder,
+      timers: realTimers,
+      signal: stop.signal,
+      round: async (signal) => {
+        const result = await testSkillFolder(folder, { signal });
+        if (!signal.aborted) rounds.push(result.ok ? String(result.value.ok) : result.error.code);
+      },
+    });
+    const saw = (what: string) => until(what, () => rounds.at(-1) === what, 60_000);
+    await saw('true');
+    edit(folder, 'index.ts', 'greeting:', 'greetings:');
+    await saw('SKILL_BUILD_FAILED');
+    edit(folder, 'index.ts', 'greetings:', 'greeting:');
+    await saw('true');
+    const alive = join(folder, 'alive.txt');
+    const endless = `import { writeFileSync } from 'node:fs';\nwriteFileSync(${JSON.stringify(alive)}, String(process.pid));\nfor (;;);\n`;
+    writeFileSync(join(folder, 'endless.test.ts'), endless);
+    const pid = Number(
+      await until(
+        'the endless test runs',
+        () => existsSync(alive) && readFileSync(alive, 'utf8'),
+        60_000,
+      ),
+    );
+    stop.abort();
+    valueIn(await ended);
+    await until('the test process has exited', () => !isAlive(pid));
+  });
 });

@@ -53,7 +53,7 @@ describe('the type of a schema', () => {
     expect(typeOf(schema)).toBe(type);
   });
 
-  it('may hold itself, by a name', () => {
+  it('can refer to itself by name', () => {
     const tree = {
       type: 'object',
       properties: { kids: { type: 'array', items: { $ref: '#/$defs/tree' } } },
@@ -68,7 +68,7 @@ describe('the type of a schema', () => {
     );
   });
 
-  it('shows descriptions, which cannot end the comment that they are in', () => {
+  it('includes descriptions, which cannot close their comment', () => {
     const { type } = typesOfSchema(
       { properties: { a: { type: 'string', description: 'x */ evil' } } },
       'Input',
@@ -76,7 +76,7 @@ describe('the type of a schema', () => {
     expect(type).toContain('/** x *\\/ evil */');
   });
 
-  it('ends for a schema that is nested without end', () => {
+  it('terminates for an infinitely nested schema', () => {
     const schema: Record<string, unknown> = { type: 'array' };
     schema.items = schema;
     expect(typeOf(schema)).toContain('unknown[]');
@@ -89,14 +89,14 @@ describe('the types of a skill', () => {
       skillTypes({ ...manifestOf('a', '1.0.0'), capabilities }),
     )?.[1] ?? '';
 
-  it('have the capabilities that the manifest asks for, and log lines unless it says no', () => {
+  it('have the declared capabilities, and log unless it is disabled', () => {
     expect(contextOf({})).toBe("'log'");
     expect(contextOf({ http: { hosts: ['a'] }, kv: true })).toBe("'http' | 'kv' | 'log'");
     expect(contextOf({ kv: false, log: false })).toBe('never');
   });
 });
 
-it('the actors that a skill may ask have their messages, where the project has their packages', () => {
+it('callable actors have typed messages if their packages are in the project', () => {
   const actor = { messages: { add: { input: { type: 'null' }, output: { type: 'integer' } } } };
   const visits = { ...manifestOf('visits', '1.0.0'), actor };
   const greeter = {
