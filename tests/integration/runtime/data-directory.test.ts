@@ -205,7 +205,7 @@ describe('a node for one command', () => {
     const data = join(folder(), 'none');
     expect(await askJournals(data, { kind: 'runs' })).toEqual({ ok: true, value: [] });
     const query = { kind: 'policy' } as const;
-    const asked = { path: '/v1/queries', body: query, isQuestion: true };
+    const asked = { path: '/v1/queries', body: query, isReadOnly: true };
     expect(await askNode(data, asked)).toMatchObject({ ok: true });
     expect(existsSync(data)).toBe(false);
   });
