@@ -1,4 +1,7 @@
-/** One execution of a skill: what is asked of a skill actor and what comes back. Plain data: it crosses threads. */
+/**
+ * The request for one execution of a skill, and its result. Both are plain data, because they cross
+ * threads.
+ */
 
 import { hash } from 'node:crypto';
 import {
@@ -24,46 +27,52 @@ export interface ExecutionRequest {
   readonly input: Json;
   /** Default: the skill's default export. */
   readonly entry?: RunEntry;
-  /** Both from the call's contract: what the sandbox enforces. */
+  /** The grants and resource limits come from the call's contract. The sandbox enforces them. */
   readonly grants: CapabilityGrants;
   readonly withheld?: Withheld;
   readonly resources: ResourceContract;
   readonly seed: string;
   readonly startWallMs: number;
   readonly attempt: number;
-  /** How long the answer is waited for. What still runs then is ended: nobody would hear of what it did. */
+  /**
+   * How long the caller waits. An execution that is still running then is aborted, because its
+   * result would be lost.
+   */
   readonly timeLeftMs?: number;
-  /** The key-value store to use, when it is not that of the node that runs it. */
+  /** The key-value store to use instead of that of the executing node. */
   readonly kv?: ActorRef;
-  /** Names the call through all its attempts, wherever they run: what services are told so that they do a thing once. */
+  /**
+   * Identifies the call across all its attempts and nodes. Services receive it as an idempotency
+   * key.
+   */
   readonly task?: string;
-  /** Of the node's policy, when the call was given to a thread. */
+  /** The generation of the node's policy when the call was dispatched. */
   readonly policyGeneration?: number;
-  /** Where host calls that cost something ask whether they may. Default: nobody counts. */
+  /** The run whose budget the call's host calls are charged to. Default: no budget applies. */
   readonly purse?: { readonly run: ActorRef; readonly call: string };
-  /** Told before the call asks for anything outside, of a skill that may do it once only. */
+  /** For an at-most-once skill, the run to notify before the first side effect. */
   readonly reach?: { readonly run: ActorRef } & OfAttempt;
-  /** Answers host calls from the tape: a re-execution. */
+  /** Makes this a replay, in which host calls are answered from the effect log. */
   readonly tape?: EffectTape;
-  /** As of a `RunRequest`. */
+  /** See `RunRequest.isAudit`. */
   readonly isAudit?: true;
 }
 
-/** One call that is to be made. */
+/** A call to be executed, with its skill and placement. */
 export interface Invocation extends ExecutionRequest {
   readonly skill: SkillPackage;
   readonly tenant: TenantId;
-  /** Threads that should not run it, when another can: replicas belong on different ones. */
+  /** Threads to avoid if another is available, because replicas must run on different threads. */
   readonly avoidThreads?: readonly string[];
-  /** Which replica of a verified step it is, from 0. */
+  /** The index of the replica in a verified step, from 0. */
   readonly replica?: number;
-  /** The chance that a wrong answer of another node has to be caught with. */
+  /** The required probability of detecting a wrong result from another node. */
   readonly confidence?: number;
-  /** Which nodes may run it; default: this one, while it can. */
+  /** The nodes that may run the call. Default: this node, while it has capacity. */
   readonly place?: StepPlace;
 }
 
-/** One call that was made: what it gave, cost, and was told from outside. */
+/** The result of an executed call, with its resource usage and effect log. */
 export interface Execution {
   readonly result: Result<Json>;
   readonly usage: Usage;
@@ -71,16 +80,16 @@ export interface Execution {
   readonly outputHash?: string;
   readonly limitTouched: boolean;
   readonly thread: string;
-  /** Another node did it, and this one, which did it again, came to the same. */
+  /** Another node executed the call, and a spot check on this node gave the same result. */
   readonly isAudited?: true;
-  /** Nodes of other operators that did it again, and signed the same. */
+  /** The nodes of other operators that re-executed the call and signed the same result. */
   readonly verifiedBy?: readonly string[];
-  /** Another cluster did it. */
+  /** Set if a peer cluster executed the call. */
   readonly peer?: PeerAnswered;
   readonly exit?: SandboxExit;
 }
 
-/** An execution that never was. */
+/** Returns the execution of a call that failed without running. */
 export const failedExecution = (
   result: Failure,
   { seed, startWallMs }: Pick<Invocation, 'seed' | 'startWallMs'>,
@@ -93,13 +102,16 @@ export const failedExecution = (
   thread,
 });
 
-/** One that came to no thread. */
+/** Returns the execution of a call that failed before it reached a thread. */
 export const failedWith = (
   error: SkeinError,
   invocation: Pick<Invocation, 'seed' | 'startWallMs'>,
 ): Execution => failedExecution({ ok: false, error }, invocation, '');
 
-/** An ask that brought no answer is a failed execution with the ask's own error. */
+/**
+ * Turns the reply to an ask into an execution. An unanswered ask becomes a failure with the ask's
+ * error.
+ */
 export const executionOf = (
   answer: AskResult<Execution>,
   invocation: Invocation,
@@ -109,17 +121,23 @@ export const executionOf = (
     ? answer.value
     : failedExecution({ ok: false, error: answer.error }, invocation, thread);
 
-/** A peer has signed that its `run`, on its `node`, made the output of the input by the plan with that hash. */
+/**
+ * A peer cluster's signed statement that its `run` on its `node` produced the output from the
+ * input, using the plan with this hash.
+ */
 export type PeerAnswered = Readonly<
   Record<'name' | 'key' | 'run' | 'node' | 'plan' | 'signature', string>
 >;
 
-/** For one attempt, whatever its step says. */
+/** The maximum duration of one attempt, whatever timeout its step sets. */
 export const ATTEMPT_MS = 600_000;
 
-/** SHA-256, hex, of a value as canonical JSON. */
+/** Returns the SHA-256 hash, in hex, of a value's canonical JSON. */
 export const hashOf = (value: unknown): string => hash('sha256', canonicalJson(value));
 
-/** What it told the skill may be anywhere in what came after. */
+/**
+ * Returns whether a host call gave the skill a secret, which may then appear anywhere later in its
+ * effect log.
+ */
 export const revealsSecret = ({ name, answer }: TapedEffect): boolean =>
   name === 'secret.get' && answer?.ok === true;

@@ -1,4 +1,7 @@
-/** The kinds of actor a node runs: skills, their pool, runs, verification, the key-value store. */
+/**
+ * The actors that execute skills: the skill pool, verification, delegation, node services, and the
+ * virtual actors of packages.
+ */
 
 export { type DelegateArgs, delegateActor } from './delegation/delegate-actor.ts';
 export { delegateOf } from './delegation/delegate-ref.ts';

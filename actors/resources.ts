@@ -1,6 +1,6 @@
 /**
- * The resource contract of a call: what the manifest asks for, under the ceilings of caller and operator. The tighter figure
- * wins, always. What comes out here is what the sandbox enforces.
+ * Computes the contract of a call: what the manifest requests, capped by the limits of the caller
+ * and the operator. The tightest limit always wins. The sandbox enforces the result.
  */
 import {
   type CapabilityGrants,
@@ -14,40 +14,46 @@ import {
 import { commonGrants, DEFAULT_RESOURCES, grantsFrom } from '../contracts/schemas.ts';
 import { askedGrants, effectiveGrants, type Withheld } from '../sandbox/index.ts';
 
-/** What one call may have. */
+/** The grants and resource limits of one call. */
 export interface CallContract {
   readonly resources: ResourceContract;
   readonly grants: CapabilityGrants;
-  /** Of what the manifest asks for and the call has not: who lacks it, in a sentence. */
+  /** For each requested capability that is not granted, a sentence that explains why. */
   readonly withheld: Withheld;
 }
 
-/** What the calls of a run may have at most. */
+/** The grants and limits that apply to all calls of a run. */
 export interface ContractTerms {
-  /** What whoever runs the call lets it have; or it says nothing, and the operator's policy decides about what is asked for. */
+  /**
+   * The caller's grants, or `to-policy` if the operator's policy decides on each requested
+   * capability.
+   */
   readonly grants: CapabilityGrants | 'to-policy';
   readonly ceilings: readonly Ceiling[];
-  /** Of a run that is done for a peer. */
+  /** Set if the run is executed on behalf of a peer cluster. */
   readonly origin?: Origin;
 }
 
-/** Where a run comes from that is done for a peer. */
+/** The origin of a run that is executed on behalf of a peer cluster. */
 export interface Origin {
-  /** Keys of the clusters that it has come through; the last has asked for it. */
+  /** The keys of the clusters that the run has passed through. The last one requested it. */
   readonly via: readonly string[];
-  /** Of its trace there, and of the attempt that it is done for. */
+  /** The trace of the requesting run, and the span of the attempt that this run serves. */
   readonly correlationId?: string;
   readonly spanId?: string;
 }
 
-/** Failure: CAPABILITY_DENIED when a ceiling does not list the skill. */
+/**
+ * Returns the contract for a call of a skill. Fails with CAPABILITY_DENIED if one of the limits has
+ * a list of skills that lacks this one.
+ */
 export function contractOf(
   manifest: SkillManifest,
   { grants, ceilings }: ContractTerms,
 ): Result<CallContract> {
   const refusing = ceilings.find(({ skills }) => skills && !skills.includes(manifest.name));
   if (refusing) {
-    const reason = `${refusing.name} does not list it`;
+    const reason = `${refusing.name} does not list this skill`;
     return failure('CAPABILITY_DENIED', { capability: `skill ${manifest.name}`, reason });
   }
   const given = [
@@ -62,7 +68,7 @@ export function contractOf(
     if (granted[capability]) return [];
     const isGiven = grants === 'to-policy' || grants[capability];
     const ceiling = ceilings.find((each) => each.grants && !grantsFrom(each.grants)[capability]);
-    const byCeiling = ceiling ? `${ceiling.name}, a ceiling over the run, does not grant it` : '';
+    const byCeiling = ceiling ? `the limits of ${ceiling.name} do not grant it` : '';
     return [[name, isGiven ? byCeiling : UNGRANTED] as const];
   });
   return success({
@@ -73,9 +79,12 @@ export function contractOf(
 }
 
 const UNGRANTED =
-  'skill.json asks for it, and neither the plan nor a policy grants it (`grants` in the plan, policy.cedar for a plan without `grants`, or --yes where a skill is run by itself)';
+  'skill.json requests it, but neither the plan nor a policy grants it (use `grants` in the plan, policy.cedar for a plan without `grants`, or --yes when running a skill by itself)';
 
-/** Every limit of a call: the manifest's figures over the defaults, none above a ceiling. */
+/**
+ * Returns every resource limit of a call: the manifest's values over the defaults, capped by
+ * `ceilings`.
+ */
 export function resourcesOf(
   { resources = {} }: SkillManifest,
   ceilings: readonly Ceiling[] = [],

@@ -8,28 +8,34 @@ export type Cost = {
   readonly [Name in 'attempts' | 'cpuMs' | 'egressBytes' | 'tokens' | 'cost']?: number;
 };
 
-/** What may be spent. `short`: it is less than was wanted, and why, for whoever does not come out with it. */
+/**
+ * The budget that was granted. If it is less than was requested, `short` is the error to report
+ * should it run out.
+ */
 export type Granted = Cost & { readonly short?: SkeinError };
 
-/** One call of a step: a step with `forEach` has several, from 0. */
+/** Identifies one call of a step. A `forEach` step has several, numbered from 0. */
 export interface OfCall {
   readonly step: string;
   readonly call: number;
 }
-/** Which attempt of which call. */
+/** Identifies one attempt of a call. */
 export interface OfAttempt extends OfCall {
-  /** From 1. */
+  /** The number of the attempt, from 1. */
   readonly attempt: number;
 }
 
-/** What is heard by whoever listens then, and on no record. */
+/** An event that only current listeners receive. It is not journaled. */
 export type Passing = SkillLogged | ModelStreamed;
 
-/** A piece of what a language model answers, as it comes. */
+/** A chunk of a language model's streamed response. */
 export type ModelStreamed = {
   readonly type: 'model.streamed';
   readonly text: string;
-  /** How many characters came before; 0: it begins, perhaps once more. */
+  /**
+   * The number of characters before this chunk. 0 marks the start of a response, also after a
+   * retry.
+   */
   readonly at: number;
 } & OfCall;
 

@@ -2,25 +2,28 @@
 
 import type { SkillPackage } from '../contracts/index.ts';
 
-/** What a plain module does nobody sees: unless it says more, it is not done twice. */
+/**
+ * The side effects of an unsandboxed skill cannot be observed, so it runs at most once unless it
+ * declares otherwise.
+ */
 const effectsOf = ({ manifest: { effects, sandbox } }: SkillPackage) =>
   effects ?? (sandbox === false ? 'once' : undefined);
 
-/** Whether it is never to be repeated. */
+/** Returns whether a call of the skill may run at most once. */
 export const isOnce = (skill: SkillPackage): boolean => effectsOf(skill) === 'once';
 
-/** Whether it may change something outside. */
+/** Returns whether the skill may have external side effects. */
 export const reachesOut = (skill: SkillPackage): boolean => {
   const effects = effectsOf(skill);
   return effects === undefined ? mayChange(skill.manifest) : !/none|read/.test(effects);
 };
 
-/** A workspace is the run's own. */
+/** Capabilities without external side effects. A workspace belongs to its run. */
 const HARMLESS: ReadonlySet<string> = new Set(['log', 'clock', 'random', 'secret', 'fs']);
-/** They ask, and change nothing. https://www.rfc-editor.org/rfc/rfc9110#section-9.2.1 */
+/** The read-only HTTP methods. https://www.rfc-editor.org/rfc/rfc9110#section-9.2.1 */
 const SAFE_METHODS: ReadonlySet<string> = new Set(['GET', 'HEAD']);
 
-/** As far as what it asks for tells. */
+/** Infers from the requested capabilities whether a skill may have side effects. */
 function mayChange({ capabilities = {} }: SkillPackage['manifest']): boolean {
   const { http, ...others } = capabilities;
   const onlyReads = !http || http.methods?.every((method) => SAFE_METHODS.has(method)) === true;

@@ -1,6 +1,7 @@
 /**
- * Plans that run by themselves at their times. Each schedule is a virtual actor: one node of the cluster has it, and another when that one is gone.
- * When it is due and what it does is in the file that the nodes are started with; the actor remembers what became of it.
+ * Runs plans on cron schedules. Each schedule is a virtual actor, which one node of the cluster
+ * hosts and another takes over if that node fails. The schedules file defines what runs and when.
+ * The actor stores what has happened.
  */
 
 import { hash } from 'node:crypto';
@@ -33,7 +34,7 @@ import type { RunReport } from './history/run-report.ts';
 import type { RunState } from './history/run-summary.ts';
 import { moduleFault, readPlan } from './plan/plan-file.ts';
 
-/** A plan and its times. */
+/** A plan and the times at which it runs. */
 export interface Schedule {
   readonly cron: string;
   readonly timeZone: string;
@@ -41,31 +42,34 @@ export interface Schedule {
   readonly overlap: 'skip' | 'wait' | 'allow';
   readonly catchUpMs: number;
 }
-/** By their names. */
+/** Schedules by name. */
 export type Schedules = ReadonlyMap<string, Schedule>;
 
-/** How a schedule stands. */
+/** The status of a schedule. */
 export interface ScheduleView {
   readonly name: string;
   readonly cron: string;
   readonly timeZone: string;
   readonly isPaused: boolean;
-  /** Null: it is paused. */
+  /** Null while the schedule is paused. */
   readonly nextAtMs: number | null;
   readonly last: {
     readonly runId: RunId;
     readonly atMs: number;
     readonly state: RunState | null;
   } | null;
-  /** Times at which no run began: the one before was not over, or no node was there. */
+  /**
+   * The number of times that no run started, because the previous one was unfinished or no node was
+   * available.
+   */
   readonly skipped: number;
-  /** Why the last run could not begin. */
+  /** Why the last run could not start. */
   readonly error: string | null;
 }
 
-/** What is kept of a schedule, on whichever node. */
+/** The durable state of a schedule. */
 interface Kept {
-  /** For which times `nextAtMs` holds. */
+  /** The cron expression and time zone from which `nextAtMs` was computed. */
   times: string;
   nextAtMs: number;
   isPaused: boolean;
@@ -75,12 +79,15 @@ interface Kept {
 }
 
 const check = checker(SchedulesFileSchema);
-/** Later than this a time was missed: no node was there. */
+/** An occurrence that is later than this counts as missed, because no node was available. */
 const LATE_MS = 60_000;
 const WAIT_MS = 2_000;
 const PLAN_TRIES = 30;
 
-/** Failures: FILE_UNREADABLE, CONFIG_INVALID and PLAN_INVALID, with the line and the pointer. */
+/**
+ * Reads a schedules file. Fails with FILE_UNREADABLE, or with CONFIG_INVALID or PLAN_INVALID and
+ * the location of the problem.
+ */
 export async function readSchedules(file: string): Promise<Result<Schedules>> {
   const read = await readConfig(file, (value) => {
     const checked = check(value);
@@ -129,10 +136,10 @@ function timesFault(cron: string, timeZone: string) {
     const expected = 'a time zone, such as Europe/Vienna';
     return { pointer: 'timeZone', found: timeZone.slice(0, 60), expected };
   }
-  const expected = 'times that come, such as 0 2 * * * for two at night';
+  const expected = 'a cron expression, such as 0 2 * * * for 02:00 every day';
   try {
     if (nextAfter({ cron, timeZone }, 0) !== undefined) return undefined;
-    return { pointer: 'cron', found: `${cron.slice(0, 60)}, which never comes`, expected };
+    return { pointer: 'cron', found: `${cron.slice(0, 60)}, which never occurs`, expected };
   } catch (thrown) {
     return { pointer: 'cron', found: `${cron.slice(0, 60)}: ${reasonOf(thrown)}`, expected };
   }
@@ -143,7 +150,7 @@ const timesOf = ({ cron, timeZone }: Times): Cron =>
   new Cron(cron, { timezone: timeZone, paused: true, mode: '5-or-6-parts' });
 const nextAfter = (times: Times, atMs: number): number | undefined =>
   timesOf(times).nextRun(new Date(atMs))?.getTime();
-/** The last time that has come by then. */
+/** Returns the latest occurrence before `atMs`. */
 const lastBefore = (times: Times, atMs: number): number | undefined =>
   timesOf(times).previousRuns(1, new Date(atMs))[0]?.getTime();
 
@@ -164,7 +171,7 @@ export interface ScheduledParts {
   readonly timers: Timers;
 }
 
-/** The schedules of a node: the virtual actors behind them, and what people may do with them. */
+/** Manages the virtual actors behind a node's schedules, and lets operators control them. */
 export class ScheduledRuns {
   readonly #parts: ScheduledParts;
   readonly #virtual: VirtualActors;
@@ -183,7 +190,7 @@ export class ScheduledRuns {
     return success(undefined);
   }
 
-  /** The cluster may have no place for it yet. */
+  /** Retries, because the cluster may have no owner node for the actor yet. */
   async #plan(name: string): Promise<void> {
     for (let tries = 0; tries < PLAN_TRIES; tries++) {
       const answer = await this.#virtual.get(this.#actor, name).ask('plan');
@@ -202,14 +209,17 @@ export class ScheduledRuns {
     return success(views);
   }
 
-  /** `run`: now, whatever its times. Failures: SCHEDULE_NOT_FOUND, and why the run cannot begin. */
+  /**
+   * Pauses or resumes a schedule, or starts a run now. Fails with SCHEDULE_NOT_FOUND, or with the
+   * reason why the run cannot start.
+   */
   async steer(
     name: string,
     wish: 'run' | 'pause' | 'resume',
     by = 'an operator',
   ): Promise<Result<ScheduleView>> {
     const view = await this.#ask(name, wish);
-    if (view.ok) this.#parts.log.info(`a schedule was told to ${wish}`, { schedule: name, by });
+    if (view.ok) this.#parts.log.info(`schedule ${wish} requested`, { schedule: name, by });
     return view;
   }
 
@@ -237,7 +247,7 @@ export class ScheduledRuns {
   }
 }
 
-/** Undefined: nobody knows of it any more. */
+/** Returns a run's state, or undefined if the run is no longer known. */
 async function stateOf(
   run: string,
   { query }: ScheduledParts['node'],
@@ -255,7 +265,10 @@ function scheduleActor({ schedules, node }: ScheduledParts) {
     kept.nextAtMs = nextAfter(schedule, nowMs) ?? nowMs + LATE_MS;
     ctx.remind('due', { afterMs: kept.nextAtMs - nowMs });
   };
-  /** A run of that time is begun once: whoever has begun it already is found by its ID. */
+  /**
+   * Starts the run of one occurrence exactly once. Its ID is derived from the time, so a run that
+   * has already started is found.
+   */
   const begin = async (
     kept: Kept,
     { request }: Schedule,
@@ -265,7 +278,7 @@ function scheduleActor({ schedules, node }: ScheduledParts) {
     const runId = `run-${hash('sha256', `${key} ${atMs}`).slice(0, 16)}` as RunId;
     const isBegun = (await stateOf(runId, node)) !== undefined;
     const error = isBegun ? undefined : await beginRun({ ...request, runId }, node);
-    // The reminder comes again.
+    // Throwing makes the reminder fire again.
     if (error?.retryable) throw new SkeinException(error);
     kept.error = error?.message ?? null;
     if (!error) kept.last = { runId, atMs };
@@ -285,7 +298,7 @@ function scheduleActor({ schedules, node }: ScheduledParts) {
       error: null,
     }),
     receive: {
-      /** A node has begun, perhaps with other times. */
+      /** Sent when a node starts, because the schedule's times may have changed. */
       plan: (kept, _none: undefined, ctx) => {
         const schedule = schedules.get(ctx.key);
         if (schedule && kept.times !== timesText(schedule)) setNext(kept, schedule, ctx);
@@ -310,7 +323,7 @@ function scheduleActor({ schedules, node }: ScheduledParts) {
     reminders: {
       due: async (kept, { dueAtMs }, ctx) => {
         const schedule = schedules.get(ctx.key);
-        // The file has it no more.
+        // The schedule has been removed from the file.
         if (!schedule) return ctx.erase();
         const nowMs = ctx.clock.wallMs();
         const atMs = Math.max(kept.nextAtMs, lastBefore(schedule, nowMs) ?? dueAtMs);
@@ -326,7 +339,10 @@ function scheduleActor({ schedules, node }: ScheduledParts) {
   });
 }
 
-/** Settles when the run is on the record: it goes on by itself. @returns why it has not begun */
+/**
+ * Starts a run and detaches from it once its start is recorded. Returns an error if it did not
+ * start.
+ */
 function beginRun(
   request: ExecuteRequest,
   { execute }: ScheduledParts['node'],

@@ -1,16 +1,19 @@
 /**
- * What may be done once only is announced to its run before anything of it leaves the node. So a run that was cut off knows whether nothing was done yet,
- * and makes the call again, or whether nobody knows.
+ * An at-most-once call notifies its run before its first side effect. After an interruption, the
+ * run therefore knows whether the call can safely be retried or its effect is unknown.
  */
 import { type Result, success } from '../../contracts/index.ts';
 import type { Detached } from '../../kernel/index.ts';
 import type { ExecutionRequest } from '../execution.ts';
 import type { RunRef } from '../run-protocol.ts';
 
-/** As long as a cluster that is away may take to have it on record. */
+/** Allows for the time that an unreachable cluster may take to replicate the event. */
 const ASK_MS = 600_000;
 
-/** Settles when it is on the record. Failures: that the run is over, and those of its journal. */
+/**
+ * Settles when the announcement is durable. Fails if the run has finished, or with an error of its
+ * journal.
+ */
 export async function announce(
   reach: ExecutionRequest['reach'],
   sender: Pick<Detached, 'ask'>,

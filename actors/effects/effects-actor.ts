@@ -1,6 +1,8 @@
 /**
- * What skills reach on their node beside the network: the workspaces of its runs, its channels, models and virtual actors. One actor on
- * the main thread owns them, so that skills on every thread find the same and bounds hold for the node; and the effects in front of it.
+ * The node services that skills use besides the network: workspaces, notification channels, models,
+ * agent memory and virtual actors. One actor on the main thread owns them, so that skills on all
+ * threads share the same state and limits apply to the whole node. This file also has the proxies
+ * that call it.
  */
 import { failure, type Json, LIMITS, type Result, type RunId } from '../../contracts/index.ts';
 import {
@@ -36,13 +38,13 @@ export interface NodeEffects {
   readonly models: Models;
   readonly actors: Actors;
   readonly memories: Memories;
-  /** Tells whoever follows a run. */
+  /** Delivers a transient event to a run's followers. */
   readonly hear: (run: RunId, event: Passing) => void;
-  /** Holds the kill switch over all of them. */
+  /** Applies the kill switch to all calls of these services. */
   readonly calls: HaltableCalls;
 }
 
-/** One call of a step. */
+/** Identifies one call of a run. */
 export interface CallOfRun {
   readonly run: RunId;
   readonly step: string;
@@ -51,10 +53,10 @@ export interface CallOfRun {
 
 const SWEEP_MS = LIMITS.workspaceIdleMs / 6;
 const ASK_MS = 30_000;
-/** Whoever bounds a call itself answers in time to say so. */
+/** Added to a call's own timeout, so that the service can report the timeout itself. */
 const GRACE_MS = 5_000;
 
-/** Serves what skills of all threads reach on their node. */
+/** Serves the node services to the skills on all threads. */
 export const effectsActor = defineActor({
   kind: 'effects',
   initial: (effects: NodeEffects, ctx: ActorContext) => {
@@ -88,9 +90,9 @@ export const effectsActor = defineActor({
       ctx.replyLater(calls.serve({ tenant: call.tenant }, () => actors.ask(call))),
     tellActor: ({ calls, actors }, call: ActorCall, ctx) =>
       ctx.replyLater(calls.serve({ tenant: call.tenant }, () => actors.tell(call))),
-    /** The kill switch was thrown: what may not be any more is given up. @returns how many calls */
+    /** Aborts the calls that the kill switch covers, and returns how many there were. */
     halt: ({ calls }): number => calls.halt(),
-    /** A run of this node has ended. */
+    /** Releases the workspace of a run that has finished. */
     runEnded: ({ workspaces }, { hasFailed, ...owner }: WorkspaceOwner & { hasFailed?: boolean }) =>
       void (hasFailed ? workspaces.leave(owner) : workspaces.end(owner)),
     sweep: ({ workspaces }, _none: void, ctx) => {
@@ -100,7 +102,10 @@ export const effectsActor = defineActor({
   },
 });
 
-/** Hears the log lines of skills on all threads, for whoever follows their runs. Lines that come too fast are in the node's log alone. */
+/**
+ * Forwards the log lines of skills on all threads to their runs' followers. Under overload, lines
+ * are dropped here and remain only in the node's log.
+ */
 export const linesActor = defineActor({
   kind: 'lines',
   initial: (hear: (run: RunId, line: Passing) => void) => hear,
@@ -110,7 +115,7 @@ export const linesActor = defineActor({
   mailbox: { capacity: 1_000, overflow: 'drop-oldest' },
 });
 
-/** The workspace of one run by messages; an ask that got no answer is a failure of the file system. */
+/** Returns a proxy for one run's workspace. An unanswered request fails with FILE_FAILED. */
 export function remoteFiles(ref: ActorRef, owner: WorkspaceOwner, send: Detached): Files {
   const effects = ref as RefOf<typeof effectsActor>;
   return {
@@ -130,7 +135,10 @@ export function remoteFiles(ref: ActorRef, owner: WorkspaceOwner, send: Detached
   };
 }
 
-/** Channels, models and virtual actors of the node by messages. `from`: the actor that makes the calls; `by`: the call of a run. */
+/**
+ * Returns proxies for the node's channels, models, agent memory and virtual actors. The caller is
+ * either an actor (`from`) or a call of a run (`by`).
+ */
 export function remoteServices(
   ref: ActorRef,
   send: Detached,

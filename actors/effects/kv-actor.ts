@@ -1,4 +1,7 @@
-/** The node's key-value store as an actor, so that skills on any thread reach the one store; and the port in front of it. */
+/**
+ * The node's key-value store as an actor, so that skills on any thread share one store, and the
+ * proxy that calls it.
+ */
 import { failure, type Json, type KeyValue } from '../../contracts/index.ts';
 import {
   type ActorRef,
@@ -13,14 +16,17 @@ interface PutRequest {
   readonly key: string;
   readonly value: Json;
   readonly expectedRevision: number | null;
-  /** Not there in what nodes of an older version ask. */
+  /** Absent in requests from older nodes. */
   readonly expiresInMs?: number | null;
 }
 
-/** Other nodes reach the store through gates. Their malformed request must fail alone, not count towards the restart limit. */
+/**
+ * Other nodes reach the store through a proxy actor. A malformed request from one must fail on its
+ * own, and not count towards the restart limit.
+ */
 const guarded = async <T>(request: () => Promise<T>): Promise<T> => request();
 
-/** The key-value store of a node, for its other threads. */
+/** Serves a node's key-value store to its other threads. */
 export const kvActor = defineActor({
   kind: 'kv',
   initial: (store: KeyValue) => store,
@@ -45,7 +51,9 @@ export const kvActor = defineActor({
   },
 });
 
-/** The KeyValue port by messages; an ask that got no answer is JOURNAL_UNAVAILABLE. */
+/**
+ * Returns a `KeyValue` that calls the actor. An unanswered request fails with JOURNAL_UNAVAILABLE.
+ */
 export function remoteKeyValue(ref: ActorRef, send: Detached): KeyValue {
   const kv = ref as RefOf<typeof kvActor>;
   const unwrap = <T>(answer: AskResult<T>) =>

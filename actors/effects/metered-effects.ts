@@ -1,4 +1,7 @@
-/** What skills send, and what they ask of models, under the budget of their run: each takes what it may cost before it begins. */
+/**
+ * Charges a skill's HTTP requests and model calls to its run's budget. Each reserves its maximum
+ * cost before it starts.
+ */
 import type { Json, Result } from '../../contracts/index.ts';
 import type { HttpClient, HttpReply } from '../../host/index.ts';
 import type { ActorRef, Detached } from '../../kernel/index.ts';
@@ -12,14 +15,14 @@ import type {
 import type { ExecutionRequest } from '../execution.ts';
 import type { Cost, Granted, RunRef } from '../run-protocol.ts';
 
-/** Others of the same run may have to give something back first. */
+/** A reservation may have to wait for other calls of the run to release budget. */
 const ASK_MS = 60_000;
-/** Of the form in which a model gets it. */
+/** The token overhead of each message in a model's prompt format. */
 const TOKENS_A_MESSAGE = 8;
-/** Of what providers tell a model about tools at all. */
+/** The token overhead of the tool instructions that providers add. */
 const TOKENS_OF_TOOLS = 600;
 
-/** The budget of the run that a call is made for. */
+/** A call's handle on the budget of its run. */
 class Purse {
   readonly #run: RunRef;
   readonly #call: string;
@@ -31,7 +34,7 @@ class Purse {
     this.#send = send;
   }
 
-  /** Failures: BUDGET_EXCEEDED, and that the run is over. */
+  /** Reserves budget. Fails with BUDGET_EXCEEDED, or if the run has finished. */
   async take(wanted: Cost): Promise<Result<Granted>> {
     const asked = { call: this.#call, wanted };
     const answer = await this.#send.ask(this.#run, 'spend', asked, { timeoutMs: ASK_MS });
@@ -43,7 +46,9 @@ class Purse {
   }
 }
 
-/** The same effects, counted, and bounded where the run has a budget for them. */
+/**
+ * Wraps the effects so that their usage is counted and, if the run has a budget for them, limited.
+ */
 export function metered(
   { http, llm }: Required<Pick<HostEffects, 'http'>> & Pick<HostEffects, 'llm'>,
   purse: ExecutionRequest['purse'],
@@ -68,9 +73,9 @@ interface Counted {
   cost?: number;
 }
 
-/** Tokens and money. */
+/** The cost of a model call in tokens and money. */
 export type ModelCost = Required<Pick<Cost, 'tokens' | 'cost'>>;
-/** Of a model without a price. */
+/** The price of a model that has none configured. */
 export const FREE: TokenPrice = { input: 0, output: 0 };
 
 const costOf = ({ input, output }: TokenPrice, inTokens: number, outTokens: number): number =>
@@ -85,7 +90,7 @@ const sendWithin =
     if (!taken.ok) return { kind: 'refused', error: taken.error, bytes: 0 };
     const { egressBytes = wanted, short } = taken.value;
     const maxBytes = egressBytes - outBytes;
-    // What it would send is too much already: nothing leaves.
+    // The request body alone exceeds the budget, so nothing is sent.
     const reply: HttpReply =
       short && maxBytes < 1
         ? { kind: 'refused', error: short, bytes: 0 }
@@ -95,14 +100,14 @@ const sendWithin =
     return isCut ? { kind: 'refused', error: short, bytes: reply.bytes } : reply;
   };
 
-/** What a model may cost that is asked so. */
+/** Returns an upper bound for the cost of a completion. */
 export function mostOf(
   { messages, tools = [], maxTokens }: Pick<Completion, 'messages' | 'tools' | 'maxTokens'>,
   price: TokenPrice,
 ): ModelCost {
   const bytesOf = (parts: readonly unknown[]): number =>
     parts.length === 0 ? 0 : Buffer.byteLength(JSON.stringify(parts)) + TOKENS_OF_TOOLS;
-  // No token is shorter than a byte, and each message has a few of its own.
+  // A token is at least one byte long, and each message adds a few tokens.
   const inTokens = messages.reduce(
     (sum, { content, calls = [] }) =>
       sum + Buffer.byteLength(content) + TOKENS_A_MESSAGE + bytesOf(calls),
@@ -158,7 +163,7 @@ function count(answer: Result<Json>, terms: CostTerms, counted: Counted): ModelC
   return used;
 }
 
-/** What the vectors of texts may cost. */
+/** Returns an upper bound for the cost of embedding the texts. */
 export const mostOfTexts = ({ texts }: Embedding, price: TokenPrice): ModelCost =>
   mostOf({ messages: texts.map((content) => ({ role: '', content })), maxTokens: 0 }, price);
 
@@ -167,7 +172,10 @@ interface CostTerms {
   readonly most: ModelCost;
 }
 
-/** What it has cost, by its answer. Of one that was given up nobody knows: then it is the most that it may have been. */
+/**
+ * Returns the cost that a response reports. An aborted request has an unknown cost, so it is
+ * charged the maximum.
+ */
 export function usedBy(answer: Result<Json>, { price, most }: CostTerms): ModelCost {
   if (!answer.ok) {
     const { mayCost } = answer.error.details as { readonly mayCost?: true };

@@ -1,4 +1,4 @@
-/** A message to the actor of a skill package as it comes in from a caller: copied once as plain data and checked. */
+/** Copies a caller's message for a package's actor as plain data, and validates it. */
 import Type from 'typebox';
 import {
   checkedCanonicalJson,
@@ -13,17 +13,20 @@ import {
   type TenantId,
 } from '../../contracts/index.ts';
 
-/** A message from outside to the actor of a package. */
+/** A message from a client to the virtual actor of a skill package. */
 export interface ActorMessage {
   /** The name of the skill. */
   readonly skill: string;
   readonly key: string;
   readonly type: string;
-  /** JSON data; default null. */
+  /** JSON data. Default: null. */
   readonly payload?: Json;
   /** Default: `default`. */
   readonly tenant?: string;
-  /** Over all tries; default 10,000. The first message after the loss of a node waits for its lease, about 5 s. */
+  /**
+   * The timeout across all retries. Default: 10,000. The first message after the loss of a node
+   * waits about 5 s for its lease to expire.
+   */
   readonly timeoutMs?: number;
 }
 
@@ -45,7 +48,10 @@ const ASK_MS = 10_000;
 
 export type ReadActorMessage = Required<ActorMessage> & { readonly tenant: TenantId };
 
-/** Failure: ARGUMENT_INVALID with the place. */
+/**
+ * Validates a message and fills in its defaults. Fails with ARGUMENT_INVALID and the location of
+ * the problem.
+ */
 export function readActorMessage(given: unknown): Result<ReadActorMessage> {
   const copied = plainCopy(given);
   const checked = copied.ok ? check(copied.value) : copied;

@@ -1,6 +1,7 @@
 /**
- * Actors of packages that wait for each other. Nothing is run for such a ring before somebody has waited for too long, so it is looked for as soon as an
- * answer takes a while, over all nodes: the log names it then, and so does the failure of whoever gives up.
+ * Detects deadlocks between the virtual actors of packages. A deadlock would otherwise show only as
+ * a timeout, so all nodes are searched for a cycle as soon as a reply is slow. The cycle is then
+ * logged, and named in the error of the caller that times out.
  */
 
 import Type from 'typebox';
@@ -24,15 +25,15 @@ import { treeOf } from '../../supervisor/index.ts';
 
 export interface ActorWaitsParts {
   readonly system: ActorSystem;
-  /** Whoever is in the cluster. */
+  /** Returns the members of the cluster. */
   readonly members: () => readonly { readonly node: NodeId }[];
 }
 
-/** Who waits for whom. */
+/** An edge in the wait-for graph. */
 type Pair = readonly [from: string, to: string];
 
 const WAITS = 'waits';
-/** An answer that takes as long is worth a look; and then another as often. */
+/** A reply that takes this long triggers a search, which is repeated at the same interval. */
 const LOOK_MS = 1_000;
 const PAIRS_MAX = 1_000;
 const address = Type.String({ maxLength: 4_096 });
@@ -44,7 +45,7 @@ const waitsActor = defineActor({
   receive: { list: (pairs) => pairs() },
 });
 
-/** Follows who waits for whom. */
+/** Tracks which actors are waiting for which. */
 export class ActorWaits {
   readonly #parts: ActorWaitsParts;
   readonly #open = new Set<Pair>();
@@ -60,7 +61,7 @@ export class ActorWaits {
     return [...this.#open].slice(0, PAIRS_MAX);
   }
 
-  /** The same answer; ASK_TIMEOUT becomes DEADLOCK when a ring was the reason. */
+  /** Tracks an ask and returns its result. ASK_TIMEOUT becomes DEADLOCK if a cycle caused it. */
   async during(from: string, to: string, asked: Promise<Result<Json>>): Promise<Result<Json>> {
     const pair: Pair = [from, to];
     this.#open.add(pair);
@@ -97,7 +98,7 @@ export class ActorWaits {
       new Map([...waits].map(([from, all]) => [from, all.map(([, to]) => to)])),
     );
     for (const ring of this.#rings.map(readable)) {
-      if (!known.has(ring)) system.log.warn('actors wait for each other', { ring });
+      if (!known.has(ring)) system.log.warn('actor deadlock detected', { ring });
     }
   }
 
@@ -112,7 +113,10 @@ export class ActorWaits {
   }
 }
 
-/** `cart ada waits for order 7, which waits …`: as `skein actors ask` takes them. */
+/**
+ * Formats a cycle as `cart ada waits for order 7, which waits …`, with names as `skein actors ask`
+ * takes them.
+ */
 const readable = (ring: readonly string[]): string => describeRing(ring.map(nameOf));
 
 function nameOf(address: string): string {

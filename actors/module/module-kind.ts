@@ -1,7 +1,8 @@
 /**
- * An actor that a skill package exports, as a virtual actor: its kind is the skill's name, its key begins with the tenant. The
- * node keeps its state and reminders, writes them with the fencing token and moves it; its code runs inside the wall, one run a
- * turn, and has nothing that outlives the turn but what it gave back.
+ * Hosts the actor that a skill package exports as a virtual actor. Its actor type is the skill's
+ * name, and its key starts with the tenant. The node stores its state and reminders under a fencing
+ * token, and moves it between nodes. Its code runs in the sandbox, once per turn, and only what it
+ * returns outlives the turn.
  */
 
 import {
@@ -21,7 +22,7 @@ import {
 } from '../../contracts/index.ts';
 import { type ModuleState, runTurn, type TurnWorld } from './module-turn.ts';
 
-/** The one message of every such actor: what it is for the skill is inside. */
+/** The envelope of every message to such an actor. The skill's own message type is inside. */
 export interface ModuleMessage {
   readonly type: string;
   readonly payload: Json;
@@ -34,10 +35,13 @@ type ModuleHandlers = {
     ctx: VirtualContext,
   ) => Promise<Result<Json>>;
 };
-/** The actor of a package, as a virtual actor. */
+/** The virtual actor type for a package's actor. */
 export type ModuleKind = VirtualActorDefinition<ModuleState, ModuleHandlers>;
 
-/** Tenants have no `/` in their names, so that no key of one reaches another's. */
+/**
+ * Prefixes a key with its tenant. Tenant names contain no `/`, so one tenant's keys cannot collide
+ * with another's.
+ */
 export const moduleKey = (tenant: TenantId, key: string): string => `${tenant}/${key}`;
 
 const partsOf = (moduleKey: string): { readonly tenant: TenantId; readonly key: string } => {
@@ -47,7 +51,7 @@ const partsOf = (moduleKey: string): { readonly tenant: TenantId; readonly key: 
 
 const RANDOM_BYTES = 16;
 
-/** Makes virtual actors of a package that declares one. */
+/** Defines the virtual actor type for a package that exports an actor. */
 export function moduleKind(
   skill: string,
   passivateAfterIdleMs: number | undefined,
@@ -85,14 +89,17 @@ export function moduleKind(
       const payload = (fired.payload ?? null) as Json;
       const cause = { kind: 'reminder', name, sequence, dueAtMs, payload } as const;
       const ended = await turn(state, cause, `${ctx.address}@${name}/${sequence}`, ctx);
-      // It comes again.
+      // Throwing makes the reminder fire again.
       if (!ended.ok) throw new SkeinException(ended.error);
     },
     passivateAfterIdleMs,
   });
 }
 
-/** @throws ARGUMENT_INVALID, OVERLOADED as a `SkeinException`: the turn is then as if it had not been */
+/**
+ * Applies a turn's reminders and lifecycle requests.
+ * @throws A `SkeinException` with ARGUMENT_INVALID or OVERLOADED, which rolls back the turn.
+ */
 function apply({ reminders, passivate, erase }: TurnOutput, ctx: VirtualContext): void {
   for (const wanted of reminders) {
     if ('cancel' in wanted) ctx.cancelReminder(wanted.name);

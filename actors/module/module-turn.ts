@@ -1,4 +1,4 @@
-/** One turn of a packaged actor: a run of its module in a sandbox of this node, and what came out of it. */
+/** Executes one turn of a package's actor in a sandbox on this node. */
 import { gt } from 'semver';
 import {
   checker,
@@ -19,21 +19,21 @@ import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
 import { type ContractTerms, contractOf } from '../resources.ts';
 import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
 
-/** What is kept of an actor: the state of its skill, and the version that made it. */
+/** The stored state of an actor: the skill's data, and the version of the skill that wrote it. */
 export interface ModuleState {
-  /** null: there is none yet. */
+  /** Null until the actor has stored something. */
   data: Json;
   version: string | null;
 }
 
-/** What a turn of a package's actor needs of its node. */
+/** The node services that a turn depends on. */
 export interface TurnWorld {
   readonly system: ActorSystem;
-  /** The skill actors of this node. */
+  /** The node's skill pool. */
   readonly pool: ActorRef;
-  /** The newest package of that name that can run here. */
+  /** Returns the newest package of that name that can run on this node. */
   readonly find: (skill: string) => Result<SkillPackage>;
-  /** What actors of packages may have at most. */
+  /** Returns the grants and limits for a tenant's actors. */
   readonly terms: (tenant: TenantId) => ContractTerms;
 }
 
@@ -41,21 +41,26 @@ export interface ModuleTurn {
   readonly skill: string;
   readonly tenant: TenantId;
   readonly key: string;
-  /** For errors. */
+  /** The actor's address, for error messages. */
   readonly address: string;
   readonly cause: TurnCause;
-  /** The same each time that this turn is tried: what it does outside is told it, so that it is done once. */
+  /**
+   * The idempotency key for the turn's side effects. It is the same for every retry of the turn.
+   */
   readonly task: string;
   readonly trace: TraceContext | undefined;
 }
 
-/** A turn has to be over before the activation is given up for it. */
+/** A turn must end before its activation is abandoned for taking too long. */
 const ASK_MS = LIMITS.virtualTurnMs - 1_000;
 const WALL_MS_MAX = LIMITS.virtualTurnMs - 5_000;
 
 const checkTurn = checker(TurnOutputSchema);
 
-/** Runs it; nothing is changed here. Failures: those of a call of the skill, MESSAGE_UNHANDLED, VIRTUAL_STATE_INVALID. */
+/**
+ * Executes a turn without changing the stored state. Fails with the errors of a skill call,
+ * MESSAGE_UNHANDLED or VIRTUAL_STATE_INVALID.
+ */
 export async function runTurn(
   turn: ModuleTurn,
   state: Readonly<ModuleState>,
@@ -67,7 +72,7 @@ export async function runTurn(
   const { manifest } = found.value;
   const { version } = manifest;
   if (!manifest.actor) {
-    const reason = `${turn.skill}@${version} has no actor`;
+    const reason = `${turn.skill}@${version} exports no actor`;
     return failure('SKILL_REFUSED', { skill: turn.skill, reason });
   }
   if (cause.kind === 'message' && !Object.hasOwn(manifest.actor.messages, cause.type)) {
@@ -75,7 +80,7 @@ export async function runTurn(
     return failure('MESSAGE_UNHANDLED', { actor, type: cause.type, behaviour });
   }
   if (state.version !== null && gt(state.version, version)) {
-    const reason = `${turn.skill}@${state.version} wrote it, this node holds ${version}`;
+    const reason = `the state was written by ${turn.skill}@${state.version}, and this node has the older version ${version}`;
     return failure('VIRTUAL_STATE_INVALID', { actor, reason });
   }
   const contract = contractOf(manifest, world.terms(turn.tenant));
@@ -112,7 +117,7 @@ export async function runTurn(
   if (answer.kind !== 'answered') return { ok: false, error: answer.error };
   const { result } = answer.value;
   if (!result.ok) return { ok: false, error: result.error };
-  // The host process has checked it too, but it is not believed.
+  // The sandbox host has checked the output too, but it is not trusted.
   const output = checkTurn(result.value);
   if (output.ok) return success({ ...output.value, version });
   return failure('SKILL_OUTPUT_INVALID', { skill: turn.skill, ...output.mismatch });

@@ -87,7 +87,7 @@ function nextStep(spans: readonly SpanRecord[]): string | undefined {
   );
   const why = waits.find((each) => each !== '') ?? '';
   const [, signal] = /^for the signal (.*)$/.exec(why) ?? [];
-  const [, approval] = /^for people, who decide on (.*)$/.exec(why) ?? [];
+  const [, approval] = /^for approval (.*)$/.exec(why) ?? [];
   if (approval) return `To review the approval request: skein approvals show ${approval}`;
   return signal && `To send the signal: skein runs signal ${id} ${signal} JSON`;
 }

@@ -117,7 +117,7 @@ export function decideRetry(
   }: {
     readonly system: ActorSystem;
     readonly args: Pick<RunParts, 'failureRules'>;
-    readonly budget: Pick<RunBudget, 'isAsked'>;
+    readonly budget: Pick<RunBudget, 'pausesWhenSpent'>;
   },
 ): RetryDecision {
   const { skill } = call;

@@ -1,6 +1,6 @@
 /**
- * What a run is: its events, folded. The run actor decides by this what comes next, a node goes on from it after a restart, and whoever
- * asks about a run is answered from it.
+ * The state of a run, folded from its event history. The run actor decides what to do next from
+ * this state, a node resumes from it after a restart, and queries are answered from it.
  */
 
 import type { Cost } from '../../actors/index.ts';
@@ -16,93 +16,100 @@ import type { StoredValue } from '../../store/index.ts';
 import type { Wait } from '../engine/waits.ts';
 import type { RecordedOutcome, RunEvent, RunFailure, RunStarted } from './events.ts';
 
-/** One call of a step. */
+/** The state of one call of a step. */
 export interface CallRecord {
-  /** The last that was begun, from 1. */
+  /** The number of the latest attempt, from 1. */
   readonly attempt: number;
   readonly startWallMs: number;
   /**
-   * `running`: begun, and nobody knows how it ended. `retrying`: it is to be tried again. `waiting`: for people, a moment or a signal. `checking`: it has a
-   * value that is to be verified. `done`: it has its value. `failed`: it is not tried again.
+   * `running`: started, with no known result. `retrying`: due for another attempt. `waiting`: for
+   * approval, a time, a signal or a peer cluster. `checking`: its output awaits verification.
+   * `done`: it has its output. `failed`: it is not retried.
    */
   readonly state: 'running' | 'retrying' | 'waiting' | 'checking' | 'done' | 'failed';
-  /** Attempts that were lost with a thread or a node. */
+  /** The number of attempts that were lost with a thread or a node. */
   readonly lost: number;
-  /** Attempts that were made before somebody said that it is to be tried again: they count no more. */
+  /**
+   * The number of attempts made before a manual retry. They no longer count against the retry
+   * limit.
+   */
   readonly excused: number;
-  /** The last attempt may have done something outside, as far as its run knows. */
+  /** The latest attempt may have caused a side effect. */
   readonly hasReached?: boolean;
   readonly output?: StoredValue;
   readonly outputHash?: string;
-  /** Of the operator, that has given the output. */
+  /** The ID of the failure rule that supplied the output. */
   readonly rule?: string;
-  /** Its output says what it has failed of. */
+  /** The call failed, and its output describes the error. */
   readonly hasFailed?: true;
   readonly facts?: StoredValue;
   readonly waitsFor?: Wait;
-  /** Of the last attempt that failed. */
+  /** The error of the latest failed attempt. */
   readonly error?: SkeinError;
   readonly forwarded?: Forwarded;
 }
 
-/** Of a call that a peer makes, as one run for all its attempts. */
+/** The state of a call that a peer cluster executes, as one remote run for all its attempts. */
 export interface Forwarded {
   readonly peer: string;
-  /** What the last attempt may spend there. */
+  /** The budget that the latest attempt may spend there. */
   readonly budget: Cost;
-  /** Events of that run. `isOver`: the last was its end. */
+  /** The number of remote events received. `isOver`: the last one was `run.completed`. */
   readonly heard: number;
   readonly isOver: boolean;
-  /** The last attempt stands for one of the peer's; those after it count by themselves. */
+  /**
+   * The latest local attempt covers one remote attempt. Once that is seen, further remote attempts
+   * are counted separately.
+   */
   readonly hasAttempted: boolean;
 }
 
-/** What was spent on a run, or on a step of it. */
+/** The attempts and resources that a run or a step has used. */
 export interface Spent {
   readonly attempts: number;
   readonly usage: Usage;
 }
 export const NOTHING_SPENT: Spent = { attempts: 0, usage: NO_USAGE };
 
-/** One step that was begun. */
+/** The state of a step that has started. */
 export interface StepRecord {
   readonly calls: number;
   readonly startedAtMs: number;
   readonly called: Map<number, CallRecord>;
-  /** Since somebody last said that the run is to go on. */
+  /** What the step has used since its budget was last renewed. */
   spent: Spent;
   state: 'running' | 'succeeded' | 'failed';
   endedAtMs?: number;
 }
 
-/** A run as its events tell it. */
+/** The state of a run, derived from its events. */
 export interface RunRecord {
   readonly started: RunStarted;
   readonly startedAtMs: number;
   readonly steps: Map<string, StepRecord>;
   attempts: number;
   usage: Usage;
-  /** The first that went wrong. */
+  /** The first failure. */
   failed: RunFailure | undefined;
-  /** Why it takes back what it did. */
+  /** The failure for which the run is being compensated. */
   undoing: RunFailure | undefined;
   outcome: RecordedOutcome | undefined;
   paused: Omit<Extract<RunEvent, { readonly type: 'run.paused' }>, 'type'> | undefined;
-  /** That came and that no step has heard yet, by their name. */
+  /** The signals that no step has consumed yet, by name. */
   readonly signals: Map<string, StoredValue[]>;
-  /** What happened to its approvals, by their ID. */
+  /** The events of the run's approvals, by approval ID. */
   readonly approvals: Map<string, readonly StoredValue[]>;
-  /** That came instead of those that it had, as the plan names them. */
+  /** Skills that a retry has replaced, keyed by their names in the plan. */
   skills: Readonly<Record<string, StoredValue>>;
-  /** That came instead of that of its plan. */
+  /** The budget that a retry has set instead of the plan's. */
   budget?: Budget;
-  /** What it had used when somebody last said that it is to go on: its budget counts from there. */
+  /** The usage at the time when the budget was last renewed. The budget counts from there. */
   forgiven: Spent & { readonly workedMs: number };
-  /** Of its last event. */
+  /** The time of the latest event. */
   atMs: number;
-  /** Without the time in which no node did anything for it. */
+  /** The run's active time, which excludes the time when no node was executing it. */
   workedMs: number;
-  /** Since its last event nobody has worked on it: somebody holds it, or it waits. */
+  /** The run has been idle since its latest event, because it is paused, suspended or finished. */
   rests: boolean;
 }
 
@@ -125,20 +132,23 @@ export const newRecord = (started: RunStarted, atMs: number): RunRecord => ({
   forgiven: { ...NOTHING_SPENT, workedMs: 0 },
 });
 
-/** The call went with its thread, or somebody killed its host: no fault of the skill. */
+/**
+ * Returns whether an attempt was lost with its thread or its host was killed, which is not the
+ * skill's failure.
+ */
 export const isLost = ({ code, details }: SkeinError): boolean =>
   code === 'THREAD_LOST' ||
   code === 'ACTOR_RESTARTED' ||
   (code === 'SANDBOX_DIED' && String((details as { exit?: unknown }).exit).startsWith('killed by'));
 
-/** Undefined: it has no beginning. */
+/** Folds events into a run's state. Returns undefined if there is no `run.started` event. */
 export function recordOf(
   events: readonly Pick<RecordedEvent, 'type' | 'body' | 'atMs'>[],
 ): RunRecord | undefined {
   let record: RunRecord | undefined;
   for (const { type, body, atMs: writtenAtMs } of events) {
     const event = { type, ...(body as object) } as RunEvent;
-    // One that came from another node says when it was.
+    // An event that was replicated from another node carries its original timestamp.
     const { atMs = writtenAtMs } = body as { readonly atMs?: number };
     if (event.type === 'run.started') record = newRecord(event, atMs);
     else if (record) take(record, event, atMs);
@@ -146,7 +156,7 @@ export function recordOf(
   return record;
 }
 
-/** Before these nobody was working on the run. */
+/** The time before one of these events does not count as active time. */
 const IDLE: ReadonlySet<RunEvent['type']> = new Set([
   ...([
     'run.resumed',
@@ -165,7 +175,7 @@ function keepTime(record: RunRecord, { type }: RunEvent, atMs: number): void {
   record.atMs = atMs;
 }
 
-/** Takes one event into the record. */
+/** Applies one event to a run's state. */
 export function take(record: RunRecord, event: RunEvent, atMs: number): void {
   keepTime(record, event, atMs);
   if (record.started.imported) startImportedAttempt(record, event);
@@ -242,7 +252,7 @@ function startImportedAttempt(record: RunRecord, event: RunEvent): void {
   change(record, event, { attempt: event.attempt });
 }
 
-/** What happens to steps, and to the run as a whole. */
+/** Applies an event that concerns a whole step or the whole run. */
 function takeTurn(record: RunRecord, event: RunEvent, atMs: number): void {
   switch (event.type) {
     case 'step.succeeded':
@@ -316,22 +326,24 @@ function change(
   record.steps.get(place.step)?.called.set(place.call, { ...before, ...changes });
 }
 
-/** It goes on, whoever held it. */
+/** Lifts a pause, whatever caused it. */
 function letGo(record: RunRecord): void {
   if (record.paused?.spent) forgive(record);
   record.paused = undefined;
 }
 
-/** What failed was one thing; what is done about it may fail by itself. */
+/**
+ * Starts compensation. The original failure is kept apart, because the compensation can fail too.
+ */
 function takeBack(record: RunRecord, { type: _, ...failed }: RunFailure & { type: string }): void {
   record.undoing = failed;
-  // An audit may find a wrong answer in a run that was over.
+  // A spot check may find a wrong result in a run that has already finished.
   record.outcome = undefined;
   record.failed = undefined;
   forgive(record);
 }
 
-/** Its budgets count from now on. */
+/** Renews the budgets of the run and its steps. */
 function forgive(record: RunRecord): void {
   const { attempts, usage, workedMs } = record;
   record.forgiven = { attempts, usage, workedMs };
@@ -339,8 +351,9 @@ function forgive(record: RunRecord): void {
 }
 
 /**
- * The call that failed is begun anew, or counts as done; what was done stays. Of others nothing is excused: what one of them has done outside, and
- * nobody knows, is still to be told.
+ * Applies a manual retry. Failed calls start again, or the reported one counts as done if `output`
+ * is given. Completed calls are kept. Any other call with an unknown side effect stays failed, so
+ * that it is still reported.
  */
 function retry(record: RunRecord, output: StoredValue | undefined): void {
   const { step, item = 0 } = record.failed ?? {};
@@ -348,14 +361,14 @@ function retry(record: RunRecord, output: StoredValue | undefined): void {
   record.failed = undefined;
   forgive(record);
   for (const [id, each] of record.steps) {
-    // What failed first is not done any more: what it did is taken back.
+    // A run that is being compensated retries only its compensation steps.
     if (each.state !== 'failed' || (record.undoing && !id.startsWith('undo:'))) continue;
     each.state = 'running';
     for (const [index, call] of each.called) {
       const isReported = id === step && index === item;
       const isMissed = call.state === 'waiting' && call.waitsFor?.kind === 'signal';
       const isLeft = call.error?.code === 'EFFECT_UNKNOWN' && !isReported;
-      // What it waited for in vain it waits for anew.
+      // A call that timed out waiting for a signal starts a new wait.
       const { waitsFor: _, ...begun } = call;
       if (isMissed) each.called.set(index, begun);
       else if (call.state === 'failed' && !isLeft)
@@ -374,7 +387,7 @@ function endStep(record: RunRecord, id: string, state: StepRecord['state'], atMs
   step.endedAtMs = atMs;
 }
 
-/** What its calls wait for: a run that does nothing else needs no process. */
+/** Returns what the run's calls are waiting for. A run that only waits needs no actor. */
 export const waitsIn = ({ steps }: RunRecord): readonly Wait[] =>
   [...steps.values()].flatMap(({ called }) =>
     [...called.values()].flatMap(({ state, waitsFor }) =>

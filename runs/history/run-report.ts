@@ -1,4 +1,7 @@
-/** One run on one screen: how it stands, what it may still spend, what each step did, and what a failed one was given. */
+/**
+ * The report of one run: its state, its remaining budget, the progress of each step, and the input
+ * of the step that failed.
+ */
 
 import {
   type Budget,
@@ -22,7 +25,7 @@ import type { RunIndex } from './run-index.ts';
 import { type RunRecord, waitsIn } from './run-record.ts';
 import type { RunSummary } from './run-summary.ts';
 
-/** What a run may spend, has spent and has left. */
+/** A run's budget, its usage, and what remains. */
 export interface BudgetReport {
   readonly budget: Budget;
   readonly used: Usage;
@@ -30,15 +33,15 @@ export interface BudgetReport {
   readonly run: RunSummary;
   /** Why the run failed, if it did. */
   readonly error: string | null;
-  /** Per budgeted figure; never below 0. */
+  /** The remaining amount of each budgeted quantity, never below 0. */
   readonly left: Readonly<Record<string, number>>;
 }
 
-/** One step of a run. */
+/** The progress of one step. */
 export interface StepReport {
   readonly step: string;
   readonly skill: string;
-  /** `left out`: there was nothing for it to do. */
+  /** `left out` means that the step had no calls to make. */
   readonly state:
     | 'not begun'
     | 'left out'
@@ -49,51 +52,57 @@ export interface StepReport {
     | 'failed';
   readonly calls: number;
   readonly done: number;
-  /** Of those that are done so many have failed, and the run went on. */
+  /** How many of the done calls failed without failing the run. */
   readonly failed: number;
   readonly attempts: number;
   readonly elapsedMs: number | null;
-  /** Of its calls so many have the value of a rule of the operator, and of which. */
+  /** The number of calls whose output a failure rule supplied, and the IDs of those rules. */
   readonly replaced: number;
   readonly rules: readonly string[];
-  /** Steps that it waits for. */
+  /** The steps that this step depends on. */
   readonly needs: readonly string[];
 }
 
-/** All that is asked of one run. */
+/** The full report of one run. */
 export interface RunReport extends BudgetReport {
   readonly steps: readonly StepReport[];
-  /** Where it failed, and what the skill was given there; `input` is null where that cannot be told. */
+  /** The call that failed and its input. `input` is null if it cannot be reconstructed. */
   readonly failed: {
     readonly step: string;
     readonly item: number | null;
     readonly skill: string;
     readonly input: Json;
   } | null;
-  /** Of a run that succeeded, when it is asked for. */
+  /** The output of a successful run, if it was requested. */
   readonly output?: Json;
-  /** What the whole run was given. */
+  /** The input of the run. */
   readonly input: Json;
-  /** The run that it does once more, and from which step; null: none. */
+  /** The run and the step that this run was forked from, or null if it is not a fork. */
   readonly forkOf: { readonly run: RunId; readonly from: string } | null;
-  /** `team=a`. */
+  /** The labels, in the form `team=a`. */
   readonly labels: readonly string[];
-  /** What it waits for; `nats`: what may change something outside does not begin before the cluster knows of it. */
+  /**
+   * What the run is waiting for. `nats`: a call with side effects is waiting for its start to be
+   * replicated.
+   */
   readonly waits: readonly (Wait | { readonly kind: 'nats'; readonly untilMs: null })[];
-  /** It has failed, or was cancelled, and takes back what it did. */
+  /** The run has failed or was cancelled, and is being compensated. */
   readonly isUndoing: boolean;
-  /** Signals that came and that no step has taken yet. */
+  /** The names of the signals that no step has consumed yet. */
   readonly signals: readonly string[];
 }
 
-/** What is told of a run beside how it stands, and to whom. */
+/** The options of a run report. */
 export interface ReportWish {
   readonly withOutput?: boolean;
-  /** For others it is not there. */
+  /** Restricts the report to this tenant. A run of another tenant is not found. */
   readonly tenant?: string;
 }
 
-/** By its ID or its correlation ID. Failures: RUN_NOT_FOUND, and those of the journal. */
+/**
+ * Builds the report of a run, given its run ID or correlation ID. Fails with RUN_NOT_FOUND or an
+ * error of the journal.
+ */
 export async function reportRun(
   id: string,
   journal: JournalReader,
@@ -102,7 +111,7 @@ export async function reportRun(
 ): Promise<Result<RunReport>> {
   const found = await runs.find(id);
   if (!found.ok) return found;
-  // Nothing is done for somebody who has no such run.
+  // The tenant is checked first, so that no work is done for a caller who may not see the run.
   if (tenant !== undefined && found.value?.tenant !== tenant)
     return failure('RUN_NOT_FOUND', { runId: id });
   if (!found.value) return failure('RUN_NOT_FOUND', { runId: id });
@@ -114,12 +123,15 @@ export async function reportRun(
   return output.ok ? success({ ...report, run: found.value, output: output.value }) : output;
 }
 
-/** `value`: where its output is. */
+/** `value` refers to the stored output. */
 type Made = RunReport & { readonly value?: StoredValue };
 
 const REMEMBERED_MAX = 100;
 const REMEMBERED_INPUT_MAX = 10_000;
-/** Of runs that have succeeded, the last that somebody looked at: nothing changes them but an event that the index knows. */
+/**
+ * Caches recent reports of successful runs. Only a new event can change one, and that also changes
+ * its cache key.
+ */
 const remembered = new WeakMap<RunIndex, Map<string, Made>>();
 
 async function reportOf(
@@ -163,7 +175,7 @@ async function reportOf(
   return success(report);
 }
 
-/** Since the run began, or was last told to go on. */
+/** Returns what is left of the budget since it was last renewed. */
 function leftOf(
   { started, budget = started.budget, attempts, usage, forgiven, workedMs }: RunRecord,
   { elapsedMs }: RunSummary,
@@ -183,7 +195,7 @@ function leftOf(
   );
 }
 
-/** With the version that the run has, whatever there is now. */
+/** Returns a skill's name with the version that the run uses, whatever the registry has now. */
 function versionOf(wanted: string, { skills }: Pick<RunDefinition, 'skills'>): string {
   const skill = skills.get(wanted);
   return !skill || skill.peer ? wanted : `${skill.manifest.name}@${skill.manifest.version}`;

@@ -1,8 +1,8 @@
-/** What a search for runs takes and returns. */
+/** The filter and the results of a search for runs. */
 
 import type { CorrelationId, NodeId, RunId, TenantId } from '../../contracts/index.ts';
 
-/** One line about a run. */
+/** A run as it appears in a list. */
 export interface RunSummary {
   readonly runId: RunId;
   readonly plan: string;
@@ -10,47 +10,50 @@ export interface RunSummary {
   readonly tenant: TenantId;
   readonly node: NodeId;
   readonly startedAtMs: number;
-  /** `waiting`: for people, a moment or a signal; `paused`: an operator holds it. */
+  /**
+   * `waiting`: suspended for approval, a time or a signal. `paused`: held until an operator resumes
+   * it.
+   */
   readonly state: RunState;
   readonly code: string | null;
   readonly elapsedMs: number | null;
-  /** Of what stands here. */
+  /** The time of the run's latest change of state. */
   readonly changedAtMs: number;
 }
-/** How a run stands. */
+/** The state of a run. */
 export type RunState =
   | 'running'
-  /** Its node does not run. */
+  /** The run is unfinished and its node is not running. */
   | 'interrupted'
   | 'waiting'
   | 'paused'
   | 'succeeded'
   | 'failed';
 
-/** Which runs are meant; all that is said has to hold. */
+/** Selects runs. A run must match every field that is set. */
 export interface RunFilter {
   readonly state?: RunState;
-  /** Without those that `skein chaos` begins. */
+  /** Excludes the runs that `skein chaos` starts. */
   readonly withoutExperiments?: boolean;
-  /** Of what it failed. */
+  /** The error code of a failed run. */
   readonly code?: string;
-  /** Its name; `*part*`: whatever has that in its name. */
+  /** The plan's name. `*part*` matches every name that contains `part`. */
   readonly plan?: string;
   readonly skill?: string;
-  /** `team=a`. */
+  /** A label, in the form `team=a`. */
   readonly label?: string;
   readonly sinceMs?: number;
-  /** Began before. */
+  /** Selects runs that started before this time. */
   readonly untilMs?: number;
-  /** Took longer; `atMs`: when that is asked, for those that are not over. */
+  /** Selects runs that took longer than `thanMs`. Unfinished runs are measured up to `atMs`. */
   readonly longer?: { readonly thanMs: number; readonly atMs: number };
   readonly isOver?: boolean;
   readonly isOpen?: boolean;
-  /** Rather nothing than what some nodes know: somebody counts them. */
+  /** Fails instead of returning the results of only some nodes, for callers that count runs. */
   readonly isWhole?: boolean;
   readonly tenant?: string;
-  /** These alone. */
+  /** Selects only these run IDs. */
   readonly of?: readonly string[];
-  /** Of the newest. */
+  /** The maximum number of runs, newest first. */
   readonly limit: number;
 }

@@ -1,7 +1,8 @@
 /**
- * The upper part of a trace: a run, its steps, attempts and waits, as its record has them. They are on no other record, so they are there however
- * many nodes have ended meanwhile, and while the run is still under way. The IDs of these spans follow from what they are of: whatever is done for
- * an attempt, in whichever life of the run, belongs under the same one.
+ * Derives the upper spans of a trace (run, steps, attempts and waits) from the event history. They
+ * are stored nowhere else, so they survive the loss of any node and exist while the run is still in
+ * progress. Their IDs are deterministic, so all work for an attempt has the same parent span in
+ * every incarnation of the run.
  */
 import { hash } from 'node:crypto';
 import type { RecordedEvent, SkeinError, TraceContext } from '../../contracts/index.ts';
@@ -9,7 +10,7 @@ import type { SpanRecord } from '../../telemetry/index.ts';
 import type { Wait } from '../engine/waits.ts';
 import type { RunEvent, RunStarted } from './events.ts';
 
-/** One call of a step. */
+/** Identifies one call of a step. */
 interface Place {
   readonly step: string;
   readonly call: number;
@@ -20,21 +21,21 @@ const attemptKey = ({ step, call }: Place, attempt: number): string =>
   `attempt/${step}/${call}/${attempt}`;
 const checkKey = ({ step, call }: Place): string => `check/${step}/${call}`;
 
-/** Several runs of peers may belong to one trace. */
+/** The ID includes the run's span, because several forwarded runs may share one trace. */
 const spanId = (run: Pick<TraceContext, 'correlationId'> & { spanId?: string }, key: string) =>
   hash('sha256', `${run.correlationId}/${run.spanId}/${key}`).slice(0, 16);
 
 const under = (run: TraceContext | undefined, key: string): TraceContext | undefined =>
   run && { ...run, spanId: spanId(run, key) };
 
-/** What the messages of an attempt say that they are caused by. `run`: the context of its run. */
+/** Returns the trace context for the messages of an attempt. `run` is the context of its run. */
 export const traceOfAttempt = (
   run: TraceContext | undefined,
   place: Place,
   attempt: number,
 ): TraceContext | undefined => under(run, attemptKey(place, attempt));
 
-/** What the messages of a verification say that they are caused by. */
+/** Returns the trace context for the messages of a verification. */
 export const traceOfCheck = (
   run: TraceContext | undefined,
   place: Place,
@@ -43,7 +44,7 @@ export const traceOfCheck = (
 type Attributes = Record<string, string | number | boolean>;
 type Draft = { -readonly [K in keyof SpanRecord]: SpanRecord[K] } & { attributes: Attributes };
 
-/** Events before which nobody worked on a run because it was not to go on, or only waited. */
+/** After these events a run is idle by design, so a gap before `run.resumed` is not a failover. */
 const RESTS: ReadonlySet<RunEvent['type']> = new Set([
   ...(['run.parked', 'run.paused', 'run.completed', 'run.signalled', 'run.approval'] as const),
   'run.undoing',
@@ -55,9 +56,9 @@ class RunSpans {
   readonly #open = new Set<string>();
   readonly #attempts = new Map<string, number>();
   readonly #run: RunStarted;
-  /** That carries it out. */
+  /** The node that is executing the run. */
   #node: string;
-  /** Calls that were under way still end then. */
+  /** The run is paused. In-flight calls can still finish and add events. */
   #isHeld = false;
   #last: { readonly type: RunEvent['type']; readonly atMs: number };
   #waits = 0;
@@ -104,10 +105,10 @@ class RunSpans {
         break;
       }
       case 'step.waiting':
-        this.#wait(event, atMs, `for people, who decide on ${event.approval}`);
+        this.#wait(event, atMs, `for approval ${event.approval}`);
         break;
       case 'step.paused':
-        // Each look at a peer begins the same wait anew.
+        // Every poll of a peer cluster records the same wait again.
         if (this.#spans.get(waitKey(event))?.attributes['skein.wait'] !== reasonOf(event.wait))
           this.#wait(event, atMs, reasonOf(event.wait));
         break;
@@ -127,7 +128,7 @@ class RunSpans {
     this.#last = { type: event.type, atMs };
   }
 
-  /** `nowMs`: what is under way has lasted until then. */
+  /** Returns all spans. Those that are still open end at `nowMs`. */
   all(nowMs: number): readonly SpanRecord[] {
     const run = this.#spans.get('run');
     const isOver = !this.#open.has('run');
@@ -146,7 +147,7 @@ class RunSpans {
       type === 'run.completed' &&
       (event.type === 'run.completed' || event.type === 'run.undoing')
     ) {
-      this.#wait(undefined, lastMs, 'until an audit found a wrong answer in it');
+      this.#wait(undefined, lastMs, 'until a spot check found a wrong result');
       this.#endWait(undefined, atMs);
       this.#reopen('run');
     }
@@ -156,7 +157,9 @@ class RunSpans {
         this.#wait(
           undefined,
           atMs,
-          event.by === 'its budget' ? 'for more budget' : `for ${event.by}, who paused it`,
+          event.by === 'its budget'
+            ? 'for more budget'
+            : `for a resume after ${event.by} paused it`,
         );
         return;
       case 'run.resumed': {
@@ -170,7 +173,7 @@ class RunSpans {
           type !== 'run.undoing' &&
           !isFork
         ) {
-          this.#wait(undefined, lastMs, `for a node to go on with it: ${this.#node} was gone`);
+          this.#wait(undefined, lastMs, `for failover: ${this.#node} was unavailable`);
           this.#endWait(undefined, atMs);
         }
         this.#isHeld = false;
@@ -178,7 +181,7 @@ class RunSpans {
         return;
       }
       case 'run.retried':
-        this.#wait(undefined, lastMs, `for ${event.by}, who let it go on after it had failed`);
+        this.#wait(undefined, lastMs, `for a retry by ${event.by}`);
         this.#endWait(undefined, atMs);
         this.#reopen('run');
         return;
@@ -207,7 +210,10 @@ class RunSpans {
     if (span && peer !== undefined) span.attributes['skein.peer'] = peer;
   }
 
-  /** A step that only waits is told to have had an attempt, which never began. */
+  /**
+   * Ends an attempt's span. A step that only waits records an attempt that never started, and so
+   * has no such span.
+   */
   #attempted(
     event: Extract<RunEvent, { readonly type: 'attempt.failed' | 'attempt.succeeded' }>,
     atMs: number,
@@ -218,12 +224,13 @@ class RunSpans {
     const { skill, version } = event;
     const name = version === undefined ? skill : `${skill}@${version}`;
     const span = this.#spans.get(key);
-    // More than one call without items: its skill uses others.
+    // A step without items that has more than one call is using tools.
     const hasTools = event.call > 0 && step?.attributes['skein.calls'] === 1;
     const named = hasTools ? span : step;
     if (named) named.attributes['skein.skill'] = name;
     if (!span) return;
-    // What a rule gives instead does not undo the failure, nor that the run goes on without the call.
+    // The attempt's span stays failed, even if a rule supplies an output or the run continues
+    // without the call.
     if (!error && 'hasFailed' in event) return;
     if (event.rule !== undefined && !error) {
       span.attributes['skein.rule'] = event.rule;
@@ -236,7 +243,7 @@ class RunSpans {
     this.#end(key, atMs, error);
   }
 
-  /** Of a call, or of the whole run. */
+  /** Starts the wait span of a call, or of the whole run if `place` is undefined. */
   #wait(place: Place | undefined, atMs: number, reason: string): void {
     const key = waitKey(place);
     this.#endWait(place, atMs);
@@ -252,7 +259,7 @@ class RunSpans {
     const span = this.#spans.get(key);
     if (!span) return;
     this.#end(key, atMs);
-    // The next of the same call is another.
+    // Frees the key, so that the call's next wait gets a span of its own.
     this.#spans.delete(key);
     this.#spans.set(`${key}/${++this.#waits}`, span);
   }
@@ -296,7 +303,7 @@ class RunSpans {
     if (error?.code) span.attributes['skein.error'] = error.code;
   }
 
-  /** It failed, and goes on all the same. */
+  /** Reopens a span that has ended, because the run continues. */
   #reopen(key: string): void {
     const span = this.#spans.get(key);
     if (!span) return;
@@ -311,12 +318,15 @@ const waitKey = (place: Place | undefined): string =>
 
 const reasonOf = (wait: Wait): string => {
   if (wait.kind === 'signal') return `for the signal ${wait.name}`;
-  if (wait.kind === 'approval') return `for people, who decide on ${wait.approval}`;
+  if (wait.kind === 'approval') return `for approval ${wait.approval}`;
   if (wait.kind === 'peer') return `for peer ${wait.peer}: ${wait.reason}`;
   return `until ${new Date(wait.untilMs).toISOString()}`;
 };
 
-/** The spans that the events of a run tell of; none when they have no beginning. `nowMs`: what is under way has lasted until then. */
+/**
+ * Returns the spans of a run, or none if there is no `run.started` event. Those that are still open
+ * end at `nowMs`.
+ */
 export function spansOfRun(
   events: readonly Pick<RecordedEvent, 'type' | 'body' | 'atMs'>[],
   nowMs: number,
@@ -325,7 +335,7 @@ export function spansOfRun(
   for (const { type, body, atMs: writtenAtMs } of events) {
     const event = { type, ...(body as object) } as RunEvent;
     const { atMs = writtenAtMs } = body as { readonly atMs?: number };
-    // Another node has gone on with it, and told the whole record anew.
+    // After a failover, the history is written again from `run.started`.
     if (event.type === 'run.started') spans = new RunSpans(event, atMs);
     else spans?.take(event, atMs);
   }

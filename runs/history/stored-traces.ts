@@ -1,6 +1,7 @@
 /**
- * Traces that outlive their node: when a run has ended, or only waits, the spans that all nodes have of it go into the journal of the node that
- * carried it out, beside its record, and are forgotten with it.
+ * Persists traces. When a run finishes or suspends, its spans are collected from all nodes and
+ * written to the journal of the node that executed it. They are deleted together with its event
+ * history.
  */
 import { zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import {
@@ -20,29 +21,33 @@ import { spansOfRun } from './run-trace.ts';
 
 export const traceStream = (correlationId: CorrelationId): string => `trace/${correlationId}`;
 
-/** Of the event that says that the run of a trace is over. */
+/** The type of the event that marks a trace's run as finished. */
 export const TRACE_ENDED = 'trace.ended';
 const SPANS = 'trace.spans';
 
-/** The last spans of a run end a moment after it; runs that end together are seen to together. */
+/**
+ * A run's last spans end shortly after it does. The delay also batches runs that finish together.
+ */
 const AFTER_MS = 500;
-/** Of one event: about 10 KiB. */
+/** The number of spans in one event, which makes about 10 KiB. */
 const EVENT_SPANS = 250;
 
 export interface KeptTracesParts {
   readonly journal: Journal;
   readonly timers: Timers;
   readonly log: Log;
-  /** What this node and those that it asked have of a trace, and no longer need to keep in memory. */
+  /**
+   * Collects the spans of traces from this node and the others, which then drop them from memory.
+   */
   readonly collect: (
     correlationIds: readonly CorrelationId[],
   ) => Promise<ReadonlyMap<CorrelationId, readonly SpanRecord[]>>;
 }
 
-/** Writes traces down. */
+/** Writes traces to the journal. */
 export class KeptTraces {
   readonly #parts: KeptTracesParts;
-  /** Whether its run is over. */
+  /** The traces to write, and whether the run of each has finished. */
   readonly #due = new Map<CorrelationId, boolean>();
   #writing: Promise<void> = Promise.resolve();
 
@@ -50,13 +55,13 @@ export class KeptTraces {
     this.#parts = parts;
   }
 
-  /** Nothing is done for the run any more, or for now. */
+  /** Schedules the trace of a run that has finished or suspended to be written. */
   add(correlationId: CorrelationId, isOver: boolean): void {
     if (this.#due.size === 0) this.#parts.timers.after(AFTER_MS, () => void this.settle());
     this.#due.set(correlationId, isOver);
   }
 
-  /** Settles when all that is due is written. */
+  /** Settles when all scheduled traces are written. */
   settle(): Promise<void> {
     const due = [...this.#due];
     if (due.length === 0) return this.#writing;
@@ -66,7 +71,7 @@ export class KeptTraces {
       await Promise.all(due.map(([id, isOver]) => this.#write(id, isOver, traces.get(id) ?? [])));
     };
     this.#writing = this.#writing.then(write).catch((thrown: unknown) => {
-      this.#parts.log.debug('some traces were not kept', { reason: reasonOf(thrown) });
+      this.#parts.log.debug('traces not stored', { reason: reasonOf(thrown) });
     });
     return this.#writing;
   }
@@ -88,9 +93,8 @@ export class KeptTraces {
     if (isOver) events.push({ type: TRACE_ENDED, body: null });
     if (events.length === 0) return;
     const written = await journal.append(traceStream(correlationId), events);
-    // The run itself is on its own record.
-    if (!written.ok)
-      log.debug('a trace was not kept', { correlationId, error: written.error.message });
+    // The run itself is still recorded in its event history.
+    if (!written.ok) log.debug('trace not stored', { correlationId, error: written.error.message });
   }
 }
 
@@ -98,8 +102,9 @@ const packed = (spans: readonly SpanRecord[]): Json =>
   zstdCompressSync(JSON.stringify(spans)).toString('base64');
 
 /**
- * What a journal has of a trace: the run, as its record tells it, and what was kept of the rest. None where it cannot be read: whoever asks about
- * the run itself is told why. `nowMs`: what is under way has lasted until then; default: until it was last written to.
+ * Reads a trace from a journal: the spans derived from the event history, and the stored ones.
+ * Unreadable parts are omitted; a query for the run reports why. Open spans end at `nowMs`, which
+ * defaults to the time of the last event.
  */
 export async function traceIn(
   journal: JournalReader,
@@ -111,7 +116,7 @@ export async function traceIn(
   const known = run.ok ? run.value : undefined;
   const all = known && (await runs.correlated(known.correlationId));
   const told: (readonly SpanRecord[])[] = [];
-  // The one that was asked for comes first.
+  // The requested run comes first.
   const others = all?.ok ? all.value.map((each) => each.run) : [];
   for (const each of new Set(known ? [known.runId, ...others] : [])) {
     const events = await readRun(journal, each);

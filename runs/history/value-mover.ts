@@ -1,6 +1,7 @@
 /**
- * Moves large values of runs that are over from the journal of a node to the operator's store, and removes them there with their runs. A run that is
- * not over has all its values in the journal, so none ever waits for the store: without it the node is degraded, and works on.
+ * Offloads the large values of finished runs from a node's journal to the blob store, and deletes
+ * them there together with their runs. An unfinished run has all its values in the journal, so it
+ * never waits for the blob store. If the store fails, the node is degraded but keeps working.
  */
 
 import type { Clock, Journal, Log, NodeId, Random, Result } from '../../contracts/index.ts';
@@ -18,7 +19,10 @@ import type { RunIndex } from './run-index.ts';
 export interface ValueMoverParts {
   readonly node: NodeId;
   readonly journal: Journal;
-  /** Undefined: nothing moves, and what has moved before is removed when there is one again. */
+  /**
+   * Without a store nothing is offloaded, and deletions of offloaded values wait until there is one
+   * again.
+   */
   readonly store: BlobStore | undefined;
   readonly contents: Pick<Contents, 'forget'>;
   readonly index: Pick<RunIndex, 'movable' | 'moved' | 'lastMoved'>;
@@ -27,18 +31,19 @@ export interface ValueMoverParts {
   readonly log: Log;
 }
 
-/** Then the node has other things to tidy. */
+/** The time limit for one round, after which the rest of the cleanup gets its turn. */
 const ROUND_MS = 10_000;
 const AT_ONCE = 25;
 const PROBE = { secret: new Uint8Array(32), bytes: Buffer.from('skein') };
 
+/** Offloads large values from the journal to the blob store. */
 export class ValueMover {
   readonly #parts: ValueMoverParts;
   readonly #moved: OffloadedValues;
   #isSampled = false;
-  /** The hash of a value that the store has not given back. */
+  /** The hash of a value that could not be read back from the store. */
   #sample: string | undefined;
-  /** What was wrong with the store in the last round. */
+  /** The store's problem in the last round, if there was one. */
   problem: string | undefined;
 
   constructor(parts: ValueMoverParts) {
@@ -50,12 +55,15 @@ export class ValueMover {
     return this.#parts.store !== undefined;
   }
 
-  /** No run speaks of these any more. Never during a round. */
+  /** Schedules the deletion of values that no run references. Must not be called during a round. */
   forget(hashes: readonly string[]): Promise<Result<unknown>> {
     return this.#moved.forget(hashes);
   }
 
-  /** Tries whether the store takes anything, and does what is due. `mayForget`: without it the journal stays as it is. */
+  /**
+   * Probes the store and does the work that is due. If `mayForget` is false, the journal is left
+   * unchanged.
+   */
   async round(isClosed: () => boolean, mayForget = true): Promise<void> {
     const { store, log } = this.#parts;
     const sampled = await this.#readSample();
@@ -63,21 +71,24 @@ export class ValueMover {
     if (isClosed()) return;
     const problem = [worked, sampled].find((each) => !each.ok)?.error.message;
     if (problem !== undefined && this.problem === undefined)
-      log.warn('the node is degraded, and works on', { reason: problem });
+      log.warn('blob store unavailable; node is degraded', { reason: problem });
     if (problem === undefined && this.problem !== undefined)
-      log.warn('the store is back', { store: store?.shown ?? null });
-    // It may come back empty.
+      log.warn('blob store recovered', { store: store?.shown ?? null });
+    // The store may be empty when it returns.
     if (!worked.ok) this.#isSampled = false;
     this.problem = problem;
   }
 
-  /** One that takes what it is given may still be another store than before: a value that has moved is read, and again until that works. */
+  /**
+   * A store that accepts writes may still be a different one than before. An offloaded value is
+   * therefore read back, in every round until that succeeds.
+   */
   async #readSample(): Promise<Result<unknown>> {
     const { index, journal } = this.#parts;
     const last = this.#isSampled ? undefined : await index.lastMoved();
     const hash = this.#sample ?? (last?.ok ? last.value : undefined);
     const read = hash === undefined ? undefined : await loadValue({ hash, bytes: 0 }, journal);
-    // One that is forgotten is nowhere.
+    // A journal error means that the value has been deleted, which is not the store's problem.
     const isMissed = read?.ok === false && !read.error.code.startsWith('JOURNAL_');
     this.#isSampled = true;
     this.#sample = isMissed ? hash : undefined;
@@ -94,15 +105,16 @@ export class ValueMover {
       return last;
     };
     const probed = await store.put({ name: `probes/${node}`, secret: PROBE.secret }, PROBE.bytes);
-    // Where it is full, there may be room afterwards.
+    // The sweep runs even if the probe failed, because it may free space in a full store.
     const swept = await asLongAs(() => this.#moved.sweep(store));
-    // A name on the list of garbage may still be in a note, where a node has ended between the two.
+    // If a node died between the two steps of a deletion, a name on the garbage list may still be
+    // in use. The sweep must therefore finish first.
     const isClean = probed.ok && swept.ok && !swept.value;
     const moved = isClean ? await asLongAs(() => this.#moveSome(store, goesOn)) : swept;
     return probed.ok ? moved : probed;
   }
 
-  /** @returns whether any has left the journal */
+  /** Offloads one batch, and returns whether any value left the journal. */
   async #moveSome(store: BlobStore, goesOn: () => boolean): Promise<Result<boolean>> {
     const { index, journal, contents, clock, node, random } = this.#parts;
     const overSinceMs = clock.wallMs() - FRESH_MS;
@@ -112,13 +124,14 @@ export class ValueMover {
     for (const hash of due.value) {
       if (!goesOn()) break;
       const text = await readContentText(hash, journal);
-      // One that is not here, or is damaged, is not to hold up the others.
+      // A missing or corrupt value must not block the others.
       if (text.ok && text.value !== undefined) {
-        // The name says nothing of the content, and is no other node's, nor that of an object that is to be removed.
+        // The random name reveals nothing about the content, and cannot collide with another node's
+        // object or one that awaits deletion.
         const name = `values/${node}/${Buffer.from(random.bytes(16)).toString('hex')}`;
         const copied = await this.#moved.copy({ hash, text: text.value, name }, store);
         if (!copied.ok) return copied;
-        // A run may have begun to speak of it meanwhile.
+        // A new run may have referenced the value in the meantime.
         const still = await index.movable(overSinceMs, 1, hash);
         const gone = still.ok ? await contents.forget(still.value) : still;
         if (!gone.ok) return gone;

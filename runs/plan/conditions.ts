@@ -1,12 +1,13 @@
 /**
- * Conditions of steps: `steps.fetch.price > 10 && input.region == "eu"`, in the Common Expression Language (https://cel.dev). One looks at small
- * values and at nothing else, so that none holds the thread for long.
+ * Step conditions such as `steps.fetch.price > 10 && input.region == "eu"`, in the Common
+ * Expression Language (https://cel.dev). A condition may only read small values, so that none can
+ * block the thread for long.
  */
 import { type ASTNode, Environment } from '@marcbachmann/cel-js';
 import { failure, type Json, type Result, reasonOf, success } from '../../contracts/index.ts';
 import type { Scope } from './references.ts';
 
-/** Why a condition is none, in words. */
+/** Describes why a condition is invalid. */
 export interface ConditionFault {
   readonly found: string;
   readonly expected: string;
@@ -14,7 +15,10 @@ export interface ConditionFault {
 
 const LENGTH_MAX = 1_000;
 const PARTS_MAX = 100;
-/** Values in what is compared; longer lists can only be measured. */
+/**
+ * The maximum number of elements in a compared value. Larger values can only be measured with
+ * `size()`.
+ */
 const VALUES_MAX = 1_000;
 const CHARACTERS_MAX = 10_000;
 const CALLS: ReadonlySet<string> = new Set([
@@ -41,7 +45,7 @@ const RECKONING: Readonly<Record<string, Reckon>> = {
   '%': (one, other) => one % other,
 };
 
-/** Numbers of JSON are all of one kind: `price / 2` is no mistake. */
+/** JSON has a single number type, so mixed arithmetic such as `price / 2` must work. */
 function environment(): Environment {
   const made = new Environment({ limits: { maxAstNodes: PARTS_MAX, maxDepth: 30 } });
   made.registerVariable('input', 'dyn').registerVariable('steps', 'dyn');
@@ -54,11 +58,14 @@ function environment(): Environment {
 }
 let cel: Environment | undefined;
 
-/** What a condition looks at, as the plan would refer to it: `steps.fetch.price`. `isMeasured`: of that only how much it is. */
+/**
+ * A value that a condition reads, such as `steps.fetch.price`. `isMeasured`: only its size or
+ * presence is used.
+ */
 interface Look {
   readonly path: readonly (string | number)[];
   readonly isMeasured: boolean;
-  /** `string`, `number` or `boolean`: what stands on the other side of a comparison. */
+  /** The type of the literal that it is compared with: `string`, `number` or `boolean`. */
   readonly comparedWith?: string;
 }
 
@@ -67,9 +74,9 @@ interface Condition {
   readonly evaluate: (scope: Pick<Scope, 'input' | 'steps'>) => unknown;
 }
 
-/** Reads one; a fault says what is wrong with it. */
+/** Parses and checks a condition. */
 function read(text: string): Condition | ConditionFault {
-  const expected = 'a condition as `steps.fetch.price > 10 && input.region == "eu"`';
+  const expected = 'a condition such as `steps.fetch.price > 10 && input.region == "eu"`';
   if (text.length > LENGTH_MAX)
     return { found: `${text.length} characters`, expected: `at most ${LENGTH_MAX}` };
   try {
@@ -92,7 +99,10 @@ const messageOf = (thrown: unknown): string =>
     .replace(/^\w+: /, '')
     .split('\n', 1)[0] ?? '';
 
-/** `own`: names that a loop gives to the values that it goes through. */
+/**
+ * Collects the values that an expression reads, and returns its first problem. `own` lists the loop
+ * variables in scope.
+ */
 function lookIn(node: ASTNode, looks: Look[], own: readonly string[]): ConditionFault | undefined {
   const path = pathOf(node);
   if (path) {
@@ -101,10 +111,13 @@ function lookIn(node: ASTNode, looks: Look[], own: readonly string[]): Condition
     if (root !== 'input' && root !== 'steps')
       return {
         found: `${root}`,
-        expected: 'input or steps; steps["fetch-page"] for an id with a hyphen',
+        expected: 'input or steps (write steps["fetch-page"] for an id with a hyphen)',
       };
     if (root === 'steps' && path.length === 1)
-      return { found: 'steps', expected: 'the name of one: steps.fetch, or steps["fetch-page"]' };
+      return {
+        found: 'steps',
+        expected: 'a specific step, such as steps.fetch or steps["fetch-page"]',
+      };
     looks.push({ path, isMeasured: false });
     return undefined;
   }
@@ -118,14 +131,14 @@ function lookIn(node: ASTNode, looks: Look[], own: readonly string[]): Condition
         return { found: `${name}()`, expected: `one of ${[...CALLS].join(', ')}` };
       if (isLoop && own.length > 0)
         return {
-          found: `${name}() within another`,
-          expected: 'one at a time: a skill can look at more',
+          found: `a nested ${name}()`,
+          expected: 'no nested loops; use a skill for more complex checks',
         };
       const given = rest.flat() as ASTNode[];
       const [first] = given;
       const measured = name === 'size' || name === 'has' ? first && pathOf(first) : undefined;
       if (measured && measured.length > 1) {
-        // What may be missing is nothing that the plan reads.
+        // The field that `has()` tests may be absent, so the plan does not depend on it.
         const isNeeded = name === 'size' || (measured[0] === 'steps' && measured.length === 2);
         looks.push({ path: isNeeded ? measured : measured.slice(0, -1), isMeasured: true });
         return undefined;
@@ -173,7 +186,7 @@ function firstFault(
   return undefined;
 }
 
-/** `a.b[0]["c"]`, where all of it stands there. */
+/** Returns the path of an expression such as `a.b[0]["c"]`, if all its parts are literals. */
 function pathOf({ op, args }: ASTNode): readonly (string | number)[] | undefined {
   if (op === 'id') return [args];
   if (op !== '.' && op !== '[]') return undefined;
@@ -184,17 +197,19 @@ function pathOf({ op, args }: ASTNode): readonly (string | number)[] | undefined
   return before && isName ? [...before, typeof name === 'bigint' ? Number(name) : name] : undefined;
 }
 
-/** Why a step cannot have it; undefined: it can. */
+/** Returns the problem with a condition, or undefined if it is valid. */
 export function conditionFault(text: string): ConditionFault | undefined {
   const condition = read(text);
   return 'found' in condition ? condition : undefined;
 }
 
-/** What it looks at, as references of a plan are written. */
+/** Returns the values that a condition reads, written as plan references. */
 export const referencesOf = (text: string): readonly string[] =>
   looksOf(text).map(({ path }) => written(path));
 
-/** What it compares with a value that stands there, and of which type that is. */
+/**
+ * Returns the references that a condition compares with a literal, and the type of each literal.
+ */
 export const comparisonsOf = (
   text: string,
 ): readonly { readonly reference: string; readonly type: string }[] =>
@@ -215,7 +230,7 @@ function written([root, ...names]: Look['path']): string {
   return `${root}${names.map(step).join('')}`;
 }
 
-/** Whether it holds. Failure: CONDITION_FAILED. */
+/** Evaluates a condition. Fails with CONDITION_FAILED. */
 export function holds(
   text: string,
   { input, steps }: Pick<Scope, 'input' | 'steps'>,
@@ -223,15 +238,16 @@ export function holds(
 ): Result<boolean> {
   const wrong = (reason: string) => failure('CONDITION_FAILED', { step, when: text, reason });
   const condition = read(text);
-  if ('found' in condition) return wrong(`${condition.found}, expected ${condition.expected}`);
+  if ('found' in condition)
+    return wrong(`found ${condition.found}, expected ${condition.expected}`);
   for (const { path, isMeasured } of condition.looks)
     if (!isMeasured && isLarge(valueAt({ input, steps }, path)))
       return wrong(
-        `${path.join('.')} is too large to be compared: size() measures it, and a skill can look at it`,
+        `${path.join('.')} is too large to compare; use size(), or inspect it in a skill`,
       );
   try {
     const value = condition.evaluate({ input, steps });
-    return typeof value === 'boolean' ? success(value) : wrong('it gives neither true nor false');
+    return typeof value === 'boolean' ? success(value) : wrong('the result is not a boolean');
   } catch (thrown) {
     return wrong(messageOf(thrown));
   }
@@ -247,7 +263,7 @@ function valueAt(scope: unknown, path: readonly (string | number)[]): unknown {
   return value;
 }
 
-/** Looks at no more of it than that takes. */
+/** Returns whether a value is too large to compare. Stops reading it at the limit. */
 function isLarge(value: unknown): boolean {
   const left = [value];
   let [values, characters] = [0, 0];

@@ -1,4 +1,7 @@
-/** Reads a plan and checks what a schema cannot say: steps that exist, no cycles, references that can be resolved. */
+/**
+ * Reads a plan and validates what its schema cannot express: that referenced steps exist, that
+ * there are no cycles, and that references are well formed.
+ */
 
 import {
   type Checked,
@@ -31,15 +34,18 @@ interface Fault {
   readonly expected: string;
 }
 
-/** A node runs no file of an author's outside the wall: what a module makes is written first. Failure: PLAN_INVALID. */
+/**
+ * Rejects a plan module, because a node runs no user code outside the sandbox. Its plan must be
+ * generated first. Fails with PLAN_INVALID.
+ */
 export function moduleFault(file: string): Failure | undefined {
   if (!/\.[cm]?[jt]s$/.test(file)) return undefined;
   const yaml = file.replace(/\.\w+$/, '.yaml');
-  const expected = `the plan that it makes: skein plan ${file} > ${yaml}`;
+  const expected = `a plan file; generate one with: skein plan ${file} > ${yaml}`;
   return failure('PLAN_INVALID', { found: `the module ${file}`, expected });
 }
 
-/** Reads a plan from YAML or JSON; a mistake is told with its line. */
+/** Parses and validates a plan in YAML or JSON. An error includes the line number. */
 export function readPlan(text: string, file?: string): Result<Plan> {
   const place = file === undefined ? {} : { file };
   if (Buffer.byteLength(text) > LIMITS.planBytes) {
@@ -61,11 +67,11 @@ export function readPlan(text: string, file?: string): Result<Plan> {
     : failure('PLAN_INVALID', { ...place, ...document.error });
 }
 
-/** Checks a plan that came as a value. */
+/** Validates a plan that is given as a value. */
 export function checkPlan(value: unknown): Result<Plan> {
   if (isLongerThan(LIMITS.planBytes, value)) {
-    const expected = `at most ${LIMITS.planBytes} bytes; files and large values go into the input`;
-    return failure('PLAN_INVALID', { pointer: '/', found: 'a longer plan', expected });
+    const expected = `at most ${LIMITS.planBytes} bytes; pass files and large values as input`;
+    return failure('PLAN_INVALID', { pointer: '/', found: 'a larger plan', expected });
   }
   const checked = checkSchema(value);
   if (!checked.ok) return failure('PLAN_INVALID', checked.mismatch);
@@ -73,7 +79,10 @@ export function checkPlan(value: unknown): Result<Plan> {
   return fault ? failure('PLAN_INVALID', fault) : success(checked.value);
 }
 
-/** One step after the other: to collect all complaints about a long plan takes long, and one is told. */
+/**
+ * Validates one step at a time, because collecting every error of a long plan is slow and only the
+ * first is reported.
+ */
 function checkSchema(value: unknown): Checked<Plan> {
   const { steps } = Object(value) as { readonly steps?: unknown };
   if (!Array.isArray(steps)) return checkWhole(value);
@@ -99,7 +108,9 @@ function checkSchema(value: unknown): Checked<Plan> {
   return rest.ok ? { ok: true, value: value as Plan } : rest;
 }
 
-/** Whether its JSON certainly is; looks at no more of it than that takes. */
+/**
+ * Returns whether a value's JSON is certainly longer than `bytes`. Stops reading it at the limit.
+ */
 function isLongerThan(bytes: number, value: unknown): boolean {
   const left = [value];
   let seen = 0;
@@ -121,7 +132,7 @@ function faultOf(plan: Plan): Fault | undefined {
     const pointer = `/steps/${index}`;
     if (seen.has(step.id)) {
       const found = `a second step ${step.id}`;
-      return { pointer: `${pointer}/id`, found, expected: 'an id of its own' };
+      return { pointer: `${pointer}/id`, found, expected: 'a unique id' };
     }
     seen.add(step.id);
     const fault = stepFault(step, pointer, known);
@@ -132,7 +143,7 @@ function faultOf(plan: Plan): Fault | undefined {
 
 interface Known {
   readonly ids: ReadonlySet<string>;
-  /** Seen so far, entries of `needs` among them. */
+  /** The number of references and `needs` entries seen so far. */
   references: number;
 }
 
@@ -168,17 +179,21 @@ function stepFault(step: Step, pointer: string, known: Known): Fault | undefined
     return {
       pointer: `${pointer}/tools/${file}`,
       found,
-      expected: 'a skill: by name, or its folder',
+      expected: 'the name or folder of a skill',
     };
   }
   if (step.turns !== undefined && !step.tools)
     return { pointer: `${pointer}/turns`, found: 'turns', expected: 'them beside `tools`' };
   const hasItem = step.forEach !== undefined;
-  // Pieces of files may be others by then.
+  // A file may have changed by the time of compensation, so `undo` cannot refer to its chunks.
   const isOfValues = hasItem && !readsFiles(step);
   if (step.forEach?.encoding && step.forEach.chunkBytes !== undefined) {
-    const expected = 'no pieces of what is given whole';
-    return { pointer: `${pointer}/forEach/chunkBytes`, found: 'it beside encoding', expected };
+    const expected = 'only one of them, because an encoded file is read whole';
+    return {
+      pointer: `${pointer}/forEach/chunkBytes`,
+      found: 'both chunkBytes and encoding',
+      expected,
+    };
   }
   return (
     whenFault(step.when, `${pointer}/when`, known) ??
@@ -189,7 +204,7 @@ function stepFault(step: Step, pointer: string, known: Known): Fault | undefined
   );
 }
 
-/** They are for calls that are alike. */
+/** These fields require all calls of a step to use the same skill. */
 const OF_ONE_SKILL = ['forEach', 'verify', 'undo'] as const;
 
 function whenFault(when: string | undefined, pointer: string, known: Known): Fault | undefined {
@@ -231,7 +246,7 @@ function oneMore(known: Known, pointer: string): Fault | undefined {
   return { pointer, found: 'one more', expected };
 }
 
-/** What the caller gives, laid over the defaults of the plan. */
+/** Merges the caller's input over the plan's default input. */
 export const mergeInput = (fromPlan: unknown, given: Json | undefined): Json => {
   if (given === undefined) return (fromPlan ?? {}) as Json;
   return isRecord(fromPlan) && isRecord(given) ? { ...fromPlan, ...given } : given;
@@ -239,7 +254,7 @@ export const mergeInput = (fromPlan: unknown, given: Json | undefined): Json => 
 
 const NAME = /^input(?:\.([\w$-]+)|\["([^"\\]*)"\])?/;
 
-/** The names in its input that a plan reads; undefined: it takes the whole of it. */
+/** Returns the input fields that a plan reads, or undefined if it uses the whole input. */
 function namesRead(plan: Plan): ReadonlySet<string> | undefined {
   const templates = [
     plan.output,
@@ -260,7 +275,7 @@ function namesRead(plan: Plan): ReadonlySet<string> | undefined {
   return read.has(undefined) ? undefined : (read as Set<string>);
 }
 
-/** Of an input what a plan takes. */
+/** Returns the part of an input that a plan accepts. */
 export function takenBy(plan: Plan, input: Json): Json {
   const read = namesRead(plan);
   if (!read || !isRecord(input)) return input;
@@ -268,7 +283,10 @@ export function takenBy(plan: Plan, input: Json): Json {
   return Object.fromEntries(Object.entries(input).filter(([name]) => known.has(name)));
 }
 
-/** A name that was given and that no step reads, or one that a step reads and nobody gives: most often one is the other misspelt. */
+/**
+ * Finds a given field that no step reads, or a field that a step reads and that is missing. Usually
+ * one is a misspelling of the other.
+ */
 export function inputFault(plan: Plan, input: Json, given: Json | undefined): Mismatch | undefined {
   const read = namesRead(plan);
   if (!read || !isRecord(input)) return undefined;
@@ -283,7 +301,7 @@ export function inputFault(plan: Plan, input: Json, given: Json | undefined): Mi
   const missing = [...read].find((name) => !Object.hasOwn(input, name));
   if (missing === undefined) return undefined;
   const found = `no ${missing.slice(0, 100)}, which the plan reads`;
-  return { pointer: '/', found, expected: 'it in `input:` of the plan, or with --input' };
+  return { pointer: '/', found, expected: 'a value for it in `input:` of the plan, or in --input' };
 }
 
 /** Input names that the plan does not read are a warning, provided that it gets every name that it does read. */
@@ -308,7 +326,9 @@ export function unreadInputWarning(plan: Plan, given: Json | undefined): string 
 }
 
 const oneOf = (names: readonly string[]): string =>
-  names.length === 0 ? 'none: it reads no input' : `one of ${names.slice(0, IDS_SHOWN).join(', ')}`;
+  names.length === 0
+    ? 'no fields, because the plan reads no input'
+    : `one of ${names.slice(0, IDS_SHOWN).join(', ')}`;
 
 const isRecord = (value: unknown): value is Readonly<Record<string, Json>> =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
@@ -329,6 +349,6 @@ function cycleFault({ steps }: Plan): Fault | undefined {
   return {
     pointer: `/steps/${index}`,
     found: `a cycle: ${circle.slice(0, IDS_SHOWN).join(' > ')}`,
-    expected: 'steps that can be put in an order',
+    expected: 'steps without circular dependencies',
   };
 }

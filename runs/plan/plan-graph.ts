@@ -1,9 +1,12 @@
-/** The graph of a plan: which steps a step waits for. */
+/** The dependency graph of a plan's steps. */
 import type { Step } from '../../contracts/index.ts';
 import { referencesOf } from './conditions.ts';
 import { referencesIn, stepOf } from './references.ts';
 
-/** Steps that must be done before `step`: those it names and those it refers to. */
+/**
+ * Returns the steps that must finish before `step`: those in its `needs` and those that it
+ * references.
+ */
 export function dependenciesOf(step: Step): readonly string[] {
   const templates = [step.input, step.forEach?.items, step.tools];
   const references = templates.flatMap((template) => [...referencesIn(template, '')]);
@@ -12,7 +15,10 @@ export function dependenciesOf(step: Step): readonly string[] {
   return [...new Set([...(step.needs ?? []), ...referred.filter((id) => id !== undefined)])];
 }
 
-/** Steps that can never begin: those of a circle, and what waits for one. Removes steps whose needs are met until none is left. */
+/**
+ * Returns the steps that can never start: those in a cycle, and their dependents. Removes steps
+ * whose needs are met until none is left.
+ */
 export function circleIn(steps: readonly Step[]): readonly string[] {
   const needs = new Map(steps.map((step) => [step.id, new Set(dependenciesOf(step))]));
   const neededBy = new Map([...needs.keys()].map((id) => [id, [] as string[]]));
@@ -28,7 +34,7 @@ export function circleIn(steps: readonly Step[]): readonly string[] {
   return [...needs.keys()];
 }
 
-/** Steps that were not begun, and which of them may be. */
+/** Tracks the steps that have not started, and which of them are ready. */
 export class WaitingSteps {
   readonly #waiting = new Map<string, { readonly step: Step; readonly needs: Set<string> }>();
   readonly #neededBy = new Map<string, string[]>();
@@ -48,14 +54,14 @@ export class WaitingSteps {
     return [...this.#waiting.keys()];
   }
 
-  /** The next whose needs are met; it waits no longer. */
+  /** Removes and returns the next step whose dependencies are met. */
   take(): Step | undefined {
     let step = this.#ready.shift();
     while (step && !this.#waiting.delete(step.id)) step = this.#ready.shift();
     return step;
   }
 
-  /** A step is done: others may wait for nothing else. */
+  /** Marks a step as finished, which may make its dependents ready. */
   done(id: string): void {
     this.#waiting.delete(id);
     for (const next of this.#neededBy.get(id) ?? []) {

@@ -1,8 +1,4 @@
-/**
- * A planner by rules: from a goal in words, the skills at hand and an input to a plan. Pure: the same goal, skills and input
- * give the same plan, byte for byte. Each clause of the goal (parted by "then", ";" or a line's end) becomes one step, of the
- * skill whose name and description share most words with it; each step gets what the one before gave.
- */
+/** A rule-based planner that turns a goal in plain words into a plan. */
 import {
   failure,
   type Json,
@@ -14,7 +10,7 @@ import {
   unknownOption,
 } from '../../contracts/index.ts';
 
-/** What somebody wants done, in words. */
+/** The input of `planFor`: a goal in plain words, and optionally the input of the first step. */
 export interface Goal {
   readonly goal: string;
   readonly input?: Json;
@@ -22,7 +18,7 @@ export interface Goal {
 
 const CLAUSES_MAX = 20;
 const GOAL_CHARACTERS_MAX = 2_000;
-/** A word in the name of a skill says more than one in its description. */
+/** A word in a skill's name counts more than one in its description. */
 const NAME_WEIGHT = 3;
 const FILLER = new Set([
   'a',
@@ -43,7 +39,18 @@ const FILLER = new Set([
   'as',
 ]);
 
-/** Failures: ARGUMENT_INVALID (no or too many clauses), SKILL_NOT_FOUND for a clause that no skill fits. */
+/**
+ * Builds a sequential plan for a goal from the given skills, without using a language model. The
+ * goal is split into clauses at "then", ";" and line ends. Each clause becomes one step, which
+ * calls the skill whose name and description share the most words with it, and receives the output
+ * of the previous step. The function is pure: the same arguments always give the same plan.
+ * Fails with ARGUMENT_INVALID if the goal has no clause or more than 20, and with SKILL_NOT_FOUND
+ * if no skill matches a clause.
+ * @example
+ * const plan = planFor({ goal: 'fetch the page, then count the words', input: { url } },
+ * manifests);
+ * if (plan.ok) await node.execute({ target: { kind: 'plan', plan: plan.value } });
+ */
 export function planFor(given: Goal, skills: readonly SkillManifest[]): Result<Plan> {
   const unknown = unknownOption('planFor', knownOptions<Goal>({ goal: true, input: true }), given);
   if (unknown) return unknown;
@@ -76,14 +83,19 @@ export function planFor(given: Goal, skills: readonly SkillManifest[]): Result<P
   return success({ plan: goal.slice(0, 200), input, steps });
 }
 
-/** "Fetch it and count the words" is two clauses when each half is for another skill. */
+/**
+ * Splits a clause such as "fetch it and count the words" if each part matches a different skill.
+ */
 function partsOf(clause: string, skills: readonly SkillManifest[]): readonly string[] {
   const parts = clause.split(/\s+and\s+/i);
   const chosen = parts.map((part) => bestFor(part, skills)?.name);
   return chosen.includes(undefined) || new Set(chosen).size < parts.length ? [clause] : parts;
 }
 
-/** Words of the goal that no skill of the plan speaks of: what they ask for may be missing in it. */
+/**
+ * Returns the words of the goal that no skill in the plan mentions. The plan may not cover what
+ * they ask for.
+ */
 export function unplannedWords(
   goal: string,
   { steps }: Plan,
@@ -98,11 +110,14 @@ export function unplannedWords(
   );
 }
 
-/** `count` and `counts`, `sum` and `sums`. */
+/** Matches a word with its plural, such as `count` and `counts`. */
 const isNear = (one: string, other: string): boolean =>
   one === other || `${one}s` === other || one === `${other}s`;
 
-/** The skill with the highest score above 0; of equals the first by name, then the newest in the list. */
+/**
+ * Returns the skill with the highest score above 0. Ties go to the first by name, then to the
+ * newest in the list.
+ */
 function bestFor(clause: string, skills: readonly SkillManifest[]): SkillManifest | undefined {
   const wanted = wordsOf(clause);
   const scored = skills

@@ -1,10 +1,11 @@
 /**
- * References in a plan: `${input.city}`, `${steps.fetch.body[0].price}`, `${item}`, `${index}`. A string that is one
- * reference becomes the value itself; inside a longer string it becomes text. Own properties alone; nothing is run.
+ * References in a plan: `${input.city}`, `${steps.fetch.body[0].price}`, `${item}`, `${index}`. A
+ * string that is exactly one reference becomes the value itself. Inside a longer string, the value
+ * is converted to text. Only own properties are read, and no code is evaluated.
  */
 import { failure, type Json, LIMITS, type Plan, type Result } from '../../contracts/index.ts';
 
-/** What references in a plan can name. */
+/** The values that a plan's references can name. */
 export interface Scope {
   readonly input: unknown;
   readonly steps: Readonly<Record<string, unknown>>;
@@ -28,7 +29,10 @@ class Unresolved extends Error {
   }
 }
 
-/** Replaces every reference in a template; what comes out is bounded, however often a value is named. */
+/**
+ * Replaces every reference in a template. The size of the result is limited, however often a value
+ * is referenced.
+ */
 export function resolveReferences(template: unknown, scope: Scope): Resolved {
   try {
     return { ok: true, value: replaceIn(template, new Values(scope)) };
@@ -39,7 +43,7 @@ export function resolveReferences(template: unknown, scope: Scope): Resolved {
   }
 }
 
-/** The value of a run whose steps are done. Failure: REFERENCE_UNRESOLVED. */
+/** Returns the output of a run whose steps have finished. Fails with REFERENCE_UNRESOLVED. */
 export function outputOf({ steps, output }: Plan, scope: Scope): Result<Json> {
   const last = steps.at(-1)?.id ?? '';
   const value = resolveReferences(output ?? `\${steps["${last}"]}`, scope);
@@ -48,13 +52,13 @@ export function outputOf({ steps, output }: Plan, scope: Scope): Result<Json> {
   return failure('REFERENCE_UNRESOLVED', { step: 'output', reference, reason });
 }
 
-/** Why a reference is malformed, or undefined. */
+/** Returns the expected syntax if a reference is malformed. */
 export function referenceFault(reference: string): string | undefined {
   if (PATH.test(reference)) return undefined;
-  return 'write input, steps.<id>, item or index, followed by .name or [number]';
+  return 'input, steps.<id>, item or index, followed by .name or [number]';
 }
 
-/** Every reference in a template, with the JSON Pointer of the string it stands in. */
+/** Yields every reference in a template, with the JSON Pointer of the string that contains it. */
 export function* referencesIn(
   template: unknown,
   pointer: string,
@@ -64,14 +68,14 @@ export function* referencesIn(
   } else if (typeof template === 'object' && template !== null) {
     for (const key of Object.keys(template)) {
       const part = (template as Readonly<Record<string, unknown>>)[key];
-      // Most parts of a large value have none.
+      // Most parts of a large value contain no reference.
       if (typeof part === 'string' ? part.includes('${') : typeof part === 'object')
         yield* referencesIn(part, `${pointer}/${key}`);
     }
   }
 }
 
-/** The step that a reference needs, when it needs one. */
+/** Returns the step that a reference depends on, if any. */
 export const stepOf = (reference: string): string | undefined =>
   /^steps\.([A-Za-z_$][\w$-]*)/.exec(reference)?.[1];
 
@@ -81,7 +85,7 @@ interface Place {
   readonly reference: string;
 }
 
-/** Each character is looked at once, whatever the text: where no `}` follows there is nothing more to find. */
+/** Runs in linear time on any text: if no `}` follows, the search ends. */
 function* placesIn(text: string): Generator<Place> {
   for (let start = openingIn(text, 0); start >= 0; ) {
     const end = text.indexOf('}', start) + 1;
@@ -91,14 +95,17 @@ function* placesIn(text: string): Generator<Place> {
   }
 }
 
-/** As `indexOf('${')`, which is ten times slower in a text full of `$`. */
+/** Equivalent to `indexOf('${')`, which is ten times slower on a text full of `$`. */
 function openingIn(text: string, from: number): number {
   for (let at = from + 1; at < text.length; at++)
     if (text.charCodeAt(at) === 0x7b && text.charCodeAt(at - 1) === 0x24) return at - 1;
   return -1;
 }
 
-/** What references give in one template, each looked up and measured once, counted at each mention. */
+/**
+ * Resolves the references of one template. Each value is looked up and measured once, but counts
+ * against the size limit at every use.
+ */
 class Values {
   readonly #scope: Scope;
   readonly #found = new Map<string, { readonly value: Json; readonly text: string }>();
@@ -117,7 +124,10 @@ class Values {
     }
     this.#characters += found.text.length;
     if (this.#characters <= LIMITS.skillIoBytesMax) return found;
-    throw new Unresolved(reference, `all together is over ${LIMITS.skillIoBytesMax} bytes`);
+    throw new Unresolved(
+      reference,
+      `the referenced values exceed ${LIMITS.skillIoBytesMax} bytes in total`,
+    );
   }
 }
 
@@ -145,14 +155,15 @@ function replaceText(text: string, scope: Values): Json {
 
 function lookUp(reference: string, scope: Scope): Json {
   const path = PATH.exec(reference);
-  if (!path) throw new Unresolved(reference, referenceFault(reference) ?? 'it is malformed');
+  if (!path)
+    throw new Unresolved(reference, referenceFault(reference) ?? 'the reference is malformed');
   let value: unknown = scope[path[1] as keyof Scope];
-  if (value === undefined) throw new Unresolved(reference, `there is no ${path[1]} here`);
+  if (value === undefined) throw new Unresolved(reference, `${path[1]} is not available here`);
   for (const part of (path[2] ?? '').matchAll(PART)) {
     const key = part[1] ?? part[2] ?? part[3] ?? '';
-    if (value === null) throw new Unresolved(reference, `what it looks for ${key} in is null`);
+    if (value === null) throw new Unresolved(reference, `${key} cannot be read from null`);
     if (typeof value !== 'object' || !Object.hasOwn(value, key)) {
-      throw new Unresolved(reference, `there is no ${key}`);
+      throw new Unresolved(reference, `the field ${key} does not exist`);
     }
     value = (value as Record<string, unknown>)[key];
   }

@@ -1,6 +1,7 @@
 /**
- * Which parts of a plan go to peers. However it is said, by `place` or by a rule of the operator, it comes to one thing: a step whose skill is called
- * `PEER:SKILL`. A whole plan that goes is such a step, with the plan in its `place`.
+ * Decides which parts of a plan run on peer clusters. Both `place` and the operator's forwarding
+ * rules result in a step whose skill is named `PEER:SKILL`. A plan that is forwarded as a whole
+ * becomes one such step, with the plan in its `place`.
  */
 
 import { hashOf } from '../../actors/index.ts';
@@ -19,7 +20,7 @@ import { checkPlan } from './plan-file.ts';
 
 const OF_PEER = new RegExp(`^(${PEER_NAME}):(.*)$`);
 const SKILL = /^([a-z][a-z0-9_-]{0,63})(@[^/]*)?$/;
-/** Stands for a whole plan. */
+/** The skill name that stands for a whole plan. */
 const PLAN = 'plan';
 
 /** The operator's rules for which work goes to a peer cluster. */
@@ -37,18 +38,21 @@ export const serves = ({ tenants = [DEFAULT_TENANT] }: PeerRules, tenant: string
 
 /** The failure of a step for a peer cluster that is not configured. */
 export const unknownPeer = (peer: string): Failure =>
-  failure('FORWARD_BARRED', { peer, reason: 'peers.yaml does not name it' });
+  failure('FORWARD_BARRED', { peer, reason: 'the peer cluster is not listed in peers.yaml' });
 
-/** The peer in `mill:hello@^1`, and the skill as it is wanted there. Undefined: it is one of this cluster. */
+/**
+ * Splits a name such as `mill:hello@^1` into the peer cluster and the skill. Returns undefined for
+ * a local skill.
+ */
 export function ofPeer(wanted: string): { peer: string; skill: string } | undefined {
   const [, peer, skill = ''] = OF_PEER.exec(wanted) ?? [];
   return peer === undefined ? undefined : { peer, skill };
 }
 
-/** Without its versions. */
+/** Returns a skill's name without its version range. */
 export const nameIn = (wanted: string): string => wanted.replace(/@.*/, '');
 
-/** What a plan names, of steps, tools and what takes steps back. */
+/** Returns every skill that a plan names in its steps, tools and compensations. */
 export const skillsIn = ({ steps }: Plan): readonly string[] =>
   steps.flatMap(({ skill, undo, tools = [] }) => [
     skill,
@@ -56,14 +60,17 @@ export const skillsIn = ({ steps }: Plan): readonly string[] =>
     ...tools.map((tool) => (typeof tool === 'string' ? tool : tool.skill)),
   ]);
 
-/** The step that has a plan run by a peer. What is this cluster's own stays here: grants, labels, the budget. */
+/**
+ * Returns the step that runs a plan on a peer cluster. The plan's grants, labels and budget are
+ * local and are not sent.
+ */
 export function stepOfPlan(step: Omit<Step, 'skill'>, peer: string, whole: Plan): Step {
   const { plan: title, input, steps, output } = whole;
   const plan = JSON.parse(JSON.stringify({ plan: title, input, steps, output })) as object;
   return { ...step, skill: `${peer}:${PLAN}`, place: { peer, plan } };
 }
 
-/** `peers`: whose rules count. Failure: PLAN_INVALID. */
+/** Applies `place` and the forwarding rules of `peers` to a plan. Fails with PLAN_INVALID. */
 export function withPeers(plan: Plan, peers: readonly PeerRules[], tenant: string): Result<Plan> {
   const ruled = (kind: 'skills' | 'plans', name: string): string | undefined =>
     peers.find((peer) => serves(peer, tenant) && peer.forward?.[kind]?.includes(name))?.name;
@@ -90,35 +97,48 @@ export function withPeers(plan: Plan, peers: readonly PeerRules[], tenant: strin
   return success(placed);
 }
 
-/** Why a step cannot go to its peer. */
+/** Returns the reason why a step cannot be forwarded, if there is one. */
 function faultOf(step: Step): { found: string; expected: string } | undefined {
   const { verify, tools, place: { peer, plan, ...within } = {} } = step;
   const named = ofPeer(step.skill);
   const wrong = (found: string, expected: string) => ({ found, expected });
-  if (!named) return plan && wrong('a plan in `place`', 'a `peer` beside it');
+  if (!named) return plan && wrong('a plan in `place`', 'a `peer` as well');
   if (peer !== undefined && peer !== named.peer)
     return wrong(`the peers ${peer} and ${named.peer}`, 'one of them');
   if (plan && named.skill !== PLAN)
     return wrong(`a plan for ${step.skill}`, `${named.peer}:${PLAN}`);
-  if (verify) return wrong('`verify` of a peer', 'none: nobody here can do again what a peer did');
+  if (verify)
+    return wrong(
+      '`verify` on a forwarded step',
+      "no `verify`, because a peer cluster's work cannot be re-executed here",
+    );
   if (tools)
-    return wrong('`tools` of a peer', 'the whole plan to go there, with `place` at its top');
+    return wrong('`tools` on a forwarded step', 'a top-level `place` that forwards the whole plan');
   if (Object.keys(within).length > 0)
-    return wrong('nodes beside a peer', 'the peer alone: it chooses its nodes itself');
+    return wrong('both nodes and a peer in `place`', 'only the peer, which chooses its own nodes');
   const read = plan && checkPlan(plan);
   if (read?.ok === false) return wrong(read.error.message, 'a plan');
   if (read?.value.place || read?.value.steps.some((each) => each.place?.peer ?? each.place?.plan))
-    return wrong('a peer in a plan that goes to one', 'none: its rules say where its work goes');
+    return wrong(
+      'a peer inside a forwarded plan',
+      "no peer, because the receiving cluster's rules place its work",
+    );
   for (const skill of read ? skillsIn(read.value) : [named.skill]) {
     if (!SKILL.test(skill))
-      return wrong(`${skill.slice(0, 100)} for a peer`, 'the name of a skill that it offers');
+      return wrong(
+        `${skill.slice(0, 100)} for a peer`,
+        'the name of a skill that the peer cluster offers',
+      );
     if (nameIn(skill) === 'signal')
-      return wrong('a signal for a peer', 'the step that waits for it to stay here');
+      return wrong('a forwarded `signal` step', 'a local `signal` step');
   }
   return undefined;
 }
 
-/** What a run knows of the skill of a peer: its name. What it takes and gives is checked there. */
+/**
+ * Returns a placeholder package for a peer cluster's skill. Only its name is known; the peer
+ * cluster validates its input and output.
+ */
 export function standInFor(wanted: string): SkillPackage | undefined {
   const { peer, skill = '' } = ofPeer(wanted) ?? {};
   const [, name] = SKILL.exec(skill) ?? [];

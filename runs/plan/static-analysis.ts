@@ -1,6 +1,8 @@
 /**
- * What is certainly wrong with a plan, told before it begins instead of after half of its work: that it reads what a step never gives, or gives a skill what
- * that never takes. It goes by the plain parts of schemas alone: an author's patterns are not for the node to try.
+ * Finds errors in a plan before it starts rather than halfway through: references to fields that a
+ * step never outputs, and inputs that a skill never accepts. It reports only errors that are
+ * certain. It uses only the simple parts of schemas, because the node must not evaluate an author's
+ * regular expressions.
  */
 
 import {
@@ -19,7 +21,9 @@ import { toolsOf } from '../engine/tool-calls.ts';
 import { comparisonsOf, referencesOf } from './conditions.ts';
 import { referencesIn, stepOf } from './references.ts';
 
-/** What is known of a value before the run: a template (without a scope: as it is), or what a schema says of it. */
+/**
+ * What is known of a value before the run: a template (a literal if it has no scope), or a schema.
+ */
 type Known =
   | { readonly value: unknown; readonly scope?: Scope | undefined }
   | { readonly schema: unknown; readonly of: string }
@@ -27,9 +31,9 @@ type Known =
 
 interface Scope {
   readonly item?: Known;
-  /** The step that is taken back, of which one call is meant. */
+  /** The step that is being compensated. A reference to it means one of its calls. */
   readonly own?: string;
-  /** Somebody else gives the rest. */
+  /** The input is partial: the calling skill supplies the rest. */
   readonly isPart?: boolean;
 }
 
@@ -47,20 +51,20 @@ interface PlainSchema {
   readonly maximum?: number;
 }
 
-/** Looked at, all together: beyond that a plan has to be tried. */
+/** The total number of values analysed. Errors beyond that only show at run time. */
 const VALUES_MAX = 100_000;
 const ITEMS_MAX = 100;
 const NAMES_SHOWN = 5;
 const WHOLE = /^\$\{([^}]*)\}$/;
 const PART = /\.([A-Za-z_$][\w$-]*)|\[(\d+)\]|\["([^"\\]*)"\]/g;
-const TEXT = { schema: { type: 'string' }, of: 'a text' };
-/** Of a piece of a file. */
+const TEXT = { schema: { type: 'string' }, of: 'a string' };
+/** The schema of a file chunk. */
 const PIECE = { properties: { file: {}, name: {}, chunk: {}, bytes: {}, text: {} } };
 const WHOLE_FILE = { properties: { file: {}, name: {}, bytes: {}, data: {} } };
 
-/** Why there is nothing where the plan looks. */
+/** A reference can never have a value. */
 class Lack extends Error {}
-/** What a skill does not take. */
+/** A skill can never accept an input. */
 class Misfit extends Error {
   readonly details: { readonly pointer: string; readonly found: string; readonly expected: string };
   constructor(pointer: string, found: string, expected: string) {
@@ -70,12 +74,13 @@ class Misfit extends Error {
 }
 
 /**
- * `skills`: by the names that the plan has for them; of one that is not there nothing is known. Failures: REFERENCE_UNRESOLVED, INPUT_INVALID, as the step would
- * fail.
+ * Returns the failure that a step of the plan is certain to have: REFERENCE_UNRESOLVED,
+ * INPUT_INVALID or CONDITION_FAILED. `skills` is keyed by the names in the plan, and a skill that
+ * it lacks is not checked.
  */
 export function certainFault(
   plan: Plan,
-  /** Undefined: nobody knows yet. */
+  /** Undefined if the input is not known yet. */
   input: Json | undefined,
   skills: ReadonlyMap<string, SkillPackage>,
 ): Failure | undefined {
@@ -119,7 +124,7 @@ class Foresight {
     this.#skills = skills;
   }
 
-  /** Of references that nothing is found by. */
+  /** Fails if one of the references can never have a value. */
   lack(step: string, references: readonly string[], scope: Scope): Failure | undefined {
     for (const reference of references) {
       try {
@@ -132,7 +137,10 @@ class Foresight {
     return undefined;
   }
 
-  /** A number is no text, however it looks: the condition would never hold, or fail. */
+  /**
+   * Fails if a condition compares values of different types, because it would never hold or would
+   * fail.
+   */
   miscompared(step: string, when?: string): Failure | undefined {
     for (const { reference, type } of when === undefined ? [] : comparisonsOf(when)) {
       const known = this.#resolved(this.#follow(reference, {}));
@@ -144,7 +152,7 @@ class Foresight {
     return undefined;
   }
 
-  /** Of what a step gives its skill, for each of its items. */
+  /** Checks the input that a step passes to its skill, for each of its items. */
   misfit(id: string, { skill, input = {}, forEach }: Step, scope: Scope): Failure | undefined {
     const manifest = this.#skills.get(skill)?.manifest;
     const references = readIn(input);
@@ -170,7 +178,7 @@ class Foresight {
 
   #itemsOf({ items, chunkBytes, encoding }: NonNullable<Step['forEach']>): readonly Known[] {
     const file = encoding ? WHOLE_FILE : chunkBytes === undefined ? undefined : PIECE;
-    if (file) return [{ schema: { ...file, additionalProperties: false }, of: 'a piece' }];
+    if (file) return [{ schema: { ...file, additionalProperties: false }, of: 'a file chunk' }];
     const list = this.#resolved({ value: items, scope: {} });
     if (!list) return [undefined];
     if ('schema' in list) return [this.#at(list, '0')];
@@ -178,7 +186,7 @@ class Foresight {
     return list.value.slice(0, ITEMS_MAX).map((value) => ({ value, scope: list.scope }));
   }
 
-  /** @throws Lack */
+  /** @throws MissingValue */
   #follow(reference: string, scope: Scope): Known {
     if (--this.#left < 0) return undefined;
     const id = stepOf(reference);
@@ -201,7 +209,7 @@ class Foresight {
   #outputOf(id: string, { own }: Scope): Known {
     const step = this.#steps.get(id);
     const manifest = step && this.#skills.get(step.skill)?.manifest;
-    // Of a call that may fail it may be an error.
+    // The output of a call that may fail can also be an error report.
     if (!manifest || step.mayFail) return undefined;
     const { forEach, input, when } = step;
     if (forEach && id !== own) {
@@ -222,7 +230,7 @@ class Foresight {
     return isAsGiven && !forEach ? { value, scope: {} } : { schema: manifest.output, of: id };
   }
 
-  /** Itself, where it is one reference to something else. */
+  /** Follows a template that is a single reference to its target. */
   #resolved(known: Known): Known {
     let found = known;
     while (found && 'value' in found && found.scope && typeof found.value === 'string') {
@@ -233,19 +241,19 @@ class Foresight {
     return found;
   }
 
-  /** @throws Lack */
+  /** @throws MissingValue */
   #at(from: Known, name: string): Known {
     const known = this.#resolved(from);
     if (!known) return undefined;
     if ('schema' in known) return inSchema(known, name);
     const { value, scope } = known;
-    if (value === null) throw new Lack(`what it looks for ${name} in is null`);
+    if (value === null) throw new Lack(`${name} cannot be read from null`);
     if (typeof value !== 'object') throw new Lack(`there is no ${name} in ${preview(value)}`);
     if (!Object.hasOwn(value, name)) throw new Lack(`there is ${noSuch(name, Object.keys(value))}`);
     return { value: (value as Readonly<Record<string, unknown>>)[name], scope };
   }
 
-  /** @throws Misfit */
+  /** @throws InputMismatch */
   #fit(given: Known, wanted: unknown, pointer: string): void {
     const known = this.#resolved(given);
     if (!known || typeof wanted !== 'object' || wanted === null || --this.#left < 0) return;
@@ -281,7 +289,7 @@ class Foresight {
   }
 }
 
-/** @throws Misfit */
+/** @throws InputMismatch */
 function fitBounds(value: unknown, { minimum, maximum }: PlainSchema, pointer: string): void {
   if (typeof value !== 'number') return;
   if (minimum !== undefined && value < minimum)
@@ -290,28 +298,31 @@ function fitBounds(value: unknown, { minimum, maximum }: PlainSchema, pointer: s
     throw new Misfit(pointer, String(value), `<= ${maximum}`);
 }
 
-/** As far as the schema is plain: what it says in other ways is not known. @throws Lack */
+/**
+ * Looks up a field in the simple parts of a schema. Anything else counts as unknown.
+ * @throws MissingValue
+ */
 function inSchema({ schema, of }: Extract<Known, { schema: unknown }>, name: string): Known {
   const { type, properties = {}, items, maxItems, ...rest } = Object(schema) as PlainSchema;
   if (type === 'array') {
     if (name === 'length' || rest.prefixItems) return undefined;
-    if (!/^\d+$/.test(name)) throw new Lack(`${of} gives a list there, of which [0] is the first`);
+    if (!/^\d+$/.test(name)) throw new Lack(`${of} returns an array there; index it, as in [0]`);
     if (maxItems !== undefined && Number(name) >= maxItems)
-      throw new Lack(`${of} gives ${maxItems}, and the first is [0]`);
+      throw new Lack(`${of} returns ${maxItems} items, and the first is [0]`);
     return { schema: items, of };
   }
   if (Object.hasOwn(properties, name)) return { schema: properties[name], of };
   if (rest.additionalProperties === false && !rest.patternProperties)
-    throw new Lack(`${of} gives ${noSuch(name, Object.keys(properties))}`);
+    throw new Lack(`${of} returns ${noSuch(name, Object.keys(properties))}`);
   return undefined;
 }
 
 function noSuch(name: string, known: readonly string[]): string {
   const some = known.slice(0, NAMES_SHOWN).join(', ') || 'nothing';
-  return `no ${name.slice(0, 100)}, but ${nearest(name, known) ?? some}`;
+  return `no ${name.slice(0, 100)} (available: ${nearest(name, known) ?? some})`;
 }
 
-/** As a schema has it; undefined: it is not known. */
+/** Returns a value's JSON Schema type, or undefined if it is not known. */
 function typeOf(known: NonNullable<Known>): string | undefined {
   if ('schema' in known) {
     const { type } = Object(known.schema) as PlainSchema;
@@ -323,13 +334,13 @@ function typeOf(known: NonNullable<Known>): string | undefined {
   return Number.isInteger(value) ? 'integer' : typeof value;
 }
 
-/** A number that is not known yet may be a whole one. */
+/** A number whose value is not known yet may be an integer. */
 const isSuch = (found: string, wanted: string, isSure: boolean): boolean =>
   found === wanted ||
   (found === 'integer' && wanted === 'number') ||
   (found === 'number' && wanted === 'integer' && !isSure);
 
-/** What it certainly has; undefined: it may have any. */
+/** Returns the fields of an object, or undefined if it may have any. */
 function namesIn(known: NonNullable<Known>): readonly string[] | undefined {
   if ('value' in known) return Object.keys(Object(known.value));
   const { properties, additionalProperties, patternProperties } = Object(
@@ -340,6 +351,4 @@ function namesIn(known: NonNullable<Known>): readonly string[] | undefined {
 }
 
 const wordsOf = (known: NonNullable<Known>): string =>
-  'value' in known
-    ? preview(known.value)
-    : `a value of type ${typeOf(known)}, which ${known.of} gives`;
+  'value' in known ? preview(known.value) : `a value of type ${typeOf(known)} from ${known.of}`;

@@ -1,6 +1,7 @@
 /**
- * Plans in plans: a step whose skill is a plan file becomes the steps of that plan, with names of their own, between one that knows its input and one that gives
- * its output. What runs is one plan: under one budget, in one trace, taken back as a whole.
+ * Inlines sub-plans. A step whose skill is a plan file is replaced by that plan's steps, under
+ * prefixed IDs, between one step that supplies its input and one that yields its output. The result
+ * runs as a single plan, with one budget, one trace and one compensation.
  */
 import { dirname, isAbsolute, relative, resolve } from 'node:path';
 import {
@@ -17,16 +18,19 @@ import { checkPlan, inputFault, mergeInput, moduleFault, readPlan } from './plan
 import { stepOfPlan } from './remote-steps.ts';
 
 const FILE = /\.(ya?ml|json)$/;
-/** Gives what it is given. */
+/** With no operations, this skill returns its input. */
 const GIVES = 'json_transform';
-/** Say it in the steps of the other plan, which know what they do. */
+/** These fields cannot be set for a sub-plan as a whole, only on its steps. */
 const OF_CALLS = ['retry', 'verify', 'timeoutMs'] as const;
 const OF_STEPS = ['forEach', ...OF_CALLS, 'place', 'budget', 'undo'] as const;
 
-/** Whether a step names a plan instead of a skill. */
+/** Returns whether a step names a plan file instead of a skill. */
 const isPlanFile = (skill: string): boolean => FILE.test(skill);
 
-/** `folder`: where the files that the plan names begin. Failures: PLAN_INVALID, FILE_UNREADABLE. */
+/**
+ * Inlines the sub-plans of a plan. Their paths are resolved against `folder`. Fails with
+ * PLAN_INVALID or FILE_UNREADABLE.
+ */
 export async function withSubPlans(
   plan: Plan,
   folder: string,
@@ -45,7 +49,7 @@ export async function withSubPlans(
       steps.push(step);
       continue;
     }
-    // A plan that goes to a peer is one call here.
+    // A sub-plan that is forwarded to a peer cluster is a single call here.
     const peer = step.place?.peer;
     const misplaced = (peer === undefined ? OF_STEPS : OF_CALLS).find((name) => step[name]);
     if (misplaced !== undefined) {
@@ -54,7 +58,11 @@ export async function withSubPlans(
     }
     const file = resolve(folder, step.skill);
     if (within.includes(file))
-      return refuse(`/steps/${at}/skill`, `${step.skill}, which is in itself`, 'plans that end');
+      return refuse(
+        `/steps/${at}/skill`,
+        `${step.skill}, which includes itself`,
+        'no recursion between plans',
+      );
     const text = await readBounded(file, LIMITS.planBytes);
     if (!text.ok) return text;
     const read = readPlan(text.value, file);
@@ -70,10 +78,14 @@ export async function withSubPlans(
     const whole = await withSubPlans(read.value, dirname(file), [...within, file]);
     if (!whole.ok) return whole;
     const taker = peer ?? whole.value.place?.peer;
-    // Its run there is over when the step is: nothing of it is taken back later.
+    // The remote run finishes with the step, so its steps cannot be compensated later.
     if (taker !== undefined && !step.undo && whole.value.steps.some(({ undo }) => undo)) {
-      const expected = 'an `undo` at this step, or a `place` at each step of that plan';
-      return refuse(`/steps/${at}`, `${step.skill}, which has \`undo\`, for a peer`, expected);
+      const expected = 'an `undo` on this step, or a `place` on each step of that plan';
+      return refuse(
+        `/steps/${at}`,
+        `the forwarded plan ${step.skill}, which uses \`undo\``,
+        expected,
+      );
     }
     if (taker !== undefined) steps.push(stepOfPlan(step, taker, whole.value));
     else steps.push(...partsOf(step, whole.value, relative(folder, dirname(file))));
@@ -82,7 +94,7 @@ export async function withSubPlans(
   return checkPlan({ ...plan, steps });
 }
 
-/** `place`: of its folder, beside that of the outer plan. */
+/** Returns the inlined steps. `place` is the sub-plan's folder, relative to the outer plan's. */
 function partsOf(outer: Step, { steps, input, output }: Plan, place: string): readonly Step[] {
   const { id, needs, when } = outer;
   const named = (name: string): string => `${id}--${name}`;
@@ -128,12 +140,12 @@ function partsOf(outer: Step, { steps, input, output }: Plan, place: string): re
 }
 
 interface Names {
-  /** Of the step that gives the input. */
+  /** The ID of the step that supplies the input. */
   readonly input: string;
   readonly step: (name: string) => string;
 }
 
-/** Its references, as the whole plan has them. */
+/** Rewrites a template's references to the IDs in the combined plan. */
 function inTemplate(template: unknown, names: Names): unknown {
   if (typeof template === 'string')
     return template.replace(
@@ -150,7 +162,7 @@ function inTemplate(template: unknown, names: Names): unknown {
   );
 }
 
-/** Words in quotes are left alone, but for names of steps. */
+/** Rewrites a condition's references. String literals are left alone, unless they are step IDs. */
 const inCondition = (when: string, names: Names): string =>
   when.replace(
     /\bsteps\s*\.\s*(\w+)|\bsteps\s*\[\s*["']([^"']+)["']\s*\]|"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|(?<![.\w])input\b/g,
