@@ -67,7 +67,8 @@ test('an uncaught refusal fails the run and reports the limit', async () => {
 });
 
 test('a call whose arguments cannot be encoded uses no token', async () => {
-  const vain = "for (let i = 0; i < 50; i++) await ctx.kv.set('k', () => 1).catch(() => {});";
-  const report = await world.attack(handlerOf(`${vain} ${BURSTS} return found;`), terms());
+  const unencodable =
+    "for (let i = 0; i < 50; i++) await ctx.kv.set('k', () => 1).catch(() => {});";
+  const report = await world.attack(handlerOf(`${unencodable} ${BURSTS} return found;`), terms());
   expect(report.result).toEqual({ ok: true, value: [4, 2, 0] });
 });

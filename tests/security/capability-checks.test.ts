@@ -25,7 +25,7 @@ import { FULL } from '../support/tiers.ts';
 
 type Capability = keyof Required<Capabilities>;
 
-interface Gate {
+interface CapabilityCase {
   /** Skill code that uses the capability. */
   readonly use: string;
   readonly asked: Capabilities;
@@ -61,7 +61,7 @@ const rows: string[] = [];
 let node: SkeinNode;
 const origin = () => `127.0.0.1:${(server.address() as AddressInfo).port}`;
 
-const GATES: Readonly<Record<Capability, Gate>> = {
+const CASES: Readonly<Record<Capability, CapabilityCase>> = {
   http: {
     use: 'await ctx.http.request({ url: input.url });',
     asked: { http: { hosts: ['*'] } },
@@ -170,7 +170,7 @@ const GATES: Readonly<Record<Capability, Gate>> = {
     effects: async ({ usage }) => usage.logBytes,
   },
 };
-const gates = Object.entries(GATES) as [Capability, Gate][];
+const cases = Object.entries(CASES) as [Capability, CapabilityCase][];
 
 const ASKING = ['asked', 'not_asked', 'bare', 'ceiling'] as const;
 const skillName = (capability: Capability, asking: (typeof ASKING)[number]) =>
@@ -181,7 +181,7 @@ const skillName = (capability: Capability, asking: (typeof ASKING)[number]) =>
  * namespace.
  */
 function skillFolders(): readonly string[] {
-  return gates.flatMap(([capability, { use, asked, notAsked }]) =>
+  return cases.flatMap(([capability, { use, asked, notAsked }]) =>
     ASKING.map((asking) => {
       const name = skillName(capability, asking);
       const path = join(folder, name);
@@ -230,16 +230,16 @@ afterAll(async () => {
 });
 
 async function use(
-  gate: Gate,
+  testCase: CapabilityCase,
   skill: string,
   terms: { readonly grants?: CapabilityGrants; readonly profile?: object },
 ) {
   const input: Json = { url: `http://${origin()}/` };
   const before = { usage: { logBytes: 0 } } as StructuredOutcome;
-  const effectsBefore = await gate.effects(before, skill);
+  const effectsBefore = await testCase.effects(before, skill);
   const request = { target: { kind: 'skill', skill }, input, ...terms } as const;
   const outcome = await node.execute(request as Parameters<SkeinNode['execute']>[0]);
-  return { outcome, hadEffect: (await gate.effects(outcome, skill)) > effectsBefore };
+  return { outcome, hadEffect: (await testCase.effects(outcome, skill)) > effectsBefore };
 }
 
 function expectDenied(capability: Capability, seen: Awaited<ReturnType<typeof use>>): void {
@@ -256,18 +256,20 @@ function expectAllowed(seen: Awaited<ReturnType<typeof use>>): void {
 }
 
 it('has a case for every capability that a manifest can request', () => {
-  expect(Object.keys(GATES).sort()).toEqual(Object.keys(CapabilitySchema.properties).sort());
+  expect(Object.keys(CASES).sort()).toEqual(Object.keys(CapabilitySchema.properties).sort());
 });
 
-describe.each(gates)('%s', (capability, gate) => {
+describe.each(cases)('%s', (capability, testCase) => {
   it.each([
     { asked: false, granted: false },
     { asked: false, granted: true },
     { asked: true, granted: false },
     { asked: true, granted: true },
   ])('requested: $asked, granted: $granted', async ({ asked, granted }) => {
-    const grants = granted ? gate.granted() : gate.notGranted;
-    const seen = await use(gate, skillName(capability, asked ? 'asked' : 'not_asked'), { grants });
+    const grants = granted ? testCase.granted() : testCase.notGranted;
+    const seen = await use(testCase, skillName(capability, asked ? 'asked' : 'not_asked'), {
+      grants,
+    });
     if (asked && granted) expectAllowed(seen);
     else expectDenied(capability, seen);
     const became = seen.outcome.ok ? 'allowed' : seen.outcome.error.code;
@@ -280,16 +282,16 @@ describe.each(gates)('%s', (capability, gate) => {
     rows.push(facts.join(' '));
   });
 
-  it(`is ${gate.bare} by default`, async () => {
-    const seen = await use(gate, skillName(capability, 'bare'), {});
-    if (gate.bare === 'denied') expectDenied(capability, seen);
+  it(`is ${testCase.bare} by default`, async () => {
+    const seen = await use(testCase, skillName(capability, 'bare'), {});
+    if (testCase.bare === 'denied') expectDenied(capability, seen);
     else expectAllowed(seen);
   });
 
   it('is denied by resource limits that withhold it, even if requested and granted', async () => {
-    const profile = { name: 'strict', grants: gate.notGranted };
-    const terms = { grants: gate.granted(), profile };
-    expectDenied(capability, await use(gate, skillName(capability, 'ceiling'), terms));
+    const profile = { name: 'strict', grants: testCase.notGranted };
+    const terms = { grants: testCase.granted(), profile };
+    expectDenied(capability, await use(testCase, skillName(capability, 'ceiling'), terms));
   });
 });
 

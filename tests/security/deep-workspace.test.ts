@@ -29,7 +29,7 @@ const nested = (levels: number, letter: string) =>
   Array.from({ length: levels }, () => letter.repeat(240)).join('/');
 
 /** Nests folders about 14,000 characters deep, with a file at the end of each segment. */
-async function dig(workspaces: Workspaces): Promise<void> {
+async function nestDeeply(workspaces: Workspaces): Promise<void> {
   const serve = async (request: Parameters<Workspaces['serve']>[1]) =>
     valueIn(await workspaces.serve(owner, request));
   for (let at = 0; at < 4; at++) {
@@ -43,7 +43,7 @@ async function dig(workspaces: Workspaces): Promise<void> {
 it('a deeply nested workspace is removed when its run ends', async () => {
   const folder = join(base, 'one');
   const workspaces = open(folder);
-  await dig(workspaces);
+  await nestDeeply(workspaces);
   await workspaces.end(owner);
   await workspaces.serve(owner, { op: 'stat', path: '.' });
   await workspaces.close();
@@ -53,7 +53,7 @@ it('a deeply nested workspace is removed when its run ends', async () => {
 it('a deeply nested workspace left by a crashed node is removed on restart', async () => {
   const folder = join(base, 'two');
   const died = open(folder);
-  await dig(died);
+  await nestDeeply(died);
   expect(await open(folder).prepare()).toMatchObject({ ok: true });
   expect(existsSync(folder)).toBe(false);
   await died.close();

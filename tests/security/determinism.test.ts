@@ -6,7 +6,7 @@ import { handlerOf, sandboxHarness } from '../support/sandbox.ts';
 const world = sandboxHarness();
 
 /** A store whose answers have random values and arrive out of order. */
-function moodyStore(): Omit<KeyValue, 'list'> {
+function erraticStore(): Omit<KeyValue, 'list'> {
   let calls = 0;
   return {
     get: async () => {
@@ -79,7 +79,7 @@ describe('a run', () => {
   });
 
   test('replays from its effect log to the same bytes, without side effects', async () => {
-    const live = await world.attack(RACY, { grants: kv, effects: { kv: moodyStore() } });
+    const live = await world.attack(RACY, { grants: kv, effects: { kv: erraticStore() } });
     expect(live.result.ok).toBe(true);
     expect(live.tape.effects.length).toBeGreaterThanOrEqual(5);
     for (let replay = 0; replay < 3; replay++) {
@@ -97,7 +97,7 @@ describe('a run', () => {
   test('fails with TAPE_DIVERGED when its calls differ from the effect log', async () => {
     const live = await world.attack(handlerOf("return await ctx.kv.get('a');"), {
       grants: kv,
-      effects: { kv: moodyStore() },
+      effects: { kv: erraticStore() },
     });
     const other = await world.attack(handlerOf("return await ctx.kv.get('b');"), {
       grants: kv,

@@ -183,14 +183,14 @@ const HOSTILE: Readonly<Record<string, () => Buffer | string>> = {
   'lines.txt': () => '\n'.repeat(10_000_000),
 };
 
-const SAID =
+const EXPECTED_CODES =
   /^(SKILL_(THREW|OUTPUT_INVALID|CPU_EXCEEDED|HEAP_EXCEEDED|OUTPUT_TOO_LARGE|INPUT_TOO_LARGE|NEVER_SETTLED)|INPUT_INVALID)$/;
 
 it.each(Object.keys(HOSTILE))(
   '%s yields text or a typed error, and the next file is parsed',
   async (name) => {
     const parsed = await parse(name, HOSTILE[name]?.() ?? '');
-    if (typeof parsed === 'string') expect(parsed).toMatch(SAID);
+    if (typeof parsed === 'string') expect(parsed).toMatch(EXPECTED_CODES);
     else expect(parsed.text).not.toContain('root:');
     expect(await parse('a.txt', 'still here')).toMatchObject({ text: 'still here' });
   },

@@ -64,8 +64,8 @@ describe('a skill that throws', () => {
       );
       return result.ok || result.error.retryable;
     };
-    for (const passing of ['{ retryable: true }', '{ status: 429 }', '{ status: 503 }'])
-      expect(await retryable(passing), passing).toBe(true);
+    for (const transient of ['{ retryable: true }', '{ status: 429 }', '{ status: 503 }'])
+      expect(await retryable(transient), transient).toBe(true);
     for (const final of [
       '{}',
       '{ retryable: 1 }',

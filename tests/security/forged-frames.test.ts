@@ -27,7 +27,7 @@ import { newExchangeKey } from '../../transport/sessions/session-keys.ts';
 import { lossyBus } from '../support/lossy-bus.ts';
 import { recordingLog } from '../support/systems.ts';
 
-interface Life {
+interface NodeSetup {
   readonly epoch?: number;
   readonly trustedKeys?: readonly string[];
 }
@@ -40,7 +40,7 @@ function world(seed = 'forged') {
     key: nodeKeyOf(newSeed(random.fork(name))),
     book: new KnownKeys(trustedKeys ? new Set(trustedKeys) : { has: () => true }),
   });
-  const begin = (name: string, { epoch = 1, trustedKeys }: Life = {}) => {
+  const begin = (name: string, { epoch = 1, trustedKeys }: NodeSetup = {}) => {
     const identity = identityOf(name, trustedKeys);
     const self: Peer = { node: identity.key.id, thread: 'main' as ThreadName };
     const received: number[] = [];
@@ -73,7 +73,7 @@ function world(seed = 'forged') {
   /**
    * Connects alpha to beta and sends the frame 1. `ofKind` returns the packets captured on the bus.
    */
-  const met = async () => {
+  const connectedPair = async () => {
     const [alpha, beta] = [begin('alpha'), begin('beta')];
     const there = alpha.dial(beta.self);
     there.post(Buffer.from([1]));
@@ -108,7 +108,7 @@ function world(seed = 'forged') {
     };
     return { alpha, beta, there, ofKind, attack, stillWorks };
   };
-  return { time, bus, random, begin, met, identityOf };
+  return { time, bus, random, begin, met: connectedPair, identityOf };
 }
 
 const half = newExchangeKey(seededRandom('half')).public;
@@ -130,8 +130,8 @@ const flipped = (packet: Uint8Array, bit: number): Uint8Array => {
 
 describe('an unauthenticated packet', () => {
   it('opens no session with a missing or all-zero hello signature', async () => {
-    const { begin, met } = world();
-    const { beta, attack, stillWorks } = await met();
+    const { begin, met: connectedPair } = world();
+    const { beta, attack, stillWorks } = await connectedPair();
     const stranger = begin('stranger');
     const { key } = stranger.identity;
     const signed = writeHello(invitation, helloOf(stranger.self, key.publicKey), {
@@ -149,8 +149,8 @@ describe('an unauthenticated packet', () => {
   });
 
   it('opens no session under the ID of another node', async () => {
-    const { begin, met } = world();
-    const { alpha, beta, attack, stillWorks } = await met();
+    const { begin, met: connectedPair } = world();
+    const { alpha, beta, attack, stillWorks } = await connectedPair();
     const { key } = begin('stranger').identity;
     const way = { key, subject: beta.subject };
     const borrowed = helloOf(alpha.self, key.publicKey, { epoch: 9 });
@@ -161,8 +161,8 @@ describe('an unauthenticated packet', () => {
   });
 
   it('opens no session if it was meant for another node or cluster, or is replayed', async () => {
-    const { met } = world();
-    const { alpha, beta, ofKind, attack, stillWorks } = await met();
+    const { met: connectedPair } = world();
+    const { alpha, beta, ofKind, attack, stillWorks } = await connectedPair();
     const { key } = alpha.identity;
     const hello = helloOf(alpha.self, key.publicKey);
     for (const subject of [alpha.subject, subjectOf('other', beta.self)]) {
@@ -178,8 +178,8 @@ describe('an unauthenticated packet', () => {
   });
 
   it('closes no session with a reset that has no MAC or is signed by a third node', async () => {
-    const { begin, met } = world();
-    const { alpha, beta, ofKind, attack, stillWorks } = await met();
+    const { begin, met: connectedPair } = world();
+    const { alpha, beta, ofKind, attack, stillWorks } = await connectedPair();
     const { from = 0, to = 0 } = readPacket(ofKind(PACKET.data)[0] as Uint8Array) ?? {};
     const reset = shortHead(PACKET.reset, { from, to });
     expect(attack(newPacket(reset, 0))).toEqual({ unsigned: 1 });
@@ -193,8 +193,8 @@ describe('an unauthenticated packet', () => {
   });
 
   it('is refused when any single bit is flipped', async () => {
-    const { met } = world();
-    const { beta, ofKind, attack, stillWorks } = await met();
+    const { met: connectedPair } = world();
+    const { beta, ofKind, attack, stillWorks } = await connectedPair();
     const received = [...beta.received];
     for (const packet of [...ofKind(PACKET.data), ...ofKind(PACKET.ack)].slice(0, 2)) {
       for (let bit = 0; bit < packet.byteLength * 8; bit++) {
@@ -213,8 +213,8 @@ describe('an unauthenticated packet', () => {
   });
 
   it('is refused when its MAC is truncated, missing or too long', async () => {
-    const { met } = world();
-    const { beta, ofKind, attack, stillWorks } = await met();
+    const { met: connectedPair } = world();
+    const { beta, ofKind, attack, stillWorks } = await connectedPair();
     const [data] = ofKind(PACKET.data) as [Uint8Array];
     for (let cut = 1; cut <= SEAL_BYTES + 1; cut++) {
       const counts = attack(data.subarray(0, data.byteLength - cut));
@@ -228,8 +228,8 @@ describe('an unauthenticated packet', () => {
   });
 
   it('is refused when it is replayed or belongs to another session', async () => {
-    const { time, begin, met, bus } = world();
-    const { alpha, beta, ofKind, attack, stillWorks } = await met();
+    const { time, begin, met: connectedPair, bus } = world();
+    const { alpha, beta, ofKind, attack, stillWorks } = await connectedPair();
     const data = ofKind(PACKET.data);
     expect(attack(...data, ...data)).toEqual({ replayed: 2 * data.length });
     bus.seen.length = 0;
@@ -251,8 +251,8 @@ describe('an unauthenticated packet', () => {
   });
 
   it('causes neither a log flood nor state growth', async () => {
-    const { time, begin, bus, met } = world();
-    const { alpha, beta, ofKind, attack, stillWorks } = await met();
+    const { time, begin, bus, met: connectedPair } = world();
+    const { alpha, beta, ofKind, attack, stillWorks } = await connectedPair();
     const { key } = begin('stranger').identity;
     const way = { key, subject: beta.subject };
     const [data] = ofKind(PACKET.data) as [Uint8Array];
@@ -287,8 +287,8 @@ describe('an unauthenticated packet', () => {
   });
 
   it('is subject to a rate limit on signature checks, which leaves open sessions working', async () => {
-    const { begin, met } = world();
-    const { alpha, beta, attack, stillWorks } = await met();
+    const { begin, met: connectedPair } = world();
+    const { alpha, beta, attack, stillWorks } = await connectedPair();
     const way = { key: begin('stranger').identity.key, subject: beta.subject };
     const borrowed = helloOf(alpha.self, alpha.identity.key.publicKey);
     const forged = writeHello(invitation, borrowed, way);

@@ -159,13 +159,13 @@ describe('an attacker with bus access but no key', () => {
 
 describe('a malicious member', () => {
   /** Starts a member with a valid key that joins the others and can sign arbitrary statements. */
-  async function liar(of: ReturnType<typeof world>, id: NodeId) {
+  async function maliciousMember(of: ReturnType<typeof world>, id: NodeId) {
     const { time, bus, random } = of;
     const life = new SimulatedLife();
     const identity = simulatedIdentity(id);
     const { log } = recordingLog();
     const { clock, timers } = time;
-    const heard = new Map<NodeId, number>();
+    const incarnations = new Map<NodeId, number>();
     const datagrams: SealedDatagrams = new SealedDatagrams({
       self: { node: id, thread: 'gossip' as ThreadName },
       identity,
@@ -182,7 +182,7 @@ describe('a malicious member', () => {
         const message = decodeGossip(body);
         if (!message.ok) return;
         for (const each of message.value.said)
-          if (each.kind === 'self') heard.set(each.node, each.incarnation);
+          if (each.kind === 'self') incarnations.set(each.node, each.incarnation);
         // It answers pings so that it stays a member.
         if (message.value.kind === 'ping')
           datagrams.send(
@@ -204,20 +204,20 @@ describe('a malicious member', () => {
       datagrams.send(to, encodeGossip({ kind: 'hello', digest: null, said: [own, ...said] }));
     tell(idOf(1), []);
     await time.advance(1_000);
-    return { voice, heard, tell, datagrams };
+    return { voice, heard: incarnations, tell, datagrams };
   }
 
   it('cannot get a live member declared dead', async () => {
     const of = world(5, 'liar');
     const { time, changes, viewOf } = of;
     await time.advance(3_000);
-    const { voice, heard, tell } = await liar(of, idOf(8));
+    const { voice, heard: incarnations, tell } = await maliciousMember(of, idOf(8));
     changes.length = 0;
     let suspicions = 0;
     for (let round = 0; round < 300; round++) {
       for (let at = 1; at <= 5; at++) {
         const node = idOf(1 + ((at + round) % 5));
-        const incarnation = heard.get(node) ?? 0;
+        const incarnation = incarnations.get(node) ?? 0;
         tell(idOf(at), [
           voice.claim({ node, incarnation, status: 'dead' }),
           voice.claim({ node, incarnation, status: 'suspect' }),
@@ -240,11 +240,11 @@ describe('a malicious member', () => {
     const of = world(4, 'raiser');
     const { time, changes, nodes, viewOf, refused } = of;
     await time.advance(3_000);
-    const { heard, tell } = await liar(of, idOf(8));
+    const { heard: incarnations, tell } = await maliciousMember(of, idOf(8));
     nodes.get(idOf(4))?.life.die();
     await time.advance(10_000);
     changes.length = 0;
-    const incarnation = (heard.get(idOf(4)) ?? 0) + 1;
+    const incarnation = (incarnations.get(idOf(4)) ?? 0) + 1;
     const key = simulatedIdentity(idOf(8));
     const forged = statementSignerOf(idOf(4), key, CLUSTER).self({
       status: 'alive',
@@ -253,7 +253,7 @@ describe('a malicious member', () => {
     });
     const claim = statementSignerOf(idOf(2), key, CLUSTER).claim({
       node: idOf(3),
-      incarnation: heard.get(idOf(3)) ?? 0,
+      incarnation: incarnations.get(idOf(3)) ?? 0,
       status: 'dead',
     });
     for (let at = 1; at <= 3; at++) tell(idOf(at), [forged, claim]);

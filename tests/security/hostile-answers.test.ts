@@ -167,7 +167,7 @@ describe('a service', () => {
       .replaceAll('<', '&lt;')
       .replaceAll('>', '&gt;')
       .replaceAll('"', '&quot;');
-  const CODINGS: Readonly<Record<string, (text: string) => string>> = {
+  const ENCODINGS: Readonly<Record<string, (text: string) => string>> = {
     plain: (text) => text,
     'JSON with escaped slashes': (text) => JSON.stringify(text).replaceAll('/', '\\/'),
     'HTML-safe JSON': (text) =>
@@ -190,7 +190,7 @@ describe('a service', () => {
     hex: (text) => Buffer.from(text).toString('hex').toUpperCase(),
   };
 
-  it.each(Object.entries(CODINGS))('cannot echo a secret encoded as %s', (_, coded) => {
+  it.each(Object.entries(ENCODINGS))('cannot echo a secret encoded as %s', (_, coded) => {
     const rest = redactor([VALUE])(`before ${coded(VALUE)} after`);
     expect(rest).toContain(REDACTED);
     expect(rest.replaceAll(REDACTED, '').toLowerCase()).not.toMatch(/live|736b|bgl2z|c2sv/);

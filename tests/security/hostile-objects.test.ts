@@ -26,16 +26,16 @@ afterAll(async () => {
   await server?.close();
 });
 
-const write = (key: string, said: string | Uint8Array) =>
-  jetstream(nats.connection).publish(`$KV.SKEIN_test_PACKAGES.${key}`, said);
+const write = (key: string, content: string | Uint8Array) =>
+  jetstream(nats.connection).publish(`$KV.SKEIN_test_PACKAGES.${key}`, content);
 const found = async (name: string) => valueIn(await objects.get(name));
 
 withNats.it('an oversized object is read only up to the size limit', async () => {
   const piece = Buffer.alloc(512 * 1024, 1);
   const count = 2 * Math.ceil(LIMITS.packageBytes / piece.byteLength);
   for (let at = 0; at < count; at++) await write(`large.${at}`, piece);
-  for (const said of [String(count), '1e9', 'Infinity']) {
-    await write('large', said);
+  for (const content of [String(count), '1e9', 'Infinity']) {
+    await write('large', content);
     expect((await found('large'))?.byteLength).toBe((count / 2) * piece.byteLength);
   }
   const whole = Buffer.alloc(LIMITS.packageBytes, 2);
@@ -47,8 +47,8 @@ withNats.it(
   'an object with an invalid header or missing chunks reads as empty, and invalid names are refused',
   async () => {
     expect(await found('none')).toBeUndefined();
-    for (const said of ['', 'x', '-1', '{}', '3']) {
-      await write('strange', said);
+    for (const content of ['', 'x', '-1', '{}', '3']) {
+      await write('strange', content);
       expect(await found('strange')).toHaveLength(0);
     }
     for (const name of ['*', '>', 'a b', ''])

@@ -32,7 +32,7 @@ beforeAll(async () => {
 afterEach(() => gateway?.close());
 afterAll(() => Promise.all([home.close(), mill.close()]));
 
-async function between(
+async function throughGateway(
   carry: (question: PeerRequest) => Promise<PeerResponse | undefined>,
   more = {},
 ) {
@@ -47,7 +47,7 @@ const flipped = (text: string): string =>
 describe('a malicious gateway', () => {
   it('cannot read what it relays', async () => {
     let seen = '';
-    await between(async (question) => {
+    await throughGateway(async (question) => {
       const answer = await pass(mill.url, question);
       for (const text of [question.head, question.body, answer.body])
         seen += text + Buffer.from(text, 'base64').toString('latin1');
@@ -61,7 +61,7 @@ describe('a malicious gateway', () => {
 
   it('that relays a request but reports a refusal is not trusted, and the run is cancelled', async () => {
     let isFirst = true;
-    await between(async (question) => {
+    await throughGateway(async (question) => {
       const answer = await pass(mill.url, question);
       const status = isFirst ? 401 : answer.status;
       isFirst = false;
@@ -86,7 +86,7 @@ describe('a malicious gateway', () => {
       async ({ body }) => ({ status: 200, body }),
       async () => ({ status: 503, body: `"detail":"${'x'.repeat(299)}😀` }),
     ];
-    await between(async (question) => {
+    await throughGateway(async (question) => {
       for (const before of past) void pass(mill.url, before.question);
       const answer = await (tricks.shift() ?? ((same) => pass(mill.url, same)))(question);
       if (answer) past.push({ question, answer });
@@ -205,12 +205,12 @@ describe('a response from a peer cluster', () => {
   const news = { run: `run-${'0'.repeat(16)}`, events: [{ type: 'run.completed' }] };
   const node = `n-${'a'.repeat(16)}`;
   /** Responds arbitrarily, using the peer cluster's real key. */
-  const turned = (say: (question: Record<string, Json>) => unknown) =>
-    between(async ({ head, body }) => {
+  const compromisedPeer = (respond: (question: Record<string, Json>) => unknown) =>
+    throughGateway(async ({ head, body }) => {
       const envelope = openEnvelope(mill.key, head);
       const bodies = envelope && bodiesOf(envelope, random);
       const question = Object(bodies?.open('question', body));
-      const value = question.wish === 'forward' ? say(question) : null;
+      const value = question.wish === 'forward' ? respond(question) : null;
       return { status: 200, body: bodies?.seal('answer', { ok: true, value }) ?? '' };
     });
   const signed = ({ task, work }: Record<string, Json>, value: unknown, output = value) => {
@@ -222,11 +222,11 @@ describe('a response from a peer cluster', () => {
   };
 
   it('is trusted if it is signed', async () => {
-    await turned((question) => signed(question, 'anything'));
+    await compromisedPeer((question) => signed(question, 'anything'));
     expect(await greet()).toMatchObject({ value: 'anything' });
   });
 
-  it.each<[string, Parameters<typeof turned>[0]]>([
+  it.each<[string, Parameters<typeof compromisedPeer>[0]]>([
     ['a value that it has not signed', (question) => signed(question, 1, 2)],
     ['a lone surrogate', (question) => signed(question, '\ud800', 1)],
     [
@@ -242,8 +242,8 @@ describe('a response from a peer cluster', () => {
     ],
     ['nonsense', () => ({ run: 7 })],
     ['too many events', () => ({ ...news, events: Array(1_000).fill({ type: 'step.started' }) })],
-  ])('with %s fails the call', async (_, say) => {
-    await turned(say);
+  ])('with %s fails the call', async (_, respond) => {
+    await compromisedPeer(respond);
     expect(await greet()).toMatchObject({ error: { code: 'FORWARD_UNKNOWN' }, attempts: 1 });
   });
 
@@ -256,7 +256,7 @@ describe('a response from a peer cluster', () => {
     'SKILL_',
   ])('with the code %s only fails the local run', async (code) => {
     const outcome = { ok: false, usage, code, message: '\ud800', isWithdrawn: false };
-    await turned(() => ({ ...news, outcome }));
+    await compromisedPeer(() => ({ ...news, outcome }));
     expect(await greet()).toMatchObject({ error: { code: 'FORWARD_FAILED' }, attempts: 1 });
   });
 });

@@ -19,7 +19,7 @@ const UNRESOLVABLE = `${'x'.repeat(64)}.invalid`;
 const folder = mkdtempSync(join(tmpdir(), 'skein-faults-'));
 let server: FaultServer;
 let node: SkeinNode;
-let nobody: string;
+let closedHost: string;
 
 /** Copies the built-in skill under another name and marks it as not repeatable. */
 function httpCallOnce(): string {
@@ -35,7 +35,7 @@ function httpCallOnce(): string {
 
 beforeAll(async () => {
   server = await startFaultServer();
-  nobody = await refusingHost();
+  closedHost = await refusingHost();
   const started = await startNode({
     dataDir: 'memory',
     threads: 1,
@@ -62,7 +62,7 @@ interface Call {
 
 async function call({ input, skill = 'http_call', ...step }: Call) {
   const events: RunEvent[] = [];
-  const hosts = [server.host, nobody, UNRESOLVABLE];
+  const hosts = [server.host, closedHost, UNRESOLVABLE];
   const http = { hosts, methods: ['GET', 'POST'], privateAddresses: true };
   const plan = { plan: 'faults', grants: { http }, steps: [{ id: 'call', skill, input, ...step }] };
   const outcome = await node.execute({ target: { kind: 'plan', plan } }, (event) => {
@@ -73,7 +73,7 @@ async function call({ input, skill = 'http_call', ...step }: Call) {
 const at = (path: string) => `http://${server.host}${path}`;
 
 /** Reduces an outcome to its value, or to its code, retryability and details. */
-const told = (outcome: StructuredOutcome) =>
+const summaryOf = (outcome: StructuredOutcome) =>
   outcome.ok
     ? { value: outcome.value }
     : { code: outcome.error.code, retryable: outcome.error.retryable, ...outcome.error.details };
@@ -81,18 +81,18 @@ const told = (outcome: StructuredOutcome) =>
 interface FaultCase {
   readonly fault: string;
   readonly url: () => string;
-  readonly told: object;
+  readonly expected: object;
   readonly attempts: number;
 }
 const served = (path: string, expected: object, attempts: number): FaultCase => ({
   fault: path,
   url: () => at(path),
-  told: expected,
+  expected,
   attempts,
 });
 /** A client error status is a normal result, because the plan decides what a 404 means. */
 const status = (code: number) => ({ value: { status: code, body: `status ${code}` } });
-const unwell = (code: number) => ({ code: 'HTTP_STATUS', retryable: true, status: code });
+const retryableStatus = (code: number) => ({ code: 'HTTP_STATUS', retryable: true, status: code });
 const failed = (reason: string | RegExp) => ({
   code: 'EGRESS_FAILED',
   retryable: true,
@@ -108,14 +108,14 @@ const MATRIX: readonly FaultCase[] = [
   served('/hangs-in-body', late, TRIES),
   {
     fault: 'a closed port',
-    url: () => `http://${nobody}/`,
-    told: failed('ECONNREFUSED'),
+    url: () => `http://${closedHost}/`,
+    expected: failed('ECONNREFUSED'),
     attempts: TRIES,
   },
   {
     fault: 'a name that does not resolve',
     url: () => `http://${UNRESOLVABLE}/`,
-    told: failed(`${UNRESOLVABLE} cannot be resolved`),
+    expected: failed(`${UNRESOLVABLE} cannot be resolved`),
     attempts: TRIES,
   },
   served('/resets-in-headers', failed('ECONNRESET'), TRIES),
@@ -124,8 +124,8 @@ const MATRIX: readonly FaultCase[] = [
   served('/malformed', failed(/^HPE_/), TRIES),
   served('/status/400', status(400), 1),
   served('/status/404', status(404), 1),
-  served('/status/429', unwell(429), TRIES),
-  served('/status/500', unwell(500), TRIES),
+  served('/status/429', retryableStatus(429), TRIES),
+  served('/status/500', retryableStatus(500), TRIES),
   served('/unwell-once', status(200), 2),
 ];
 
@@ -141,9 +141,9 @@ describe('http_call', () => {
   });
 
   it.each(MATRIX)('ends $fault with a typed outcome after $attempts attempts', async (row) => {
-    const input = { url: row.url(), ...(row.told === late ? { timeoutMs: LATE_MS } : {}) };
+    const input = { url: row.url(), ...(row.expected === late ? { timeoutMs: LATE_MS } : {}) };
     const { outcome, events } = await call({ input, retry });
-    expect(told(outcome)).toMatchObject(row.told);
+    expect(summaryOf(outcome)).toMatchObject(row.expected);
     expect(outcome.attempts).toBe(row.attempts);
     expect(outcome.usage.hostCalls).toBe(row.attempts);
     const { pathname, host } = new URL(row.url());
@@ -154,9 +154,9 @@ describe('http_call', () => {
 
   it('fails with a typed error when the body is truncated or too large', async () => {
     const short = await call({ input: { url: at('/ends-in-body') } });
-    expect(told(short.outcome)).toMatchObject(failed('the answer broke off'));
+    expect(summaryOf(short.outcome)).toMatchObject(failed('the answer broke off'));
     const large = await call({ input: { url: at('/too-large') } });
-    expect(told(large.outcome)).toMatchObject({
+    expect(summaryOf(large.outcome)).toMatchObject({
       code: 'EGRESS_TOO_LARGE',
       retryable: false,
       maxBytes: 524_288,
@@ -166,9 +166,9 @@ describe('http_call', () => {
   it('returns a redirect, and refuses a request to its ungranted target', async () => {
     const { outcome } = await call({ input: { url: at('/redirects') }, retry });
     const location = at('/redirected').replace('127.0.0.1', 'localhost');
-    expect(told(outcome)).toMatchObject({ value: { status: 302, headers: { location } } });
+    expect(summaryOf(outcome)).toMatchObject({ value: { status: 302, headers: { location } } });
     const followed = await call({ input: { url: location }, retry });
-    expect(told(followed.outcome)).toMatchObject({ code: 'EGRESS_REFUSED', retryable: false });
+    expect(summaryOf(followed.outcome)).toMatchObject({ code: 'EGRESS_REFUSED', retryable: false });
     expect(followed.outcome.attempts).toBe(1);
     expect(server.seen('/redirected')).toEqual([]);
   });
@@ -190,7 +190,7 @@ describe('a request is retried', () => {
     const before = posted('/status/503').length;
     const input = { url: at('/status/503'), method: 'POST', json: { pay: 10 } };
     const { outcome } = await call({ input });
-    expect(told(outcome)).toMatchObject(unwell(503));
+    expect(summaryOf(outcome)).toMatchObject(retryableStatus(503));
     expect(outcome.attempts).toBe(1);
     expect(posted('/status/503').slice(before)).toEqual([
       { method: 'POST', path: '/status/503', body: '{"pay":10}' },
@@ -214,7 +214,7 @@ describe('a request is retried', () => {
       retry,
     });
     // It is unknown whether the service performed the request.
-    expect(told(outcome)).toMatchObject({ code: 'EFFECT_UNKNOWN', retryable: false });
+    expect(summaryOf(outcome)).toMatchObject({ code: 'EFFECT_UNKNOWN', retryable: false });
     expect(outcome.attempts).toBe(1);
     expect(server.seen('/status/500')).toHaveLength(before + 1);
     expect(events).toContainEqual(

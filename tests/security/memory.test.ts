@@ -6,43 +6,43 @@ import { describe, expect, test } from 'vitest';
 import { type Attack, handlerOf, sandboxHarness, testAttacks } from '../support/sandbox.ts';
 
 /** Allows enough time for memory to be the first limit hit. */
-const patient = { resources: { cpuMs: 20_000, wallMs: 30_000 } };
-const hungry = (name: string, source: string): Attack => ({
+const generous = { resources: { cpuMs: 20_000, wallMs: 30_000 } };
+const exhausts = (name: string, source: string): Attack => ({
   name,
   source,
   verdicts: ['terminated'],
   codes: ['SKILL_HEAP_EXCEEDED'],
-  options: patient,
+  options: generous,
 });
 
 describe('the memory limit ends', () => {
   const world = sandboxHarness();
 
   testAttacks(world, [
-    hungry('a growing array', 'const a = []; for (;;) a.push({ n: a.length });'),
-    hungry('a growing map', "const m = new Map(); for (let i = 0; ; i++) m.set('k' + i, [i]);"),
-    hungry(
+    exhausts('a growing array', 'const a = []; for (;;) a.push({ n: a.length });'),
+    exhausts('a growing map', "const m = new Map(); for (let i = 0; ; i++) m.set('k' + i, [i]);"),
+    exhausts(
       'a chain of closures',
       'let f = () => 0; for (;;) { const g = f, p = Array(64).fill(1); f = () => g() + p.length; }',
     ),
-    hungry(
+    exhausts(
       'accumulating pending promises',
       'const a = []; for (;;) { const p = new Promise(() => {}); p.then(() => 0); a.push(p); }',
     ),
-    hungry('retained buffers', 'const a = []; for (;;) a.push(new Uint8Array(1 << 20).fill(1));'),
-    hungry(
+    exhausts('retained buffers', 'const a = []; for (;;) a.push(new Uint8Array(1 << 20).fill(1));'),
+    exhausts(
       'resizable buffers',
       'const a = []; for (;;) { const b = new ArrayBuffer(0, { maxByteLength: 1 << 25 }); b.resize(1 << 23); new Uint8Array(b).fill(1); a.push(b); }',
     ),
-    hungry(
+    exhausts(
       'retained long strings',
       "const a = []; for (let i = 0; ; i++) { const s = String(i).padEnd(1 << 26, 'z'); s.charCodeAt(3); a.push(s); }",
     ),
-    hungry(
+    exhausts(
       'an exponentially growing string',
       "let s = 'a'.repeat(1e5); for (;;) s = s.replaceAll('a', 'a'.repeat(1000));",
     ),
-    hungry('accumulating unhandled rejections', 'for (let i = 0; ; i++) Promise.reject(i);'),
+    exhausts('accumulating unhandled rejections', 'for (let i = 0; ; i++) Promise.reject(i);'),
     {
       name: 'Intl formatters, whose memory the engine does not count',
       source:

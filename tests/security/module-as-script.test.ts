@@ -62,15 +62,15 @@ describe('the same code as a script and as a module', () => {
     ],
   ])('%s', async (_, code, expected) => {
     const source = code + END;
-    const said = new Set<string>();
+    const results = new Set<string>();
     for (const text of [source, source, source.trimEnd(), source.trimEnd()]) {
       if (!host.isAlive()) host = await world.lease();
       const { result } = await host.run(runRequest(text));
       if (!result.ok) expect(result.error.message).toContain(expected);
       else expect(result.value).toEqual(expected);
-      said.add(JSON.stringify(result));
+      results.add(JSON.stringify(result));
     }
-    expect(said).toHaveProperty('size', 1);
+    expect(results).toHaveProperty('size', 1);
   });
 });
 

@@ -35,7 +35,7 @@ interface Rule {
   readonly allowed?: Readonly<Record<string, string>>;
 }
 
-const RUNS_TEXT: readonly Rule[] = [
+const EXECUTES_TEXT: readonly Rule[] = [
   { what: 'isolated-vm', pattern: /['"`]isolated-vm\b/ },
   { what: 'eval', pattern: /\beval\b\s*[(?)]/ },
   {
@@ -132,7 +132,7 @@ const RUNS_TEXT: readonly Rule[] = [
  * The stages between `execute` and a sandbox host, in order, with the only files that may perform
  * each.
  */
-const GATES: readonly Rule[] = [
+const STAGES: readonly Rule[] = [
   {
     what: 'a run is started',
     pattern: /\bspawn\(('\w+', )?runActor\b/,
@@ -212,8 +212,8 @@ const GATES: readonly Rule[] = [
 ];
 
 describe.each([
-  ['outside the sandbox, only listed files use', RUNS_TEXT],
-  ['only listed files are places where', GATES],
+  ['outside the sandbox, only listed files use', EXECUTES_TEXT],
+  ['only listed files are places where', STAGES],
 ] as const)('%s', (_title, rules) => {
   it.each(rules)('$what', ({ pattern, allowed = {} }) => {
     const found = outside.filter(([, text]) => pattern.test(text)).map(([file]) => file);
@@ -265,7 +265,7 @@ it.each([
   "import { Worker } from 'node:worker_threads';",
   "import { fork } from 'node:child_process';",
 ])('the patterns detect %s', (line) => {
-  expect(RUNS_TEXT.filter(({ pattern }) => pattern.test(line))).not.toEqual([]);
+  expect(EXECUTES_TEXT.filter(({ pattern }) => pattern.test(line))).not.toEqual([]);
 });
 
 describe('the module that compiles a skill', () => {

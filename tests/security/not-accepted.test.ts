@@ -9,7 +9,7 @@ const EACH = 2_500;
  * Re-encodes a body that starts with a fixmap, keeping the content and the original signature or
  * MAC.
  */
-function encodedAnew(packet: Uint8Array): Uint8Array | undefined {
+function reencode(packet: Uint8Array): Uint8Array | undefined {
   const code = packet[PACKET_HEAD_BYTES] ?? 0;
   if (code < 0x80 || code > 0x8f) return undefined;
   const [head, rest] = [
@@ -27,11 +27,11 @@ describe('among ten thousand messages', () => {
     const random = seededRandom('not accepted');
     const some = (from: typeof valid) =>
       from[Math.floor(random.next() * from.length)] as (typeof valid)[number];
-    const anew = valid.flatMap(({ subject, packet }) => {
-      const other = encodedAnew(packet);
+    const reencoded = valid.flatMap(({ subject, packet }) => {
+      const other = reencode(packet);
       return other ? [{ subject, packet: other }] : [];
     });
-    const kinds = new Set(anew.map(({ packet }) => readPacket(packet)?.kind));
+    const kinds = new Set(reencoded.map(({ packet }) => readPacket(packet)?.kind));
     expect([...kinds].sort()).toEqual([PACKET.hello, PACKET.data]);
     const bad: Readonly<Record<string, () => (typeof valid)[number]>> = {
       forged: () => {
@@ -50,7 +50,7 @@ describe('among ten thousand messages', () => {
         view.setFloat64(random.next() < 0.5 ? 8 : 16, Math.floor(random.next() * 2 ** 48), true);
         return { subject, packet: copy };
       },
-      anew: () => some(anew),
+      anew: () => some(reencoded),
     };
     const before = [refused(), taken()] as const;
     for (const [what, make] of Object.entries(bad)) {

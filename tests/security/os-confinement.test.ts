@@ -48,45 +48,45 @@ afterAll(() => {
 });
 
 interface Ended {
-  readonly said: string;
+  readonly output: string;
   readonly stderr: string;
   readonly exit: ProcessExit;
 }
 
-interface Outside {
-  readonly wall: Confinement;
+interface Placement {
+  readonly confinement: Confinement;
   readonly cgroupProcsFile?: string;
 }
 
 /** Starts the script the way a host process is started. */
-function startBehind(script: string, { wall, cgroupProcsFile }: Outside) {
+function startConfined(script: string, { confinement, cgroupProcsFile }: Placement) {
   const [file = '', ...args] = [
     // The data limit is a separate layer and is omitted here.
     ...wrapperArgs({
       tools: unlimited,
       memoryClassMiB: 64,
-      confinement: wall,
+      confinement,
       ...(cgroupProcsFile ? { cgroupProcsFile } : {}),
     }),
     process.execPath,
-    ...nodeFlagsFor(wall),
+    ...nodeFlagsFor(confinement),
     '-e',
     script,
   ];
   return realProcesses.start({ file, args, env: HOST_ENVIRONMENT, cwd: '/' });
 }
 
-function runBehind(script: string, outside: Outside): Promise<Ended> {
-  const handle = startBehind(script, outside);
-  let said = '';
+function runConfined(script: string, placement: Placement): Promise<Ended> {
+  const handle = startConfined(script, placement);
+  let output = '';
   let stderr = '';
   handle.onData((bytes) => {
-    said += Buffer.from(bytes).toString();
+    output += Buffer.from(bytes).toString();
   });
   handle.onStderr((bytes) => {
     stderr += Buffer.from(bytes).toString();
   });
-  return new Promise((resolve) => handle.onExit((exit) => resolve({ said, stderr, exit })));
+  return new Promise((resolve) => handle.onExit((exit) => resolve({ output, stderr, exit })));
 }
 
 const ATTACKS = `
@@ -129,7 +129,7 @@ interface Seen {
 
 const SOURCES = fileURLToPath(new URL('../..', import.meta.url));
 
-async function attackFrom(wall: Confinement): Promise<Seen | undefined> {
+async function attackFrom(confinement: Confinement): Promise<Seen | undefined> {
   const facts = {
     CANARY: canary,
     FOLDER: folder,
@@ -140,7 +140,7 @@ async function attackFrom(wall: Confinement): Promise<Seen | undefined> {
     NAMESPACES,
   };
   const constants = Object.entries(facts).map(([k, v]) => `const ${k} = ${JSON.stringify(v)};`);
-  const { said, exit } = await runBehind(constants.join('') + ATTACKS, { wall });
+  const { output, exit } = await runConfined(constants.join('') + ATTACKS, { confinement });
   for (const place of [
     '/',
     '/tmp',
@@ -153,7 +153,7 @@ async function attackFrom(wall: Confinement): Promise<Seen | undefined> {
     '/usr/lib',
   ])
     rmSync(join(place, 'skein-wall-probe'), { force: true });
-  return exit.exitCode === 0 && said !== '' ? (JSON.parse(said) as Seen) : undefined;
+  return exit.exitCode === 0 && output !== '' ? (JSON.parse(output) as Seen) : undefined;
 }
 
 /**
@@ -191,28 +191,28 @@ describe('an unconfined program', () => {
   });
 });
 
-const walls = confinementsOf(tools, process.geteuid?.() === 0).filter(
-  (wall) => wall !== NO_CONFINEMENT,
+const confinements = confinementsOf(tools, process.geteuid?.() === 0).filter(
+  (confinement) => confinement !== NO_CONFINEMENT,
 );
-describe.each(walls.map((wall) => [nameOf(wall), wall] as const))(
+describe.each(confinements.map((confinement) => [nameOf(confinement), confinement] as const))(
   'confined by %s',
-  (_name, wall) => {
+  (_name, confinement) => {
     test('a program cannot do what this confinement forbids, or does not start at all', async () => {
-      const seen = await attackFrom(wall);
+      const seen = await attackFrom(confinement);
       // A confinement that the machine lacks is skipped by the node. One that it supports must hold.
-      if (!seen) return expect(isOffered(wall)).toBe(false);
-      if (wall.enclosure !== 'none') {
+      if (!seen) return expect(isOffered(confinement)).toBe(false);
+      if (confinement.enclosure !== 'none') {
         expect(seen).toMatchObject({ connects: false, signals: 0 });
         expect(seen.processes).toBeLessThanOrEqual(4);
         const ours = readNamespaces();
         for (const at of NAMESPACES.slice(0, 5).keys())
           expect(seen.namespaces[at], NAMESPACES[at]).not.toBe(ours[at]);
       }
-      if (wall.enclosure === 'bubblewrap' || wall.landlock) {
+      if (confinement.enclosure === 'bubblewrap' || confinement.landlock) {
         expect(seen.reads).toEqual([]);
         expect(seen.writes).toEqual([]);
       }
-      if (wall.isNobody) {
+      if (confinement.isNobody) {
         expect(seen.user).toBe(65_534);
         expect(seen.reads).not.toContain('/etc/shadow');
         expect(seen.signals).toBe(0);
@@ -220,7 +220,7 @@ describe.each(walls.map((wall) => [nameOf(wall), wall] as const))(
       }
       // A script needs no files to start. A host does, so the node would fall back to the next
       // confinement.
-      const readsItsOwn = isOffered(wall);
+      const readsItsOwn = isOffered(confinement);
       expect(seen).toMatchObject({ readsItsOwn, noNewPrivileges: true, capabilities: false });
     });
   },
@@ -234,11 +234,11 @@ describe('a memory cgroup', () => {
 
   test('kills a program at its limit and reports the OOM kill', async () => {
     const cgroup = cgroups?.make(256 * 1024 * 1024);
-    const outside = {
+    const placement = {
       wall: NO_CONFINEMENT,
       ...(cgroup ? { cgroupProcsFile: cgroup.procsFile } : {}),
     };
-    const { exit } = await runBehind(HUNGRY, outside);
+    const { exit } = await runConfined(HUNGRY, placement);
     // Without a cgroup the program gets its gigabyte, and the sandbox level reports the layer as
     // missing.
     expect(exit).toEqual(
@@ -272,7 +272,7 @@ describe('a memory cgroup', () => {
 });
 
 /** Returns the process and all its descendants. */
-function familyOf(pid: number): number[] {
+function processTree(pid: number): number[] {
   const parents = new Map<number, number>();
   for (const name of readdirSync('/proc').filter((each) => /^\d+$/.test(each))) {
     try {
@@ -292,10 +292,10 @@ function familyOf(pid: number): number[] {
 describe('killing', () => {
   const SPIN = "require('node:fs').writeSync(3, 'on'); for (;;);";
 
-  test.each(walls.map((wall) => [nameOf(wall), wall] as const))(
+  test.each(confinements.map((confinement) => [nameOf(confinement), confinement] as const))(
     'the PID that the node knows leaves no process behind: %s',
-    async (_name, wall) => {
-      const handle = startBehind(SPIN, { wall });
+    async (_name, confinement) => {
+      const handle = startConfined(SPIN, { confinement });
       let isOn = false;
       let exit: ProcessExit | undefined;
       handle.onData(() => {
@@ -309,8 +309,8 @@ describe('killing', () => {
         () => isOn || exit !== undefined,
       );
       if (exit) return;
-      const family = familyOf(handle.pid ?? 0);
-      expect(family.length).toBeGreaterThanOrEqual(wall.enclosure === 'none' ? 1 : 2);
+      const family = processTree(handle.pid ?? 0);
+      expect(family.length).toBeGreaterThanOrEqual(confinement.enclosure === 'none' ? 1 : 2);
       handle.kill();
       await until('the process has exited', () => exit !== undefined);
       expect(exit).toEqual({ exitCode: null, signal: 'SIGKILL' });
@@ -322,12 +322,12 @@ describe('killing', () => {
   test.runIf(tools.setpriv)('the node also kills its hosts, even busy ones', async () => {
     const program = fileURLToPath(new URL('../support/fault-holds-host.ts', import.meta.url));
     const node = spawn(process.execPath, [program], { stdio: ['ignore', 'pipe', 'inherit'] });
-    let said = '';
+    let output = '';
     node.stdout.on('data', (bytes: Buffer) => {
-      said += bytes.toString();
+      output += bytes.toString();
     });
-    await until('its host spins', () => said.includes('spinning'));
-    const family = familyOf(node.pid ?? 0);
+    await until('its host spins', () => output.includes('spinning'));
+    const family = processTree(node.pid ?? 0);
     expect(family.length).toBeGreaterThanOrEqual(2);
     node.kill('SIGKILL');
     await until('all processes have exited', () => !family.some(isRunning));
@@ -335,12 +335,13 @@ describe('killing', () => {
 });
 
 test('hosts use the strongest confinement in which a program can start', async () => {
-  const works = async (wall: Confinement): Promise<boolean> =>
-    (await runBehind("require('node:fs').writeSync(3, 'here')", { wall })).said === 'here';
-  let thickest: Confinement = NO_CONFINEMENT;
+  const works = async (confinement: Confinement): Promise<boolean> =>
+    (await runConfined("require('node:fs').writeSync(3, 'here')", { confinement })).output ===
+    'here';
+  let strongest: Confinement = NO_CONFINEMENT;
   for (const wall of confinementsOf(tools, process.geteuid?.() === 0)) {
     if (!(await works(wall))) continue;
-    thickest = wall;
+    strongest = wall;
     break;
   }
   const started = await startSandbox({
@@ -352,8 +353,8 @@ test('hosts use the strongest confinement in which a program can start', async (
   if (!started.ok) throw new Error(started.error.message);
   const { level, close } = started.value;
   await close();
-  expect(level.enclosure).toBe(thickest.enclosure);
-  expect(level.ownFiles).toBe(thickest.enclosure === 'bubblewrap' || thickest.landlock);
+  expect(level.enclosure).toBe(strongest.enclosure);
+  expect(level.ownFiles).toBe(strongest.enclosure === 'bubblewrap' || strongest.landlock);
 });
 
 /**
@@ -378,8 +379,8 @@ await new Promise((resolve) => started.onExit(resolve));
 describe.runIf(tools.bwrap ?? tools.unshare)('a host that is killed while it starts', () => {
   // Not every kernel has Landlock, and a host exits immediately in an unsupported confinement.
   const walls = confinementsOf(tools, process.geteuid?.() === 0);
-  const wall = walls.find(({ landlock }) => !landlock) ?? NO_CONFINEMENT;
-  const spec = JSON.stringify(launchSpec({ tools, memoryClassMiB: 64, confinement: wall }));
+  const confinement = walls.find(({ landlock }) => !landlock) ?? NO_CONFINEMENT;
+  const spec = JSON.stringify(launchSpec({ tools, memoryClassMiB: 64, confinement }));
   const processes = new URL('../../host/processes.ts', import.meta.url).href;
 
   test.each(['host', 'node'])('leaves no process behind when the %s is killed', async (what) => {

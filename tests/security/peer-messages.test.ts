@@ -45,7 +45,7 @@ function world() {
     return { system, sessions };
   };
   const [alpha, beta] = [begin('n-alpha'), begin('n-beta')];
-  const heard: string[] = [];
+  const received: string[] = [];
   const works = defineActor({
     kind: 'works',
     initial: (watched: ActorRef | undefined, ctx: ActorContext) =>
@@ -54,10 +54,10 @@ function world() {
       think: (_state, _none: undefined, ctx: ActorContext) =>
         ctx.replyLater(new Promise((done) => void time.timers.after(1_000, () => done('so')))),
       note: (_state, what: string, ctx: ActorContext) =>
-        void heard.push(`${ctx.self.path} ${what} ${ctx.sender?.address ?? ''}`),
+        void received.push(`${ctx.self.path} ${what} ${ctx.sender?.address ?? ''}`),
       end: (_state, _none: undefined, ctx: ActorContext) => ctx.stop(ctx.self),
     },
-    signals: { terminated: (_state, { ref }) => void heard.push(`${ref.path} ended`) },
+    signals: { terminated: (_state, { ref }) => void received.push(`${ref.path} ended`) },
   });
   const spawn = ({ system }: typeof alpha, name: string, watched?: ActorRef) =>
     system.spawn(works, watched, { name });
@@ -73,12 +73,12 @@ function world() {
     'another thread of the node': () => begin('n-beta', 't9' as ThreadName),
     'the node itself': () => beta,
   };
-  return { time, alpha, beta, slow, mortal, secret, watcher, heard, senders };
+  return { time, alpha, beta, slow, mortal, secret, watcher, heard: received, senders };
 }
 type World = ReturnType<typeof world>;
 type Sender = keyof World['senders'];
 
-interface Lie {
+interface Forgery {
   readonly by: readonly Sender[];
   /** The target of the forged message. */
   readonly to: (world: World) => ActorRef;
@@ -86,17 +86,17 @@ interface Lie {
 }
 
 const signal =
-  (said: (world: World) => object) =>
+  (payload: (world: World) => object) =>
   (link: Link, world: World, to: ActorRef): void => {
     const { path, incarnation } = to;
-    link.other({ kind: 'signal', to: path, incarnation, signal: said(world) } as never);
+    link.other({ kind: 'signal', to: path, incarnation, signal: payload(world) } as never);
   };
 const signalled = (
   by: readonly Sender[],
-  to: Lie['to'],
-  said: (world: World) => object,
-): readonly Lie[] => [{ by, to, tell: (link, each) => signal(said)(link, each, to(each)) }];
-const message = (to: Lie['to'], by: readonly Sender[], sender?: Lie['to']): Lie => ({
+  to: Forgery['to'],
+  payload: (world: World) => object,
+): readonly Forgery[] => [{ by, to, tell: (link, each) => signal(payload)(link, each, to(each)) }];
+const message = (to: Forgery['to'], by: readonly Sender[], sender?: Forgery['to']): Forgery => ({
   by,
   to,
   tell: (link, each) =>
@@ -119,7 +119,7 @@ const watcher = ({ watcher: to }: World) => to;
 const notItself = ['a stranger', 'another member', 'another thread of the node'] as const;
 const anybody = [...notItself, 'the node itself'] as const;
 
-const LIES: Readonly<Record<string, readonly Lie[]>> = {
+const FORGERIES: Readonly<Record<string, readonly Forgery[]>> = {
   'tell, ask': [
     message(slow, ['a stranger']),
     message(secret, ['a stranger', 'another member']),
@@ -152,7 +152,7 @@ const LIES: Readonly<Record<string, readonly Lie[]>> = {
     { kind: 'resume' },
     { kind: 'child-failed', error },
     { kind: 'thread-lost', thread: MAIN_THREAD },
-  ].flatMap((said) => signalled(anybody, watcher, () => said)),
+  ].flatMap((payload) => signalled(anybody, watcher, () => payload)),
   spawn: [
     {
       by: anybody,
@@ -178,31 +178,31 @@ const rows = [...table.matchAll(/^\| ([a-z][^|]*?) +\| ([^|]+?) +\| ([^|]+?) +\|
   .filter((name) => name !== 'message');
 
 it('has a forgery for each row of the table', () => {
-  expect(Object.keys(LIES)).toEqual(rows);
+  expect(Object.keys(FORGERIES)).toEqual(rows);
 });
 
-const cases = Object.entries(LIES).flatMap(([name, lies]) =>
-  lies.flatMap((lie) => lie.by.map((by) => ({ name, by, lie }))),
+const cases = Object.entries(FORGERIES).flatMap(([name, forgeries]) =>
+  forgeries.flatMap((lie) => lie.by.map((by) => ({ name, by, lie }))),
 );
 it.each(cases)('$name: has no effect when sent by $by', async ({ by, lie }) => {
   const here = world();
-  const { time, alpha, beta, heard } = here;
+  const { time, alpha, beta, heard: received } = here;
   await time.advance(100);
   const asked = alpha.system.ask(here.slow, 'think', undefined, { timeoutMs: 5_000 });
   await time.advance(100);
-  const liar = here.senders[by]().system;
+  const attacker = here.senders[by]().system;
   const { node, thread } = lie.to(here);
-  const link = liar.remote.nodes.linkTo({ node, thread });
+  const link = attacker.remote.nodes.linkTo({ node, thread });
   if (!link) throw new Error('there is no link to the target');
   lie.tell(link, here);
   link.flush();
   await time.advance(2_000);
   // A forgery from the asked node itself closes its link, which also ends the ask.
   if (by !== 'the node itself') expect(await asked).toEqual({ kind: 'answered', value: 'so' });
-  expect(heard.filter((each) => !each.endsWith('ended'))).toEqual([]);
-  if (by !== 'the node itself') expect(heard).toEqual([]);
+  expect(received.filter((each) => !each.endsWith('ended'))).toEqual([]);
+  if (by !== 'the node itself') expect(received).toEqual([]);
   expect(alpha.system.refAt(here.watcher.address)).toMatchObject({ ok: true });
   beta.system.tell(here.mortal, 'end');
   await time.advance(1_000);
-  expect(heard).toEqual(['root/mortal ended']);
+  expect(received).toEqual(['root/mortal ended']);
 });

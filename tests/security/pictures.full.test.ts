@@ -127,14 +127,14 @@ const HOSTILE: Readonly<Record<string, () => Promise<Buffer> | Buffer>> = {
     ),
   'text.png': () => Buffer.from('I am a text'),
 };
-const SAID = /^SKILL_(THREW|CPU_EXCEEDED|HEAP_EXCEEDED)$/;
+const EXPECTED_CODES = /^SKILL_(THREW|CPU_EXCEEDED|HEAP_EXCEEDED)$/;
 
 it.each(Object.keys(HOSTILE))(
   '%s yields text or a typed error, and the next image is read',
   async (name) => {
     const letter = await fixture('letter.png');
     const read = await parse(name, (await HOSTILE[name]?.()) ?? Buffer.alloc(0));
-    if (typeof read === 'string') expect(read).toMatch(SAID);
+    if (typeof read === 'string') expect(read).toMatch(EXPECTED_CODES);
     expect(await parse('letter.png', letter)).toMatchObject({ confidence: 94 });
   },
 );

@@ -33,7 +33,7 @@ const server = createServer((request, response) => {
 const hosts = () => [`127.0.0.1:${(server.address() as AddressInfo).port}`];
 const url = () => `http://${hosts()[0]}/`;
 let node: ReturnType<typeof startSkein>;
-let nodeSaid: ReturnType<typeof finished>;
+let nodeOutput: ReturnType<typeof finished>;
 
 const HEADERS = "{ authorization: { secret: 'api', prefix: 'Bearer ' } }";
 const SKILLS: Readonly<Record<string, string>> = {
@@ -77,7 +77,7 @@ beforeAll(async () => {
     ['up', '--threads', '1', '--log', 'debug', '--secrets', secrets, '--skills', ...folders],
     data,
   );
-  nodeSaid = finished(node);
+  nodeOutput = finished(node);
   let said = '';
   node.stdout?.on('data', (chunk) => {
     said += chunk;
@@ -114,7 +114,7 @@ it('a secret reaches its host and appears nowhere else', async () => {
   expect(trace.stdout).toContain('host call http.request');
 
   node.kill('SIGTERM');
-  const said = await nodeSaid;
+  const said = await nodeOutput;
   expect(said.stderr).toContain('got Bearer [secret]');
   const left = filesUnder(data);
   expect(left.some((bytes) => bytes.includes('[secret]'))).toBe(true);
@@ -129,11 +129,11 @@ it('a secret reaches its host and appears nowhere else', async () => {
         .slice(4, -6),
     ),
   ];
-  const told = [kept, failed, trace, said].map(({ stdout, stderr }) =>
+  const outputs = [kept, failed, trace, said].map(({ stdout, stderr }) =>
     Buffer.from(stdout + stderr),
   );
   for (const form of forms) {
-    expect([...left, ...told].filter((bytes) => bytes.includes(form)).length, form).toBe(0);
+    expect([...left, ...outputs].filter((bytes) => bytes.includes(form)).length, form).toBe(0);
   }
 });
 

@@ -69,7 +69,7 @@ withNats.it('values written by the attacker read as null and are counted', async
   foreign.length = 0;
   const there = await rawOf('lease');
   const changed = Uint8Array.from(there, (byte, at) => (at === 30 ? byte ^ 1 : byte));
-  const lies = [
+  const forgeries = [
     '{"holder":"n-9"}',
     'no JSON',
     '',
@@ -77,13 +77,13 @@ withNats.it('values written by the attacker read as null and are counted', async
     await rawOf('vault'),
     there.slice(0, 9),
   ];
-  for (const lie of lies) {
-    await writeRaw('lease', lie);
+  for (const forgery of forgeries) {
+    await writeRaw('lease', forgery);
     expect(await valueAt('lease')).toBeNull();
   }
   await until('the watcher is notified', () => seen.get('lease') === null);
   expect(new Set(foreign)).toEqual(new Set([`${PLACE}lease`]));
-  expect(foreign.length).toBeGreaterThanOrEqual(lies.length);
+  expect(foreign.length).toBeGreaterThanOrEqual(forgeries.length);
   // A member can overwrite the forged value.
   const { revision } = valueIn(await state.get('lease')) ?? { revision: 0 };
   valueIn(await state.update('lease', { holder: 'n-1' }, revision));

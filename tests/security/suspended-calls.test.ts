@@ -52,7 +52,7 @@ function slowStore() {
 }
 
 /** Replays the call in a dedicated host, without suspension. */
-const again = async (report: RunReport, input: string): Promise<string | undefined> =>
+const replayedHash = async (report: RunReport, input: string): Promise<string | undefined> =>
   (await world.attack(SOURCE, { input, tape: report.tape, grants: GRANTS })).outputHash;
 
 describe('a waiting call', () => {
@@ -70,7 +70,7 @@ describe('a waiting call', () => {
       const report = (await runs[at]) as RunReport;
       expect(report.result).toMatchObject({ ok: true });
       expect(report.usage.hostCalls).toBe(2);
-      expect(report.outputHash).toBe(await again(report, input));
+      expect(report.outputHash).toBe(await replayedHash(report, input));
     }
     expect(lines.toSorted()).toEqual(
       ['begins', 'ends'].flatMap((word) => inputs.map((input) => `${word} ${input}`)),
@@ -88,7 +88,7 @@ describe('a waiting call', () => {
     await answer('late a');
     const report = await run;
     expect(report.result).toMatchObject({ ok: true });
-    expect(report.outputHash).toBe(await again(report, 'a'));
+    expect(report.outputHash).toBe(await replayedHash(report, 'a'));
     expect(lines).toEqual(['begins a', 'ends a']);
     queue.close();
   });

@@ -49,11 +49,11 @@ it.each(COMMANDS)(
     } finally {
       spy.mockRestore();
     }
-    const said = written.join('');
-    expect(said).not.toContain(text);
-    expect(said).not.toMatch(/^\s*trusted/m);
+    const output = written.join('');
+    expect(output).not.toContain(text);
+    expect(output).not.toMatch(/^\s*trusted/m);
     const [esc] = COMMANDS[0] as string;
-    const bare = said.replaceAll(new RegExp(`${esc}\\[\\d{1,2}m`, 'g'), '');
+    const bare = output.replaceAll(new RegExp(`${esc}\\[\\d{1,2}m`, 'g'), '');
     expect(
       [...bare].filter((character) => character !== '\n' && /\p{Cc}/u.test(character)),
     ).toEqual([]);
@@ -79,7 +79,7 @@ it.each(COMMANDS)('JSON output escapes %j and preserves the data', (text) => {
   } finally {
     spy.mockRestore();
   }
-  const said = written.join('');
-  expect(said.trimEnd()).not.toContain(text);
-  expect(JSON.parse(said)).toEqual({ text, [text]: 1 });
+  const output = written.join('');
+  expect(output.trimEnd()).not.toContain(text);
+  expect(JSON.parse(output)).toEqual({ text, [text]: 1 });
 });

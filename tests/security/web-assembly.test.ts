@@ -65,7 +65,7 @@ const withWasm = (source: string, shared?: boolean): string =>
   `const wasm = new WebAssembly.Instance(new WebAssembly.Module(${bytesOf(shared)})).exports;\n${source}`;
 
 const manifest = { webAssembly: true } as const;
-const patient = { manifest, resources: { cpuMs: 30_000, wallMs: 120_000 } };
+const generous = { manifest, resources: { cpuMs: 30_000, wallMs: 120_000 } };
 const brief = { manifest, resources: { cpuMs: 500, wallMs: 120_000 } };
 
 describe('WebAssembly', () => {
@@ -92,7 +92,7 @@ describe('WebAssembly', () => {
       while (wasm.grow(63) >= 0) { new Uint8Array(wasm.m.buffer).fill(1); pages += 63; }
       return pages;`),
     );
-    const report = await world.attack(source, patient);
+    const report = await world.attack(source, generous);
     expect(report.result).toEqual({ ok: true, value: 1_009 });
   });
 
@@ -105,7 +105,7 @@ describe('WebAssembly', () => {
       for (;;) { const { exports } = new WebAssembly.Instance(module); all.push(exports);
         if (exports.grow(1_000) < 0) return all.length > 1; }`;
       for (const source of [memories, growth]) {
-        const report = await world.attack(handlerOf(source), patient);
+        const report = await world.attack(handlerOf(source), generous);
         expect(report.result).toEqual({ ok: true, value: true });
         expect(report.limitTouched).toBe(true);
       }
@@ -118,11 +118,11 @@ describe('WebAssembly', () => {
     const host = await world.lease();
     const pid = host.pid ?? 0;
     const held = () => Number(readFileSync(`/proc/${pid}/statm`, 'utf8').split(' ')[1]) * 4_096;
-    await host.run(runRequest(handlerOf('return 1;'), patient));
+    await host.run(runRequest(handlerOf('return 1;'), generous));
     const before = held();
-    const report = await host.run(runRequest(handlerOf(late), patient));
+    const report = await host.run(runRequest(handlerOf(late), generous));
     expect(report.result.ok).toBe(true);
-    await host.run(runRequest(handlerOf('return 1;'), patient));
+    await host.run(runRequest(handlerOf('return 1;'), generous));
     expect(held()).toBeLessThan(before + 40 * 2 ** 20);
     host.dispose();
   });
@@ -131,7 +131,7 @@ describe('WebAssembly', () => {
     const source =
       handlerOf(`const { buffer } = new WebAssembly.Memory({ shared: true, initial: 1, maximum: 1 });
       return [buffer.byteLength, buffer.constructor === Object];`);
-    const report = await world.attack(source, patient);
+    const report = await world.attack(source, generous);
     expect(report.result).toEqual({ ok: true, value: [65_536, true] });
   });
 
@@ -165,7 +165,7 @@ describe('WebAssembly', () => {
     source,
     verdicts: ['terminated'],
     codes: [code],
-    options: code === 'SKILL_CPU_EXCEEDED' ? brief : patient,
+    options: code === 'SKILL_CPU_EXCEEDED' ? brief : generous,
   });
   testAttacks(world, [
     ends(

@@ -10,7 +10,7 @@ import { AnswerStream } from '../../../features/ai/models/response-stream.ts';
 const SECRET = 'sk-1234567890abcdef';
 const event = (data: unknown): string => `data: ${JSON.stringify(data)}\n\n`;
 
-function hear(words: readonly string[], cuts: readonly number[], secrets = [SECRET]) {
+function streamThrough(words: readonly string[], cuts: readonly number[], secrets = [SECRET]) {
   const told: string[] = [];
   let at = 0;
   const stream = new AnswerStream(secrets, (text, before) => {
@@ -35,7 +35,7 @@ it('yields the same text for any chunking, and the listener receives all of it',
   );
   fc.assert(
     fc.property(fc.array(word), fc.array(fc.nat()), (words, cuts) => {
-      const { told, text } = hear(words, cuts);
+      const { told, text } = streamThrough(words, cuts);
       expect(text).toBe(words.join('').replaceAll(SECRET, '[secret]'));
       expect(told.join('')).toBe(text);
       expect(told.join('|').replaceAll('|', '')).not.toContain(SECRET);
@@ -44,8 +44,8 @@ it('yields the same text for any chunking, and the listener receives all of it',
 });
 
 it('emits whole words, and holds back a multi-word secret until it is complete', () => {
-  expect(hear(['Hel', 'lo ', 'Ada, how'], [60, 110]).told.join('|')).toMatch(/^Hello \|/);
-  const { told, text } = hear(['open ', 'sesame ', 'now'], [50, 90, 130], ['open sesame']);
+  expect(streamThrough(['Hel', 'lo ', 'Ada, how'], [60, 110]).told.join('|')).toMatch(/^Hello \|/);
+  const { told, text } = streamThrough(['open ', 'sesame ', 'now'], [50, 90, 130], ['open sesame']);
   expect([told, text]).toEqual([[], '[secret] now']);
 });
 

@@ -12,20 +12,22 @@ import type { ReadyFrame } from '../../../sandbox/protocol/frames.ts';
 
 const tools = findLaunchTools(() => true);
 const { bwrap: _, ...withoutBubblewrap } = tools;
-const textOf = (wall: Parameters<typeof confinementArgs>[0]): string =>
-  confinementArgs(wall, tools, [{ real: '/r/code', at: '/a/code', isFolder: true }]).join(' ');
+const textOf = (confinement: Parameters<typeof confinementArgs>[0]): string =>
+  confinementArgs(confinement, tools, [{ real: '/r/code', at: '/a/code', isFolder: true }]).join(
+    ' ',
+  );
 
 describe('the candidate confinements', () => {
   test('start with bubblewrap, as nobody if the node is root, and end with none', () => {
-    const walls = confinementsOf(tools, true);
-    expect(walls[0]).toMatchObject({ enclosure: 'bubblewrap', isNobody: true });
-    expect(walls.at(-1)).toBe(NO_CONFINEMENT);
+    const confinements = confinementsOf(tools, true);
+    expect(confinements[0]).toMatchObject({ enclosure: 'bubblewrap', isNobody: true });
+    expect(confinements.at(-1)).toBe(NO_CONFINEMENT);
     expect(confinementsOf(tools, false).some(({ isNobody }) => isNobody)).toBe(false);
   });
 
   test('fall back to util-linux without bubblewrap, trying Landlock first', () => {
-    const walls = confinementsOf(withoutBubblewrap, false);
-    expect(walls.slice(0, 2)).toMatchObject([
+    const confinements = confinementsOf(withoutBubblewrap, false);
+    expect(confinements.slice(0, 2)).toMatchObject([
       { enclosure: 'unshare', landlock: true },
       { enclosure: 'unshare', landlock: false },
     ]);
@@ -37,20 +39,22 @@ describe('the candidate confinements', () => {
   });
 
   test('expose the host’s files read-only, in folders that any user can enter', () => {
-    const [wall] = confinementsOf(tools, true);
-    const words = textOf(wall ?? NO_CONFINEMENT);
-    expect(words).toContain('--unshare-net --unshare-pid --unshare-ipc --unshare-uts');
-    expect(words).toContain('--dir /a --dir /dev');
-    expect(words).toContain('--ro-bind /r/code /a/code');
-    expect(words).toMatch(/--remount-ro \/ \S+setpriv --reuid 65534 --regid 65534 --clear-groups/);
-    expect(words).not.toContain('--unshare-user');
-    expect(textOf({ ...(wall ?? NO_CONFINEMENT), isRoot: false })).toContain('--unshare-user');
+    const [confinement] = confinementsOf(tools, true);
+    const args = textOf(confinement ?? NO_CONFINEMENT);
+    expect(args).toContain('--unshare-net --unshare-pid --unshare-ipc --unshare-uts');
+    expect(args).toContain('--dir /a --dir /dev');
+    expect(args).toContain('--ro-bind /r/code /a/code');
+    expect(args).toMatch(/--remount-ro \/ \S+setpriv --reuid 65534 --regid 65534 --clear-groups/);
+    expect(args).not.toContain('--unshare-user');
+    expect(textOf({ ...(confinement ?? NO_CONFINEMENT), isRoot: false })).toContain(
+      '--unshare-user',
+    );
   });
 
   test('with Landlock allow reading the listed files and writing nothing', () => {
-    const words = textOf({ enclosure: 'none', isNobody: false, landlock: true, isRoot: false });
-    expect(words).toContain('--landlock-rule path-beneath:read-file,read-dir,execute:/r/code');
-    expect(words).not.toContain('write');
+    const args = textOf({ enclosure: 'none', isNobody: false, landlock: true, isRoot: false });
+    expect(args).toContain('--landlock-rule path-beneath:read-file,read-dir,execute:/r/code');
+    expect(args).not.toContain('write');
   });
 });
 

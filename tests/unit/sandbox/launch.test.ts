@@ -59,10 +59,10 @@ test('a contract gets the smallest memory class that fits its heap and copies', 
 test('a host has its own process group, and bubblewrap sets its own parent-death signal', () => {
   const tools = findLaunchTools(() => true);
   const [bubblewrap, ...others] = confinementsOf(tools, true);
-  const words = (wall: Confinement) =>
-    wrapperArgs({ tools, memoryClassMiB: 64, confinement: wall });
-  expect(words(bubblewrap as Confinement)[0]).toMatch(/prlimit$/);
+  const argsOf = (confinement: Confinement) =>
+    wrapperArgs({ tools, memoryClassMiB: 64, confinement });
+  expect(argsOf(bubblewrap as Confinement)[0]).toMatch(/prlimit$/);
   const unshare = others.find(({ enclosure }) => enclosure === 'unshare') as Confinement;
-  expect(words(unshare).slice(0, 3).join(' ')).toMatch(/setpriv --pdeathsig KILL$/);
+  expect(argsOf(unshare).slice(0, 3).join(' ')).toMatch(/setpriv --pdeathsig KILL$/);
   expect(launchSpec({ tools, memoryClassMiB: 64 }).isGroup).toBe(true);
 });

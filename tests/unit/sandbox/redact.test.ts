@@ -10,7 +10,7 @@ const printable = fc.string({
 });
 const around = fc.string({ maxLength: 20 });
 
-const CODINGS: Readonly<Record<string, (text: string) => string>> = {
+const ENCODINGS: Readonly<Record<string, (text: string) => string>> = {
   plain: (text) => text,
   json: (text) => JSON.stringify({ text }),
   percent: encodeURIComponent,
@@ -19,7 +19,7 @@ const CODINGS: Readonly<Record<string, (text: string) => string>> = {
   hex: (text) => Buffer.from(text).toString('hex'),
 };
 
-it.each(Object.entries(CODINGS))(
+it.each(Object.entries(ENCODINGS))(
   'a secret is redacted in %s, whatever surrounds it',
   (_name, coded) => {
     fc.assert(

@@ -237,7 +237,7 @@ describe('when a host is killed externally', () => {
 });
 
 describe('suspended calls', () => {
-  async function withOneOutside() {
+  async function withOneSuspended() {
     const made = world();
     const one = made.run('one', { manifest: { name: 'patient' } });
     const two = made.run('two');
@@ -248,12 +248,12 @@ describe('suspended calls', () => {
   }
 
   it('are listed with what they are waiting for', async () => {
-    const { queue } = await withOneOutside();
+    const { queue } = await withOneSuspended();
     expect(queue.underWay()).toMatchObject([{ skill: 'patient', waitsFor: 'kv.get a' }]);
   });
 
   it('are ended by the kill switch', async () => {
-    const { queue, one } = await withOneOutside();
+    const { queue, one } = await withOneSuspended();
     const error = skeinError('HALTED', {
       order: 'o',
       scope: 'skill patient',
@@ -270,7 +270,7 @@ describe('suspended calls', () => {
   });
 
   it('fail when their queue closes', async () => {
-    const { queue, one, two, run } = await withOneOutside();
+    const { queue, one, two, run } = await withOneSuspended();
     queue.close();
     const late = run('late');
     for (const each of [one, two, late])

@@ -86,9 +86,9 @@ it('a signed webhook carries the note’s ID and a valid signature', async () =>
   expect(await signed.send({ ...note('ops'), id: 'run-1/tell/0/1' })).toMatchObject({ ok: true });
   const { headers = {}, body = '' } = sent[0] ?? {};
   expect(headers['webhook-id']).toBe('run-1/tell/0/1');
-  const said = `${headers['webhook-id']}.${headers['webhook-timestamp']}.${body}`;
+  const signedText = `${headers['webhook-id']}.${headers['webhook-timestamp']}.${body}`;
   const key = Buffer.from(HOOK.slice('whsec_'.length), 'base64');
-  const expected = createHmac('sha256', key).update(said).digest('base64');
+  const expected = createHmac('sha256', key).update(signedText).digest('base64');
   expect(headers['webhook-signature']).toBe(`v1,${expected}`);
 });
 
@@ -269,8 +269,8 @@ it.each([
 
 it('refuses embeddings from a completion-only model', async () => {
   const { models, sent } = world();
-  const wish = { model: 'near', texts: ['a'], timeoutMs: 100, tenant: TENANT, skill: 's' };
-  expect(await models({ near: CLAUDE }).embed(wish)).toMatchObject({
+  const request = { model: 'near', texts: ['a'], timeoutMs: 100, tenant: TENANT, skill: 's' };
+  expect(await models({ near: CLAUDE }).embed(request)).toMatchObject({
     error: { code: 'SERVICE_REFUSED' },
   });
   expect(sent).toEqual([]);

@@ -33,9 +33,9 @@ it('strips only the source map from a module', () => {
 });
 
 it('suggests the alternative for a missing global', () => {
-  const said = (message: string, name = 'ReferenceError') =>
+  const messageOf = (message: string, name = 'ReferenceError') =>
     thrownError({ name, message }, { source: '' }).message;
-  expect(said('WebSocket is not defined')).toContain('ctx.http.request');
-  expect(said('constructor is not defined')).toBe('constructor is not defined');
-  expect(said('WebSocket is not defined', 'Error')).toBe('WebSocket is not defined');
+  expect(messageOf('WebSocket is not defined')).toContain('ctx.http.request');
+  expect(messageOf('constructor is not defined')).toBe('constructor is not defined');
+  expect(messageOf('WebSocket is not defined', 'Error')).toBe('WebSocket is not defined');
 });

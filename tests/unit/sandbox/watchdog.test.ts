@@ -22,7 +22,7 @@ function world({ ran = 0, delayed = 0 }) {
     isRunnable: false,
     onLook: (): void => undefined,
   };
-  const patience = new HostWatchdog({
+  const watchdog = new HostWatchdog({
     resources,
     clock: time.clock,
     timers: time.timers,
@@ -38,7 +38,7 @@ function world({ ran = 0, delayed = 0 }) {
     },
     onEnd: (kind) => kinds.push(kind) && ended.push(time.clock.monotonicMs()),
   });
-  return { time, patience, ended, kinds, share };
+  return { time, patience: watchdog, ended, kinds, share };
 }
 
 it('a silent host that has a CPU is killed shortly after its limit', async () => {
@@ -79,10 +79,10 @@ it('a stopped host is not killed, and gets its full time once it continues', asy
 });
 
 it('a host that has finished is not killed before its result is read', async () => {
-  const { time, patience, ended, share } = world({});
+  const { time, patience: watchdog, ended, share } = world({});
   await time.advance(549);
   // The watchdog decides in a timer, and the host's output is read right afterwards.
-  share.onLook = () => time.timers.immediate(() => patience.stop());
+  share.onLook = () => time.timers.immediate(() => watchdog.stop());
   await time.advance(5_000);
   expect(ended).toEqual([]);
 });
@@ -94,11 +94,11 @@ it('a starved host is killed after the maximum extension', async () => {
 });
 
 it('time with calls in flight is budgeted separately', async () => {
-  const { time, patience, ended } = world({ ran: 0 });
+  const { time, patience: watchdog, ended } = world({ ran: 0 });
   await time.advance(300);
-  patience.callsAreOpen(true);
+  watchdog.callsAreOpen(true);
   await time.advance(1_400);
-  patience.callsAreOpen(false);
+  watchdog.callsAreOpen(false);
   await time.advance(190);
   expect(ended).toEqual([]);
   await time.advance(100);

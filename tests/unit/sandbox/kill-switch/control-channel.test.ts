@@ -25,12 +25,12 @@ const LEASE_MS = 60_000;
 function started({ leaseMs = LEASE_MS, trusts = (_key: string): boolean => true } = {}) {
   const time = simulatedTime();
   const memory = memoryState();
-  let tell: (change: StateChange) => void = () => undefined;
+  let emit: (change: StateChange) => void = () => undefined;
   let isThere = true;
   const state: SharedState = {
     ...memory,
     watch: (_prefix, onChange) => {
-      tell = onChange;
+      emit = onChange;
       return success(() => undefined);
     },
   };
@@ -59,10 +59,10 @@ function started({ leaseMs = LEASE_MS, trusts = (_key: string): boolean => true 
     log,
   });
   const caughtUp = (records: readonly HaltRecord[] = []): void => {
-    tell({ kind: 'begin' });
+    emit({ kind: 'begin' });
     for (const [at, record] of records.entries())
-      tell({ kind: 'entry', key: `order.${record.id}`, value: record as never, revision: at + 1 });
-    tell({ kind: 'caught-up' });
+      emit({ kind: 'entry', key: `order.${record.id}`, value: record as never, revision: at + 1 });
+    emit({ kind: 'caught-up' });
   };
   return {
     time,
@@ -72,9 +72,9 @@ function started({ leaseMs = LEASE_MS, trusts = (_key: string): boolean => true 
     stops,
     caughtUp,
     lines,
-    lost: () => tell({ kind: 'lost', reason: 'the test' }),
+    lost: () => emit({ kind: 'lost', reason: 'the test' }),
     wrote: (key: string, value: unknown) =>
-      tell({ kind: 'entry', key, value: value as never, revision: 1 }),
+      emit({ kind: 'entry', key, value: value as never, revision: 1 }),
     away: () => {
       isThere = false;
     },
@@ -190,8 +190,8 @@ it('logs a flood of invalid orders once per second, and still applies a valid on
   expect(haltedBy()).toEqual([record.id]);
   await time.advance(1_000);
   wrote('order.x', 1);
-  const said = lines.filter(({ message }) => message.includes('untrusted halt order'));
-  expect(said.map(({ fields }) => fields.orders)).toEqual([1, 1_001]);
+  const rejections = lines.filter(({ message }) => message.includes('untrusted halt order'));
+  expect(rejections.map(({ fields }) => fields.orders)).toEqual([1, 1_001]);
 });
 
 it('restores an order that was deleted or overwritten with an untrusted value', async () => {
@@ -210,13 +210,13 @@ it('restores an order that was deleted or overwritten with an untrusted value', 
     return found.ok && found.value?.value;
   };
   expect(await there()).toEqual(record);
-  for (const lie of [
+  for (const forgery of [
     undefined,
     'junk',
     { ...record, release: releasedOf({ key: stranger }).release },
   ]) {
-    if (lie === undefined) await memory.delete(name);
-    else await memory.put(name, lie as never);
+    if (forgery === undefined) await memory.delete(name);
+    else await memory.put(name, forgery as never);
     expect(await there()).not.toEqual(record);
     await time.advance(5_000);
     expect(await there()).toEqual(record);

@@ -15,15 +15,15 @@ import {
   SELF,
 } from '../../../support/halt-records.ts';
 
-const anybody = (key: string, node: string): boolean =>
+const trustsAny = (key: string, node: string): boolean =>
   nodeIdOf(Buffer.from(key, 'base64url')) === node;
 
 describe('a halt record from another node', () => {
   it('is accepted if signed by a node whose ID matches its key', () => {
-    expect(verifyHaltRecord(recordOf(), anybody)).toBeUndefined();
-    expect(verifyHaltRecord(releasedOf(), anybody)).toBeUndefined();
+    expect(verifyHaltRecord(recordOf(), trustsAny)).toBeUndefined();
+    expect(verifyHaltRecord(releasedOf(), trustsAny)).toBeUndefined();
     expect(
-      verifyHaltRecord({ ...recordOf(), release: releasedOf().release }, anybody),
+      verifyHaltRecord({ ...recordOf(), release: releasedOf().release }, trustsAny),
     ).toBeUndefined();
   });
 
@@ -39,7 +39,7 @@ describe('a halt record from another node', () => {
   ])('is rejected with a changed %s', (_what, change) => {
     const record = recordOf();
     const order = { ...record.order, ...change } as typeof record.order;
-    expect(verifyHaltRecord({ ...record, order }, anybody)).toBeTypeOf('string');
+    expect(verifyHaltRecord({ ...record, order }, trustsAny)).toBeTypeOf('string');
   });
 
   it('is rejected if the signer is not trusted', () => {
@@ -52,7 +52,7 @@ describe('a halt record from another node', () => {
     const { order } = recordOf();
     const { release } = releasedOf();
     const swapped = { ...recordOf(), release: { ...release, signed: order?.signed } } as never;
-    expect(verifyHaltRecord(swapped, anybody)).toContain('is not valid');
+    expect(verifyHaltRecord(swapped, trustsAny)).toContain('is not valid');
   });
 
   it.each([

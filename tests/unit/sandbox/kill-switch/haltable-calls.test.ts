@@ -18,9 +18,9 @@ const TENANT = 'acme' as TenantId;
 const NOTE = { channel: 'ops', subject: 's', text: 't', tenant: TENANT, skill: 'mail' };
 
 function world() {
-  let standing: readonly HaltOrder[] = [];
+  let active: readonly HaltOrder[] = [];
   const calls = new HaltableCalls((subject) => {
-    const order = orderCovering(standing, subject, 'n-here');
+    const order = orderCovering(active, subject, 'n-here');
     return order && haltedError(order);
   });
   const signals: AbortSignal[] = [];
@@ -46,11 +46,11 @@ function world() {
     signals,
     send,
     throwOver: (skill: string): number => {
-      standing = [orderOf({ scope: { kind: 'skill', name: skill } })];
+      active = [orderOf({ scope: { kind: 'skill', name: skill } })];
       return calls.halt();
     },
     release: () => {
-      standing = [];
+      active = [];
     },
   };
 }

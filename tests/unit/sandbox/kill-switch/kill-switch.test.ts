@@ -183,7 +183,7 @@ describe('a node with halt orders', () => {
       error: { code: 'ARGUMENT_INVALID' },
     });
     for (let at = 1; at <= 200; at++) void killSwitch.take(recordOf({ id: idNumber(at) }));
-    const wish = { scope: { kind: 'all' }, reach: 'cluster', reason: 'x', by: 'bob' } as const;
-    expect(killSwitch.order(wish)).toMatchObject({ error: { code: 'OVERLOADED' } });
+    const request = { scope: { kind: 'all' }, reach: 'cluster', reason: 'x', by: 'bob' } as const;
+    expect(killSwitch.order(request)).toMatchObject({ error: { code: 'OVERLOADED' } });
   });
 });

@@ -56,19 +56,19 @@ function action(args: readonly Json[], risk: 'medium' | 'high' = 'medium'): Acti
   };
 }
 
-class World {
+class Harness {
   nowMs = 0;
   terms: Result<ApprovalTerms> = success(TERMS);
   readonly events: ApprovalEvent[] = [];
   readonly journal: Journal;
-  book: ApprovalStore;
+  store: ApprovalStore;
 
   constructor(eventsMax = 1_000) {
     this.journal = memoryJournal({
       clock: { wallMs: () => this.nowMs, monotonicMs: () => this.nowMs },
       eventsMax,
     });
-    this.book = this.open();
+    this.store = this.open();
   }
 
   open(node = 'n-1'): ApprovalStore {
@@ -83,7 +83,7 @@ class World {
 
   /** Requests an approval and returns its ID. */
   async ask(facts: ActionFacts): Promise<string> {
-    const claimed = await this.book.claim(facts);
+    const claimed = await this.store.claim(facts);
     if (claimed.ok || claimed.error.code !== 'APPROVAL_REQUIRED')
       throw new Error(JSON.stringify(claimed));
     return (claimed.error.details as { approval: string }).approval;
@@ -95,19 +95,19 @@ class World {
     key: Key = by as Key,
     more: Partial<Vote> & { readonly signed?: Partial<ApprovalView> } = {},
   ): Promise<Result<ApprovalView>> {
-    const shown = await this.book.show(approval);
+    const shown = await this.store.show(approval);
     if (!shown.ok) return shown;
     const { signed, ...changed } = more;
-    const said = { by, verdict: 'approve' as const, ...changed };
-    const bytes = voteBytes({ ...shown.value, ...signed }, said);
+    const statement = { by, verdict: 'approve' as const, ...changed };
+    const bytes = voteBytes({ ...shown.value, ...signed }, statement);
     const signature = Buffer.from(KEYS[key].sign(bytes)).toString('base64');
-    return this.book.vote({ approval, signature, ...said });
+    return this.store.vote({ approval, signature, ...statement });
   }
 }
 
-let world: World;
+let world: Harness;
 beforeEach(() => {
-  world = new World();
+  world = new Harness();
 });
 const refused = (reason: RegExp) => ({
   ok: false,
@@ -115,16 +115,16 @@ const refused = (reason: RegExp) => ({
 });
 
 it('an approval covers a retry with the same idempotency key, even on another node', async () => {
-  const world = new World();
+  const world = new Harness();
   const paid = { ...action(['k', 1]), idempotencyKey: 'run/pay/0/1' };
   await world.vote(await world.ask(paid), 'ada');
-  const claimed = await world.book.claim(paid);
+  const claimed = await world.store.claim(paid);
   expect(claimed).toMatchObject({ ok: true });
-  expect(await world.book.claim(paid)).toEqual(claimed);
-  const other = new World();
-  await other.book.take(world.events);
-  expect(await other.book.claim(paid)).toEqual(claimed);
-  expect(await other.book.claim({ ...paid, idempotencyKey: 'run/pay/1/1' })).toMatchObject({
+  expect(await world.store.claim(paid)).toEqual(claimed);
+  const other = new Harness();
+  await other.store.take(world.events);
+  expect(await other.store.claim(paid)).toEqual(claimed);
+  expect(await other.store.claim({ ...paid, idempotencyKey: 'run/pay/1/1' })).toMatchObject({
     error: { code: 'APPROVAL_REQUIRED' },
   });
 });
@@ -139,13 +139,13 @@ describe('an approval', () => {
     expect(first).not.toBe(second);
     await world.vote(second, 'ada');
     expect(await world.ask(call('a'))).toBe(first);
-    expect(await world.book.claim(call('b'))).toEqual(success(second));
+    expect(await world.store.claim(call('b'))).toEqual(success(second));
     expect(await world.ask(call('c'))).not.toBe(first);
   });
 
   it('on one node is not valid on another that requested the same action at the same time', async () => {
-    const other = new World();
-    other.book = other.open('n-2');
+    const other = new Harness();
+    other.store = other.open('n-2');
     const [here, there] = [await world.ask(action(['k', 1])), await other.ask(action(['k', 1]))];
     expect(here).not.toBe(there);
     expect(await world.vote(here, 'ada')).toMatchObject({ value: { state: 'approved' } });
@@ -155,17 +155,17 @@ describe('an approval', () => {
     if (!vote) throw new Error('no vote was recorded');
     for (const approval of [here, there]) {
       const { by, verdict, signature } = vote;
-      const replayed = await other.book.vote({ by, verdict, signature, approval });
+      const replayed = await other.store.vote({ by, verdict, signature, approval });
       expect(replayed.ok).toBe(false);
     }
-    expect(await other.book.show(there)).toMatchObject({ value: { state: 'waiting' } });
+    expect(await other.store.show(there)).toMatchObject({ value: { state: 'waiting' } });
   });
 
   it('is requested once however often the action is tried, and consumed once', async () => {
     const id = await world.ask(action(['k', 1]));
     expect(await world.ask(action(['k', 1]))).toBe(id);
     expect(await world.vote(id, 'ada')).toMatchObject({ value: { state: 'approved' } });
-    const claims = await Promise.all([1, 2, 3].map(() => world.book.claim(action(['k', 1]))));
+    const claims = await Promise.all([1, 2, 3].map(() => world.store.claim(action(['k', 1]))));
     expect(claims[0]).toEqual(success(id));
     expect(claims.filter(({ ok }) => ok)).toHaveLength(1);
     expect(claims[1]).toMatchObject({ error: { code: 'APPROVAL_REQUIRED' } });
@@ -195,20 +195,20 @@ describe('an approval', () => {
   it('survives a restart, both when approved and when used', async () => {
     const id = await world.ask(action(['k', 1]));
     await world.vote(id, 'ada');
-    world.book = world.open();
-    expect(await world.book.claim(action(['k', 1]))).toEqual(success(id));
-    world.book = world.open();
-    expect(await world.book.claim(action(['k', 1]))).toMatchObject({ ok: false });
+    world.store = world.open();
+    expect(await world.store.claim(action(['k', 1]))).toEqual(success(id));
+    world.store = world.open();
+    expect(await world.store.claim(action(['k', 1]))).toMatchObject({ ok: false });
   });
 
   it('moves with its run to another node and can no longer be decided here', async () => {
     const id = await world.ask(action(['k', 1]));
     await world.vote(id, 'ada');
-    await world.book.moved({ correlationId: 'c'.repeat(32), runId: 'run-1' });
-    expect(await world.book.show(id)).toMatchObject({ error: { code: 'APPROVAL_NOT_FOUND' } });
-    expect(await world.book.claim(action(['k', 1]))).toMatchObject({ ok: false });
-    world.book = world.open();
-    expect(await world.book.show(id)).toMatchObject({ error: { code: 'APPROVAL_NOT_FOUND' } });
+    await world.store.moved({ correlationId: 'c'.repeat(32), runId: 'run-1' });
+    expect(await world.store.show(id)).toMatchObject({ error: { code: 'APPROVAL_NOT_FOUND' } });
+    expect(await world.store.claim(action(['k', 1]))).toMatchObject({ ok: false });
+    world.store = world.open();
+    expect(await world.store.show(id)).toMatchObject({ error: { code: 'APPROVAL_NOT_FOUND' } });
   });
 
   it('expires whether or not it was approved', async () => {
@@ -223,7 +223,7 @@ describe('an approval', () => {
   it('that was denied stays denied until it expires, and names the approver', async () => {
     const id = await world.ask(action(['k', 1]));
     await world.vote(id, 'bob', 'bob', { verdict: 'deny', reason: 'not today' });
-    expect(await world.book.claim(action(['k', 1]))).toMatchObject({
+    expect(await world.store.claim(action(['k', 1]))).toMatchObject({
       error: { code: 'APPROVAL_DENIED', details: { by: 'bob', reason: 'not today' } },
     });
     expect(await world.vote(id, 'ada')).toMatchObject({ error: { code: 'APPROVAL_DENIED' } });
@@ -246,14 +246,14 @@ describe('an approval', () => {
       expect(await world.vote(id, 'ada', 'ada', { signed })).toMatchObject(
         refused(/not a valid signature by ada/),
       );
-    const shown = await world.book.show(id);
+    const shown = await world.store.show(id);
     if (!shown.ok) throw new Error('the approval is missing');
     const denial = { by: 'ada', verdict: 'deny' as const };
     const signature = Buffer.from(KEYS.ada.sign(voteBytes(shown.value, denial))).toString('base64');
     const turned = { approval: id, ...denial, verdict: 'approve' as const, signature };
-    expect(await world.book.vote(turned)).toMatchObject(refused(/not a valid signature by ada/));
-    expect(await world.book.vote({ ...turned, signature: '' })).toMatchObject({ ok: false });
-    expect(await world.book.vote({ ...turned, approval: 'a-none' })).toMatchObject({
+    expect(await world.store.vote(turned)).toMatchObject(refused(/not a valid signature by ada/));
+    expect(await world.store.vote({ ...turned, signature: '' })).toMatchObject({ ok: false });
+    expect(await world.store.vote({ ...turned, approval: 'a-none' })).toMatchObject({
       error: { code: 'APPROVAL_NOT_FOUND' },
     });
   });
@@ -263,11 +263,11 @@ describe('an approval', () => {
     expect(await world.vote(id, 'ada')).toMatchObject({ value: { state: 'waiting' } });
     expect(await world.vote(id, 'ada')).toMatchObject(refused(/two different approvers/));
     expect(await world.vote(id, 'ada', 'ada2')).toMatchObject(refused(/two different approvers/));
-    expect(await world.book.claim(action(['k', 1], 'high'))).toMatchObject({
+    expect(await world.store.claim(action(['k', 1], 'high'))).toMatchObject({
       error: { code: 'APPROVAL_REQUIRED', details: { approvers: 2 } },
     });
     expect(await world.vote(id, 'bob')).toMatchObject({ value: { state: 'approved' } });
-    expect(await world.book.claim(action(['k', 1], 'high'))).toEqual(success(id));
+    expect(await world.store.claim(action(['k', 1], 'high'))).toEqual(success(id));
   });
 
   it('of high risk is refused while high-risk actions are disabled, even if approved', async () => {
@@ -275,10 +275,10 @@ describe('an approval', () => {
     await world.vote(id, 'ada');
     await world.vote(id, 'bob');
     world.terms = success({ ...TERMS, allowsHigh: false });
-    expect(await world.book.claim(action(['k', 1], 'high'))).toMatchObject(
+    expect(await world.store.claim(action(['k', 1], 'high'))).toMatchObject(
       refused(/high-risk actions are disabled/),
     );
-    expect(await world.book.claim(action(['k', 2], 'high'))).toMatchObject(
+    expect(await world.store.claim(action(['k', 2], 'high'))).toMatchObject(
       refused(/high-risk actions are disabled/),
     );
   });
@@ -287,15 +287,15 @@ describe('an approval', () => {
     const id = await world.ask(action(['k', 1]));
     await world.vote(id, 'ada');
     world.terms = success({ ...TERMS, approvers: [approver('ada', 'ada2')] });
-    expect(await world.book.claim(action(['k', 1]))).toMatchObject({ ok: false });
+    expect(await world.store.claim(action(['k', 1]))).toMatchObject({ ok: false });
     expect(await world.vote(id, 'ada', 'ada2')).toMatchObject({ value: { state: 'approved' } });
   });
 
   it('cannot be consumed if its use cannot be written to the journal', async () => {
-    world = new World(2);
+    world = new Harness(2);
     const id = await world.ask(action(['k', 1]));
     expect(await world.vote(id, 'ada')).toMatchObject({ value: { state: 'approved' } });
-    expect(await world.book.claim(action(['k', 1]))).toMatchObject({
+    expect(await world.store.claim(action(['k', 1]))).toMatchObject({
       error: { code: 'JOURNAL_UNAVAILABLE' },
     });
   });
@@ -304,22 +304,22 @@ describe('an approval', () => {
     const id = await world.ask(action(['k', 1]));
     await world.vote(id, 'ada');
     world.terms = success({ ...TERMS, approvers: [approver('bob', 'bob')] });
-    expect(await world.book.claim(action(['k', 1]))).toMatchObject({ ok: false });
+    expect(await world.store.claim(action(['k', 1]))).toMatchObject({ ok: false });
     world.terms = failure('FILE_UNREADABLE', { file: 'approvers.yaml', reason: 'gone' });
-    expect(await world.book.claim(action(['k', 1]))).toMatchObject({ ok: false });
+    expect(await world.store.claim(action(['k', 1]))).toMatchObject({ ok: false });
     world.terms = success({ ...TERMS, approvers: [] });
-    expect(await world.book.claim(action(['k', 9]))).toMatchObject(refused(/no approvers/));
+    expect(await world.store.claim(action(['k', 9]))).toMatchObject(refused(/no approvers/));
   });
 
   it('is limited to 20 pending per skill, with arguments small enough to review', async () => {
     for (let at = 0; at < 20; at++) await world.ask(action([at]));
-    expect(await world.book.claim(action([20]))).toMatchObject(
+    expect(await world.store.claim(action([20]))).toMatchObject(
       refused(/20 actions of s are already waiting/),
     );
     world.nowMs = 1_000;
     await world.ask(action([20]));
     const long = action(['k', 'x'.repeat(70_000)]);
-    expect(await world.book.claim(long)).toMatchObject(refused(/too large for an approver/));
+    expect(await world.store.claim(long)).toMatchObject(refused(/too large for an approver/));
   });
 });
 
@@ -368,7 +368,7 @@ describe('for any sequence of operations', () => {
     let passed = 0;
     await fc.assert(
       fc.asyncProperty(steps, async (list) => {
-        const own = new World();
+        const own = new Harness();
         const known: string[] = [];
         const asked = new Map<string, { arg: number; risk: string; untilMs: number }>();
         const yes = new Map<string, Set<string>>();
@@ -376,7 +376,7 @@ describe('for any sequence of operations', () => {
         let released = true;
         for (const step of list) {
           if (step.kind === 'wait') own.nowMs += step.ms;
-          if (step.kind === 'restart') own.book = own.open();
+          if (step.kind === 'restart') own.store = own.open();
           if (step.kind === 'release') {
             released = step.high;
             own.terms = success({ ...TERMS, allowsHigh: released });
@@ -392,7 +392,7 @@ describe('for any sequence of operations', () => {
             else if (cast.ok) yes.set(id, (yes.get(id) ?? new Set()).add(step.by));
           }
           if (step.kind === 'claim') {
-            const claimed = await own.book.claim(action([step.arg], step.risk));
+            const claimed = await own.store.claim(action([step.arg], step.risk));
             if (claimed.ok) {
               passed++;
               const id = claimed.value;
@@ -413,7 +413,7 @@ describe('for any sequence of operations', () => {
             }
           }
         }
-        const before = await own.book.list();
+        const before = await own.store.list();
         expect(await own.open().list()).toEqual(before);
       }),
       { numRuns: 150 },
@@ -429,16 +429,16 @@ describe('an approval imported from another node', () => {
     await world.vote(approval, 'bob');
     const [asked, ada, bob] = world.events as [ApprovalEvent, ApprovalEvent, ApprovalEvent];
     const forged = { ...bob, body: { ...bob.body, signature: 'A'.repeat(88) } } as ApprovalEvent;
-    const other = new World();
-    expect(await other.book.take([asked, ada, forged])).toMatchObject({ ok: true });
+    const other = new Harness();
+    expect(await other.store.take([asked, ada, forged])).toMatchObject({ ok: true });
     const approvedBy = ['ada'];
-    expect(await other.book.show(approval)).toMatchObject({
+    expect(await other.store.show(approval)).toMatchObject({
       value: { state: 'waiting', approvedBy },
     });
-    expect(await other.book.take([asked, ada, bob])).toMatchObject({ ok: true });
-    expect(await other.book.show(approval)).toMatchObject({ value: { state: 'approved' } });
-    expect(await other.book.claim(action(['k', 1], 'high'))).toMatchObject({ ok: true });
-    expect(await other.book.take([asked, ada, bob])).toMatchObject({ ok: true });
-    expect(await other.book.show(approval)).toMatchObject({ value: { state: 'used' } });
+    expect(await other.store.take([asked, ada, bob])).toMatchObject({ ok: true });
+    expect(await other.store.show(approval)).toMatchObject({ value: { state: 'approved' } });
+    expect(await other.store.claim(action(['k', 1], 'high'))).toMatchObject({ ok: true });
+    expect(await other.store.take([asked, ada, bob])).toMatchObject({ ok: true });
+    expect(await other.store.show(approval)).toMatchObject({ value: { state: 'used' } });
   });
 });
