@@ -8,11 +8,11 @@ import type { NodeId, Random } from '../../contracts/index.ts';
 import { memoryObjects } from '../../store/index.ts';
 import type { Fact } from '../checkers/checker.ts';
 import { SimulatedLife, type SimulatedState, type SimulatedTime } from '../environment/index.ts';
+import { ActivationTracker } from '../workloads/activation-tracker.ts';
 import { distributeSkills, Ledger } from '../workloads/delegated-skills.ts';
 import { FencedStore } from '../workloads/fenced-store.ts';
 import { type ClusterContext, KIND } from '../workloads/key-owner.ts';
 import { QUIET_KEY, VIRTUAL_KEYS, VirtualActorShared } from '../workloads/virtual-actors.ts';
-import { ActivationTracker } from './activation-tracker.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 
 export interface SimulatedClusterOptions {

@@ -8,7 +8,7 @@ import type { ActorSystem } from '../../kernel/index.ts';
 import type { Objects } from '../../store/index.ts';
 import type { Fact } from '../checkers/checker.ts';
 import type { SimulatedLife, SimulatedState } from '../environment/index.ts';
-import type { ActivationTracker } from '../simulator/activation-tracker.ts';
+import type { ActivationTracker } from './activation-tracker.ts';
 import type { Ledger } from './delegated-skills.ts';
 import type { FencedStore } from './fenced-store.ts';
 import { KeyClient } from './key-client.ts';

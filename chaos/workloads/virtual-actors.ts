@@ -7,7 +7,7 @@ import { type Ports, sleep } from '../../contracts/index.ts';
 import type { Fact } from '../checkers/checker.ts';
 import type { SimulatedLife } from '../environment/index.ts';
 import type { CounterAsk } from '../facts/virtual-actor-facts.ts';
-import { ActivationTracker } from '../simulator/activation-tracker.ts';
+import { ActivationTracker } from './activation-tracker.ts';
 import { type Counter, type CounterState, counterActor } from './virtual-counter.ts';
 
 /** The state that this workload shares across the nodes of a simulation. */
