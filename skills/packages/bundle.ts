@@ -204,7 +204,7 @@ const skeinImports: Plugin = {
 };
 
 const rejectNodeModules: Plugin = {
-  name: 'inside-the-wall',
+  name: 'reject-node-modules',
   setup: ({ onResolve }) => {
     onResolve({ filter: /.*/ }, ({ path }) => {
       if (!isBuiltin(path)) return undefined;

@@ -128,8 +128,8 @@ describe('registry replicas', () => {
     await node.settle();
     expect(node.held()).toEqual(['a@1.0.0']);
     expect(node.replica.refused().map(({ reason }) => reason)).toEqual([
-      expect.stringMatching(/^package a@1\.0\.1 was rejected: .*not a trusted signer/),
-      expect.stringMatching(/^package b@1\.0\.0 was rejected: .*not a trusted signer/),
+      expect.stringMatching(/^package a@1\.0\.1 is not trusted: .*not a trusted signer/),
+      expect.stringMatching(/^package b@1\.0\.0 is not trusted: .*not a trusted signer/),
     ]);
     const logged = node.lines.filter(({ message }) => message === 'published skill rejected');
     expect(logged).toHaveLength(2);
