@@ -82,15 +82,15 @@ it.each<[string, () => string, RegExp]>([
     /another release/,
   ],
 ])('rejects %s and changes nothing', (_, make, why) => {
-  const said = installer(make());
-  expect(said).toMatch(/^1 .*refused: /s);
-  expect(said).toMatch(why);
+  const output = installer(make());
+  expect(output).toMatch(/^1 .*refused: /s);
+  expect(output).toMatch(why);
   expect([inUse(), fs.readdirSync(join(into, 'releases'))]).toEqual(['1.9.0', ['1.9.0']]);
 });
 
 it('does not accept another key through --key', () => {
-  const said = installer(release('2.0.0', { key: theirs }), `--key=${keyText(theirs.publicKey)}`);
-  expect(said).toMatch(/^1 .*takes releases of another key/s);
+  const output = installer(release('2.0.0', { key: theirs }), `--key=${keyText(theirs.publicKey)}`);
+  expect(output).toMatch(/^1 .*takes releases of another key/s);
 });
 
 it('skein self verify applies the same checks', async () => {

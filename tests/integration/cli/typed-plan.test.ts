@@ -14,7 +14,7 @@ const file = (name: string, text: string): string => {
 };
 
 it('a TypeScript plan loads like any other, and errors that its module throws are reported', async () => {
-  const sound = file(
+  const valid = file(
     'greet.ts',
     `import { plan } from 'skein/plan';
      import type { Handler } from 'skein/skill';
@@ -26,7 +26,7 @@ it('a TypeScript plan loads like any other, and errors that its module throws ar
      });`,
   );
   const steps = [{ id: 'hello', skill: 'hello', input: { name: '${input.name}' } }];
-  expect(await requestOf(sound, [], undefined, folder)).toMatchObject({
+  expect(await requestOf(valid, [], undefined, folder)).toMatchObject({
     value: {
       target: { folder, plan: { plan: 'greet', steps, output: '${steps.hello.greeting}' } },
     },
@@ -38,7 +38,7 @@ it('a TypeScript plan loads like any other, and errors that its module throws ar
       target: { plan: { steps: { length: 2 }, output: { price: '${steps.price.price}' } } },
     },
   });
-  const written = await skein(['plan', sound], folder);
+  const written = await skein(['plan', valid], folder);
   expect(parse(written.stdout)).toMatchObject({ plan: 'greet', steps });
   const outer = file('outer.yaml', 'plan: outer\nsteps: [{ id: a, skill: ./greet.ts }]\n');
   expect((await skein(['run', outer], folder)).stderr).toMatch(

@@ -82,10 +82,10 @@ it('fits a terminal of 80 columns', () => {
 });
 
 it("mentions the supervisor's version only if it differs from the command's", () => {
-  const said = (version: string) =>
+  const versionLines = (version: string) =>
     linesOf([node('n1', {})], { release: { version } }).filter((line) => line.includes('version'));
-  expect(said('9.0.0')).toEqual([
+  expect(versionLines('9.0.0')).toEqual([
     `  the supervisor runs version 9.0.0, but this command is ${VERSION}`,
   ]);
-  expect(said(VERSION)).toEqual([]);
+  expect(versionLines(VERSION)).toEqual([]);
 });

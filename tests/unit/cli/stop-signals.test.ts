@@ -4,19 +4,19 @@ import { onStopSignal } from '../../../cli/shared/stop-signals.ts';
 
 it('a signal delivered by both the terminal and the parent process counts once', async () => {
   const time = simulatedTime();
-  const heard: string[] = [];
-  const forget = onStopSignal(
-    (signal, isAgain) => heard.push(`${signal} ${isAgain}`),
+  const received: string[] = [];
+  const removeHandler = onStopSignal(
+    (signal, isAgain) => received.push(`${signal} ${isAgain}`),
     undefined,
     time,
   );
   process.emit('SIGTERM', 'SIGTERM');
   await time.advance(200);
   process.emit('SIGTERM', 'SIGTERM');
-  expect(heard).toEqual(['SIGTERM false']);
+  expect(received).toEqual(['SIGTERM false']);
   await time.advance(300);
   process.emit('SIGINT', 'SIGINT');
-  expect(heard).toEqual(['SIGTERM false', 'SIGINT true']);
-  forget();
+  expect(received).toEqual(['SIGTERM false', 'SIGINT true']);
+  removeHandler();
   expect(process.listeners('SIGTERM')).toEqual([]);
 });

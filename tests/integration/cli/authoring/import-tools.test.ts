@@ -70,8 +70,8 @@ afterAll(async () => {
 });
 
 it('generates one skill per tool, which runs in the sandbox with its grants', async () => {
-  const wish = { url, folder: join(folder, 'calc'), secret: 'calc', secretsFile };
-  const made = valueIn(await importTools(wish));
+  const request = { url, folder: join(folder, 'calc'), secret: 'calc', secretsFile };
+  const made = valueIn(await importTools(request));
   expect(made.map(({ skill }) => skill)).toEqual(['calc_add_numbers', 'calc_say', 'calc_fail']);
   expect(made.map(({ note }) => note !== null)).toEqual([false, false, true]);
   const manifest = JSON.parse(readFileSync(join(folder, 'calc/calc_say/skill.json'), 'utf8'));
@@ -93,7 +93,7 @@ it('generates one skill per tool, which runs in the sandbox with its grants', as
 
 it('reports why an import failed, and overwrites nothing', async () => {
   const place = join(folder, 'calc');
-  const refused = (wish: Parameters<typeof importTools>[0]) => importTools(wish);
+  const refused = (request: Parameters<typeof importTools>[0]) => importTools(request);
   expect(await refused({ url, folder: place, secret: 'calc', secretsFile })).toMatchObject({
     error: { code: 'FILE_UNWRITABLE' },
   });
