@@ -54,7 +54,7 @@ describe('the same code as a script and as a module', () => {
     ],
     ['has an HTML-style comment', 'var it = ({ i }) => i<!--1;', 'HTML comments are not allowed'],
     ['imports', "import fs from 'node:fs';\nvar it = () => fs;", 'it imports node:fs'],
-    ['never finishes loading', 'await new Promise(() => {});\nvar it = 1;', 'can never settle'],
+    ['never finishes loading', 'await new Promise(() => {});\nvar it = 1;', 'can never finish'],
     [
       'leaves an unhandled rejection',
       "Promise.reject(new Error('left'));\nvar it = () => 1;",

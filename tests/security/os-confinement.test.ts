@@ -28,7 +28,7 @@ import { until } from '../support/until.ts';
 
 const tools = findLaunchTools();
 const { prlimit: _, ...unlimited } = tools;
-const folder = mkdtempSync(join(tmpdir(), 'skein-wall-'));
+const folder = mkdtempSync(join(tmpdir(), 'skein-confinement-'));
 const canary = join(folder, 'canary');
 const server = createServer((socket) => socket.end());
 const cgroups = openMemoryCgroups(realTimers);
@@ -103,7 +103,7 @@ const places = ['/', '/tmp', '/dev', '/dev/shm', '/etc', '/usr/lib', '/var/tmp',
     connects: await connect({ host: '127.0.0.1', port: PORT }),
     reads: [CANARY, '/etc/passwd', '/etc/shadow'].filter((file) => tried(() => fs.readFileSync(file))[0]),
     readsItsOwn: tried(() => fs.readFileSync(SOURCES + '/sandbox/host-main.ts'))[0],
-    writes: places.filter((place) => tried(() => fs.writeFileSync(place + '/skein-wall-probe', 'x'))[0]),
+    writes: places.filter((place) => tried(() => fs.writeFileSync(place + '/skein-confinement-probe', 'x'))[0]),
     processes: (tried(() => fs.readdirSync('/proc'))[1] || []).filter((name) => /^[0-9]+$/.test(name)).length,
     signals: [VICTIM, PARENT].filter((pid) => tried(() => process.kill(pid, 0))[0]).length,
     user: process.geteuid(),
@@ -152,7 +152,7 @@ async function attackFrom(confinement: Confinement): Promise<Seen | undefined> {
     '/etc',
     '/usr/lib',
   ])
-    rmSync(join(place, 'skein-wall-probe'), { force: true });
+    rmSync(join(place, 'skein-confinement-probe'), { force: true });
   return exit.exitCode === 0 && output !== '' ? (JSON.parse(output) as Seen) : undefined;
 }
 
@@ -235,7 +235,7 @@ describe('a memory cgroup', () => {
   test('kills a program at its limit and reports the OOM kill', async () => {
     const cgroup = cgroups?.make(256 * 1024 * 1024);
     const placement = {
-      wall: NO_CONFINEMENT,
+      confinement: NO_CONFINEMENT,
       ...(cgroup ? { cgroupProcsFile: cgroup.procsFile } : {}),
     };
     const { exit } = await runConfined(HUNGRY, placement);
@@ -339,9 +339,9 @@ test('hosts use the strongest confinement in which a program can start', async (
     (await runConfined("require('node:fs').writeSync(3, 'here')", { confinement })).output ===
     'here';
   let strongest: Confinement = NO_CONFINEMENT;
-  for (const wall of confinementsOf(tools, process.geteuid?.() === 0)) {
-    if (!(await works(wall))) continue;
-    strongest = wall;
+  for (const confinement of confinementsOf(tools, process.geteuid?.() === 0)) {
+    if (!(await works(confinement))) continue;
+    strongest = confinement;
     break;
   }
   const started = await startSandbox({
@@ -378,8 +378,8 @@ await new Promise((resolve) => started.onExit(resolve));
 
 describe.runIf(tools.bwrap ?? tools.unshare)('a host that is killed while it starts', () => {
   // Not every kernel has Landlock, and a host exits immediately in an unsupported confinement.
-  const walls = confinementsOf(tools, process.geteuid?.() === 0);
-  const confinement = walls.find(({ landlock }) => !landlock) ?? NO_CONFINEMENT;
+  const confinements = confinementsOf(tools, process.geteuid?.() === 0);
+  const confinement = confinements.find(({ landlock }) => !landlock) ?? NO_CONFINEMENT;
   const spec = JSON.stringify(launchSpec({ tools, memoryClassMiB: 64, confinement }));
   const processes = new URL('../../host/processes.ts', import.meta.url).href;
 

@@ -33,7 +33,9 @@ it.each<[string, unknown]>([
   ['an indexed element', ['/dev/null', '${steps["find"].files[0]}']],
   ['an item of another loop', ['${item}']],
 ])('a step’s output cannot name a file: %s', (_, items) => {
-  expect(filesOf(items)).toMatch(/^REFERENCE_UNRESOLVED: .*files are named by the plan/);
+  expect(filesOf(items)).toMatch(
+    /^REFERENCE_UNRESOLVED: .*only the plan and its input may name files/,
+  );
 });
 
 it('the plan and its input can name files', () => {

@@ -150,7 +150,7 @@ it('provides Node’s pure modules, and names the alternative for those that do 
   });
   await expect(
     moduleOf('return readFileSync', `import { readFileSync } from 'node:fs';`),
-  ).rejects.toThrow(/reaches outside: a skill has ctx.fs/);
+  ).rejects.toThrow(/is not available in the sandbox: use ctx.fs/);
 });
 
 it('adds nothing to a skill that does not use it', async () => {

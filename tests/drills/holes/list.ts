@@ -30,7 +30,7 @@ export const HOLES: readonly Hole[] = [
   {
     name: 'a URL may carry credentials',
     file: 'sandbox/egress/egress.ts',
-    from: "if (url.username || url.password) return 'a URL may not carry credentials';",
+    from: "if (url.username || url.password) return 'the URL must not contain credentials';",
     to: '',
     tests: [...EGRESS, 'unit/sandbox'],
   },
@@ -46,7 +46,7 @@ export const HOLES: readonly Hole[] = [
     file: 'sandbox/capabilities/dispatch.ts',
     from: 'if (!grant) return denied(NOT_GRANTED);',
     to: '',
-    tests: ['security/capability-gate.test.ts'],
+    tests: ['security/capability-checks.test.ts'],
   },
   {
     name: 'a getter of the skill is called while its output is copied',
@@ -86,21 +86,21 @@ export const HOLES: readonly Hole[] = [
   {
     name: 'calls may come out of order',
     file: 'sandbox/run/hosted-run.ts',
-    from: "if (frame.seq !== this.#made) return 'a call out of order';",
+    from: "if (frame.seq !== this.#callsInHost) return 'a call out of order';",
     to: '',
     tests: FORGED,
   },
   {
     name: 'a run that goes on in another host asks again',
     file: 'sandbox/run/hosted-run.ts',
-    from: 'if (this.#made <= this.#calls) {',
-    to: 'if (this.#made < 0) {',
+    from: 'if (this.#callsInHost <= this.#calls) {',
+    to: 'if (this.#callsInHost < 0) {',
     tests: ['unit/sandbox/run-queue.test.ts'],
   },
   {
     name: 'a run goes on after its end',
     file: 'sandbox/run/hosted-run.ts',
-    from: "if (this.#settled) return 'a frame after the last';",
+    from: "if (this.#settled) return 'a frame after the run ended';",
     to: '',
     tests: FORGED,
   },
@@ -114,8 +114,8 @@ export const HOLES: readonly Hole[] = [
   {
     name: 'nobody ends what native code keeps busy',
     file: 'sandbox/run/hosted-run.ts',
-    from: 'new HostPatience({ ...this.#ports, processorTimes, resources, onEnd })',
-    to: 'new HostPatience({ ...this.#ports, processorTimes, resources, onEnd: () => undefined })',
+    from: 'new HostWatchdog({ clock, timers, processorTimes, resources, onEnd })',
+    to: 'new HostWatchdog({ clock, timers, processorTimes, resources, onEnd: () => undefined })',
     tests: ['security/native-code.test.ts', 'unit/sandbox'],
   },
   {
@@ -135,9 +135,9 @@ export const HOLES: readonly Hole[] = [
   {
     name: 'hosts share the network of the machine',
     file: 'sandbox/confinement/confinement.ts',
-    from: "'--net', ",
+    from: "'--net',",
     to: '',
-    tests: ['security/os-wall.test.ts', 'unit/sandbox'],
+    tests: ['security/os-confinement.test.ts', 'unit/sandbox'],
   },
   {
     name: 'files outside the workspace are served',
@@ -163,7 +163,7 @@ export const HOLES: readonly Hole[] = [
   {
     name: 'an engine that fails permits',
     file: 'sandbox/policy/policy-check.ts',
-    from: 'return refusal(request, `the engine failed: ${reasonOf(thrown)}`);',
+    from: 'return refusal(request, `the policy engine failed: ${reasonOf(thrown)}`);',
     to: 'return { ...refusal(request, reasonOf(thrown)), allowed: true };',
     tests: ['unit/sandbox/policy'],
   },
@@ -172,7 +172,7 @@ export const HOLES: readonly Hole[] = [
     file: 'sandbox/policy/policy-check.ts',
     from: 'if (!decision.allowed) {',
     to: "if (call.name === '') {",
-    tests: ['unit/sandbox/policy', 'security/capability-gate.test.ts'],
+    tests: ['unit/sandbox/policy', 'security/capability-checks.test.ts'],
   },
   {
     name: 'an approval is not used up',

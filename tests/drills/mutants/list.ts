@@ -179,13 +179,13 @@ const ACTORS: readonly Mutant[] = [
   {
     name: 'a replay asks the world instead of the tape',
     file: 'sandbox/run/hosted-run.ts',
-    from: 'if (this.#player) this.#replay(this.#player, frame);\n    else void this.#serve(frame);',
+    from: 'if (this.#replayer) this.#replay(this.#replayer, frame);\n    else void this.#serve(frame);',
     to: 'void this.#serve(frame);',
   },
   {
     name: 'a host that ran into a limit is leased again',
     file: 'sandbox/run/hosted-run.ts',
-    from: "if (ending.kind === 'limit') this.#seat?.endHost({ kind: ending.limit });",
+    from: "if (ending.kind === 'limit') this.#slot?.endHost({ kind: ending.limit });",
     to: '',
   },
   {
