@@ -2,12 +2,12 @@
  * Faults, fault plans, live experiments, and the deterministic simulator that runs a whole cluster
  * on virtual time.
  */
-export type { Checker, Fact, MakeChecker, Report } from './checkers/checker.ts';
+export type { Checker, MakeChecker, Report } from './checkers/checker.ts';
+export type { Fact } from './facts/fact.ts';
 export { FAULTS } from './faults/fault-table.ts';
 export { type LiveNode, plannedId } from './live/environment.ts';
 export {
   Experiment,
-  type ExperimentReport,
   liveSchedule,
   type RunEnd,
   simulatedOnly,
@@ -24,12 +24,12 @@ export {
   targetIn,
   worstRuns,
 } from './live/report.ts';
+export type { ExperimentReport } from './live/results.ts';
 export { type FaultPlan, loadProfile, readFaultPlan } from './plans/fault-plan.ts';
 export { describeEvent } from './plans/fault-schedule.ts';
 export { simulate } from './simulator/simulation.ts';
 export type { SimulationOptions } from './simulator/simulation-options.ts';
 export { type Shrunk, shrink } from './sweep/shrink.ts';
-
 export {
   type FailedSeed,
   runSeed,

@@ -8,7 +8,7 @@ export function acknowledgedWorkChecker(report: Report): Checker {
   const counts = new Map<string, number>();
   const done = new Set<string>();
   return {
-    hear: (fact) => {
+    observe: (fact) => {
       switch (fact.kind) {
         case 'resource read': {
           const { copy, key, count } = fact;

@@ -2,7 +2,9 @@
  * Checks that every ask settles once, no later than shortly after its deadline, and with a truthful
  * result: a reply is correct, an undelivered ask was not handled, and no ask is handled twice.
  */
-import type { Checker, Fact, Report } from './checker.ts';
+
+import type { Fact } from '../facts/fact.ts';
+import type { Checker, Report } from './checker.ts';
 
 interface Ask {
   readonly untilMs: number;
@@ -43,7 +45,7 @@ export function askChecker(report: Report): Checker {
     }
   };
   return {
-    hear: (fact, nowMs) => {
+    observe: (fact, nowMs) => {
       if (fact.kind === 'loss' && fact.what.includes('hangs')) isHanging = true;
       if (fact.kind === 'clock drift') drift = Math.max(drift, 1.1 * Math.abs(1 - fact.rate));
       if (fact.kind === 'transit') transitMs = TRANSIT_MS + fact.ms;

@@ -1,127 +1,16 @@
 /**
  * Types shared by the invariant checkers, which observe the workload's facts and report violations.
  */
-import type { ClusterFact } from '../facts/cluster-facts.ts';
-import type { DelegationFact } from '../facts/delegation-facts.ts';
-import type { VirtualFact } from '../facts/virtual-actor-facts.ts';
+import type { Fact } from '../facts/fact.ts';
 
 export interface Violation {
   readonly invariant: string;
   readonly what: string;
 }
 
-/**
- * An event in the history of the workload. The values of `stream`, `ask` and `watch` are unique
- * within a simulation.
- * Kinds and values are hashed into the simulation's digest.
- */
-export type Fact =
-  | ClusterFact
-  | DelegationFact
-  | VirtualFact
-  | {
-      readonly kind: 'sent';
-      readonly stream: string;
-      readonly id: number;
-      readonly isAccepted: boolean;
-    }
-  | { readonly kind: 'received'; readonly stream: string; readonly id: number }
-  | {
-      readonly kind: 'asked';
-      readonly ask: string;
-      readonly timeoutMs: number;
-      /** The ask stays within one thread, so it must never be handled after its deadline. */
-      readonly isLocal: boolean;
-    }
-  | { readonly kind: 'ran'; readonly ask: string }
-  | {
-      readonly kind: 'settled';
-      readonly ask: string;
-      readonly result: 'answered' | 'not-delivered' | 'unknown';
-      readonly code: string | undefined;
-      /** The reply has the expected value. */
-      readonly isRight: boolean;
-    }
-  | { readonly kind: 'dead letter'; readonly type: string }
-  | { readonly kind: 'ended'; readonly actor: string }
-  | { readonly kind: 'watched'; readonly watch: string; readonly actor: string }
-  | { readonly kind: 'terminated'; readonly watch: string }
-  /**
-   * `node` names an incarnation: `n-1#2` is the second of `n-1`. The names of its runs start with
-   * it.
-   */
-  | { readonly kind: 'node began'; readonly node: string }
-  | { readonly kind: 'node ended'; readonly node: string }
-  | { readonly kind: 'run began'; readonly run: string }
-  | {
-      readonly kind: 'run ended';
-      readonly run: string;
-      readonly runId: string;
-      readonly code: string | undefined;
-      readonly isRight: boolean;
-    }
-  /** A node took over the runs of a failed node. */
-  | { readonly kind: 'runs adopted'; readonly node: string }
-  /** An at-most-once effect was performed. */
-  | { readonly kind: 'effect'; readonly key: string }
-  | {
-      readonly kind: 'journaled';
-      readonly node: string;
-      readonly sequence: number;
-      readonly stream: string;
-      readonly type: string;
-      /** The error code, if the event records a failure. */
-      readonly code: string | undefined;
-      readonly streamSequence: number;
-      readonly digest: string;
-    }
-  | {
-      readonly kind: 'journal opened';
-      readonly node: string;
-      /** The sequence number of the first event lost to damage. */
-      readonly damagedAt: number | undefined;
-    }
-  | {
-      readonly kind: 'journal found';
-      readonly node: string;
-      readonly sequence: number;
-      readonly stream: string;
-      readonly streamSequence: number;
-      readonly type: string;
-      readonly digest: string;
-    }
-  /** A full read of the journal starts. A `journal found` fact follows for each event. */
-  | { readonly kind: 'journal reading'; readonly node: string }
-  /** The full read has finished. */
-  | { readonly kind: 'journal read'; readonly node: string }
-  | {
-      readonly kind: 'journal unreadable';
-      readonly node: string;
-      /** The unreadable stream. If it is absent, `sequence` identifies the event. */
-      readonly stream?: string;
-      readonly sequence?: number;
-      readonly reason: string;
-    }
-  | { readonly kind: 'disk damage'; readonly node: string; readonly what: string }
-  | {
-      readonly kind: 'group began';
-      readonly group: string;
-      readonly scope: string;
-      readonly children: number;
-    }
-  | { readonly kind: 'group gave up'; readonly group: string }
-  | { readonly kind: 'child started'; readonly group: string; readonly place: number }
-  | { readonly kind: 'child failed'; readonly group: string; readonly place: number }
-  /** A packet took longer to arrive than any before it. */
-  | { readonly kind: 'transit'; readonly ms: number }
-  /** From now on a machine's clocks run at this rate. */
-  | { readonly kind: 'clock drift'; readonly rate: number }
-  /** Something was killed or permanently disconnected, so messages may be lost from now on. */
-  | { readonly kind: 'loss'; readonly what: string };
-
 /** Checks one invariant against the facts of a simulation. */
 export interface Checker {
-  readonly hear: (fact: Fact, nowMs: number) => void;
+  readonly observe: (fact: Fact, nowMs: number) => void;
   /** Called at the end, after all faults are healed and the workload has stopped. */
   readonly finish: (nowMs: number) => void;
 }
@@ -135,10 +24,6 @@ export const INVARIANTS = [
   ...(['membership', 'one owner', 'owned again', 'lease', 'fence', 'hand-over'] as const),
   ...(['delegation', 'placement', 'acknowledged work', 'reminders', 'liveness'] as const),
 ];
-
-/** For `n-1#2/t1`, `nodeOf` returns `n-1` and `incarnationOf` returns `n-1#2`. */
-export const nodeOf = (name: string): string => name.split('#', 1)[0] as string;
-export const incarnationOf = (name: string): string => name.split('/', 1)[0] as string;
 
 /** Reports a violation of an invariant. */
 export type Report = (invariant: (typeof INVARIANTS)[number], what: string) => void;

@@ -8,7 +8,8 @@
  */
 
 import type { Effects } from '../facts/delegation-facts.ts';
-import type { Checker, Fact, Report } from './checker.ts';
+import type { Fact } from '../facts/fact.ts';
+import type { Checker, Report } from './checker.ts';
 
 interface Task {
   readonly effects: Effects;
@@ -58,7 +59,7 @@ export function delegationChecker(report: Report): Checker {
       violate(`${name} has an unknown outcome although ${lost} was not lost`);
   };
   return {
-    hear: (fact, nowMs) => {
+    observe: (fact, nowMs) => {
       switch (fact.kind) {
         case 'phase':
           isCalm = fact.phase === 'calm' || fact.phase === 'failing';

@@ -2,7 +2,9 @@
  * Checks that a key is released only after its activation has ended, and that activations of a key
  * on one node never overlap.
  */
-import { type Checker, incarnationOf, type Report } from './checker.ts';
+
+import { incarnationOf } from '../facts/fact.ts';
+import type { Checker, Report } from './checker.ts';
 
 interface Active {
   readonly copy: string;
@@ -13,7 +15,7 @@ interface Active {
 export function handOverChecker(report: Report): Checker {
   const active = new Map<string, Active>();
   return {
-    hear: (fact) => {
+    observe: (fact) => {
       switch (fact.kind) {
         case 'copy began': {
           const { copy, key, nonce } = fact;

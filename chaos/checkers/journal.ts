@@ -5,8 +5,9 @@
  * entirely or not at all.
  */
 
+import { nodeOf } from '../facts/fact.ts';
 import { BATCH_EVENTS, BATCH_STREAM } from '../workloads/runs.ts';
-import { type Checker, nodeOf, type Report } from './checker.ts';
+import type { Checker, Report } from './checker.ts';
 
 interface Disk {
   /** Confirmed events by sequence number. */
@@ -62,7 +63,7 @@ export function journalChecker(report: Report): Checker {
     }
   };
   return {
-    hear: (fact) => {
+    observe: (fact) => {
       switch (fact.kind) {
         case 'disk damage': {
           const disk = at(fact.node);

@@ -3,7 +3,9 @@
  * that no reachable node is declared dead. Incarnation numbers never decrease, and only the member
  * itself raises them.
  */
-import { type Checker, nodeOf, type Report } from './checker.ts';
+
+import { nodeOf } from '../facts/fact.ts';
+import type { Checker, Report } from './checker.ts';
 
 interface Seen {
   readonly incarnation: number;
@@ -25,7 +27,7 @@ export function membershipChecker(report: Report): Checker {
   let isCalm = false;
   const isAlive = (node: string): boolean => [...living].some((life) => nodeOf(life) === node);
   return {
-    hear: (fact, nowMs) => {
+    observe: (fact, nowMs) => {
       switch (fact.kind) {
         case 'node began':
           return void living.add(fact.node);

@@ -12,7 +12,7 @@ export function noLossChecker(report: Report): Checker {
   let deadLetters = 0;
   let isExcused = false;
   return {
-    hear: (fact) => {
+    observe: (fact) => {
       if (fact.kind === 'loss') isExcused = true;
       if (fact.kind === 'dead letter' && TYPES.has(fact.type)) deadLetters++;
       if (fact.kind === 'received') missing.get(fact.stream)?.delete(fact.id);

@@ -4,7 +4,7 @@ import type { Checker, Report } from './checker.ts';
 export function orderChecker(report: Report): Checker {
   const last = new Map<string, number>();
   return {
-    hear: (fact) => {
+    observe: (fact) => {
       if (fact.kind !== 'received') return;
       const before = last.get(fact.stream) ?? -1;
       if (fact.id <= before) report('order', `${fact.stream}: ${fact.id} arrived after ${before}`);

@@ -33,7 +33,7 @@ export function ownershipChecker(report: Report): Checker {
       report('lease', `${copy} acted ${Math.ceil(lateMs)} ms after its lease expired`);
   };
   return {
-    hear: (fact, nowMs) => {
+    observe: (fact, nowMs) => {
       switch (fact.kind) {
         case 'held':
           holders.set(fact.key, fact.copies);

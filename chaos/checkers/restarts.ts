@@ -19,7 +19,7 @@ interface Group {
 export function restartChecker(report: Report): Checker {
   const groups = new Map<string, Group>();
   return {
-    hear: (fact, nowMs) => {
+    observe: (fact, nowMs) => {
       if (fact.kind === 'group began') {
         const { scope, children } = fact;
         const due = new Map(Array.from({ length: children }, (_, place) => [place, 1]));

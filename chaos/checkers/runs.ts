@@ -21,7 +21,7 @@ export function runChecker(report: Report): Checker {
     if (type === 'run.completed' || type === 'run.moved') own.delete(stream);
   };
   return {
-    hear: (fact) => {
+    observe: (fact) => {
       if (fact.kind === 'run began') open.add(fact.run);
       if (fact.kind === 'journaled' && fact.type === 'run.completed') recorded.add(fact.stream);
       // A run that the journal lost counts as never started. Each incarnation rereads its journal.

@@ -71,7 +71,7 @@ export function virtualActorsChecker(report: Report): Checker {
         report('acknowledged work', `increment ${id} of ${key} was lost`);
   };
   return {
-    hear: (fact, nowMs) => {
+    observe: (fact, nowMs) => {
       switch (fact.kind) {
         case 'node began':
           lastStartMs = nowMs;

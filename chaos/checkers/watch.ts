@@ -9,7 +9,7 @@ export function watchChecker(report: Report): Checker {
   const ended = new Set<string>();
   let isExcused = false;
   return {
-    hear: (fact) => {
+    observe: (fact) => {
       if (fact.kind === 'loss') isExcused = true;
       if (fact.kind === 'ended') ended.add(fact.actor);
       if (fact.kind === 'watched') watches.set(fact.watch, { actor: fact.actor, told: 0 });

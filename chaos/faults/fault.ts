@@ -6,8 +6,7 @@
 import Type, { type TSchema } from 'typebox';
 import type { NodeId, Random, ServiceFault, ThreadName, Toxic } from '../../contracts/index.ts';
 import type { DriftingClock } from '../../host/index.ts';
-import type { SimulatedDisk } from '../environment/index.ts';
-import type { SimulatedNetwork } from '../simulator/simulated-network.ts';
+import type { SimulatedDisk, SimulatedState } from '../environment/index.ts';
 
 /**
  * The kind of target: the whole cluster, a node (`n-1`), a thread (`n-1/t1`) or one direction of a
@@ -73,7 +72,7 @@ export interface FaultEnvironment {
 }
 
 export interface SimulatedControls {
-  readonly state: SimulatedNetwork['state'];
+  readonly state: Pick<SimulatedState, 'faults' | 'cut' | 'crash' | 'onWrite'>;
   /** Whether the shared state is unreplicated and can therefore lose acknowledged writes. */
   readonly isStateForgetful: boolean;
   readonly disk: (id: NodeId) => SimulatedDisk;

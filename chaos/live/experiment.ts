@@ -3,6 +3,7 @@
  * revert them, and verify recovery. The schedule is the same as in a simulation with that plan and
  * seed.
  */
+
 import {
   MAIN_THREAD,
   newRunId,
@@ -26,22 +27,7 @@ import {
   plannedId,
 } from './environment.ts';
 import { statsOf, targetIn } from './report.ts';
-
-/** The outcome of an ask or a run, as its caller saw it. */
-export type Answer = 'answered' | 'failed' | 'unknown';
-
-/** One ask between nodes, or one run. */
-export interface Sample {
-  readonly atMs: number;
-  readonly what: 'ask' | 'run';
-  readonly answer: Answer;
-  readonly elapsedMs: number;
-  /** Set for a run. */
-  readonly runId?: RunId;
-  /** The error code of a failed or unknown outcome. */
-  readonly code?: string;
-  readonly isRefused?: boolean;
-}
+import type { Answer, ExperimentReport, FaultRecord, Sample } from './results.ts';
 
 /** The outcome of a run, as its caller saw it. */
 export interface RunEnd {
@@ -78,52 +64,6 @@ export interface ExperimentOptions {
    * immediately.
    */
   readonly rate: number;
-}
-
-/**
- * `not started` means that the cluster was unhealthy beforehand. `no effect` means that the faults
- * hit nothing.
- */
-export type Verdict = 'passed' | 'failed' | 'stopped' | 'no effect' | 'not started' | 'under way';
-
-export interface FaultRecord extends FaultEvent {
-  /** When the fault ended, in milliseconds since the experiment started. */
-  readonly untilMs: number;
-}
-
-/** The results of an experiment. */
-export interface ExperimentReport {
-  readonly title: string;
-  readonly seed: number;
-  readonly startedAtMs: number;
-  readonly forMs: number;
-  readonly verdict: Verdict;
-  /** Why the experiment did not pass. */
-  readonly reasons: readonly string[];
-  /** Maps the schedule's node names, such as `n-1`, to the cluster's. */
-  readonly nodes: Readonly<Record<string, string>>;
-  readonly faults: readonly FaultRecord[];
-  /** The fault phase lasted from `begunMs` to `healedMs`. */
-  readonly begunMs: number;
-  readonly healedMs: number;
-  /**
-   * The time from the end of the last fault to the steady state, or null if the cluster did not
-   * recover in time.
-   */
-  readonly recoveredAfterMs: number | null;
-  /** Counts of what the faults hit, by node. */
-  readonly hits: Readonly<Record<string, Readonly<Record<string, number>>>>;
-  /** The nodes that confirmed that all their faults are reverted. */
-  readonly confirmed: readonly string[];
-  /** The alerts that started firing during the experiment, with the time of each. */
-  readonly alerts: readonly { readonly atMs: number; readonly what: string }[];
-  /** Who started the experiment. */
-  readonly by: string;
-  /** The progress messages. */
-  readonly said: readonly { readonly atMs: number; readonly what: string }[];
-  /** The runs whose outcome could not be determined. */
-  readonly lost: readonly RunId[];
-  readonly samples: readonly Sample[];
 }
 
 const STEADY_MS = 5_000;
@@ -240,7 +180,11 @@ export class Experiment {
       this.#report({ verdict: 'not started', reasons: [reason] });
     if (problem !== undefined) return notStarted(problem);
     const environment = new LiveEnvironment({
-      ...this.#parts,
+      nodes: this.#parts.nodes,
+      natsPid: this.#parts.natsPid,
+      by: this.#parts.by,
+      clock: this.#parts.clock,
+      timers: this.#parts.timers,
       random: seededRandom(this.#options.seed).fork('faults'),
       experiment: newRunId(random),
       intent: this.#intent(),

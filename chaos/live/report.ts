@@ -2,7 +2,7 @@
  * Formats the results of an experiment: statistics, a Markdown report, and a chart of latency
  * against faults.
  */
-import type { Answer, ExperimentReport, FaultRecord, Sample } from './experiment.ts';
+import type { Answer, ExperimentReport, FaultRecord, Sample } from './results.ts';
 
 /** Statistics of the asks or runs in one phase of an experiment. */
 export interface PhaseStats {

@@ -1,5 +1,5 @@
 /** Coverage marks for membership and key ownership. Some are derived from a sequence of facts. */
-import { type Fact, incarnationOf, nodeOf } from '../checkers/checker.ts';
+import { type Fact, incarnationOf, nodeOf } from '../facts/fact.ts';
 
 export const CLUSTER_SOMETIMES = [
   'a member was suspected',
@@ -40,7 +40,7 @@ export class ClusterMarks {
   readonly #began = new Map<string, string>();
   readonly #ended = new Map<string, Ended>();
 
-  hear(fact: Fact): readonly ClusterSometimes[] {
+  observe(fact: Fact): readonly ClusterSometimes[] {
     switch (fact.kind) {
       case 'node began':
         this.#living.add(fact.node);

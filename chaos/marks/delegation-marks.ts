@@ -1,5 +1,5 @@
 /** Coverage marks for delegated steps. */
-import { type Fact, nodeOf } from '../checkers/checker.ts';
+import { type Fact, nodeOf } from '../facts/fact.ts';
 
 export const DELEGATION_SOMETIMES = [
   'a step was done on another node',
@@ -24,7 +24,7 @@ export class DelegationMarks {
   readonly #tasks = new Map<string, Task>();
   readonly #ended = new Set<string>();
 
-  hear(fact: Fact): readonly DelegationSometimes[] {
+  observe(fact: Fact): readonly DelegationSometimes[] {
     switch (fact.kind) {
       case 'node ended':
         this.#ended.add(fact.node);

@@ -3,8 +3,8 @@
  * fault or branch that never occurs is untested. Fault plans refer to them by these exact names.
  */
 
-import type { Fact } from '../checkers/checker.ts';
 import type { SimulatedBus, SimulatedDisk } from '../environment/index.ts';
+import type { Fact } from '../facts/fact.ts';
 import { CLUSTER_SOMETIMES, type ClusterSometimes } from './cluster-marks.ts';
 import { DELEGATION_SOMETIMES, type DelegationSometimes } from './delegation-marks.ts';
 import { VIRTUAL_SOMETIMES, type VirtualSometimes } from './virtual-actor-marks.ts';

@@ -1,5 +1,5 @@
 /** Coverage marks for virtual actors. */
-import { type Fact, incarnationOf, nodeOf } from '../checkers/checker.ts';
+import { type Fact, incarnationOf, nodeOf } from '../facts/fact.ts';
 
 export const VIRTUAL_SOMETIMES = [
   'an activation moved',
@@ -20,7 +20,7 @@ export class VirtualMarks {
   readonly #passivated = new Set<string>();
   readonly #reminderBy = new Map<string, string>();
 
-  hear(fact: Fact): readonly VirtualSometimes[] {
+  observe(fact: Fact): readonly VirtualSometimes[] {
     switch (fact.kind) {
       case 'node ended':
         this.#dead.add(fact.node);

@@ -6,8 +6,8 @@
 import { type LeaseRecord, place } from '../../cluster/index.ts';
 import type { NodeId, Random } from '../../contracts/index.ts';
 import { memoryObjects } from '../../store/index.ts';
-import type { Fact } from '../checkers/checker.ts';
 import { SimulatedLife, type SimulatedState, type SimulatedTime } from '../environment/index.ts';
+import type { Fact } from '../facts/fact.ts';
 import { ActivationTracker } from '../workloads/activation-tracker.ts';
 import { distributeSkills, Ledger } from '../workloads/delegated-skills.ts';
 import { FencedStore } from '../workloads/fenced-store.ts';
@@ -21,7 +21,7 @@ export interface SimulatedClusterOptions {
   readonly random: Random;
   readonly state: SimulatedState;
   readonly isStateForgetful: boolean;
-  readonly hear: (fact: Fact) => void;
+  readonly emit: (fact: Fact) => void;
   readonly isTroubled: () => boolean;
   readonly violate: (invariant: string, what: string) => void;
   /** Returns the running nodes. */
@@ -60,7 +60,7 @@ export class SimulatedCluster {
 
   constructor(options: SimulatedClusterOptions) {
     this.#options = options;
-    const { time, random, state, isStateForgetful, hear, isTroubled, nodeIds } = options;
+    const { time, random, state, isStateForgetful, emit, isTroubled, nodeIds } = options;
     const draws = random.fork('terms');
     state.faults.timeoutMs = STATE_TIMEOUT_MS;
     const keys = 4 + Math.floor(draws.next() * 9);
@@ -71,10 +71,10 @@ export class SimulatedCluster {
       handOverAfterMs: 1_000,
       state,
       isTroubled,
-      store: new FencedStore({ time, random: random.fork('store'), hear, isTroubled }),
-      copies: new ActivationTracker(hear),
-      virtual: new VirtualActorShared(hear),
-      ledger: new Ledger({ time, random: random.fork('ledger'), hear, isTroubled }),
+      store: new FencedStore({ time, random: random.fork('store'), emit, isTroubled }),
+      copies: new ActivationTracker(emit),
+      virtual: new VirtualActorShared(emit),
+      ledger: new Ledger({ time, random: random.fork('ledger'), emit, isTroubled }),
       objects: memoryObjects(),
       skills: distributeSkills(nodeIds, random.fork('skills')),
     };
@@ -87,33 +87,33 @@ export class SimulatedCluster {
    * readmits that node.
    */
   async verify(): Promise<void> {
-    const { time, random, hear, nodes, restart } = this.#options;
+    const { time, random, emit, nodes, restart } = this.#options;
     await time.advance(HEALED_MS);
-    hear({ kind: 'phase', phase: 'calm' });
+    emit({ kind: 'phase', phase: 'calm' });
     this.#expectConverged();
     await this.#askAll();
     const living = nodes();
     const victim = living[Math.floor(random.fork('victim').next() * living.length)];
     if (!victim) return;
-    hear({ kind: 'phase', phase: 'failing' });
+    emit({ kind: 'phase', phase: 'failing' });
     for (const node of living)
       if (node !== victim) void node.delegation?.delegateLongSteps(victim.id);
     await time.advance(IN_PROGRESS_MS);
-    hear({ kind: 'loss', what: `${victim.name} is killed` });
+    emit({ kind: 'loss', what: `${victim.name} is killed` });
     victim.crash();
     await time.advance(DETECTION_MS);
-    hear({ kind: 'tasks due', since: `though ${victim.name} was lost` });
+    emit({ kind: 'tasks due', since: `though ${victim.name} was lost` });
     if (living.length > 1) this.#expectConverged();
     restart(victim);
     await time.advance(RECONNECTED_MS);
-    hear({ kind: 'phase', phase: 'calm' });
+    emit({ kind: 'phase', phase: 'calm' });
     await this.#keepActorBusy(REJOINED_MS - RECONNECTED_MS);
     this.#emitViews();
     await this.#askAll();
     const candidates = nodes().map(({ id }) => ({ node: id, labels: {}, weight: 1 }));
     for (const key of this.terms.keys) {
       const [owner] = place(key, candidates);
-      if (owner) hear({ kind: 'owner due', key, node: owner.node });
+      if (owner) emit({ kind: 'owner due', key, node: owner.node });
     }
   }
 
@@ -133,17 +133,17 @@ export class SimulatedCluster {
 
   #expectConverged(): void {
     this.#emitViews();
-    for (const key of this.terms.keys) this.#options.hear({ kind: 'owner due', key });
+    for (const key of this.terms.keys) this.#options.emit({ kind: 'owner due', key });
   }
 
   #emitViews(): void {
     for (const node of this.#options.nodes())
-      this.#options.hear({ kind: 'view', by: node.name, members: node.view() });
+      this.#options.emit({ kind: 'view', by: node.name, members: node.view() });
   }
 
   /** Checks that every node can complete a request for every key. */
   async #askAll(): Promise<void> {
-    const { time, nodes, violate, hear } = this.#options;
+    const { time, nodes, violate, emit } = this.#options;
     for (const { name, owner } of nodes()) {
       for (const key of this.terms.keys) {
         void owner?.client.request(key).then((isDone) => {
@@ -155,7 +155,7 @@ export class SimulatedCluster {
     this.#delegateSteps();
     this.#askActors();
     await time.advance(ASKED_MS);
-    hear({ kind: 'tasks due', since: 'though nothing is in its way' });
+    emit({ kind: 'tasks due', since: 'though nothing is in its way' });
   }
 
   /** Keeps one virtual actor's mailbox non-empty while keys are handed over. */
@@ -202,7 +202,7 @@ export class SimulatedCluster {
    * deletes.
    */
   #watchLeases(): void {
-    const { state, hear } = this.#options;
+    const { state, emit } = this.#options;
     const nonces = new Map<string, string>();
     let { writesLost } = state.counts;
     const prefix = `own.${KIND}.`;
@@ -216,9 +216,9 @@ export class SimulatedCluster {
       if (text !== undefined) {
         const record = JSON.parse(text) as LeaseRecord;
         nonces.set(key, record.nonce);
-        hear({ kind: 'lease written', key: ownKey, nonce: record.nonce, ttlMs: record.ttlMs });
+        emit({ kind: 'lease written', key: ownKey, nonce: record.nonce, ttlMs: record.ttlMs });
       } else if (nonces.delete(key) && nonce !== undefined)
-        hear({ kind: 'given back', key: ownKey, nonce });
+        emit({ kind: 'given back', key: ownKey, nonce });
     });
   }
 

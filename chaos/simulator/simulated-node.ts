@@ -45,7 +45,6 @@ import { memoryKeyValue, watchJournal } from '../../store/index.ts';
 import { type Joined, KILLED_ON_PURPOSE, runWorkerThread, treeOf } from '../../supervisor/index.ts';
 import { NO_TRACING } from '../../telemetry/index.ts';
 import { DirectLinks, OWN_OPERATOR, type PeerSessions } from '../../transport/index.ts';
-import type { Fact } from '../checkers/checker.ts';
 import {
   openSimulatedJournal,
   portsOf,
@@ -62,6 +61,7 @@ import {
   simulatedProcesses,
   simulatedThreads,
 } from '../environment/index.ts';
+import type { Fact } from '../facts/fact.ts';
 import { delegatedImplementations } from '../workloads/delegated-skills.ts';
 import { DelegationWorkload } from '../workloads/delegation.ts';
 import { type ClusterContext, KeyOwnerWorkload } from '../workloads/key-owner.ts';
@@ -87,7 +87,7 @@ export interface SimulatedNodeOptions {
   /** Whether the key ownership, virtual actor and delegation workloads are enabled. */
   readonly hasCluster: boolean;
   readonly cluster: ClusterContext;
-  readonly hear: (fact: Fact) => void;
+  readonly emit: (fact: Fact) => void;
   readonly isQuiet: () => boolean;
   /** Once this returns true, the cluster workloads start no new work. */
   readonly isEnding: () => boolean;
@@ -152,7 +152,7 @@ export class SimulatedNode {
 
   /** `incarnation` starts at 1. */
   constructor(id: NodeId, incarnation: number, options: SimulatedNodeOptions) {
-    const { time, clock, hear } = options;
+    const { time, clock, emit } = options;
     this.id = id;
     this.name = `${id}#${incarnation}`;
     this.threadNames = Array.from(
@@ -163,7 +163,7 @@ export class SimulatedNode {
     this.#incarnation = incarnation;
     this.startedMs = time.clock.monotonicMs();
     const { life } = this;
-    life.onDeath(() => hear({ kind: 'node ended', node: this.name }));
+    life.onDeath(() => emit({ kind: 'node ended', node: this.name }));
     this.#ports = portsOf(life, time, this.#randomFor('main'), clock);
     this.#victims = this.#randomFor('victims');
     this.#threads = this.#simulateThreads('threads', (start) => this.#runWorker(start));
@@ -301,7 +301,7 @@ export class SimulatedNode {
 
   /** Emits the contents of the journal as facts. */
   async readBack(): Promise<void> {
-    if (this.#journal) await readBack(this.name, this.#journal, this.#options.hear);
+    if (this.#journal) await readBack(this.name, this.#journal, this.#options.emit);
   }
 
   /** Stops the workloads and shuts the node down gracefully. */
@@ -348,17 +348,19 @@ export class SimulatedNode {
       maySleep,
       hasCluster,
       cluster: terms,
-      hear,
+      emit,
       isQuiet,
       isEnding,
       log,
     } = this.#options;
     const portsFor = (part: string): Ports => ({ ...this.#ports, random: this.#randomFor(part) });
-    const shared = { id, name, life, node, hear };
     const journal = this.#journal;
     if (hasRuns && journal)
       this.runs = new RunWorkload({
-        ...shared,
+        name,
+        node,
+        life,
+        emit,
         journal,
         ports: portsFor('runs'),
         isQuiet,
@@ -367,19 +369,27 @@ export class SimulatedNode {
     if (!hasCluster) return;
     const { isTroubled } = terms;
     this.delegation = new DelegationWorkload({
-      ...shared,
+      name,
+      node,
+      life,
+      emit,
       ports: portsFor('delegation'),
       isTroubled,
     });
     this.virtual = new VirtualActorWorkload({
-      ...shared,
+      name,
+      life,
+      emit,
       actors: node.virtual,
       terms: terms.virtual,
       ports: portsFor('virtual'),
       isQuiet: isEnding,
     });
     this.owner = new KeyOwnerWorkload({
-      ...shared,
+      id,
+      name,
+      life,
+      emit,
       system: node.system,
       terms,
       log: log(`${id}/owner`),
@@ -423,19 +433,19 @@ export class SimulatedNode {
 
   async #openStores(): ReturnType<NodePorts['openStores']> {
     const { name, life } = this;
-    const { disk, hear } = this.#options;
+    const { disk, emit } = this.#options;
     const { clock, timers } = this.#ports;
     const opened = await openSimulatedJournal({ disk, clock, timers, onDamage: 'keep-prefix' });
     if (!opened.ok) {
       const { code } = opened.error;
-      if (life.isAlive) hear({ kind: 'journal unreadable', node: name, stream: '', reason: code });
+      if (life.isAlive) emit({ kind: 'journal unreadable', node: name, stream: '', reason: code });
       return opened;
     }
     const { journal, damage } = opened.value;
-    if (life.isAlive) hear({ kind: 'journal opened', node: name, damagedAt: damage?.sequence });
+    if (life.isAlive) emit({ kind: 'journal opened', node: name, damagedAt: damage?.sequence });
     this.#journal = journal;
     if (life.isAlive) await this.readBack();
-    const observed = observedJournal(journal, { name, hear, life });
+    const observed = observedJournal(journal, { name, emit, life });
     const { journal: watched, problem } = watchJournal(observed, { clock, timers });
     this.#journal = watched;
     const stores: Stores = {
@@ -516,22 +526,22 @@ export class SimulatedNode {
   }
 
   #onMemberChange({ node, status, incarnation }: MemberReport): void {
-    const { hear, time } = this.#options;
+    const { emit, time } = this.#options;
     this.#statuses.set(node, status);
-    hear({ kind: 'member seen', by: this.name, node, status, incarnation });
+    emit({ kind: 'member seen', by: this.name, node, status, incarnation });
     // The delay lets the main thread learn of the change first.
     time.timers.after(1, () => this.life.act(() => this.owner?.reconsider()));
   }
 
   /** Gives a thread simulated sandbox hosts and an HTTP client. */
   #equip(system: ActorSystem, life: SimulatedLife, random: Random): void {
-    const { time, hear } = this.#options;
+    const { time, emit } = this.#options;
     const hosts = simulatedProcesses({
       time,
       random: random.fork('hosts'),
       owner: life,
       main: simulatedHost(
-        new Map([...SIMULATED_SKILLS, ...delegatedImplementations(this.name, hear)]),
+        new Map([...SIMULATED_SKILLS, ...delegatedImplementations(this.name, emit)]),
       ),
     });
     this.#hosts.set(system.thread, hosts);
@@ -540,11 +550,11 @@ export class SimulatedNode {
   }
 
   #httpFor(life: SimulatedLife, random: Random) {
-    const { time, hear, cluster } = this.#options;
+    const { time, emit, cluster } = this.#options;
     const bank = bankClient({
       uniform: random.fork('bank').next,
       sleep: (ms) => sleep(time.timers, ms),
-      paid: (key) => hear({ kind: 'effect', key }),
+      paid: (key) => emit({ kind: 'effect', key }),
     });
     return breakableServices(cluster.ledger.client(this.name, life, bank), {
       faults: () => [...this.#options.brokenServices],
@@ -576,12 +586,12 @@ export class SimulatedNode {
       ...log,
       info: (message, fields = {}) => {
         if (message === FAILOVER_MESSAGE)
-          this.#options.hear({ kind: 'runs adopted', node: this.name });
+          this.#options.emit({ kind: 'runs adopted', node: this.name });
         log.info(message, fields);
       },
       debug: (message, fields = {}) => {
         const fact = virtualFactOf(this.name, message, fields);
-        if (fact) this.#options.hear(fact);
+        if (fact) this.#options.emit(fact);
         log.debug(message, fields);
       },
     };

@@ -20,7 +20,7 @@ import {
 import { DriftingClock } from '../../host/index.ts';
 import { type ActorSystem, observeTransitions } from '../../kernel/index.ts';
 import { supervisor } from '../../supervisor/index.ts';
-import type { Checker, Fact, Violation } from '../checkers/checker.ts';
+import type { Checker, Violation } from '../checkers/checker.ts';
 import { CHECKERS } from '../checkers/checker-table.ts';
 import {
   forbidAmbient,
@@ -31,6 +31,7 @@ import {
   simulatedStreams,
   simulatedTime,
 } from '../environment/index.ts';
+import type { Fact } from '../facts/fact.ts';
 import type { FaultEnvironment } from '../faults/fault.ts';
 import { ClusterMarks } from '../marks/cluster-marks.ts';
 import { DelegationMarks } from '../marks/delegation-marks.ts';
@@ -130,12 +131,13 @@ class Simulation {
     this.#nodeIds = Array.from({ length: nodes }, (_, at) => `n-${at + 1}` as NodeId);
     const state = simulatedState(this.#time, this.#random.fork('state'));
     const isStateForgetful = this.#random.fork('state/knob').next() < UNREPLICATED_SHARE;
-    const { bus, streams, nodeIds } = {
+    this.#network = simulatedNetwork({
       bus: this.#bus,
       streams: this.#streams,
+      state,
+      isStateForgetful,
       nodeIds: this.#nodeIds,
-    };
-    this.#network = simulatedNetwork({ bus, streams, state, isStateForgetful, nodeIds });
+    });
     this.#clocks = new Map(this.#nodeIds.map((id) => [id, new DriftingClock(this.#time.clock)]));
     this.#disks = new Map(this.#nodeIds.map((id) => [id, new SimulatedDisk()]));
     const layout = { nodeIds: this.#nodeIds, threads: threadNames(threads), forMs };
@@ -156,7 +158,7 @@ class Simulation {
       state,
       isStateForgetful,
       nodeIds: this.#nodeIds,
-      hear: (fact) => this.#hear(fact),
+      emit: (fact) => this.#emit(fact),
       isTroubled: () => !this.#isHealing,
       violate: report,
       nodes: () => [...this.#nodes.values()].filter(({ isAlive }) => isAlive),
@@ -172,7 +174,7 @@ class Simulation {
     );
     resetFlakyGroups();
     bindMessagingWorkload({
-      hear: (fact) => this.#hear(fact),
+      emit: (fact) => this.#emit(fact),
       places,
       uniform,
       sleep: (ms) => sleep(this.#time.timers, ms),
@@ -220,7 +222,7 @@ class Simulation {
     const life = (this.#incarnations.get(id) ?? 0) + 1;
     this.#incarnations.set(id, life);
     this.#log.add(id, `begins its life ${life}`);
-    this.#hear({ kind: 'node began', node: `${id}#${life}` });
+    this.#emit({ kind: 'node began', node: `${id}#${life}` });
     const node = new SimulatedNode(id, life, {
       time: this.#time,
       random: this.#random,
@@ -234,7 +236,7 @@ class Simulation {
       maySleep: this.#schedule.every(({ fault }) => fault !== 'clock-jump'),
       hasCluster: hasCluster(this.#options.workload),
       cluster: this.#cluster.terms,
-      hear: (fact) => this.#hear(fact),
+      emit: (fact) => this.#emit(fact),
       isQuiet: () => this.#isHealing,
       isEnding: () => this.#isQuiet,
       log: (place) => this.#logOf(place),
@@ -247,7 +249,7 @@ class Simulation {
   #launch(node: SimulatedNode, system: ActorSystem): void {
     if (!hasActors(this.#options.workload)) return;
     const terms = {
-      hear: (fact: Fact) => node.life.act(() => this.#hear(fact)),
+      emit: (fact: Fact) => node.life.act(() => this.#emit(fact)),
       uniform: this.#random.fork(`brittle/${node.name}`).next,
       isQuiet: () => this.#isQuiet,
     };
@@ -264,7 +266,7 @@ class Simulation {
         'start',
         `${node.name} took ${afterMs} ms to report that it cannot start: ${reason}`,
       );
-    this.#hear({ kind: 'loss', what: `${node.id} ends` });
+    this.#emit({ kind: 'loss', what: `${node.id} ends` });
     node.crash();
     this.#time.timers.after(RESTART_MS, () => {
       if (!this.#nodes.get(node.id)?.isAlive) this.#start(node.id);
@@ -276,23 +278,23 @@ class Simulation {
       this.#log.add(place, `${level} ${message} ${JSON.stringify(fields ?? {})}`);
     const debug: Log['debug'] = (message, fields) => {
       if (message === 'dead letter')
-        this.#hear({ kind: 'dead letter', type: String(fields?.type) });
+        this.#emit({ kind: 'dead letter', type: String(fields?.type) });
     };
     return { debug, info: add('info'), warn: add('warn'), error: add('error') };
   }
 
-  #hear(fact: Fact): void {
+  #emit(fact: Fact): void {
     const longestMs = Math.max(this.#bus.counts.longestMs, this.#streams.longestMs());
     if (longestMs > this.#longestMs) {
       this.#longestMs = longestMs;
-      this.#hear({ kind: 'transit', ms: longestMs });
+      this.#emit({ kind: 'transit', ms: longestMs });
     }
     const { kind, ...facts } = fact;
     this.#log.add('', `${kind} ${Object.values(facts).join(' ')}`);
     for (const what of marksOfFact(fact)) if (what) this.#seen.add(what);
-    for (const marks of this.#marks) for (const what of marks.hear(fact)) this.#seen.add(what);
+    for (const marks of this.#marks) for (const what of marks.observe(fact)) this.#seen.add(what);
     const nowMs = this.#time.clock.monotonicMs();
-    for (const checker of this.#checkers) checker.hear(fact, nowMs);
+    for (const checker of this.#checkers) checker.observe(fact, nowMs);
   }
 
   /** Periodically checks resource bounds and unexpected failures of system actors. */
@@ -337,12 +339,12 @@ class Simulation {
       restart: (id) => {
         if (!this.#nodes.get(id)?.isAlive) this.#start(id);
       },
-      drift: (rate) => this.#hear({ kind: 'clock drift', rate }),
+      drift: (rate) => this.#emit({ kind: 'clock drift', rate }),
       loss: (what) => {
         if (what.endsWith('crashes')) this.#seen.add('a node crashed');
         if (what.endsWith('is killed')) this.#seen.add('a thread was killed');
         if (what.endsWith('hangs')) this.#seen.add('a thread hung');
-        this.#hear({ kind: 'loss', what });
+        this.#emit({ kind: 'loss', what });
       },
       breakServices: (id, fault) => {
         const broken = this.#brokenServices(id);
@@ -353,8 +355,8 @@ class Simulation {
         state: this.#network.state,
         isStateForgetful: this.#network.isStateForgetful,
         disk: (id) => this.#disk(id),
-        rolledBack: (writes) => this.#hear({ kind: 'state lost writes', writes }),
-        damage: (node, what) => this.#hear({ kind: 'disk damage', node, what }),
+        rolledBack: (writes) => this.#emit({ kind: 'state lost writes', writes }),
+        damage: (node, what) => this.#emit({ kind: 'disk damage', node, what }),
       },
     };
   }
@@ -368,7 +370,7 @@ class Simulation {
     faults.heal();
     this.#network.heal();
     if (hasCluster(this.#options.workload)) {
-      this.#hear({ kind: 'phase', phase: 'healing' });
+      this.#emit({ kind: 'phase', phase: 'healing' });
       await this.#cluster.verify();
     }
     if (!hasActors(this.#options.workload)) {
@@ -409,7 +411,7 @@ class Simulation {
 
   #expected(name: string, timeoutMs: number): string {
     const ask = `${name} at ${this.#time.clock.monotonicMs().toFixed(0)}`;
-    this.#hear({ kind: 'asked', ask, timeoutMs, isLocal: false });
+    this.#emit({ kind: 'asked', ask, timeoutMs, isLocal: false });
     return ask;
   }
 
@@ -421,7 +423,7 @@ class Simulation {
     const [victim, other] = this.#nodes.values();
     if (!victim || !other) return;
     const { state } = this.#network;
-    this.#hear({ kind: 'phase', phase: 'troubled' });
+    this.#emit({ kind: 'phase', phase: 'troubled' });
     victim.crash();
     const reconnect = state.cut(victim.id);
     this.#start(victim.id);
@@ -443,7 +445,7 @@ class Simulation {
       this.violate('start', `${name} did not report that the bus is unavailable`);
     this.#network.setServerDown(false);
     await this.#time.advance(STARTED_MS * 5);
-    this.#hear({ kind: 'loss', what: `${victim.id} is stopped` });
+    this.#emit({ kind: 'loss', what: `${victim.id} is stopped` });
     void other.delegation?.delegateLongSteps(victim.id);
     await this.#time.advance(IN_PROGRESS_MS);
     const last = this.#nodes.get(victim.id);
@@ -462,7 +464,7 @@ class Simulation {
 
   async #end(): Promise<void> {
     for (const node of this.#nodes.values()) await node.readBack();
-    if (hasCluster(this.#options.workload)) this.#hear({ kind: 'phase', phase: 'ending' });
+    if (hasCluster(this.#options.workload)) this.#emit({ kind: 'phase', phase: 'ending' });
     let stopped = 0;
     for (const [id, node] of this.#nodes) {
       void node.stop().then(

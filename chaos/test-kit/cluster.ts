@@ -4,7 +4,13 @@
  * ref or address.
  */
 
-import { assertKnownOptions, isSafeName, type Log, type Random } from '../../contracts/index.ts';
+import {
+  assertKnownOptions,
+  isSafeName,
+  knownOptions,
+  type Log,
+  type Random,
+} from '../../contracts/index.ts';
 import {
   type SimulatedBus,
   type SimulatedTime,
@@ -14,7 +20,6 @@ import {
 } from '../environment/index.ts';
 import { requireArgument } from './expectation.ts';
 import { type DelayRange, FaultLinks, type LinkFaults } from './fault-links.ts';
-import { CLUSTER_OPTIONS } from './option-names.ts';
 import { TestNode } from './test-node.ts';
 import { SILENT } from './test-system.ts';
 import { settled } from './waiting.ts';
@@ -33,6 +38,17 @@ export interface TestClusterOptions {
   /** Returns the log for a node. By default nothing is logged. */
   readonly log?: (node: string) => Log;
 }
+
+const CLUSTER_OPTIONS = knownOptions<TestClusterOptions>({
+  nodes: true,
+  seed: true,
+  faults: knownOptions<LinkFaults>({
+    lose: true,
+    repeat: true,
+    delay: knownOptions<DelayRange>({ minMs: true, maxMs: true }),
+  }),
+  log: true,
+});
 
 const NODES_MAX = 100;
 const NODES = 3;

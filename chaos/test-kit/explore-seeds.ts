@@ -1,8 +1,7 @@
 /** Runs a test with many seeds, to find races that a single execution misses. */
-import { assertKnownOptions, reasonOf } from '../../contracts/index.ts';
+import { assertKnownOptions, knownOptions, reasonOf } from '../../contracts/index.ts';
 import { guardAmbient } from './ambient-guard.ts';
 import { requireArgument } from './expectation.ts';
-import { SEED_OPTIONS } from './option-names.ts';
 
 /** The seeds that `exploreSeeds` runs. */
 export interface SeedRange {
@@ -42,6 +41,8 @@ export class SeedFailed extends Error {
     this.passed = passed;
   }
 }
+
+const SEED_OPTIONS = knownOptions<SeedRange>({ from: true, to: true, ambient: true });
 
 const SEEDS_MAX = 100_000;
 

@@ -1,6 +1,12 @@
 /** Fake implementations of a skill's capabilities, configured by the test. */
 
-import { type Clock, type Json, type KeyValue, sleep } from '../../contracts/index.ts';
+import {
+  type Clock,
+  type Json,
+  type KeyValue,
+  knownOptions,
+  sleep,
+} from '../../contracts/index.ts';
 import { NODE_FEATURES } from '../../features.ts';
 import type { HttpClient } from '../../host/index.ts';
 import { standaloneHook } from '../../runtime/index.ts';
@@ -59,6 +65,21 @@ export interface SkillFakes extends FakeServices {
   /** The seed of `ctx.random`. Default: `skein`. */
   readonly random?: string;
 }
+
+/** The valid keys of `SkillFakes`. A misspelt fake would let a test pass without testing anything. */
+export const FAKE_OPTIONS = knownOptions<SkillFakes>({
+  http: true,
+  addresses: true,
+  kv: true,
+  files: true,
+  memory: true,
+  random: true,
+  secrets: true,
+  notify: true,
+  llm: true,
+  embed: true,
+  actor: true,
+});
 
 export interface FakeEffects {
   readonly effects: HostEffects;

@@ -6,8 +6,7 @@
 
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { assertKnownOptions } from '../../contracts/index.ts';
-import { MODEL_SERVER_OPTIONS } from './option-names.ts';
+import { assertKnownOptions, knownOptions } from '../../contracts/index.ts';
 
 /** A request to the model server, independent of the protocol. */
 export interface ModelAsked {
@@ -50,6 +49,8 @@ export interface ModelServer {
   readonly asked: readonly ModelAsked[];
   readonly close: () => Promise<void>;
 }
+
+const MODEL_SERVER_OPTIONS = knownOptions<{ readonly port?: number }>({ port: true });
 
 /**
  * Starts a scripted model server on 127.0.0.1, on `options.port` or a free port. `says` returns the

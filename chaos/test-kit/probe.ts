@@ -2,7 +2,7 @@
  * A probe is an actor that records its messages, with assertions that advance virtual time. It
  * follows Akka's TestProbe.
  */
-import { assertKnownOptions, type ExitReason } from '../../contracts/index.ts';
+import { assertKnownOptions, type ExitReason, knownOptions } from '../../contracts/index.ts';
 import {
   type ActorContext,
   type ActorRef,
@@ -11,7 +11,6 @@ import {
   type SendResult,
 } from '../../kernel/index.ts';
 import { ExpectationFailed, formatValue } from './expectation.ts';
-import { PROBE_OPTIONS } from './option-names.ts';
 import type { TestSystem } from './test-system.ts';
 import { advanceUntil, type WaitOptions, withinMsOf } from './waiting.ts';
 
@@ -37,6 +36,8 @@ export interface ProbeOptions {
   /** The probe's name among the top-level actors. Default: a generated name. */
   readonly name?: string;
 }
+
+const PROBE_OPTIONS = knownOptions<ProbeOptions>({ name: true });
 
 const NONE_FOR_MS = 100;
 const SHOWN_MESSAGES = 5;

@@ -16,6 +16,8 @@ import {
   failure,
   type Json,
   type KeyValue,
+  knownOptions,
+  optionsOfSchema,
   type Result,
   type SkillManifest,
   success,
@@ -23,12 +25,11 @@ import {
   type TurnInput,
   type TurnOutput,
 } from '../../contracts/index.ts';
-import { grantsFrom } from '../../contracts/schemas.ts';
+import { GrantSchema, grantsFrom } from '../../contracts/schemas.ts';
 import { ACTOR_TURN, effectiveGrants, keyValueSpace } from '../../sandbox/index.ts';
 import { requireArgument } from './expectation.ts';
-import { keyValueOf } from './fake-effects.ts';
+import { FAKE_OPTIONS, keyValueOf } from './fake-effects.ts';
 import { loadModule } from './load-handler.ts';
-import { ACTOR_OPTIONS } from './option-names.ts';
 import type { SkillHandler } from './skill-host.ts';
 import { runSkill, type SkillRun } from './skill-run.ts';
 import { manifestOf, type SkillTest, START_WALL_MS } from './test-skill.ts';
@@ -58,6 +59,17 @@ export interface FiredTurn extends ActorTurn {
   readonly name: string;
   readonly sequence: number;
 }
+
+const ACTOR_OPTIONS = knownOptions<ActorTestOptions>({
+  actor: true,
+  manifest: true,
+  key: true,
+  kept: true,
+  startWallMs: true,
+  grants: optionsOfSchema(GrantSchema),
+  fakes: FAKE_OPTIONS,
+  seed: true,
+});
 
 const TURNS_MAX = 10_000;
 /** A node's initial backoff before it retries a failed reminder. */

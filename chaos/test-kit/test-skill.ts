@@ -3,16 +3,17 @@ import {
   assertKnownOptions,
   type Ceiling,
   type Json,
+  knownOptions,
+  optionsOfSchema,
   plainCopy,
   SkeinException,
   type SkillManifest,
   skeinError,
 } from '../../contracts/index.ts';
-import { checkManifest, grantsFrom } from '../../contracts/schemas.ts';
+import { checkManifest, GrantSchema, grantsFrom } from '../../contracts/schemas.ts';
 import { effectiveGrants } from '../../sandbox/index.ts';
 import { requireArgument } from './expectation.ts';
-import type { SkillFakes } from './fake-effects.ts';
-import { SKILL_OPTIONS } from './option-names.ts';
+import { FAKE_OPTIONS, type SkillFakes } from './fake-effects.ts';
 import type { SkillHandler } from './skill-host.ts';
 import { runSkill, type SkillRun } from './skill-run.ts';
 
@@ -43,6 +44,17 @@ export interface SkillTest {
 
 /** Capability grants, in the form that plans and configuration files use. */
 export type WrittenGrants = NonNullable<Ceiling['grants']>;
+
+const SKILL_OPTIONS = knownOptions<SkillTest>({
+  skill: true,
+  manifest: true,
+  input: true,
+  grants: optionsOfSchema(GrantSchema),
+  fakes: FAKE_OPTIONS,
+  seed: true,
+  startWallMs: true,
+  callId: true,
+});
 
 export const START_WALL_MS = 1_767_225_600_000;
 const METHODS = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE'];

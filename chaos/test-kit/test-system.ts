@@ -2,13 +2,13 @@
 
 import {
   assertKnownOptions,
+  knownOptions,
   type Log,
   type NodeId,
   type ThreadName,
 } from '../../contracts/index.ts';
 import { ActorSystem } from '../../kernel/index.ts';
 import { type SimulatedTime, seededRandom, simulatedTime } from '../environment/index.ts';
-import { SYSTEM_OPTIONS } from './option-names.ts';
 
 /** An actor system and its virtual time. A cluster's `TestNode` also implements this. */
 export interface TestSystem {
@@ -23,6 +23,8 @@ export interface TestSystemOptions {
   /** By default nothing is logged. */
   readonly log?: Log;
 }
+
+const SYSTEM_OPTIONS = knownOptions<TestSystemOptions>({ seed: true, log: true });
 
 export const SILENT: Log = {
   debug: () => undefined,

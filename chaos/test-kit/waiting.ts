@@ -1,14 +1,15 @@
 /** Advances virtual time in steps until a condition holds or a timeout passes. */
-import { assertKnownOptions } from '../../contracts/index.ts';
+import { assertKnownOptions, knownOptions } from '../../contracts/index.ts';
 import type { SimulatedTime } from '../environment/index.ts';
 import { ExpectationFailed, requireArgument } from './expectation.ts';
-import { WAIT_OPTIONS } from './option-names.ts';
 
 /** Options of the functions that wait on virtual time. */
 export interface WaitOptions {
   /** The timeout in virtual time, at most 600,000. Default: 3,000. */
   readonly withinMs?: number;
 }
+
+const WAIT_OPTIONS = knownOptions<WaitOptions>({ withinMs: true });
 
 export const WITHIN_MS = 3_000;
 const WITHIN_MS_MAX = 600_000;

@@ -1,8 +1,8 @@
 /** Tracks every activation of every key in true simulated time. No node has this global view. */
 
 import type { Hold } from '../../cluster/index.ts';
-import type { Fact } from '../checkers/checker.ts';
 import type { SimulatedLife } from '../environment/index.ts';
+import type { Fact } from '../facts/fact.ts';
 
 export interface TrackedActivation {
   readonly copy: string;
@@ -12,12 +12,12 @@ export interface TrackedActivation {
 }
 
 export class ActivationTracker {
-  readonly #hear: (fact: Fact) => void;
+  readonly #emit: (fact: Fact) => void;
   readonly #copies = new Map<string, Set<TrackedActivation>>();
   readonly #lastHolders = new Map<string, string>();
 
-  constructor(hear: (fact: Fact) => void) {
-    this.#hear = hear;
+  constructor(emit: (fact: Fact) => void) {
+    this.#emit = emit;
   }
 
   /** Registers an activation and returns a function that ends it. */
@@ -25,12 +25,12 @@ export class ActivationTracker {
     const { key, hold, life } = copy;
     const copies = this.#copies.get(key) ?? new Set();
     this.#copies.set(key, copies.add(copy));
-    this.#hear({ kind: 'copy began', copy: copy.copy, key, ...hold.token });
+    this.#emit({ kind: 'copy began', copy: copy.copy, key, ...hold.token });
     this.check(key);
     life.onDeath(() => copies.delete(copy) && this.check(key));
     return () => {
       if (!copies.delete(copy)) return;
-      this.#hear({ kind: 'copy ended', copy: copy.copy });
+      this.#emit({ kind: 'copy ended', copy: copy.copy });
       this.check(key);
     };
   }
@@ -44,7 +44,7 @@ export class ActivationTracker {
     const holders = copies.join(' ');
     if (holders === (this.#lastHolders.get(key) ?? '')) return;
     this.#lastHolders.set(key, holders);
-    this.#hear({ kind: 'held', key, copies });
+    this.#emit({ kind: 'held', key, copies });
   }
 
   checkAll(): void {

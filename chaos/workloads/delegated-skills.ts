@@ -7,9 +7,9 @@
 import type { Json, NodeId, Random, SkillManifest, SkillPackage } from '../../contracts/index.ts';
 import type { HttpClient } from '../../host/index.ts';
 import { packageOf } from '../../skills/index.ts';
-import type { Fact } from '../checkers/checker.ts';
 import type { SimulatedLife, SimulatedSkill, SimulatedTime } from '../environment/index.ts';
 import type { Effects } from '../facts/delegation-facts.ts';
+import type { Fact } from '../facts/fact.ts';
 
 export interface DelegatedInput {
   readonly task: string;
@@ -63,11 +63,11 @@ function packageNamed(name: DelegatedSkill) {
  */
 export function delegatedImplementations(
   by: string,
-  hear: (fact: Fact) => void,
+  emit: (fact: Fact) => void,
 ): readonly (readonly [string, SimulatedSkill])[] {
   const begun = (input: Json): DelegatedInput => {
     const given = input as unknown as DelegatedInput;
-    hear({ kind: 'task performed', task: given.task, by });
+    emit({ kind: 'task performed', task: given.task, by });
     return given;
   };
   /** Posts halfway through the work, so that the node can fail before or after the effect. */
@@ -133,7 +133,7 @@ const TRANSIT_MS = 20;
 export interface LedgerOptions {
   readonly time: SimulatedTime;
   readonly random: Random;
-  readonly hear: (fact: Fact) => void;
+  readonly emit: (fact: Fact) => void;
   readonly isTroubled: () => boolean;
 }
 
@@ -184,6 +184,6 @@ export class Ledger {
   #post(of: { readonly task: string; readonly by: string }, key: string, isKeyed: boolean): void {
     const isRepeat = isKeyed && this.#keys.has(key);
     this.#keys.add(key);
-    this.#options.hear({ kind: 'task effect', ...of, key, isRepeat });
+    this.#options.emit({ kind: 'task effect', ...of, key, isRepeat });
   }
 }

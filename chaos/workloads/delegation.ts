@@ -12,8 +12,8 @@ import {
 } from '../../contracts/index.ts';
 import type { RefOf } from '../../kernel/index.ts';
 import type { SkeinNode } from '../../runtime/index.ts';
-import type { Fact } from '../checkers/checker.ts';
 import type { SimulatedLife } from '../environment/index.ts';
+import type { Fact } from '../facts/fact.ts';
 import {
   DELEGATED_GRANTS,
   type DelegatedInput,
@@ -27,7 +27,7 @@ export interface DelegationWorkloadOptions {
   readonly node: SkeinNode;
   readonly ports: Ports;
   readonly life: SimulatedLife;
-  readonly hear: (fact: Fact) => void;
+  readonly emit: (fact: Fact) => void;
   /** Random runs and drains continue while this returns true. */
   readonly isTroubled: () => boolean;
 }
@@ -202,10 +202,10 @@ export class DelegationWorkload {
   }
 
   #begin(skill: DelegatedSkill, attempts: number, calls = 1): string {
-    const { name, hear } = this.#options;
+    const { name, emit } = this.#options;
     const task = `${name} task ${++this.#count}`;
     this.#active += calls;
-    hear({ kind: 'task began', task, effects: EFFECTS[skill], attempts, calls });
+    emit({ kind: 'task began', task, effects: EFFECTS[skill], attempts, calls });
     return task;
   }
 
@@ -214,17 +214,17 @@ export class DelegationWorkload {
     error: { readonly code: string; readonly details: unknown } | undefined,
     isRight: boolean,
   ): void {
-    const { life, hear } = this.#options;
+    const { life, emit } = this.#options;
     const { code } = error ?? {};
     const { node } = Object(error?.details) as { readonly node?: string };
     const lost = code === 'DELEGATION_UNKNOWN' ? node : undefined;
-    if (life.isAlive) hear({ kind: 'task ended', task, code, isRight, lost });
+    if (life.isAlive) emit({ kind: 'task ended', task, code, isRight, lost });
     if (--this.#active === 0) this.#onIdle?.();
   }
 
   /** Drains the node at random times and resumes it shortly afterwards. */
   #drainPeriodically(): void {
-    const { name, ports, node, isTroubled, hear } = this.#options;
+    const { name, ports, node, isTroubled, emit } = this.#options;
     const { random, timers } = ports;
     timers.after(-Math.log(1 - random.next()) * DRAIN_EVERY_MS, () => {
       if (this.#isClosed || !isTroubled()) return;
@@ -232,10 +232,10 @@ export class DelegationWorkload {
         const { work, members } = node.facts();
         // A node without other members has nowhere to hand its actors over to.
         if (ok && work === 'drained' && members.length > 1)
-          hear({ kind: 'node drained', node: name });
+          emit({ kind: 'node drained', node: name });
       });
       timers.after(DRAIN_FOR_MS, () => {
-        hear({ kind: 'node resumed', node: name });
+        emit({ kind: 'node resumed', node: name });
         node.resume();
         if (this.#isClosed) return;
         void this.#emitRefusals();
@@ -245,10 +245,10 @@ export class DelegationWorkload {
   }
 
   async #emitRefusals(): Promise<void> {
-    const { name, node, hear, life } = this.#options;
+    const { name, node, emit, life } = this.#options;
     const { cluster } = await node.status();
     const refused = cluster?.delegation?.refusedToOthers ?? 0;
-    if (refused > this.#refused && life.isAlive) hear({ kind: 'offer refused', by: name });
+    if (refused > this.#refused && life.isAlive) emit({ kind: 'offer refused', by: name });
     this.#refused = refused;
   }
 }

@@ -6,8 +6,8 @@
 
 import { Fence, type FencingToken } from '../../cluster/index.ts';
 import { type Random, type Result, success } from '../../contracts/index.ts';
-import type { Fact } from '../checkers/checker.ts';
 import type { SimulatedLife, SimulatedTime } from '../environment/index.ts';
+import type { Fact } from '../facts/fact.ts';
 
 export interface Stored {
   readonly count: number;
@@ -32,7 +32,7 @@ const NOTHING: Stored = { count: 0, requests: [] };
 export interface FencedStoreOptions {
   readonly time: SimulatedTime;
   readonly random: Random;
-  readonly hear: (fact: Fact) => void;
+  readonly emit: (fact: Fact) => void;
   /** While this returns true, a request can be delayed for longer than a lease lasts. */
   readonly isTroubled: () => boolean;
 }
@@ -40,15 +40,15 @@ export interface FencedStoreOptions {
 export class FencedStore {
   readonly #time: SimulatedTime;
   readonly #random: Random;
-  readonly #hear: (fact: Fact) => void;
+  readonly #emit: (fact: Fact) => void;
   readonly #isTroubled: () => boolean;
   readonly #fences = new Map<string, Fence>();
   readonly #stored = new Map<string, Stored>();
 
-  constructor({ time, random, hear, isTroubled }: FencedStoreOptions) {
+  constructor({ time, random, emit, isTroubled }: FencedStoreOptions) {
     this.#time = time;
     this.#random = random;
-    this.#hear = hear;
+    this.#emit = emit;
     this.#isTroubled = isTroubled;
   }
 
@@ -59,7 +59,7 @@ export class FencedStore {
       const admitted = this.#fence(key).admit(token);
       if (!admitted.ok) return admitted;
       const stored = this.#stored.get(key) ?? NOTHING;
-      this.#hear({ kind: 'resource read', copy, key, ...token, count: stored.count });
+      this.#emit({ kind: 'resource read', copy, key, ...token, count: stored.count });
       return success(stored);
     });
   }
@@ -71,13 +71,13 @@ export class FencedStore {
     return this.#call(user, () => {
       const admitted = this.#fence(key).admit(token);
       if (!admitted.ok) {
-        this.#hear({ kind: 'write refused', copy, key, nonce: token.nonce, sentAtMs });
+        this.#emit({ kind: 'write refused', copy, key, nonce: token.nonce, sentAtMs });
         return admitted;
       }
       const { requests } = this.#stored.get(key) ?? NOTHING;
       const newest = request === '' ? requests : [...requests, request].slice(-REQUESTS_KEPT);
       this.#stored.set(key, { count, requests: newest });
-      this.#hear({ kind: 'write admitted', copy, key, ...token, count, request, sentAtMs });
+      this.#emit({ kind: 'write admitted', copy, key, ...token, count, request, sentAtMs });
       return success(undefined);
     });
   }

@@ -4,10 +4,10 @@
  */
 import { type ActorContext, defineActor } from '../../kernel/index.ts';
 import { type RestartScope, type Strategy, supervisor } from '../../supervisor/index.ts';
-import type { Fact } from '../checkers/checker.ts';
+import type { Fact } from '../facts/fact.ts';
 
 export interface FlakyOptions {
-  readonly hear: (fact: Fact) => void;
+  readonly emit: (fact: Fact) => void;
   readonly uniform: () => number;
   readonly isQuiet: () => boolean;
 }
@@ -28,13 +28,13 @@ const flakyChild = defineActor({
   kind: 'brittle',
   initial: (args: ChildArgs, ctx: ActorContext) => {
     ctx.every('tick', TICK_MS, 'tick');
-    args.terms.hear({ kind: 'child started', group: args.group, place: args.place });
+    args.terms.emit({ kind: 'child started', group: args.group, place: args.place });
     return args;
   },
   receive: {
     tick: ({ group, place, terms }) => {
       if (terms.isQuiet() || terms.uniform() >= FAILURE_SHARE) return;
-      terms.hear({ kind: 'child failed', group, place });
+      terms.emit({ kind: 'child failed', group, place });
       throw new Error('brittle');
     },
   },
@@ -56,7 +56,7 @@ const flakyGroup = defineActor({
     const { terms } = args;
     const scope = SCOPES[Math.floor(terms.uniform() * SCOPES.length)] as (typeof SCOPES)[number];
     const group = `${args.name} ${++groups}`;
-    terms.hear({ kind: 'group began', group, scope, children: CHILDREN });
+    terms.emit({ kind: 'group began', group, scope, children: CHILDREN });
     const strategy = strategyOf(scope);
     const children = Array.from({ length: CHILDREN }, (_, place) => ({
       name: `child-${place}`,
@@ -68,7 +68,7 @@ const flakyGroup = defineActor({
   receive: {},
   signals: {
     childFailed: (state, exit) => {
-      state.terms.hear({ kind: 'group gave up', group: state.group });
+      state.terms.emit({ kind: 'group gave up', group: state.group });
       throw new Error(`gave up: ${exit.reason.kind}`);
     },
   },

@@ -5,7 +5,7 @@
  */
 import type { Ports } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
-import type { Fact } from '../checkers/checker.ts';
+import type { Fact } from '../facts/fact.ts';
 import { type AddReply, ownerAt } from './owned-key.ts';
 
 export interface KeyClientOptions {
@@ -14,7 +14,7 @@ export interface KeyClientOptions {
   readonly keys: readonly string[];
   readonly system: ActorSystem;
   readonly ports: Ports;
-  readonly hear: (fact: Fact) => void;
+  readonly emit: (fact: Fact) => void;
   readonly isQuiet: () => boolean;
   /** Looks up the owner in the directory, which may be stale. */
   readonly ownerOf: (key: string) => string | undefined;
@@ -44,7 +44,7 @@ export class KeyClient {
 
   /** Requests an increment of the key. Returns whether it was acknowledged. */
   async request(key: string): Promise<boolean> {
-    const { name, ownerOf, system, hear } = this.#options;
+    const { name, ownerOf, system, emit } = this.#options;
     const request = `${name} request ${++this.#requests}`;
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
       if (attempt > 0) await this.#pause();
@@ -53,14 +53,14 @@ export class KeyClient {
       this.#routes.set(key, node);
       const asked = await system.ask(ownerAt(node, key), 'add', request, { timeoutMs: ASK_MS });
       if (asked.kind === 'answered' && (asked.value as AddReply) === 'done') {
-        hear({ kind: 'acknowledged', request });
+        emit({ kind: 'acknowledged', request });
         return true;
       }
       this.#routes.delete(key);
       const isStale =
         asked.kind === 'answered' ||
         (asked.kind === 'not-delivered' && asked.error.code === 'ACTOR_NOT_FOUND');
-      if (isStale) hear({ kind: 'stale owner asked', request, node });
+      if (isStale) emit({ kind: 'stale owner asked', request, node });
     }
     return false;
   }

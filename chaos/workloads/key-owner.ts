@@ -6,8 +6,8 @@ import { type Candidate, type Hold, type LeaseTerms, Ownership } from '../../clu
 import type { Log, NodeId, Ports, SkillPackage } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import type { Objects } from '../../store/index.ts';
-import type { Fact } from '../checkers/checker.ts';
 import type { SimulatedLife, SimulatedState } from '../environment/index.ts';
+import type { Fact } from '../facts/fact.ts';
 import type { ActivationTracker } from './activation-tracker.ts';
 import type { Ledger } from './delegated-skills.ts';
 import type { FencedStore } from './fenced-store.ts';
@@ -43,7 +43,7 @@ export interface KeyOwnerOptions {
   readonly ports: Ports;
   readonly log: Log;
   readonly candidates: () => readonly Candidate[];
-  readonly hear: (fact: Fact) => void;
+  readonly emit: (fact: Fact) => void;
   readonly isQuiet: () => boolean;
 }
 
@@ -74,13 +74,13 @@ export class KeyOwnerWorkload {
     if (!ownership.ok) throw new Error(ownership.error.message);
     this.#ownership = ownership.value;
     for (const key of terms.keys) this.#ownership.claim(key);
-    const { hear, isQuiet } = options;
+    const { emit, isQuiet } = options;
     this.client = new KeyClient({
       name: options.name,
       keys: terms.keys,
       system,
       ports,
-      hear,
+      emit,
       isQuiet,
       ownerOf: (key) => this.#ownership.ownerOf(key)?.holder,
     });
@@ -101,7 +101,7 @@ export class KeyOwnerWorkload {
    * Presents the fencing token to the resource, and starts the actor from the state that it reads.
    */
   async #activate(key: string, hold: Hold) {
-    const { name, life, terms, ports, system, hear, isQuiet } = this.#options;
+    const { name, life, terms, ports, system, emit, isQuiet } = this.#options;
     const { token } = hold;
     const copy = `${name}/${++this.#activations}`;
     const user = { copy, key, token, life };
@@ -113,9 +113,9 @@ export class KeyOwnerWorkload {
       const read = await store.read(user);
       if (!read.ok) throw new Error(read.error.message);
       const { promise: ended, resolve } = Promise.withResolvers<void>();
-      const owned = { user, hold, store, stored: read.value, hear, isQuiet, ended: resolve };
+      const owned = { user, hold, store, stored: read.value, emit, isQuiet, ended: resolve };
       const ref = system.spawn(ownedKey, owned, { name: nameOf(key) });
-      hold.onLost((reason) => hear({ kind: 'lease lost', copy, reason }));
+      hold.onLost((reason) => emit({ kind: 'lease lost', copy, reason }));
       return async () => {
         system.tell(ref, 'leave');
         await ended;

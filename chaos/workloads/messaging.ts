@@ -11,7 +11,7 @@ import {
   provideModule,
 } from '../../kernel/index.ts';
 import type { ChildSpec } from '../../supervisor/index.ts';
-import type { Fact } from '../checkers/checker.ts';
+import type { Fact } from '../facts/fact.ts';
 
 export const WORKLOAD_URL = 'skein:simulated-workload';
 
@@ -21,7 +21,7 @@ export interface Place {
 }
 
 export interface MessagingOptions {
-  readonly hear: (fact: Fact) => void;
+  readonly emit: (fact: Fact) => void;
   /** Every thread of the cluster, running or not. */
   readonly places: readonly Place[];
   readonly uniform: () => number;
@@ -76,9 +76,9 @@ const guest = defineActor({
     fuss: () => {
       throw new Error('a guest makes a fuss');
     },
-    note: (_state, { stream, id }: Numbered) => terms.hear({ kind: 'received', stream, id }),
+    note: (_state, { stream, id }: Numbered) => terms.emit({ kind: 'received', stream, id }),
   },
-  signals: { stopped: (state) => terms.hear({ kind: 'ended', actor: state?.self ?? '' }) },
+  signals: { stopped: (state) => terms.emit({ kind: 'ended', actor: state?.self ?? '' }) },
 });
 
 /** A slow child, so that asks expire in its mailbox. */
@@ -87,7 +87,7 @@ const sleeper = defineActor({
   initial: () => undefined,
   receive: {
     nap: async (_state, { ask, napMs }: { readonly ask: string; readonly napMs: number }) => {
-      terms.hear({ kind: 'ran', ask });
+      terms.emit({ kind: 'ran', ask });
       await terms.sleep(napMs);
       return napMs;
     },
@@ -105,7 +105,7 @@ const gate = defineActor({
   },
   receive: {
     note: (state, { stream, id }: Numbered, ctx: ActorContext) => {
-      if (state.isOpen) terms.hear({ kind: 'received', stream, id });
+      if (state.isOpen) terms.emit({ kind: 'received', stream, id });
       else ctx.stash();
     },
     turn: (state, _none: undefined, ctx: ActorContext) => {
@@ -141,9 +141,9 @@ export const hub = defineActor({
   },
   receive: {
     tick: (state, _none: undefined, ctx: ActorContext) => act(state, ctx),
-    item: (_state, { stream, id }: Numbered) => terms.hear({ kind: 'received', stream, id }),
+    item: (_state, { stream, id }: Numbered) => terms.emit({ kind: 'received', stream, id }),
     add: (_state, { ask, value }: { readonly ask: string; readonly value: number }) => {
-      terms.hear({ kind: 'ran', ask });
+      terms.emit({ kind: 'ran', ask });
       return value + 1;
     },
     guest: (state) => state.guest,
@@ -155,7 +155,7 @@ export const hub = defineActor({
       if (!ref || state.watches.has(keyOf(ref))) return;
       const watch = `${state.self} watch ${++state.watched} of ${keyOf(ref)}`;
       state.watches.set(keyOf(ref), watch);
-      terms.hear({ kind: 'watched', watch, actor: keyOf(ref) });
+      terms.emit({ kind: 'watched', watch, actor: keyOf(ref) });
       ctx.watch(ref);
     },
   },
@@ -164,7 +164,7 @@ export const hub = defineActor({
       const watch = state.watches.get(keyOf(ref));
       if (watch === undefined) return;
       state.watches.delete(keyOf(ref));
-      terms.hear({ kind: 'terminated', watch });
+      terms.emit({ kind: 'terminated', watch });
     },
     childStopped: (state, _exit, ctx) => {
       state.guest = ctx.spawn(guest, undefined, { name: 'guest' });
@@ -216,14 +216,14 @@ function send(state: HubState, ctx: ActorContext, to: ActorRef, type: 'item' | '
     const id = state.streams.get(stream) ?? 0;
     state.streams.set(stream, id + 1);
     const result = ctx.tell(to, type, { stream, id });
-    terms.hear({ kind: 'sent', stream, id, isAccepted: result.kind === 'accepted' });
+    terms.emit({ kind: 'sent', stream, id, isAccepted: result.kind === 'accepted' });
   }
 }
 
 function ask(state: HubState, ctx: ActorContext, to: ActorRef): void {
   const name = `${state.self} ask ${++state.asked} of ${to.address}`;
   const value = Math.floor(terms.uniform() * 1_000);
-  terms.hear({ kind: 'asked', ask: name, timeoutMs: ASK_MS, isLocal: false });
+  terms.emit({ kind: 'asked', ask: name, timeoutMs: ASK_MS, isLocal: false });
   const asked = ctx.ask(to, 'add', { ask: name, value }, { timeoutMs: ASK_MS });
   void asked.then((result) => settled(name, result, value + 1));
 }
@@ -232,7 +232,7 @@ function ask(state: HubState, ctx: ActorContext, to: ActorRef): void {
 function nap(state: HubState, ctx: ActorContext): void {
   const name = `${state.self} nap ${++state.asked}`;
   const napMs = Math.floor(terms.uniform() * NAP_MS_MAX);
-  terms.hear({ kind: 'asked', ask: name, timeoutMs: ASK_MS, isLocal: true });
+  terms.emit({ kind: 'asked', ask: name, timeoutMs: ASK_MS, isLocal: true });
   const asked = ctx.ask(state.sleeper, 'nap', { ask: name, napMs }, { timeoutMs: ASK_MS });
   void asked.then((result) => settled(name, result, napMs));
 }
@@ -240,7 +240,7 @@ function nap(state: HubState, ctx: ActorContext): void {
 function settled(ask: string, result: AskResult<unknown>, wanted: unknown): void {
   const code = result.kind === 'answered' ? undefined : result.error.code;
   const isRight = result.kind === 'answered' && result.value === wanted;
-  terms.hear({ kind: 'settled', ask, result: result.kind, code, isRight });
+  terms.emit({ kind: 'settled', ask, result: result.kind, code, isRight });
 }
 
 /** Returns a ref to whichever hub runs on that thread when a message arrives. */

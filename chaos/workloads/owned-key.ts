@@ -5,7 +5,7 @@
 import type { Hold } from '../../cluster/index.ts';
 import { MAIN_THREAD, type NodeId } from '../../contracts/index.ts';
 import { type ActorContext, ActorRef, defineActor } from '../../kernel/index.ts';
-import type { Fact } from '../checkers/checker.ts';
+import type { Fact } from '../facts/fact.ts';
 import type { FencedStore, Stored, StoreUser } from './fenced-store.ts';
 
 export interface OwnedKey {
@@ -13,7 +13,7 @@ export interface OwnedKey {
   readonly hold: Hold;
   readonly store: FencedStore;
   readonly stored: Stored;
-  readonly hear: (fact: Fact) => void;
+  readonly emit: (fact: Fact) => void;
   readonly isQuiet: () => boolean;
   readonly ended: () => void;
 }
@@ -51,9 +51,9 @@ export const ownedKey = defineActor({
  * transit.
  */
 async function add(state: State, request: string): Promise<AddReply> {
-  const { hold, store, user, hear } = state.owned;
+  const { hold, store, user, emit } = state.owned;
   if (!hold.isHeld()) {
-    hear({ kind: 'held back', copy: user.copy });
+    emit({ kind: 'held back', copy: user.copy });
     return 'not owner';
   }
   const written = await store.write(user, state.count + 1, request);

@@ -13,8 +13,8 @@ import {
   type RecordedEvent,
 } from '../../contracts/index.ts';
 import type { SkeinNode } from '../../runtime/index.ts';
-import type { Fact } from '../checkers/checker.ts';
 import type { SimulatedLife } from '../environment/index.ts';
+import type { Fact } from '../facts/fact.ts';
 import { GRANTS, type SimulatedSkillName } from './skills.ts';
 
 export interface RunWorkloadOptions {
@@ -24,7 +24,7 @@ export interface RunWorkloadOptions {
   readonly journal: Journal;
   readonly ports: Ports;
   readonly life: SimulatedLife;
-  readonly hear: (fact: Fact) => void;
+  readonly emit: (fact: Fact) => void;
   readonly isQuiet: () => boolean;
   readonly maySleep: boolean;
 }
@@ -71,7 +71,7 @@ export class RunWorkload {
   }
 
   async #execute({ skill, input, wanted, times = 1, verify = false, naps = false }: RunSpec) {
-    const { name, hear, life, node } = this.#options;
+    const { name, emit, life, node } = this.#options;
     const run = `${name} run ${++this.#count}`;
     const steps: Plan['steps'] = Array.from({ length: times }, (_, at) => ({
       id: `s${at}`,
@@ -93,13 +93,13 @@ export class RunWorkload {
     const output = `\${steps.s${times - 1}}`;
     const plan = { plan: skill, steps, output, grants: GRANTS, budget: { wallMs: RUN_WALL_MS } };
     this.#active++;
-    hear({ kind: 'run began', run });
+    emit({ kind: 'run began', run });
     const outcome = await node.execute({ target: { kind: 'plan', plan } });
     this.#active--;
     if (life.isAlive) {
       const isRight = outcome.ok && (wanted === undefined || outcome.value === wanted);
       const code = outcome.ok ? undefined : outcome.error.code;
-      hear({ kind: 'run ended', run, runId: outcome.runId, code, isRight });
+      emit({ kind: 'run ended', run, runId: outcome.runId, code, isRight });
     }
     return outcome;
   }
@@ -150,10 +150,10 @@ const foundFact = (node: string, event: RecordedEvent): Fact => {
 export async function readBack(
   node: string,
   journal: Journal,
-  hear: (fact: Fact) => void,
+  emit: (fact: Fact) => void,
 ): Promise<void> {
   const streams = new Set<string>();
-  hear({ kind: 'journal reading', node });
+  emit({ kind: 'journal reading', node });
   for (let at = 0, isMore = true; isMore; ) {
     const page = await journal.follow('', at);
     const { sequence } = page.ok
@@ -161,22 +161,22 @@ export async function readBack(
       : (page.error.details as { readonly sequence?: number });
     if (sequence === undefined) return;
     if (page.ok) for (const { stream } of page.value.events) streams.add(stream);
-    else hear({ kind: 'journal unreadable', node, sequence, reason: page.error.message });
+    else emit({ kind: 'journal unreadable', node, sequence, reason: page.error.message });
     isMore = sequence > at;
     at = sequence;
   }
   for (const stream of streams) {
     const read = await journal.read(stream);
-    if (read.ok) for (const event of read.value) hear(foundFact(node, event));
-    else hear({ kind: 'journal unreadable', node, stream, reason: read.error.message });
+    if (read.ok) for (const event of read.value) emit(foundFact(node, event));
+    else emit({ kind: 'journal unreadable', node, stream, reason: read.error.message });
   }
-  hear({ kind: 'journal read', node });
+  emit({ kind: 'journal read', node });
 }
 
 /** Wraps a journal so that every confirmed event is emitted as a fact. */
 export function observedJournal(
   journal: Journal,
-  { name, hear, life }: Pick<RunWorkloadOptions, 'name' | 'hear' | 'life'>,
+  { name, emit, life }: Pick<RunWorkloadOptions, 'name' | 'emit' | 'life'>,
 ): Journal {
   return {
     ...journal,
@@ -185,7 +185,7 @@ export function observedJournal(
       if (!appended.ok || !life.isAlive) return appended;
       const { firstSequence, lastStreamSequence } = appended.value;
       for (const [at, event] of events.entries()) {
-        hear({
+        emit({
           kind: 'journaled',
           node: name,
           sequence: firstSequence + at,

@@ -4,8 +4,8 @@
  */
 import type { VirtualActors, VirtualContext } from '../../cluster/index.ts';
 import { type Ports, sleep } from '../../contracts/index.ts';
-import type { Fact } from '../checkers/checker.ts';
 import type { SimulatedLife } from '../environment/index.ts';
+import type { Fact } from '../facts/fact.ts';
 import type { CounterAsk } from '../facts/virtual-actor-facts.ts';
 import { ActivationTracker } from './activation-tracker.ts';
 import { type Counter, type CounterState, counterActor } from './virtual-counter.ts';
@@ -15,8 +15,8 @@ export class VirtualActorShared {
   readonly copies: ActivationTracker;
   #asked = 0;
 
-  constructor(hear: (fact: Fact) => void) {
-    this.copies = new ActivationTracker((fact) => hear(asActivation(fact)));
+  constructor(emit: (fact: Fact) => void) {
+    this.copies = new ActivationTracker((fact) => emit(asActivation(fact)));
   }
 
   nextId(): number {
@@ -31,7 +31,7 @@ export interface VirtualActorWorkloadOptions {
   readonly ports: Ports;
   readonly life: SimulatedLife;
   readonly terms: VirtualActorShared;
-  readonly hear: (fact: Fact) => void;
+  readonly emit: (fact: Fact) => void;
   readonly isQuiet: () => boolean;
 }
 
@@ -57,11 +57,11 @@ export class VirtualActorWorkload {
 
   constructor(options: VirtualActorWorkloadOptions) {
     this.#options = options;
-    const { name, actors, ports, hear } = options;
+    const { name, actors, ports, emit } = options;
     this.#actors = actors;
     this.#counter = counterActor({
       onTurn: (ctx) => this.#onTurn(ctx),
-      reminded: ({ key }) => hear({ kind: 'reminder fired', key, by: name }),
+      reminded: ({ key }) => emit({ kind: 'reminder fired', key, by: name }),
       sleep: (ms) => sleep(ports.timers, ms),
     });
     void this.#register();
@@ -74,16 +74,16 @@ export class VirtualActorWorkload {
    */
   async ask(key: string, what: CounterAsk, turnMs?: number): Promise<void> {
     if (!this.#isRegistered) return;
-    const { name, terms, ports, life, hear } = this.#options;
+    const { name, terms, ports, life, emit } = this.#options;
     const { random } = ports;
     const handle = this.#actors.get(this.#counter, key);
     const id = terms.nextId();
-    hear({ kind: 'counter asked', id, key, what });
+    emit({ kind: 'counter asked', id, key, what });
     const options = { timeoutMs: ASK_MS };
     const drawnMs = random.next() < SLOW_SHARE ? random.next() * SLOW_MS : 0;
     const slowMs = turnMs ?? drawnMs;
     const everyMs = Math.round(REMINDER_MS_MIN + random.next() * REMINDER_MS_SPAN);
-    if (what === 'remindMe') hear({ kind: 'reminder set', key, by: name });
+    if (what === 'remindMe') emit({ kind: 'reminder set', key, by: name });
     const asked = {
       increment: () => handle.ask('increment', { id, slowMs }, options),
       read: () => handle.ask('read', undefined, options),
@@ -94,10 +94,10 @@ export class VirtualActorWorkload {
     if (!life.isAlive) return;
     if (what === 'read' && answer.kind === 'answered') {
       const { done, fired } = answer.value as CounterState;
-      hear({ kind: 'counter found', id, key, done: [...done], fired: [...fired] });
+      emit({ kind: 'counter found', id, key, done: [...done], fired: [...fired] });
     }
     const code = answer.kind === 'answered' ? undefined : answer.error.code;
-    hear({ kind: 'counter told', id, outcome: answer.kind, code });
+    emit({ kind: 'counter told', id, outcome: answer.kind, code });
   }
 
   close(): void {

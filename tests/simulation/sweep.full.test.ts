@@ -90,7 +90,7 @@ faults:
     const onlyOneCrash: MakeChecker = (report) => {
       const crashed = new Set<string>();
       return {
-        hear: (fact) => {
+        observe: (fact) => {
           if (fact.kind === 'loss') crashed.add(fact.what);
           if (crashed.size > 1) report('restarts', [...crashed].join(', '));
         },

@@ -1,6 +1,7 @@
 /** Seeded faults, healing and final checks for the virtual actor harness. */
-import type { Fact } from '../../chaos/checkers/checker.ts';
+
 import { virtualActorsChecker } from '../../chaos/checkers/virtual-actors.ts';
+import type { Fact } from '../../chaos/facts/fact.ts';
 import type { CounterState } from '../../chaos/workloads/virtual-counter.ts';
 import {
   VIRTUAL_KEYS,
@@ -180,16 +181,16 @@ function checkCounters(
   states: ReadonlyMap<string, CounterState>,
 ): void {
   const checker = virtualActorsChecker((_invariant, what) => harness.violate(what));
-  const hear = (fact: Fact): void => checker.hear(fact, 0);
+  const emit = (fact: Fact): void => checker.observe(fact, 0);
   for (const [id, { key, outcome }] of harness.increments) {
-    hear({ kind: 'counter asked', id, key, what: 'increment' });
+    emit({ kind: 'counter asked', id, key, what: 'increment' });
     if (outcome !== 'open')
-      hear({ kind: 'counter told', id, outcome: OUTCOMES[outcome], code: undefined });
+      emit({ kind: 'counter told', id, outcome: OUTCOMES[outcome], code: undefined });
   }
   let id = harness.counts.asked;
   for (const [key, { done, fired }] of states) {
-    hear({ kind: 'counter asked', id: ++id, key, what: 'read' });
-    hear({ kind: 'counter found', id, key, done, fired });
+    emit({ kind: 'counter asked', id: ++id, key, what: 'read' });
+    emit({ kind: 'counter found', id, key, done, fired });
   }
 }
 

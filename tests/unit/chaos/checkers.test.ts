@@ -1,20 +1,21 @@
 /** Each checker is given valid and invalid histories, to prove that it can fail. */
 import { describe, expect, it } from 'vitest';
 import { askChecker } from '../../../chaos/checkers/asks.ts';
-import type { Checker, Fact, Report } from '../../../chaos/checkers/checker.ts';
+import type { Checker, Report } from '../../../chaos/checkers/checker.ts';
 import { journalChecker } from '../../../chaos/checkers/journal.ts';
 import { noLossChecker } from '../../../chaos/checkers/no-loss.ts';
 import { orderChecker } from '../../../chaos/checkers/order.ts';
 import { restartChecker } from '../../../chaos/checkers/restarts.ts';
 import { runChecker } from '../../../chaos/checkers/runs.ts';
 import { watchChecker } from '../../../chaos/checkers/watch.ts';
+import type { Fact } from '../../../chaos/facts/fact.ts';
 
 type At = readonly [atMs: number, fact: Fact];
 
 function verdicts(make: (report: Report) => Checker, history: readonly At[]): readonly string[] {
   const violations: string[] = [];
   const checker = make((_invariant, what) => violations.push(what));
-  for (const [atMs, fact] of history) checker.hear(fact, atMs);
+  for (const [atMs, fact] of history) checker.observe(fact, atMs);
   checker.finish(1_000_000);
   return violations;
 }

@@ -1,10 +1,11 @@
 /** Valid and invalid histories of membership and key ownership. */
 import { describe, expect, it } from 'vitest';
 import { acknowledgedWorkChecker } from '../../../chaos/checkers/acknowledged-work.ts';
-import type { Fact, MakeChecker } from '../../../chaos/checkers/checker.ts';
+import type { MakeChecker } from '../../../chaos/checkers/checker.ts';
 import { handOverChecker } from '../../../chaos/checkers/hand-over.ts';
 import { membershipChecker } from '../../../chaos/checkers/membership.ts';
 import { ownershipChecker } from '../../../chaos/checkers/ownership.ts';
+import type { Fact } from '../../../chaos/facts/fact.ts';
 import { ClusterMarks, type ClusterSometimes } from '../../../chaos/marks/cluster-marks.ts';
 
 type At = readonly [atMs: number, fact: Fact];
@@ -254,8 +255,8 @@ describe('the membership and ownership checkers', () => {
   it.each(CASES)('classify %s', (_what, make, history, expected) => {
     const violations: string[] = [];
     const checker = make((_invariant, what) => violations.push(what));
-    for (const [atMs, fact] of TWO) checker.hear(fact, atMs);
-    for (const fact of history) checker.hear(fact, 0);
+    for (const [atMs, fact] of TWO) checker.observe(fact, atMs);
+    for (const fact of history) checker.observe(fact, 0);
     checker.finish(1_000);
     if (expected === undefined) expect(violations).toEqual([]);
     else expect(violations[0]).toContain(expected);
@@ -266,8 +267,8 @@ describe('the membership and ownership coverage marks', () => {
   const LOST: Fact = { kind: 'lease lost', copy: A, reason: 'it was not renewed in time' };
   const marksOf = (history: readonly Fact[]): ReadonlySet<ClusterSometimes> => {
     const marks = new ClusterMarks();
-    for (const [, fact] of TWO) marks.hear(fact);
-    return new Set(history.flatMap((fact) => marks.hear(fact)));
+    for (const [, fact] of TWO) marks.observe(fact);
+    return new Set(history.flatMap((fact) => marks.observe(fact)));
   };
 
   it.each<readonly [ClusterSometimes, readonly Fact[], readonly Fact[]]>([

@@ -1,8 +1,8 @@
 /** Valid and invalid histories of delegated steps. */
 import { describe, expect, it } from 'vitest';
-import type { Fact } from '../../../chaos/checkers/checker.ts';
 import { delegationChecker } from '../../../chaos/checkers/delegation.ts';
 import type { Effects } from '../../../chaos/facts/delegation-facts.ts';
+import type { Fact } from '../../../chaos/facts/fact.ts';
 import {
   DelegationMarks,
   type DelegationSometimes,
@@ -43,7 +43,7 @@ const STEP_MS = 30_000;
 function violations(facts: readonly Fact[]): readonly string[] {
   const found: string[] = [];
   const checker = delegationChecker((_invariant, what) => found.push(what));
-  for (const [at, fact] of facts.entries()) checker.hear(fact, at * STEP_MS);
+  for (const [at, fact] of facts.entries()) checker.observe(fact, at * STEP_MS);
   checker.finish(facts.length * STEP_MS);
   return found;
 }
@@ -158,7 +158,7 @@ describe('the delegation checker', () => {
 describe('the delegation coverage marks', () => {
   const marks = (facts: readonly Fact[]): readonly DelegationSometimes[] => {
     const tracker = new DelegationMarks();
-    return [...new Set(facts.flatMap((fact) => tracker.hear(fact)))];
+    return [...new Set(facts.flatMap((fact) => tracker.observe(fact)))];
   };
 
   it.each<readonly [string, readonly Fact[], readonly DelegationSometimes[]]>([

@@ -1,7 +1,7 @@
 /** Valid and invalid histories of virtual actors. */
 import { describe, expect, it } from 'vitest';
-import type { Fact } from '../../../chaos/checkers/checker.ts';
 import { virtualActorsChecker } from '../../../chaos/checkers/virtual-actors.ts';
+import type { Fact } from '../../../chaos/facts/fact.ts';
 import type { CounterAsk } from '../../../chaos/facts/virtual-actor-facts.ts';
 import { VirtualMarks, type VirtualSometimes } from '../../../chaos/marks/virtual-actor-marks.ts';
 
@@ -55,7 +55,7 @@ const REMIND: readonly Fact[] = [CALM, asked(1, 'remindMe'), settled(1, 'answere
 function violations(facts: readonly Fact[]): readonly string[] {
   const reported: string[] = [];
   const checker = virtualActorsChecker((_invariant, what) => reported.push(what));
-  for (const fact of facts) checker.hear(fact, 0);
+  for (const fact of facts) checker.observe(fact, 0);
   checker.finish(0);
   return reported;
 }
@@ -139,7 +139,7 @@ describe('the virtual actor coverage marks', () => {
   const SET: Fact = { kind: 'reminder set', key: 'k', by: 'n-1#1' };
   const marksOf = (history: readonly Fact[]): ReadonlySet<VirtualSometimes> => {
     const marks = new VirtualMarks();
-    return new Set(history.flatMap((fact) => marks.hear(fact)));
+    return new Set(history.flatMap((fact) => marks.observe(fact)));
   };
 
   it.each<readonly [VirtualSometimes, readonly Fact[], readonly Fact[]]>([
