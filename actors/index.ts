@@ -23,7 +23,13 @@ export type { JobTerms, SkillName, Task } from './delegation/task.ts';
 export { QuestionSchema } from './delegation/task.ts';
 export { effectsActor, linesActor } from './effects/effects-actor.ts';
 export { kvActor } from './effects/kv-actor.ts';
-export { FREE, type ModelCost, mostOf, mostOfTexts, usedBy } from './effects/metered-effects.ts';
+export {
+  actualCostOf,
+  FREE,
+  type ModelCost,
+  maxCompletionCost,
+  maxEmbeddingCost,
+} from './effects/metered-effects.ts';
 export {
   ATTEMPT_MS,
   type Execution,
@@ -38,7 +44,7 @@ export {
 export { type ActorMessage, readActorMessage } from './module/actor-message.ts';
 export { ActorWaits } from './module/deadlock-detection.ts';
 export { type ModuleKind, moduleKey, moduleKind } from './module/module-kind.ts';
-export type { TurnWorld } from './module/module-turn.ts';
+export type { TurnDependencies } from './module/module-turn.ts';
 export {
   type CallContract,
   type ContractTerms,
@@ -46,8 +52,8 @@ export {
   type Origin,
   resourcesOf,
 } from './resources.ts';
-export type { Cost, Granted, OfAttempt, OfCall, Passing } from './run-protocol.ts';
-export { isOnce, reachesOut } from './side-effects.ts';
+export type { Cost, Granted, OfAttempt, OfCall, TransientEvent } from './run-protocol.ts';
+export { hasSideEffects, isOnce } from './side-effects.ts';
 export type { Quarantine, SkillPoolArgs } from './skill/pool-state.ts';
 export {
   BUSY_ACTORS_MAX,

@@ -26,7 +26,7 @@ export interface OfAttempt extends OfCall {
 }
 
 /** An event that only current listeners receive. It is not journaled. */
-export type Passing = SkillLogged | ModelStreamed;
+export type TransientEvent = SkillLogged | ModelStreamed;
 
 /** A chunk of a language model's streamed response. */
 export type ModelStreamed = {

@@ -13,7 +13,7 @@ const effectsOf = ({ manifest: { effects, sandbox } }: SkillPackage) =>
 export const isOnce = (skill: SkillPackage): boolean => effectsOf(skill) === 'once';
 
 /** Returns whether the skill may have external side effects. */
-export const reachesOut = (skill: SkillPackage): boolean => {
+export const hasSideEffects = (skill: SkillPackage): boolean => {
   const effects = effectsOf(skill);
   return effects === undefined ? mayChange(skill.manifest) : !/none|read/.test(effects);
 };

@@ -32,7 +32,7 @@ import type { ExecuteRequest } from './engine/prepare-run.ts';
 import type { RunEvent } from './history/events.ts';
 import type { RunReport } from './history/run-report.ts';
 import type { RunState } from './history/run-summary.ts';
-import { moduleFault, readPlan } from './plan/plan-file.ts';
+import { readPlan, rejectPlanModule } from './plan/plan-file.ts';
 
 /** A plan and the times at which it runs. */
 export interface Schedule {
@@ -68,7 +68,7 @@ export interface ScheduleView {
 }
 
 /** The durable state of a schedule. */
-interface Kept {
+interface ScheduleState {
   /** The cron expression and time zone from which `nextAtMs` was computed. */
   times: string;
   nextAtMs: number;
@@ -93,7 +93,7 @@ export async function readSchedules(file: string): Promise<Result<Schedules>> {
     const checked = check(value);
     if (!checked.ok) return checked;
     for (const [name, { cron, timeZone = 'UTC', plan, skill }] of Object.entries(checked.value)) {
-      const wrong = timesFault(cron, timeZone);
+      const wrong = timesProblem(cron, timeZone);
       if (wrong) return { ok: false, mismatch: { ...wrong, pointer: `/${name}/${wrong.pointer}` } };
       if ((plan === undefined) === (skill === undefined)) {
         const found = plan === undefined ? 'neither plan nor skill' : 'both plan and skill';
@@ -121,7 +121,7 @@ export async function readSchedules(file: string): Promise<Result<Schedules>> {
 }
 
 async function planIn(name: string, file: string): Promise<Result<ExecuteRequest['target']>> {
-  const module = moduleFault(name);
+  const module = rejectPlanModule(name);
   if (module) return module;
   const path = resolve(dirname(file), name);
   const text = await readBounded(path, LIMITS.planBytes);
@@ -129,7 +129,7 @@ async function planIn(name: string, file: string): Promise<Result<ExecuteRequest
   return plan.ok ? success({ kind: 'plan', plan: plan.value, folder: dirname(path) }) : plan;
 }
 
-function timesFault(cron: string, timeZone: string) {
+function timesProblem(cron: string, timeZone: string) {
   try {
     new Intl.DateTimeFormat('en', { timeZone });
   } catch {
@@ -215,11 +215,11 @@ export class ScheduledRuns {
    */
   async steer(
     name: string,
-    wish: 'run' | 'pause' | 'resume',
+    action: 'run' | 'pause' | 'resume',
     by = 'an operator',
   ): Promise<Result<ScheduleView>> {
-    const view = await this.#ask(name, wish);
-    if (view.ok) this.#parts.log.info(`schedule ${wish} requested`, { schedule: name, by });
+    const view = await this.#ask(name, action);
+    if (view.ok) this.#parts.log.info(`schedule ${action} requested`, { schedule: name, by });
     return view;
   }
 
@@ -259,18 +259,18 @@ async function stateOf(
 const timesText = ({ cron, timeZone }: Times): string => `${cron} ${timeZone}`;
 
 function scheduleActor({ schedules, node }: ScheduledParts) {
-  const setNext = (kept: Kept, schedule: Schedule, ctx: VirtualContext): void => {
+  const setNext = (stored: ScheduleState, schedule: Schedule, ctx: VirtualContext): void => {
     const nowMs = ctx.clock.wallMs();
-    kept.times = timesText(schedule);
-    kept.nextAtMs = nextAfter(schedule, nowMs) ?? nowMs + LATE_MS;
-    ctx.remind('due', { afterMs: kept.nextAtMs - nowMs });
+    stored.times = timesText(schedule);
+    stored.nextAtMs = nextAfter(schedule, nowMs) ?? nowMs + LATE_MS;
+    ctx.remind('due', { afterMs: stored.nextAtMs - nowMs });
   };
   /**
    * Starts the run of one occurrence exactly once. Its ID is derived from the time, so a run that
    * has already started is found.
    */
   const begin = async (
-    kept: Kept,
+    stored: ScheduleState,
     { request }: Schedule,
     atMs: number,
     key: string,
@@ -280,16 +280,16 @@ function scheduleActor({ schedules, node }: ScheduledParts) {
     const error = isBegun ? undefined : await beginRun({ ...request, runId }, node);
     // Throwing makes the reminder fire again.
     if (error?.retryable) throw new SkeinException(error);
-    kept.error = error?.message ?? null;
-    if (!error) kept.last = { runId, atMs };
+    stored.error = error?.message ?? null;
+    if (!error) stored.last = { runId, atMs };
   };
-  const isBusy = async ({ last }: Kept): Promise<boolean> => {
+  const isBusy = async ({ last }: ScheduleState): Promise<boolean> => {
     const state = last && (await stateOf(last.runId, node));
     return Boolean(state) && state !== 'succeeded' && state !== 'failed';
   };
   return defineVirtualActor({
     kind: 'schedule',
-    initial: (): Kept => ({
+    initial: (): ScheduleState => ({
       times: '',
       nextAtMs: 0,
       isPaused: false,
@@ -299,41 +299,42 @@ function scheduleActor({ schedules, node }: ScheduledParts) {
     }),
     receive: {
       /** Sent when a node starts, because the schedule's times may have changed. */
-      plan: (kept, _none: undefined, ctx) => {
+      plan: (stored, _none: undefined, ctx) => {
         const schedule = schedules.get(ctx.key);
-        if (schedule && kept.times !== timesText(schedule)) setNext(kept, schedule, ctx);
+        if (schedule && stored.times !== timesText(schedule)) setNext(stored, schedule, ctx);
       },
-      show: (kept) => kept,
-      run: async (kept, _none: undefined, ctx) => {
+      show: (stored) => stored,
+      run: async (stored, _none: undefined, ctx) => {
         const schedule = schedules.get(ctx.key);
-        if (schedule) await begin(kept, schedule, ctx.clock.wallMs(), ctx.key);
-        return kept;
+        if (schedule) await begin(stored, schedule, ctx.clock.wallMs(), ctx.key);
+        return stored;
       },
-      pause: (kept) => {
-        kept.isPaused = true;
-        return kept;
+      pause: (stored) => {
+        stored.isPaused = true;
+        return stored;
       },
-      resume: (kept, _none: undefined, ctx) => {
+      resume: (stored, _none: undefined, ctx) => {
         const schedule = schedules.get(ctx.key);
-        if (schedule) setNext(kept, schedule, ctx);
-        kept.isPaused = false;
-        return kept;
+        if (schedule) setNext(stored, schedule, ctx);
+        stored.isPaused = false;
+        return stored;
       },
     },
     reminders: {
-      due: async (kept, { dueAtMs }, ctx) => {
+      due: async (stored, { dueAtMs }, ctx) => {
         const schedule = schedules.get(ctx.key);
         // The schedule has been removed from the file.
         if (!schedule) return ctx.erase();
         const nowMs = ctx.clock.wallMs();
-        const atMs = Math.max(kept.nextAtMs, lastBefore(schedule, nowMs) ?? dueAtMs);
+        const atMs = Math.max(stored.nextAtMs, lastBefore(schedule, nowMs) ?? dueAtMs);
         const isMissed = nowMs - atMs > Math.max(LATE_MS, schedule.catchUpMs);
         const { overlap } = schedule;
-        const mustWait = overlap !== 'allow' && !kept.isPaused && !isMissed && (await isBusy(kept));
+        const mustWait =
+          overlap !== 'allow' && !stored.isPaused && !isMissed && (await isBusy(stored));
         if (mustWait && overlap === 'wait') return ctx.remind('due', { afterMs: WAIT_MS });
-        if (isMissed || mustWait) kept.skipped++;
-        else if (!kept.isPaused) await begin(kept, schedule, atMs, ctx.key);
-        setNext(kept, schedule, ctx);
+        if (isMissed || mustWait) stored.skipped++;
+        else if (!stored.isPaused) await begin(stored, schedule, atMs, ctx.key);
+        setNext(stored, schedule, ctx);
       },
     },
   });

@@ -10,7 +10,6 @@ import type { NodeApprovals, PrepareParts, ScheduledRuns } from '../runs/index.t
 import {
   ClusterRuns,
   failureRules,
-  KeptTraces,
   NodeRuns,
   Retention,
   type RunControl,
@@ -18,6 +17,7 @@ import {
   RunFailover,
   RunGate,
   RunIndex,
+  StoredTraces,
   traceIn,
   ValueMover,
 } from '../runs/index.ts';
@@ -60,7 +60,7 @@ export class NodeParts {
   readonly place: NodeCluster | undefined;
   readonly index: RunIndex;
   readonly trace: Trace;
-  readonly traces: KeptTraces;
+  readonly traces: StoredTraces;
   readonly runs: NodeRuns;
   readonly runsOfAll: ClusterRuns | undefined;
   /** Reaches the runs of the whole cluster, as does `approvals`. */
@@ -100,7 +100,7 @@ export class NodeParts {
       members,
       actors: () => this.actors,
       runs: () => this.index,
-      hear: (run, line) => this.runs.heard(run, line),
+      hear: (run, line) => this.runs.publish(run, line),
       onApproval: (event) => this.runs.approvalChanged(event),
     });
     const { rules } = this.services;
@@ -119,7 +119,7 @@ export class NodeParts {
     const kept = (id: string) => traceIn(journal, this.index, id, clock.wallMs());
     const { trace, collect } = startTraces({ system, members, live: base.main.spans, kept });
     this.trace = trace;
-    this.traces = new KeptTraces({ journal, timers, log: system.log, collect });
+    this.traces = new StoredTraces({ journal, timers, log: system.log, collect });
     this.#prepare = {
       registry: opened.skills.registry,
       policy: options.policy,

@@ -2,7 +2,7 @@
 import { LIMITS, type Price, type Terms } from '../../contracts/index.ts';
 import { isHeldHere } from '../../contracts/schemas.ts';
 import type { Invocation } from '../execution.ts';
-import { isOnce, reachesOut } from '../side-effects.ts';
+import { hasSideEffects, isOnce } from '../side-effects.ts';
 
 /** Known before the call is made. */
 export interface Quote {
@@ -29,7 +29,7 @@ export function quoteOf(
 ): Quote {
   const { audit: { low = 0, medium = low, high = medium } = {} } = terms;
   const { name, sandbox } = skill.manifest;
-  const byRisk = isOnce(skill) ? high : reachesOut(skill) ? medium : low;
+  const byRisk = isOnce(skill) ? high : hasSideEffects(skill) ? medium : low;
   const confidence = isHeldHere(skill) && sandbox !== false ? Math.max(asked, byRisk) : 0;
   const checks = checksFor(confidence, terms);
   const price = forSkill(terms.prices, name) ?? {};

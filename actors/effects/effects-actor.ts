@@ -30,7 +30,7 @@ import type {
   WorkspaceOwner,
   Workspaces,
 } from '../../sandbox/index.ts';
-import type { Passing } from '../run-protocol.ts';
+import type { TransientEvent } from '../run-protocol.ts';
 
 export interface NodeEffects {
   readonly workspaces: Workspaces;
@@ -39,7 +39,7 @@ export interface NodeEffects {
   readonly actors: Actors;
   readonly memories: Memories;
   /** Delivers a transient event to a run's followers. */
-  readonly hear: (run: RunId, event: Passing) => void;
+  readonly hear: (run: RunId, event: TransientEvent) => void;
   /** Applies the kill switch to all calls of these services. */
   readonly calls: HaltableCalls;
 }
@@ -72,20 +72,22 @@ export const effectsActor = defineActor({
     notify: ({ calls, notify }, note: Note, ctx) =>
       ctx.replyLater(calls.serve(note, (signal) => notify.send(note, signal))),
     complete: (
-      { calls, models, hear },
-      { by, ...asked }: Completion & { readonly by?: CallOfRun },
+      { calls, models, hear: publish },
+      { by, ...request }: Completion & { readonly by?: CallOfRun },
       ctx,
     ) => {
       const tell = (text: string, at: number): void => {
-        if (by) hear(by.run, { type: 'model.streamed', step: by.step, call: by.call, text, at });
+        if (by) publish(by.run, { type: 'model.streamed', step: by.step, call: by.call, text, at });
       };
-      return ctx.replyLater(calls.serve(asked, (signal) => models.complete(asked, signal, tell)));
+      return ctx.replyLater(
+        calls.serve(request, (signal) => models.complete(request, signal, tell)),
+      );
     },
-    embed: ({ calls, models }, asked: Embedding, ctx) =>
-      ctx.replyLater(calls.serve(asked, (signal) => models.embed(asked, signal))),
+    embed: ({ calls, models }, request: Embedding, ctx) =>
+      ctx.replyLater(calls.serve(request, (signal) => models.embed(request, signal))),
     price: ({ models }, model: string, ctx) => ctx.replyLater(models.price(model)),
-    memory: ({ calls, memories }, asked: MemoryCall, ctx) =>
-      ctx.replyLater(calls.serve(asked.owner, () => memories.serve(asked))),
+    memory: ({ calls, memories }, request: MemoryCall, ctx) =>
+      ctx.replyLater(calls.serve(request.owner, () => memories.serve(request))),
     askActor: ({ calls, actors }, call: ActorCall, ctx) =>
       ctx.replyLater(calls.serve({ tenant: call.tenant }, () => actors.ask(call))),
     tellActor: ({ calls, actors }, call: ActorCall, ctx) =>
@@ -108,9 +110,10 @@ export const effectsActor = defineActor({
  */
 export const linesActor = defineActor({
   kind: 'lines',
-  initial: (hear: (run: RunId, line: Passing) => void) => hear,
+  initial: (publish: (run: RunId, line: TransientEvent) => void) => publish,
   receive: {
-    line: (hear, { run, line }: { readonly run: RunId; readonly line: Passing }) => hear(run, line),
+    line: (publish, { run, line }: { readonly run: RunId; readonly line: TransientEvent }) =>
+      publish(run, line),
   },
   mailbox: { capacity: 1_000, overflow: 'drop-oldest' },
 });
@@ -157,24 +160,24 @@ export function remoteServices(
         const answer = await send.ask(effects, 'price', model, within(ASK_MS));
         return answer.kind === 'answered' ? answer.value : undefined;
       },
-      complete: async (asked) =>
+      complete: async (request) =>
         answered(
           await send.ask(
             effects,
             'complete',
-            by && asked.stream ? { ...asked, by } : asked,
-            within(asked.timeoutMs),
+            by && request.stream ? { ...request, by } : request,
+            within(request.timeoutMs),
           ),
         ),
-      embed: async (asked) =>
-        answered(await send.ask(effects, 'embed', asked, within(asked.timeoutMs))),
+      embed: async (request) =>
+        answered(await send.ask(effects, 'embed', request, within(request.timeoutMs))),
     },
     memory: {
       serve: async (call) => answered(await send.ask(effects, 'memory', call, within(ASK_MS))),
     },
     actor: {
-      ask: async (asked) => {
-        const call = from === undefined ? asked : { ...asked, from };
+      ask: async (request) => {
+        const call = from === undefined ? request : { ...request, from };
         return answered(await send.ask(effects, 'askActor', call, within(call.timeoutMs)));
       },
       tell: async (call) => answered(await send.ask(effects, 'tellActor', call, within(ASK_MS))),

@@ -18,12 +18,12 @@ import type { Cost, Granted, RunRef } from '../run-protocol.ts';
 /** A reservation may have to wait for other calls of the run to release budget. */
 const ASK_MS = 60_000;
 /** The token overhead of each message in a model's prompt format. */
-const TOKENS_A_MESSAGE = 8;
+const TOKENS_PER_MESSAGE = 8;
 /** The token overhead of the tool instructions that providers add. */
 const TOKENS_OF_TOOLS = 600;
 
 /** A call's handle on the budget of its run. */
-class Purse {
+class CallBudget {
   readonly #run: RunRef;
   readonly #call: string;
   readonly #send: Detached;
@@ -35,13 +35,13 @@ class Purse {
   }
 
   /** Reserves budget. Fails with BUDGET_EXCEEDED, or if the run has finished. */
-  async take(wanted: Cost): Promise<Result<Granted>> {
-    const asked = { call: this.#call, wanted };
-    const answer = await this.#send.ask(this.#run, 'spend', asked, { timeoutMs: ASK_MS });
+  async reserve(wanted: Cost): Promise<Result<Granted>> {
+    const request = { call: this.#call, wanted };
+    const answer = await this.#send.ask(this.#run, 'spend', request, { timeoutMs: ASK_MS });
     return answer.kind === 'answered' ? answer.value : { ok: false, error: answer.error };
   }
 
-  giveBack(taken: Cost, used: Cost): void {
+  release(taken: Cost, used: Cost): void {
     this.#send.tell(this.#run, 'giveBack', { call: this.#call, taken, used });
   }
 }
@@ -54,12 +54,12 @@ export function metered(
   purse: ExecutionRequest['purse'],
   send: Detached,
 ) {
-  const budget = purse && new Purse(purse, send);
+  const budget = purse && new CallBudget(purse, send);
   const counted: Counted = { tokens: 0 };
   const models = llm && {
     price: llm.price,
-    complete: (asked: Completion) => complete(llm, asked, budget, counted),
-    embed: (asked: Embedding) => embed(llm, asked, budget, counted),
+    complete: (request: Completion) => complete(llm, request, budget, counted),
+    embed: (request: Embedding) => embed(llm, request, budget, counted),
   };
   return {
     counted,
@@ -82,11 +82,11 @@ const costOf = ({ input, output }: TokenPrice, inTokens: number, outTokens: numb
   (inTokens * input + outTokens * output) / 1e6;
 
 const sendWithin =
-  (http: HttpClient, budget: Purse): HttpClient['send'] =>
+  (http: HttpClient, budget: CallBudget): HttpClient['send'] =>
   async (request) => {
     const outBytes = Buffer.byteLength(request.body ?? '');
     const wanted = outBytes + request.maxBytes;
-    const taken = await budget.take({ egressBytes: wanted });
+    const taken = await budget.reserve({ egressBytes: wanted });
     if (!taken.ok) return { kind: 'refused', error: taken.error, bytes: 0 };
     const { egressBytes = wanted, short } = taken.value;
     const maxBytes = egressBytes - outBytes;
@@ -95,13 +95,13 @@ const sendWithin =
       short && maxBytes < 1
         ? { kind: 'refused', error: short, bytes: 0 }
         : await http.send({ ...request, maxBytes });
-    budget.giveBack({ egressBytes }, { egressBytes: reply.bytes });
+    budget.release({ egressBytes }, { egressBytes: reply.bytes });
     const isCut = reply.kind === 'too-large' && short;
     return isCut ? { kind: 'refused', error: short, bytes: reply.bytes } : reply;
   };
 
 /** Returns an upper bound for the cost of a completion. */
-export function mostOf(
+export function maxCompletionCost(
   { messages, tools = [], maxTokens }: Pick<Completion, 'messages' | 'tools' | 'maxTokens'>,
   price: TokenPrice,
 ): ModelCost {
@@ -110,7 +110,7 @@ export function mostOf(
   // A token is at least one byte long, and each message adds a few tokens.
   const inTokens = messages.reduce(
     (sum, { content, calls = [] }) =>
-      sum + Buffer.byteLength(content) + TOKENS_A_MESSAGE + bytesOf(calls),
+      sum + Buffer.byteLength(content) + TOKENS_PER_MESSAGE + bytesOf(calls),
     bytesOf(tools),
   );
   return { tokens: inTokens + maxTokens, cost: costOf(price, inTokens, maxTokens) };
@@ -118,54 +118,60 @@ export function mostOf(
 
 async function complete(
   llm: Models,
-  asked: Completion,
-  budget: Purse | undefined,
+  request: Completion,
+  budget: CallBudget | undefined,
   counted: Counted,
 ): Promise<Result<Json>> {
-  const price = (await llm.price(asked.model)) ?? FREE;
-  const wanted = mostOf(asked, price);
-  const inTokens = wanted.tokens - asked.maxTokens;
-  const taken = await budget?.take(wanted);
+  const price = (await llm.price(request.model)) ?? FREE;
+  const wanted = maxCompletionCost(request, price);
+  const inTokens = wanted.tokens - request.maxTokens;
+  const taken = await budget?.reserve(wanted);
   if (taken?.ok === false) return taken;
   const { tokens = wanted.tokens, cost = wanted.cost, short } = taken?.value ?? {};
   const affordable = Math.floor((1e6 * (cost - costOf(price, inTokens, 0))) / price.output);
-  const maxTokens = Math.min(tokens - inTokens, cost < wanted.cost ? affordable : asked.maxTokens);
+  const maxTokens = Math.min(
+    tokens - inTokens,
+    cost < wanted.cost ? affordable : request.maxTokens,
+  );
   const answer: Result<Json> =
     short && maxTokens < 1
       ? { ok: false, error: short }
-      : await llm.complete({ ...asked, maxTokens });
+      : await llm.complete({ ...request, maxTokens });
   const used = count(answer, { price, most: { tokens, cost } }, counted);
-  budget?.giveBack({ tokens, cost }, used);
+  budget?.release({ tokens, cost }, used);
   return answer;
 }
 
 async function embed(
   llm: Models,
-  asked: Embedding,
-  budget: Purse | undefined,
+  request: Embedding,
+  budget: CallBudget | undefined,
   counted: Counted,
 ): Promise<Result<Json>> {
-  const price = (await llm.price(asked.model)) ?? FREE;
-  const wanted = mostOfTexts(asked, price);
-  const taken = await budget?.take(wanted);
+  const price = (await llm.price(request.model)) ?? FREE;
+  const wanted = maxEmbeddingCost(request, price);
+  const taken = await budget?.reserve(wanted);
   if (taken?.ok === false) return taken;
   const { short, ...held } = { ...wanted, ...taken?.value };
-  const answer: Result<Json> = short ? { ok: false, error: short } : await llm.embed(asked);
+  const answer: Result<Json> = short ? { ok: false, error: short } : await llm.embed(request);
   const used = count(answer, { price, most: wanted }, counted);
-  budget?.giveBack(held, used);
+  budget?.release(held, used);
   return answer;
 }
 
 function count(answer: Result<Json>, terms: CostTerms, counted: Counted): ModelCost {
-  const used = usedBy(answer, terms);
+  const used = actualCostOf(answer, terms);
   counted.tokens += used.tokens;
   if (used.cost > 0) counted.cost = (counted.cost ?? 0) + used.cost;
   return used;
 }
 
 /** Returns an upper bound for the cost of embedding the texts. */
-export const mostOfTexts = ({ texts }: Embedding, price: TokenPrice): ModelCost =>
-  mostOf({ messages: texts.map((content) => ({ role: '', content })), maxTokens: 0 }, price);
+export const maxEmbeddingCost = ({ texts }: Embedding, price: TokenPrice): ModelCost =>
+  maxCompletionCost(
+    { messages: texts.map((content) => ({ role: '', content })), maxTokens: 0 },
+    price,
+  );
 
 interface CostTerms {
   readonly price: TokenPrice;
@@ -176,7 +182,7 @@ interface CostTerms {
  * Returns the cost that a response reports. An aborted request has an unknown cost, so it is
  * charged the maximum.
  */
-export function usedBy(answer: Result<Json>, { price, most }: CostTerms): ModelCost {
+export function actualCostOf(answer: Result<Json>, { price, most }: CostTerms): ModelCost {
   if (!answer.ok) {
     const { mayCost } = answer.error.details as { readonly mayCost?: true };
     return mayCost ? most : { tokens: 0, cost: 0 };

@@ -30,62 +30,62 @@ export interface ActorWaitsParts {
 }
 
 /** An edge in the wait-for graph. */
-type Pair = readonly [from: string, to: string];
+type Edge = readonly [from: string, to: string];
 
 const WAITS = 'waits';
 /** A reply that takes this long triggers a search, which is repeated at the same interval. */
-const LOOK_MS = 1_000;
+const SEARCH_MS = 1_000;
 const PAIRS_MAX = 1_000;
 const address = Type.String({ maxLength: 4_096 });
 const checkPairs = checker(Type.Array(Type.Tuple([address, address]), { maxItems: PAIRS_MAX }));
 
 const waitsActor = defineActor({
   kind: 'waits',
-  initial: (pairs: () => readonly Pair[]) => pairs,
+  initial: (pairs: () => readonly Edge[]) => pairs,
   receive: { list: (pairs) => pairs() },
 });
 
 /** Tracks which actors are waiting for which. */
 export class ActorWaits {
   readonly #parts: ActorWaitsParts;
-  readonly #open = new Set<Pair>();
-  #rings: readonly (readonly string[])[] = [];
-  #isLooking = false;
+  readonly #open = new Set<Edge>();
+  #cycles: readonly (readonly string[])[] = [];
+  #isSearchScheduled = false;
 
   constructor(parts: ActorWaitsParts) {
     this.#parts = parts;
     treeOf(parts.system).start('peers', WAITS, waitsActor, () => this.list());
   }
 
-  list(): readonly Pair[] {
+  list(): readonly Edge[] {
     return [...this.#open].slice(0, PAIRS_MAX);
   }
 
   /** Tracks an ask and returns its result. ASK_TIMEOUT becomes DEADLOCK if a cycle caused it. */
   async during(from: string, to: string, asked: Promise<Result<Json>>): Promise<Result<Json>> {
-    const pair: Pair = [from, to];
+    const pair: Edge = [from, to];
     this.#open.add(pair);
-    this.#lookLater();
+    this.#scheduleSearch();
     const answer = await asked;
     this.#open.delete(pair);
     if (answer.ok || answer.error.code !== 'ASK_TIMEOUT') return answer;
-    const ring = this.#rings.find((each) => each.includes(from) && each.includes(to));
+    const ring = this.#cycles.find((each) => each.includes(from) && each.includes(to));
     return ring ? failure('DEADLOCK', { actors: readable(ring) }) : answer;
   }
 
-  #lookLater(): void {
-    if (this.#isLooking) return;
-    this.#isLooking = true;
+  #scheduleSearch(): void {
+    if (this.#isSearchScheduled) return;
+    this.#isSearchScheduled = true;
     const before = this.list();
-    this.#parts.system.timers.after(LOOK_MS, async () => {
+    this.#parts.system.timers.after(SEARCH_MS, async () => {
       const isSlow = before.some((pair) => this.#open.has(pair));
-      if (isSlow) await this.#look();
-      this.#isLooking = false;
-      if (this.#open.size > 0) this.#lookLater();
+      if (isSlow) await this.#search();
+      this.#isSearchScheduled = false;
+      if (this.#open.size > 0) this.#scheduleSearch();
     });
   }
 
-  async #look(): Promise<void> {
+  async #search(): Promise<void> {
     const { system, members } = this.#parts;
     const others = members().filter(({ node }) => node !== system.node);
     const pairs = [
@@ -93,23 +93,23 @@ export class ActorWaits {
       ...(await Promise.all(others.map(({ node }) => this.#listOf(node)))),
     ];
     const waits = Map.groupBy(pairs.flat(), ([from]) => from);
-    const known = new Set(this.#rings.map(readable));
-    this.#rings = ringsIn(
+    const known = new Set(this.#cycles.map(readable));
+    this.#cycles = ringsIn(
       new Map([...waits].map(([from, all]) => [from, all.map(([, to]) => to)])),
     );
-    for (const ring of this.#rings.map(readable)) {
+    for (const ring of this.#cycles.map(readable)) {
       if (!known.has(ring)) system.log.warn('actor deadlock detected', { ring });
     }
   }
 
-  async #listOf(node: NodeId): Promise<readonly Pair[]> {
+  async #listOf(node: NodeId): Promise<readonly Edge[]> {
     const { system } = this.#parts;
     const ref = system.refAt(`skein://${node}/main/root/${WAITS}`);
     if (!ref.ok) return [];
     const waits = ref.value as RefOf<typeof waitsActor>;
-    const answer = await system.ask(waits, 'list', undefined, { timeoutMs: LOOK_MS });
+    const answer = await system.ask(waits, 'list', undefined, { timeoutMs: SEARCH_MS });
     const checked = answer.kind === 'answered' ? checkPairs(answer.value) : undefined;
-    return checked?.ok ? (checked.value as readonly Pair[]) : [];
+    return checked?.ok ? (checked.value as readonly Edge[]) : [];
   }
 }
 

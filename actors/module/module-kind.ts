@@ -20,7 +20,7 @@ import {
   type TurnCause,
   type TurnOutput,
 } from '../../contracts/index.ts';
-import { type ModuleState, runTurn, type TurnWorld } from './module-turn.ts';
+import { type ModuleState, runTurn, type TurnDependencies } from './module-turn.ts';
 
 /** The envelope of every message to such an actor. The skill's own message type is inside. */
 export interface ModuleMessage {
@@ -55,7 +55,7 @@ const RANDOM_BYTES = 16;
 export function moduleKind(
   skill: string,
   passivateAfterIdleMs: number | undefined,
-  world: TurnWorld,
+  deps: TurnDependencies,
 ): ModuleKind {
   const turn = async (
     state: ModuleState,
@@ -67,7 +67,7 @@ export function moduleKind(
     const ended = await runTurn(
       { skill, ...partsOf(ctx.key), address, cause, task, trace },
       state,
-      world,
+      deps,
     );
     if (!ended.ok) return ended;
     apply(ended.value, ctx);

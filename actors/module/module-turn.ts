@@ -27,7 +27,7 @@ export interface ModuleState {
 }
 
 /** The node services that a turn depends on. */
-export interface TurnWorld {
+export interface TurnDependencies {
   readonly system: ActorSystem;
   /** The node's skill pool. */
   readonly pool: ActorRef;
@@ -64,10 +64,10 @@ const checkTurn = checker(TurnOutputSchema);
 export async function runTurn(
   turn: ModuleTurn,
   state: Readonly<ModuleState>,
-  world: TurnWorld,
+  deps: TurnDependencies,
 ): Promise<Result<TurnOutput & { readonly version: string }>> {
   const { address: actor, cause, task } = turn;
-  const found = world.find(turn.skill);
+  const found = deps.find(turn.skill);
   if (!found.ok) return found;
   const { manifest } = found.value;
   const { version } = manifest;
@@ -83,7 +83,7 @@ export async function runTurn(
     const reason = `the state was written by ${turn.skill}@${state.version}, and this node has the older version ${version}`;
     return failure('VIRTUAL_STATE_INVALID', { actor, reason });
   }
-  const contract = contractOf(manifest, world.terms(turn.tenant));
+  const contract = contractOf(manifest, deps.terms(turn.tenant));
   if (!contract.ok) return contract;
   const { resources } = contract.value;
   const input: TurnInput = {
@@ -106,11 +106,11 @@ export async function runTurn(
       ...(cause.kind === 'message' ? { message: cause.type } : {}),
     },
     resources: { ...resources, wallMs: Math.min(resources.wallMs, WALL_MS_MAX) },
-    startWallMs: Math.floor(world.system.clock.wallMs()),
+    startWallMs: Math.floor(deps.system.clock.wallMs()),
   };
-  const pool = world.pool as RefOf<typeof skillPoolActor>;
+  const pool = deps.pool as RefOf<typeof skillPoolActor>;
   const traced = turn.trace ? { trace: turn.trace } : {};
-  const answer = await world.system.ask(pool, 'invoke', invocation, {
+  const answer = await deps.system.ask(pool, 'invoke', invocation, {
     timeoutMs: ASK_MS,
     ...traced,
   });

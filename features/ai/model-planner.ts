@@ -11,7 +11,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import type { Goal } from '../../runs/index.ts';
-import { certainFault, readPlan } from '../../runs/index.ts';
+import { analysePlan, readPlan } from '../../runs/index.ts';
 
 /** Who is asked: gives the text of one answer. */
 export type AskModel = (
@@ -79,5 +79,5 @@ function checked(
       return failure('PLAN_INVALID', { pointer: `/steps/${at}/skill`, ...wrong });
     }
   // Whoever runs it gives the rest of its input.
-  return certainFault(plan, input, known) ?? success(plan);
+  return analysePlan(plan, input, known) ?? success(plan);
 }

@@ -1,6 +1,12 @@
 /** What tenants may spend on language models in a day: taken before a model is asked and settled after, by all nodes of a cluster together. */
 
-import { FREE, type ModelCost, mostOf, mostOfTexts, usedBy } from '../../actors/index.ts';
+import {
+  actualCostOf,
+  FREE,
+  type ModelCost,
+  maxCompletionCost,
+  maxEmbeddingCost,
+} from '../../actors/index.ts';
 import {
   type Clock,
   failure,
@@ -49,7 +55,7 @@ export function modelsWithin(models: Models, parts: PurseParts): Models {
     const taken = await purses.take(asked, most, terms.value, signal);
     if (!taken.ok) return taken;
     const answer = await ask();
-    const used = usedBy(answer, { price, most });
+    const used = actualCostOf(answer, { price, most });
     await purses.change(taken.value, tenant, ({ spent, held }) =>
       success({ spent: sum(spent, used), held: less(held, most) }),
     );
@@ -61,14 +67,14 @@ export function modelsWithin(models: Models, parts: PurseParts): Models {
       within(
         asked,
         signal,
-        (price) => mostOf(asked, price),
+        (price) => maxCompletionCost(asked, price),
         () => models.complete(asked, signal, onText),
       ),
     embed: (asked, signal) =>
       within(
         asked,
         signal,
-        (price) => mostOfTexts(asked, price),
+        (price) => maxEmbeddingCost(asked, price),
         () => models.embed(asked, signal),
       ),
   };

@@ -7,9 +7,9 @@ import {
   executionOf,
   failedWith,
   hashOf,
+  hasSideEffects,
   type Invocation,
   isOnce,
-  reachesOut,
   revealsSecret,
 } from '../../actors/index.ts';
 import {
@@ -128,7 +128,7 @@ export async function replicateAtEnd(
   written: Promise<SkeinError | undefined>,
   { skills, log }: { readonly skills: ReadonlyMap<string, SkillPackage>; readonly log: RunLog },
 ): Promise<SkeinError | undefined> {
-  const hasReachedOut = [...skills.values()].some(reachesOut);
+  const hasReachedOut = [...skills.values()].some(hasSideEffects);
   return (await written) ?? (hasReachedOut ? log.replicated() : undefined);
 }
 

@@ -35,12 +35,12 @@ export class Forwarding {
   }
 
   /** Stops polling in this incarnation of the run. The remote runs continue. */
-  leave(): void {
+  stop(): void {
     this.#stopped.abort();
   }
 
   /** Starts or resumes a call whose start has been recorded. */
-  goOn(call: LiveCall): void {
+  poll(call: LiveCall): void {
     if (this.#stopped.signal.aborted) return;
     const run = this.#run;
     const { runId, correlationId, tenant, terms, peers } = run.args;
@@ -94,7 +94,7 @@ export class Forwarding {
       run.emit({ type: 'peer.reached', ...place });
     for (const [at, event] of events.entries())
       run.emit({ type: 'peer.event', ...place, run: news.run, position: after + at + 1, event });
-    if (!end && restsMs === undefined) return this.goOn(call);
+    if (!end && restsMs === undefined) return this.poll(call);
     if (!end)
       return this.#wait(call, { reason: 'the remote run is suspended', isAway: false }, restsMs);
     const { result, signed } = end;

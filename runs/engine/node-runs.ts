@@ -39,7 +39,7 @@ import type { RunIndex } from '../history/run-index.ts';
 import { RunLog, runStream } from '../history/run-log.ts';
 import { recordOf } from '../history/run-record.ts';
 import type { RunSummary } from '../history/run-summary.ts';
-import type { KeptTraces } from '../history/stored-traces.ts';
+import type { StoredTraces } from '../history/stored-traces.ts';
 import type { RunGate } from './admission.ts';
 import { restoreApprovals, runOf } from './approvals.ts';
 import { isOwnHalt } from './attempt.ts';
@@ -65,7 +65,7 @@ export interface NodeRunsParts extends PrepareParts, RunParts {
   readonly index: Pick<RunIndex, 'find' | 'due'>;
   readonly counter?: RunCounter | undefined;
   /** Stores the spans of a run. */
-  readonly traces?: Pick<KeptTraces, 'add'>;
+  readonly traces?: Pick<StoredTraces, 'add'>;
   /** Aborts the in-flight calls of a run. */
   readonly giveUpCalls?: (runId: RunId) => void;
   /** Returns the replicator of event histories, or undefined on a standalone node. */
@@ -197,7 +197,7 @@ export class NodeRuns {
     else {
       const { stored, written } = contents.store(happened);
       await written;
-      await this.note(runId, { type: 'run.approval', approval, event: stored });
+      await this.appendEvent(runId, { type: 'run.approval', approval, event: stored });
     }
     const isVote = event.type === 'approval.approved' || event.type === 'approval.denied';
     if (isVote) this.resume([runId]);
@@ -294,7 +294,7 @@ export class NodeRuns {
   }
 
   /** Appends an event to the history of a run that currently has no actor. */
-  async note(
+  async appendEvent(
     runId: RunId,
     { type, ...body }: RunEvent,
     isReplicated = true,
@@ -310,7 +310,7 @@ export class NodeRuns {
     const noted = await journal.append(runStream(runId), [event], { expectedStreamSequence });
     if (!noted.ok) return noted;
     const run = this.#runs.get(runId);
-    if (run) this.heard(runId, { type, ...body } as RunEvent, noted.value.lastStreamSequence);
+    if (run) this.publish(runId, { type, ...body } as RunEvent, noted.value.lastStreamSequence);
     if (isReplicated) void this.#parts.shared?.()?.replicate(runId);
     if (type === 'run.moved') this.#approvalsMoved(events.value);
     return success(undefined);
@@ -391,7 +391,7 @@ export class NodeRuns {
       length: past?.length ?? 0,
       timers: system.timers,
       share: async () => this.#parts.shared?.()?.replicate(runId) ?? 'kept',
-      onEvent: (event, place) => this.heard(runId, event, place),
+      onEvent: (event, place) => this.publish(runId, event, place),
     });
     const stored = past ? undefined : storeDefinition(definition, log);
     const { failureRules, ceilingOf, peers } = this.#parts;
@@ -463,7 +463,7 @@ export class NodeRuns {
     const shared = this.#parts.shared?.();
     await shared?.replicate(runId);
     shared?.release(runId);
-    await this.note(runId, { type: 'run.moved' }, false);
+    await this.appendEvent(runId, { type: 'run.moved' }, false);
     this.#interrupted(run, 'another node has taken over the run');
   }
 
@@ -483,7 +483,7 @@ export class NodeRuns {
       // Either the run is suspended, or the node is stopping and has already waited for its calls.
       if (!run || this.#isClosing) {
         this.#parts.shared?.()?.release(runId);
-        await this.note(runId, { type: 'run.moved' }, false);
+        await this.appendEvent(runId, { type: 'run.moved' }, false);
         return;
       }
       const leaving = Promise.withResolvers<void>();
@@ -499,7 +499,7 @@ export class NodeRuns {
    * Delivers an event to the run's listeners. `place` is its position in the event history, or 0
    * for a transient event.
    */
-  heard(runId: RunId, event: RunEvent, place = 0): void {
+  publish(runId: RunId, event: RunEvent, place = 0): void {
     const { log } = this.#parts.system;
     this.#parts.counter?.event(event);
     for (const listener of this.#runs.get(runId)?.listeners ?? []) {

@@ -24,12 +24,12 @@ import { loadSkillPackage, type SkillRegistry } from '../../skills/index.ts';
 import {
   checkPlan,
   mergeInput,
-  missingInputFault,
+  missingInputProblem,
   readPlan,
   unreadInputWarning,
 } from '../plan/plan-file.ts';
 import { standInFor, unknownPeer, withPeers } from '../plan/remote-steps.ts';
-import { certainFault } from '../plan/static-analysis.ts';
+import { analysePlan } from '../plan/static-analysis.ts';
 import { withSubPlans } from '../plan/sub-plans.ts';
 import { undoName } from './compensation.ts';
 import type { RemoteSteps } from './remote-protocol.ts';
@@ -120,7 +120,7 @@ export async function prepare(
   const skills = await findSkills(plan, folder, parts);
   if (!skills.ok) return skills;
   const input = mergeInput(plan.input, request.input);
-  const problem = certainFault(plan, input, skills.value);
+  const problem = analysePlan(plan, input, skills.value);
   if (problem) return problem;
   const isLeftToPolicy =
     hasPolicyFile?.() === true && plan.grants === undefined && grants === undefined;
@@ -198,7 +198,7 @@ function validPlanOf(request: ExecuteRequest): Result<Plan> {
   const read = planOf(request);
   if (!read.ok) return read;
   const plan = read.value;
-  const wrong = missingInputFault(plan, request.input);
+  const wrong = missingInputProblem(plan, request.input);
   return wrong ? failure('INPUT_INVALID', { of: `plan ${plan.plan}`, ...wrong }) : read;
 }
 
@@ -240,7 +240,7 @@ export async function checkTarget(request: ExecuteRequest): Promise<Result<unkno
     if (loaded) skills.set(skill, loaded.value);
   }
   const input = mergeInput(plan.value.input, request.input);
-  return certainFault(whole.value, input, skills) ?? plan;
+  return analysePlan(whole.value, input, skills) ?? plan;
 }
 
 /** A name with a slash or a leading dot is a path. Any other name is looked up in the registry. */

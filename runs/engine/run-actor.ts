@@ -18,7 +18,7 @@ export const runActor = defineActor({
     /** A call reserves budget before it sends a request or calls a model. */
     spend: (run, asked: { readonly call: string; readonly wanted: Cost }, ctx) => {
       const { promise, resolve: go } = Promise.withResolvers<Result<Granted>>();
-      run.turn(() => run.budget.take({ ...asked, go }), false);
+      run.turn(() => run.budget.reserve({ ...asked, go }), false);
       return ctx.replyLater(promise);
     },
     /**

@@ -88,7 +88,7 @@ export class RunBudget {
 
   /** The run's remaining time. */
   get leftMs(): number {
-    const { workedMs } = this.#record.forgiven;
+    const { workedMs } = this.#record.baseline;
     return Math.max(1, Math.ceil(this.#limitMs + workedMs - this.workedMs));
   }
 
@@ -117,7 +117,7 @@ export class RunBudget {
     );
   }
 
-  take(reservation: Reservation): void {
+  reserve(reservation: Reservation): void {
     const granted = this.#grant(reservation);
     if (granted) reservation.go(granted);
     else this.#queue.push(reservation);
@@ -139,7 +139,7 @@ export class RunBudget {
       if (granted.ok) this.#hold(call, granted.value);
       go(granted);
     };
-    this.take({ call, wanted, go: hold });
+    this.reserve({ call, wanted, go: hold });
   }
 
   /** Holds a reservation, less the first attempt, which the event history already counts. */
@@ -166,7 +166,7 @@ export class RunBudget {
   #next(): void {
     const queue = this.#queue;
     this.#queue = [];
-    for (const reservation of queue) this.take(reservation);
+    for (const reservation of queue) this.reserve(reservation);
   }
 
   /** Returns undefined if the request must wait for other calls to release budget. */
@@ -198,7 +198,7 @@ export class RunBudget {
       step === undefined ? this.#budget : (this.#steps.get(step) ?? {});
     const of = step === undefined ? undefined : { of: `step ${step}` };
     if (limit === Number.POSITIVE_INFINITY) return { limit, left: limit, mayGrow: false, of };
-    const { attempts, usage, forgiven } = this.#record;
+    const { attempts, usage, baseline: forgiven } = this.#record;
     const spent = step === undefined ? { attempts, usage } : this.#record.steps.get(step)?.spent;
     const used =
       amountIn(spent ?? NOTHING_SPENT, name) - (step === undefined ? amountIn(forgiven, name) : 0);

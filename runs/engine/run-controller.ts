@@ -27,7 +27,7 @@ import { type LoadedRun, loadRun, outcomeOf, readRun } from '../history/load-run
 import { CallInputs } from '../history/recording.ts';
 import type { RunIndex } from '../history/run-index.ts';
 import type { RunState, RunSummary } from '../history/run-summary.ts';
-import { mergeInput, takenBy } from '../plan/plan-file.ts';
+import { acceptedInput, mergeInput } from '../plan/plan-file.ts';
 import { pendingCompensation } from './compensation.ts';
 import type { NodeRuns } from './node-runs.ts';
 import { findSkills, type PrepareParts, planOf, prepare } from './prepare-run.ts';
@@ -195,7 +195,7 @@ export class RunController implements RunControl {
       past &&
       pendingCompensation(definition.plan, { ...past.record, failed: { error } });
     if (!isToUndo) return runs.giveUp(runId, error, at);
-    const noted = await runs.note(runId, { type: 'run.undoing', error, ...at });
+    const noted = await runs.appendEvent(runId, { type: 'run.undoing', error, ...at });
     if (noted.ok) runs.resume([runId], true);
     return noted;
   }
@@ -207,7 +207,7 @@ export class RunController implements RunControl {
     const ref = this.#parts.runs.known(runId)?.ref;
     const paused = ref && (await this.#parts.system.ask(ref, 'pause', by));
     if (paused?.kind === 'answered') return resultOf(paused.value);
-    return this.#parts.runs.note(runId, { type: 'run.paused', by });
+    return this.#parts.runs.appendEvent(runId, { type: 'run.paused', by });
   };
 
   readonly goOn: RunControl['goOn'] = async (id) => {
@@ -217,7 +217,7 @@ export class RunController implements RunControl {
     const { runId } = found.value;
     // The next node to start learns of the resume from the event history.
     if (resumesRuns === false && !runs.known(runId))
-      return runs.note(runId, { type: 'run.resumed', node: system.node });
+      return runs.appendEvent(runId, { type: 'run.resumed', node: system.node });
     runs.resume([runId], true);
     return success(undefined);
   };
@@ -235,11 +235,11 @@ export class RunController implements RunControl {
       return failure('RUN_CONFLICT', { runId, state: 'taken back', wish: 'retry' });
     const called = past?.steps.get(past.failed?.step ?? '')?.called.values() ?? [];
     if (wantsNew && [...called].some(({ forwarded }) => forwarded?.heard)) {
-      const said = {
+      const details = {
         found: 'a step that failed on a peer cluster',
         expected: 'a local step; use `skein fork` instead',
       };
-      return failure('ARGUMENT_INVALID', { argument: 'new skills', ...said });
+      return failure('ARGUMENT_INVALID', { argument: 'new skills', ...details });
     }
     const wrong = output === undefined ? undefined : await this.#checkOutput(runId, output);
     if (wrong) return wrong;
@@ -253,7 +253,7 @@ export class RunController implements RunControl {
       output: kept.value,
       skills: skills.value,
     } as const;
-    const noted = await this.#parts.runs.note(runId, event);
+    const noted = await this.#parts.runs.appendEvent(runId, event);
     if (noted.ok) this.#parts.runs.resume([runId]);
     return noted;
   };
@@ -301,7 +301,7 @@ export class RunController implements RunControl {
     const kept = await this.#store(value);
     if (!kept.ok) return kept;
     const event = { type: 'run.signalled', name, by, value: kept.value } as const;
-    const noted = await this.#parts.runs.note(runId, event);
+    const noted = await this.#parts.runs.appendEvent(runId, event);
     if (noted.ok) this.#parts.runs.resume([runId]);
     return noted;
   };
@@ -373,7 +373,7 @@ export class RunController implements RunControl {
     if (!target) return success(undefined);
     const plan = planOf({ target });
     if (!plan.ok) return plan;
-    const given = mergeInput(takenBy(plan.value, definition.input), input);
+    const given = mergeInput(acceptedInput(plan.value, definition.input), input);
     return prepare({ target, input: given, tenant: definition.tenant }, this.#parts);
   }
 

@@ -4,8 +4,8 @@ import {
   contractOf,
   type Execution,
   failedWith,
+  hasSideEffects,
   isOnce,
-  reachesOut,
   replicasOf,
 } from '../../actors/index.ts';
 import {
@@ -26,10 +26,10 @@ import type { StoredValue } from '../../store/index.ts';
 import type { RecordedOutcome, RunEvent, RunFailure } from '../history/events.ts';
 import type { RunLog } from '../history/run-log.ts';
 import {
+  applyEvent,
   type CallRecord,
   newRecord,
   type RunRecord,
-  take,
   waitsIn,
 } from '../history/run-record.ts';
 import { WaitingSteps } from '../plan/plan-graph.ts';
@@ -156,7 +156,7 @@ export class Run implements RunContext {
 
   rest(): void {
     this.#isResting = true;
-    this.#forwarding.leave();
+    this.#forwarding.stop();
   }
 
   pause(by: string, why?: { readonly spent: SkeinError }): void {
@@ -292,7 +292,7 @@ export class Run implements RunContext {
 
   /** Resumes a call from its recorded state. */
   #resume(call: LiveCall, before: CallRecord): void {
-    if (call.skill.peer && before.state !== 'retrying') return this.#forwarding.goOn(call);
+    if (call.skill.peer && before.state !== 'retrying') return this.#forwarding.poll(call);
     switch (before.state) {
       case 'waiting':
         return this.checkApproval(call);
@@ -338,7 +338,7 @@ export class Run implements RunContext {
     const reservation = { call: nameOf(call, call.attempt + 1), go };
     const wanted = { attempts: 1, cpuMs: call.contract.resources.cpuMs };
     if (call.skill.peer) this.budget.reserveAll(reservation);
-    else this.budget.take({ ...reservation, wanted });
+    else this.budget.reserve({ ...reservation, wanted });
   }
 
   #begin(before: LiveCall, granted: Result<Granted>): void {
@@ -348,7 +348,7 @@ export class Run implements RunContext {
     if (error) return this.cannotStart(before, error);
     const call = nextAttempt(before, granted, this.nowMs);
     this.emit(startOfAttempt(call, granted.ok ? granted.value : {}));
-    if (call.skill.peer) this.#forwarding.goOn(call);
+    if (call.skill.peer) this.#forwarding.poll(call);
     else this.#scheduled.push(call);
   }
 
@@ -360,7 +360,7 @@ export class Run implements RunContext {
     // Lets the current turn end first.
     await undefined;
     const writeError = await this.#written;
-    const isShared = !writeError && reachesOut(call.skill);
+    const isShared = !writeError && hasSideEffects(call.skill);
     const refused = isShared
       ? await replicateBeforeEffect(call, this.log, this.#ctx.clock)
       : writeError;
@@ -453,7 +453,7 @@ export class Run implements RunContext {
     if (signal || (leftMs <= 0 && wait.kind === 'time')) {
       this.#completeWith(call, signal ?? { value: null });
     } else if (leftMs <= 0 && wait.kind === 'peer') {
-      this.#forwarding.goOn(call);
+      this.#forwarding.poll(call);
     } else if (leftMs <= 0) {
       const name = wait.kind === 'signal' ? wait.name : '';
       const missed = failure('SIGNAL_MISSED', { step: step.id, signal: name });
@@ -554,7 +554,7 @@ export class Run implements RunContext {
   }
 
   emit(event: RunEvent): void {
-    take(this.#record, event, this.nowMs);
+    applyEvent(this.#record, event, this.nowMs);
     this.#events.push(event);
   }
 
@@ -631,7 +631,7 @@ export class Run implements RunContext {
 
   #finish(end: RunEnd, writeError: SkeinError | undefined): void {
     this.#held.release();
-    this.#forwarding.leave();
+    this.#forwarding.stop();
     if (!writeError) this.#finished.resolve(end);
     else if (this.args.log.isBegun) this.#finished.resolve({ kind: 'cut', error: writeError });
     else {

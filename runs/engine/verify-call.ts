@@ -34,7 +34,7 @@ export function verifyCall(run: RunContext, call: LiveCall, execution?: Executio
   };
   const verify = replicasOf(call.step) ?? { replicas: 1, quorum: 1 };
   const wanted = { cpuMs: verificationMs(verify, call.contract.resources.cpuMs) };
-  run.budget.take({ call: name, wanted, go });
+  run.budget.reserve({ call: name, wanted, go });
 }
 
 function verified(run: RunContext, call: LiveCall, verdict: Result<Verdict>): void {

@@ -3,7 +3,7 @@
 import type { RunId } from '../../contracts/index.ts';
 import type { ApprovalView } from '../../sandbox/index.ts';
 import type { LogFilter, LogLine } from '../../telemetry/index.ts';
-import type { ReportWish, RunReport } from '../history/run-report.ts';
+import type { ReportOptions, RunReport } from '../history/run-report.ts';
 import type { RunFilter, RunSummary } from '../history/run-summary.ts';
 
 /** The nodes that a run has moved away from keep older copies of it. */
@@ -82,7 +82,7 @@ export const newestReport = (reports: readonly RunReport[]): RunReport =>
 /** A query that every node of the cluster answers from its own journal or logs. */
 export type RunQuery =
   | ({ readonly kind: 'runs' } & Partial<RunFilter>)
-  | ({ readonly kind: 'run'; readonly run: string } & ReportWish)
+  | ({ readonly kind: 'run'; readonly run: string } & ReportOptions)
   | { readonly kind: 'budget'; readonly runId: RunId }
   | { readonly kind: 'ends'; readonly sinceMs: number }
   | ({ readonly kind: 'logs' } & LogFilter);

@@ -175,14 +175,14 @@ export class RunFailover {
     logs.close();
     if (this.#isClosed) return;
     for (const run of new Set(missed.map((command) => command.run)))
-      await runs.note(run, { type: 'run.moved' }, false);
+      await runs.appendEvent(run, { type: 'run.moved' }, false);
     // The local copies of runs that have moved are stale and must not wake. The runs of other owner
     // nodes come back only if this node stands in for them again.
     const lost: { readonly run: RunId }[] = [];
     for (const { run, node } of await this.#parts.open()) {
       if (runs.known(run)) continue;
       if (node !== system.node || shared.elsewhere.has(run))
-        await runs.note(run, { type: 'run.moved' }, false);
+        await runs.appendEvent(run, { type: 'run.moved' }, false);
       else if (damage && !recalled.has(run)) lost.push({ run });
     }
     if (damage) await runs.giveUpAll(lost, damage);

@@ -2,7 +2,7 @@
  * The events of a run. They are journaled in a gap-free sequence, streamed to followers, and are
  * the only source of the run's state.
  */
-import type { Cost, OfAttempt, OfCall, Passing, PeerAnswered } from '../../actors/index.ts';
+import type { Cost, OfAttempt, OfCall, PeerAnswered, TransientEvent } from '../../actors/index.ts';
 import type {
   Budget,
   CorrelationId,
@@ -221,11 +221,11 @@ export type RunEvent =
     }
   | { readonly type: 'step.skipped'; readonly step: string; readonly because: string }
   | { readonly type: 'run.completed'; readonly outcome: RecordedOutcome }
-  | Passing;
+  | TransientEvent;
 const TRANSIENT: ReadonlySet<string> = new Set([
   'skill.logged',
   'model.streamed',
-] satisfies Passing['type'][]);
+] satisfies TransientEvent['type'][]);
 /**
  * Returns whether an event is transient: it is not journaled and has no position in the event
  * history.

@@ -3,7 +3,7 @@
  * with different input, skills or plan.
  */
 
-import { reachesOut } from '../../actors/index.ts';
+import { hasSideEffects } from '../../actors/index.ts';
 import {
   canonicalJson,
   failure,
@@ -23,7 +23,7 @@ import type { ExecuteRequest, Prepared } from '../engine/prepare-run.ts';
 import type { RunDefinition } from '../engine/run-args.ts';
 import { beginTrace } from '../engine/run-request.ts';
 import { skillsOf } from '../engine/tool-calls.ts';
-import { inputFault, mergeInput } from '../plan/plan-file.ts';
+import { inputProblem, mergeInput } from '../plan/plan-file.ts';
 import { dependenciesOf } from '../plan/plan-graph.ts';
 import type { RunEvent, RunStarted } from './events.ts';
 import type { LoadedRun, StoredDefinition } from './load-run.ts';
@@ -91,7 +91,7 @@ export async function forkRun(
   const { step: first } = place.value;
   const firstCall = stepsFrom(plan, revoked).has(first) ? 0 : place.value.call;
   const input = next ? next.input : mergeInput(definition.input, given);
-  const wrong = inputFault(plan, input, given);
+  const wrong = inputProblem(plan, input, given);
   if (wrong) return failure('INPUT_INVALID', { of: `plan ${plan.plan}`, ...wrong });
   // A workspace belongs to one run, so the steps that wrote files are executed again.
   const writers = ids.filter((id) =>
@@ -235,7 +235,7 @@ async function stepsThatRepeat(
       if (found.has(step.id) || !hasReached || isDone(step.id, call)) continue;
       const made = step.tools ? await inputs.of(step, call) : undefined;
       const skill = skills.get(made?.ok ? made.value.skill : step.skill);
-      if (skill && reachesOut(skill)) found.add(step.id);
+      if (skill && hasSideEffects(skill)) found.add(step.id);
     }
   return [...found];
 }

@@ -104,13 +104,13 @@ export interface RunRecord {
   /** The budget that a retry has set instead of the plan's. */
   budget?: Budget;
   /** The usage at the time when the budget was last renewed. The budget counts from there. */
-  forgiven: Spent & { readonly workedMs: number };
+  baseline: Spent & { readonly workedMs: number };
   /** The time of the latest event. */
   atMs: number;
   /** The run's active time, which excludes the time when no node was executing it. */
   workedMs: number;
   /** The run has been idle since its latest event, because it is paused, suspended or finished. */
-  rests: boolean;
+  isIdle: boolean;
 }
 
 export const newRecord = (started: RunStarted, atMs: number): RunRecord => ({
@@ -128,8 +128,8 @@ export const newRecord = (started: RunStarted, atMs: number): RunRecord => ({
   skills: {},
   atMs,
   workedMs: 0,
-  rests: false,
-  forgiven: { ...NOTHING_SPENT, workedMs: 0 },
+  isIdle: false,
+  baseline: { ...NOTHING_SPENT, workedMs: 0 },
 });
 
 /**
@@ -151,7 +151,7 @@ export function recordOf(
     // An event that was replicated from another node carries its original timestamp.
     const { atMs = writtenAtMs } = body as { readonly atMs?: number };
     if (event.type === 'run.started') record = newRecord(event, atMs);
-    else if (record) take(record, event, atMs);
+    else if (record) applyEvent(record, event, atMs);
   }
   return record;
 }
@@ -168,16 +168,16 @@ const IDLE: ReadonlySet<RunEvent['type']> = new Set([
   ] as const),
 ]);
 
-function keepTime(record: RunRecord, { type }: RunEvent, atMs: number): void {
-  const isIdle = IDLE.has(type) || (record.rests && type === 'run.undoing');
+function trackActiveTime(record: RunRecord, { type }: RunEvent, atMs: number): void {
+  const isIdle = IDLE.has(type) || (record.isIdle && type === 'run.undoing');
   if (!isIdle) record.workedMs += Math.max(0, atMs - record.atMs);
-  record.rests = type === 'run.parked' || type === 'run.paused' || type === 'run.completed';
+  record.isIdle = type === 'run.parked' || type === 'run.paused' || type === 'run.completed';
   record.atMs = atMs;
 }
 
 /** Applies one event to a run's state. */
-export function take(record: RunRecord, event: RunEvent, atMs: number): void {
-  keepTime(record, event, atMs);
+export function applyEvent(record: RunRecord, event: RunEvent, atMs: number): void {
+  trackActiveTime(record, event, atMs);
   if (record.started.imported) startImportedAttempt(record, event);
   switch (event.type) {
     case 'step.started': {
@@ -224,7 +224,7 @@ export function take(record: RunRecord, event: RunEvent, atMs: number): void {
       return change(record, event, { attempt, state: 'waiting', waitsFor: event.wait });
     }
     case 'peer.event':
-      return hear(record, event);
+      return applyPeerEvent(record, event);
     case 'run.signalled':
       record.signals.set(event.name, [...(record.signals.get(event.name) ?? []), event.value]);
       return;
@@ -241,7 +241,7 @@ export function take(record: RunRecord, event: RunEvent, atMs: number): void {
       if (event.output) change(record, event, { state: 'done', output: event.output });
       return;
     default:
-      return takeTurn(record, event, atMs);
+      return applyLifecycleEvent(record, event, atMs);
   }
 }
 
@@ -253,7 +253,7 @@ function startImportedAttempt(record: RunRecord, event: RunEvent): void {
 }
 
 /** Applies an event that concerns a whole step or the whole run. */
-function takeTurn(record: RunRecord, event: RunEvent, atMs: number): void {
+function applyLifecycleEvent(record: RunRecord, event: RunEvent, atMs: number): void {
   switch (event.type) {
     case 'step.succeeded':
       return endStep(record, event.step, 'succeeded', atMs);
@@ -266,9 +266,9 @@ function takeTurn(record: RunRecord, event: RunEvent, atMs: number): void {
       record.paused = event;
       return;
     case 'run.resumed':
-      return event.isPaused ? undefined : letGo(record);
+      return event.isPaused ? undefined : unpause(record);
     case 'run.undoing':
-      return takeBack(record, event);
+      return startCompensation(record, event);
     case 'run.retried':
       record.skills = { ...record.skills, ...event.skills };
       record.paused = undefined;
@@ -281,14 +281,18 @@ function takeTurn(record: RunRecord, event: RunEvent, atMs: number): void {
   }
 }
 
-function hear(record: RunRecord, told: Extract<RunEvent, { type: 'peer.event' }>): void {
-  const before = callIn(record, told)?.forwarded;
+function applyPeerEvent(
+  record: RunRecord,
+  peerEvent: Extract<RunEvent, { type: 'peer.event' }>,
+): void {
+  const before = callIn(record, peerEvent)?.forwarded;
   if (!before) return;
-  const isAttempt = told.event.type === 'attempt.started';
-  if (isAttempt && before.hasAttempted) spend(record, told.step, { attempts: 1, usage: NO_USAGE });
-  const now = { heard: told.position, isOver: told.event.type === 'run.completed' };
+  const isAttempt = peerEvent.event.type === 'attempt.started';
+  if (isAttempt && before.hasAttempted)
+    spend(record, peerEvent.step, { attempts: 1, usage: NO_USAGE });
+  const now = { heard: peerEvent.position, isOver: peerEvent.event.type === 'run.completed' };
   const hasAttempted = before.hasAttempted || isAttempt;
-  change(record, told, { forwarded: { ...before, ...now, hasAttempted } });
+  change(record, peerEvent, { forwarded: { ...before, ...now, hasAttempted } });
 }
 
 function spend(
@@ -309,7 +313,7 @@ const callIn = (
   { step, call }: { readonly step: string; readonly call: number },
 ): CallRecord | undefined => steps.get(step)?.called.get(call);
 
-const UNBEGUN: CallRecord = {
+const NOT_STARTED: CallRecord = {
   attempt: 0,
   startWallMs: 0,
   state: 'running',
@@ -322,31 +326,34 @@ function change(
   place: { readonly step: string; readonly call: number },
   changes: Partial<CallRecord>,
 ): void {
-  const before = callIn(record, place) ?? UNBEGUN;
+  const before = callIn(record, place) ?? NOT_STARTED;
   record.steps.get(place.step)?.called.set(place.call, { ...before, ...changes });
 }
 
 /** Lifts a pause, whatever caused it. */
-function letGo(record: RunRecord): void {
-  if (record.paused?.spent) forgive(record);
+function unpause(record: RunRecord): void {
+  if (record.paused?.spent) renewBudget(record);
   record.paused = undefined;
 }
 
 /**
  * Starts compensation. The original failure is kept apart, because the compensation can fail too.
  */
-function takeBack(record: RunRecord, { type: _, ...failed }: RunFailure & { type: string }): void {
+function startCompensation(
+  record: RunRecord,
+  { type: _, ...failed }: RunFailure & { type: string },
+): void {
   record.undoing = failed;
   // A spot check may find a wrong result in a run that has already finished.
   record.outcome = undefined;
   record.failed = undefined;
-  forgive(record);
+  renewBudget(record);
 }
 
 /** Renews the budgets of the run and its steps. */
-function forgive(record: RunRecord): void {
+function renewBudget(record: RunRecord): void {
   const { attempts, usage, workedMs } = record;
-  record.forgiven = { attempts, usage, workedMs };
+  record.baseline = { attempts, usage, workedMs };
   for (const step of record.steps.values()) step.spent = NOTHING_SPENT;
 }
 
@@ -359,7 +366,7 @@ function retry(record: RunRecord, output: StoredValue | undefined): void {
   const { step, item = 0 } = record.failed ?? {};
   record.outcome = undefined;
   record.failed = undefined;
-  forgive(record);
+  renewBudget(record);
   for (const [id, each] of record.steps) {
     // A run that is being compensated retries only its compensation steps.
     if (each.state !== 'failed' || (record.undoing && !id.startsWith('undo:'))) continue;
@@ -377,7 +384,7 @@ function retry(record: RunRecord, output: StoredValue | undefined): void {
   }
   const failed = step === undefined ? undefined : record.steps.get(step);
   if (output && failed)
-    failed.called.set(item, { ...(failed.called.get(item) ?? UNBEGUN), state: 'done', output });
+    failed.called.set(item, { ...(failed.called.get(item) ?? NOT_STARTED), state: 'done', output });
 }
 
 function endStep(record: RunRecord, id: string, state: StepRecord['state'], atMs: number): void {

@@ -93,7 +93,7 @@ export interface RunReport extends BudgetReport {
 }
 
 /** The options of a run report. */
-export interface ReportWish {
+export interface ReportOptions {
   readonly withOutput?: boolean;
   /** Restricts the report to this tenant. A run of another tenant is not found. */
   readonly tenant?: string;
@@ -107,7 +107,7 @@ export async function reportRun(
   id: string,
   journal: JournalReader,
   runs: RunIndex,
-  { withOutput = false, tenant }: ReportWish = {},
+  { withOutput = false, tenant }: ReportOptions = {},
 ): Promise<Result<RunReport>> {
   const found = await runs.find(id);
   if (!found.ok) return found;
@@ -124,35 +124,35 @@ export async function reportRun(
 }
 
 /** `value` refers to the stored output. */
-type Made = RunReport & { readonly value?: StoredValue };
+type CachedReport = RunReport & { readonly value?: StoredValue };
 
-const REMEMBERED_MAX = 100;
-const REMEMBERED_INPUT_MAX = 10_000;
+const CACHED_MAX = 100;
+const CACHED_INPUT_MAX = 10_000;
 /**
  * Caches recent reports of successful runs. Only a new event can change one, and that also changes
  * its cache key.
  */
-const remembered = new WeakMap<RunIndex, Map<string, Made>>();
+const cache = new WeakMap<RunIndex, Map<string, CachedReport>>();
 
 async function reportOf(
   run: RunSummary,
   journal: JournalReader,
   runs: RunIndex,
-): Promise<Result<Made>> {
-  const known = remembered.get(runs) ?? new Map<string, Made>();
-  remembered.set(runs, known);
+): Promise<Result<CachedReport>> {
+  const known = cache.get(runs) ?? new Map<string, CachedReport>();
+  cache.set(runs, known);
   const key = `${run.runId} ${run.changedAtMs}`;
   const before = known.get(key);
   if (before) return success(before);
-  const recalled = await loadForReport(run.runId, journal, true);
-  if (!recalled.ok) return recalled;
-  if (!recalled.value) return failure('RUN_NOT_FOUND', { runId: run.runId });
-  const { definition, past } = recalled.value;
+  const loaded = await loadForReport(run.runId, journal, true);
+  if (!loaded.ok) return loaded;
+  if (!loaded.value) return failure('RUN_NOT_FOUND', { runId: run.runId });
+  const { definition, past } = loaded.value;
   const { record } = past;
   const { attempts, usage: used, outcome } = record;
-  const inputs = new CallInputs(recalled.value);
+  const inputs = new CallInputs(loaded.value);
   const { budget = record.started.budget } = record;
-  const report: Made = {
+  const report: CachedReport = {
     run,
     budget,
     used,
@@ -161,7 +161,7 @@ async function reportOf(
     input: definition.input,
     error: outcome?.ok === false ? whyFailed(outcome) : (record.paused?.spent?.message ?? null),
     steps: inputs.steps.map((step) => reportStep(step, definition, record)),
-    failed: await failedIn(recalled.value, inputs),
+    failed: await failedIn(loaded.value, inputs),
     ...(outcome?.ok ? { value: outcome.value } : {}),
     forkOf: record.started.forkOf ?? null,
     labels: Object.entries(record.started.labels ?? {}).map((pair) => pair.join('=')),
@@ -169,15 +169,15 @@ async function reportOf(
     isUndoing: record.undoing !== undefined && !outcome,
     signals: [...record.signals].flatMap(([name, values]) => (values.length > 0 ? name : [])),
   };
-  const isSmall = JSON.stringify(definition.input).length <= REMEMBERED_INPUT_MAX;
+  const isSmall = JSON.stringify(definition.input).length <= CACHED_INPUT_MAX;
   if (run.state === 'succeeded' && outcome?.ok && isSmall)
-    keepNewest(known, key, report, REMEMBERED_MAX);
+    keepNewest(known, key, report, CACHED_MAX);
   return success(report);
 }
 
 /** Returns what is left of the budget since it was last renewed. */
 function leftOf(
-  { started, budget = started.budget, attempts, usage, forgiven, workedMs }: RunRecord,
+  { started, budget = started.budget, attempts, usage, baseline: forgiven, workedMs }: RunRecord,
   { elapsedMs }: RunSummary,
 ): Readonly<Record<string, number>> {
   const spent: Readonly<Record<string, number>> = {

@@ -45,7 +45,7 @@ type Attributes = Record<string, string | number | boolean>;
 type Draft = { -readonly [K in keyof SpanRecord]: SpanRecord[K] } & { attributes: Attributes };
 
 /** After these events a run is idle by design, so a gap before `run.resumed` is not a failover. */
-const RESTS: ReadonlySet<RunEvent['type']> = new Set([
+const IDLE_AFTER: ReadonlySet<RunEvent['type']> = new Set([
   ...(['run.parked', 'run.paused', 'run.completed', 'run.signalled', 'run.approval'] as const),
   'run.undoing',
 ]);
@@ -59,7 +59,7 @@ class RunSpans {
   /** The node that is executing the run. */
   #node: string;
   /** The run is paused. In-flight calls can still finish and add events. */
-  #isHeld = false;
+  #isPaused = false;
   #last: { readonly type: RunEvent['type']; readonly atMs: number };
   #waits = 0;
 
@@ -100,8 +100,8 @@ class RunSpans {
         break;
       case 'step.verified': {
         const { agreeing, replicas, output } = event;
-        const said = `${agreeing} of ${replicas} agree`;
-        this.#end(checkKey(event), atMs, output ? undefined : { message: said });
+        const message = `${agreeing} of ${replicas} agree`;
+        this.#end(checkKey(event), atMs, output ? undefined : { message });
         break;
       }
       case 'step.waiting':
@@ -153,7 +153,7 @@ class RunSpans {
     }
     switch (event.type) {
       case 'run.paused':
-        this.#isHeld = true;
+        this.#isPaused = true;
         this.#wait(
           undefined,
           atMs,
@@ -167,8 +167,8 @@ class RunSpans {
         this.#endWait(undefined, atMs);
         const isFork = this.#run.forkOf !== undefined && this.#attempts.size === 0;
         if (
-          !this.#isHeld &&
-          !RESTS.has(type) &&
+          !this.#isPaused &&
+          !IDLE_AFTER.has(type) &&
           type !== 'run.retried' &&
           type !== 'run.undoing' &&
           !isFork
@@ -176,7 +176,7 @@ class RunSpans {
           this.#wait(undefined, lastMs, `for failover: ${this.#node} was unavailable`);
           this.#endWait(undefined, atMs);
         }
-        this.#isHeld = false;
+        this.#isPaused = false;
         this.#node = event.node;
         return;
       }

@@ -32,7 +32,7 @@ const AFTER_MS = 500;
 /** The number of spans in one event, which makes about 10 KiB. */
 const EVENT_SPANS = 250;
 
-export interface KeptTracesParts {
+export interface StoredTracesParts {
   readonly journal: Journal;
   readonly timers: Timers;
   readonly log: Log;
@@ -45,13 +45,13 @@ export interface KeptTracesParts {
 }
 
 /** Writes traces to the journal. */
-export class KeptTraces {
-  readonly #parts: KeptTracesParts;
+export class StoredTraces {
+  readonly #parts: StoredTracesParts;
   /** The traces to write, and whether the run of each has finished. */
   readonly #due = new Map<CorrelationId, boolean>();
   #writing: Promise<void> = Promise.resolve();
 
-  constructor(parts: KeptTracesParts) {
+  constructor(parts: StoredTracesParts) {
     this.#parts = parts;
   }
 
@@ -115,19 +115,19 @@ export async function traceIn(
   const run = await runs.find(id);
   const known = run.ok ? run.value : undefined;
   const all = known && (await runs.correlated(known.correlationId));
-  const told: (readonly SpanRecord[])[] = [];
+  const derived: (readonly SpanRecord[])[] = [];
   // The requested run comes first.
   const others = all?.ok ? all.value.map((each) => each.run) : [];
   for (const each of new Set(known ? [known.runId, ...others] : [])) {
     const events = await readRun(journal, each);
     const record = events.ok ? events.value : [];
-    told.push(spansOfRun(record, nowMs ?? record.at(-1)?.atMs ?? 0));
+    derived.push(spansOfRun(record, nowMs ?? record.at(-1)?.atMs ?? 0));
   }
-  const kept = await journal.read(traceStream((known?.correlationId ?? id) as CorrelationId));
+  const stored = await journal.read(traceStream((known?.correlationId ?? id) as CorrelationId));
   return [
-    ...told.flat(),
-    ...(kept.ok
-      ? kept.value.flatMap(({ type, body }) => (type === SPANS ? unpacked(body) : []))
+    ...derived.flat(),
+    ...(stored.ok
+      ? stored.value.flatMap(({ type, body }) => (type === SPANS ? unpacked(body) : []))
       : []),
   ];
 }

@@ -95,34 +95,34 @@ export class ValueMover {
     return isMissed ? read : success(undefined);
   }
 
-  async #work(store: BlobStore, mayGoOn: () => boolean): Promise<Result<unknown>> {
+  async #work(store: BlobStore, mayContinue: () => boolean): Promise<Result<unknown>> {
     const { node, clock } = this.#parts;
     const endMs = clock.monotonicMs() + ROUND_MS;
-    const goesOn = (): boolean => mayGoOn() && clock.monotonicMs() < endMs;
-    const asLongAs = async (work: () => Promise<Result<boolean>>): Promise<Result<boolean>> => {
+    const hasTime = (): boolean => mayContinue() && clock.monotonicMs() < endMs;
+    const repeatWhile = async (work: () => Promise<Result<boolean>>): Promise<Result<boolean>> => {
       let last: Result<boolean> = success(true);
-      while (last.ok && last.value && goesOn()) last = await work();
+      while (last.ok && last.value && hasTime()) last = await work();
       return last;
     };
     const probed = await store.put({ name: `probes/${node}`, secret: PROBE.secret }, PROBE.bytes);
     // The sweep runs even if the probe failed, because it may free space in a full store.
-    const swept = await asLongAs(() => this.#moved.sweep(store));
+    const swept = await repeatWhile(() => this.#moved.sweep(store));
     // If a node died between the two steps of a deletion, a name on the garbage list may still be
     // in use. The sweep must therefore finish first.
     const isClean = probed.ok && swept.ok && !swept.value;
-    const moved = isClean ? await asLongAs(() => this.#moveSome(store, goesOn)) : swept;
+    const moved = isClean ? await repeatWhile(() => this.#moveSome(store, hasTime)) : swept;
     return probed.ok ? moved : probed;
   }
 
   /** Offloads one batch, and returns whether any value left the journal. */
-  async #moveSome(store: BlobStore, goesOn: () => boolean): Promise<Result<boolean>> {
+  async #moveSome(store: BlobStore, hasTime: () => boolean): Promise<Result<boolean>> {
     const { index, journal, contents, clock, node, random } = this.#parts;
     const overSinceMs = clock.wallMs() - FRESH_MS;
     const due = await index.movable(overSinceMs, AT_ONCE);
     if (!due.ok) return due;
     let count = 0;
     for (const hash of due.value) {
-      if (!goesOn()) break;
+      if (!hasTime()) break;
       const text = await readContentText(hash, journal);
       // A missing or corrupt value must not block the others.
       if (text.ok && text.value !== undefined) {
@@ -137,7 +137,7 @@ export class ValueMover {
         if (!gone.ok) return gone;
         if (gone.value.length === 0) continue;
       }
-      if (goesOn()) index.moved(hash);
+      if (hasTime()) index.moved(hash);
       count++;
     }
     return success(count > 0);

@@ -8,7 +8,7 @@ import { failure, type Json, type Result, reasonOf, success } from '../../contra
 import type { Scope } from './references.ts';
 
 /** Describes why a condition is invalid. */
-export interface ConditionFault {
+export interface ConditionProblem {
   readonly found: string;
   readonly expected: string;
 }
@@ -36,8 +36,8 @@ const CALLS: ReadonlySet<string> = new Set([
 const COMPARISONS: ReadonlySet<string> = new Set(['==', '!=', '<', '<=', '>', '>=']);
 const LOOPS: ReadonlySet<string> = new Set(['exists', 'all']);
 
-type Reckon = (one: number, other: number) => number;
-const RECKONING: Readonly<Record<string, Reckon>> = {
+type Operator = (one: number, other: number) => number;
+const ARITHMETIC: Readonly<Record<string, Operator>> = {
   '+': (one, other) => one + other,
   '-': (one, other) => one - other,
   '*': (one, other) => one * other,
@@ -49,10 +49,10 @@ const RECKONING: Readonly<Record<string, Reckon>> = {
 function environment(): Environment {
   const made = new Environment({ limits: { maxAstNodes: PARTS_MAX, maxDepth: 30 } });
   made.registerVariable('input', 'dyn').registerVariable('steps', 'dyn');
-  for (const [sign, reckon] of Object.entries(RECKONING))
+  for (const [sign, apply] of Object.entries(ARITHMETIC))
     for (const signature of [`double ${sign} int: double`, `int ${sign} double: double`])
       made.registerOperator(signature, (one: unknown, other: unknown) =>
-        reckon(Number(one), Number(other)),
+        apply(Number(one), Number(other)),
       );
   return made;
 }
@@ -62,7 +62,7 @@ let cel: Environment | undefined;
  * A value that a condition reads, such as `steps.fetch.price`. `isMeasured`: only its size or
  * presence is used.
  */
-interface Look {
+interface Access {
   readonly path: readonly (string | number)[];
   readonly isMeasured: boolean;
   /** The type of the literal that it is compared with: `string`, `number` or `boolean`. */
@@ -70,25 +70,25 @@ interface Look {
 }
 
 interface Condition {
-  readonly looks: readonly Look[];
+  readonly accesses: readonly Access[];
   readonly evaluate: (scope: Pick<Scope, 'input' | 'steps'>) => unknown;
 }
 
 /** Parses and checks a condition. */
-function read(text: string): Condition | ConditionFault {
+function read(text: string): Condition | ConditionProblem {
   const expected = 'a condition such as `steps.fetch.price > 10 && input.region == "eu"`';
   if (text.length > LENGTH_MAX)
     return { found: `${text.length} characters`, expected: `at most ${LENGTH_MAX}` };
   try {
     cel ??= environment();
     const parsed = cel.parse(text);
-    const looks: Look[] = [];
-    const fault = lookIn(parsed.ast, looks, []);
-    if (fault) return fault;
+    const accesses: Access[] = [];
+    const problem = collectAccesses(parsed.ast, accesses, []);
+    if (problem) return problem;
     const { type = 'dyn' } = parsed.check();
     if (type !== 'bool' && type !== 'dyn')
       return { found: `${text}, which is a ${type}`, expected };
-    return { looks, evaluate: (scope) => parsed({ ...scope }) };
+    return { accesses, evaluate: (scope) => parsed({ ...scope }) };
   } catch (thrown) {
     return { found: `${text.slice(0, 100)}: ${messageOf(thrown)}`, expected };
   }
@@ -103,7 +103,11 @@ const messageOf = (thrown: unknown): string =>
  * Collects the values that an expression reads, and returns its first problem. `own` lists the loop
  * variables in scope.
  */
-function lookIn(node: ASTNode, looks: Look[], own: readonly string[]): ConditionFault | undefined {
+function collectAccesses(
+  node: ASTNode,
+  accesses: Access[],
+  own: readonly string[],
+): ConditionProblem | undefined {
   const path = pathOf(node);
   if (path) {
     const [root = ''] = path;
@@ -118,10 +122,10 @@ function lookIn(node: ASTNode, looks: Look[], own: readonly string[]): Condition
         found: 'steps',
         expected: 'a specific step, such as steps.fetch or steps["fetch-page"]',
       };
-    looks.push({ path, isMeasured: false });
+    accesses.push({ path, isMeasured: false });
     return undefined;
   }
-  if (COMPARISONS.has(node.op)) noteSides(node.args as [ASTNode, ASTNode], looks, own);
+  if (COMPARISONS.has(node.op)) noteSides(node.args as [ASTNode, ASTNode], accesses, own);
   switch (node.op) {
     case 'call':
     case 'rcall': {
@@ -140,26 +144,27 @@ function lookIn(node: ASTNode, looks: Look[], own: readonly string[]): Condition
       if (measured && measured.length > 1) {
         // The field that `has()` tests may be absent, so the plan does not depend on it.
         const isNeeded = name === 'size' || (measured[0] === 'steps' && measured.length === 2);
-        looks.push({ path: isNeeded ? measured : measured.slice(0, -1), isMeasured: true });
+        accesses.push({ path: isNeeded ? measured : measured.slice(0, -1), isMeasured: true });
         return undefined;
       }
-      if (!isLoop) return firstFault(given, looks, own);
+      if (!isLoop) return firstProblem(given, accesses, own);
       const [list, variable, body] = given;
       const names = [...own, String(variable?.args)];
       return (
-        firstFault([list as ASTNode], looks, own) ?? firstFault([body as ASTNode], looks, names)
+        firstProblem([list as ASTNode], accesses, own) ??
+        firstProblem([body as ASTNode], accesses, names)
       );
     }
     case 'value':
       return undefined;
     default:
-      return firstFault([node.args].flat(2) as ASTNode[], looks, own);
+      return firstProblem([node.args].flat(2) as ASTNode[], accesses, own);
   }
 }
 
 function noteSides(
   [left, right]: readonly [ASTNode, ASTNode],
-  looks: Look[],
+  accesses: Access[],
   own: readonly string[],
 ): void {
   for (const [one, other] of [
@@ -170,18 +175,18 @@ function noteSides(
     if (!path || own.includes(String(path[0])) || other.op !== 'value' || other.args === null)
       continue;
     const comparedWith = typeof other.args === 'bigint' ? 'number' : typeof other.args;
-    looks.push({ path, isMeasured: false, comparedWith });
+    accesses.push({ path, isMeasured: false, comparedWith });
   }
 }
 
-function firstFault(
+function firstProblem(
   nodes: readonly ASTNode[],
-  looks: Look[],
+  accesses: Access[],
   own: readonly string[],
-): ConditionFault | undefined {
+): ConditionProblem | undefined {
   for (const node of nodes) {
-    const fault = typeof node === 'object' ? lookIn(node, looks, own) : undefined;
-    if (fault) return fault;
+    const problem = typeof node === 'object' ? collectAccesses(node, accesses, own) : undefined;
+    if (problem) return problem;
   }
   return undefined;
 }
@@ -198,14 +203,14 @@ function pathOf({ op, args }: ASTNode): readonly (string | number)[] | undefined
 }
 
 /** Returns the problem with a condition, or undefined if it is valid. */
-export function conditionFault(text: string): ConditionFault | undefined {
+export function conditionProblem(text: string): ConditionProblem | undefined {
   const condition = read(text);
   return 'found' in condition ? condition : undefined;
 }
 
 /** Returns the values that a condition reads, written as plan references. */
 export const referencesOf = (text: string): readonly string[] =>
-  looksOf(text).map(({ path }) => written(path));
+  accessesOf(text).map(({ path }) => toReference(path));
 
 /**
  * Returns the references that a condition compares with a literal, and the type of each literal.
@@ -213,16 +218,16 @@ export const referencesOf = (text: string): readonly string[] =>
 export const comparisonsOf = (
   text: string,
 ): readonly { readonly reference: string; readonly type: string }[] =>
-  looksOf(text).flatMap(({ path, comparedWith: type }) =>
-    type === undefined ? [] : [{ reference: written(path), type }],
+  accessesOf(text).flatMap(({ path, comparedWith: type }) =>
+    type === undefined ? [] : [{ reference: toReference(path), type }],
   );
 
-function looksOf(text: string): readonly Look[] {
+function accessesOf(text: string): readonly Access[] {
   const condition = read(text);
-  return 'found' in condition ? [] : condition.looks;
+  return 'found' in condition ? [] : condition.accesses;
 }
 
-function written([root, ...names]: Look['path']): string {
+function toReference([root, ...names]: Access['path']): string {
   const step = (name: string | number): string => {
     if (typeof name === 'number') return `[${name}]`;
     return /^[A-Za-z_$][\w$-]*$/.test(name) ? `.${name}` : `["${name}"]`;
@@ -240,7 +245,7 @@ export function holds(
   const condition = read(text);
   if ('found' in condition)
     return wrong(`found ${condition.found}, expected ${condition.expected}`);
-  for (const { path, isMeasured } of condition.looks)
+  for (const { path, isMeasured } of condition.accesses)
     if (!isMeasured && isLarge(valueAt({ input, steps }, path)))
       return wrong(
         `${path.join('.')} is too large to compare; use size(), or inspect it in a skill`,

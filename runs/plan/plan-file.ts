@@ -21,14 +21,14 @@ import {
 import { PlanSchema, readDocument, StepSchema } from '../../contracts/schemas.ts';
 import { readsFiles } from '../engine/step-items.ts';
 import { toolsOf } from '../engine/tool-calls.ts';
-import { conditionFault, referencesOf } from './conditions.ts';
-import { circleIn } from './plan-graph.ts';
-import { referenceFault, referencesIn, stepOf } from './references.ts';
+import { conditionProblem, referencesOf } from './conditions.ts';
+import { stepsBlockedByCycle } from './plan-graph.ts';
+import { referenceProblem, referencesIn, stepOf } from './references.ts';
 
 const checkWhole = checker(PlanSchema);
 const checkStep = checker(StepSchema);
 
-interface Fault {
+interface Problem {
   readonly pointer: string;
   readonly found: string;
   readonly expected: string;
@@ -38,7 +38,7 @@ interface Fault {
  * Rejects a plan module, because a node runs no user code outside the sandbox. Its plan must be
  * generated first. Fails with PLAN_INVALID.
  */
-export function moduleFault(file: string): Failure | undefined {
+export function rejectPlanModule(file: string): Failure | undefined {
   if (!/\.[cm]?[jt]s$/.test(file)) return undefined;
   const yaml = file.replace(/\.\w+$/, '.yaml');
   const expected = `a plan file; generate one with: skein plan ${file} > ${yaml}`;
@@ -59,7 +59,7 @@ export function readPlan(text: string, file?: string): Result<Plan> {
   const document = readDocument(text, (value) => {
     const checked = checkSchema(value);
     if (!checked.ok) return checked;
-    const mismatch = faultOf(checked.value);
+    const mismatch = problemOf(checked.value);
     return mismatch ? { ok: false, mismatch } : checked;
   });
   return document.ok
@@ -75,8 +75,8 @@ export function checkPlan(value: unknown): Result<Plan> {
   }
   const checked = checkSchema(value);
   if (!checked.ok) return failure('PLAN_INVALID', checked.mismatch);
-  const fault = faultOf(checked.value);
-  return fault ? failure('PLAN_INVALID', fault) : success(checked.value);
+  const problem = problemOf(checked.value);
+  return problem ? failure('PLAN_INVALID', problem) : success(checked.value);
 }
 
 /**
@@ -125,7 +125,7 @@ function isLongerThan(bytes: number, value: unknown): boolean {
   return seen > bytes;
 }
 
-function faultOf(plan: Plan): Fault | undefined {
+function problemOf(plan: Plan): Problem | undefined {
   const known = { ids: new Set(plan.steps.map((step) => step.id)), references: 0 };
   const seen = new Set<string>();
   for (const [index, step] of plan.steps.entries()) {
@@ -135,10 +135,10 @@ function faultOf(plan: Plan): Fault | undefined {
       return { pointer: `${pointer}/id`, found, expected: 'a unique id' };
     }
     seen.add(step.id);
-    const fault = stepFault(step, pointer, known);
-    if (fault) return fault;
+    const problem = stepProblem(step, pointer, known);
+    if (problem) return problem;
   }
-  return referenceFaults(plan.output, '/output', known, false) ?? cycleFault(plan);
+  return referencesProblem(plan.output, '/output', known, false) ?? cycleProblem(plan);
 }
 
 interface Known {
@@ -147,22 +147,22 @@ interface Known {
   references: number;
 }
 
-function stepFault(step: Step, pointer: string, known: Known): Fault | undefined {
+function stepProblem(step: Step, pointer: string, known: Known): Problem | undefined {
   for (const [at, need] of (step.needs ?? []).entries()) {
-    const tooMany = oneMore(known, `${pointer}/needs/${at}`);
+    const tooMany = countReference(known, `${pointer}/needs/${at}`);
     if (tooMany) return tooMany;
     if (known.ids.has(need)) continue;
     const others = new Set([...known.ids].filter((id) => id !== step.id));
     return unknownStep(need, `${pointer}/needs/${at}`, others);
   }
   const { replicas = 0, quorum = 0 } = step.verify ?? {};
-  const said =
+  const fields =
     Object.keys(step.verify ?? {})
       .sort()
       .join(' and ') || 'nothing';
-  if (step.verify && said !== 'confidence' && said !== 'quorum and replicas') {
+  if (step.verify && fields !== 'confidence' && fields !== 'quorum and replicas') {
     const expected = 'either confidence, or replicas and quorum';
-    return { pointer: `${pointer}/verify`, found: said, expected };
+    return { pointer: `${pointer}/verify`, found: fields, expected };
   }
   if (quorum > replicas) {
     const expected = `at most the ${replicas} replicas`;
@@ -196,36 +196,36 @@ function stepFault(step: Step, pointer: string, known: Known): Fault | undefined
     };
   }
   return (
-    whenFault(step.when, `${pointer}/when`, known) ??
-    referenceFaults(step.forEach?.items, `${pointer}/forEach/items`, known, false) ??
-    referenceFaults(step.input, `${pointer}/input`, known, hasItem) ??
-    referenceFaults(step.tools, `${pointer}/tools`, known, false) ??
-    referenceFaults(step.undo?.input, `${pointer}/undo/input`, known, isOfValues)
+    whenProblem(step.when, `${pointer}/when`, known) ??
+    referencesProblem(step.forEach?.items, `${pointer}/forEach/items`, known, false) ??
+    referencesProblem(step.input, `${pointer}/input`, known, hasItem) ??
+    referencesProblem(step.tools, `${pointer}/tools`, known, false) ??
+    referencesProblem(step.undo?.input, `${pointer}/undo/input`, known, isOfValues)
   );
 }
 
 /** These fields require all calls of a step to use the same skill. */
 const OF_ONE_SKILL = ['forEach', 'verify', 'undo'] as const;
 
-function whenFault(when: string | undefined, pointer: string, known: Known): Fault | undefined {
+function whenProblem(when: string | undefined, pointer: string, known: Known): Problem | undefined {
   if (when === undefined) return undefined;
-  const fault = conditionFault(when);
-  if (fault) return { pointer, ...fault };
+  const problem = conditionProblem(when);
+  if (problem) return { pointer, ...problem };
   const references = referencesOf(when).map((reference) => `\${${reference}}`);
-  return referenceFaults(references.join(), pointer, known, false);
+  return referencesProblem(references.join(), pointer, known, false);
 }
 
-function referenceFaults(
+function referencesProblem(
   template: unknown,
   at: string,
   known: Known,
   hasItem: boolean,
-): Fault | undefined {
+): Problem | undefined {
   const { ids } = known;
   for (const { reference, pointer } of referencesIn(template, at)) {
-    const tooMany = oneMore(known, pointer);
+    const tooMany = countReference(known, pointer);
     if (tooMany) return tooMany;
-    const malformed = referenceFault(reference);
+    const malformed = referenceProblem(reference);
     if (malformed) return { pointer, found: `\${${reference.slice(0, 100)}}`, expected: malformed };
     const id = stepOf(reference);
     if (id !== undefined && !ids.has(id)) return unknownStep(id, pointer, ids);
@@ -240,7 +240,7 @@ function referenceFaults(
   return undefined;
 }
 
-function oneMore(known: Known, pointer: string): Fault | undefined {
+function countReference(known: Known, pointer: string): Problem | undefined {
   if (++known.references <= LIMITS.planReferences) return undefined;
   const expected = `at most ${LIMITS.planReferences} references and needs in a plan`;
   return { pointer, found: 'one more', expected };
@@ -266,9 +266,11 @@ function namesRead(plan: Plan): ReadonlySet<string> | undefined {
     ]),
   ];
   const read = new Set<string | undefined>();
-  const looks = plan.steps.flatMap(({ when }) => (when === undefined ? [] : referencesOf(when)));
+  const conditionReferences = plan.steps.flatMap(({ when }) =>
+    when === undefined ? [] : referencesOf(when),
+  );
   const referred = templates.flatMap((template) => [...referencesIn(template, '')]);
-  for (const reference of [...referred.map((each) => each.reference), ...looks]) {
+  for (const reference of [...referred.map((each) => each.reference), ...conditionReferences]) {
     const [found, ...names] = NAME.exec(reference) ?? [];
     if (found !== undefined) read.add(names.find((name) => name !== undefined));
   }
@@ -276,7 +278,7 @@ function namesRead(plan: Plan): ReadonlySet<string> | undefined {
 }
 
 /** Returns the part of an input that a plan accepts. */
-export function takenBy(plan: Plan, input: Json): Json {
+export function acceptedInput(plan: Plan, input: Json): Json {
   const read = namesRead(plan);
   if (!read || !isRecord(input)) return input;
   const known = new Set([...read, ...Object.keys(Object(plan.input))]);
@@ -287,7 +289,11 @@ export function takenBy(plan: Plan, input: Json): Json {
  * Finds a given field that no step reads, or a field that a step reads and that is missing. Usually
  * one is a misspelling of the other.
  */
-export function inputFault(plan: Plan, input: Json, given: Json | undefined): Mismatch | undefined {
+export function inputProblem(
+  plan: Plan,
+  input: Json,
+  given: Json | undefined,
+): Mismatch | undefined {
   const read = namesRead(plan);
   if (!read || !isRecord(input)) return undefined;
   const known = new Set([...read, ...Object.keys(Object(plan.input))]);
@@ -305,9 +311,9 @@ export function inputFault(plan: Plan, input: Json, given: Json | undefined): Mi
 }
 
 /** Input names that the plan does not read are a warning, provided that it gets every name that it does read. */
-export function missingInputFault(plan: Plan, given: Json | undefined): Mismatch | undefined {
+export function missingInputProblem(plan: Plan, given: Json | undefined): Mismatch | undefined {
   const input = mergeInput(plan.input, given);
-  return inputFault(plan, input, undefined) && inputFault(plan, input, given);
+  return inputProblem(plan, input, undefined) && inputProblem(plan, input, given);
 }
 
 /** A sentence about the input names that the plan does not read; undefined when it reads them all. */
@@ -335,20 +341,20 @@ const isRecord = (value: unknown): value is Readonly<Record<string, Json>> =>
 
 const IDS_SHOWN = 10;
 
-function unknownStep(id: string, pointer: string, ids: ReadonlySet<string>): Fault {
+function unknownStep(id: string, pointer: string, ids: ReadonlySet<string>): Problem {
   const near = nearest(id, ids);
   const some = [...ids].slice(0, IDS_SHOWN).join(', ');
   const expected = near ? `the id of a step; did you mean ${near}?` : `one of ${some}`;
   return { pointer, found: `step ${id.slice(0, 100)}`, expected };
 }
 
-function cycleFault({ steps }: Plan): Fault | undefined {
-  const circle = circleIn(steps);
-  if (circle.length === 0) return undefined;
-  const index = steps.findIndex((step) => step.id === circle[0]);
+function cycleProblem({ steps }: Plan): Problem | undefined {
+  const cycle = stepsBlockedByCycle(steps);
+  if (cycle.length === 0) return undefined;
+  const index = steps.findIndex((step) => step.id === cycle[0]);
   return {
     pointer: `/steps/${index}`,
-    found: `a cycle: ${circle.slice(0, IDS_SHOWN).join(' > ')}`,
+    found: `a cycle: ${cycle.slice(0, IDS_SHOWN).join(' > ')}`,
     expected: 'steps without circular dependencies',
   };
 }

@@ -10,8 +10,10 @@ import { referencesIn, stepOf } from './references.ts';
 export function dependenciesOf(step: Step): readonly string[] {
   const templates = [step.input, step.forEach?.items, step.tools];
   const references = templates.flatMap((template) => [...referencesIn(template, '')]);
-  const looks = step.when === undefined ? [] : referencesOf(step.when);
-  const referred = [...references.map(({ reference }) => reference), ...looks].map(stepOf);
+  const conditionReferences = step.when === undefined ? [] : referencesOf(step.when);
+  const referred = [...references.map(({ reference }) => reference), ...conditionReferences].map(
+    stepOf,
+  );
   return [...new Set([...(step.needs ?? []), ...referred.filter((id) => id !== undefined)])];
 }
 
@@ -19,7 +21,7 @@ export function dependenciesOf(step: Step): readonly string[] {
  * Returns the steps that can never start: those in a cycle, and their dependents. Removes steps
  * whose needs are met until none is left.
  */
-export function circleIn(steps: readonly Step[]): readonly string[] {
+export function stepsBlockedByCycle(steps: readonly Step[]): readonly string[] {
   const needs = new Map(steps.map((step) => [step.id, new Set(dependenciesOf(step))]));
   const neededBy = new Map([...needs.keys()].map((id) => [id, [] as string[]]));
   for (const [id, of] of needs) for (const need of of) neededBy.get(need)?.push(id);

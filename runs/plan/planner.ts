@@ -102,11 +102,11 @@ export function unplannedWords(
   skills: readonly SkillManifest[],
 ): readonly string[] {
   const chosen = new Set(steps.map(({ skill }) => skill));
-  const spoken = skills
+  const mentioned = skills
     .filter(({ name, version }) => chosen.has(`${name}@${version}`))
     .flatMap(({ name, description }) => [...wordsOf(name), ...wordsOf(description)]);
   return [...wordsOf(goal.slice(0, GOAL_CHARACTERS_MAX))].filter(
-    (word) => word !== 'then' && !spoken.some((each) => isNear(each, word)),
+    (word) => word !== 'then' && !mentioned.some((each) => isNear(each, word)),
   );
 }
 

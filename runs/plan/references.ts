@@ -53,7 +53,7 @@ export function outputOf({ steps, output }: Plan, scope: Scope): Result<Json> {
 }
 
 /** Returns the expected syntax if a reference is malformed. */
-export function referenceFault(reference: string): string | undefined {
+export function referenceProblem(reference: string): string | undefined {
   if (PATH.test(reference)) return undefined;
   return 'input, steps.<id>, item or index, followed by .name or [number]';
 }
@@ -156,7 +156,7 @@ function replaceText(text: string, scope: Values): Json {
 function lookUp(reference: string, scope: Scope): Json {
   const path = PATH.exec(reference);
   if (!path)
-    throw new Unresolved(reference, referenceFault(reference) ?? 'the reference is malformed');
+    throw new Unresolved(reference, referenceProblem(reference) ?? 'the reference is malformed');
   let value: unknown = scope[path[1] as keyof Scope];
   if (value === undefined) throw new Unresolved(reference, `${path[1]} is not available here`);
   for (const part of (path[2] ?? '').matchAll(PART)) {

@@ -72,33 +72,34 @@ export function stepOfPlan(step: Omit<Step, 'skill'>, peer: string, whole: Plan)
 
 /** Applies `place` and the forwarding rules of `peers` to a plan. Fails with PLAN_INVALID. */
 export function withPeers(plan: Plan, peers: readonly PeerRules[], tenant: string): Result<Plan> {
-  const ruled = (kind: 'skills' | 'plans', name: string): string | undefined =>
+  const peerByRule = (kind: 'skills' | 'plans', name: string): string | undefined =>
     peers.find((peer) => serves(peer, tenant) && peer.forward?.[kind]?.includes(name))?.name;
   const { place, output: _, ...rest } = plan;
-  const goesAlready = plan.steps.some((step) => step.place?.plan);
-  const taker = place?.peer ?? (goesAlready ? undefined : ruled('plans', plan.plan));
+  const isForwarded = plan.steps.some((step) => step.place?.plan);
+  const target = place?.peer ?? (isForwarded ? undefined : peerByRule('plans', plan.plan));
   const placeStep = (step: Step): Step => {
     const isFree = !step.place && !step.verify && !step.tools;
-    const peer = step.place?.peer ?? (isFree ? ruled('skills', nameIn(step.skill)) : undefined);
+    const peer =
+      step.place?.peer ?? (isFree ? peerByRule('skills', nameIn(step.skill)) : undefined);
     if (peer === undefined) return step;
     const there = (skill: string): string => (ofPeer(skill) ? skill : `${peer}:${skill}`);
     const undo = step.undo && { undo: { ...step.undo, skill: there(step.undo.skill) } };
     return { ...step, ...undo, skill: there(step.skill) };
   };
   const placed: Plan =
-    taker === undefined
+    target === undefined
       ? { ...plan, steps: plan.steps.map(placeStep) }
-      : { ...rest, steps: [stepOfPlan({ id: 'run', input: '${input}' }, taker, plan)] };
+      : { ...rest, steps: [stepOfPlan({ id: 'run', input: '${input}' }, target, plan)] };
   for (const [at, step] of placed.steps.entries()) {
-    const fault = faultOf(step);
-    const pointer = taker === undefined ? `/steps/${at}` : '/place';
-    if (fault) return failure('PLAN_INVALID', { pointer, ...fault });
+    const problem = problemOf(step);
+    const pointer = target === undefined ? `/steps/${at}` : '/place';
+    if (problem) return failure('PLAN_INVALID', { pointer, ...problem });
   }
   return success(placed);
 }
 
 /** Returns the reason why a step cannot be forwarded, if there is one. */
-function faultOf(step: Step): { found: string; expected: string } | undefined {
+function problemOf(step: Step): { found: string; expected: string } | undefined {
   const { verify, tools, place: { peer, plan, ...within } = {} } = step;
   const named = ofPeer(step.skill);
   const wrong = (found: string, expected: string) => ({ found, expected });

@@ -59,13 +59,13 @@ const WHOLE = /^\$\{([^}]*)\}$/;
 const PART = /\.([A-Za-z_$][\w$-]*)|\[(\d+)\]|\["([^"\\]*)"\]/g;
 const TEXT = { schema: { type: 'string' }, of: 'a string' };
 /** The schema of a file chunk. */
-const PIECE = { properties: { file: {}, name: {}, chunk: {}, bytes: {}, text: {} } };
+const CHUNK = { properties: { file: {}, name: {}, chunk: {}, bytes: {}, text: {} } };
 const WHOLE_FILE = { properties: { file: {}, name: {}, bytes: {}, data: {} } };
 
 /** A reference can never have a value. */
-class Lack extends Error {}
+class MissingValue extends Error {}
 /** A skill can never accept an input. */
-class Misfit extends Error {
+class InputMismatch extends Error {
   readonly details: { readonly pointer: string; readonly found: string; readonly expected: string };
   constructor(pointer: string, found: string, expected: string) {
     super(found);
@@ -78,41 +78,42 @@ class Misfit extends Error {
  * INPUT_INVALID or CONDITION_FAILED. `skills` is keyed by the names in the plan, and a skill that
  * it lacks is not checked.
  */
-export function certainFault(
+export function analysePlan(
   plan: Plan,
   /** Undefined if the input is not known yet. */
   input: Json | undefined,
   skills: ReadonlyMap<string, SkillPackage>,
 ): Failure | undefined {
-  const foresight = new Foresight(plan, input, skills);
+  const analysis = new PlanAnalysis(plan, input, skills);
   for (const step of plan.steps) {
     const { id, when, forEach, undo } = step;
-    const looks = when === undefined ? [] : referencesOf(when);
-    const fault =
-      foresight.lack(id, looks, {}) ??
-      foresight.miscompared(id, when) ??
-      foresight.lack(id, readIn(forEach?.items), {}) ??
-      foresight.misfit(id, step, {}) ??
+    const conditionReferences = when === undefined ? [] : referencesOf(when);
+    const problem =
+      analysis.checkReferences(id, conditionReferences, {}) ??
+      analysis.checkComparisons(id, when) ??
+      analysis.checkReferences(id, readIn(forEach?.items), {}) ??
+      analysis.checkInput(id, step, {}) ??
       toolsOf(step).reduce<Failure | undefined>(
         (found, tool) =>
-          found ?? foresight.misfit(id, { id, ...tool, input: tool.input ?? {} }, { isPart: true }),
+          found ??
+          analysis.checkInput(id, { id, ...tool, input: tool.input ?? {} }, { isPart: true }),
         undefined,
       ) ??
       (undo &&
-        foresight.misfit(
+        analysis.checkInput(
           undoName(id),
           { ...step, skill: undo.skill, input: undo.input },
           { own: id },
         ));
-    if (fault) return fault;
+    if (problem) return problem;
   }
-  return foresight.lack('output', readIn(plan.output), {});
+  return analysis.checkReferences('output', readIn(plan.output), {});
 }
 
 const readIn = (template: unknown): readonly string[] =>
   [...referencesIn(template, '')].map(({ reference }) => reference);
 
-class Foresight {
+class PlanAnalysis {
   readonly #steps: ReadonlyMap<string, Step>;
   readonly #input: Json | undefined;
   readonly #skills: ReadonlyMap<string, SkillPackage>;
@@ -125,12 +126,12 @@ class Foresight {
   }
 
   /** Fails if one of the references can never have a value. */
-  lack(step: string, references: readonly string[], scope: Scope): Failure | undefined {
+  checkReferences(step: string, references: readonly string[], scope: Scope): Failure | undefined {
     for (const reference of references) {
       try {
         this.#follow(reference, scope);
       } catch (thrown) {
-        if (!(thrown instanceof Lack)) throw thrown;
+        if (!(thrown instanceof MissingValue)) throw thrown;
         return failure('REFERENCE_UNRESOLVED', { step, reference, reason: thrown.message });
       }
     }
@@ -141,7 +142,7 @@ class Foresight {
    * Fails if a condition compares values of different types, because it would never hold or would
    * fail.
    */
-  miscompared(step: string, when?: string): Failure | undefined {
+  checkComparisons(step: string, when?: string): Failure | undefined {
     for (const { reference, type } of when === undefined ? [] : comparisonsOf(when)) {
       const known = this.#resolved(this.#follow(reference, {}));
       const found = (known && typeOf(known))?.replace('integer', 'number');
@@ -153,20 +154,20 @@ class Foresight {
   }
 
   /** Checks the input that a step passes to its skill, for each of its items. */
-  misfit(id: string, { skill, input = {}, forEach }: Step, scope: Scope): Failure | undefined {
+  checkInput(id: string, { skill, input = {}, forEach }: Step, scope: Scope): Failure | undefined {
     const manifest = this.#skills.get(skill)?.manifest;
     const references = readIn(input);
     for (const item of forEach ? this.#itemsOf(forEach) : [undefined]) {
       const own = { ...scope, item };
-      const lack = this.lack(id, references, own);
-      if (lack) return lack;
+      const checkReferences = this.checkReferences(id, references, own);
+      if (checkReferences) return checkReferences;
       try {
         const wanted = scope.isPart
           ? { ...(Object(manifest?.input) as object), required: [] }
           : manifest?.input;
         if (manifest) this.#fit({ value: input, scope: own }, wanted, '');
       } catch (thrown) {
-        if (!(thrown instanceof Misfit)) throw thrown;
+        if (!(thrown instanceof InputMismatch)) throw thrown;
         const isAlone = this.#steps.size === 1 && scope.own === undefined;
         const where = isAlone ? '' : `, in step ${id}`;
         const of = `${manifest?.name}${where}`;
@@ -177,7 +178,7 @@ class Foresight {
   }
 
   #itemsOf({ items, chunkBytes, encoding }: NonNullable<Step['forEach']>): readonly Known[] {
-    const file = encoding ? WHOLE_FILE : chunkBytes === undefined ? undefined : PIECE;
+    const file = encoding ? WHOLE_FILE : chunkBytes === undefined ? undefined : CHUNK;
     if (file) return [{ schema: { ...file, additionalProperties: false }, of: 'a file chunk' }];
     const list = this.#resolved({ value: items, scope: {} });
     if (!list) return [undefined];
@@ -247,9 +248,11 @@ class Foresight {
     if (!known) return undefined;
     if ('schema' in known) return inSchema(known, name);
     const { value, scope } = known;
-    if (value === null) throw new Lack(`${name} cannot be read from null`);
-    if (typeof value !== 'object') throw new Lack(`there is no ${name} in ${preview(value)}`);
-    if (!Object.hasOwn(value, name)) throw new Lack(`there is ${noSuch(name, Object.keys(value))}`);
+    if (value === null) throw new MissingValue(`${name} cannot be read from null`);
+    if (typeof value !== 'object')
+      throw new MissingValue(`there is no ${name} in ${preview(value)}`);
+    if (!Object.hasOwn(value, name))
+      throw new MissingValue(`there is ${noSuch(name, Object.keys(value))}`);
     return { value: (value as Readonly<Record<string, unknown>>)[name], scope };
   }
 
@@ -261,11 +264,15 @@ class Foresight {
     const types = (Array.isArray(type) ? type : type === undefined ? [] : [type]) as string[];
     const found = typeOf(known);
     const isSure = 'value' in known;
-    if (found && types.length > 0 && !types.some((each) => isSuch(found, each, isSure)))
-      throw new Misfit(pointer, wordsOf(known), types.join(' or '));
+    if (found && types.length > 0 && !types.some((each) => matchesType(found, each, isSure)))
+      throw new InputMismatch(pointer, describe(known), types.join(' or '));
     if ('value' in known && Array.isArray(words) && typeof known.value !== 'object')
       if (!words.includes(known.value))
-        throw new Misfit(pointer, wordsOf(known), `one of ${JSON.stringify(words).slice(0, 200)}`);
+        throw new InputMismatch(
+          pointer,
+          describe(known),
+          `one of ${JSON.stringify(words).slice(0, 200)}`,
+        );
     if ('value' in known) fitBounds(known.value, wanted, pointer);
     if (found === 'array' && !rest.prefixItems) {
       const parts = 'value' in known ? (known.value as readonly unknown[]).slice(0, ITEMS_MAX) : [];
@@ -280,9 +287,9 @@ class Foresight {
       const near = nearest(unknown, Object.keys(properties));
       const all = Object.keys(properties).join(', ');
       const expected = near ?? (all === '' ? 'no more fields' : `one of ${all}`);
-      throw new Misfit(`${pointer}/${unknown}`, `unknown field ${unknown}`, expected);
+      throw new InputMismatch(`${pointer}/${unknown}`, `unknown field ${unknown}`, expected);
     }
-    if (missing) throw new Misfit(pointer, `no ${missing}`, `the field ${missing}`);
+    if (missing) throw new InputMismatch(pointer, `no ${missing}`, `the field ${missing}`);
     for (const name of names)
       if (Object.hasOwn(properties, name))
         this.#fit(this.#at(known, name), properties[name], `${pointer}/${name}`);
@@ -293,9 +300,9 @@ class Foresight {
 function fitBounds(value: unknown, { minimum, maximum }: PlainSchema, pointer: string): void {
   if (typeof value !== 'number') return;
   if (minimum !== undefined && value < minimum)
-    throw new Misfit(pointer, String(value), `>= ${minimum}`);
+    throw new InputMismatch(pointer, String(value), `>= ${minimum}`);
   if (maximum !== undefined && value > maximum)
-    throw new Misfit(pointer, String(value), `<= ${maximum}`);
+    throw new InputMismatch(pointer, String(value), `<= ${maximum}`);
 }
 
 /**
@@ -306,14 +313,15 @@ function inSchema({ schema, of }: Extract<Known, { schema: unknown }>, name: str
   const { type, properties = {}, items, maxItems, ...rest } = Object(schema) as PlainSchema;
   if (type === 'array') {
     if (name === 'length' || rest.prefixItems) return undefined;
-    if (!/^\d+$/.test(name)) throw new Lack(`${of} returns an array there; index it, as in [0]`);
+    if (!/^\d+$/.test(name))
+      throw new MissingValue(`${of} returns an array there; index it, as in [0]`);
     if (maxItems !== undefined && Number(name) >= maxItems)
-      throw new Lack(`${of} returns ${maxItems} items, and the first is [0]`);
+      throw new MissingValue(`${of} returns ${maxItems} items, and the first is [0]`);
     return { schema: items, of };
   }
   if (Object.hasOwn(properties, name)) return { schema: properties[name], of };
   if (rest.additionalProperties === false && !rest.patternProperties)
-    throw new Lack(`${of} returns ${noSuch(name, Object.keys(properties))}`);
+    throw new MissingValue(`${of} returns ${noSuch(name, Object.keys(properties))}`);
   return undefined;
 }
 
@@ -335,7 +343,7 @@ function typeOf(known: NonNullable<Known>): string | undefined {
 }
 
 /** A number whose value is not known yet may be an integer. */
-const isSuch = (found: string, wanted: string, isSure: boolean): boolean =>
+const matchesType = (found: string, wanted: string, isSure: boolean): boolean =>
   found === wanted ||
   (found === 'integer' && wanted === 'number') ||
   (found === 'number' && wanted === 'integer' && !isSure);
@@ -350,5 +358,5 @@ function namesIn(known: NonNullable<Known>): readonly string[] | undefined {
   return isClosed ? Object.keys(properties ?? {}) : undefined;
 }
 
-const wordsOf = (known: NonNullable<Known>): string =>
+const describe = (known: NonNullable<Known>): string =>
   'value' in known ? preview(known.value) : `a value of type ${typeOf(known)} from ${known.of}`;

@@ -14,12 +14,12 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { readBounded } from '../../host/index.ts';
-import { checkPlan, inputFault, mergeInput, moduleFault, readPlan } from './plan-file.ts';
+import { checkPlan, inputProblem, mergeInput, readPlan, rejectPlanModule } from './plan-file.ts';
 import { stepOfPlan } from './remote-steps.ts';
 
 const FILE = /\.(ya?ml|json)$/;
 /** With no operations, this skill returns its input. */
-const GIVES = 'json_transform';
+const IDENTITY_SKILL = 'json_transform';
 /** These fields cannot be set for a sub-plan as a whole, only on its steps. */
 const OF_CALLS = ['retry', 'verify', 'timeoutMs'] as const;
 const OF_STEPS = ['forEach', ...OF_CALLS, 'place', 'budget', 'undo'] as const;
@@ -36,14 +36,14 @@ export async function withSubPlans(
   folder: string,
   within: readonly string[] = [],
 ): Promise<Result<Plan>> {
-  if (!plan.steps.some(({ skill }) => isPlanFile(skill) || moduleFault(skill)))
+  if (!plan.steps.some(({ skill }) => isPlanFile(skill) || rejectPlanModule(skill)))
     return success(plan);
   const steps: Step[] = [];
   const outer = within.at(-1);
   const refuse = (pointer: string, found: string, expected: string) =>
     failure('PLAN_INVALID', { ...(outer ? { file: outer } : {}), pointer, found, expected });
   for (const [at, step] of plan.steps.entries()) {
-    const module = moduleFault(step.skill);
+    const module = rejectPlanModule(step.skill);
     if (module) return module;
     if (!isPlanFile(step.skill)) {
       steps.push(step);
@@ -68,7 +68,7 @@ export async function withSubPlans(
     const read = readPlan(text.value, file);
     if (!read.ok) return read;
     const given = step.input as Json | undefined;
-    const wrong = inputFault(read.value, mergeInput(read.value.input, given), given);
+    const wrong = inputProblem(read.value, mergeInput(read.value.input, given), given);
     if (wrong) {
       const [found, expected] = [wrong.found, wrong.expected].map((text) =>
         text.replace('the plan', step.skill),
@@ -77,9 +77,9 @@ export async function withSubPlans(
     }
     const whole = await withSubPlans(read.value, dirname(file), [...within, file]);
     if (!whole.ok) return whole;
-    const taker = peer ?? whole.value.place?.peer;
+    const target = peer ?? whole.value.place?.peer;
     // The remote run finishes with the step, so its steps cannot be compensated later.
-    if (taker !== undefined && !step.undo && whole.value.steps.some(({ undo }) => undo)) {
+    if (target !== undefined && !step.undo && whole.value.steps.some(({ undo }) => undo)) {
       const expected = 'an `undo` on this step, or a `place` on each step of that plan';
       return refuse(
         `/steps/${at}`,
@@ -87,7 +87,7 @@ export async function withSubPlans(
         expected,
       );
     }
-    if (taker !== undefined) steps.push(stepOfPlan(step, taker, whole.value));
+    if (target !== undefined) steps.push(stepOfPlan(step, target, whole.value));
     else steps.push(...partsOf(step, whole.value, relative(folder, dirname(file))));
     if (steps.length > LIMITS.planSteps) break;
   }
@@ -100,7 +100,7 @@ function partsOf(outer: Step, { steps, input, output }: Plan, place: string): re
   const named = (name: string): string => `${id}--${name}`;
   const names = { input: named('input'), step: named };
   const given = { value: mergeInput(input, outer.input as Json | undefined), ops: [] };
-  const asked = (own?: string): { readonly when?: string } => {
+  const conditionOf = (own?: string): { readonly when?: string } => {
     const both = [when, own && inCondition(own, names)].filter((each) => each !== undefined);
     return both.length === 0 ? {} : { when: both.map((each) => `(${each})`).join(' && ') };
   };
@@ -116,7 +116,7 @@ function partsOf(outer: Step, { steps, input, output }: Plan, place: string): re
       ...(where ? { place: where } : {}),
       id: named(step.id),
       skill: skillOf(step.skill),
-      ...asked(own),
+      ...conditionOf(own),
       ...(tools ? { tools: (inTemplate(tools, names) as typeof tools).map(toolOf) } : {}),
       needs: [names.input, ...(step.needs ?? []).map(named)],
       ...(undo
@@ -133,9 +133,21 @@ function partsOf(outer: Step, { steps, input, output }: Plan, place: string): re
   const last = `\${steps.${steps.at(-1)?.id}}`;
   const gives = { value: inTemplate(output ?? last, names), ops: [] };
   return [
-    { id: names.input, skill: GIVES, input: given, ...(needs ? { needs } : {}), ...asked() },
+    {
+      id: names.input,
+      skill: IDENTITY_SKILL,
+      input: given,
+      ...(needs ? { needs } : {}),
+      ...conditionOf(),
+    },
     ...parts,
-    { id, skill: GIVES, input: gives, needs: parts.map((part) => part.id), ...asked() },
+    {
+      id,
+      skill: IDENTITY_SKILL,
+      input: gives,
+      needs: parts.map((part) => part.id),
+      ...conditionOf(),
+    },
   ];
 }
 

@@ -3,7 +3,7 @@ import type { Ceiling, Json, RunId, StructuredOutcome, TenantId } from '../../co
 import type {
   BudgetReport,
   ExecuteRequest,
-  ReportWish,
+  ReportOptions,
   RunFilter,
   RunQuery,
   RunRecording,
@@ -33,7 +33,7 @@ export type Query =
   /** Runs, newest first; `limit` 1 to 1,000, default 20. */
   | ({ readonly kind: 'runs' } & Partial<RunFilter> & OfCluster)
   /** All about one run, by its ID or its correlation ID. */
-  | ({ readonly kind: 'run'; readonly run: string } & ReportWish & OfCluster)
+  | ({ readonly kind: 'run'; readonly run: string } & ReportOptions & OfCluster)
   /** What a run may spend, has spent, and has left. */
   | ({ readonly kind: 'budget'; readonly runId: RunId } & OfCluster)
   /** What it takes to repeat a run, by its ID or its correlation ID. */

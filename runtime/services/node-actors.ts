@@ -8,7 +8,7 @@ import {
   moduleKey,
   moduleKind,
   readActorMessage,
-  type TurnWorld,
+  type TurnDependencies,
 } from '../../actors/index.ts';
 import { NO_HOST, type VirtualActors } from '../../cluster/index.ts';
 import {
@@ -38,7 +38,7 @@ export interface NodeActorsParts {
   readonly registry: SkillRegistry;
   readonly virtual: VirtualActors;
   readonly pool: ActorRef;
-  readonly terms: TurnWorld['terms'];
+  readonly terms: TurnDependencies['terms'];
   readonly log: Log;
   /** It is in no cluster: what it does not hold nobody does. Default false. */
   readonly isAlone?: boolean;
@@ -50,7 +50,7 @@ export const termsOfActors =
     tenants: TenantTerms,
     { actorGrants, policy }: Pick<NodeOptions, 'actorGrants' | 'policy'>,
     hasPolicyFile: () => boolean,
-  ): TurnWorld['terms'] =>
+  ): TurnDependencies['terms'] =>
   (tenant) => ({
     grants: actorGrants ?? (hasPolicyFile() ? 'to-policy' : { log: true }),
     ceilings: [...(policy ? [policy] : []), tenants.ceilingOf(tenant)],
@@ -60,7 +60,7 @@ const OF_ONE_KIND: ReadonlySet<string> = new Set(['NAME_TAKEN', 'OVERLOADED']);
 
 export class NodeActors {
   readonly #parts: NodeActorsParts;
-  readonly #world: TurnWorld;
+  readonly #world: TurnDependencies;
   /** Kinds that are registered, and whether their actors may live here. */
   readonly #kinds = new Map<string, { readonly kind: ModuleKind; readonly isHost: boolean }>();
   #turn: Promise<unknown> = Promise.resolve();

@@ -3,11 +3,28 @@
 import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Passing, ActorWaits, effectsActor, linesActor } from '../../actors/index.ts';
-import { type Json, LIMITS, type NodeId, type Ports, type Result, type RunId, success } from '../../contracts/index.ts';
+import { ActorWaits, effectsActor, linesActor, type TransientEvent } from '../../actors/index.ts';
+import {
+  type Json,
+  LIMITS,
+  type NodeId,
+  type Ports,
+  type Result,
+  type RunId,
+  success,
+} from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem } from '../../kernel/index.ts';
 import type { RunIndex } from '../../runs/index.ts';
-import { type Models, HaltableCalls, type MemoryCall, Notifier, type Notify, SecretStore, Workspaces, type HaltCheck } from '../../sandbox/index.ts';
+import {
+  HaltableCalls,
+  type HaltCheck,
+  type MemoryCall,
+  type Models,
+  Notifier,
+  type Notify,
+  SecretStore,
+  Workspaces,
+} from '../../sandbox/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
 import { TenantTerms } from '../config/tenants-file.ts';
 import { groupDirOf } from '../data-directory/last-start.ts';
@@ -25,7 +42,7 @@ export interface NodeEffectsParts {
   readonly halted: HaltCheck;
   readonly runs: () => Pick<RunIndex, 'open' | 'find'>;
   /** Tells whoever follows a run. */
-  readonly hear: (run: RunId, event: Passing) => void;
+  readonly hear: (run: RunId, event: TransientEvent) => void;
   /** Undefined until the node is ready. */
   readonly actors: () => NodeActors | undefined;
   /** Whoever is in the cluster. */

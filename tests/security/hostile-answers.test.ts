@@ -4,7 +4,7 @@
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { readExecution, readTask } from '../../actors/delegation/task.ts';
-import { runTurn, type TurnWorld } from '../../actors/module/module-turn.ts';
+import { runTurn, type TurnDependencies } from '../../actors/module/module-turn.ts';
 import { readActorRecord } from '../../cluster/virtual/actor-record.ts';
 import { type Json, LIMITS, type SkillManifest, type TenantId } from '../../contracts/index.ts';
 import type { HttpSend } from '../../host/http-client.ts';
@@ -72,7 +72,7 @@ describe('a compromised host process', () => {
       initial: () => null,
       receive: { invoke: () => ({ result: { ok: true, value: output } }) },
     });
-    const world: TurnWorld = {
+    const world: TurnDependencies = {
       system,
       pool: system.spawn(pool, undefined),
       find: () => ({ ok: true, value: skill }),

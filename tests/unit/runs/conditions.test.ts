@@ -2,7 +2,7 @@
 import { describe, expect, it, test } from 'vitest';
 import { settled } from '../../../chaos/test-kit/index.ts';
 import type { Plan } from '../../../contracts/index.ts';
-import { conditionFault, holds, referencesOf } from '../../../runs/plan/conditions.ts';
+import { conditionProblem, holds, referencesOf } from '../../../runs/plan/conditions.ts';
 import { readPlan } from '../../../runs/plan/plan-file.ts';
 import { delegationHarness } from '../../support/delegation-harness.ts';
 import { runSimulatedPlan } from '../../support/run-simulated-plan.ts';
@@ -27,7 +27,7 @@ test.each([
   ['input.nothing == null', true],
   ['steps.fetch.name.startsWith("b")', false],
 ])('%s', (text, value) => {
-  expect(conditionFault(text)).toBeUndefined();
+  expect(conditionProblem(text)).toBeUndefined();
   expect(answerOf(text)).toBe(value);
 });
 
@@ -38,7 +38,7 @@ test.each([
   ['input.many.exists(x, x == 2)', 'too large'],
   ['input.constructor == null', 'No such key'],
 ])('%s fails when it is asked', (text, why) => {
-  expect(conditionFault(text)).toBeUndefined();
+  expect(conditionProblem(text)).toBeUndefined();
   expect(answerOf(text)).toContain(why);
 });
 
@@ -53,7 +53,7 @@ test.each([
   [Array(90).fill('true').join(' && '), 'true'],
   ['x'.repeat(2_000), '2000 characters'],
 ])('%s is none', (text, found) => {
-  expect(conditionFault(text)?.found).toContain(found);
+  expect(conditionProblem(text)?.found).toContain(found);
 });
 
 it('names what it looks at as a plan refers to it', () => {

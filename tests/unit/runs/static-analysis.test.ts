@@ -1,7 +1,7 @@
 /** A plan that reads what no step gives is known before it begins; one that may be right is left alone. */
 import { expect, test } from 'vitest';
 import type { Plan, SkillPackage } from '../../../contracts/index.ts';
-import { certainFault } from '../../../runs/plan/static-analysis.ts';
+import { analysePlan } from '../../../runs/plan/static-analysis.ts';
 
 const closed = (properties: object) => ({
   type: 'object',
@@ -34,7 +34,7 @@ const steps: Plan['steps'] = [
   { id: 'counts', skill: 'json_transform', input: { value: { a: 1 }, ops: [{ count: true }] } },
 ];
 const told = (more: Partial<Plan>): unknown => {
-  const fault = certainFault({ plan: 'p', steps, ...more }, { city: 'Graz' }, skills);
+  const fault = analysePlan({ plan: 'p', steps, ...more }, { city: 'Graz' }, skills);
   return fault?.error.details;
 };
 
@@ -118,7 +118,7 @@ const wrongInput = (input: unknown, more: object = {}) => {
     { id: 'known', skill: 'typed' },
     { id: 'p', skill: 'price', input, ...more },
   ];
-  const fault = certainFault({ plan: 'p', steps: given }, { city: 'Graz', five: 5 }, all);
+  const fault = analysePlan({ plan: 'p', steps: given }, { city: 'Graz', five: 5 }, all);
   const { pointer, found, reason } = (fault?.error.details ?? {}) as Readonly<
     Record<string, string>
   >;
@@ -172,7 +172,7 @@ test('a plan that is looked at for long is tried instead', () => {
     input,
   }));
   const all = new Map([['price', { manifest: { name: 'price', input: price } } as never]]);
-  expect(certainFault({ plan: 'p', steps: many }, { items }, all)).toBeUndefined();
+  expect(analysePlan({ plan: 'p', steps: many }, { items }, all)).toBeUndefined();
 });
 
 test('a number is not compared with a text', () => {
@@ -183,7 +183,7 @@ test('a number is not compared with a text', () => {
       { id: 'a', skill: 'typed' },
       { id: 'b', skill: 'typed', when },
     ];
-    return certainFault({ plan: 'p', steps }, { limit: '5' }, all)?.error.code;
+    return analysePlan({ plan: 'p', steps }, { limit: '5' }, all)?.error.code;
   };
   for (const wrong of ['steps.a.n == "3"', '"3" != steps.a.n', 'steps.a.t > 3', 'input.limit < 3'])
     expect(faultOf(wrong), wrong).toBe('CONDITION_FAILED');

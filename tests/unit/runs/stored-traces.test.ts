@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { simulatedTime } from '../../../chaos/environment/index.ts';
 import type { CorrelationId } from '../../../contracts/index.ts';
 import { RunIndex } from '../../../runs/history/run-index.ts';
-import { KeptTraces, traceIn } from '../../../runs/history/stored-traces.ts';
+import { StoredTraces, traceIn } from '../../../runs/history/stored-traces.ts';
 import { memoryJournal } from '../../../store/index.ts';
 import type { SpanRecord } from '../../../telemetry/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
@@ -31,7 +31,12 @@ function world(spans: readonly SpanRecord[]) {
     collected++;
     return new Map([[id, spans]]);
   };
-  const traces = new KeptTraces({ journal, timers: time.timers, log: recordingLog().log, collect });
+  const traces = new StoredTraces({
+    journal,
+    timers: time.timers,
+    log: recordingLog().log,
+    collect,
+  });
   return { time, journal, index, traces, collected: () => collected };
 }
 
