@@ -164,7 +164,7 @@ function refuseUnknown(of: string, options: object, known: readonly string[]): v
  * from `fetch` if it is unreachable. Only `events` retries by itself.
  *
  * @example
- * const skein = new SkeinClient({ url: 'http://127.0.0.1:7070', key });
+ * const skein = new SkeinClient({ url: 'http://127.0.0.1:7420', key });
  * const run = await skein.run({ skill: 'hello', input: { name: 'Ada' } });
  * console.log(await skein.output(run.id));
  */

@@ -171,12 +171,12 @@ export async function traceOfGroup(
   { path, name: trace }: Call,
 ): Promise<Result<unknown>> {
   const stopped = operator.nodes().filter(({ pid }) => pid === null);
-  const asked = stopped.map(async ({ node, dataDir }) => {
+  const pending = stopped.map(async ({ node, dataDir }) => {
     const query = { kind: 'trace', trace } as const;
     const spans = await stoppedNode(dataDir).post<readonly SpanRecord[]>('', query);
     return spans.ok ? prefixThreads(node, spans.value) : [];
   });
-  const collected = (await Promise.all(asked)).flat();
+  const collected = (await Promise.all(pending)).flat();
   let last: Result<unknown> = noNode();
   for (const { node, dataDir } of operator.nodes().filter(isServing)) {
     const spans = await new ControlClient(dataDir).get<readonly SpanRecord[]>(path);
@@ -197,8 +197,8 @@ const prefixThreads = (node: string | null, spans: readonly SpanRecord[]): reado
 
 const RESPONSE_TIMEOUT_MS = 3_000;
 /** Returns undefined on a timeout. The node may have frozen after it received the request. */
-async function withTimeout<T>(asked: Promise<Result<T>>): Promise<Result<T> | undefined> {
-  const answer = await within(realPorts.timers, RESPONSE_TIMEOUT_MS, asked);
+async function withTimeout<T>(pending: Promise<Result<T>>): Promise<Result<T> | undefined> {
+  const answer = await within(realPorts.timers, RESPONSE_TIMEOUT_MS, pending);
   return answer === 'late' ? undefined : answer;
 }
 
@@ -215,7 +215,7 @@ export const actorsOfGroup = listOfAll<ActiveActor>();
 
 /** A node that does not respond is listed with a null activity. */
 export async function activityOfGroup({ operator }: NodesOfGroup, { path }: Call) {
-  const asked = operator.nodes().map(async (node): Promise<NodeSnapshot> => {
+  const pending = operator.nodes().map(async (node): Promise<NodeSnapshot> => {
     const client = new ControlClient(node.dataDir);
     const snapshots = isServing(node)
       ? await withTimeout(client.get<readonly NodeSnapshot[]>(path))
@@ -223,7 +223,7 @@ export async function activityOfGroup({ operator }: NodesOfGroup, { path }: Call
     const activity = snapshots?.ok ? (snapshots.value[0]?.activity ?? null) : null;
     return { name: node.name, state: node.state, activity };
   });
-  return success(await Promise.all(asked));
+  return success(await Promise.all(pending));
 }
 
 export const alertsOfGroup = listOfAll<StandingAlert>();
@@ -308,11 +308,11 @@ const isWhole = (query: JournalQuery): boolean =>
  * `onMissing` and does not hide the others.
  */
 export async function askAll(
-  asked: readonly QuerySource[],
+  sources: readonly QuerySource[],
   query: JournalQuery,
   onMissing: (error: SkeinError) => void = () => undefined,
 ): Promise<Result<unknown>> {
-  const answers = await Promise.all(asked.map((each) => each.post<never>('/v1/queries', query)));
+  const answers = await Promise.all(sources.map((each) => each.post<never>('/v1/queries', query)));
   const good = answers.flatMap((answer) => (answer.ok ? [answer.value] : []));
   // Only a run's owner node knows the run, so failures of the other nodes do not matter.
   const isOfOne = ['budget', 'run', 'recording'].includes(query.kind) && good.length > 0;
@@ -328,7 +328,7 @@ export async function askAll(
   if (query.kind !== 'runs') return success(one);
   return success(
     await withoutStaleMatches(one as readonly RunSummary[], query, async (again) => {
-      const now = await askAll(asked, { ...again, isHere: true });
+      const now = await askAll(sources, { ...again, isHere: true });
       return now.ok ? (now.value as readonly RunSummary[]) : [];
     }),
   );

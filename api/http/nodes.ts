@@ -186,8 +186,8 @@ export const NODE_OPERATIONS: readonly Operation[] = [
     summary:
       'Returns the internal state of a node: threads, calls, mailboxes, links and dead letters.',
     answer: NodeDetailSchema,
-    handle: async (asked) => {
-      const found = await clientOf(asked);
+    handle: async (request) => {
+      const found = await clientOf(request);
       if (!found.ok) return found;
       const client = found.value;
       const status = await client.get<NodeStatus>('/v1/status');
@@ -204,7 +204,7 @@ export const NODE_OPERATIONS: readonly Operation[] = [
         quarantined,
         cluster,
       } = status.value;
-      const detail = await withNodeNames(asked.node, {
+      const detail = await withNodeNames(request.node, {
         name: node,
         upMs,
         skills,

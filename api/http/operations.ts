@@ -149,10 +149,10 @@ const SkillSchema = Type.Object(
 );
 
 const runView = async (
-  asked: Pick<ApiRequest, 'node' | 'caller'>,
+  request: Pick<ApiRequest, 'node' | 'caller'>,
   run: string,
 ): Promise<Result<RunView>> => {
-  const found = await tenantRun(asked, run);
+  const found = await tenantRun(request, run);
   return found.ok ? success(viewOf(found.value)) : found;
 };
 
@@ -177,12 +177,12 @@ const STATES_BEFORE: Readonly<Record<string, readonly string[]>> = {
 
 /** Returns the run once an action has taken effect, or after a short timeout. */
 async function afterAction(
-  asked: ApiRequest,
+  request: ApiRequest,
   run: string,
   action: string,
 ): Promise<Result<RunView>> {
   for (let polls = 0; ; polls++) {
-    const now = await runView(asked, run);
+    const now = await runView(request, run);
     const hasChanged = !now.ok || !STATES_BEFORE[action]?.includes(now.value.state);
     if (hasChanged || polls === POLLS_MAX) return now;
     await sleep(realPorts.timers, POLL_MS);
@@ -205,23 +205,23 @@ const runAction = <B extends TSchema>(
     body,
     answer: RunSchema,
     maxBodyBytes: SIGNAL_BYTES,
-    handle: async (asked) => {
-      const { caller, node, name } = asked;
-      const found = await tenantRun(asked, name);
+    handle: async (request) => {
+      const { caller, node, name } = request;
+      const found = await tenantRun(request, name);
       if (!found.ok) return found;
       const { runId } = found.value.run;
-      const permitted = await asked.permit(runId);
+      const permitted = await request.permit(runId);
       if (!permitted.ok) return permitted;
-      const order = action === 'resume' ? {} : { by: nameOf(caller), ...orderOf(asked.body) };
+      const order = action === 'resume' ? {} : { by: nameOf(caller), ...orderOf(request.body) };
       const post = () => node.post<unknown>(`/v1/runs/${runId}/${action}`, order);
       // A retry starts work again, so the tenant's current quotas apply.
       const done = await (action === 'retry'
-        ? asked.quotas.admit(
+        ? request.quotas.admit(
             { tenant: caller.tenant, node },
             async ({ skills }) => refuseSkills(found.value, skills) ?? post(),
           )
         : post());
-      return done.ok ? afterAction(asked, runId, action) : done;
+      return done.ok ? afterAction(request, runId, action) : done;
     },
   });
 
@@ -238,10 +238,10 @@ const OPERATIONS: readonly Operation[] = [
     body: CreateRun,
     answer: RunSchema,
     maxBodyBytes: INPUT_BYTES,
-    handle: async (asked) => {
-      const permitted = await asked.permit();
-      const started = permitted.ok ? await startRun(asked) : permitted;
-      return started.ok ? runView(asked, started.value) : started;
+    handle: async (request) => {
+      const permitted = await request.permit();
+      const started = permitted.ok ? await startRun(request) : permitted;
+      return started.ok ? runView(request, started.value) : started;
     },
   }),
   operation('forecastPlan', {
@@ -256,17 +256,17 @@ const OPERATIONS: readonly Operation[] = [
     maxBodyBytes: SIGNAL_BYTES,
     isReadOnly: true,
     isCostly: true,
-    handle: async (asked) => {
-      const { text: written, input } = asked.body;
+    handle: async (request) => {
+      const { text: written, input } = request.body;
       const plan = readPlan(written);
       if (!plan.ok) return plan;
-      const target = targetFor({ ...asked, body: { plan: plan.value } });
+      const target = targetFor({ ...request, body: { plan: plan.value } });
       if (!target.ok) return target;
-      const { tenant } = asked.caller;
-      const request = { target: target.value, tenant, ...(input === undefined ? {} : { input }) };
-      const forecast = await asked.node.post<Forecast>('/v1/queries', {
+      const { tenant } = request.caller;
+      const run = { target: target.value, tenant, ...(input === undefined ? {} : { input }) };
+      const forecast = await request.node.post<Forecast>('/v1/queries', {
         kind: 'simulate',
-        request,
+        request: run,
       });
       return forecast.ok ? success(forecastOf(plan.value, forecast.value)) : forecast;
     },
@@ -323,12 +323,12 @@ const OPERATIONS: readonly Operation[] = [
     answer: RunSchema,
     query: Wait,
     summary: 'Returns a run by its ID or correlation ID, with its output if it has succeeded.',
-    handle: async (asked) => {
-      const found = await tenantRun(asked, asked.name);
-      if (!found.ok || !asked.query.waitMs || found.value.run.elapsedMs !== null)
+    handle: async (request) => {
+      const found = await tenantRun(request, request.name);
+      if (!found.ok || !request.query.waitMs || found.value.run.elapsedMs !== null)
         return found.ok ? success(viewOf(found.value)) : found;
-      await waitForRun(asked, found.value.run.runId, asked.query.waitMs);
-      return runView(asked, asked.name);
+      await waitForRun(request, found.value.run.runId, request.query.waitMs);
+      return runView(request, request.name);
     },
   }),
   operation('followRun', {
@@ -338,8 +338,8 @@ const OPERATIONS: readonly Operation[] = [
     status: 200,
     answer: null,
     summary: "Streams a run's past and future events until it finishes.",
-    handle: async (asked) => {
-      const found = await tenantRun(asked, asked.name);
+    handle: async (request) => {
+      const found = await tenantRun(request, request.name);
       if (!found.ok) return found;
       const { runId: run, elapsedMs, changedAtMs } = found.value.run;
       return success({ run, version: elapsedMs === null ? null : changedAtMs });
@@ -354,18 +354,18 @@ const OPERATIONS: readonly Operation[] = [
     body: Fork,
     answer: RunSchema,
     maxBodyBytes: INPUT_BYTES,
-    handle: async (asked) => {
-      const { caller, node, name, body, quotas } = asked;
-      const found = await tenantRun(asked, name);
+    handle: async (request) => {
+      const { caller, node, name, body, quotas } = request;
+      const found = await tenantRun(request, name);
       if (!found.ok) return found;
-      const permitted = await asked.permit(found.value.run.runId);
+      const permitted = await request.permit(found.value.run.runId);
       if (!permitted.ok) return permitted;
       const forked = await quotas.admit({ tenant: caller.tenant, node }, async ({ skills }) => {
         const refused = refuseSkills(found.value, skills);
         const order = { by: nameOf(caller), ...body };
         return refused ?? node.post<Forked>(`/v1/runs/${found.value.run.runId}/fork`, order);
       });
-      return forked.ok ? runView(asked, forked.value.runId) : forked;
+      return forked.ok ? runView(request, forked.value.runId) : forked;
     },
   }),
   runAction('cancel', 'Cancels a run and its running steps.', nothing),
@@ -399,10 +399,10 @@ const OPERATIONS: readonly Operation[] = [
     status: 200,
     summary: 'Lists the skills that the caller can run.',
     answer: Type.Object({ skills: Type.Array(SkillSchema) }, closed),
-    handle: async (asked) => {
-      const found = await skillsOf(asked);
+    handle: async (request) => {
+      const found = await skillsOf(request);
       if (!found.ok) return found;
-      const registry = await asked.node.get<RegistryReport>('/v1/registry');
+      const registry = await request.node.get<RegistryReport>('/v1/registry');
       const signerOf = (name: string, version: string): string | null => {
         const entries = registry.ok ? registry.value.entries : [];
         return (

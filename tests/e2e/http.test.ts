@@ -1,4 +1,7 @@
-/** A program of others asks a node by HTTP, while the door and the node are killed: what it asked for is done once, and it hears all of it. */
+/**
+ * The HTTP API as a process: certificate renewal, and idempotent runs that survive killing the
+ * server and the node.
+ */
 import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
@@ -12,7 +15,7 @@ import { until } from '../support/until.ts';
 const data = dataDir();
 afterAll(() => data.remove());
 
-it('shows a renewed certificate without a restart', async () => {
+it('serves a renewed certificate without a restart', async () => {
   const fixture = (name: string) =>
     fileURLToPath(new URL(`../fixtures/tls/${name}.pem`, import.meta.url));
   const [cert, key] = [join(data.path, 'cert.pem'), fixture('key')];
@@ -32,76 +35,83 @@ it('shows a renewed certificate without a restart', async () => {
     });
   expect(await shown()).toBe('localhost');
   const heard = new Promise<string>((hear) =>
-    door.stderr?.on('data', (text) => /holds/.test(`${text}`) && hear(`${text}`)),
+    door.stderr?.on('data', (text) => /previous certificate/.test(`${text}`) && hear(`${text}`)),
   );
   writeFileSync(cert, 'half a cert');
-  expect(await heard).toContain('the certificate before it holds');
+  expect(await heard).toContain('keeping the previous certificate');
   expect(await shown()).toBe('localhost');
   copyFileSync(fixture('renewed-cert'), cert);
-  await until('it is renewed', async () => (await shown()) === 'renewed.test');
+  await until('the certificate is renewed', async () => (await shown()) === 'renewed.test');
   door.kill('SIGINT');
 });
 
-it('goes on where it was, whoever is killed', FULL, async () => {
-  const port = await freePort(0);
-  const { stdout } = await skein(['keys', 'create', 'shop'], data.path);
-  const headers = { authorization: `Bearer ${stdout.trim()}`, 'idempotency-key': 'order-1' };
-  const ask = async (path: string, more: RequestInit = {}) => {
-    const url = `http://127.0.0.1:${port}${path}`;
-    const answer = await fetch(url, { headers, ...more }).catch(() => undefined);
-    return answer?.ok ? ((await answer.json()) as Record<string, unknown>) : undefined;
-  };
-  const steps = [
-    { id: 'greet', skill: 'hello', input: { name: 'Ada' } },
-    { id: 'go', skill: 'signal', input: { name: 'go' }, needs: ['greet'] },
-  ];
-  const body = JSON.stringify({ plan: { plan: 'order', steps } });
-  const begin = () => ask('/v1/runs', { method: 'POST', body });
-  const up = ['--http-port', String(port), '--threads', '1'];
-  const first = await startSkeinUp(data.path, up);
-  const begun = await until('it has begun', begin);
-  await until('it waits', async () => (await ask(`/v1/runs/${begun.id}`))?.state === 'waiting');
-
-  first.up.kill('SIGKILL');
-  await first.ended;
-  const second = await startSkeinUp(data.path, up);
-  expect(await until('it is found again', begin)).toMatchObject({ id: begun.id });
-  const send = { method: 'POST', body: '{"name":"go","value":7}' };
-  await until('it hears', () => ask(`/v1/runs/${begun.id}/signal`, send));
-  const over = await until('it is over', async () => {
-    const run = await ask(`/v1/runs/${begun.id}`);
-    return run?.state === 'succeeded' && run;
-  });
-  expect(over).toMatchObject({ output: 7 });
-
-  // A door of its own, beside that one.
-  const other = startSkein(['serve', '--port', '0', '--json'], data.path);
-  const said = await new Promise<string>((hear) =>
-    other.stdout?.once('data', (text) => hear(`${text}`)),
-  );
-  const { url } = JSON.parse(said).ready;
-  const list = await (await fetch(`${url}/v1/runs`, { headers })).json();
-  expect(list).toMatchObject({ runs: [{ id: begun.id }], next: null });
-  const race = await Promise.all(
-    Array.from({ length: 12 }, async (_, at) => {
-      const name = `P${at % 3}`;
-      const door = at % 2 ? url : `http://127.0.0.1:${port}`;
-      const wish = JSON.stringify({ skill: 'hello', input: { name } });
-      const own = { ...headers, 'idempotency-key': 'race' };
-      const asked = { method: 'POST', headers: own, body: wish };
-      const answer = await fetch(`${door}/v1/runs?waitMs=60000`, asked);
-      return { name, told: (await answer.json()) as { readonly output?: unknown } };
-    }),
-  );
-  const [winner, ...more] = new Set(race.flatMap(({ name, told }) => (told.output ? name : [])));
-  expect(more).toEqual([]);
-  for (const { name, told } of race)
-    expect(told).toMatchObject(
-      name === winner
-        ? { output: { greeting: `Hello, ${name}!` } }
-        : { code: 'IDEMPOTENCY_KEY_REUSED' },
+it(
+  'resumes a run after the node is killed, and honours idempotency keys across two servers',
+  FULL,
+  async () => {
+    const port = await freePort(0);
+    const { stdout } = await skein(['keys', 'create', 'shop'], data.path);
+    const headers = { authorization: `Bearer ${stdout.trim()}`, 'idempotency-key': 'order-1' };
+    const ask = async (path: string, more: RequestInit = {}) => {
+      const url = `http://127.0.0.1:${port}${path}`;
+      const answer = await fetch(url, { headers, ...more }).catch(() => undefined);
+      return answer?.ok ? ((await answer.json()) as Record<string, unknown>) : undefined;
+    };
+    const steps = [
+      { id: 'greet', skill: 'hello', input: { name: 'Ada' } },
+      { id: 'go', skill: 'signal', input: { name: 'go' }, needs: ['greet'] },
+    ];
+    const body = JSON.stringify({ plan: { plan: 'order', steps } });
+    const begin = () => ask('/v1/runs', { method: 'POST', body });
+    const up = ['--http-port', String(port), '--threads', '1'];
+    const first = await startSkeinUp(data.path, up);
+    const begun = await until('the run has started', begin);
+    await until(
+      'the run is waiting',
+      async () => (await ask(`/v1/runs/${begun.id}`))?.state === 'waiting',
     );
-  other.kill('SIGINT');
-  second.up.kill('SIGINT');
-  await second.ended;
-});
+
+    first.up.kill('SIGKILL');
+    await first.ended;
+    const second = await startSkeinUp(data.path, up);
+    expect(await until('the idempotency key finds the run', begin)).toMatchObject({ id: begun.id });
+    const send = { method: 'POST', body: '{"name":"go","value":7}' };
+    await until('the signal is accepted', () => ask(`/v1/runs/${begun.id}/signal`, send));
+    const over = await until('the run has succeeded', async () => {
+      const run = await ask(`/v1/runs/${begun.id}`);
+      return run?.state === 'succeeded' && run;
+    });
+    expect(over).toMatchObject({ output: 7 });
+
+    // A second HTTP server runs next to the node's own.
+    const other = startSkein(['serve', '--port', '0', '--json'], data.path);
+    const said = await new Promise<string>((hear) =>
+      other.stdout?.once('data', (text) => hear(`${text}`)),
+    );
+    const { url } = JSON.parse(said).ready;
+    const list = await (await fetch(`${url}/v1/runs`, { headers })).json();
+    expect(list).toMatchObject({ runs: [{ id: begun.id }], next: null });
+    const race = await Promise.all(
+      Array.from({ length: 12 }, async (_, at) => {
+        const name = `P${at % 3}`;
+        const door = at % 2 ? url : `http://127.0.0.1:${port}`;
+        const wish = JSON.stringify({ skill: 'hello', input: { name } });
+        const own = { ...headers, 'idempotency-key': 'race' };
+        const asked = { method: 'POST', headers: own, body: wish };
+        const answer = await fetch(`${door}/v1/runs?waitMs=60000`, asked);
+        return { name, told: (await answer.json()) as { readonly output?: unknown } };
+      }),
+    );
+    const [winner, ...more] = new Set(race.flatMap(({ name, told }) => (told.output ? name : [])));
+    expect(more).toEqual([]);
+    for (const { name, told } of race)
+      expect(told).toMatchObject(
+        name === winner
+          ? { output: { greeting: `Hello, ${name}!` } }
+          : { code: 'IDEMPOTENCY_KEY_REUSED' },
+      );
+    other.kill('SIGINT');
+    second.up.kill('SIGINT');
+    await second.ended;
+  },
+);

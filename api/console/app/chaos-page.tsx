@@ -50,7 +50,7 @@ export function Faults({ client }: { client: SkeinClient }) {
 }
 
 /** Previews the faults and their targets as the form changes. */
-function Preview({ client, wish: request }: { client: SkeinClient; wish: ExperimentWish }) {
+function Preview({ client, request }: { client: SkeinClient; request: ExperimentWish }) {
   const query = useQuery(() => client.checkExperiment(request), 0, [JSON.stringify(request)]);
   if (!query.value || query.problem) return <Problem text={query.problem} />;
   const { title, faults, nodes } = query.value;
@@ -165,7 +165,7 @@ function StartForm({ client, isFree }: { client: SkeinClient; isFree: boolean })
         {field('expected', 'Expected output (JSON, optional)')}
         {field('rate', 'Runs per second (0 for no load)', 'decimal')}
       </div>
-      <Preview client={client} wish={request} />
+      <Preview client={client} request={request} />
       <Problem text={problem} />
       <div class="row">
         <button type="submit" class="main" disabled={isBusy || !isFree}>

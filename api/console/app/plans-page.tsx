@@ -31,13 +31,13 @@ const between = (given: readonly number[] | null): string => {
 
 function Permissions({ steps }: { steps: ForecastView['steps'] }) {
   // Permission to run a skill is shown only when it is not simply allowed.
-  const asked = steps
+  const requested = steps
     .flatMap(({ step, asks }) => asks.map((refresh) => ({ step, ...refresh })))
     .filter(({ call, verdict }) => call !== 'run' || verdict !== 'allowed');
-  if (asked.length === 0) return <p class="dim">Its skills need no capabilities.</p>;
+  if (requested.length === 0) return <p class="dim">Its skills need no capabilities.</p>;
   return (
     <ul class="plain">
-      {asked.map(({ step, call, verdict, why }) => (
+      {requested.map(({ step, call, verdict, why }) => (
         <li key={`${step} ${call}`}>
           <span class={verdict === 'denied' ? 'error' : verdict === 'allowed' ? '' : 'waits'}>
             {verdict === 'asks' ? 'needs approval' : verdict}
@@ -50,28 +50,30 @@ function Permissions({ steps }: { steps: ForecastView['steps'] }) {
   );
 }
 
-function Forecast({ told }: { told: ForecastView }) {
-  const steps = told.steps.map((step) => ({ ...step, state: 'not begun' }));
+function Forecast({ forecast }: { forecast: ForecastView }) {
+  const steps = forecast.steps.map((step) => ({ ...step, state: 'not begun' }));
   return (
     <>
       <Graph steps={steps} />
       <section class="card" aria-label="forecast">
         <h2>Permissions</h2>
-        <Permissions steps={told.steps} />
-        {told.problems.map((problem) => (
+        <Permissions steps={forecast.steps} />
+        {forecast.problems.map((problem) => (
           <p key={problem} class="waits">
             {problem}
           </p>
         ))}
         <dl class="facts">
           <dt>Duration</dt>
-          <dd>{between(told.elapsedMs)}</dd>
+          <dd>{between(forecast.elapsedMs)}</dd>
           <dt>Cost</dt>
-          <dd>{told.cost ? `${told.cost[0]} to ${told.cost[1]}` : 'no metered cost'}</dd>
-          {told.runs > 0 && (
+          <dd>
+            {forecast.cost ? `${forecast.cost[0]} to ${forecast.cost[1]}` : 'no metered cost'}
+          </dd>
+          {forecast.runs > 0 && (
             <>
               <dt>Based on</dt>
-              <dd>{countOf(told.runs, 'earlier run')}</dd>
+              <dd>{countOf(forecast.runs, 'earlier run')}</dd>
             </>
           )}
         </dl>
@@ -83,7 +85,7 @@ function Forecast({ told }: { told: ForecastView }) {
 export function PlansPage({ client, mayAct }: { client: SkeinClient; mayAct: boolean }) {
   const [text, setText] = useState(sessionStorage.getItem(DRAFT_PLAN) ?? EXAMPLE_PLAN);
   const [given, setGiven] = useState(sessionStorage.getItem(DRAFT_INPUT) ?? inputFor(EXAMPLE_PLAN));
-  const [told, setForecast] = useState<ForecastView | undefined>();
+  const [forecast, setForecast] = useState<ForecastView | undefined>();
   const [problem, setProblem] = useState<string | undefined>();
   const { isBusy, problem: refused, work } = useAction();
   const refresh = async (): Promise<void> => {
@@ -119,7 +121,7 @@ export function PlansPage({ client, mayAct }: { client: SkeinClient; mayAct: boo
   const run = async (): Promise<void> => {
     const input = jsonOf('The input', given);
     const { id } = await client.run({
-      plan: told?.plan as never,
+      plan: forecast?.plan as never,
       ...(input === undefined ? {} : { input }),
     });
     location.hash = `#/runs/${id}`;
@@ -150,13 +152,18 @@ export function PlansPage({ client, mayAct }: { client: SkeinClient; mayAct: boo
         <Problem text={problem ?? refused} />
         {mayAct && (
           <p>
-            <button type="button" class="main" disabled={!told || isBusy} onClick={() => work(run)}>
+            <button
+              type="button"
+              class="main"
+              disabled={!forecast || isBusy}
+              onClick={() => work(run)}
+            >
               Run
             </button>
           </p>
         )}
       </section>
-      {told && <Forecast told={told} />}
+      {forecast && <Forecast forecast={forecast} />}
     </>
   );
 }

@@ -139,7 +139,7 @@ export function useQuery<T>(
   everyMs: number,
   dependencies: readonly unknown[],
 ): Query<T> {
-  const [result, setResult] = useState<Omit<Query<T>, 'again'>>({
+  const [result, setResult] = useState<Omit<Query<T>, 'refresh'>>({
     value: undefined,
     problem: undefined,
     atMs: 0,

@@ -1,4 +1,6 @@
-/** People at the console, in a real browser: who finds out why something failed, who approves, who only looks; and texts of skills that would rather be code. */
+/**
+ * The web console in a real browser: debugging, approvals, roles, and escaping of text from skills.
+ */
 
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -65,7 +67,7 @@ withChromium('the console', () => {
     rmSync(dataDir, { recursive: true, force: true });
   });
 
-  /** Somebody who has come in; whatever the browser complains of is told. */
+  /** Opens a logged-in page and collects the browser's errors. */
   async function open(by = key, path = ''): Promise<{ page: Page; complaints: string[] }> {
     const page = await (await browser.newContext()).newPage();
     const complaints: string[] = [];
@@ -77,7 +79,7 @@ withChromium('the console', () => {
     return { page, complaints };
   }
 
-  it('leads from the list to why a run failed, and to one that does it again with another input', async () => {
+  it('leads from the run list to the cause of a failure, and reruns with another input', async () => {
     const steps = [
       { id: 'first', skill: 'hello', input: { name: 'Ada' } },
       { id: 'greet', skill: 'hello', input: { name: '${input.who}' }, needs: ['first'] },
@@ -91,17 +93,17 @@ withChromium('the console', () => {
     expect(page.url()).not.toContain(key);
     await page.getByRole('button', { name: 'failed' }).click();
     await page.getByRole('link', { name: /greetings/ }).click();
-    await page.getByText('was given').waitFor();
+    await page.locator('.detail').getByText('Input', { exact: true }).waitFor();
     await page.getByText('"name": ""').waitFor();
-    await page.getByRole('button', { name: 'again from a step' }).click();
-    await page.getByLabel(/^input/).fill('{"who": "Bob"}');
-    await page.getByRole('button', { name: 'begin' }).click();
+    await page.getByRole('button', { name: 'Rerun from a step' }).click();
+    await page.getByLabel(/^Input/).fill('{"who": "Bob"}');
+    await page.getByRole('button', { name: 'Rerun', exact: true }).click();
     await page.getByRole('heading', { name: 'Output' }).waitFor();
     await page.getByText('Hello, Bob!').first().waitFor();
     await page.goBack();
     await page.goBack();
     await page.locator('[aria-pressed=true]', { hasText: 'failed' }).waitFor();
-    await page.getByLabel('plan, ID or error code').fill('reetin');
+    await page.getByLabel('Plan, ID or error code').fill('reetin');
     await page
       .getByRole('link', { name: /greetings/ })
       .first()
@@ -109,12 +111,12 @@ withChromium('the console', () => {
     const other = await page.context().newPage();
     await other.goto(server.url);
     await other.getByText('of ada').waitFor();
-    await page.getByRole('button', { name: 'log out' }).click();
-    await other.getByLabel(/^Your key/).waitFor();
+    await page.getByRole('button', { name: 'Log out' }).click();
+    await other.getByLabel(/^API key/).waitFor();
     expect(complaints).toEqual([]);
   });
 
-  it('sends a signal with what it says, and the run goes on with that', async () => {
+  it('sends a signal with a value, and the run resumes with it', async () => {
     const steps = [
       { id: 'name', skill: 'signal', input: { name: 'visitor' } },
       { id: 'greet', skill: 'hello', input: { name: '${steps.name}' } },
@@ -128,45 +130,45 @@ withChromium('the console', () => {
     }
     expect(await client.get(id)).toMatchObject({ waitsFor: [waitsFor] });
     const { page, complaints } = await open(key, `#/runs/${id}`);
-    await page.getByRole('button', { name: 'send visitor' }).click();
-    await page.getByLabel('what visitor says').fill('Eve');
-    await page.getByRole('button', { name: 'send visitor' }).click();
-    await page.getByText('the value is no JSON').waitFor();
-    await page.getByLabel('what visitor says').fill('"Eve"');
-    await page.getByRole('button', { name: 'send visitor' }).click();
+    await page.getByRole('button', { name: 'Send visitor' }).click();
+    await page.getByLabel('Value of visitor').fill('Eve');
+    await page.getByRole('button', { name: 'Send visitor' }).click();
+    await page.getByText('The value is not valid JSON').waitFor();
+    await page.getByLabel('Value of visitor').fill('"Eve"');
+    await page.getByRole('button', { name: 'Send visitor' }).click();
     await page.getByText('Hello, Eve!').first().waitFor();
     await page.getByText('waiting for the signal visitor, in step name').waitFor();
-    await page.getByRole('link', { name: 'every span' }).click();
+    await page.getByRole('link', { name: 'View trace' }).click();
     await page.getByRole('button', { name: 'waiting for the signal visitor' }).click();
     await page.locator('[aria-pressed=true]', { hasText: 'waited for the signal' }).waitFor();
-    await page.getByText('with the messages between actors').click();
+    await page.getByText('Include actor messages').click();
     await page.getByRole('cell', { name: 'mailbox wait' }).waitFor();
     expect(complaints).toEqual([]);
   });
 
-  it('lets who may decide approve exactly what is shown, with a key that stays there', async () => {
+  it('lets an approver approve exactly the action shown, with a key that stays in the browser', async () => {
     const note = { channel: 'ops', subject: 'Ship order 17?', text: 'Two parcels.' };
     const { id } = await client.run({ skill: 'notify', input: note });
     const { page, complaints } = await open(key, '#/waiting');
     await page.getByText('Ship order 17?').waitFor();
     await page.getByLabel('your name').fill('bob');
-    const approve = page.getByRole('button', { name: 'approve this once' });
+    const approve = page.getByRole('button', { name: 'Approve once' });
     expect(await approve.isDisabled()).toBe(true);
     await page.getByLabel('your key file').setInputFiles(join(dataDir, 'approvers.yaml'));
     await approve.click();
-    await page.getByText('key: expected what').waitFor();
-    await page.getByRole('button', { name: 'from now on' }).click();
+    await page.getByText('key: expected the contents of a key file').waitFor();
+    await page.getByRole('button', { name: 'Always allow' }).click();
     await page.getByText('resource == Channel::"ops"').waitFor();
     await page.getByLabel('your key file').setInputFiles(join(dataDir, 'bob.key'));
     await approve.click();
     await client.output(id);
-    await page.getByText('1 that were decided').click();
+    await page.getByText('1 decided or expired').click();
     await page.getByRole('link', { name: 'notify' }).click();
     await page.getByText('succeeded').first().waitFor();
     expect(complaints).toEqual([]);
   });
 
-  it('shows whatever skills say as text and nothing more, and no buttons to who only looks', async () => {
+  it('renders text from skills as plain text, and shows a reader no actions', async () => {
     const evil = '<img src=x onerror="window.hit=1"><script>window.hit=1</script>';
     const plan = { plan: evil, steps: [{ id: 'say', skill: 'hello', input: { name: evil } }] };
     const { id } = await client.run({ plan }, { waitMs: 60_000 });
@@ -175,13 +177,13 @@ withChromium('the console', () => {
     await page.getByText('Hello, <img src=x').first().waitFor();
     await page.getByRole('heading', { name: evil }).waitFor();
     expect(await page.evaluate('window.hit')).toBeUndefined();
-    expect(await page.getByRole('button', { name: 'again from a step' }).count()).toBe(0);
+    expect(await page.getByRole('button', { name: 'Rerun from a step' }).count()).toBe(0);
     expect(complaints).toEqual([]);
   });
 
-  it('tells an author what a plan would do while they write it, and runs it', async () => {
+  it('forecasts a plan while the author types, and runs it', async () => {
     const { page, complaints } = await open(key, '#/plans');
-    const write = (text: string) => page.getByLabel('The plan').fill(text);
+    const write = (text: string) => page.getByLabel('Plan (YAML or JSON)').fill(text);
     await write('plan: p\nsteps:\n  - { id: a, skill: helo, input: { name: "${input.name}" } }\n');
     await page.getByText('did you mean hello?').waitFor();
     const note = '{ channel: ops, subject: Hi, text: "" }';
@@ -189,96 +191,96 @@ withChromium('the console', () => {
     await write(
       `plan: p\nsteps:\n  - ${greet}\n  - { id: tell, skill: notify, input: ${note}, needs: [greet] }\n`,
     );
-    await page.getByText('people decide').waitFor();
+    await page.getByText('needs approval').waitFor();
     await write(`plan: p\nsteps:\n  - ${greet}\n`);
-    await page.getByText('its skills only compute').waitFor();
-    await page.getByRole('button', { name: 'run it' }).dblclick();
+    await page.getByText('Its skills need no capabilities').waitFor();
+    await page.getByRole('button', { name: 'Run', exact: true }).dblclick();
     await page.getByText('Hello, Ada!').first().waitFor();
     expect((await client.list({ plan: 'p' })).runs).toHaveLength(1);
-    // What was refused meanwhile was refused to a person who was still writing.
+    // The rejected requests were forecasts of the unfinished plan.
     expect(complaints.filter((each) => !each.includes('400') && !each.includes('404'))).toEqual([]);
   });
 
-  it('lets an operator see the nodes, and stop everything and let it go on, from any page', async () => {
+  it('lets an operator halt and release all work from any page', async () => {
     const { page, complaints } = await open(keyOf('operator'), '#/skills');
-    await page.getByRole('button', { name: /^try it hello/ }).click();
+    await page.getByRole('button', { name: /^Try hello/ }).click();
     await page.getByLabel('name').fill('Ada');
-    await page.getByRole('button', { name: 'run it' }).click();
+    await page.getByRole('button', { name: 'Run', exact: true }).click();
     await page.getByText('Hello, Ada!').first().waitFor();
     await page.getByRole('button', { name: 'halt' }).click();
-    await page.getByLabel('why everything is to stop').fill('a drill');
-    await page.getByRole('button', { name: 'stop everything on all nodes' }).click();
-    await page.getByText('everything stands still').waitFor();
+    await page.getByLabel('Reason for the halt').fill('a drill');
+    await page.getByRole('button', { name: 'Halt all nodes' }).click();
+    await page.getByText('All work is halted').waitFor();
     expect(
       (await client.run({ skill: 'hello', input: { name: 'x' } }).catch(String)).toString(),
     ).toContain('HALTED');
     await page.getByRole('button', { name: 'release' }).click();
-    await page.getByText('everything stands still').waitFor({ state: 'detached' });
+    await page.getByText('All work is halted').waitFor({ state: 'detached' });
     await client.run({ skill: 'hello', input: { name: 'x' } });
     expect(complaints).toEqual([]);
     await expect(client.nodes()).rejects.toThrow('ROLE_MISSING');
   });
 
-  it('asks an actor of a skill what it keeps', async () => {
+  it('sends messages to a skill actor and shows its replies', async () => {
     const basket = valueIn(await loadSkillPackage('examples/skills/basket'));
     valueIn(await node.register(basket));
     const { page, complaints } = await open(key, '#/skills');
-    await page.getByText('ask one of its actors').click();
-    await page.getByLabel('key of the actor').fill('ada');
-    await page.getByLabel(/^message/).selectOption('add');
+    await page.getByText('Message an actor').click();
+    await page.getByLabel('Actor key').fill('ada');
+    await page.getByLabel(/^Message/).selectOption('add');
     await page.getByLabel('payload').fill('{"item": "tea", "count": 2}');
-    await page.getByRole('button', { name: 'ask it' }).click();
+    await page.getByRole('button', { name: 'Send' }).click();
     await page.locator('output', { hasText: '2' }).waitFor();
-    await page.getByText('awake are ada').waitFor();
-    await page.getByLabel(/^message/).selectOption('list');
+    await page.getByText('active: ada').waitFor();
+    await page.getByLabel(/^Message/).selectOption('list');
     await page.getByLabel('payload').fill('');
-    await page.getByRole('button', { name: 'ask it' }).click();
+    await page.getByRole('button', { name: 'Send' }).click();
     await page.getByText('"tea": 2').waitFor();
     expect(complaints).toEqual([]);
   });
 
-  it('shows a node from within, and sends again what nobody received', async () => {
+  it("shows a node's internals and resends a dead letter", async () => {
     const nobody = valueIn(node.system.refAt(`skein://${node.id}/main/root/nobody`));
     node.system.tell(nobody, 'hello', null);
     const { page, complaints } = await open(keyOf('operator'), '#/nodes');
     await page.getByRole('link', { name: node.id }).click();
-    await page.getByText('% of a processor').first().waitFor();
+    await page.getByText('% CPU').first().waitFor();
     await page.getByText('hello to main/root/nobody').waitFor();
-    // Others of the node may have come too late for somebody.
+    // The node may have other dead letters too.
     const letter = node.deadLetters().find(({ to }) => to.includes('root/nobody'));
     expect(letter).toBeDefined();
     const letterToNobody = page.getByRole('listitem').filter({ hasText: 'root/nobody' });
-    await letterToNobody.getByRole('button', { name: 'send again' }).click();
-    await until('the letter has left', async () =>
+    await letterToNobody.getByRole('button', { name: 'Resend' }).click();
+    await until('the dead letter has been resent', async () =>
       node.deadLetters().every(({ id }) => id !== letter?.id),
     );
-    // Still nobody is there.
+    // The address still has no actor, so the message becomes a dead letter again.
     await page.getByText('hello to main/root/nobody').waitFor();
     expect(complaints).toEqual([]);
   });
 
-  it('lets a chaos engineer break a node, see it, and end it from any page', async () => {
+  it('lets a chaos engineer start an experiment, see it, and stop it from any page', async () => {
     const { page, complaints } = await open(keyOf('operator'), '#/chaos');
-    await page.getByLabel('what is to go wrong').selectOption('disk-slow');
-    await page.getByLabel('for so many seconds').fill('600');
-    await page.getByLabel('runs a second').fill('0');
+    await page.getByLabel('Fault plan').selectOption('disk-slow');
+    await page.getByLabel('Duration in seconds').fill('600');
+    await page.getByLabel('Runs per second').fill('0');
     await page.getByRole('listitem').filter({ hasText: 'disk-slow' }).waitFor();
-    await page.getByRole('button', { name: 'break them' }).click();
+    await page.getByRole('button', { name: 'Start experiment' }).click();
     await page.getByText('under way').first().waitFor();
     await page.getByRole('link', { name: 'Runs' }).click();
-    await page.getByText('broken on purpose').waitFor();
-    await page.getByRole('button', { name: 'stop all faults' }).click();
-    await page.getByText('broken on purpose').waitFor({ state: 'detached' });
+    await page.getByText('Faults are being injected').waitFor();
+    await page.getByRole('button', { name: 'Stop all faults' }).click();
+    await page.getByText('Faults are being injected').waitFor({ state: 'detached' });
     await page.getByRole('link', { name: 'Chaos' }).click();
-    await page.getByRole('button', { name: 'allow them again' }).click();
-    await page.getByText('the nodes take no new ones').waitFor({ state: 'detached' });
+    await page.getByRole('button', { name: 'Enable fault injection' }).click();
+    await page.getByText('An operator stopped all faults').waitFor({ state: 'detached' });
     await page.getByRole('link', { name: /stopped/ }).click();
-    await page.getByAltText('how long answers took').waitFor();
+    await page.getByAltText('Latency over time').waitFor();
     expect(complaints).toEqual([]);
     await expect(client.switchFaults('stop')).rejects.toThrow('ROLE_MISSING');
   });
 
-  it('can be used by everybody: no serious finding of axe, in light and dark', async () => {
+  it('has no serious accessibility violation in light or dark mode', async () => {
     const axe = createRequire(import.meta.url).resolve('axe-core/axe.min.js');
     const [{ id } = { id: '' }] = (await client.list()).runs;
     const { page } = await open(keyOf('operator'));
@@ -295,7 +297,8 @@ withChromium('the console', () => {
       ]) {
         await page.goto(`${server.url}/${path}`);
         await page.locator('main > *').first().waitFor();
-        // Through the debugger: the page itself takes no script of others.
+        // The script goes through the debugger, because the content security policy blocks foreign
+        // scripts.
         await page.evaluate(readFileSync(axe, 'utf8'));
         const found = (await page.evaluate('axe.run()')) as {
           readonly violations: readonly { readonly id: string; readonly impact: string }[];

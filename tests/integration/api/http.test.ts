@@ -1,4 +1,7 @@
-/** Programs of others run skills by HTTP: each sees its own tenant alone, what is asked for twice is done once, and what happens is heard over a cut line. */
+/**
+ * The HTTP API against a real node: tenant isolation, idempotency, quotas, limits and resumable
+ * event streams.
+ */
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { request } from 'node:http';
@@ -68,7 +71,7 @@ interface Told {
   readonly spans: TraceView['spans'];
   readonly path: TraceView['path'];
 }
-/** Every answer is held to what the document says of it. */
+/** Sends a request and validates a successful response against the operation's schema. */
 async function ask(path: string, { key = ada, body, headers = {} }: Sent = {}) {
   const response = await fetch(`${server.url}${path}`, {
     method: body === undefined ? 'GET' : 'POST',
@@ -87,7 +90,7 @@ const hello = (name: string) => ({ skill: 'hello', input: { name } });
 const done = async (body: object, sent: Sent = {}) =>
   (await ask('/v1/runs?waitMs=60000', { ...sent, body })).answer;
 
-it('runs a skill, and a plan, and answers with what they gave', async () => {
+it('runs a skill and a plan, and returns their output', async () => {
   expect(await done(hello('Ada'))).toMatchObject({
     state: 'succeeded',
     output: { greeting: 'Hello, Ada!' },
@@ -115,7 +118,7 @@ it('runs a skill, and a plan, and answers with what they gave', async () => {
   });
 });
 
-it('begins once what is asked for many times at once', async () => {
+it('starts one run for concurrent requests with the same idempotency key', async () => {
   const headers = { 'idempotency-key': 'order-17' };
   const asked = Array.from({ length: 20 }, () => ask('/v1/runs', { headers, body: hello('Ada') }));
   const ids = new Set((await Promise.all(asked)).map(({ answer }) => answer.id));
@@ -128,7 +131,7 @@ it('begins once what is asked for many times at once', async () => {
   expect(ids.has(other.answer.id)).toBe(false);
 });
 
-it('tells all that happens in a run, over lines that are cut', async () => {
+it('delivers every event of a run across dropped connections', async () => {
   const steps = Array.from({ length: 3 }, (_, at) => ({
     id: `s${at}`,
     skill: 'hello',
@@ -140,7 +143,7 @@ it('tells all that happens in a run, over lines that are cut', async () => {
     body: { plan: { plan: 'p', steps: [...steps, waits] } },
   });
   const heard: (readonly [number, string])[] = [];
-  /** Hears so many events, and hangs up. */
+  /** Reads at most this many events, then disconnects. */
   const listen = (most: number) =>
     new Promise<number>((resolve) => {
       const headers = {
@@ -178,11 +181,11 @@ it('tells all that happens in a run, over lines that are cut', async () => {
   expect((await ask(`/v1/runs/${answer.id}`)).answer.output).toBe('well');
 });
 
-it('shows nobody the runs of another tenant, nor lets them touch one', async () => {
+it('hides a run from other tenants and does not let them change it', async () => {
   const steps = [{ id: 'go', skill: 'signal', input: { name: 'canary' } }];
   const { answer } = await ask('/v1/runs', { body: { plan: { plan: 'canary', steps } } });
   const stands = async () => valueIn(await node.query({ kind: 'run', run: answer.id })).run;
-  await until('it waits', async () => (await stands()).state === 'waiting');
+  await until('the run is waiting', async () => (await stands()).state === 'waiting');
   const before = await stands();
   for (const { method, path } of OPERATIONS) {
     const body = path.endsWith('signal')
@@ -201,7 +204,7 @@ it('shows nobody the runs of another tenant, nor lets them touch one', async () 
   await ask(`/v1/runs/${answer.id}/cancel`, { body: {} });
 });
 
-it('lists runs page by page, each once', async () => {
+it('paginates runs without duplicates', async () => {
   const plan = { plan: 'paged', steps: [{ id: 'a', skill: 'hello', input: { name: 'x' } }] };
   const made = await Promise.all(Array.from({ length: 9 }, () => done({ plan })));
   const seen: string[] = [];
@@ -215,24 +218,14 @@ it('lists runs page by page, each once', async () => {
 });
 
 it.each([
-  ['a key that is none', { key: 'skein_00000000_ff' }, 401, 'API_KEY_REFUSED'],
-  [
-    'a page of somebody else',
-    { headers: { origin: 'https://evil.example' } },
-    403,
-    'STRANGER_REFUSED',
-  ],
-  ['a reader that wants to run', { key: looker, body: hello('x') }, 403, 'ROLE_MISSING'],
+  ['an invalid key', { key: 'skein_00000000_ff' }, 401, 'API_KEY_REFUSED'],
+  ['a foreign origin', { headers: { origin: 'https://evil.example' } }, 403, 'STRANGER_REFUSED'],
+  ['a run started by a reader', { key: looker, body: hello('x') }, 403, 'ROLE_MISSING'],
   ['neither plan nor skill', { body: {} }, 400, 'ARGUMENT_INVALID'],
-  ['a folder of the node', { body: { skill: '/etc' } }, 400, 'PLAN_INVALID'],
-  [
-    'a field that there is not',
-    { body: { ...hello('x'), tenant: 'eve' } },
-    400,
-    'ARGUMENT_INVALID',
-  ],
-  ['a skill that there is not', { body: { skill: 'helo' } }, 404, 'SKILL_NOT_FOUND'],
-])('%s is refused', async (_, sent, status, code) => {
+  ['a path as the skill name', { body: { skill: '/etc' } }, 400, 'PLAN_INVALID'],
+  ['an unknown field', { body: { ...hello('x'), tenant: 'eve' } }, 400, 'ARGUMENT_INVALID'],
+  ['an unknown skill', { body: { skill: 'helo' } }, 404, 'SKILL_NOT_FOUND'],
+])('rejects %s', async (_, sent, status, code) => {
   const { answer } = await ask('/v1/runs', sent);
   expect(answer).toMatchObject({ status, code, detail: expect.any(String) });
   expect(JSON.stringify(answer)).not.toContain(dataDir);
@@ -254,12 +247,18 @@ it.each([
   ],
   [{ grants: { secret: { names: ['x'] } }, steps: [] }, 'grants/secret'],
   [{ grants: { http: { hosts: ['x'], privateAddresses: true } }, steps: [] }, 'privateAddresses'],
-])('a plan from outside has nothing of the node: %o', async (plan, pointer) => {
-  const { answer } = await ask('/v1/runs', { body: { plan: { plan: 'p', ...plan } } });
-  expect(answer).toMatchObject({ code: 'PLAN_INVALID', detail: expect.stringContaining(pointer) });
-});
+])(
+  "rejects a plan that reads the node's files or makes a reserved grant: %o",
+  async (plan, pointer) => {
+    const { answer } = await ask('/v1/runs', { body: { plan: { plan: 'p', ...plan } } });
+    expect(answer).toMatchObject({
+      code: 'PLAN_INVALID',
+      detail: expect.stringContaining(pointer),
+    });
+  },
+);
 
-it('is not asked by the name of somebody else, and not beyond this machine without TLS', async () => {
+it('rejects a foreign Host header, and a non-loopback address without TLS', async () => {
   const { port } = new URL(server.url);
   const status = await new Promise((resolve) => {
     const headers = { host: 'evil.example', authorization: `Bearer ${ada}` };
@@ -273,14 +272,14 @@ it('is not asked by the name of somebody else, and not beyond this machine witho
   expect(await startHttpServer(open)).toMatchObject({ error: { code: 'ARGUMENT_INVALID' } });
 });
 
-it('a tenant sees its own balance alone', async () => {
+it('shows a tenant only its own balance', async () => {
   const deposit = { id: 'first', from: 'outside', to: 'tenant:ada', amount: '70' };
   valueIn(await node.accounts.order({ kind: 'transfer', ...deposit }));
   expect((await ask('/v1/account', { key: looker })).answer).toEqual({ balance: '70' });
   expect((await ask('/v1/account', { key: eve })).answer).toEqual({ balance: '0' });
 });
 
-it('a key opens nothing once it is over or revoked', async () => {
+it('rejects an expired or revoked key', async () => {
   const forMs = { expiresAtMs: realPorts.clock.wallMs() - 1 };
   const old = valueIn(keys.create({ name: 'old', tenant: 'ada', role: 'reader', ...forMs }));
   expect(await ask('/v1/runs', { key: old })).toMatchObject({ status: 401 });
@@ -290,7 +289,7 @@ it('a key opens nothing once it is over or revoked', async () => {
   expect(await ask('/v1/runs', { key: gone })).toMatchObject({ status: 401 });
 });
 
-it('lets no tenant have more than its quota, however many ask at once', async () => {
+it('enforces tenant quotas under concurrent requests', async () => {
   const [busy, fast] = [keyOf('busy'), keyOf('fast')];
   const file = join(dataDir, 'tenants.yaml');
   const rules =
@@ -306,7 +305,10 @@ it('lets no tenant have more than its quota, however many ask at once', async ()
   expect(refused[0]).toMatchObject({ status: 429 });
   const [first] = answers.filter(({ status }) => status === 201);
   await ask(`/v1/runs/${first?.answer.id}/signal`, { key: busy, body: { name: 'go' } });
-  await until('there is room', async () => (await askAll(busy, 1))[0]?.status === 201);
+  await until(
+    'the quota has capacity again',
+    async () => (await askAll(busy, 1))[0]?.status === 201,
+  );
 
   expect((await askAll(fast, 20)).filter(({ status }) => status === 201)).toHaveLength(1);
   const calm = keyOf('calm');
@@ -314,14 +316,14 @@ it('lets no tenant have more than its quota, however many ask at once', async ()
   const denied = await ask('/v1/runs?waitMs=60000', { key: calm, body: hello('x') });
   expect(JSON.stringify(denied.answer)).toContain('tenant calm');
 
-  // What failed goes on under the same terms as what begins.
+  // A retry is subject to the same quotas as a new run.
   writeFileSync(file, 'tenants: { calm: { runsAtOnce: 0 } }');
   const [cancelled] = (await ask('/v1/runs?state=waiting', { key: calm })).answer.runs;
   expect(await ask(`/v1/runs/${cancelled?.id}/cancel`, { key: calm, body: {} })).toMatchObject({
     status: 200,
   });
   await until(
-    'it has ended',
+    'the run has failed',
     async () => (await ask(`/v1/runs/${cancelled?.id}`, { key: calm })).answer.state === 'failed',
   );
   const retry = () => ask(`/v1/runs/${cancelled?.id}/retry`, { key: calm, body: {} });
@@ -331,14 +333,14 @@ it('lets no tenant have more than its quota, however many ask at once', async ()
   writeFileSync(file, `tenants: { ${rules} }`);
   expect((await askAll(busy, 1))[0]).toMatchObject({ status: 429 });
 
-  // What was sound before holds.
+  // The last valid file stays in effect.
   writeFileSync(file, 'tenants: { busy: { runsAtOnce: many } }');
   expect((await askAll(busy, 3)).map(({ status }) => status)).toEqual([429, 429, 429]);
   writeFileSync(file, 'tenants: {}');
   expect((await askAll(busy, 1))[0]).toMatchObject({ status: 201 });
 });
 
-it('asks the actors of skills, each tenant its own, under its ceilings', async () => {
+it('gives each tenant its own skill actors, under its own limits', async () => {
   valueIn(await node.register(valueIn(await loadSkillPackage('examples/skills/basket'))));
   const [own, other] = [ada, eve].map((key) => new SkeinClient({ url: server.url, key }));
   const egg = { item: 'egg', count: 2 };
@@ -357,11 +359,11 @@ it('asks the actors of skills, each tenant its own, under its ceilings', async (
   });
 });
 
-it('says who has done what, and what the policy would say', async () => {
+it('records changes in the audit log and explains policy decisions', async () => {
   const { answer: run } = await ask('/v1/runs', { body: hello('Ada') });
   await ask(`/v1/runs/${run.id}/cancel`, { body: {} });
   const listed = async (key: string) => JSON.stringify((await ask('/v1/audit', { key })).answer);
-  await until('it is written', async () => (await listed(ada)).includes('cancelRun'));
+  await until('the audit record is written', async () => (await listed(ada)).includes('cancelRun'));
   const { records } = (await ask('/v1/audit')).answer as unknown as {
     readonly records: readonly { readonly decision: string; readonly on: string }[];
   };
@@ -381,7 +383,7 @@ it('says who has done what, and what the policy would say', async () => {
   });
 });
 
-it('holds what goes on later to what its tenant may have by then', async () => {
+it("applies a tenant's current limits to resumed and forked runs", async () => {
   const file = join(dataDir, 'tenants.yaml');
   const go = { id: 'go', skill: 'signal', input: { name: 'go' } };
   const plan = { plan: 'later', steps: [go, { ...hello('x'), id: 'next', needs: ['go'] }] };
@@ -396,7 +398,7 @@ it('holds what goes on later to what its tenant may have by then', async () => {
   writeFileSync(file, 'tenants: {}');
 });
 
-it('lets nobody take the room of others with what does not come, nor hold it up with what is deep', async () => {
+it('is not blocked by stalled uploads, and rejects deeply nested or malformed bodies', async () => {
   const { port } = new URL(server.url);
   const sockets = Array.from({ length: 12 }, () => {
     const socket = connect(Number(port), '127.0.0.1');
@@ -420,7 +422,7 @@ it('lets nobody take the room of others with what does not come, nor hold it up 
   expect(answer).toMatchObject({ code: 'PLAN_INVALID' });
 });
 
-it('judges each call of an agent, also of many at once', async () => {
+it('checks the policy for every MCP tool call, also in a batch', async () => {
   const call = { jsonrpc: '2.0', id: 1, method: 'tools/call' };
   const params = { name: 'hello', arguments: { name: 'Ada' } };
   const headers = { accept: 'application/json, text/event-stream' };
@@ -439,7 +441,7 @@ it('judges each call of an agent, also of many at once', async () => {
   expect(calls).toHaveLength(runs.length);
 });
 
-it('offers its skills as tools to agents', async () => {
+it('offers skills as MCP tools', async () => {
   const connect = async (key: string) => {
     const client = new Client({ name: 'agent', version: '1' });
     const headers = { authorization: `Bearer ${key}` };
@@ -463,7 +465,7 @@ it('offers its skills as tools to agents', async () => {
   await expect(connect(looker)).rejects.toThrow();
 });
 
-it('lets in who has a certificate of its authority, where that is asked for', async () => {
+it('accepts only clients with a certificate from the configured CA', async () => {
   const nowMs = realPorts.clock.wallMs();
   const [own, other, old] = (await Promise.all(
     [nowMs, nowMs, nowMs - 90 * 86_400_000].map((at) => makeAuthority([], at)),
@@ -488,14 +490,14 @@ it('lets in who has a certificate of its authority, where that is asked for', as
   expect(await health({ ...clientOf(own), servername: 'elsewhere.test' })).toBe('refused');
   expect(guarded.renew({ cert: 'none', key: tls.key })).toMatchObject({ ok: false });
   expect(await health(clientOf(own))).toBe(200);
-  // Of an authority that is over nobody comes in.
+  // Certificates from an expired CA are rejected.
   const over = { cert: old['server.pem'], key: old['server.key'], clientCa: old['ca.pem'] };
   expect(guarded.renew(over)).toMatchObject({ ok: true });
   expect(await health({ ...clientOf(old), rejectUnauthorized: false })).toBe('refused');
   await guarded.close();
 });
 
-it('has a client with types', async () => {
+it('works through the typed client', async () => {
   const client = new SkeinClient({ url: server.url, key: ada });
   const order = { idempotencyKey: 'typed', waitMs: 60_000 };
   const { id, output } = await client.run(hello('Ada'), order);
@@ -508,7 +510,7 @@ it('has a client with types', async () => {
     for await (const { type } of client.events(waits.id)) types.push(type);
   })();
   const given = client.output(waits.id);
-  await until('it waits', async () => (await client.get(waits.id)).state === 'waiting');
+  await until('the run is waiting', async () => (await client.get(waits.id)).state === 'waiting');
   await client.signal(waits.id, 'go', { well: true });
   expect(await given).toEqual({ well: true });
   await heard;
@@ -526,55 +528,55 @@ it('has a client with types', async () => {
   await expect(client.get('run-0000000000000000')).rejects.toBeInstanceOf(SkeinHttpError);
 });
 
-it(
-  'takes no more than there is room for, and tells a second listener all of a long run',
-  FULL,
-  async () => {
-    const deep = `{"skill":"hello","input":${'['.repeat(20_000)}${']'.repeat(20_000)}}`;
-    const post = (path: string, body: string, headers = {}) =>
-      fetch(`${server.url}${path}`, {
-        method: 'POST',
-        body,
-        headers: { authorization: `Bearer ${ada}`, ...headers },
-      });
-    expect((await post('/v1/runs', deep, { 'idempotency-key': 'deep' })).status).toBe(400);
-    const id = 'run-0123456789abcdef';
-    expect(
-      (await post(`/v1/runs/${id}/cancel`, JSON.stringify({ a: 'x'.repeat(2e6) }))).status,
-    ).toBe(400);
-    expect((await post('/v1/runs', 'x'.repeat(17 * 1024 * 1024))).status).toBe(400);
-    const trace = await fetch(`${server.url}/mcp`, {
-      method: 'PUT',
-      body: '{}',
-      headers: { authorization: `Bearer ${ada}` },
+it('enforces body limits, and gives two subscribers every event of a long run', FULL, async () => {
+  const deep = `{"skill":"hello","input":${'['.repeat(20_000)}${']'.repeat(20_000)}}`;
+  const post = (path: string, body: string, headers = {}) =>
+    fetch(`${server.url}${path}`, {
+      method: 'POST',
+      body,
+      headers: { authorization: `Bearer ${ada}`, ...headers },
     });
-    expect(trace.status).toBe(405);
+  expect((await post('/v1/runs', deep, { 'idempotency-key': 'deep' })).status).toBe(400);
+  const id = 'run-0123456789abcdef';
+  expect((await post(`/v1/runs/${id}/cancel`, JSON.stringify({ a: 'x'.repeat(2e6) }))).status).toBe(
+    400,
+  );
+  expect((await post('/v1/runs', 'x'.repeat(17 * 1024 * 1024))).status).toBe(400);
+  const trace = await fetch(`${server.url}/mcp`, {
+    method: 'PUT',
+    body: '{}',
+    headers: { authorization: `Bearer ${ada}` },
+  });
+  expect(trace.status).toBe(405);
 
-    const items = Array.from({ length: 700 }, (_, at) => ({ name: `${at}` }));
-    const steps = [
-      {
-        id: 'a',
-        skill: 'json_transform',
-        forEach: { items },
-        input: { value: '${item}', ops: [] },
-      },
-      { id: 'go', skill: 'signal', input: { name: 'go' }, needs: ['a'] },
-    ];
-    const client = new SkeinClient({ url: server.url, key: ada });
-    const run = await client.run({ plan: { plan: 'long', steps } });
-    await until('it waits', async () => (await client.get(run.id)).state === 'waiting', 100_000);
-    const listen = async () => {
-      let last = 0;
-      for await (const { number } of client.events(run.id)) {
-        expect(number).toBe(last + 1);
-        last++;
-      }
-      return last;
-    };
-    const both = [listen(), listen()];
-    await client.signal(run.id, 'go');
-    const [one, other] = await Promise.all(both);
-    expect(one).toBeGreaterThan(2 * items.length);
-    expect(other).toBe(one);
-  },
-);
+  const items = Array.from({ length: 700 }, (_, at) => ({ name: `${at}` }));
+  const steps = [
+    {
+      id: 'a',
+      skill: 'json_transform',
+      forEach: { items },
+      input: { value: '${item}', ops: [] },
+    },
+    { id: 'go', skill: 'signal', input: { name: 'go' }, needs: ['a'] },
+  ];
+  const client = new SkeinClient({ url: server.url, key: ada });
+  const run = await client.run({ plan: { plan: 'long', steps } });
+  await until(
+    'the run is waiting',
+    async () => (await client.get(run.id)).state === 'waiting',
+    100_000,
+  );
+  const listen = async () => {
+    let last = 0;
+    for await (const { number } of client.events(run.id)) {
+      expect(number).toBe(last + 1);
+      last++;
+    }
+    return last;
+  };
+  const both = [listen(), listen()];
+  await client.signal(run.id, 'go');
+  const [one, other] = await Promise.all(both);
+  expect(one).toBeGreaterThan(2 * items.length);
+  expect(other).toBe(one);
+});

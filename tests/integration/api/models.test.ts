@@ -1,4 +1,6 @@
-/** The official client of OpenAI, unchanged, speaks to the models that an operator has set up; each completion is a run. */
+/**
+ * The unmodified OpenAI client works against the configured models, and each completion is a run.
+ */
 
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -112,7 +114,7 @@ afterAll(async () => {
 
 const chat = { model: 'small', messages: [{ role: 'user' as const, content: 'hello' }] };
 
-it('completes a chat, whole and as a stream, and lists what there is', async () => {
+it('lists the models and completes a chat, with and without streaming', async () => {
   const { data } = await client.models.list();
   expect(data).toMatchObject([{ id: 'small', price: { input: 1, output: 2 } }, { id: 'near' }]);
   const whole = await client.chat.completions.create(chat);
@@ -128,7 +130,7 @@ it('completes a chat, whole and as a stream, and lists what there is', async () 
   expect(runs.map(({ plan }) => plan)).toEqual(['chat with small', 'chat with small']);
 });
 
-it('brings a stream word by word, while the model still speaks', async () => {
+it('streams words while the model is still generating', async () => {
   const say = (content: string) =>
     client.chat.completions.create({
       ...chat,
@@ -141,7 +143,7 @@ it('brings a stream word by word, while the model still speaks', async () => {
   for await (const { choices, usage } of await say('slowly')) {
     words.push(choices[0]?.delta.content ?? '');
     total += usage?.total_tokens ?? 0;
-    // The model goes on when its first word has come.
+    // The model continues only after the client has received its first word.
     if (words.includes('you ')) goOn();
   }
   expect(words.join('')).toBe('you said slowly');
@@ -156,7 +158,7 @@ it('brings a stream word by word, while the model still speaks', async () => {
   await expect(half).rejects.toThrow(/broke off/);
 });
 
-it('lets programs give a model tools of their own', async () => {
+it("passes the client's tools to the model", async () => {
   const parameters = { type: 'object', properties: { city: { type: 'string' } } };
   const tools = [{ type: 'function' as const, function: { name: 'weather', parameters } }];
   const { choices } = await client.chat.completions.create({ ...chat, tools });
@@ -182,7 +184,7 @@ it('lets programs give a model tools of their own', async () => {
   expect((await silent).choices[0]?.message.content).toBe('you said hello');
 });
 
-it('gives vectors of texts, in their order', async () => {
+it('returns embeddings in the order of the inputs', async () => {
   const { data, usage } = await client.embeddings.create({ model: 'near', input: ['a', 'abc'] });
   expect(data.map(({ embedding }) => embedding[0])).toEqual([1, 3]);
   expect(data[0]?.embedding[1]).toBeCloseTo(0.1234568, 7);
@@ -193,7 +195,7 @@ it('gives vectors of texts, in their order', async () => {
   await expect(none).rejects.toThrow(/400.*input/s);
 });
 
-it('says what it does not take, and what a tenant may not have', async () => {
+it('rejects unsupported options and models that the tenant may not use', async () => {
   const bias = client.chat.completions.create({ ...chat, logit_bias: { 5: 1 } });
   await expect(bias).rejects.toThrow(/400.*logit_bias/s);
   await expect(client.chat.completions.create({ ...chat, model: 'big' })).rejects.toThrow(/big/);
@@ -204,7 +206,7 @@ it('says what it does not take, and what a tenant may not have', async () => {
   await expect(client.chat.completions.create(chat)).rejects.toThrow(/small/);
 });
 
-it('lets no tenant spend more than it may in a day', async () => {
+it("enforces a tenant's daily token and cost quotas", async () => {
   const tenants = join(dataDir, 'tenants.yaml');
   const llm = 'grants: { llm: { models: [small] } }';
   writeFileSync(tenants, `tenants: { ada: { tokensPerDay: 120, ${llm} } }`);
@@ -212,7 +214,7 @@ it('lets no tenant spend more than it may in a day', async () => {
   const small = { ...chat, max_tokens: 100 };
   await client.chat.completions.create(small);
   const before = asked.length;
-  // Thirteen are spent, and each may take a hundred and more.
+  // 13 of the 120 tokens are spent, and each request reserves more than 100.
   const all = await Promise.allSettled(
     Array.from({ length: 20 }, () => client.chat.completions.create(small)),
   );
@@ -229,7 +231,7 @@ it('lets no tenant spend more than it may in a day', async () => {
   writeFileSync(tenants, 'tenants: {}');
 });
 
-it('foretells what a plan would ask of models and channels', async () => {
+it('forecasts the policy decisions for model calls and notifications', async () => {
   const skein = new SkeinClient({ url: server.url, key: apiKey });
   const ask = '{ id: ask, skill: ask_model, input: { model: small, prompt: hi } }';
   const tell = '{ id: tell, skill: notify, input: { channel: ops, subject: a, text: b } }';
@@ -238,11 +240,11 @@ it('foretells what a plan would ask of models and channels', async () => {
   expect(told).toEqual(['allowed', 'asks']);
 });
 
-it('lists what waits for people, to its own tenant', async () => {
+it('shows approvals only to their tenant, verifies votes, and applies the policy to API calls', async () => {
   const note = { channel: 'ops', subject: 'Ready?', text: '' };
   const skein = new SkeinClient({ url: server.url, key: apiKey });
   const { id, correlationId } = await skein.run({ skill: 'notify', input: note });
-  await until('it waits', async () => (await skein.get(id)).state === 'waiting');
+  await until('the run is waiting', async () => (await skein.get(id)).state === 'waiting');
   const list = async (key: string) => {
     const headers = { authorization: `Bearer ${key}` };
     return (await (await fetch(`${server.url}/v1/approvals`, { headers })).json()) as object;
@@ -253,9 +255,9 @@ it('lists what waits for people, to its own tenant', async () => {
   const other = valueIn(keys.create({ ...wish, tenant: 'eve' }));
   expect(await list(other)).toEqual({ approvals: [] });
 
-  // Bob approves exactly that; nobody else can in his name.
+  // Bob's signature approves exactly this action, and only for this tenant.
   const [shown] = await skein.approvals();
-  if (!shown) throw new Error('it waits');
+  if (!shown) throw new Error('expected a pending approval');
   const key = readFileSync(join(dataDir, 'bob.key'), 'utf8');
   const vote = { verdict: 'approve', by: 'bob', key } as const;
   const eve = new SkeinClient({ url: server.url, key: other });
@@ -265,14 +267,14 @@ it('lists what waits for people, to its own tenant', async () => {
   expect(await skein.vote(shown, vote)).toMatchObject({ state: 'approved', approvedBy: ['bob'] });
   await skein.output(id);
 
-  // The operator's policy speaks of what people do by HTTP, too.
+  // The policy also governs calls to the HTTP API.
   const text = readFileSync(policyFile, 'utf8');
   const when = 'when { context.role == "runner" && principal.tenant == "ada" }';
   writeFileSync(
     policyFile,
     `${text}@id("calm") forbid (principal, action == Action::"api.call", resource == Operation::"createRun") ${when};`,
   );
-  await until('it is in force', async () => {
+  await until('the new policy is in effect', async () => {
     const asked = await skein.run({ skill: 'hello', input: { name: 'Ada' } }).catch(String);
     return String(asked).includes('POLICY_DENIED');
   });

@@ -11,7 +11,7 @@ const dataDir = mkdtempSync(join(tmpdir(), 'skein-answers-'));
 const outcome = Promise.withResolvers<object>();
 let begun = 0;
 let allOut: () => Promise<void> = async () => undefined;
-/** What of a node the endpoint uses for a run. */
+/** The parts of a node that the control server needs for a run. */
 const node = {
   onDrain: (handOver: () => Promise<void>) => {
     allOut = handOver;
@@ -33,7 +33,7 @@ afterAll(async () => {
   rmSync(dataDir, { recursive: true, force: true });
 });
 
-/** @returns what came so far, and whether it is all */
+/** Starts a run, and records its response so far and whether that is complete. */
 function run() {
   const got = { text: '', isWhole: false };
   const asked = request({ socketPath: server.path, method: 'POST', path: '/v1/runs' });
@@ -51,11 +51,11 @@ function run() {
   return { got, asked };
 }
 
-it('is drained when the answer of a run has gone out, or nobody waits for it', async () => {
+it("finishes a drain only when each run's response is sent or its client has disconnected", async () => {
   let isDrained = false;
   const first = run();
   const left = run();
-  await until('both runs have begun', () => begun === 2);
+  await until('both runs have started', () => begun === 2);
   const drained = allOut().then(() => {
     isDrained = true;
   });
@@ -65,7 +65,7 @@ it('is drained when the answer of a run has gone out, or nobody waits for it', a
   outcome.resolve({ ok: true, value: 1, correlationId: 'c' });
   await drained;
   await server.close();
-  await until('the answer is there', () => first.got.isWhole);
+  await until('the response is complete', () => first.got.isWhole);
   expect(JSON.parse(first.got.text)).toEqual({
     outcome: { ok: true, value: 1, correlationId: 'c' },
   });

@@ -7,7 +7,7 @@ import type { GroupNode } from '../../../supervisor/index.ts';
 const node = (name: string, state: GroupNode['state']) =>
   ({ name, state, node: `n-${name}`, pid: 1 }) as GroupNode;
 
-it('a halt is not confirmed by a node that hangs, though who gathered the receipts has never heard of it', () => {
+it('reports a hung node as unacknowledged even if the collecting node does not know it', () => {
   const confirmed = { node: 'n-two' as NodeId, receipt: 'signed', elapsedMs: 5, reason: null };
   const answer = { record: {}, confirmations: [confirmed] } as unknown as HaltAnswer;
   const group = [node('one', 'unresponsive'), node('two', 'ready'), node('three', 'starting')];

@@ -35,7 +35,10 @@ const away = failure('NODE_UNREACHABLE', { endpoint: 'a socket', reason: 'it clo
 
 type Play = (onEvent: (event: RunEvent) => void) => Promise<Result<RunAnswer>> | Result<RunAnswer>;
 
-/** Nodes named by their data directories; each run that comes to one is played by the next of its plays, the last for good. */
+/**
+ * Builds a group whose nodes are named by their data directories. Each node answers runs with its
+ * scripted responses in order, and repeats the last one.
+ */
 function world(
   plays: Readonly<Record<string, readonly Play[]>>,
   follow: (dataDir: string, onEvent: (event: RunEvent) => void) => ReturnType<Play> = () => away,
@@ -72,8 +75,8 @@ function world(
 
 const nothing = (): void => undefined;
 
-describe('runs of a group', () => {
-  it('go to the ready node with the fewest', async () => {
+describe("a group's runs", () => {
+  it('go to the ready node with the fewest runs in flight', async () => {
     const never = () => new Promise<Result<RunAnswer>>(nothing);
     const { runs, asked, set } = world({ a: [never], b: [never], c: [never] });
     set('c', 'draining');
@@ -84,8 +87,8 @@ describe('runs of a group', () => {
   it.each([
     ['drains', () => answerOf(DRAINING)],
     ['is full', () => answerOf(skeinError('OVERLOADED', { reason: '64 runs are active' }))],
-    ['closed the connection before the run began', () => away],
-    ['is halted alone', () => answerOf(haltedBy('h-1', 'node n-a'))],
+    ['closed the connection before the run started', () => away],
+    ['is the only one halted', () => answerOf(haltedBy('h-1', 'node n-a'))],
     ['has not read the halt orders yet', () => answerOf(haltedBy('lease', 'everything'))],
   ] as const)('go to the next node when one %s', async (_what, play) => {
     const { runs, asked } = world({ a: [play], b: [() => answerOf()] });
@@ -93,7 +96,7 @@ describe('runs of a group', () => {
     expect(asked).toEqual(['a', 'b']);
   });
 
-  it('with an ID of their own are begun once, however many ask, and asked for again when none took them', async () => {
+  it('with a caller-chosen ID start only once, but can be resubmitted if no node started them', async () => {
     const end = Promise.withResolvers<Result<RunAnswer>>();
     const begins: Play = (onEvent) => {
       onEvent(EVENT);
@@ -116,7 +119,7 @@ describe('runs of a group', () => {
     return failure('RUN_INTERRUPTED', { runId: 'run-1', reason: 'it closed' });
   };
 
-  it('that began are begun once: they are heard to their end when their node is back, each event once', async () => {
+  it('are not started again after their node dies, and deliver each event once when it returns', async () => {
     let lives = 0;
     const { runs, asked, set, time } = world({ a: [cut], b: [() => answerOf()] }, (at, onEvent) => {
       if (at === 'b') return failure('RUN_NOT_FOUND', { runId: 'run-1' });
@@ -133,7 +136,7 @@ describe('runs of a group', () => {
     expect({ asked, seen, lives }).toEqual({ asked: ['a'], seen: [EVENT, NEXT], lives: 3 });
   });
 
-  it('whose node does not come back are said not to be over', async () => {
+  it('fail with RUN_INTERRUPTED if their node does not return', async () => {
     const { runs, asked, time } = world({ a: [cut], b: [() => answerOf()] });
     const run = runs.run(REQUEST, nothing);
     await time.advance(91_000);
@@ -142,7 +145,7 @@ describe('runs of a group', () => {
     expect(asked).toEqual(['a']);
   });
 
-  it('may say nothing for an hour, and are waited for all the same when their node ends then', async () => {
+  it('are still awaited if their node dies after an hour without events', async () => {
     let lives = 0;
     const { runs, time } = world({ a: [cut] }, async () => {
       if (lives++ > 0) return answerOf();
@@ -154,21 +157,21 @@ describe('runs of a group', () => {
     expect(await run).toMatchObject({ value: { outcome: { ok: true } } });
   });
 
-  it('that failed by themselves are not tried elsewhere', async () => {
+  it('are not retried on another node after an ordinary failure', async () => {
     const error = skeinError('SKILL_NOT_FOUND', { skill: 'hello' });
     const { runs, asked } = world({ a: [() => answerOf(error)], b: [() => answerOf()] });
     expect(await runs.run(REQUEST, nothing)).toMatchObject({ value: { outcome: { error } } });
     expect(asked).toEqual(['a']);
   });
 
-  it('that are halted everywhere are over at once', async () => {
+  it('fail immediately under a cluster-wide halt', async () => {
     const error = haltedBy('h-1', 'everything');
     const { runs, asked } = world({ a: [() => answerOf(error)], b: [() => answerOf()] });
     expect(await runs.run(REQUEST, nothing)).toMatchObject({ value: { outcome: { error } } });
     expect(asked).toEqual(['a']);
   });
 
-  it('wait while no node is ready, and go on as soon as one is', async () => {
+  it('wait while no node is ready, and start as soon as one is', async () => {
     const { runs, set, time, asked, listeners } = world({ a: [() => answerOf()] });
     set('a', 'starting');
     const run = runs.run(REQUEST, nothing);
@@ -182,7 +185,7 @@ describe('runs of a group', () => {
     });
   });
 
-  it('wait no longer than their patience, and no more of them than there is room', async () => {
+  it('fail with OVERLOADED after the timeout, or when too many are waiting', async () => {
     const { runs, time, set, asked } = world({ a: [() => answerOf(DRAINING)] });
     const passedOver = runs.run(REQUEST, nothing);
     await time.advance(31_000);
@@ -198,7 +201,7 @@ describe('runs of a group', () => {
   });
 });
 
-it('whoever follows a run that its node cannot read from the store is told so, and does not wait', async () => {
+it('fails a follower immediately when the node cannot read the run from its store', async () => {
   const unread = failure('STORE_UNAVAILABLE', { store: '/mnt', reason: 'gone' });
   const { runs, time } = world({ n1: [] }, () => unread);
   let answer: unknown;
