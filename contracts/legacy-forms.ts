@@ -9,7 +9,7 @@ import { preview } from './check.ts';
 import { failure } from './errors.ts';
 import { knownOptions, type OptionNames } from './known-options.ts';
 import { type Result, success } from './outcome.ts';
-import type { LogLevel, SettingName, Settings } from './settings.ts';
+import { type LogLevel, type SettingName, type Settings, settingOf } from './settings.ts';
 
 /** The earlier form of some of a node's `settings`. */
 export interface NodeLimits {
@@ -129,8 +129,11 @@ function merge(
   const merged: Record<string, unknown> = { ...settings };
   for (const [legacyName, setting, given] of translations) {
     if (given === undefined) continue;
-    const normal = (value: unknown): unknown =>
-      FILES.has(setting) && typeof value === 'string' ? resolve(folder, value) : value;
+    const normal = (value: unknown): unknown => {
+      if (typeof value !== 'string') return value;
+      if (setting === 'threadHeapMiB') return settingOf(setting).kind.read(value) ?? value;
+      return FILES.has(setting) ? resolve(folder, value) : value;
+    };
     const current = settings[setting];
     if (current !== undefined && !isDeepStrictEqual(normal(current), normal(given)))
       return conflict(legacyName, given, `settings.${setting}`, current);

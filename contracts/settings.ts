@@ -5,6 +5,7 @@
  */
 import { resolve } from 'node:path';
 import { LIMITS } from './limits.ts';
+import { formatSize, MIB, parseSize, SIZE_UNITS } from './size.ts';
 
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error', 'silent'] as const;
 /** The minimum severity of the log lines that are written. */
@@ -45,6 +46,32 @@ export const wholeNumber = (minimum: number, maximum: number): Kind<number> => (
   },
   write: (value) => [String(value)],
 });
+
+/**
+ * A size within an inclusive range, parsed to MiB. A plain number means MiB. A size that is no
+ * multiple of `precision` is rejected instead of rounded.
+ */
+function sizeInMiB(minimum: number, maximum: number, precision: 'byte' | 'MiB'): Kind<number> {
+  const plain = wholeNumber(minimum, maximum);
+  const read = (text: string): number | undefined => {
+    const bytes = parseSize(text);
+    if (bytes === undefined) return plain.read(text);
+    // Dividing by a power of two is exact, so a fraction of a MiB loses nothing.
+    const value = bytes / MIB;
+    const isExact = precision === 'byte' || Number.isInteger(value);
+    return isExact && value >= minimum && value <= maximum ? value : undefined;
+  };
+  const range = `from ${formatSize(minimum * MIB)} to ${formatSize(maximum * MIB)}`;
+  const takes = `a size ${range} that is a whole number of ${precision === 'byte' ? 'bytes' : 'MiB'}, such as 512MiB or 2GiB (units: ${SIZE_UNITS.join(', ')}; a plain number means MiB)`;
+  // JSON Schema cannot express the range of a string with a unit. TypeBox calls this check instead.
+  const refinement = { check: (text: string) => read(text) !== undefined, error: () => takes };
+  return {
+    takes,
+    schema: { anyOf: [plain.schema, { type: 'string', '~refine': [refinement] }] },
+    read,
+    write: (value) => [Number.isInteger(value) ? String(value) : formatSize(value * MIB)],
+  };
+}
 
 const UNITS_MS = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000, ms: 1 } as const;
 
@@ -257,8 +284,8 @@ const SETTINGS = {
   ),
   threadHeapMiB: setting(
     'node',
-    '--thread-heap <MiB>',
-    wholeNumber(64, 65_536),
+    '--thread-heap <size>',
+    sizeInMiB(64, 65_536, 'MiB'),
     `heap limit of each worker thread; default ${LIMITS.threadHeapMiB}MiB`,
   ),
   log: setting(
@@ -306,8 +333,8 @@ const SETTINGS = {
   ),
   journalMiB: setting(
     'node',
-    '--journal-size <MiB>',
-    wholeNumber(16, 1_048_576),
+    '--journal-size <size>',
+    sizeInMiB(16, 1_048_576, 'byte'),
     'journal size above which the oldest finished runs are deleted early; default 10GiB',
   ),
   labels: setting(
