@@ -14,9 +14,8 @@ import {
   LOG_FOLDER,
   type Logging,
   type Metrics,
+  metricPush,
   type OtlpWish,
-  otlpMetricReader,
-  resourceOf,
   startMetrics,
 } from '../telemetry/index.ts';
 import { withoutPassword } from '../transport/index.ts';
@@ -71,8 +70,7 @@ async function openMetrics(
 ): Promise<Result<Metrics | undefined>> {
   if (!metrics && !otlp?.metrics) return success(undefined);
   if (!otlp?.metrics) return startMetrics(metrics, VERSION);
-  const reader = await otlpMetricReader(otlp);
-  return startMetrics(metrics, VERSION, { reader, resource: await resourceOf(node, VERSION) });
+  return startMetrics(metrics, VERSION, await metricPush(node, VERSION));
 }
 
 /** `ports` are those of this machine, unless somebody simulates one. */

@@ -32,6 +32,7 @@ const ENTRIES = [
 /** They have native parts, or look for files of their own. */
 const APART = [
   '@cedar-policy/cedar-wasm',
+  '@opentelemetry/sdk-node',
   'esbuild',
   'piscina',
   'pino',

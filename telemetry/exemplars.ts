@@ -1,24 +1,24 @@
 /**
- * From a figure to a request that it was made of: for each series the last traces are known, and whoever scrapes in the format that has a place for
- * them gets one with each line. https://prometheus.io/docs/specs/om/open_metrics_spec/#exemplars
+ * Exemplars link a metric to recent traces. A scraper that requests the OpenMetrics format gets one
+ * with each sample: https://prometheus.io/docs/specs/om/open_metrics_spec/#exemplars
  */
 
-/** A request that was counted or measured. */
+/** A trace that contributed to a metric. */
 export interface Exemplar {
   readonly trace: string;
-  /** As it was measured; 1 where it was counted. */
+  /** The measured value, or 1 for a counter. */
   readonly value: number;
   readonly atMs: number;
 }
 
-/** Of a series: a histogram shows one for each bucket. */
+/** Exemplars kept per series. A histogram shows one for each bucket. */
 const KEPT = 20;
-/** Labels are bounded, and so are series. */
+/** This matches the cardinality limit of the metrics. */
 const SERIES_MAX = 1_000;
 
-/** The last requests of each series. */
+/** Keeps the latest exemplars of each series. */
 export class Exemplars {
-  /** By name and labels, as they stand in a line; the newest first. */
+  /** Exemplars by metric name and labels as they appear in a sample line, newest first. */
   readonly #series = new Map<string, readonly Exemplar[]>();
 
   note(name: string, label: readonly [name: string, value: string], exemplar: Exemplar): void {
@@ -28,7 +28,7 @@ export class Exemplars {
       this.#series.set(series, [exemplar, ...(known ?? [])].slice(0, KEPT));
   }
 
-  /** `text`: in the older format of Prometheus. */
+  /** Converts Prometheus text to OpenMetrics and adds the exemplars. */
   openMetrics(text: string): string {
     let above = Number.NEGATIVE_INFINITY;
     const lines = text.trimEnd().split('\n');
@@ -38,7 +38,7 @@ export class Exemplars {
       const [, name = '', labels = '', le] =
         /^(\w+?)(?:_bucket)?\{(.*?)(?:,?le="([^"]+)")?\} /.exec(line) ?? [];
       const upTo = le === undefined || le === '+Inf' ? Number.POSITIVE_INFINITY : Number(le);
-      // The buckets of a series stand one after the other.
+      // The buckets of a series are on consecutive lines.
       const from = upTo > above && le !== undefined ? above : Number.NEGATIVE_INFINITY;
       above = upTo === Number.POSITIVE_INFINITY ? Number.NEGATIVE_INFINITY : upTo;
       const found = this.#series

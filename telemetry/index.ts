@@ -1,19 +1,13 @@
-/** Logs, traces and where they are kept. */
+/** Logs, metrics and traces, with their storage and export. */
+
+export { type OtlpWish, otlpWish } from './export-config.ts';
 export { createLog, type Logging, type LogOptions, silentLog } from './log.ts';
 export { type LinesPlace, LOG_FOLDER, type LogFilter, linesAfter, readLogs } from './log-files.ts';
 export { type LogLine, LogLineSchema } from './log-line.ts';
 export type { MetricName } from './metric-table.ts';
 export { METRICS } from './metric-table.ts';
 export { type Metrics, type MetricsOptions, startMetrics } from './metrics.ts';
-export {
-  type OtlpWish,
-  otlpMetricReader,
-  otlpWish,
-  resourceOf,
-  type Sender,
-  startLogSender,
-  startSpanSender,
-} from './otlp.ts';
+export { metricPush, type Sender, startLogSender, startSpanSender } from './otlp.ts';
 export type { SpanRecord } from './span-record.ts';
 export { SpanStore } from './span-store.ts';
 export { NO_TRACING, startTracing, type Tracing, type TracingOptions } from './tracing.ts';

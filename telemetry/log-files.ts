@@ -1,6 +1,6 @@
 /**
- * The log lines of a node on its disk, so that they can be looked for: JSON, a file for each ten minutes, to which all its threads append. The oldest
- * files go when there are too many bytes.
+ * A node's searchable log files: one JSON Lines file per ten minutes, to which all threads append.
+ * The oldest files are deleted when the total size exceeds the limit.
  */
 import fs from 'node:fs';
 import { join } from 'node:path';
@@ -9,16 +9,19 @@ import type { Clock } from '../contracts/index.ts';
 import { makeFolder } from '../host/index.ts';
 import type { LogLine } from './log-line.ts';
 
-/** In the data directory of a node, or of a group. */
+/** The log folder in the data directory of a node or group. */
 export const LOG_FOLDER = 'logs';
 const BYTES_MAX = 256 * 1_048_576;
-/** Of one thread in one file; what is beyond is on stderr alone. */
+/** Bytes that one thread may write to one file. Further lines go only to stderr. */
 const THREAD_BYTES_MAX = 16 * 1_048_576;
 const FILE_MS = 600_000;
 const OWNER_ONLY = 0o600;
 const ENDING = '.jsonl';
 
-/** Appends to the files of a folder, and never fails: a full disk is no reason to end. */
+/**
+ * Appends to the log files in a folder. It never throws, because a full disk must not stop the
+ * node.
+ */
 export function logFiles(folder: string, clock: Clock): DestinationStream {
   let file = { name: '', descriptor: -1, bytes: 0 };
   const open = (name: string): void => {
@@ -34,17 +37,18 @@ export function logFiles(folder: string, clock: Clock): DestinationStream {
         const name = fileAt(clock.wallMs());
         if (name !== file.name) open(name);
         file.bytes += line.length;
-        // One write a line: those of several threads do not mix. https://man7.org/linux/man-pages/man2/open.2.html (O_APPEND)
+        // One write per line keeps the lines of different threads apart:
+        // https://man7.org/linux/man-pages/man2/open.2.html (O_APPEND)
         if (file.descriptor >= 0 && file.bytes <= THREAD_BYTES_MAX)
           fs.writeSync(file.descriptor, line);
       } catch {
-        // It is on stderr.
+        // The line still goes to stderr.
       }
     },
   };
 }
 
-/** In the order of time, as text. */
+/** File names sort chronologically. */
 const fileAt = (ms: number): string =>
   `${new Date(Math.floor(ms / FILE_MS) * FILE_MS).toISOString().slice(0, 16).replace(':', '-')}${ENDING}`;
 
@@ -65,18 +69,21 @@ function removeOldest(folder: string): void {
   }
 }
 
-/** How far the lines of a folder were read. */
+/** A cursor into the log files of a folder. */
 export interface LinesPlace {
-  /** Before anything was read. */
+  /** Older lines are skipped. */
   readonly sinceMs: number;
   readonly file: string;
-  /** In bytes. */
+  /** The byte offset in `file`. */
   readonly offset: number;
 }
 
 const PIECE_BYTES = 262_144;
 
-/** Some lines after a place, in the order in which they stand; undefined: there are none yet. */
+/**
+ * Reads the next batch of lines after a cursor, in file order. Returns undefined if there are none
+ * yet.
+ */
 export async function linesAfter(
   folder: string,
   place: LinesPlace,
@@ -89,7 +96,7 @@ export async function linesAfter(
     const bytes = fs.readSync(descriptor, piece, 0, PIECE_BYTES, offset);
     fs.closeSync(descriptor);
     const end = piece.subarray(0, bytes).lastIndexOf(NEWLINE) + 1;
-    // A line that is longer than a piece is nobody's.
+    // Skip a line that is longer than the read buffer.
     const taken = end > 0 ? end : bytes === PIECE_BYTES ? bytes : 0;
     if (taken === 0) continue;
     const since = new Date(place.sinceMs).toISOString();
@@ -104,23 +111,23 @@ export async function linesAfter(
 }
 const NEWLINE = 10;
 
-/** Which lines are meant; all that is said has to hold. */
+/** Selects log lines. A line must match every field that is set. */
 export interface LogFilter {
-  /** Those that speak of any of these: a run, a request, an actor. */
+  /** The line must mention one of these run IDs, correlation IDs or actors. */
   readonly of?: readonly string[];
   readonly skill?: string;
-  /** At least as important. */
+  /** The minimum level. */
   readonly level?: LogLine['level'];
   readonly sinceMs?: number;
-  /** Said before. */
+  /** The exclusive end of the time range. */
   readonly untilMs?: number;
-  /** The newest so many. */
+  /** The maximum number of lines. The newest are returned. */
   readonly limit: number;
 }
 
 const LEVELS: readonly LogLine['level'][] = ['debug', 'info', 'warn', 'error'];
 
-/** Oldest first. */
+/** Returns the matching lines, oldest first. */
 export async function readLogs(folder: string, filter: LogFilter): Promise<readonly LogLine[]> {
   const { of = [], skill, level = 'debug', sinceMs = 0, limit } = filter;
   const since = new Date(sinceMs).toISOString();
@@ -134,14 +141,14 @@ export async function readLogs(folder: string, filter: LogFilter): Promise<reado
   for (const name of filesIn(folder).toReversed()) {
     if (found.length >= limit || name < fileAt(sinceMs)) break;
     const here: LogLine[] = [];
-    // The oldest go while somebody reads.
+    // Retention may delete the file before it is opened.
     const file = await fs.promises.open(join(folder, name)).catch(() => undefined);
     for await (const text of file?.readLines() ?? []) {
       if (of.length > 0 && !of.some((each) => text.includes(each))) continue;
       const line = parsed(text);
       if (!line || !isMeant(line)) continue;
       here.push(line);
-      // A long file is not kept whole.
+      // Bound the memory used for a large file.
       if (here.length > 2 * limit) here.splice(0, limit);
     }
     found = [...here, ...found].slice(-limit);
@@ -149,7 +156,7 @@ export async function readLogs(folder: string, filter: LogFilter): Promise<reado
   return found.toSorted((a, b) => a.time.localeCompare(b.time));
 }
 
-/** Undefined: it was cut off, by a full disk. */
+/** Returns undefined for a line that a full disk truncated. */
 function parsed(text: string): LogLine | undefined {
   try {
     return JSON.parse(text) as LogLine;

@@ -1,7 +1,7 @@
-/** The shape of every JSON log line, for whoever parses them. Lines of a request carry its `correlationId`. */
+/** The format of JSON log lines. The lines of a request carry its `correlationId`. */
 import Type, { type Static } from 'typebox';
 
-/** What every line of a log in JSON has. */
+/** The schema of a JSON log line. */
 export const LogLineSchema = Type.Object(
   {
     level: Type.Union([
@@ -11,11 +11,17 @@ export const LogLineSchema = Type.Object(
       Type.Literal('error'),
     ]),
     time: Type.String({ pattern: '^\\d{4}-\\d{2}-\\d{2}T\\d{2}:\\d{2}:\\d{2}\\.\\d{3}Z$' }),
-    message: Type.String({ minLength: 1, description: 'What happened, for a person.' }),
+    message: Type.String({
+      minLength: 1,
+      description: 'A human-readable description of the event.',
+    }),
     node: Type.String({ pattern: '^(n-|supervisor$)' }),
     thread: Type.String({ minLength: 1 }),
     correlationId: Type.Optional(
-      Type.String({ pattern: '^[0-9a-f]{32}$', description: 'The request that it belongs to.' }),
+      Type.String({
+        pattern: '^[0-9a-f]{32}$',
+        description: 'The request that the line belongs to.',
+      }),
     ),
     actor: Type.Optional(Type.String({ pattern: '^skein://' })),
     skill: Type.Optional(Type.String()),
@@ -26,5 +32,5 @@ export const LogLineSchema = Type.Object(
     additionalProperties: true,
   },
 );
-/** One line of a log in JSON. */
+/** One JSON log line. */
 export type LogLine = Static<typeof LogLineSchema>;

@@ -1,6 +1,6 @@
 /**
- * Structured logs by pino: JSON lines for machines, or one plain line an event for a person at a terminal. Always on
- * stderr, so that stdout stays an answer. Every line of a request carries its correlation ID.
+ * Structured logging with pino, as JSON or as plain lines for a terminal. Logs always go to stderr,
+ * so that stdout holds only a command's output. Every line of a request carries its correlation ID.
  */
 import { type DestinationStream, destination, pino } from 'pino';
 import {
@@ -13,19 +13,19 @@ import {
 } from '../contracts/index.ts';
 import { logFiles } from './log-files.ts';
 
-/** What a log writes, and where to. */
+/** The level, format and destination of a log. */
 export interface Logging {
   readonly level: LogLevel;
-  /** Of what stands on stderr. */
+  /** The format on stderr. */
   readonly format: 'json' | 'plain';
-  /** Where lines are kept, too; default: nowhere. */
+  /** A folder in which lines are also stored. Default: none. */
   readonly folder?: string | undefined;
 }
 
-/** What a log writes, how, and what every line of it says. */
+/** The options of `createLog`. */
 export interface LogOptions extends Logging {
   readonly clock: Clock;
-  /** On every line: node, thread. */
+  /** Fields added to every line, such as the node and thread. */
   readonly bindings: Readonly<Record<string, string>>;
   /** Default: stderr. */
   readonly sink?: DestinationStream;
@@ -41,10 +41,13 @@ const LOG_OPTIONS = knownOptions<LogOptions>({
 });
 
 const ORDER: readonly LogLevel[] = ['debug', 'info', 'warn', 'error', 'silent'];
-/** Lines as important are kept, however few are shown: what skills say is among them. */
+/**
+ * Lines of this level and above are always stored, even if stderr shows fewer. That includes the
+ * logs of skills.
+ */
 const KEPT = 'info';
 
-/** A log of JSON lines, or of plain ones for a terminal. */
+/** Creates a logger that writes JSON lines, or plain lines for a terminal. */
 export function createLog(options: LogOptions): Log {
   assertKnownOptions('createLog', LOG_OPTIONS, options);
   const { level, format, folder, clock, bindings, sink } = options;
@@ -54,7 +57,7 @@ export function createLog(options: LogOptions): Log {
   const isKeptOnly = kept !== undefined && ORDER.indexOf(level) > ORDER.indexOf(KEPT);
   const both = (line: string): void => {
     kept?.write(line);
-    // The level comes first in each line.
+    // The level is the first field of each line.
     if (!isKeptOnly || ORDER.indexOf(line.split('"', 4)[3] as LogLevel) >= ORDER.indexOf(level))
       shown.write(line);
   };
@@ -75,7 +78,10 @@ export function createLog(options: LogOptions): Log {
   return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') };
 }
 
-/** A line that a full disk does not take is lost: it neither ends the node nor waits in its memory. */
+/**
+ * Drops a line that a full disk rejects, so that logging neither crashes the node nor buffers
+ * without bound.
+ */
 function standardError(): DestinationStream {
   const open = (): DestinationStream =>
     destination({ fd: 2, sync: true }).on('error', () => {
@@ -111,6 +117,6 @@ function plainLines(output: DestinationStream): DestinationStream {
   };
 }
 
-/** For whoever tells what went wrong in another way. */
+/** A logger that discards everything, for callers that report errors in another way. */
 export const silentLog = (clock: LogOptions['clock']): Log =>
   createLog({ level: 'silent', format: 'json', clock, bindings: {} });

@@ -1,7 +1,7 @@
 /**
- * Metrics by OpenTelemetry, served in Prometheus' text format at `GET /metrics`, and beside them how the node is, for orchestrators. What is counted is decided where it
- * happens; here is only the meter and its endpoint. Each instrument keeps at most SERIES_MAX combinations of labels: what
- * comes after is summed up in one series with the label `otel_metric_overflow`.
+ * The OpenTelemetry meter of a node, and the endpoint that serves Prometheus metrics and health
+ * checks. Each instrument keeps at most SERIES_MAX label combinations. Further ones are summed into
+ * one series with the label `otel_metric_overflow`.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -11,20 +11,26 @@ import type { MetricReader } from '@opentelemetry/sdk-metrics';
 import { failure, type Result, reasonOf, success } from '../contracts/index.ts';
 import { Exemplars } from './exemplars.ts';
 
-/** Where metrics are served. */
+/** The address of the metrics endpoint. */
 export interface MetricsOptions {
-  /** TCP port of the endpoint; 0 takes a free one. */
+  /** The TCP port. 0 picks a free one. */
   readonly port: number;
-  /** Default: loopback, since the numbers name skills. */
+  /** Default: loopback, because metrics reveal skill names. */
   readonly host?: string;
 }
 
-/** Whether work should be sent to a node. */
+/** The readers that push metrics to a collector, and the resource that they report. */
+export interface MetricPush {
+  readonly readers: readonly MetricReader[];
+  readonly resource: Resource;
+}
+
+/** The readiness of a node. */
 export interface Health {
   readonly isReady: boolean;
-  /** Why not. */
+  /** Why the node is not ready. */
   readonly reasons: readonly string[];
-  /** What it works without. */
+  /** Describes a dependency that the node is running without. */
   readonly degraded?: string;
 }
 
@@ -32,9 +38,9 @@ export interface Health {
 export interface Metrics {
   readonly meter: Meter;
   readonly exemplars: Exemplars;
-  /** Where Prometheus scrapes; undefined: they are only sent. */
+  /** The URL that Prometheus scrapes, or undefined if metrics are only pushed. */
   readonly url: string | undefined;
-  /** Who says whether the node can take work, as soon as it is there. */
+  /** Sets the readiness check. Until it is set, the node reports that it is starting. */
   readonly onHealth: (judge: () => Health) => void;
   readonly close: () => Promise<void>;
 }
@@ -43,13 +49,17 @@ const SERIES_MAX = 1_000;
 const OPEN_METRICS = 'application/openmetrics-text';
 const SCRAPE_TIMEOUT_MS = 10_000;
 
-/** `endpoint`: undefined for none. `sent`: they are also sent to a collector. Failure: PORT_UNAVAILABLE. */
+/**
+ * Starts the metrics. They are served on `endpoint` and pushed through `push`, if those are given.
+ * Fails with PORT_UNAVAILABLE.
+ */
 export async function startMetrics(
   endpoint: MetricsOptions | undefined,
   version: string,
-  sent?: { readonly reader: MetricReader; readonly resource: Resource },
+  push?: MetricPush,
 ): Promise<Result<Metrics>> {
-  // Loaded by the one thread that serves them: they are a fifth of what a thread would load.
+  // Only the main thread loads these packages, which would be a fifth of what a worker thread
+  // loads.
   const { PrometheusExporter, PrometheusSerializer } = await import(
     '@opentelemetry/exporter-prometheus'
   );
@@ -62,15 +72,15 @@ export async function startMetrics(
   const serializer = new PrometheusSerializer('', false, undefined, true, true);
   const exemplars = new Exemplars();
   const provider = new MeterProvider({
-    readers: [...(endpoint ? [exporter] : []), ...(sent ? [sent.reader] : [])],
-    ...(sent ? { resource: sent.resource } : {}),
+    readers: [...(endpoint ? [exporter] : []), ...(push?.readers ?? [])],
+    ...(push ? { resource: push.resource } : {}),
     views: [{ instrumentName: '*', aggregationCardinalityLimit: SERIES_MAX }],
   });
-  let judge = (): Health => ({ isReady: false, reasons: ['it starts'] });
+  let judge = (): Health => ({ isReady: false, reasons: ['the node is starting'] });
   const served = endpoint
     ? await serve(endpoint, (request, response) => {
         if (request.url === '/metrics') {
-          // It is the newer format that has room for traces.
+          // Only the OpenMetrics format can carry exemplars.
           const isOpen = request.headers.accept?.includes(OPEN_METRICS) ?? false;
           if (!isOpen) return exporter.getMetricsRequestHandler(request, response);
           return void exporter.collect().then(
@@ -100,7 +110,7 @@ export async function startMetrics(
   });
 }
 
-/** What orchestrators ask: https://kubernetes.io/docs/reference/using-api/health-checks/ */
+/** Answers health checks: https://kubernetes.io/docs/reference/using-api/health-checks/ */
 function healthAt(
   path: string | undefined,
   version: string,
@@ -108,7 +118,8 @@ function healthAt(
 ): readonly [status: number, text: string] {
   if (path === '/livez') return [200, 'ok'];
   if (path === '/version') return [200, version];
-  if (path !== '/readyz') return [404, 'there are /metrics, /livez, /readyz and /version'];
+  if (path !== '/readyz')
+    return [404, 'not found; the paths are /metrics, /livez, /readyz and /version'];
   const { isReady, reasons, degraded = 'ok' } = judge();
   return isReady ? [200, degraded] : [503, reasons.join('\n')];
 }

@@ -1,19 +1,19 @@
-/** A finished span as plain data: what is stored, shipped between threads, printed and handed to `skein trace`. */
+/** A finished span as plain data, which can be stored, sent between threads and printed. */
 import { type HrTime, SpanStatusCode } from '@opentelemetry/api';
 import type { ReadableSpan } from '@opentelemetry/sdk-trace';
 
-/** A span of a trace, as it is stored and shown. */
+/** A span as it is stored and displayed. */
 export interface SpanRecord {
   readonly traceId: string;
   readonly spanId: string;
   readonly parentSpanId: string | null;
   readonly name: string;
-  /** Wall clock, fractional milliseconds since the Unix epoch. */
+  /** Fractional milliseconds since the Unix epoch. */
   readonly startMs: number;
   readonly endMs: number;
   readonly thread: string;
   readonly attributes: Readonly<Record<string, string | number | boolean>>;
-  /** The message of the failure, when the span ended in one. */
+  /** The error message if the span failed. */
   readonly error: string | null;
 }
 

@@ -1,14 +1,20 @@
-/** The newest spans of this node, by their trace, until they are written down. Bounded. */
+/** A bounded buffer of this node's spans, by trace, until they are written to the journal. */
 import { LIMITS } from '../contracts/index.ts';
 import type { SpanRecord } from './span-record.ts';
 
-/** Keeps the spans of the newest requests. */
+/** Holds the spans of the most recent traces. */
 export class SpanStore {
-  /** By trace, and there by their ID: one that had not ended comes again. */
+  /**
+   * Spans by trace ID and span ID. A span that was reported while still open is replaced when it
+   * ends.
+   */
   readonly #traces = new Map<string, Map<string, SpanRecord>>();
   #dropped = 0;
 
-  /** Spans beyond LIMITS.spansPerTrace are counted, not kept; with a new trace the oldest falls out. */
+  /**
+   * Spans beyond LIMITS.spansPerTrace are counted and dropped. When the store is full, a new trace
+   * evicts the oldest.
+   */
   add(spans: readonly SpanRecord[]): void {
     for (const span of spans) {
       const trace = this.#traces.get(span.traceId) ?? this.#open(span.traceId);
@@ -17,19 +23,19 @@ export class SpanStore {
     }
   }
 
-  /** All spans of a trace, by start; empty when it is unknown. */
+  /** Returns the spans of a trace in start order, or none if the trace is unknown. */
   trace(traceId: string): readonly SpanRecord[] {
     return [...(this.#traces.get(traceId)?.values() ?? [])].sort((a, b) => a.startMs - b.startMs);
   }
 
-  /** As `trace`; they are not kept here any more. */
+  /** Returns the spans of a trace and removes them from the store. */
   take(traceId: string): readonly SpanRecord[] {
     const spans = this.trace(traceId);
     this.#traces.delete(traceId);
     return spans;
   }
 
-  /** Trace IDs, newest first. */
+  /** Returns the trace IDs, newest first. */
   list(): readonly string[] {
     return [...this.#traces.keys()].reverse();
   }

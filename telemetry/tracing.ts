@@ -1,6 +1,6 @@
 /**
- * Sets OpenTelemetry up for one thread: IDs from the random port, finished spans handed on in batches. A worker thread's
- * batches go to the node's main thread; there they enter the span store.
+ * Sets up OpenTelemetry tracing for one thread. IDs come from the `Random` interface, and finished
+ * spans are delivered in batches. Worker threads send theirs to the span store on the main thread.
  */
 import { TraceFlags, trace } from '@opentelemetry/api';
 import {
@@ -15,7 +15,7 @@ import type { Clock, Random, Timers } from '../contracts/index.ts';
 import { recordOf, type SpanRecord } from './span-record.ts';
 import { HOST_CALL } from './work.ts';
 
-/** Where the spans of a thread go. */
+/** The dependencies of a thread's tracing, and the receiver of its spans. */
 export interface TracingOptions {
   readonly thread: string;
   readonly random: Random;
@@ -26,7 +26,7 @@ export interface TracingOptions {
 
 /** The tracing of one thread. */
 export interface Tracing {
-  /** Hands on what has ended so far, now. */
+  /** Delivers the buffered spans immediately. */
   readonly flush: () => void;
   readonly stop: () => void;
 }
@@ -38,7 +38,7 @@ const OPEN_MAX = 1_000;
 class Batcher implements SpanProcessor {
   readonly #options: TracingOptions;
   #batch: SpanRecord[] = [];
-  /** Calls to the outside that have not ended. */
+  /** Spans of host calls that have not ended. */
   readonly #open = new Set<ReadableSpan>();
 
   constructor(options: TracingOptions) {
@@ -59,7 +59,7 @@ class Batcher implements SpanProcessor {
     if (this.#batch.length >= BATCH_SPANS) this.flush();
   }
 
-  /** With calls that have not ended: somebody looks. */
+  /** Also reports the open host calls, so that a trace can be viewed while it is running. */
   flushAll(): void {
     const { thread, clock } = this.#options;
     const endMs = clock.wallMs();
@@ -87,10 +87,10 @@ class Batcher implements SpanProcessor {
 
 const { RECORD, RECORD_AND_SAMPLED } = SamplingDecision;
 
-/** Where nobody follows anything. */
+/** Tracing that records nothing. */
 export const NO_TRACING: Tracing = { flush: () => undefined, stop: () => undefined };
 
-/** Of random bytes that are asked for at once: to ask costs more than they do. */
+/** Random bytes are fetched in blocks, because each call costs more than the bytes do. */
 const POOL_BYTES = 4_096;
 
 const hexIds = (random: Random): IdGenerator => {
@@ -104,12 +104,15 @@ const hexIds = (random: Random): IdGenerator => {
   return { generateTraceId: () => hex(16), generateSpanId: () => hex(8) };
 };
 
-/** Runs that begin in one second whose every message is followed. To follow a message costs more than to send it. */
+/**
+ * Runs per second in which every actor message is traced. Tracing a message costs more than sending
+ * it.
+ */
 const FOLLOWED_A_SECOND = 10;
 
 /**
- * What asks for a span gets one: calls, waits, delegations. The flag that goes along says whether the messages in between are followed too; it is given at
- * the beginning of a run, and holds for all that comes of it, on any node.
+ * Calls, waits and delegations are always recorded. The sampled flag only decides whether the actor
+ * messages between them are traced too. It is set when a run starts and propagates to every node.
  */
 function followSome(clock: Clock): Sampler {
   let [second, begun] = [0, 0];
@@ -124,11 +127,11 @@ function followSome(clock: Clock): Sampler {
       const isFollowed = parent ? (parent.traceFlags & TraceFlags.SAMPLED) !== 0 : begins();
       return { decision: isFollowed ? RECORD_AND_SAMPLED : RECORD };
     },
-    toString: () => `the first ${FOLLOWED_A_SECOND} runs of a second`,
+    toString: () => `the first ${FOLLOWED_A_SECOND} runs of each second`,
   };
 }
 
-/** Collects the spans of this thread, unless OTEL_SDK_DISABLED says that there are to be none. */
+/** Starts collecting this thread's spans, unless OTEL_SDK_DISABLED is set. */
 export function startTracing(options: TracingOptions): Tracing {
   if (process.env.OTEL_SDK_DISABLED?.toLowerCase() === 'true') return NO_TRACING;
   const batcher = new Batcher(options);

@@ -1,17 +1,17 @@
 /**
- * What a person wants to know of a trace: the steps of the run, their attempts, what they waited for, whom they called and what went wrong, without
- * the messages in between; and in a few sentences where the time went. Pure.
+ * Summarizes a trace for display: the steps of the run with their attempts, waits, host calls and
+ * errors, and its critical path. Actor messages are left out. All functions are pure.
  */
 import { LIMITS } from '../contracts/index.ts';
 import type { SpanRecord } from './span-record.ts';
 
-/** What the names of spans of host calls begin with. */
+/** The prefix of the names of host call spans. */
 export const HOST_CALL = 'host call ';
 
-/** One thing that was done, or waited for. */
+/** One row of a trace summary: something that the run did or waited for. */
 export interface Work {
   readonly label: string;
-  /** Where; undefined when that says nothing. */
+  /** The thread that it ran on, or undefined if that is not informative. */
   readonly thread: string | undefined;
   readonly startMs: number;
   readonly endMs: number;
@@ -22,7 +22,7 @@ export interface Work {
 
 type Children = ReadonlyMap<string | null, readonly SpanRecord[]>;
 
-/** By their parent, in the order of their beginning. Those whose parent is missing stand with those that have none. */
+/** Groups spans by parent, in start order. A span whose parent is missing counts as a root. */
 export function childrenIn(spans: readonly SpanRecord[]): Children {
   const known = new Set(spans.map((span) => span.spanId));
   const children = new Map<string | null, SpanRecord[]>();
@@ -37,8 +37,8 @@ export function childrenIn(spans: readonly SpanRecord[]): Children {
 }
 
 /**
- * The same, with a span for each that others speak of and that nobody has: it has not ended yet, or is lost with its node. It stands under the attempt
- * that was made then.
+ * Adds a placeholder for each parent span that is missing, because it has not ended or was lost
+ * with its node. The placeholder goes under the attempt that was active at the time.
  */
 export function withGaps(spans: readonly SpanRecord[]): readonly SpanRecord[] {
   const run = runIn(spans);
@@ -54,7 +54,7 @@ export function withGaps(spans: readonly SpanRecord[]): readonly SpanRecord[] {
   const [name = '', attribute = ''] = why;
   for (const span of spans) {
     const { parentSpanId: spanId, startMs, endMs, thread } = span;
-    // What a run is done for is with the peer that has asked for it.
+    // The parent of a forwarded run is on the peer cluster that requested it.
     if (spanId === null || known.has(spanId) || span.name === 'run') continue;
     const gap = gaps.get(spanId);
     const under = attempts.findLast((each) => each.startMs <= startMs && startMs <= each.endMs);
@@ -73,20 +73,22 @@ export function withGaps(spans: readonly SpanRecord[]): readonly SpanRecord[] {
   return [...spans, ...gaps.values()];
 }
 
-/** Parts of one thing that are shown; of more only those that failed and the longest. */
+/** The maximum number of children shown. Failed ones come first, then the longest. */
 const PARTS_SHOWN = 6;
 
-/** The run that a trace is of; undefined when it is of none. */
+/** Returns the span of the run, or undefined if the trace is not of a run. */
 export const runIn = (spans: readonly SpanRecord[]): SpanRecord | undefined =>
   spans.find(({ name }) => name === 'run');
 
-/** What was done in the run, from the top. */
+/** Returns the top-level rows of the trace's summary. */
 export function workIn(spans: readonly SpanRecord[]): readonly Work[] {
   const children = childrenIn(spans);
   return shortened((children.get(null) ?? []).flatMap((span) => worksOf(span, children)));
 }
 
-/** The messages of a run itself accompany its steps, which say more; each is caused by the one before, so there is no end to them. */
+/**
+ * The run actor's own messages are hidden: its steps say more, and they form one long causal chain.
+ */
 const isMessageOfRun = ({ name }: SpanRecord, parent: SpanRecord): boolean =>
   parent.name === 'run' && /^(ask|turn|mailbox|thread hop)/.test(name);
 
@@ -101,14 +103,14 @@ function worksOf(span: SpanRecord, children: Children): readonly Work[] {
   const isPlaced = attributes['skein.attempt'] !== undefined;
   const work = { label, startMs, endMs, error, isOpen, thread: isPlaced ? thread : undefined };
   const [only] = parts;
-  // A step with one attempt is that attempt.
+  // Collapse a step that has a single attempt into one row.
   if (attributes['skein.calls'] === 1 && parts.length === 1 && only?.label === 'attempt 1')
     return [{ ...work, thread: only.thread, error: error ?? only.error, parts: only.parts }];
   const isTold = parts.some((part) => part.error !== null && part.error === error);
   return [{ ...work, error: isTold ? null : error, parts: shortened(parts) }];
 }
 
-/** What people call it. Undefined: a part of the machinery, or the whole run. */
+/** Returns the display label of a span, or undefined for internal spans and the run itself. */
 export function labelOf({ name, attributes }: SpanRecord): string | undefined {
   const { 'skein.wait': reason, 'skein.detail': detail, 'skein.skill': skill } = attributes;
   if (reason !== undefined) return `waited ${reason}`;
@@ -116,9 +118,9 @@ export function labelOf({ name, attributes }: SpanRecord): string | undefined {
     const step = name.slice(5);
     return skill === undefined ? step : `${step} (${skill})`;
   }
-  if (attributes['skein.full']) return 'and more, for which the trace has no room';
-  if (attributes['skein.lost']) return 'and more, under way or lost with its node';
-  if (name === 'verification') return 'done again, and compared';
+  if (attributes['skein.full']) return 'further spans dropped: the trace reached its size limit';
+  if (attributes['skein.lost']) return 'further spans still in progress, or lost with their node';
+  if (name === 'verification') return 're-executed for verification';
   if (name.startsWith('attempt ')) {
     const call = Number(attributes['skein.call'] ?? 0);
     const made = skill === undefined ? `call ${call}` : `call ${call} (${skill})`;
@@ -153,18 +155,18 @@ function shortened(parts: readonly Work[]): readonly Work[] {
   return [...parts.filter((part) => chosen.has(part)), more];
 }
 
-/** A while in which a run stood still for one thing, or was busy with it. */
+/** A segment of the critical path, in which the run was doing or waiting for one thing. */
 export interface Stretch {
   readonly kind: 'waiting' | 'calling' | 'computing' | 'overhead';
-  /** For people. */
+  /** A human-readable description. */
   readonly what: string;
-  /** Where that was. */
+  /** The span that the segment belongs to. */
   readonly spanId: string;
   readonly startMs: number;
   readonly endMs: number;
 }
 
-/** Where the time of a run went, longest first. It adds up to the whole. */
+/** Breaks the duration of a run down by activity, longest first. The parts add up to the whole. */
 export function timeIn(
   spans: readonly SpanRecord[],
 ): readonly { readonly what: string; readonly ms: number }[] {
@@ -174,7 +176,7 @@ export function timeIn(
   return [...spent].map(([what, ms]) => ({ what, ms })).sort((a, b) => b.ms - a.ms);
 }
 
-/** What its end depended on at each moment, from its beginning on. */
+/** Returns, in chronological order, what the completion of the run depended on at each moment. */
 export function criticalPath(spans: readonly SpanRecord[]): readonly Stretch[] {
   const run = runIn(spans);
   if (!run) return [];
@@ -183,11 +185,11 @@ export function criticalPath(spans: readonly SpanRecord[]): readonly Stretch[] {
   const path: Stretch[] = [];
   const isFull = spans.length >= LIMITS.spansPerTrace;
   const ends = new Map<SpanRecord, number>();
-  // Whoever sends a message is done long before what comes of it.
+  // A span that sends a message ends long before its children do.
   const endOf = (span: SpanRecord): number => {
     const known = ends.get(span);
     if (known !== undefined) return known;
-    // Their ends are on record. What they set off may go on for others.
+    // Steps and attempts have recorded ends. Work that they triggered may continue for others.
     if (/^(step|attempt) /.test(span.name)) return span.endMs;
     const parts = children.get(span.spanId) ?? [];
     const endMs = Math.max(span.endMs, ...parts.map(endOf));
@@ -196,23 +198,24 @@ export function criticalPath(spans: readonly SpanRecord[]): readonly Stretch[] {
   };
   const walk = (span: SpanRecord, place: string, fromMs: number, untilMs: number): void => {
     const step = span.name.startsWith('step ') ? `, in ${span.name}` : place;
-    // Details come with the end of a call, and go with its node.
+    // The child spans of a call are reported when it ends, and are lost if its node fails first.
     const isBlank = span.name.startsWith('attempt ') && !children.has(span.spanId);
     const [kind, activity] = isBlank ? blankOf(span, isFull) : activityOf(span);
     const spend = (startMs: number, endMs: number): void => {
       const what = `${activity}${step}`;
       if (endMs > startMs) path.push({ kind, what, spanId: span.spanId, startMs, endMs });
     };
-    // From its end: what ended last is what it waited for.
+    // Walk backwards from the end: the span was waiting for the child that ended last.
     let atMs = untilMs;
-    // While the whole run stood still, so did its steps.
+    // While the whole run was suspended, its steps were too.
     const isOfRun = /^(step|attempt) /.test(span.name);
     const parts = [...(children.get(span.spanId) ?? []), ...(isOfRun ? ofRun : [])]
       .filter((part) => !isMessageOfRun(part, span))
       .toSorted((a, b) => endOf(b) - endOf(a));
     for (const part of parts) {
       const [startMs, endMs] = [Math.max(part.startMs, fromMs), Math.min(endOf(part), atMs)];
-      // A step begins when those that it needs are over: one that still went on then was none of them.
+      // A step starts after its dependencies finish, so a step that was still running is not one of
+      // them.
       const isBeside = part.name.startsWith('step ') && endOf(part) > atMs;
       if (endMs <= startMs || isBeside) continue;
       spend(endMs, atMs);
@@ -225,7 +228,10 @@ export function criticalPath(spans: readonly SpanRecord[]): readonly Stretch[] {
   return path.reverse();
 }
 
-/** What begins when the message that caused it has long been dealt with is no part of that, but of what both belong to. */
+/**
+ * Moves a span that starts after its parent has ended up to the nearest ancestor that was still
+ * running.
+ */
 function partsIn(run: SpanRecord, spans: readonly SpanRecord[]): Children {
   const known = new Map(spans.map((span) => [span.spanId, span]));
   const parentOf = ({ parentSpanId }: SpanRecord) => known.get(parentSpanId ?? '');
@@ -241,26 +247,30 @@ function partsIn(run: SpanRecord, spans: readonly SpanRecord[]): Children {
 type Activity = readonly [Stretch['kind'], string];
 
 function blankOf({ attributes }: SpanRecord, isFull: boolean): Activity {
-  if (attributes['skein.peer']) return ['computing', `at peer ${attributes['skein.peer']}`];
-  if (attributes['skein.open']) return ['computing', 'in a call that is not over yet'];
+  if (attributes['skein.peer'])
+    return ['computing', `running on peer cluster ${attributes['skein.peer']}`];
+  if (attributes['skein.open']) return ['computing', 'in a call that has not finished'];
   return isFull
-    ? ['computing', 'in calls for whose details the trace has no room']
-    : ['computing', 'in a call whose details are lost with its node'];
+    ? ['computing', 'in calls whose spans exceeded the trace’s size limit']
+    : ['computing', 'in a call whose spans were lost with its node'];
 }
 
 function activityOf({ name, attributes }: SpanRecord): Activity {
   const { 'skein.wait': reason, 'skein.detail': detail } = attributes;
-  if (/^before attempt/.test(String(reason))) return ['waiting', 'waiting to try again'];
+  if (/^before attempt/.test(String(reason))) return ['waiting', 'waiting to retry'];
   if (reason !== undefined) return ['waiting', `waiting ${reason}`];
-  // What went wrong with it stands behind the address.
+  // The detail is the URL followed by the error, if any.
   if (name.startsWith(`${HOST_CALL}http.`))
     return ['calling', `calling ${String(detail).split(' ', 1)}`];
   if (name.startsWith(HOST_CALL)) return ['calling', `calling ${name.slice(HOST_CALL.length)}`];
   if (/^(sandbox|plain) call /.test(name)) return ['computing', 'running in the sandbox'];
-  return ['overhead', 'work of Skein itself'];
+  return ['overhead', 'Skein overhead'];
 }
 
-/** The first thing in a run that failed; undefined: nothing did. Of a run that failed, nothing that went well when it was tried again. */
+/**
+ * Returns the first failure in a run, if any. In a failed run, it ignores attempts whose retry
+ * succeeded.
+ */
 export function firstFailure(spans: readonly SpanRecord[]): SpanRecord | undefined {
   const made = spans.filter(({ name }) => /^(attempt|run)/.test(name));
   const callOf = ({ parentSpanId, attributes }: SpanRecord): string =>

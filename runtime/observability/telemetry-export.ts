@@ -1,6 +1,8 @@
 /**
- * Sends what has lasted to a collector: traces from the journal, log lines from their files. So nothing is lost while the collector is away, or when the
- * node starts again; how far it has come is kept beside them. What was sent, and not noted before a crash, is sent once more.
+ * Exports stored telemetry to a collector: traces from the journal, and log lines from their files.
+ * A cursor in the key-value store records the progress, so nothing is lost while the collector is
+ * unavailable or the node restarts. Delivery is at least once: a batch is resent if the node
+ * crashes before it saves the cursor.
  */
 
 import { join } from 'node:path';
@@ -44,12 +46,12 @@ interface ExportParts {
   readonly log: Log;
 }
 
-/** Something that grows, read piece by piece. */
+/** An append-only source of items, read with a cursor. */
 interface Source<P, T> {
   readonly name: string;
-  /** Where a first start begins: what was there before is not sent. */
+  /** The cursor of the first start. Older items are not exported. */
   readonly start: P;
-  /** What comes after a place; undefined: nothing yet. */
+  /** Reads the items after a cursor. Returns undefined if there are none yet. */
   readonly next: (
     place: P,
   ) => Promise<{ readonly items: readonly T[]; readonly place: P } | undefined>;
@@ -58,12 +60,16 @@ interface Source<P, T> {
 const SPACE = 'telemetry';
 const LOOK_EVERY_MS = 1_000;
 const AGAIN_MS = { min: 1_000, max: 30_000 };
-/** For a request that is on its way. */
+/** How long shutdown waits for a request in flight. */
 const CLOSE_MS = 2_000;
-/** Of one request: about 200 KiB. */
+/** Items per request, which is about 200 KiB. */
 const AT_ONCE = 512;
 
-/** Begins to send what is wanted. @returns what ends it; what is not sent by then the next life of the node sends */
+/**
+ * Starts exporting the configured signals.
+ * @returns a function that stops the export. The node sends the remaining items after its next
+ * start.
+ */
 export async function startExport(
   wish: OtlpWish | undefined,
   node: NodeId,
@@ -88,7 +94,7 @@ class Export<P, T> {
   readonly #sender: Sender<T>;
   #place: P | undefined;
   #isClosed = false;
-  /** The collector. */
+  /** The last request to the collector failed and will be retried. */
   #isAway = false;
   #working: Promise<void> = Promise.resolve();
 
@@ -114,14 +120,16 @@ class Export<P, T> {
   async #look(waitedMs: number): Promise<void> {
     const isTaken = await this.#sendAll().catch((thrown: unknown) => {
       const { name } = this.#source;
-      this.#parts.log.warn(`${name} cannot be read now: they wait`, { reason: reasonOf(thrown) });
+      this.#parts.log.warn(`cannot read ${name} for export, will retry`, {
+        reason: reasonOf(thrown),
+      });
       return false;
     });
     const againMs = Math.min(AGAIN_MS.max, Math.max(AGAIN_MS.min, waitedMs * 2));
     this.#later(isTaken ? LOOK_EVERY_MS : againMs);
   }
 
-  /** @returns false when the collector takes nothing now */
+  /** @returns false if the collector is unavailable */
   async #sendAll(): Promise<boolean> {
     const { keyValue } = this.#parts;
     const { name, start, next } = this.#source;
@@ -146,43 +154,45 @@ class Export<P, T> {
     const { log } = this.#parts;
     const { name } = this.#source;
     const refused = await this.#sender.send(items);
-    if (refused?.isForGood) log.warn(`the collector refuses some ${name}`, { ...refused });
+    if (refused?.isForGood)
+      log.warn(`collector rejected a batch of ${name}, dropping it`, { ...refused });
     else if (refused && !this.#isAway)
-      log.warn(`the collector takes no ${name}: they wait`, { ...refused });
-    else if (!refused && this.#isAway) log.warn(`the collector takes ${name} again`);
+      log.warn(`collector unavailable, ${name} will be sent later`, { ...refused });
+    else if (!refused && this.#isAway) log.warn(`collector accepts ${name} again`);
     this.#isAway = refused !== undefined && !refused.isForGood;
     return !this.#isAway;
   }
 }
 
-/** Log lines of every thread. */
+/** Reads the log lines of all threads. */
 function logsOf(dataDir: string, { clock }: ExportParts): Source<LinesPlace, LogLine> {
   const folder = join(dataDir, LOG_FOLDER);
   const start = { sinceMs: clock.wallMs(), file: '', offset: 0 };
   return { name: 'log lines', start, next: (place) => linesAfter(folder, place) };
 }
 
-/** In the journal. */
+/** A cursor into the journal. */
 interface TracePlace {
   readonly sequence: number;
-  /** What is older was there before anybody exported anything. */
+  /** Older traces predate the first export and are skipped. */
   readonly sinceMs: number;
 }
 
 const PAGE = 1_000;
 
-/** A whole trace at a time, once its run is over. */
+/** Reads one whole trace at a time, after its run has finished. */
 function tracesOf(
   { journal, runs, clock }: ExportParts,
   { ratio }: OtlpWish,
 ): Source<TracePlace, SpanRecord> {
   const usual = new UsualTimes();
   let ended: readonly RecordedEvent[] = [];
-  /** Whatever is worth a look, and of the rest a share. */
+  /** Tail sampling keeps every failed or slow run, and a fraction of the others. */
   const isWanted = (id: CorrelationId, spans: readonly SpanRecord[]): boolean => {
     const run = spans.find(({ name }) => name === 'run');
     const isSlow = run !== undefined && usual.isSlow(run);
-    // The last digits of a trace's ID are random: https://www.w3.org/TR/trace-context-2/#random-trace-id-flag
+    // The last digits of a trace ID are random:
+    // https://www.w3.org/TR/trace-context-2/#random-trace-id-flag
     const share = Number.parseInt(id.slice(-8), 16) / 2 ** 32;
     return run?.error != null || isSlow || share < ratio;
   };
@@ -190,7 +200,7 @@ function tracesOf(
     const id = stream.slice(stream.indexOf('/') + 1) as CorrelationId;
     const all = await traceIn(journal, runs, id);
     if (!isWanted(id, all)) return [];
-    // A run that has failed and was let go on ends more than once.
+    // A failed run that is retried ends more than once, so skip the spans that were already sent.
     const before = await journal.read(stream, { limit: streamSequence - 1 });
     const sentMs = before.ok ? before.value.findLast(({ type }) => type === TRACE_ENDED)?.atMs : 0;
     const isNew = ({ endMs, attributes }: SpanRecord): boolean =>
@@ -219,7 +229,7 @@ const PLANS_MAX = 1_000;
 const SLOW_TIMES = 3;
 const WEIGHT = 0.1;
 
-/** How long the runs of each plan usually take. */
+/** Tracks a moving average of the run duration of each plan. */
 class UsualTimes {
   readonly #ofPlan = new Map<string, number>();
 

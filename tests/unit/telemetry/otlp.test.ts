@@ -1,46 +1,52 @@
 import { describe, expect, it } from 'vitest';
 import { otlpWish } from '../../../telemetry/index.ts';
 
-const place = { OTEL_EXPORTER_OTLP_ENDPOINT: 'http://collector:4318' };
-const usual = { traces: true, metrics: true, logs: true, ratio: 1, metricsEveryMs: 60_000 };
+const endpoint = { OTEL_EXPORTER_OTLP_ENDPOINT: 'http://collector:4318' };
+const all = { traces: true, metrics: true, logs: true, ratio: 1 };
 
-describe('where telemetry goes by the variables of OpenTelemetry', () => {
+describe('the export configuration from OTEL_* variables', () => {
   it.each([
     [{}, undefined],
-    [place, usual],
-    [{ ...place, OTEL_SDK_DISABLED: 'true' }, undefined],
+    [{ OTEL_SERVICE_NAME: 'shop', OTEL_METRICS_EXPORTER: 'prometheus' }, undefined],
+    [endpoint, all],
+    [{ ...endpoint, OTEL_SDK_DISABLED: 'true' }, undefined],
+    [{ ...endpoint, OTEL_EXPORTER_OTLP_PROTOCOL: 'grpc' }, all],
     [
-      { ...place, OTEL_METRICS_EXPORTER: 'none' },
-      { ...usual, metrics: false },
+      { ...endpoint, OTEL_METRICS_EXPORTER: 'none' },
+      { ...all, metrics: false },
     ],
     [
       { OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: 'http://collector/t' },
-      { ...usual, metrics: false, logs: false },
+      { ...all, metrics: false, logs: false },
     ],
+    [{ OTEL_LOGS_EXPORTER: 'otlp, console' }, { ...all, traces: false, metrics: false }],
     [
       {
-        ...place,
+        ...endpoint,
         OTEL_TRACES_SAMPLER: 'parentbased_traceidratio',
         OTEL_TRACES_SAMPLER_ARG: '0.01',
       },
-      { ...usual, ratio: 0.01 },
+      { ...all, ratio: 0.01 },
     ],
     [
-      { ...place, OTEL_TRACES_SAMPLER: 'always_off' },
-      { ...usual, ratio: 0 },
+      { ...endpoint, OTEL_TRACES_SAMPLER: 'always_off' },
+      { ...all, ratio: 0 },
     ],
-  ])('%o', (env, value) => {
+  ])('is read from %o', (env, value) => {
     expect(otlpWish(env)).toEqual({ ok: true, value });
   });
 
   it.each([
-    [{ OTEL_EXPORTER_OTLP_PROTOCOL: 'grpc' }, 'OTEL_EXPORTER_OTLP_PROTOCOL'],
+    [{ OTEL_EXPORTER_OTLP_PROTOCOL: 'thrift' }, 'OTEL_EXPORTER_OTLP_PROTOCOL'],
+    [{ OTEL_EXPORTER_OTLP_LOGS_PROTOCOL: 'http' }, 'OTEL_EXPORTER_OTLP_LOGS_PROTOCOL'],
+    [{ OTEL_TRACES_EXPORTER: 'otlp,jaeger' }, 'OTEL_TRACES_EXPORTER'],
+    [{ OTEL_METRICS_EXPORTER: 'prometheus' }, 'OTEL_METRICS_EXPORTER'],
     [
       { OTEL_TRACES_SAMPLER: 'traceidratio', OTEL_TRACES_SAMPLER_ARG: 'many' },
       'OTEL_TRACES_SAMPLER_ARG',
     ],
-  ])('says what it does not speak: %o', (env, argument) => {
-    const wish = otlpWish({ ...place, ...env });
-    expect(wish).toMatchObject({ error: { code: 'ARGUMENT_INVALID', details: { argument } } });
+  ])('rejects the unsupported value in %o', (env, argument) => {
+    const config = otlpWish({ ...endpoint, ...env });
+    expect(config).toMatchObject({ error: { code: 'ARGUMENT_INVALID', details: { argument } } });
   });
 });

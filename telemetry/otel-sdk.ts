@@ -1,0 +1,91 @@
+/**
+ * Gets exporters from `@opentelemetry/sdk-node`, which configures them from the OTEL_* variables:
+ * exporter, protocol, endpoint, headers, timeout, compression, certificates and interval. The
+ * package is loaded only when export is configured.
+ *
+ * Skein cannot use the SDK's pipelines as they are. They are global, while a process may run
+ * several nodes, and they drop a batch that fails, while Skein must know what to resend. The SDK has
+ * no public accessor for its exporters, so this file, and no other, reads its private fields. Its
+ * version is pinned, and the export tests fail if an upgrade changes them.
+ */
+import { logs, type ProxyTracerProvider, trace } from '@opentelemetry/api';
+import type { ReadableLogRecord } from '@opentelemetry/sdk-logs';
+import type { MetricReader } from '@opentelemetry/sdk-metrics';
+import type { ReadableSpan } from '@opentelemetry/sdk-trace';
+
+/** What span exporters and log exporters have in common. */
+export interface Exporter<T> {
+  readonly export: (
+    items: T[],
+    done: (result: { readonly code: number; readonly error?: Error }) => void,
+  ) => void;
+}
+
+/** The configured exporters of one signal. */
+export interface Exporters<T> {
+  readonly all: readonly Exporter<T>[];
+  readonly shutdown: () => Promise<void>;
+}
+
+type Processors<T> = readonly { readonly _exporter: Exporter<T> }[];
+
+/** `NodeSDK` with the private fields that this file reads. */
+interface Sdk {
+  readonly start: () => void;
+  readonly shutdown: () => Promise<void>;
+  readonly _meterProviderConfig: { readonly readers: readonly MetricReader[] };
+  readonly _tracerProvider: {
+    readonly _activeSpanProcessor: { readonly _spanProcessors: Processors<ReadableSpan> };
+  };
+  readonly _loggerProvider: unknown;
+  readonly _loggerProviderConfig: { readonly logRecordProcessors: Processors<ReadableLogRecord> };
+}
+
+/** An empty list switches a signal off. A signal that is left out is configured by the environment. */
+type DisabledSignals = Partial<
+  Record<'metricReaders' | 'spanProcessors' | 'logRecordProcessors', []>
+>;
+
+async function createSdk(disabled: DisabledSignals): Promise<Sdk> {
+  const { NodeSDK } = await import('@opentelemetry/sdk-node');
+  const sdk = new NodeSDK({
+    ...disabled,
+    // The process detector would export the command line, which may contain secrets.
+    autoDetectResources: false,
+    // The SDK registers neither when it is given null, although its types allow that for only one.
+    contextManager: null as never,
+    textMapPropagator: null,
+  });
+  return sdk as unknown as Sdk;
+}
+
+/** Starts the SDK and removes the global providers that it registered. Those of others are kept. */
+async function startSdk(disabled: DisabledSignals): Promise<Sdk> {
+  const sdk = await createSdk(disabled);
+  sdk.start();
+  const globalTracer: unknown = (trace.getTracerProvider() as ProxyTracerProvider).getDelegate?.();
+  if (globalTracer && globalTracer === sdk._tracerProvider) trace.disable();
+  if (logs.getLoggerProvider() === sdk._loggerProvider) logs.disable();
+  return sdk;
+}
+
+/** The SDK is not started here, because a reader can be bound to only one meter provider: the node's. */
+export async function metricReaders(): Promise<readonly MetricReader[]> {
+  const sdk = await createSdk({});
+  return sdk._meterProviderConfig.readers;
+}
+
+export async function spanExporters(): Promise<Exporters<ReadableSpan>> {
+  const sdk = await startSdk({ metricReaders: [], logRecordProcessors: [] });
+  return exportersOf(sdk, sdk._tracerProvider._activeSpanProcessor._spanProcessors);
+}
+
+export async function logExporters(): Promise<Exporters<ReadableLogRecord>> {
+  const sdk = await startSdk({ metricReaders: [], spanProcessors: [] });
+  return exportersOf(sdk, sdk._loggerProviderConfig.logRecordProcessors);
+}
+
+const exportersOf = <T>(sdk: Sdk, processors: Processors<T>): Exporters<T> => ({
+  all: processors.map((processor) => processor._exporter),
+  shutdown: () => sdk.shutdown(),
+});
