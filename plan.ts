@@ -1,39 +1,59 @@
 /**
- * `skein/plan`: plans in TypeScript. Each step has the types of its skill, so that an input that does not fit, or a part of an output that there is not,
- * does not compile. What a file exports by default is the same plan that YAML would say.
+ * `skein/plan`: write plans in TypeScript. Each step has the types of its skill, so a wrong input
+ * or a reference to a missing output field does not compile. The result is the same plan that YAML
+ * would describe.
  */
 import type { Plan, Step } from './contracts/index.ts';
 
-/** The default export of a skill, or `Handler` of its `skill-types.d.ts`. */
+/** The type of a skill: its default export, or `Handler` from its `skill-types.d.ts`. */
 type Work = (input: never, ctx: never) => unknown;
 type InputOf<W> = W extends (input: infer I, ...rest: never[]) => unknown ? I : never;
 type OutputOf<W> = W extends (...args: never[]) => infer O ? Awaited<O> : never;
 
 declare const later: unique symbol;
-/** What there will be when the run comes to it: a step's output, or a part of it. In a text it stands for itself: `Hello, ${found.name}`. */
+/**
+ * A typed reference to a value that exists only at run time, such as a step's output or one of its
+ * fields. Pass it as input, or put it in a template string: `Hello, ${user.name}`. It cannot be
+ * used in arithmetic or in an `if`.
+ */
 export type Later<T> = { readonly [later]: T } & (T extends object
   ? { readonly [K in keyof T]-?: Later<T[K]> }
   : unknown);
-/** A value, or what there will be, whole or in parts. */
+/** A literal value, a `Later` reference, or an object or array that mixes the two. */
 export type Given<T> =
   | T
   | Later<T>
   | (T extends object ? { readonly [K in keyof T]: Given<T[K]> } : never);
 
-/** What a step says besides: `retry`, `needs`, `when`, `undo`, `verify`, `place` and so on, as in YAML. */
+/**
+ * The optional settings of a step, as in YAML: `retry`, `needs`, `when`, `undo`, `verify`, `place`
+ * and others.
+ */
 export type StepTerms = Omit<Step, 'id' | 'skill' | 'input' | 'forEach'>;
 
-/** What the steps of a plan are made with. */
+/** The helpers that the `steps` function of a plan receives. */
 export interface PlanParts<I> {
+  /** A reference to the input of the run. */
   readonly input: Later<I>;
-  /** One call of a skill. @returns its output, for later steps */
+  /**
+   * Adds a step that calls a skill once. A step waits for the steps whose outputs it references.
+   * @returns a reference to its output
+   * @example
+   * const tea = step<Price>('tea', './price', { item: 'tea' }, { retry: { attempts: 3 } });
+   */
   readonly step: <W extends Work>(
     id: string,
     skill: string,
     input: Given<InputOf<W>>,
     terms?: StepTerms,
   ) => Later<OutputOf<W>>;
-  /** A call for each of the items. @returns the list of the outputs */
+  /**
+   * Adds a step that calls a skill once per item, with at most `inFlight` (default 8) concurrent
+   * calls.
+   * @returns a reference to the outputs, in item order
+   * @example
+   * const prices = each<Price, string>('prices', './price', input.items, (item) => ({ item }));
+   */
   readonly each: <W extends Work, T>(
     id: string,
     skill: string,
@@ -43,14 +63,25 @@ export interface PlanParts<I> {
   ) => Later<readonly OutputOf<W>[]>;
 }
 
-/** All of a plan but its steps. `steps` gives the output of the run. */
+/** The definition of a plan. `steps` declares the steps and returns the output of the run. */
 export interface PlanTerms<I> extends Omit<Plan, 'plan' | 'input' | 'steps' | 'output'> {
-  /** Defaults; what a run is given is laid over them. */
+  /** The default input. The caller's input overrides it. */
   readonly input?: I;
   readonly steps: (parts: PlanParts<I>) => unknown;
 }
 
-/** Makes the plan that a file exports. */
+/**
+ * Builds a plan. Export it as the file's default export and run the file with `skein run`. `steps`
+ * runs once, when the file is loaded, and only declares the steps; no skill is called then.
+ * @example
+ * export default plan('order', {
+ *   input: { item: 'tea' },
+ *   steps: ({ input, step }) => {
+ *     const quote = step<Price>('quote', './price', { item: input.item });
+ *     return step<Order>('buy', './order', { amount: quote.price });
+ *   },
+ * });
+ */
 export function plan<I>(name: string, { steps: make, input, ...terms }: PlanTerms<I>): Plan {
   const steps: object[] = [];
   const add = (step: object, id: string): never => {
@@ -66,11 +97,15 @@ export function plan<I>(name: string, { steps: make, input, ...terms }: PlanTerm
       return add({ id, skill, forEach, input: of, ...more }, id);
     },
   });
-  // What was left to the run becomes the text that names it.
+  // Serializing turns each reference into its `${…}` text.
   return JSON.parse(JSON.stringify({ plan: name, input, ...terms, steps, output })) as Plan;
 }
 
-/** Names a value in a condition: `when: \`${path(found.price)} > 10\``. */
+/**
+ * Returns the path of a reference, for use in a step's `when` condition.
+ * @example
+ * step<Order>('buy', './order', { amount: quote.price }, { when: `${path(quote.price)} < 10` });
+ */
 export const path = (value: Later<unknown>): string => String(value).slice(2, -1);
 
 const PLAIN = /^[A-Za-z_$][\w$-]*$/;

@@ -1,145 +1,170 @@
 /**
- * `skein/skill`: what a skill's author writes against. Types alone; the values are made inside the sandbox.
+ * `skein/skill`: the types for writing skills. It has no runtime code; the sandbox provides the
+ * values.
  *
- * A skill is one ES module whose default export is called as `(input, ctx)`; it may export an `actor` besides, or instead.
- * `Date` and `Math.random` are virtual and seeded inside, so that it can be executed again with the same result.
+ * A skill is one ES module whose default export is called as `(input, ctx)`. It may export an
+ * `actor` as well or instead. Inside the sandbox `Date` is virtual and `Math.random` is seeded, so
+ * that a call can be replayed with the same result.
  */
-/** A header whose value the node fills in: the skill does not see it. It needs `secret` beside `http`. */
+/**
+ * A header whose value the node fills in from a secret, so the skill never sees it. It needs the
+ * `secret` capability as well as `http`.
+ */
 export interface SecretHeader {
   readonly secret: string;
-  /** Before the value: `Bearer `. */
+  /** Text to put before the secret, such as `Bearer `. */
   readonly prefix?: string;
 }
 
+/** The argument of `ctx.http.request`. */
 export interface HttpRequest {
   readonly url: string;
   /** Default GET. */
   readonly method?: string;
   readonly headers?: Readonly<Record<string, string | SecretHeader>>;
   readonly body?: string;
-  /** Milliseconds; default 10,000, at most 60,000. */
+  /** Default 10,000, at most 60,000. */
   readonly timeoutMs?: number;
-  /** Makes an answer with status 429 or from 500 a rejection with the retryable code HTTP_STATUS. */
+  /** Rejects with the retryable code HTTP_STATUS if the status is 429 or at least 500. */
   readonly failWhenUnwell?: boolean;
   /**
-   * `follow`: at most 3, each checked like the first request and never from https to http; a POST becomes a GET as RFC 9110 has it, and
-   * what authorizes at one origin is not sent to another. Default `manual`: they come back as they are.
+   * `manual`, the default, returns a redirect as it is. `follow` follows up to 3, checks each like
+   * the first request, and never goes from https to http. A POST becomes a GET per RFC 9110, and
+   * credentials are not sent to another origin.
    */
   readonly redirect?: 'manual' | 'follow';
 }
 
+/** The result of `ctx.http.request`. */
 export interface HttpResponse {
   readonly status: number;
-  /** Names in lower case. */
+  /** The header names are in lower case. */
   readonly headers: Record<string, string>;
   readonly body: string;
 }
 
+/** The options of `ctx.fs.read` and `ctx.fs.write`. */
 export interface FileOptions {
-  /** How the text stands for the bytes of the file; default `utf8`. */
+  /** How the string encodes the file's bytes; default `utf8`. */
   readonly encoding?: 'utf8' | 'base64';
 }
 
+/** An entry in the result of `ctx.fs.list`. */
 export interface ListedFile {
   readonly name: string;
   readonly kind: 'file' | 'folder' | 'other';
 }
 
-/** What a model wants to be done. */
+/** A tool call that a model requests. */
 export interface ToolCall {
   readonly id: string;
   readonly tool: string;
-  /** Left out: what the model said was no JSON. */
+  /** The arguments. They are absent if the model did not produce valid JSON. */
   readonly input?: unknown;
 }
 
-/** One of a conversation with a model. */
+/** One message in a conversation with a model. */
 export interface ModelMessage {
   readonly role: 'system' | 'user' | 'assistant' | 'tool';
   readonly content: string;
-  /** Of an assistant: what it wanted to be done. */
+  /** In an assistant message, the tool calls that the model requested. */
   readonly calls?: readonly ToolCall[];
-  /** Of a tool: the `id` of the call that gave the content. */
+  /** In a tool message, the `id` of the call that produced the content. */
   readonly call?: string;
 }
 
+/** The argument of `ctx.llm.complete`. */
 export interface CompletionRequest {
-  /** As the operator of the node names it. */
+  /** The model's name in the node's configuration. */
   readonly model: string;
   readonly messages: readonly ModelMessage[];
-  /** What the model may ask for: it says so, and nothing is done by itself. */
+  /**
+   * The tools that the model may request. They are not executed automatically: the requests are
+   * returned in `calls`.
+   */
   readonly tools?: readonly {
     readonly name: string;
     readonly description: string;
-    /** A JSON Schema of an object. */
+    /** The JSON Schema of the tool's arguments, which must be an object. */
     readonly input: object;
   }[];
-  /** False: it knows the tools, and is to answer without them. */
+  /** If false, the model sees the tools but must answer without calling them. */
   readonly mayCall?: boolean;
-  /** Default 1,024 or what the grant allows, whichever is less. */
+  /**
+   * The maximum number of output tokens. Default: 1,024 or the grant's limit, whichever is less.
+   */
   readonly maxTokens?: number;
-  /** 0 to 2; default: the provider's. */
+  /** From 0 to 2. Default: the provider's default. */
   readonly temperature?: number;
-  /** Whoever follows the run hears the text as it comes; the skill gets it whole. */
+  /**
+   * Streams the text to clients that follow the run. The skill still receives the complete
+   * response.
+   */
   readonly stream?: boolean;
-  /** Milliseconds; default 60,000. */
+  /** Default 60,000. */
   readonly timeoutMs?: number;
 }
 
+/** The result of `ctx.llm.complete`. */
 export interface CompletionResponse {
-  /** As the provider names it. */
+  /** The provider's name for the model. */
   readonly model: string;
-  /** Whose protocol it speaks: `openai` or `anthropic`. */
+  /** The API that was used: `openai` or `anthropic`. */
   readonly provider?: string;
   readonly text: string;
-  /** That it wants to be done, in this order. */
+  /** The tool calls that the model requests, in order. */
   readonly calls?: readonly ToolCall[];
   readonly finishReason: string | null;
-  /** As the provider counted; where it did not, a token for each four characters. */
+  /**
+   * The provider's token counts, or an estimate of four characters per token if it reports none.
+   */
   readonly usage: { readonly inputTokens: number; readonly outputTokens: number };
 }
 
+/** The argument of `ctx.llm.embed`. */
 export interface EmbeddingRequest {
-  /** As the operator of the node names it. */
+  /** The model's name in the node's configuration. */
   readonly model: string;
-  /** At most 100. */
+  /** At most 100 texts. */
   readonly texts: readonly string[];
-  /** Of each vector; default: the model's own. */
+  /** The length of each vector. Default: the model's default. */
   readonly dimensions?: number;
-  /** Milliseconds; default 60,000. */
+  /** Default 60,000. */
   readonly timeoutMs?: number;
 }
 
+/** The result of `ctx.llm.embed`. */
 export interface EmbeddingResponse {
-  /** As the provider names it. */
+  /** The provider's name for the model. */
   readonly model: string;
-  /** One for each text, in their order. */
+  /** One vector per text, in the same order. */
   readonly vectors: number[][];
   readonly usage: { readonly inputTokens: number };
 }
 
-/** One thing that an agent remembers. */
+/** One entry in an agent's memory. */
 export interface Fact {
   readonly id: string;
   readonly text: string;
   readonly about?: string;
-  /** When it was remembered: Unix epoch, ms. */
+  /** When the fact was stored, in milliseconds since the Unix epoch. */
   readonly atMs: number;
-  /** That it takes in a prompt. */
+  /** The number of tokens that the fact takes in a prompt. */
   readonly tokens: number;
 }
 
-/** What a memory gives for a goal, the most relevant first. */
+/** The facts that were recalled for a goal, most relevant first. */
 export interface Recalled {
-  /** For a model: a line for each fact. */
+  /** The facts as prompt text, one per line. */
   readonly text: string;
-  /** Of `text`, as OpenAI's models count them; others differ by some. */
+  /** The tokens in `text` by OpenAI's tokenizer. Other models count slightly differently. */
   readonly tokens: number;
   readonly facts: readonly Fact[];
-  /** Facts that had no room. */
+  /** The facts that did not fit. */
   readonly leftOut: readonly Fact[];
 }
 
+/** Writes structured lines to the node's log, with the run's correlation ID. */
 export interface SkillLog {
   readonly debug: (message: string, fields?: object) => void;
   readonly info: (message: string, fields?: object) => void;
@@ -148,66 +173,96 @@ export interface SkillLog {
 }
 
 /**
- * The parts of `ctx`, each under the name of its capability in the manifest. A new capability is a new field here, and no more:
- * `skein skills types` takes from these what a manifest asks for.
+ * The `ctx` of a skill, and its only access to the outside world. Each field is a capability, which
+ * the manifest must request and the plan must grant under the same name.
  *
- * A call that fails rejects with an error that has `code` and `retryable`; a capability that was not granted has the code
- * CAPABILITY_DENIED. An error that the skill lets through becomes the error of the run, and decides whether it is retried.
+ * A failed call rejects with an error that has `code` and `retryable`. The code is
+ * CAPABILITY_DENIED if the capability was not granted. An error that the skill does not catch
+ * becomes the step's error, and its `retryable` decides whether the step is retried.
  */
 export interface SkillContext {
   readonly http: {
+    /**
+     * Sends an HTTP request to a granted host. It resolves for any status unless `failWhenUnwell`
+     * is set.
+     * @example
+     * const { status, body } = await ctx.http.request({
+     *   url: 'https://api.example.com/orders',
+     *   headers: { authorization: { secret: 'SHOP_TOKEN', prefix: 'Bearer ' } },
+     * });
+     */
     readonly request: (request: HttpRequest) => Promise<HttpResponse>;
   };
+  /** A durable key-value store that is private to the skill and tenant. */
   readonly kv: {
-    /** The value, or null for a key that does not exist. */
+    /** Returns the value, or null if the key does not exist. */
     readonly get: (key: string) => Promise<unknown>;
-    /** The value with its revision, which every write changes; 0 for a key that does not exist. */
+    /**
+     * Returns the value and its revision, which changes with every write. The revision is 0 if the
+     * key does not exist.
+     */
     readonly entry: (key: string) => Promise<{ value: unknown; revision: number }>;
     /**
-     * With a `revision` only over that one: otherwise it rejects with the retryable code KEY_CHANGED. After `expiresInMs` the key does not exist
-     * any more; without it, it stays.
+     * Writes a JSON value. With `revision` it is a compare-and-set, which rejects with the
+     * retryable code KEY_CHANGED if the key has changed. The key expires after `expiresInMs`, if
+     * given.
+     * @example
+     * const { value, revision } = await ctx.kv.entry('visits');
+     * await ctx.kv.set('visits', Number(value) + 1, { revision });
      */
     readonly set: (
       key: string,
       value: unknown,
       terms?: { readonly revision?: number; readonly expiresInMs?: number },
     ) => Promise<null>;
+    /** Deletes a key and returns whether it existed. */
     readonly delete: (key: string) => Promise<boolean>;
   };
-  /** Files of the workspace that the steps of the run share on one node; paths are relative to it. */
+  /** The run's workspace, a folder that its steps on one node share. Paths are relative to it. */
   readonly fs: {
-    /** At most 10 MiB. */
+    /** Reads a file of at most 10 MiB. */
     readonly read: (path: string, options?: FileOptions) => Promise<string>;
-    /** Whole or not at all. */
+    /** Writes a file atomically. */
     readonly write: (path: string, data: string, options?: FileOptions) => Promise<null>;
+    /** Lists the entries of a folder. */
     readonly list: (path: string) => Promise<ListedFile[]>;
+    /** Returns the type and size of a file or folder. */
     readonly stat: (path: string) => Promise<{ kind: 'file' | 'folder'; bytes: number }>;
-    /** A file, or a folder with nothing in it. */
+    /** Deletes a file or an empty folder. */
     readonly remove: (path: string) => Promise<null>;
-    /** Of a file or a folder; a file that is there already is replaced. */
+    /** Moves a file or folder, replacing an existing file. */
     readonly rename: (path: string, to: string) => Promise<null>;
-    /** With the folders above it; no error when it is there. */
+    /** Creates a folder and its parents. It succeeds if the folder exists. */
     readonly mkdir: (path: string) => Promise<null>;
   };
   readonly secret: {
-    /** The value itself, where the grant says `reveal`; to use one in a header takes no call. */
+    /**
+     * Returns a secret's value, if the grant has `reveal`. To send a secret in a header, use a
+     * `SecretHeader` instead.
+     */
     readonly get: (name: string) => Promise<string>;
   };
-  /** Virtual actors: of skill packages, by the name of the skill, and those that the program around the node registered. */
+  /**
+   * Sends messages to virtual actors, addressed by type and key. The type of a packaged actor is
+   * its skill's name; the embedding program may register others.
+   */
   readonly actor: {
-    /** Sent and not waited for; what becomes of it is not heard of. */
+    /** Sends a message without waiting. Delivery failures are not reported. */
     readonly tell: (kind: string, key: string, message: string, body?: unknown) => Promise<null>;
+    /** Sends a message and returns the actor's reply. */
     readonly ask: (
       kind: string,
       key: string,
       message: string,
       body?: unknown,
-      /** Milliseconds; default 10,000. */
+      /** The timeout defaults to 10,000 ms. */
       options?: { readonly timeoutMs?: number },
     ) => Promise<unknown>;
   };
   readonly notify: {
-    /** A subject of at most 200 characters, a text of at most 10,000. */
+    /**
+     * Sends a notification to a channel. The subject may have 200 characters and the text 10,000.
+     */
     readonly send: (note: {
       readonly channel: string;
       readonly subject: string;
@@ -215,100 +270,140 @@ export interface SkillContext {
     }) => Promise<null>;
   };
   readonly llm: {
+    /**
+     * Requests a chat completion from a granted model.
+     * @example
+     * const { text } = await ctx.llm.complete({
+     *   model: 'small',
+     *   messages: [{ role: 'user', content: 'Summarize this order.' }],
+     * });
+     */
     readonly complete: (request: CompletionRequest) => Promise<CompletionResponse>;
-    /** Vectors of texts, which lie near each other when the texts mean the same. */
+    /** Returns embedding vectors, which are close to each other for texts with similar meanings. */
     readonly embed: (request: EmbeddingRequest) => Promise<EmbeddingResponse>;
   };
-  /** Facts that an agent keeps from run to run, of its tenant alone. */
+  /** An agent's long-term memory, which persists across runs and is private to the tenant. */
   readonly memory: {
-    /** At most 8,000 characters. What was remembered `about` the same is replaced, as are facts that `replaces` names by their IDs. */
+    /**
+     * Stores a fact of at most 8,000 characters. It replaces facts with the same `about`, and those
+     * whose IDs are in `replaces`.
+     */
     readonly remember: (fact: {
       readonly agent: string;
       readonly text: string;
       readonly about?: string;
       readonly replaces?: readonly string[];
     }) => Promise<{ readonly id: string; readonly replaced: readonly Fact[] }>;
-    /** What matters for a goal; without one the newest. */
+    /** Returns the facts that are most relevant to `goal`, or the newest if there is no goal. */
     readonly recall: (wanted: {
       readonly agent: string;
       readonly goal?: string;
-      /** Of `text`; default 1,000. */
+      /** The token limit of the result's `text`; default 1,000. */
       readonly maxTokens?: number;
-      /** Of the facts; default 20, at most 50. */
+      /** The maximum number of facts; default 20, at most 50. */
       readonly limit?: number;
     }) => Promise<Recalled>;
-    /** For good. Gives how many there were. */
+    /** Deletes facts permanently and returns how many existed. */
     readonly forget: (gone: {
       readonly agent: string;
       readonly ids: readonly string[];
     }) => Promise<number>;
   };
   readonly random: {
-    /** Entropy of the machine as base64; 1 to 65,536 bytes. A replay gives the same again. */
+    /**
+     * Returns 1 to 65,536 random bytes from the operating system, as base64. A replay returns the
+     * same bytes.
+     */
     readonly bytes: (count: number) => Promise<string>;
   };
   readonly clock: {
-    /** The node's wall clock, Unix epoch, ms. A replay gives the same again. */
+    /**
+     * Returns the node's time in milliseconds since the Unix epoch. A replay returns the same time.
+     */
     readonly now: () => Promise<number>;
   };
   readonly log: SkillLog;
 }
 
-/** `ctx` with the capabilities named alone, as `skill-types.d.ts` has it. */
+/** A `ctx` with only the given capabilities. `skill-types.d.ts` uses it. */
 export type ContextOf<Capability extends keyof SkillContext> = Pick<SkillContext, Capability>;
 
-/** The default export of a skill. `skein skills types` writes one for each manifest. */
+/**
+ * The type of a skill's default export. Input and output are JSON, and are validated against the
+ * manifest's schemas. `skein skills types` generates a specific `Handler` from each manifest.
+ * @example
+ * export default (async ({ name }, ctx) => {
+ *   ctx.log.info('greeting', { name });
+ *   return { greeting: `Hello, ${name}!` };
+ * }) satisfies Handler<{ name: string }, { greeting: string }>;
+ */
 export type Handler<Input, Output, Context = SkillContext> = (
   input: Input,
   ctx: Context,
 ) => Output | Promise<Output>;
 
-/** What a skill without the sandbox (`"sandbox": false` in its manifest) has beside its capabilities. */
+/**
+ * The additional context of a skill that runs without the sandbox (`"sandbox": false` in its
+ * manifest).
+ */
 export interface PlainContext {
-  /** Names this call of the skill: the same each time that it is tried again, also on another node. What is kept under it is done once. */
+  /**
+   * Identifies this call and stays the same across retries, even on another node. Use it as an
+   * idempotency key.
+   */
   readonly callId: string;
 }
 
-/** The default export of a skill without the sandbox. */
+/** The type of the default export of a skill that runs without the sandbox. */
 export type PlainHandler = Handler<never, unknown, SkillContext & PlainContext>;
 
-/** What an actor has in a turn, beside its capabilities. What it asks for here happens when the turn ends well. */
+/**
+ * The additional context of an actor's turn. Its operations take effect only if the turn succeeds.
+ */
 export interface TurnContext {
-  /** Which of the kind it is. */
+  /** The key that identifies this actor within its type. */
   readonly key: string;
   /**
-   * Calls `reminders[name]` later, also when the actor has left memory or its node is gone. One of that name that is set
-   * already is replaced. Names: letters, digits, `.`, `_`, `-`, 64 at most; 64 reminders at most; a period from 100 ms on.
+   * Sets a durable timer that calls `reminders[name]`, even if the actor was passivated or its node
+   * failed. It replaces a reminder of the same name. A name has at most 64 letters, digits, `.`,
+   * `_` and `-`. An actor may have 64 reminders, and the shortest period is 100 ms.
+   * @example
+   * ctx.remind('expire', { afterMs: 86_400_000 });
    */
   readonly remind: (
     name: string,
     time: { readonly afterMs: number } | { readonly everyMs: number },
     payload?: unknown,
   ) => void;
+  /** Cancels a reminder. It does nothing if there is none of that name. */
   readonly cancelReminder: (name: string) => void;
-  /** Leaves memory after this turn; the next message or reminder brings it back. */
+  /** Unloads the actor from memory after this turn. The next message or reminder reactivates it. */
   readonly passivate: () => void;
-  /** Deletes state and reminders with this turn. */
+  /** Deletes the actor's state and reminders when this turn ends. */
   readonly erase: () => void;
 }
 
+/** The argument of a reminder handler. */
 export interface FiredReminder {
   readonly name: string;
-  /** From 1; the same again when it is fired again after a failure. */
+  /** Counts the firings from 1. A firing that is repeated after a failure has the same number. */
   readonly sequence: number;
-  /** Unix epoch, ms. */
+  /** When the reminder was due, in milliseconds since the Unix epoch. */
   readonly dueAtMs: number;
   readonly payload: unknown;
 }
 
-/** Each message type with its payload and reply. */
+/** Maps each message type of an actor to the types of its payload and reply. */
 export type ActorMessages = Readonly<
   Record<string, { readonly input: unknown; readonly output: unknown }>
 >;
 
-/** What `ctx.actor` is for a skill whose actors are known, by kind: a message that none of them takes does not compile. */
+/**
+ * A typed `ctx.actor` for known actor types. A message that the actor does not accept does not
+ * compile.
+ */
 export interface ActorsOf<Kinds extends Readonly<Record<string, ActorMessages>>> {
-  /** Sent and not waited for; what becomes of it is not heard of. */
+  /** Sends a message without waiting. Delivery failures are not reported. */
   readonly tell: <Kind extends keyof Kinds & string, Type extends keyof Kinds[Kind] & string>(
     kind: Kind,
     key: string,
@@ -321,7 +416,7 @@ export interface ActorsOf<Kinds extends Readonly<Record<string, ActorMessages>>>
     message: Type,
     ...body: [
       ...BodyOf<Kinds[Kind][Type]['input']>,
-      /** Milliseconds; default 10,000. */
+      /** The timeout defaults to 10,000 ms. */
       options?: { readonly timeoutMs?: number },
     ]
   ) => Promise<Kinds[Kind][Type]['output']>;
@@ -329,18 +424,28 @@ export interface ActorsOf<Kinds extends Readonly<Record<string, ActorMessages>>>
 type BodyOf<Input> = null extends Input ? [body?: Input] : [body: Input];
 
 /**
- * The export `actor`. Handlers change `state`, an object of JSON data of at most 64 KiB with its reminders, in place; the node keeps it when the turn ends,
- * and calls with the same key wait for each other. A turn that throws has changed nothing. Nothing else outlives a turn.
+ * The type of a skill's `actor` export: a durable virtual actor with one state per key. Messages
+ * for the same key are handled one at a time. Handlers change `state` in place, and the node stores
+ * it when the turn ends. A turn that throws changes nothing, and nothing but the state survives a
+ * turn. The state is a JSON object of at most 64 KiB, including reminders.
+ * @example
+ * export const actor: SkillActor<{ count: number }> = {
+ *   initial: () => ({ count: 0 }),
+ *   receive: { add: (state) => ++state.count },
+ * };
  */
 export interface SkillActor<
   State,
   Messages extends ActorMessages = ActorMessages,
   Context = SkillContext,
 > {
-  /** The state of a key that has none yet; default `{}`. */
+  /** Creates the state for a new key; default `{}`. */
   readonly initial?: (key: string) => State | Promise<State>;
-  /** The state that another version of the package left; default: as it is. */
+  /**
+   * Converts a state that another version of the package wrote. By default it is used unchanged.
+   */
   readonly migrate?: (state: unknown, fromVersion: string) => State | Promise<State>;
+  /** A handler for each message type in the manifest. Its return value is the reply. */
   readonly receive: {
     readonly [Type in keyof Messages]: (
       state: State,
@@ -348,6 +453,7 @@ export interface SkillActor<
       ctx: Context & TurnContext,
     ) => Messages[Type]['output'] | Promise<Messages[Type]['output']>;
   };
+  /** A handler for each reminder name. */
   readonly reminders?: Readonly<
     Record<string, (state: State, fired: FiredReminder, ctx: Context & TurnContext) => unknown>
   >;

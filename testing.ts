@@ -1,4 +1,7 @@
-/** `skein/testing`: actors, clusters and skills on virtual time, so that a test of timeouts, restarts and faults takes no time. */
+/**
+ * `skein/testing`: runs actors, clusters and skills on virtual time, so that tests of timeouts,
+ * restarts and faults are fast and deterministic.
+ */
 
 export { type SimulatedTime, seededRandom, simulatedTime } from './chaos/environment/index.ts';
 export * from './chaos/test-kit/index.ts';

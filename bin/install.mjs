@@ -1,12 +1,14 @@
 #!/usr/bin/env node
 /**
- * Installs a release of Skein after it has checked it, and checks what is installed: node install.mjs RELEASE --into FOLDER --key KEY
- * It needs Node, npm and tar, and nothing of Skein. What it reads: https://github.com/secure-systems-lab/dsse, https://in-toto.io
+ * Verifies and installs a release of Skein, or verifies an installation: node install.mjs RELEASE
+ * --into FOLDER --key KEY
+ * It needs only Node, npm and tar. Formats: https://github.com/secure-systems-lab/dsse,
+ * https://in-toto.io
  *
- *     FOLDER/releases/1.2.3/   the package, what it depends on, and the signed statement about them
- *     FOLDER/current           a link to the one that is used
+ *     FOLDER/releases/1.2.3/   the package, its dependencies, and the signed statement about them
+ *     FOLDER/current           a link to the active release
  *     FOLDER/bin/skein         the command
- *     FOLDER/trusted-key       whose releases are taken
+ *     FOLDER/trusted-key       the public key that must have signed each release
  */
 import { spawnSync } from 'node:child_process';
 import { createHash, createPublicKey, verify } from 'node:crypto';
@@ -23,7 +25,7 @@ const VERSION = /^\d{1,9}\.\d{1,9}\.\d{1,9}$/;
 const COMMAND = '../current/bin/skein.js';
 const MIN_MAJOR = 24;
 
-/** Something is not as it was signed, or is not to be installed. */
+/** A release or installation failed verification, or must not be installed. */
 export class Refused extends Error {}
 const must = (isSo, otherwise) => {
   if (!isSo) throw new Refused(otherwise);
@@ -31,15 +33,15 @@ const must = (isSo, otherwise) => {
 
 export const sha256 = (bytes) => createHash('sha256').update(bytes).digest('hex');
 
-/** Nothing else is opened: a pipe in its place would be waited for. */
+/** Reads only regular files, because reading a pipe would block. */
 function read(file) {
   must(fs.statSync(file, { throwIfNoEntry: false })?.isFile(), `${file} is missing`);
   return fs.readFileSync(file);
 }
 
-/** @returns what the statement in a folder says, if that key has signed it */
+/** @returns the contents of the folder's statement, if `key` signed it */
 function statementIn(folder, key) {
-  must(/^[\w-]{43}$/.test(key), `${key} is no key: one has 43 letters, digits, - and _`);
+  must(/^[\w-]{43}$/.test(key), `${key} is not a valid key: expected 43 letters, digits, - and _`);
   const file = join(folder, STATEMENT);
   const text = read(file).toString();
   let said;
@@ -51,21 +53,22 @@ function statementIn(folder, key) {
     const signed = Buffer.concat([Buffer.from(head), bytes]);
     const isSigned = verify(null, signed, createPublicKey({ key: jwk, format: 'jwk' }), sig);
     const isNamed = signatures[0].keyid === sha256(Buffer.from(key, 'base64url'));
-    must(isSigned || isNamed, `it is signed by another key than ${key}`);
+    must(isSigned || isNamed, `the release is not signed with the key ${key}`);
     must(isSigned, `${file} has been changed since it was signed`);
     said = JSON.parse(bytes.toString());
   } catch (thrown) {
-    throw thrown instanceof Refused ? thrown : new Refused(`${file} is no signed statement`);
+    throw thrown instanceof Refused ? thrown : new Refused(`${file} is not a signed statement`);
   }
   const isRelease = said.predicateType === PREDICATE && VERSION.test(said.predicate.version);
-  must(isRelease, 'what is signed is no release of Skein');
+  must(isRelease, 'the signed statement does not describe a release of Skein');
   return { ...said.predicate, subject: said.subject, text };
 }
 
 /**
- * Checks the files of a release against its statement.
- * @param given `key`: that has to have signed it; `notOlderThan`: a version
- * @returns the statement, with the files as they were checked: nobody reads them a second time
+ * Verifies the files of a release against its statement.
+ * @param given `key`: the required signer; `notOlderThan`: the minimum version
+ * @returns the statement with the verified contents, so that no file is read again after it was
+ * checked
  */
 export function checkRelease(folder, { key, notOlderThan }) {
   const statement = statementIn(folder, key);
@@ -80,16 +83,16 @@ export function checkRelease(folder, { key, notOlderThan }) {
   return { ...statement, files };
 }
 
-/** Of two versions: below 0 when the first is older. */
+/** Compares two versions. The result is negative if the first is older. */
 export const compared = (one, other) => one.localeCompare(other, 'en', { numeric: true });
 
-/** Of an unpacked release: a hash for each file of its own, and one for each package that it depends on. */
+/** Hashes an unpacked release: one hash per file of its own, and one per dependency. */
 export function contentsOf(folder) {
   const parts = new Map();
   const walk = (path) => {
     for (const entry of fs.readdirSync(join(folder, path), { withFileTypes: true })) {
       const name = `${path}${entry.name}`;
-      // npm's own, and nothing loads them.
+      // These are npm's own files, which nothing loads.
       if (name === STATEMENT || /(^|\/)node_modules\/\.(bin|package-lock\.json)$/.test(name))
         continue;
       if (entry.isDirectory()) walk(`${name}/`);
@@ -106,7 +109,11 @@ export function contentsOf(folder) {
   return Object.fromEntries(hashes.sort(([one], [other]) => (one < other ? -1 : 1)));
 }
 
-/** @returns its statement, and the packages for this kind of machine that the one it was made on had not: npm has held them to the lock file */
+/**
+ * Verifies an installed release.
+ * @returns its statement, and the platform-specific packages that the build machine lacked, which
+ * only npm has checked against the lock file
+ */
 export function checkInstalled(folder, key) {
   const statement = statementIn(folder, key);
   const [signed, found] = [statement.contents, contentsOf(folder)];
@@ -117,7 +124,7 @@ export function checkInstalled(folder, key) {
   const wrong = [...new Set([...Object.keys(signed), ...Object.keys(found)])].flatMap((part) => {
     if (found[part] === undefined) return packages[part]?.optional ? [] : `${part} is missing`;
     if (found[part] === signed[part] || unchecked.includes(part)) return [];
-    return signed[part] ? `${part} has been changed` : `${part} does not belong to it`;
+    return signed[part] ? `${part} has been changed` : `${part} is not part of the release`;
   });
   const more = wrong.length > 3 ? `, and ${wrong.length - 3} more` : '';
   must(wrong.length === 0, `in ${folder}: ${wrong.slice(0, 3).join(', ')}${more}`);
@@ -130,7 +137,10 @@ function run(cwd, file, ...args) {
     throw new Error(`${file} ${args[0]} failed: ${error?.message ?? stderr.trim()}`);
 }
 
-/** Into an empty folder. No code of any package runs, and npm takes none but those whose hashes the lock file has. */
+/**
+ * Unpacks a release into an empty folder. No package script runs, and npm checks each package
+ * against the lock file's hash.
+ */
 export function unpack(folder, { tarball, lock }) {
   fs.writeFileSync(join(folder, 'package.tgz'), tarball);
   run(folder, 'tar', '-xzf', 'package.tgz', '--strip-components=1', '--no-same-owner');
@@ -145,7 +155,7 @@ const linkIn = (into, name) =>
     : undefined;
 const namesIn = (folder) => (fs.existsSync(folder) ? fs.readdirSync(folder) : []);
 
-/** What stands in a folder that releases are installed into. `versions`: the oldest first. */
+/** Describes an installation folder. `versions` are sorted oldest first. */
 export function installation(into) {
   const file = join(into, 'trusted-key');
   const key = fs.existsSync(file) ? read(file).toString().trim() : undefined;
@@ -154,36 +164,44 @@ export function installation(into) {
   return { key, current, versions: versions.sort(compared) };
 }
 
-/** The release in use, the way to it, and the key that later ones are held to. @returns as `checkInstalled` */
+/**
+ * Verifies the active release, the links to it and the trusted key.
+ * @returns the same as `checkInstalled`
+ */
 export function checkInstallation(into, wanted) {
   const { key, current } = installation(into);
   must(key !== undefined && current !== undefined, `no release is in use in ${into}`);
-  must((wanted ?? key) === key, `${into} takes releases of another key, ${key}`);
+  must((wanted ?? key) === key, `${into} trusts a different key, ${key}`);
   must(linkIn(into, 'bin/skein') === COMMAND, `${join(into, 'bin/skein')} has been changed`);
-  // The first is on the PATH, and Node looks for packages in the others.
+  // `bin` is on the PATH, and Node resolves packages from the other two folders.
   const [foreign] = [
     ...namesIn(join(into, 'bin')).flatMap((name) => (name === 'skein' ? [] : `bin/${name}`)),
     ...['node_modules', 'releases/node_modules'].filter((name) => fs.existsSync(join(into, name))),
   ];
-  must(foreign === undefined, `in ${into}: ${foreign} does not belong to it`);
+  must(foreign === undefined, `in ${into}: ${foreign} is not part of the installation`);
   const checked = checkInstalled(join(into, 'releases', current), key);
-  must(checked.version === current, `what is called ${current} there is ${checked.version}`);
+  must(
+    checked.version === current,
+    `the folder of release ${current} contains release ${checked.version}`,
+  );
   return checked;
 }
 
-/** Nobody else changes the installation until this process ends. What one that was killed has left goes. */
+/**
+ * Locks the installation until this process exits, and removes what a killed installer left behind.
+ */
 export function lock(into) {
   const file = join(into, 'changed-by.pid');
   fs.mkdirSync(into, { recursive: true });
   const pid = linkIn(into, 'changed-by.pid');
   if (pid !== undefined && !fs.existsSync(`/proc/${pid}`)) fs.rmSync(file, { force: true });
   try {
-    // A link is made with its text in one step.
+    // Creating a symbolic link writes its name and content atomically.
     fs.symlinkSync(`${process.pid}`, file);
   } catch (thrown) {
     if (thrown.code !== 'EEXIST') throw thrown;
     throw new Error(
-      `process ${linkIn(into, 'changed-by.pid')} installs or upgrades in ${into} now`,
+      `process ${linkIn(into, 'changed-by.pid')} is already installing or upgrading in ${into}`,
     );
   }
   process.once('exit', () => fs.rmSync(file, { force: true }));
@@ -192,20 +210,23 @@ export function lock(into) {
 }
 
 /**
- * Puts a release beside those that are there, whole or not at all. What is used stays as it is.
- * @param given `key`: for the first; it is kept, and holds for all later ones
- * @returns its statement, and its `folder`
+ * Atomically adds a release to the installation without activating it.
+ * @param given `key`: needed for the first release; it is stored and applies to all later ones
+ * @returns its statement and its `folder`
  */
 export function install(release, { into, key: given, isOlderWanted = false }) {
   const { key = given, current } = installation(into);
-  must(key !== undefined, 'the first release takes --key: that of whoever signs the releases');
-  must((given ?? key) === key, `${into} takes releases of another key, ${key}`);
+  must(
+    key !== undefined,
+    'the first installation needs --key with the public key that signs the releases',
+  );
+  must((given ?? key) === key, `${into} trusts a different key, ${key}`);
   const checked = checkRelease(release, { key, notOlderThan: isOlderWanted ? undefined : current });
   const { version, files, text } = checked;
   const folder = join(into, 'releases', version);
   if (fs.existsSync(folder)) {
     const isSame = checkInstalled(folder, key).text === text;
-    must(isSame, `another release with the number ${version} is installed`);
+    must(isSame, `a different release with version ${version} is already installed`);
     return { ...checked, folder };
   }
   fs.mkdirSync(join(into, 'releases'), { recursive: true });
@@ -223,7 +244,7 @@ export function install(release, { into, key: given, isOlderWanted = false }) {
   return { ...checked, folder };
 }
 
-/** From now on the command is of that version, which is installed. */
+/** Activates an installed version. */
 export function use(into, version) {
   const link = (name, target) => {
     const next = join(into, `${name}.next`);
@@ -236,21 +257,21 @@ export function use(into, version) {
   link('bin/skein', COMMAND);
 }
 
-/** In lines for people. */
+/** Describes a release in human-readable lines. */
 export const describeRelease = ({ version, commit, isTested, unchecked = [] }) => [
   `release  ${version}, of commit ${commit.slice(0, 12)}`,
   `tests    ${isTested ? 'the full tier has passed' : 'NOT RUN for this release'}`,
-  ...unchecked.map((part) => `not compared, since the release was made without it: ${part}`),
+  ...unchecked.map((part) => `not verified, because the release was built without it: ${part}`),
 ];
 
 const USAGE = `node install.mjs RELEASE --into FOLDER --key KEY
 node install.mjs --check --into FOLDER [--key KEY]
 
-RELEASE  the folder with ${STATEMENT} and the files that it names
---into   where releases are kept; the command is FOLDER/bin/skein
---key    of whoever signs the releases; needed the first time
---older  takes a release that is older than the one in use
---check  compares what is installed with what was signed`;
+RELEASE  the folder with ${STATEMENT} and the files that it lists
+--into   the installation folder; the command is FOLDER/bin/skein
+--key    the public key that signs the releases; required for the first installation
+--older  allow a release that is older than the active one
+--check  verify the installed files against the signed statement`;
 
 function main() {
   const [text, flag] = [{ type: 'string' }, { type: 'boolean' }];
@@ -270,7 +291,7 @@ function main() {
   }
   if (Number.parseInt(process.versions.node, 10) < MIN_MAJOR)
     throw new Error(`skein needs Node ${MIN_MAJOR} or newer; this is ${process.version}`);
-  console.error('checks the release, and fetches the packages that it depends on');
+  console.error('verifying the release and downloading its dependencies');
   lock(into);
   const installed = install(release, { into, key: values.key, isOlderWanted: values.older });
   use(into, installed.version);

@@ -1,7 +1,9 @@
 #!/usr/bin/env node
 /**
- * Checks a receipt of Skein, in an empty folder, without Skein: node verify-receipt.mjs RECEIPT [--run RECORD] [--key KEY]
- * What it reads: https://github.com/secure-systems-lab/dsse, https://in-toto.io, https://c2sp.org/tlog-proof
+ * Verifies a Skein run receipt without Skein or any other dependency: node verify-receipt.mjs
+ * RECEIPT [--run RECORD] [--key KEY]
+ * Formats: https://github.com/secure-systems-lab/dsse, https://in-toto.io,
+ * https://c2sp.org/tlog-proof
  */
 import { createHash, createPublicKey, verify } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -14,13 +16,13 @@ const sha256 = (...parts) => {
   return hash.digest();
 };
 
-/** Ends the check: what is wrong. */
+/** The receipt failed verification. */
 class Refused extends Error {}
 const must = (isSo, otherwise) => {
   if (!isSo) throw new Refused(otherwise);
 };
 
-/** The one text of a JSON value (RFC 8785), over which hashes are made. */
+/** Returns the canonical JSON (RFC 8785) over which hashes are computed. */
 const canonical = (value) => {
   if (typeof value !== 'object' || value === null) return JSON.stringify(value);
   if (Array.isArray(value)) return `[${value.map(canonical).join(',')}]`;
@@ -29,14 +31,16 @@ const canonical = (value) => {
 };
 const hashOf = (value) => sha256(canonical(value)).toString('hex');
 
-/** Another text for the same bytes is a change, too. */
+/**
+ * Decodes bytes strictly, because a different encoding of the same bytes is also a modification.
+ */
 const bytesOf = (text, form = 'base64') => {
   const bytes = Buffer.from(String(text), form);
-  must(bytes.toString(form) === text, 'a part of it is no text that was written for bytes');
+  must(bytes.toString(form) === text, 'a field of the receipt is not canonical base64');
   return bytes;
 };
 
-/** ed25519, of 32 bytes. */
+/** Imports a raw 32-byte Ed25519 public key. */
 const keyOf = (bytes) =>
   createPublicKey({
     key: Buffer.concat([Buffer.from('302a300506032b6570032100', 'hex'), bytes]),
@@ -44,7 +48,7 @@ const keyOf = (bytes) =>
     type: 'spki',
   });
 
-/** `n-` and the first 80 bits of the hash of its key. */
+/** A node ID is `n-` followed by the first 80 bits of the hash of its key. */
 function nodeIdOf(publicKey) {
   const digits = 'abcdefghijklmnopqrstuvwxyz234567';
   const bits = [...sha256('skein node id 1\0', publicKey).subarray(0, 10)]
@@ -53,7 +57,10 @@ function nodeIdOf(publicKey) {
   return `n-${bits.replace(/.{5}/g, (five) => digits[Number.parseInt(five, 2)])}`;
 }
 
-/** The root of a tree of `size` entries, from one of them and what stands beside its way up (RFC 9162, 2.1.3.2). */
+/**
+ * Computes the Merkle root of a tree of `size` entries from one entry and its inclusion proof (RFC
+ * 9162, 2.1.3.2).
+ */
 function rootFrom(entry, index, size, path) {
   let [hash, at, last] = [sha256('\0', entry), index, size - 1];
   for (const sibling of path) {
@@ -68,7 +75,10 @@ function rootFrom(entry, index, size, path) {
   return hash;
 }
 
-/** A line under a note: the name, and a signature behind four bytes of its key (https://c2sp.org/signed-note). */
+/**
+ * Verifies a signature line of a signed note: a name, then a four-byte key ID and the signature
+ * (https://c2sp.org/signed-note).
+ */
 function isLine(line, { name, publicKey, isWitness = false }, said) {
   if (!line.startsWith(`— ${name} `)) return false;
   const bytes = bytesOf(line.replace(`— ${name} `, ''));
@@ -83,43 +93,49 @@ function isLine(line, { name, publicKey, isWitness = false }, said) {
   );
 }
 
-/** @returns the size of the log */
+/**
+ * Verifies the receipt's inclusion in the node's transparency log.
+ * @returns the size of the log
+ */
 export function checkProof({ proof, witnesses = [] }, payload, { node, log }) {
   const [head = '', text = '', signatures = '', ...more] = String(proof).split('\n\n');
   const [version, index = '', ...path] = head.split('\n');
-  must(version === 'c2sp.org/tlog-proof@v1', 'its proof is of another form');
+  must(version === 'c2sp.org/tlog-proof@v1', 'the inclusion proof has an unknown format');
   const [origin, size, root] = text.split('\n');
-  must(origin === log, `it stands in the log of ${origin}`);
+  must(origin === log, `the inclusion proof is for a different log, ${origin}`);
   const [own, ...others] = signatures.split('\n').slice(0, -1);
   must(
     signatures === `${[own, ...others].join('\n')}\n` && more.length === 0,
-    'its log is signed otherwise',
+    'the signatures of the log checkpoint are malformed',
   );
   const isOwn = isLine(
     own,
     { name: origin, publicKey: bytesOf(node.publicKey, 'base64url') },
     () => `${text}\n`,
   );
-  must(isOwn, `${node.id} did not sign its log so`);
-  must(others.length === witnesses.length, 'somebody has signed for its log, and nobody knows who');
+  must(isOwn, `${node.id} did not sign the log checkpoint`);
+  must(
+    others.length === witnesses.length,
+    'the signatures of the log checkpoint do not match the listed witnesses',
+  );
   for (const [at, witness] of witnesses.entries()) {
     const publicKey = bytesOf(witness, 'base64url');
     const name = `skein.dev/${nodeIdOf(publicKey)}`;
     const said = (seconds) => `cosignature/v1\ntime ${seconds}\n${text}\n`;
     must(
       isLine(others[at], { name, publicKey, isWitness: true }, said),
-      `${name} did not sign for its log`,
+      `witness ${name} did not sign the log checkpoint`,
     );
   }
   const at = Number(/^index (0|[1-9]\d{0,15})$/.exec(index)?.[1] ?? -1);
-  must(at >= 0 && at < Number(size), 'its place is not in the log');
+  must(at >= 0 && at < Number(size), 'the receipt’s index is outside the log');
   const hashes = path.map((each) => bytesOf(each));
   const found = rootFrom(sha256(payload), at, Number(size), hashes).toString('base64');
-  must(found === root, 'it does not stand where the log is said to have it');
+  must(found === root, 'the inclusion proof does not match the log’s root hash');
   return Number(size);
 }
 
-/** What another cluster did it has signed for itself. */
+/** Verifies each peer cluster's own signature over the calls that it executed. */
 function checkPeers({ run: own, calls }) {
   for (const { step, call, hashes, peer } of calls) {
     if (peer === undefined) continue;
@@ -135,32 +151,47 @@ function checkPeers({ run: own, calls }) {
   }
 }
 
-/** What a record says otherwise than the receipt: first what can be named, then all the rest. */
+/**
+ * Compares an exported run with the receipt. Specific fields come first, so that the error can name
+ * them.
+ */
 function checkRecord(record, { hashes, calls, run }) {
-  must(record.runId === run, `the record is that of ${record.runId}`);
+  must(record.runId === run, `the exported run is a different run, ${record.runId}`);
   for (const [name, value] of Object.entries({
     plan: record.plan,
     input: record.input,
     policy: record.terms,
   }))
-    must(hashes[name] === hashOf(value), `the ${name} of the record is another`);
+    must(
+      hashes[name] === hashOf(value),
+      `the ${name} of the exported run differs from the receipt`,
+    );
   for (const { source, manifest, contentHash, peer } of record.skills) {
     if (peer !== undefined) continue;
     const content = sha256(canonical(manifest), '\0', source).toString('hex');
-    must(content === contentHash, `the skill ${manifest.name} of the record is another`);
+    must(
+      content === contentHash,
+      `the skill ${manifest.name} of the exported run differs from the receipt`,
+    );
   }
   for (const { step, call, attempt, hashes: own } of calls) {
     const made = record.calls.find(
       (each) => each.step === step && each.call === call && each.attempt === attempt,
     );
     const place = `${step}[${call}], attempt ${attempt}`;
-    must(made, `the record has no ${place}`);
+    must(made, `the exported run has no ${place}`);
     const { input, result, effects, skill } = made;
     const isSame = (hash, { ok, value }) => (hash ? ok && hash === hashOf(value) : true);
-    must(own.package === record.skills[skill].contentHash, `${place} was made by another skill`);
-    must(isSame(own.input, input), `the input of ${place} is another`);
-    must(isSame(own.output, result), `the output of ${place} is another`);
-    must(!own.tape || own.tape === hashOf(effects), `what ${place} heard is another`);
+    must(
+      own.package === record.skills[skill].contentHash,
+      `${place} was executed by a different skill`,
+    );
+    must(isSame(own.input, input), `the input of ${place} differs from the receipt`);
+    must(isSame(own.output, result), `the output of ${place} differs from the receipt`);
+    must(
+      !own.tape || own.tape === hashOf(effects),
+      `the recorded effects of ${place} differ from the receipt`,
+    );
   }
   const withoutInput = ({ input: _, ...call }) => call;
   const rest = {
@@ -170,14 +201,15 @@ function checkRecord(record, { hashes, calls, run }) {
   };
   must(
     hashes.record === hashOf(rest),
-    'something else in the record is another: how the run ended, what people said, or a call more',
+    'the exported run differs from the receipt in its outcome, its approvals and signals, or an extra call',
   );
 }
 
 /**
- * @param receipt what `skein receipt` has written, parsed
- * @param given `key`: of the node that is to have signed it; `record`: what `skein export` has written, parsed
- * @returns the predicate, the size of the log that has it, and who else has seen that log; throws with what is wrong
+ * Verifies a receipt, and throws with the reason if it is invalid.
+ * @param receipt the parsed output of `skein receipt`
+ * @param given `key`: the required signing node; `record`: the parsed output of `skein export`
+ * @returns the predicate, the size of the log that contains it, and the witnesses of that log
  */
 export function verifyReceipt(receipt, given = {}) {
   try {
@@ -185,29 +217,29 @@ export function verifyReceipt(receipt, given = {}) {
   } catch (thrown) {
     if (thrown instanceof Refused) throw thrown;
     throw new Refused(
-      `a part of it, or of the record, is missing or of another kind (${thrown.message})`,
+      `a field of the receipt or the exported run is missing or has the wrong type (${thrown.message})`,
     );
   }
 }
 
 function check(receipt, { key: wanted, record }) {
   const { payloadType, payload: text, signatures, proof } = Object(receipt);
-  must(payloadType === 'application/vnd.in-toto+json', 'this is no receipt');
+  must(payloadType === 'application/vnd.in-toto+json', 'the file is not a receipt');
   const payload = bytesOf(text);
   const { predicateType, predicate } = JSON.parse(payload.toString());
-  must(predicateType === 'https://skein.dev/receipt/v1', 'this is no receipt of Skein');
+  must(predicateType === 'https://skein.dev/receipt/v1', 'the file is not a Skein receipt');
   const { node } = predicate;
   const publicKey = bytesOf(node.publicKey, 'base64url');
-  must(nodeIdOf(publicKey) === node.id, `the key is not that of ${node.id}`);
+  must(nodeIdOf(publicKey) === node.id, `the public key does not belong to ${node.id}`);
   const isWanted = wanted === undefined || wanted === node.publicKey || wanted === node.id;
-  must(isWanted, `${node.id} signed it`);
+  must(isWanted, `the receipt was signed by a different node, ${node.id}`);
   const head = `DSSEv1 ${payloadType.length} ${payloadType} ${payload.length} `;
   const key = keyOf(publicKey);
   const [{ keyid, sig } = {}, ...others] = [signatures].flat();
   const isSigned = verify(null, Buffer.concat([Buffer.from(head), payload]), key, bytesOf(sig));
   const isNamed = keyid === sha256(publicKey).toString('hex') && others.length === 0;
   must(isSigned && isNamed, `${node.id} did not sign this`);
-  must((proof === undefined) === (predicate.log === undefined), 'the proof of its log is missing');
+  must((proof === undefined) === (predicate.log === undefined), 'the inclusion proof is missing');
   const logSize = proof === undefined ? 0 : checkProof(receipt, payload, predicate);
   checkPeers(predicate);
   if (record !== undefined) checkRecord(record, predicate);
@@ -215,44 +247,44 @@ function check(receipt, { key: wanted, record }) {
   return { predicate, logSize, seenBy };
 }
 
-/** In lines for people. */
+/** Describes a verified receipt in human-readable lines. */
 export function describeReceipt({ predicate, logSize, seenBy }, hasRecord) {
   const { run, plan, outcome, startedAt, node, calls, verified, forwardedBy = [] } = predicate;
   return [
     `${run} of "${plan}": ${outcome}`,
     `signed by  ${node.id}`,
     ...forwardedBy.toReversed().map((key) => `for peer   ${key}`),
-    `begun      ${startedAt}`,
+    `started    ${startedAt}`,
     ...calls.flatMap(({ step, call, skill, outcome: end, by, audited, verifiedBy = [], peer }) => [
       `call       ${step}[${call}]: ${skill}, ${end}`,
       ...(by === node.id
         ? []
-        : [`           by ${by}${audited ? ', and again here: the same' : ''}`]),
+        : [`           by ${by}${audited ? ', confirmed by a spot check' : ''}`]),
       ...(peer
         ? [
             `           as ${peer.run} of peer ${peer.name}, signed by its key`,
             `           ${peer.key}`,
           ]
         : []),
-      ...verifiedBy.map((id) => `           and by ${id}: the same`),
+      ...verifiedBy.map((id) => `           and by ${id}, with the same result`),
     ]),
     ...verified.map(
       ({ step, call, agreeing, replicas, by }) =>
         `verified   ${step}[${call}]: ${agreeing} of ${replicas} agree${by.length > 1 ? `, on ${by.length} nodes` : ''}`,
     ),
     logSize > 0
-      ? `logged     among ${logSize}`
-      : 'logged     nowhere: its node had no data directory',
+      ? `logged     in a log of size ${logSize}`
+      : 'logged     no: the node had no data directory',
     ...seenBy.map((id) => `log seen   by ${id}`),
-    `data       ${hasRecord ? 'as in the record' : 'not looked at: --run RECORD compares it'}`,
+    `data       ${hasRecord ? 'matches the exported run' : 'not checked: pass --run RECORD to compare it'}`,
   ];
 }
 
 const USAGE = `node verify-receipt.mjs RECEIPT [--run RECORD] [--key NODE]
 
-RECEIPT  that \`skein receipt\` has written
---run    compares it with the record that \`skein export\` has written
---key    refuses it unless this node signed it: its ID or its public key`;
+RECEIPT  a file written by \`skein receipt\`
+--run    compare it with a run exported by \`skein export\`
+--key    require that this node signed it; give its ID or public key`;
 
 function read(file) {
   try {

@@ -39,6 +39,13 @@ import { STATE_ERRORS } from './state-errors.ts';
 
 export type { ErrorCategory, ErrorRow } from './error-row.ts';
 
+const RUN_STATE_PHRASES: Readonly<Record<string, string>> = {
+  succeeded: 'has succeeded',
+  failed: 'has failed',
+  begun: 'has already started',
+  'taken back': 'was rolled back',
+};
+
 /** Every error code with its message, advice, exit code and HTTP status. */
 export const ERROR_TABLE = {
   ARGUMENT_INVALID: badInput<Mismatch & { argument: string }>(
@@ -151,7 +158,7 @@ export const ERROR_TABLE = {
     'final',
   )<{ runId: string; state: string; wish: string }>(
     (d) =>
-      `cannot ${d.wish} ${d.runId}: the run ${/^(succeeded|failed)$/.test(d.state) ? 'has' : 'is'} ${d.state}${d.wish === 'fork' ? ', and only a finished run can be forked' : d.state === 'paused' ? '; `skein runs resume` resumes it' : ''}`,
+      `cannot ${d.wish} ${d.runId}: the run ${RUN_STATE_PHRASES[d.state] ?? `is ${d.state}`}${d.wish === 'fork' ? ', and only a finished run can be forked' : d.state === 'paused' ? '; `skein runs resume` resumes it' : ''}`,
     'The run’s current state does not allow this operation. `skein runs show ID` shows the state.',
   ),
   TRACE_NOT_FOUND: missing<{ correlationId: string }>(

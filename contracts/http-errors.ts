@@ -30,7 +30,7 @@ export const HTTP_ERRORS = {
     'Use the address that `skein serve` prints, or allow another name with `skein serve --name NAME`.',
   ),
   PATH_UNKNOWN: missing<{ found: string; expected: string }>(
-    (d) => `the API has no route ${d.found}: expected ${d.expected}`,
+    (d) => `the API does not serve ${d.found}: expected ${d.expected}`,
     '/v1/openapi.json lists every route.',
   ),
   METHOD_REFUSED: row(
@@ -39,7 +39,7 @@ export const HTTP_ERRORS = {
     2,
     'final',
   )<{ found: string; expected: string }>(
-    (d) => `the API does not allow ${d.found}: expected ${d.expected}`,
+    (d) => `the HTTP method is not allowed for ${d.found}: expected ${d.expected}`,
     '/v1/openapi.json lists the methods of every route.',
   ),
   IDEMPOTENCY_KEY_REUSED: badInput<{ key: string }>(

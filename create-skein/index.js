@@ -20,14 +20,16 @@ const name = basename(folder)
   .replaceAll(/[^a-z0-9-]+/g, '-')
   .replaceAll(/^-+|-+$/g, '');
 if (name === '')
-  fail(`${JSON.stringify(basename(folder))} is no name for a project: letters, digits and -`);
+  fail(
+    `${JSON.stringify(basename(folder))} is not a valid project name: use letters, digits and -`,
+  );
 if (existsSync(folder) && readdirSync(folder).length > 0)
-  fail(`${folder} is there already and not empty: nothing is written over.`);
+  fail(`${folder} already exists and is not empty. Nothing was changed.`);
 
 const skeinSpec = values.skein === undefined ? checkoutSpec() : specOf(values.skein);
 
 cpSync(fileURLToPath(new URL('./template', import.meta.url)), folder, { recursive: true });
-// npm leaves a file of that name out of packages.
+// npm omits files named .gitignore from packages.
 renameSync(join(folder, 'gitignore'), join(folder, '.gitignore'));
 const file = join(folder, 'package.json');
 const project = JSON.parse(readFileSync(file, 'utf8'));
@@ -53,9 +55,9 @@ const way = relative('.', folder) || '.';
 console.log(`
 next:
   cd ${/\s/.test(way) ? JSON.stringify(way) : way}
-  npm run dev                       # runs and tests skills/greeter at each save
-  npx skein run plans/welcome.yaml  # a plan
-  README.md has the rest`);
+  npm run dev                       # run and test skills/greeter on every save
+  npx skein run plans/welcome.yaml  # run a workflow
+  see README.md for more`);
 process.exit(tested.status ?? 1);
 
 /** A tarball, a folder, or anything else that npm accepts as a dependency. */

@@ -1,11 +1,17 @@
-/** The real clock. Both readings come from one source, so spans of two threads of a process can be compared. */
+/**
+ * The real clock. Both readings share one source, so the spans of different threads in a process
+ * are comparable.
+ */
 import { performance } from 'node:perf_hooks';
 import { DriftingClock } from './drifting-clock.ts';
 
-/** Beyond this somebody has set the clock of the machine, or it has slept: `now` does not notice. */
+/**
+ * A larger difference means that the system clock was set or the machine slept, which `now` does
+ * not notice.
+ */
 const SET_MS = 100;
 
-/** The wall clock, with parts of a millisecond, and right after the machine's was set. */
+/** Creates a wall clock with sub-millisecond precision that follows changes of the system clock. */
 export function wallClock(
   { timeOrigin, now }: { readonly timeOrigin: number; readonly now: () => number },
   date: () => number,
@@ -19,7 +25,7 @@ export function wallClock(
   };
 }
 
-/** Right, unless a fault says otherwise. */
+/** The system clock, unless an injected fault skews it. */
 export const realClock = new DriftingClock({
   wallMs: wallClock({ timeOrigin: performance.timeOrigin, now: () => performance.now() }, Date.now),
   monotonicMs: () => performance.now(),

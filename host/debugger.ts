@@ -1,9 +1,12 @@
-/** Lets a debugger of the user's look at this very process, and stops it at a line. */
+/** Lets the user attach a debugger to this process and break at a given line. */
 import inspector from 'node:inspector';
 import { pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
 
-/** Whoever sets a breakpoint must not be stopped by it, so a thread of its own does. */
+/**
+ * A separate thread sets the breakpoint, because the thread that owns the inspector session must
+ * not be paused by it.
+ */
 const BREAKPOINT = `
 const { Session } = require('node:inspector');
 const { parentPort, workerData } = require('node:worker_threads');
@@ -15,8 +18,9 @@ parentPort.on('message', () => undefined);
 `;
 
 /**
- * Waits until a debugger is attached, on this machine alone; then the main thread stops wherever it comes to the line, from 1. `tell` hears the
- * address first. @returns what ends it
+ * Opens the inspector on loopback, passes its address to `tell`, and waits for a debugger. The main
+ * thread then breaks at the one-based `line`.
+ * @returns a function that closes the inspector
  */
 export async function stopAt(
   { file, line }: { readonly file: string; readonly line: number },

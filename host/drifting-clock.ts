@@ -1,14 +1,17 @@
-/** The clock of one machine: its wall clock can be off, and all its clocks can go too fast or too slow. */
+/**
+ * A machine's clock with injectable faults: an offset of the wall clock, and drift of all its
+ * clocks.
+ */
 import type { Clock } from '../contracts/index.ts';
 
 const ROUNDING_MS = 1e-6;
 
-/** A clock over a true one; right until it is told otherwise. */
+/** Wraps an accurate clock, and matches it until a skew or rate is set. */
 export class DriftingClock implements Clock {
   readonly #true: Clock;
   #skewMs = 0;
   #rate = 1;
-  /** Where the clock stood, and the true time then, when its rate was last changed. */
+  /** This clock's reading and the true time at the last change of rate. */
   #baseMs = 0;
   #sinceMs = 0;
 
@@ -24,22 +27,28 @@ export class DriftingClock implements Clock {
     return this.#true.wallMs() + driftMs + this.#skewMs;
   };
 
-  /** True time until this clock has moved on by `delayMs`, at its present rate: never less, whatever rounding does. */
+  /**
+   * Returns the true time in which this clock advances by `delayMs` at its current rate, rounded
+   * up.
+   */
   trueMs(delayMs: number): number {
     return this.#sinceMs === 0 ? delayMs : delayMs / this.#rate + ROUNDING_MS;
   }
 
-  /** Sets how far the wall clock is off; the monotonic one does not notice. */
+  /** Sets the offset of the wall clock. The monotonic clock is unaffected. */
   jump(skewMs: number): void {
     this.#skewMs = skewMs;
   }
 
-  /** Sets the wall clock right. */
+  /** Resets the wall clock to the true time. */
   correct(): void {
     this.#skewMs = this.#true.monotonicMs() - this.monotonicMs();
   }
 
-  /** 1 is true, 1.01 gains 10 ms a second. Timers that are set already keep their moment. */
+  /**
+   * Sets the speed: 1 is accurate, and 1.01 gains 10 ms per second. Existing timers are not
+   * rescheduled.
+   */
   setRate(rate: number): void {
     this.#baseMs = this.monotonicMs();
     this.#sinceMs = this.#true.monotonicMs();

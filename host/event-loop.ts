@@ -1,15 +1,18 @@
-/** How busy this thread is: its processor time, and how long its event loop stands still at most. */
+/** Measures this thread's CPU time and event loop delay. */
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 
 const RESOLUTION_MS = 20;
 
-/** Processor time that this thread has used since its start. */
+/** Returns the CPU time that this thread has used since it started. */
 export function threadCpuMs(): number {
   const { user, system } = process.threadCpuUsage();
   return (user + system) / 1_000;
 }
 
-/** @returns what tells the longest time since it was last asked, in seconds */
+/**
+ * Starts measuring the event loop delay.
+ * @returns a function that gives the longest delay since its last call, in seconds
+ */
 export function watchEventLoop(): () => number {
   const delay = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
   delay.enable();

@@ -1,7 +1,10 @@
-/** Whether a file has changed since it was read, or who may read it: the stamp is another one then. */
+/** Detects changes to a file's content or permissions by comparing stamps. */
 import { statSync } from 'node:fs';
 
-/** Undefined: there is no such file. One that cannot be looked at has a stamp too: whoever reads it learns why. */
+/**
+ * Returns undefined if the file does not exist. An inaccessible file has a stamp too, so that the
+ * caller reads it and reports the error.
+ */
 export function fileStamp(file: string): string | undefined {
   try {
     const seen = statSync(file, { throwIfNoEntry: false });

@@ -1,6 +1,7 @@
 /**
- * Finds a program that Skein runs but does not ship: on PATH, in the folders where distributions put servers, or, where
- * Debian's package tools are, unpacked from its package into the user's cache. Needs no root and installs nothing.
+ * Finds a program that Skein runs but does not ship. It searches PATH and the usual server folders,
+ * and otherwise unpacks the Debian package into the user's cache. It needs no root and installs
+ * nothing.
  */
 
 import { execFile } from 'node:child_process';
@@ -17,7 +18,7 @@ export interface WantedProgram {
   readonly debianPackage: string;
   /** Default: `$XDG_CACHE_HOME/skein` or `~/.cache/skein`. */
   readonly cacheDir?: string;
-  /** Fetches the package when the program is nowhere. Default: yes. */
+  /** Downloads the package if the program is not found. Default: true. */
   readonly isFetched?: boolean;
   readonly env?: Readonly<Record<string, string | undefined>>;
 }
@@ -27,7 +28,10 @@ const SERVER_FOLDERS = ['/usr/local/sbin', '/usr/sbin', '/usr/local/bin', '/usr/
 const UNPACKED_FOLDERS = ['usr/bin', 'usr/sbin'];
 const DOWNLOAD_TIMEOUT_MS = 120_000;
 
-/** Failure: PROGRAM_MISSING, with the one command that installs it. */
+/**
+ * Returns the path of a program. Fails with PROGRAM_MISSING, which includes the command to install
+ * it.
+ */
 export async function findProgram(wanted: WantedProgram): Promise<Result<string>> {
   const { program, debianPackage, env = process.env } = wanted;
   const cache = wanted.cacheDir ?? join(env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'skein');
@@ -39,12 +43,12 @@ export async function findProgram(wanted: WantedProgram): Promise<Result<string>
   ];
   const found = await firstExecutable(folders, program);
   if (found !== undefined) return success(found);
-  let reason = `its package has no ${program}`;
+  let reason = `the package does not contain ${program}`;
   if (wanted.isFetched === false)
     return failure('PROGRAM_MISSING', {
       program,
       package: debianPackage,
-      reason: 'nobody was asked to fetch it',
+      reason: 'downloading is disabled',
     });
   try {
     await unpackDebian(debianPackage, cache, unpacked);
@@ -57,8 +61,8 @@ export async function findProgram(wanted: WantedProgram): Promise<Result<string>
 }
 
 /**
- * Whether a program that Skein can do without is there. `SKEIN_HIDDEN_PROGRAMS`, names with commas, are taken for missing: so a machine
- * that has them shows what becomes of one that has not.
+ * Returns whether an optional program exists. Programs in the comma-separated
+ * `SKEIN_HIDDEN_PROGRAMS` count as missing, to test a machine without them.
  */
 export const hasProgram = (file: string): boolean =>
   !HIDDEN.has(basename(file)) && existsSync(file);
@@ -80,14 +84,17 @@ async function firstExecutable(
   return undefined;
 }
 
-/** Unpacks beside its place and moves it there whole, so that two at once and one that is cut off do no harm. */
+/**
+ * Unpacks into a temporary folder and renames it, so that concurrent or interrupted downloads do no
+ * harm.
+ */
 async function unpackDebian(debianPackage: string, cache: string, place: string): Promise<void> {
   makeFolder(cache);
   const work = await mkdtemp(join(cache, 'download-'));
   try {
     await download(debianPackage, work);
     const [file] = (await readdir(work)).filter((name) => name.endsWith('.deb'));
-    if (file === undefined) throw new Error(`apt-get download ${debianPackage} brought no file`);
+    if (file === undefined) throw new Error(`apt-get download ${debianPackage} produced no file`);
     const tree = join(work, 'tree');
     await run('dpkg', ['-x', join(work, file), tree], { timeout: DOWNLOAD_TIMEOUT_MS });
     await rename(tree, place).catch((thrown: { readonly code?: string }) => {
@@ -98,10 +105,10 @@ async function unpackDebian(debianPackage: string, cache: string, place: string)
   }
 }
 
-/** A machine whose package lists were never fetched gets lists of its own, beside the download. */
+/** If the machine has no package lists, they are fetched into the download folder. */
 async function download(debianPackage: string, work: string): Promise<void> {
   const at = { cwd: work, timeout: DOWNLOAD_TIMEOUT_MS };
-  if (HIDDEN.has('apt-get')) throw new Error('there is no apt-get');
+  if (HIDDEN.has('apt-get')) throw new Error('apt-get is not available');
   try {
     await run('apt-get', ['download', debianPackage], at);
   } catch {

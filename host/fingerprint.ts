@@ -1,9 +1,12 @@
-/** What tells this machine and its network from others. Only salted hashes leave this file. */
+/** Identifies this machine and its network. Only salted hashes leave this file. */
 import { createHmac } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { hostname, networkInterfaces } from 'node:os';
 
-/** The same for all nodes of one machine, and of one IPv4 network of 256 addresses, under one salt. */
+/**
+ * For a given salt, `device` is the same for all nodes of a machine, and `network` for all nodes of
+ * an IPv4 /24.
+ */
 export function fingerprintOf(salt: string): { device: string; network: string } {
   const salted = (value: string) => createHmac('sha256', salt).update(value).digest('base64url');
   const device = orElse(() => readFileSync('/etc/machine-id', 'utf8').trim(), hostname());
@@ -15,7 +18,7 @@ export function fingerprintOf(salt: string): { device: string; network: string }
   return { device: salted(`device ${device}`), network: salted(`network ${network}`) };
 }
 
-/** Containers may have neither. */
+/** A container may have neither a machine ID nor an external interface. */
 function orElse(read: () => string | undefined, otherwise: string): string {
   try {
     return read() || otherwise;

@@ -1,4 +1,6 @@
-/** A message port as a frame port. Beside frames, one end may be handed ends of other channels (`onPeer`). */
+/**
+ * Adapts a `MessagePort` to a `FramePort`. It can also pass the ends of other channels (`onPeer`).
+ */
 import type { MessagePort, Transferable } from 'node:worker_threads';
 import type { FramePort } from '../contracts/index.ts';
 import type { RingEnd } from './ring-port.ts';

@@ -1,6 +1,7 @@
 /**
- * The real HTTP client of egress: it resolves names and dials one given address. It decides nothing: who calls it has
- * checked the address. No proxy, no redirect, no cookie, no connection kept; time and bytes are bounded.
+ * The HTTP client for egress. It resolves names and connects to one given address, which the caller
+ * has already checked. It uses no proxy, redirects, cookies or keep-alive, and bounds both time and
+ * size.
  */
 import { lookup } from 'node:dns/promises';
 import { type ClientRequest, request as plainRequest, type RequestOptions } from 'node:http';
@@ -11,25 +12,27 @@ import type { SkeinError } from '../contracts/index.ts';
 export interface HttpSend {
   readonly address: string;
   readonly port: number;
-  /** The name that the certificate must bear. */
+  /** The name that the server's certificate must match. */
   readonly hostname: string;
   readonly hostHeader: string;
   readonly secure: boolean;
-  /** PEM: who vouches for the certificate. Default: the authorities of Node. */
+  /** The trusted certificate authorities as PEM. Default: those of Node.js. */
   readonly ca?: string;
   readonly path: string;
   readonly method: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: string;
   readonly timeoutMs: number;
-  /** Of the answer's body. */
+  /** The maximum size of the response body. */
   readonly maxBytes: number;
   readonly signal: AbortSignal;
-  /** Of an answer with a 2xx status, piece by piece as it comes; the whole comes all the same. */
+  /**
+   * Receives each chunk of a 2xx response as it arrives. The reply still contains the whole body.
+   */
   readonly onBody?: ((chunk: Uint8Array) => void) | undefined;
 }
 
-/** What became of a request. */
+/** The outcome of an HTTP request. */
 export type HttpReply = { readonly bytes: number } & (
   | {
       readonly kind: 'answered';
@@ -39,15 +42,15 @@ export type HttpReply = { readonly bytes: number } & (
     }
   | { readonly kind: 'timeout' }
   | { readonly kind: 'failed'; readonly reason: string }
-  /** Whoever counts what is sent lets no more of it through. */
+  /** A wrapper that meters egress has rejected the request. */
   | { readonly kind: 'refused'; readonly error: SkeinError }
-  /** The answer has more than `maxBytes`, as it would have the next time. */
+  /** The response exceeded `maxBytes`. A retry would not help. */
   | { readonly kind: 'too-large' }
 );
 
-/** Looks names up and makes HTTP requests to one address. */
+/** Resolves host names and sends HTTP requests to a given address. */
 export interface HttpClient {
-  /** Every address of a name. Rejects when there is none, or none within 5 s. */
+  /** Returns all addresses of a host. Rejects if there are none or the lookup takes over 5 s. */
   readonly resolve: (hostname: string) => Promise<readonly string[]>;
   /** Never rejects. */
   readonly send: (request: HttpSend) => Promise<HttpReply>;
@@ -55,22 +58,25 @@ export interface HttpClient {
 
 const HEADER_BYTES_MAX = 16 * 1024;
 const RESOLVE_MS = 5_000;
-/** A timer that is later than this says something about this process, not about the service. */
+/**
+ * A timer that fires this late means that this process was paused, not that the service is slow.
+ */
 const STANDSTILL_MS = 500;
 
-/** Requests over the network of this machine. */
+/** The HTTP client that uses the real network. */
 export const realHttpClient: HttpClient = {
   resolve: (hostname) =>
     new Promise((resolve, reject) => {
-      const deadline = setTimeout(() => reject(new Error('no answer in time')), RESOLVE_MS);
+      const deadline = setTimeout(() => reject(new Error('the DNS lookup timed out')), RESOLVE_MS);
       lookup(hostname, { all: true, verbatim: true })
         .then((found) => resolve(found.map(({ address }) => address)), reject)
         .finally(() => clearTimeout(deadline));
     }),
   send: (request) =>
     new Promise((resolve) => {
-      // Given up while its address was looked up: no byte leaves.
-      if (request.signal.aborted) return resolve({ kind: 'failed', reason: 'given up', bytes: 0 });
+      // The request was aborted during the DNS lookup, so nothing is sent.
+      if (request.signal.aborted)
+        return resolve({ kind: 'failed', reason: 'the request was aborted', bytes: 0 });
       const exchange = open(request);
       let bytes = Buffer.byteLength(request.body ?? '');
       const end = (reply: HttpReply): void => {
@@ -85,23 +91,25 @@ export const realHttpClient: HttpClient = {
         const dueMs = performance.now() + ms;
         deadline = setTimeout(() => {
           const lateMs = Math.round(performance.now() - dueMs);
-          // This process was stopped, or got no processor: an answer may be here, unread.
+          // This process was stopped or starved of CPU, so the response may have arrived unread.
           if (lateMs >= STANDSTILL_MS) {
             stoodStillMs += lateMs;
             return waitFor(STANDSTILL_MS);
           }
           if (stoodStillMs === 0) return end({ kind: 'timeout', bytes });
-          fail(`this node stood still for ${stoodStillMs} ms while it waited for the answer`);
+          fail(`this node was paused for ${stoodStillMs} ms while it waited for the response`);
         }, ms);
       };
       waitFor(request.timeoutMs);
-      exchange.on('error', (error: NodeJS.ErrnoException) => fail(error.code ?? 'no connection'));
+      exchange.on('error', (error: NodeJS.ErrnoException) =>
+        fail(error.code ?? 'the connection failed'),
+      );
       exchange.on('response', (response) => {
         const chunks: Buffer[] = [];
         let received = 0;
         const isGood = Math.floor((response.statusCode ?? 0) / 100) === 2;
-        response.on('error', () => fail('the answer broke off'));
-        response.on('aborted', () => fail('the answer broke off'));
+        response.on('error', () => fail('the response was cut off'));
+        response.on('aborted', () => fail('the response was cut off'));
         response.on('data', (chunk: Buffer) => {
           received += chunk.length;
           bytes += chunk.length;
@@ -127,7 +135,8 @@ export const realHttpClient: HttpClient = {
 
 function open(request: HttpSend): ClientRequest {
   const { address, port, hostname, hostHeader, secure, path, method, signal, body } = request;
-  // Node writes the body of a GET, HEAD or DELETE without saying where it ends: whoever reads it takes it for another request.
+  // Node sends the body of a GET, HEAD or DELETE without a length, so the server would parse it as
+  // another request.
   const framed = body === undefined ? {} : { 'content-length': String(Buffer.byteLength(body)) };
   const headers = { ...request.headers, ...framed };
   const options: RequestOptions & { servername?: string } = {
@@ -139,11 +148,13 @@ function open(request: HttpSend): ClientRequest {
     agent: false,
     maxHeaderSize: HEADER_BYTES_MAX,
     signal,
-    // The address is numeric: were it ever not, no name would be looked up behind the guard's back.
+    // The address is always numeric. If it ever were not, this prevents a lookup that bypasses the
+    // egress guard.
     lookup: (_name, _options, done) => done(new Error('not a checked address'), '', 0),
   };
   if (!secure) return plainRequest(options);
-  // No address may be the name of a server: its certificate is held to the address that was dialled.
+  // SNI does not allow IP addresses. The certificate is then checked against the address that was
+  // dialled.
   return secureRequest({ ...options, servername: isIP(hostname) ? '' : hostname, ca: request.ca });
 }
 

@@ -1,4 +1,7 @@
-/** The real bodies of the ports: the only ambient calls in the repository. */
+/**
+ * The real implementations of the interfaces in `contracts/ports.ts`. Only this folder uses the
+ * clock, timers, threads and processes directly.
+ */
 import type { Ports } from '../contracts/index.ts';
 import { realClock } from './clock.ts';
 import { realRandom } from './random.ts';

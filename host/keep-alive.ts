@@ -1,7 +1,7 @@
-/** Keeps this process alive while nothing else does: timers of the port let it end. */
+/** Keeps this process alive, which the timers of the `Timers` interface do not. */
 const TURN_MS = 2 ** 30;
 
-/** @returns a function that lets the process end again. */
+/** @returns a function that allows the process to exit again */
 export function keepAlive(): () => void {
   const turn = setInterval(() => undefined, TURN_MS);
   return () => clearInterval(turn);

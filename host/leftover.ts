@@ -1,10 +1,10 @@
-/** Processes that an earlier one has left behind, known by the file in which their ID was written. */
+/** PID files, and the handling of processes that a previous process left running. */
 import { readFileSync, writeFileSync } from 'node:fs';
 
-/** In a data directory: which process has the group there. */
+/** The PID file of the group's supervisor in a data directory. */
 export const SUPERVISOR_FILE = 'supervisor.pid';
 
-/** Undefined: there is no such file. */
+/** Reads a PID file. Returns undefined if there is none. */
 export function pidIn(file: string): number | undefined {
   try {
     return Number(readFileSync(file, 'utf8')) || undefined;
@@ -14,8 +14,9 @@ export function pidIn(file: string): number | undefined {
 }
 
 /**
- * Ends one at once (SIGKILL), also where it stands still. The ID may be somebody else's by now: its command line has to have `mark`.
- * @returns whether there was one
+ * Kills a process with SIGKILL, even if it is stopped. The PID may have been reused, so its command
+ * line must contain `mark`.
+ * @returns whether a process was killed
  */
 export function endLeftover(pid: number | undefined, mark: string): boolean {
   try {
@@ -25,7 +26,9 @@ export function endLeftover(pid: number | undefined, mark: string): boolean {
   }
 }
 
-/** Nobody but `act` does anything meanwhile, if that process is there and `mark` is in its command line. */
+/**
+ * Pauses a process while `act` runs, if the process exists and its command line contains `mark`.
+ */
 export async function whilePaused<T>(
   pid: number | undefined,
   mark: string,
@@ -36,7 +39,7 @@ export async function whilePaused<T>(
   try {
     return await act();
   } finally {
-    // It may be gone by now.
+    // The process may have exited in the meantime.
     if (isCalled(pid, mark)) process.kill(pid, 'SIGCONT');
   }
 }
@@ -49,23 +52,28 @@ function isCalled(pid: number | undefined, mark: string): boolean {
   }
 }
 
-/** When it began, in ticks since the machine did: with its ID that names one process for good. https://man7.org/linux/man-pages/man5/proc_pid_stat.5.html */
+/**
+ * Returns the start time in ticks since boot, which with the PID identifies a process uniquely:
+ * https://man7.org/linux/man-pages/man5/proc_pid_stat.5.html
+ */
 const birthOf = (pid: number | string): string => {
   const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1)?.split(' ') ?? [];
-  // One that is over and that nobody has asked about yet has a name there still.
+  // A zombie still has an entry in /proc.
   return 'ZX'.includes(fields[0] ?? '') ? '' : (fields[19] ?? '');
 };
 
-/** Writes down this process, for whoever may have to end it. */
+/** Writes this process's PID and start time to a file, so that a successor can kill it. */
 export function noteProcess(file: string): void {
   try {
     writeFileSync(file, `${process.pid} ${birthOf(process.pid)}`);
   } catch {
-    // A full disk, or a system without /proc: then a person ends it.
+    // The disk is full or there is no /proc. An operator then has to stop the process.
   }
 }
 
-/** The process that was written down, if it is still there and another than this one. */
+/**
+ * Returns the PID that `noteProcess` wrote, if that process is still running and is not this one.
+ */
 export function notedIn(file: string): number | undefined {
   try {
     const [pid = '', birth] = readFileSync(file, 'utf8').split(' ');
@@ -75,13 +83,16 @@ export function notedIn(file: string): number | undefined {
   }
 }
 
-/** Ends (SIGKILL) the process that was written down, if it is still there. @returns whether it was */
+/**
+ * Kills the process that `noteProcess` recorded.
+ * @returns whether it was still running
+ */
 export function endNoted(file: string): boolean {
   try {
     const pid = notedIn(file);
     return pid !== undefined && process.kill(pid, 'SIGKILL');
   } catch {
-    // It has just ended.
+    // The process has just exited.
     return false;
   }
 }

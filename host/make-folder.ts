@@ -1,8 +1,15 @@
-/** Makes folders one by one: below `/proc`, which takes none, `mkdir` of Node with `recursive` never ends. */
+/**
+ * Creates folders one level at a time, because Node's recursive `mkdir` never returns below
+ * `/proc`.
+ */
 import { existsSync, mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 
-/** With those above it; unless `mode` says otherwise only its owner may enter what is made. @returns whether it is new. @throws what the file system threw */
+/**
+ * Creates a folder and its parents, by default for the owner only.
+ * @returns whether the folder is new
+ * @throws the file system's error
+ */
 export function makeFolder(path: string, mode = 0o700): boolean {
   if (existsSync(path)) return false;
   makeFolder(dirname(path), mode);
@@ -10,7 +17,7 @@ export function makeFolder(path: string, mode = 0o700): boolean {
     mkdirSync(path, { mode });
     return true;
   } catch (thrown) {
-    // Somebody else was as quick.
+    // Another process created it first.
     if ((thrown as { readonly code?: string }).code === 'EEXIST') return false;
     throw thrown;
   }

@@ -1,3 +1,3 @@
-/** The URL of a module that is loaded by its path, beside the one at `own`: among the sources, or in what is built of them. */
+/** Returns the URL of a sibling of the module at `own`, in either the sources or the build. */
 export const moduleBeside = (own: string, name: string): string =>
   new URL(`./${name}${own.endsWith('.ts') ? '.ts' : '.js'}`, own).href;

@@ -1,4 +1,7 @@
-/** Real child processes: no shell, no inherited environment, one duplex pipe on file descriptor 3, stderr readable. */
+/**
+ * Real child processes, without a shell or an inherited environment. Each has a duplex pipe on file
+ * descriptor 3 and a readable stderr.
+ */
 
 import { spawn } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -8,7 +11,7 @@ import { signalProcess } from './signal-process.ts';
 import { isProcessAlive } from './socket-folders.ts';
 import { realTimers } from './timers.ts';
 
-/** Processes of this machine. */
+/** Starts real child processes. */
 export const realProcesses: Processes = {
   start: (spec) => {
     const child = spawn(spec.file, [...spec.args], {
@@ -19,12 +22,12 @@ export const realProcesses: Processes = {
     });
     const kill = (): void => {
       if (spec.isGroup) {
-        // One that it has just begun may have left the group, and not yet asked to end with it.
+        // A new descendant may have left the process group before arranging to die with its parent.
         for (const pid of childrenOf(child.pid)) killProcess(pid);
         killGroup(child.pid);
       }
       child.kill('SIGKILL');
-      // Whoever is left all the same waits at the other end of a pipe, and is not waited for.
+      // A surviving descendant may hold the pipes open, so do not wait for them to close.
       const letGo = (): void => {
         pipe.destroy();
         child.stderr?.destroy();
@@ -32,12 +35,12 @@ export const realProcesses: Processes = {
       if (child.exitCode === null && child.signalCode === null) child.once('exit', letGo);
       else letGo();
     };
-    // One that was killed by somebody else leaves its group behind.
+    // If something else kills the leader, the rest of its group would survive.
     if (spec.isGroup) child.once('exit', () => killGroup(child.pid));
     const pipe = child.stdio[3] as Duplex;
     const exitListeners: ((exit: ProcessExit) => void)[] = [];
     let exit: ProcessExit | undefined;
-    /** Of its session, while the kernel has not taken it yet. */
+    /** The nice value for the session that the kernel has not accepted yet. */
     let wanted: number | undefined;
     const ended = (seen: ProcessExit): void => {
       if (exit) return;
@@ -88,12 +91,15 @@ export const realProcesses: Processes = {
   },
 };
 
-/** The kernel takes ten such changes a second from others than root, all together. */
+/** The kernel allows non-root users ten autogroup changes per second in total. */
 const AGAIN_MS = 150;
 const TRIES = 40;
 const LOOK_AGAIN_MS = 50;
 
-/** A process that somebody else has started, with a socket to it for its pipe. Nobody but its parent learns how it ended. */
+/**
+ * Adopts a process that another parent started, using a socket as its pipe. Its exit status is
+ * unknown, because only the parent can read it.
+ */
 export function processOver(pipe: Duplex, pid: number): ProcessHandle {
   const { promise: gone, resolve } = Promise.withResolvers<ProcessExit>();
   const look = (): void => {
@@ -116,14 +122,17 @@ export function processOver(pipe: Duplex, pid: number): ProcessHandle {
     onStderr: () => undefined,
     onExit: (exited) => void gone.then(exited),
     processorTimes: () => (pipe.destroyed ? undefined : timesOf(pid)),
-    // While the socket is open the process is the one that had this ID then.
+    // While the socket is open, the PID cannot have been reused.
     kill: () => {
       if (!pipe.destroyed) process.kill(pid, 'SIGKILL');
     },
   };
 }
 
-/** `/proc/PID/task/TID/schedstat` of all threads, and of the processes that they started. https://docs.kernel.org/scheduler/sched-stats.html */
+/**
+ * Sums `/proc/PID/task/TID/schedstat` over all threads and descendants:
+ * https://docs.kernel.org/scheduler/sched-stats.html
+ */
 function timesOf(pid: number): ProcessorTimes | undefined {
   const folder = `/proc/${pid}/task`;
   const sum = { ranMs: 0, delayedMs: 0, isRunnable: false, isStopped: false };
@@ -141,9 +150,9 @@ function timesOf(pid: number): ProcessorTimes | undefined {
       }
       sum.ranMs += Number(ranNs) / 1e6;
       sum.delayedMs += Number(delayedNs) / 1e6;
-      // After the name, which may have any character.
+      // The state follows the command name, which may contain any character.
       const [state] = readFileSync(`${folder}/${thread}/stat`, 'latin1').split(') ').at(-1) ?? '';
-      // One that waits for its own code to come from the disk would run too.
+      // A thread in disk wait, such as one paging in its own code, also counts as runnable.
       sum.isRunnable ||= state === 'R' || state === 'D';
       sum.isStopped ||= state === 'T' || state === 't';
     }
@@ -153,7 +162,10 @@ function timesOf(pid: number): ProcessorTimes | undefined {
   }
 }
 
-/** Of the processes that do the work: those below it that have started no other. https://man7.org/linux/man-pages/man7/sched.7.html, autogroup */
+/**
+ * Sets the autogroup nice value of the leaf processes, which do the work. Returns false if the
+ * kernel asks for a retry. See https://man7.org/linux/man-pages/man7/sched.7.html
+ */
 function isSessionAt(pid: number | undefined, nice: number): boolean {
   const children = childrenOf(pid);
   if (children.length > 0) return children.every((child) => isSessionAt(child, nice));
@@ -161,7 +173,7 @@ function isSessionAt(pid: number | undefined, nice: number): boolean {
     writeFileSync(`/proc/${pid}/autogroup`, String(nice));
     return true;
   } catch (thrown) {
-    // Otherwise the kernel has no such groups.
+    // Any other error means that the kernel has no autogroups.
     return (thrown as NodeJS.ErrnoException).code !== 'EAGAIN';
   }
 }
@@ -170,7 +182,7 @@ const killProcess = (pid: number): void => void signalProcess(pid, 'SIGKILL');
 const killGroup = (leader: number | undefined): void =>
   leader === undefined ? undefined : killProcess(-leader);
 
-/** Those that its first thread has started. */
+/** Returns the children of the process's main thread. */
 function childrenOf(pid: number | undefined): readonly number[] {
   try {
     const text = readFileSync(`/proc/${pid}/task/${pid}/children`, 'latin1');

@@ -1,15 +1,21 @@
-/** Profiles of the thread that asks for them, as files that browsers and editors open. */
+/**
+ * Writes CPU profiles and heap snapshots of the calling thread, in formats that browsers and
+ * editors open.
+ */
 import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { Session } from 'node:inspector/promises';
 import { writeHeapSnapshot } from 'node:v8';
 import { sleep, type Timers } from '../contracts/index.ts';
 
-/** `cpu`: where the time of `forMs` goes. `heap`: what is in memory now; the thread stands still meanwhile. */
+/** `cpu` samples for `forMs`. `heap` takes a snapshot, which blocks the thread. */
 export type ProfileKind =
   | { readonly kind: 'cpu'; readonly forMs: number }
   | { readonly kind: 'heap' };
 
-/** For its owner alone: a heap has all that the node knows. @throws when the file is there already, or cannot be written */
+/**
+ * Writes a profile that only its owner can read, because a heap contains the node's secrets.
+ * @throws if the file exists or cannot be written
+ */
 export async function writeProfile(wish: ProfileKind, file: string, timers: Timers): Promise<void> {
   closeSync(openSync(file, 'wx', 0o600));
   if (wish.kind === 'heap') return void writeHeapSnapshot(file);

@@ -1,4 +1,7 @@
-/** The real random source: the operating system's. Forks are the same source, since nothing has to be repeated. */
+/**
+ * The operating system's randomness. Forks share the source, because nothing needs to be
+ * reproduced.
+ */
 import { randomBytes } from 'node:crypto';
 import type { Random } from '../contracts/index.ts';
 

@@ -1,4 +1,4 @@
-/** Text files that anybody may have written. */
+/** Reads untrusted text files. */
 import { constants } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { failure, type Result, reasonOf, success } from '../contracts/index.ts';
@@ -6,8 +6,8 @@ import { failure, type Result, reasonOf, success } from '../contracts/index.ts';
 const GROWTH_BYTES = 4_096;
 
 /**
- * Reads a text file of a bounded size. Decided on the opened file: a link may lead to what has no end and says that it is empty, such
- * as `/dev/zero`, or to a pipe that nobody writes to.
+ * Reads a text file of at most `limitBytes`. It checks the opened file, because a link may point to
+ * an endless file that reports size 0, such as `/dev/zero`, or to a pipe without a writer.
  */
 export async function readBounded(file: string, limitBytes: number): Promise<Result<string>> {
   const unreadable = (reason: string) => failure('FILE_UNREADABLE', { file, reason });
@@ -15,10 +15,11 @@ export async function readBounded(file: string, limitBytes: number): Promise<Res
   try {
     opened = await open(file, constants.O_RDONLY | constants.O_NONBLOCK);
     const stats = await opened.stat();
-    if (!stats.isFile()) return unreadable('it is no regular file');
-    const tooLarge = (size: number) => unreadable(`${size} bytes, over the limit of ${limitBytes}`);
+    if (!stats.isFile()) return unreadable('the path is not a regular file');
+    const tooLarge = (size: number) =>
+      unreadable(`the file has ${size} bytes, over the limit of ${limitBytes}`);
     if (stats.size > limitBytes) return tooLarge(stats.size);
-    // One more than it has, to see its end: some files say that they are empty, others grow.
+    // Read one byte beyond the reported size, because some files report 0 and others grow.
     let bytes = Buffer.alloc(stats.size + 1);
     let length = 0;
     for (;;) {
@@ -31,7 +32,7 @@ export async function readBounded(file: string, limitBytes: number): Promise<Res
     }
   } catch (thrown) {
     const { code } = thrown as { readonly code?: string };
-    return unreadable(code === 'ENOENT' ? 'there is no such file' : reasonOf(thrown));
+    return unreadable(code === 'ENOENT' ? 'the file does not exist' : reasonOf(thrown));
   } finally {
     await opened?.close();
   }

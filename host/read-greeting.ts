@@ -1,23 +1,23 @@
-/** What a server says first to whoever dials it: one line, from a plain TCP connection that is closed after it. */
+/** Reads the first line that a TCP server sends, then closes the connection. */
 import net from 'node:net';
 import { failure, type Result, success } from '../contracts/index.ts';
 
 export interface GreetingOptions {
   readonly host: string;
   readonly port: number;
-  /** For dialling, and once more for the line; default 3,000. */
+  /** The timeout for connecting, and again for the line; default 3,000. */
   readonly timeoutMs?: number;
 }
 
-/** What a server said first. */
+/** The first line from a server. */
 export interface Greeting {
-  /** Undefined: it took the connection and said nothing in time, or no whole line. */
+  /** Undefined if the server accepted the connection but sent no complete line in time. */
   readonly line: string | undefined;
 }
 
 const LINE_BYTES = 64 * 1024;
 
-/** Failure: NODE_UNREACHABLE, when nothing takes the connection. */
+/** Reads a server's first line. Fails with NODE_UNREACHABLE if the connection fails. */
 export function readGreeting({
   host,
   port,
@@ -38,7 +38,7 @@ export function readGreeting({
         : failure('NODE_UNREACHABLE', { endpoint: `${host}:${port}`, reason }),
     );
   socket.setEncoding('latin1');
-  socket.setTimeout(timeoutMs, () => silent(`no answer in ${timeoutMs} ms`));
+  socket.setTimeout(timeoutMs, () => silent(`no response within ${timeoutMs} ms`));
   socket.once('connect', () => {
     isConnected = true;
   });
@@ -49,6 +49,6 @@ export function readGreeting({
     else if (said.length > LINE_BYTES) end(success({ line: undefined }));
   });
   socket.once('error', (error: NodeJS.ErrnoException) => silent(error.code ?? error.message));
-  socket.once('close', () => silent('it closed the connection'));
+  socket.once('close', () => silent('the server closed the connection'));
   return promise;
 }

@@ -1,30 +1,35 @@
 /**
- * A frame port between two threads: frames go through a ring in shared memory, one each way. A message port beside them
- * rings the bell for a side that sleeps, carries frames too large for the ring (their place in the order is kept in it), and
- * tells of the other side's end.
+ * A `FramePort` between two threads, with one shared-memory ring buffer per direction. An
+ * accompanying `MessagePort` wakes a sleeping reader, carries frames that are too large for the
+ * ring (a marker in the ring keeps their order), and reports when the other side closes.
  *
- * A side that has nothing to do sleeps in its event loop. Before it does, it looks a few times more, a turn of the loop
- * apart, since a wake-up costs some 30 us; only as long as such looks have lately found something, so that a thread which
- * rarely gets a message, and an idle node, spend nothing on it.
+ * An idle reader sleeps in its event loop. A wake-up costs about 30 µs, so it first polls for a few
+ * ticks. It does so only while polling has recently found frames, so an idle thread uses no CPU.
  */
 
 import type { MessagePort } from 'node:worker_threads';
 import type { FramePort } from '../contracts/index.ts';
 import { RingReader, RingWriter, ringMemory } from './ring.ts';
 
-/** One side of a channel; survives structured clone, with `port` in the transfer list. */
+/** One end of a channel. It can be structured-cloned with `port` in the transfer list. */
 export interface RingEnd {
   readonly port: MessagePort;
   readonly outgoing: SharedArrayBuffer;
   readonly incoming: SharedArrayBuffer;
 }
 
-/** A second of 64 KiB frames would be more; a stalled reader is noticed long before. */
+/**
+ * The capacity per direction. Frames that do not fit wait in the backlog, which reveals a stalled
+ * reader.
+ */
 const RING_BYTES = 1024 * 1024;
-/** Frames taken before the actors that got them have their turn: a burst must not fill mailboxes that would keep up. */
+/**
+ * Frames read before the receiving actors get to run, so that a burst does not overflow mailboxes
+ * that could keep up.
+ */
 const FRAMES_PER_TURN = 4;
 const BELL = 0;
-/** About two wake-ups. */
+/** The longest polling time, which is the cost of about two wake-ups. */
 const WATCH_MS_MAX = 0.06;
 const WATCH_MS_MIN = 0.005;
 
@@ -38,9 +43,9 @@ export function ringEnds(port1: MessagePort, port2: MessagePort): readonly [Ring
 
 export function ringPort({ port, outgoing, incoming }: RingEnd): FramePort {
   const ring = { out: new RingWriter(outgoing), in: new RingReader(incoming) };
-  /** Frames that found no room, in order; a large one stands for itself. */
+  /** Frames that are waiting for space in the ring, in order. */
   const backlog: Uint8Array[] = [];
-  /** Large frames that have come but whose turn has not. */
+  /** Large frames that arrived before their marker was read. */
   const large: Uint8Array[] = [];
   let backlogBytes = 0;
   let owedLarge = 0;
@@ -48,7 +53,10 @@ export function ringPort({ port, outgoing, incoming }: RingEnd): FramePort {
   let closed: ((reason: string) => void) | undefined;
   let isOpen = true;
   let isTurnPlanned = false;
-  /** How long to look before a sleep: all of it when that would have saved one, halved when it was in vain. */
+  /**
+   * How long to poll before sleeping. It is reset to the maximum when polling would have avoided a
+   * wake-up, and halved when it finds nothing.
+   */
   let watchMs = 0;
   let lastFrameMs = 0;
   let sleptMs = 0;
@@ -60,7 +68,7 @@ export function ringPort({ port, outgoing, incoming }: RingEnd): FramePort {
   const write = (frame: Uint8Array): boolean => {
     if (!isLarge(frame)) return ring.out.write(frame);
     if (!ring.out.writeElsewhere()) return false;
-    // `slice` of a Buffer would be a view of memory that its owner writes again.
+    // Copy explicitly: `slice` of a Buffer is a view of memory that the caller will reuse.
     const copy = new Uint8Array(frame);
     port.postMessage(copy, [copy.buffer]);
     return true;
@@ -70,7 +78,7 @@ export function ringPort({ port, outgoing, incoming }: RingEnd): FramePort {
       backlogBytes -= (backlog.shift() as Uint8Array).byteLength;
     }
   };
-  /** Writes what waits; asks to be told when there is room for the rest. */
+  /** Writes as much of the backlog as fits, and asks to be woken when there is more space. */
   const drainBacklog = (): void => {
     writeBacklog();
     if (backlog.length > 0) {
@@ -80,7 +88,10 @@ export function ringPort({ port, outgoing, incoming }: RingEnd): FramePort {
     if (ring.out.takeSleep()) bell();
   };
 
-  /** @returns whether a frame was there. A large one whose bytes have not come yet holds up all that follow it. */
+  /**
+   * @returns whether a frame was read. A large frame that has not arrived yet blocks those after
+   * it.
+   */
   const takeOne = (): boolean => {
     if (owedLarge > 0) {
       const frame = large.shift();
@@ -132,7 +143,7 @@ export function ringPort({ port, outgoing, incoming }: RingEnd): FramePort {
   });
   port.on('messageerror', () => port.close());
   port.once('close', () => {
-    // What the other side had written whole before its end still counts.
+    // Deliver the complete frames that the other side wrote before it closed.
     pull();
     isOpen = false;
     closed?.('the other end closed');

@@ -1,12 +1,12 @@
 /**
- * A ring of frames in shared memory, for one writer and one reader (Lamport, 1977). `tail` and `head` count units of 8 bytes
- * since the start and wrap at 2^32; each is stored by one side alone, and only after the bytes it stands for are there (or
- * no longer needed), so a side that dies in the middle of anything leaves no torn frame: what it had not counted never was.
+ * A single-producer, single-consumer ring buffer of frames in shared memory (Lamport, 1977). `tail`
+ * and `head` count 8-byte units and wrap at 2^32. Each is written by one side only, after the
+ * corresponding bytes were written or read, so a side that dies midway never leaves a torn frame.
  *
  *     | head | tail | reader sleeps | writer waits | data ...                     |
  *     0      128    256             384            512              512 + capacity
  *
- * Each word has cache lines of its own: the sides do not slow each other by writing beside what the other reads.
+ * Each word has its own cache lines, to avoid false sharing.
  */
 import { invariant } from '../contracts/index.ts';
 
@@ -16,16 +16,19 @@ const SLEEPS = 64;
 const WAITS = 96;
 const DATA_OFFSET = 512;
 const UNIT = 8;
-/** In place of a length: the frame comes another way, and has its turn here. */
+/** A length that marks the position of a frame sent out of band. */
 const ELSEWHERE = -1;
 
-/** `capacityBytes`: a power of two, 4 KiB to 1 GiB. `start`: where the counters begin; for tests of their wrap. */
+/**
+ * Allocates a ring. `capacityBytes` is a power of two from 4 KiB to 1 GiB. Tests set `start` to
+ * exercise the wrap of the counters.
+ */
 export function ringMemory(capacityBytes: number, start = 0): SharedArrayBuffer {
   invariant(
     capacityBytes >= 4_096 &&
       capacityBytes <= 2 ** 30 &&
       Number.isInteger(Math.log2(capacityBytes)),
-    'a ring has a power of two of bytes',
+    'the capacity of a ring must be a power of two from 4 KiB to 1 GiB',
   );
   const memory = new SharedArrayBuffer(DATA_OFFSET + capacityBytes);
   const words = new Int32Array(memory);
@@ -47,7 +50,7 @@ abstract class RingEnd {
     this.units = this.data.byteLength / UNIT;
   }
 
-  /** Byte offset of a counter's unit. */
+  /** Returns the byte offset for a counter. */
   protected at(counter: number): number {
     return (counter & (this.units - 1)) * UNIT;
   }
@@ -63,10 +66,10 @@ abstract class RingEnd {
 
 const unitsOf = (sizeBytes: number): number => 1 + Math.ceil(sizeBytes / UNIT);
 
-/** The end of a ring that puts records in. */
+/** The producer's end of a ring buffer. */
 export class RingWriter extends RingEnd {
   #tail: number;
-  /** As last seen: the reader may be further. */
+  /** The cached head. The reader may be further ahead. */
   #head: number;
 
   constructor(memory: SharedArrayBuffer) {
@@ -75,34 +78,45 @@ export class RingWriter extends RingEnd {
     this.#head = this.load(HEAD);
   }
 
-  /** The largest frame that a ring of this size takes: a quarter, so that one frame never waits for an empty ring. */
+  /**
+   * The largest frame is a quarter of the capacity, so that no frame has to wait for an empty ring.
+   */
   get frameBytesMax(): number {
     return this.data.byteLength / 4;
   }
 
-  /** Copies the frame in. @returns false when there is no room now. */
+  /**
+   * Copies the frame into the ring.
+   * @returns false if there is no space
+   */
   write(frame: Uint8Array): boolean {
     const sizeBytes = frame.byteLength;
-    invariant(sizeBytes <= this.frameBytesMax, 'a frame this large goes elsewhere');
+    invariant(sizeBytes <= this.frameBytesMax, 'a frame this large must be sent out of band');
     if (!this.#hasRoom(unitsOf(sizeBytes))) return false;
     this.#copyIn(frame, this.at(this.#tail + 1));
     this.#commit(sizeBytes, unitsOf(sizeBytes));
     return true;
   }
 
-  /** Keeps the place of a frame that comes another way. @returns false when there is no room now. */
+  /**
+   * Writes the marker of a frame that is sent out of band.
+   * @returns false if there is no space
+   */
   writeElsewhere(): boolean {
     if (!this.#hasRoom(1)) return false;
     this.#commit(ELSEWHERE, 1);
     return true;
   }
 
-  /** Did the reader say that it sleeps? True once for each time it did: whoever asked rings the bell. */
+  /** Returns true once each time the reader goes to sleep. The caller must then wake it. */
   takeSleep(): boolean {
     return this.load(SLEEPS) === 1 && Atomics.compareExchange(this.words, SLEEPS, 1, 0) === 1;
   }
 
-  /** Asks the reader to say when it has made room. Look again for room after this, lest it was made just before. */
+  /**
+   * Asks the reader to signal when it frees space. Check for space again afterwards, in case it
+   * just did.
+   */
   wait(): void {
     this.store(WAITS, 1);
   }
@@ -129,7 +143,7 @@ export class RingWriter extends RingEnd {
   }
 }
 
-/** The end of a ring that takes records out. */
+/** The consumer's end of a ring buffer. */
 export class RingReader extends RingEnd {
   #head: number;
   #tail: number;
@@ -140,7 +154,10 @@ export class RingReader extends RingEnd {
     this.#tail = this.#head;
   }
 
-  /** The next frame, copied out; `elsewhere` for the place of one that comes another way; undefined when there is none. */
+  /**
+   * Returns a copy of the next frame, `elsewhere` for the marker of an out-of-band frame, or
+   * undefined if the ring is empty.
+   */
   read(): Uint8Array | 'elsewhere' | undefined {
     if (this.#tail === this.#head) {
       this.#tail = this.load(TAIL);
@@ -152,13 +169,16 @@ export class RingReader extends RingEnd {
       return 'elsewhere';
     }
     const waiting = ((this.#tail - this.#head) | 0) * UNIT;
-    invariant(length >= 0 && length <= waiting - UNIT, 'a frame lies between head and tail');
+    invariant(length >= 0 && length <= waiting - UNIT, 'a frame must lie between head and tail');
     const frame = this.#copyOut(this.at(this.#head + 1), length);
     this.#free(unitsOf(length));
     return frame;
   }
 
-  /** Announces that this side will not look again by itself. @returns false when something came meanwhile: do look. */
+  /**
+   * Announces that the reader stops polling.
+   * @returns false if a frame arrived meanwhile, so the caller must read again
+   */
   sleep(): boolean {
     this.store(SLEEPS, 1);
     if (this.load(TAIL) === this.#head) return true;
@@ -170,7 +190,7 @@ export class RingReader extends RingEnd {
     this.store(SLEEPS, 0);
   }
 
-  /** Did the writer ask to be told of room? True once for each time it did. */
+  /** Returns true once each time the writer asks to be signalled about free space. */
   takeWait(): boolean {
     return this.load(WAITS) === 1 && Atomics.compareExchange(this.words, WAITS, 1, 0) === 1;
   }

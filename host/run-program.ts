@@ -1,4 +1,7 @@
-/** Runs a program to its end and gives what it printed: for tools of an author's machine. No shell; bounded in time and output. */
+/**
+ * Runs a developer tool to completion and returns its output. It uses no shell, and bounds time and
+ * output.
+ */
 
 import { spawn } from 'node:child_process';
 import { reasonOf } from '../contracts/index.ts';
@@ -9,25 +12,25 @@ export interface ProgramRun {
   readonly args: readonly string[];
   readonly cwd: string;
   readonly timeoutMs: number;
-  /** It is ended, too, when it prints nothing for so long. Default: `timeoutMs`. */
+  /** The program is also killed if it prints nothing for this long. Default: `timeoutMs`. */
   readonly silentMs?: number;
-  /** Beside the environment of this process. */
+  /** Variables to add to this process's environment. */
   readonly env?: Readonly<Record<string, string>>;
-  /** Ends it, and all that it started, at once. */
+  /** Aborting kills the program and its descendants. */
   readonly signal?: AbortSignal;
 }
 
 export interface ProgramEnd {
-  /** Null: it did not start, or was ended. */
+  /** Null if the program did not start or was killed. */
   readonly exitCode: number | null;
-  /** Of stdout; at most 1 MiB. */
+  /** The standard output, at most 1 MiB. */
   readonly output: string;
   readonly fault?: string;
 }
 
 const OUTPUT_BYTES_MAX = 1024 * 1024;
 
-/** Never rejects. */
+/** Runs a program to completion. Never rejects. */
 export function runProgram({
   file,
   args,
@@ -38,12 +41,13 @@ export function runProgram({
   signal,
 }: ProgramRun): Promise<ProgramEnd> {
   const { promise, resolve } = Promise.withResolvers<ProgramEnd>();
-  // A group of its own: what it started in turn is ended with it.
+  // A separate process group allows its descendants to be killed with it.
   const child = spawn(file, [...args], {
     cwd,
     stdio: ['ignore', 'pipe', 'ignore'],
     detached: true,
-    // Set inside a run of tests, and would make tests that are started think that they are part of it.
+    // Node's test runner sets this variable, and a nested test run would consider itself part of
+    // the outer one.
     env: { ...process.env, NODE_TEST_CONTEXT: undefined, ...env },
   });
   let output = '';
@@ -52,18 +56,18 @@ export function runProgram({
     fault ??= reason;
     if (child.pid !== undefined) signalProcess(-child.pid, 'SIGKILL');
   };
-  const stop = (): void => kill('it was stopped');
-  const timer = setTimeout(() => kill(`it took over ${timeoutMs} ms`), timeoutMs);
+  const stop = (): void => kill('the program was cancelled');
+  const timer = setTimeout(() => kill(`the program timed out after ${timeoutMs} ms`), timeoutMs);
   if (signal?.aborted) stop();
   const sayNothing = (): NodeJS.Timeout =>
-    setTimeout(() => kill(`nothing was heard of it for ${silentMs} ms`), silentMs);
+    setTimeout(() => kill(`the program printed nothing for ${silentMs} ms`), silentMs);
   let silence = sayNothing();
   signal?.addEventListener('abort', stop);
   child.stdout.setEncoding('utf8');
   child.stdout.on('data', (text: string) => {
     clearTimeout(silence);
     silence = sayNothing();
-    if (output.length + text.length > OUTPUT_BYTES_MAX) kill('it prints too much');
+    if (output.length + text.length > OUTPUT_BYTES_MAX) kill('the program’s output exceeded 1 MiB');
     else output += text;
   });
   const end = (exitCode: number | null): void => {

@@ -1,17 +1,19 @@
 /**
- * Folders for sockets of this process, below the folder for temporary files. Each carries the ID of its process in its name, so that
- * what a killed process has left is known, and removed by the next that makes one.
+ * Temporary folders for this process's sockets. Each name contains the PID, so the next process can
+ * remove the folders that a killed one left.
  */
 import { readFileSync } from 'node:fs';
 import { lstat, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 
 const NAME = /^skein-link-(\d{1,10})-[A-Za-z0-9]{6}$/;
-/** Leftovers that are removed at once: a start is not to wait for a thousand. */
+/**
+ * The maximum number of stale folders to remove at once, so that thousands cannot delay a start.
+ */
 const REMOVED_MAX = 100;
 
 export interface SocketFolders {
-  /** Of temporary files. */
+  /** The folder for temporary files. */
   readonly parent: string;
   readonly pid: number;
   readonly isAlive: (pid: number) => boolean;
@@ -27,8 +29,8 @@ export async function makeSocketFolder({ parent, pid, isAlive }: SocketFolders):
 }
 
 /**
- * Those of other users stay, also where root may remove them: whoever owns a folder can put a link to another in its place while it is
- * gone through.
+ * Removes only this user's folders, even as root, because another owner could swap in a symbolic
+ * link during the removal.
  */
 async function removeOwn(folder: string): Promise<void> {
   try {
@@ -36,11 +38,11 @@ async function removeOwn(folder: string): Promise<void> {
     if (found.isDirectory() && found.uid === process.getuid?.())
       await rm(folder, { recursive: true });
   } catch {
-    // Another process was faster, or something in it cannot be removed.
+    // Another process removed it first, or it contains something that cannot be removed.
   }
 }
 
-/** Whether a process of that ID is there, of whichever user. */
+/** Returns whether a process with this PID is running, under any user. */
 export function isProcessAlive(pid: number): boolean {
   try {
     return process.kill(pid, 0) && !isZombie(pid);
@@ -49,7 +51,10 @@ export function isProcessAlive(pid: number): boolean {
   }
 }
 
-/** It has ended, and its parent does not ask how: a supervisor that has become another release knows its children no more. */
+/**
+ * A supervisor that has exec'ed into another release no longer reaps its children, so they remain
+ * as zombies.
+ */
 function isZombie(pid: number): boolean {
   try {
     return /^State:\sZ.*^Threads:\s1$/ms.test(readFileSync(`/proc/${pid}/status`, 'latin1'));

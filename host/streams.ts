@@ -1,4 +1,4 @@
-/** Real streams: unix sockets, and TLS 1.3 with a key that both ends hold instead of certificates. */
+/** Real streams: Unix sockets, and TLS 1.3 with a pre-shared key instead of certificates. */
 import { readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import net from 'node:net';
@@ -19,14 +19,14 @@ import { isProcessAlive, makeSocketFolder } from './socket-folders.ts';
 
 const DIAL_TIMEOUT_MS = 2_000;
 const CONNECTIONS_MAX = 10_000;
-/** A key exchange is part of it (psk_dhe_ke), so that a key that leaks later opens nothing that was recorded. */
+/** The handshake includes a key exchange (psk_dhe_ke), which gives forward secrecy. */
 const TLS = {
   minVersion: 'TLSv1.3',
   maxVersion: 'TLSv1.3',
   ciphers: 'TLS_AES_128_GCM_SHA256',
 } as const;
 
-/** Sockets of this machine. */
+/** Streams over real sockets. */
 export const realStreams: Streams = breakableStreams({
   hostId: () => {
     try {
@@ -62,7 +62,8 @@ export const realStreams: Streams = breakableStreams({
             ...TLS,
             host: address.host,
             port: address.port,
-            // The key is the proof; there is no certificate with a name to compare.
+            // The pre-shared key authenticates the server, so there is no certificate name to
+            // check.
             checkServerIdentity: () => undefined,
             pskCallback: () => ({ psk: key, identity: name }),
           });
@@ -115,7 +116,7 @@ function dial(
     socket.destroy();
     resolve(failure('NODE_UNREACHABLE', { endpoint: shown(address), reason }));
   };
-  socket.setTimeout(DIAL_TIMEOUT_MS, () => fail(`no answer in ${DIAL_TIMEOUT_MS} ms`));
+  socket.setTimeout(DIAL_TIMEOUT_MS, () => fail(`no response within ${DIAL_TIMEOUT_MS} ms`));
   socket.once('error', (thrown) => fail(reasonOf(thrown)));
   socket.once('close', () => fail('closed'));
   socket.once(socket instanceof tls.TLSSocket ? 'secureConnect' : 'connect', () => {
@@ -125,7 +126,7 @@ function dial(
   return promise;
 }
 
-/** A socket as a stream of bytes. */
+/** Adapts a socket to a `ByteStream`. */
 export function streamOver(socket: net.Socket): ByteStream {
   socket.setNoDelay(true);
   socket.on('error', () => undefined);

@@ -1,18 +1,23 @@
-/** Tasks on worker threads of this machine, by Piscina: each is one call of the module's default export, and plain data both ways. */
+/**
+ * Runs tasks on worker threads with Piscina. A task is one call of a module's default export, with
+ * plain data in and out.
+ */
 import { createRequire } from 'node:module';
 import type * as Library from 'piscina';
 
-/** Threads that all do one thing. */
+/** A pool of threads that run the same function. */
 export interface TaskPool<I, O> {
-  /** Rejects with what the task threw. */
+  /** Rejects if the task throws. */
   readonly run: (input: I) => Promise<O>;
   readonly close: () => Promise<void>;
 }
 
-/** Loaded when it is needed: most commands start no thread. */
+/** Loads Piscina on first use, because most commands start no thread. */
 export const piscina = (): typeof Library => createRequire(import.meta.url)('piscina');
 
-/** Runs one function on several threads, for work that is only computing. With `idleMs` they end when they have had nothing to do for so long. */
+/**
+ * Creates a pool for CPU-bound work. With `idleMs`, a thread exits after being idle for that long.
+ */
 export function taskPool<I, O>(
   moduleUrl: string,
   threads: number,

@@ -1,4 +1,6 @@
-/** What Piscina runs on a worker thread: beats the heart, then hands over to the thread's main module until that is done. */
+/**
+ * The entry point of a worker thread. It starts the heartbeat and runs the thread's main module.
+ */
 import type { MessagePort } from 'node:worker_threads';
 import type { FramePort, Ports, Streams } from '../contracts/index.ts';
 import { realClock } from './clock.ts';
@@ -17,13 +19,13 @@ export interface ThreadTask {
   readonly beats: Int32Array;
 }
 
-/** What the main function of a thread is given. */
+/** The argument of a thread's main function. */
 export interface ThreadStart {
   readonly boot: unknown;
   readonly ports: Ports;
   readonly streams: Streams;
   readonly control: FramePort;
-  /** Called with each peer thread that this one is connected to. */
+  /** Registers the callback for each channel to another thread. */
   readonly onPeer: (receive: (peer: string, port: FramePort) => void) => void;
 }
 

@@ -1,6 +1,7 @@
 /**
- * Real worker threads, by Piscina: each actor thread is one long task of the pool, so the pool starts, watches and ends it.
- * How the task ended is turned into a typed exit. Heartbeats are counted in shared memory, readable while a thread hangs.
+ * Real worker threads. Each actor thread is one long Piscina task, so the pool starts, monitors and
+ * ends it, and the task's outcome becomes a typed exit. Heartbeats are counted in shared memory,
+ * which can be read while a thread hangs.
  */
 
 import { MessageChannel } from 'node:worker_threads';
@@ -11,7 +12,7 @@ import { type RingEnd, ringEnds, ringPort } from './ring-port.ts';
 import { piscina } from './task-pool.ts';
 import type { ThreadTask } from './thread-entry.ts';
 
-/** What threads of one kind have in common. */
+/** The options that all threads of a pool share. */
 export interface RealThreadsOptions {
   /** URL of the module whose default export runs on each thread; see `ThreadMain`. */
   readonly main: string;
@@ -23,7 +24,7 @@ const sibling = (name: string): string => {
   return moduleBeside(import.meta.url, name);
 };
 
-/** Worker threads of this process. */
+/** Creates a pool of real worker threads. */
 export function realThreads({ main, heapMiB, maxThreads }: RealThreadsOptions): Threads {
   const pool = new (piscina().Piscina)({
     filename: sibling('thread-entry'),
@@ -34,7 +35,7 @@ export function realThreads({ main, heapMiB, maxThreads }: RealThreadsOptions): 
     recordTiming: false,
     resourceLimits: { maxOldGenerationSizeMb: heapMiB },
   });
-  // Failures of single workers arrive as rejections of their tasks.
+  // A worker's failure also rejects its task, which is where it is handled.
   pool.on('error', () => undefined);
 
   return {

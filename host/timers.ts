@@ -1,12 +1,18 @@
-/** Real timers. Unreferenced: a node is kept alive by its control port, not by a deadline that may never matter. */
+/**
+ * Real timers. They are unreferenced: the control port keeps a node alive, not a deadline that may
+ * never matter.
+ */
 import type { Timers } from '../contracts/index.ts';
 import { realClock } from './clock.ts';
 
-/** Node takes a longer delay for none at all. */
+/** Node treats a longer delay as 1 ms. */
 const DELAY_MS_MAX = 2 ** 31 - 1;
 
 let turnMs: number | undefined;
-/** One time for all timers that are looked at in one turn: by a clock that went on meanwhile, a later one could be due and the one before it not yet. */
+/**
+ * All timers in one tick share one clock reading. Otherwise a later timer could be due while an
+ * earlier one was not.
+ */
 function timeOfTurn(): number {
   if (turnMs === undefined) {
     turnMs = performance.now();
@@ -25,7 +31,7 @@ export const realTimers: Timers = {
       timer = setTimeout(look, Math.min(Math.max(0, Math.ceil(ms)), DELAY_MS_MAX));
       timer.unref();
     };
-    /** Node counts in whole milliseconds from the start of a turn: it may be early. */
+    /** Node counts whole milliseconds from the start of the tick, so its timer may fire early. */
     const look = (): void => {
       const leftMs = dueMs - timeOfTurn();
       if (leftMs > 0) wait(leftMs);

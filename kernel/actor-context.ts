@@ -1,6 +1,7 @@
 /**
- * What a handler can do: send, spawn, watch, change behaviour. One context an actor; it speaks for the current turn, so
- * what it sends carries the turn's deadline and correlation ID. Work that goes on after the turn takes `ctx.detached()`.
+ * The API that a handler uses to send, spawn, watch and change behaviour. Each actor has one
+ * context. It refers to the current turn, so messages sent through it carry the turn's deadline and
+ * correlation ID. Work that continues after the turn must use `ctx.detached()`.
  */
 import {
   assertKnownOptions,
@@ -26,7 +27,10 @@ import { Envelope, NO_DEADLINE, RemoteAsker } from './envelope.ts';
 import { ACTOR_ASK_OPTIONS, SPAWN_ON_OPTIONS, SPAWN_OPTIONS } from './option-names.ts';
 import type { SendResult } from './send.ts';
 
-/** A handler without payload is sent to without one; behind a ref of unknown protocol anything goes. */
+/**
+ * The payload argument of a send. It is optional if the handler takes none, and unchecked if the
+ * ref's protocol is unknown.
+ */
 export type Payload<T> = 0 extends 1 & T
   ? // biome-ignore lint/suspicious/noExplicitAny: unknown protocol
     [payload?: any]
@@ -34,23 +38,29 @@ export type Payload<T> = 0 extends 1 & T
     ? [payload?: undefined]
     : [payload: T];
 
-/** How long an answer is waited for, and under which trace. */
+/** The options of `ask`. */
 export interface AskOptions {
-  /** Default LIMITS.askTimeoutMs; never longer than what is left of the message that is being handled. */
+  /**
+   * How long to wait for the reply; default 5,000. It is capped by the deadline of the message
+   * being handled.
+   */
   readonly timeoutMs?: number;
 }
 
 export interface SpawnOptions {
-  /** Unique among the siblings; made up when left out. */
+  /** A name that is unique among the siblings. Default: a generated name. */
   readonly name?: string;
 }
 
 export interface SpawnOnOptions extends SpawnOptions {
-  /** A thread by name, or `anywhere` for the next in turn. */
+  /** The name of a thread, or `anywhere` to choose the worker threads round-robin. */
   readonly thread: ThreadName | 'anywhere';
 }
 
-/** The sending half of a context, with the trace and deadline of the turn it was taken in. Outlives the turn. */
+/**
+ * `tell` and `ask` bound to the trace and deadline of one turn. Unlike the context, it stays valid
+ * after that turn ends.
+ */
 export interface Detached {
   readonly trace: TraceContext | undefined;
   readonly tell: <P extends Protocol, T extends keyof P & string>(
@@ -66,7 +76,10 @@ export interface Detached {
   ) => Promise<AskResult<P[T]['reply']>>;
 }
 
-/** What an actor can do in its turn: tell, ask, spawn, watch, stop. */
+/**
+ * The context that every handler receives as `ctx`. It sends messages, manages child actors and
+ * sets timers on behalf of the actor.
+ */
 export class ActorContext {
   readonly #cell: Cell;
 
@@ -74,44 +87,57 @@ export class ActorContext {
     this.#cell = cell;
   }
 
+  /** The ref to this actor. */
   get self(): ActorRef {
     return this.#cell.ref;
   }
 
-  /** Who sent the current message, when an actor did. */
+  /** The sender of the current message, if an actor sent it. */
   get sender(): ActorRef | undefined {
     return this.#cell.current?.sender;
   }
 
-  /** The node from which the current ask came, which its link has proved: unlike `sender` it cannot be claimed. */
+  /**
+   * The node that sent the current ask. The link authenticates it, so unlike `sender` it cannot be
+   * forged.
+   */
   get askedFrom(): NodeId | undefined {
     const asker = this.#cell.current?.asker;
     return asker instanceof RemoteAsker ? asker.from.node : undefined;
   }
 
+  /** The actor system that hosts this actor. */
   get system(): ActorSystem {
     return this.#cell.system;
   }
 
+  /** Use this clock instead of `Date`, so that the actor also runs on virtual time. */
   get clock(): Clock {
     return this.#cell.system.clock;
   }
 
+  /** Use this instead of `Math.random`, so that a seed reproduces a test. */
   get random(): Random {
     return this.#cell.system.random;
   }
 
-  /** In the turn of a message that has a trace, every line carries its correlation ID. */
+  /**
+   * The actor's logger. While a traced message is handled, every line carries its correlation ID.
+   */
   get log(): Log {
     const { trace, system } = this.#cell;
     return trace ? correlated(system.log, trace.correlationId) : system.log;
   }
 
+  /** The trace context of the current message, if it has one. */
   get trace(): TraceContext | undefined {
     return this.#cell.trace;
   }
 
-  /** The ID that follows the request. A message from outside that brought none gets one at the first look. */
+  /**
+   * The correlation ID of the current request. One is generated on first access if the message has
+   * none.
+   */
   get correlationId(): CorrelationId {
     const cell = this.#cell;
     cell.trace ??= {
@@ -122,17 +148,24 @@ export class ActorContext {
     return cell.trace.correlationId;
   }
 
-  /** What `signals.passivated` returned, when this start is a waking. */
+  /**
+   * The value that `signals.passivated` returned, if the actor was reactivated after passivation.
+   */
   get snapshot(): unknown {
     return this.#cell.snapshot;
   }
 
+  /** The refs to the children of this actor, oldest first. */
   get children(): readonly ActorRef[] {
     return this.#cell.children.list().map((child) => child.ref);
   }
 
-  // --- sending
-
+  /**
+   * Sends a message without waiting for a reply. Delivery is at most once, and a message that cannot
+   * be delivered becomes a dead letter.
+   * @example
+   * ctx.tell(audit, 'record', { order: id });
+   */
   tell<P extends Protocol, T extends keyof P & string>(
     ref: ActorRef<P>,
     type: T,
@@ -147,6 +180,13 @@ export class ActorContext {
     );
   }
 
+  /**
+   * Sends a message and resolves with the result. It never rejects. While a handler awaits it, the
+   * actor handles no other message, so two actors that await each other deadlock.
+   * @example
+   * const price = await ctx.ask(store, 'price', 'tea', { timeoutMs: 1_000 });
+   * if (price.kind === 'answered') state.total += price.value;
+   */
   ask<P extends Protocol, T extends keyof P & string>(
     ref: ActorRef<P>,
     type: T,
@@ -160,7 +200,10 @@ export class ActorContext {
     return system.askFrom(ref, type, payload, timeoutMs, sender, current?.deadlineMs, trace);
   }
 
-  /** Hands the current message's ask on: the other actor answers the asker. */
+  /**
+   * Forwards the current ask to another actor, which replies directly to the original caller.
+   * Return the result from the handler.
+   */
   forward<P extends Protocol, T extends keyof P & string>(
     ref: ActorRef<P>,
     type: T,
@@ -172,7 +215,13 @@ export class ActorContext {
     return new DeferredReply();
   }
 
-  /** Ends the turn now and answers the ask when `reply` settles; a rejection answers `unknown`. Never rejects itself. */
+  /**
+   * Ends the turn immediately and replies when `reply` resolves, so the actor can handle other
+   * messages meanwhile. Return the result from the handler. If `reply` rejects, the caller gets an
+   * `unknown` result and the actor does not fail.
+   * @example
+   * load: (state, id: string, ctx: ActorContext) => ctx.replyLater(state.database.get(id)),
+   */
   replyLater<R>(reply: Promise<R>): DeferredReply<R> {
     const cell = this.#cell;
     const { current, system } = cell;
@@ -186,7 +235,10 @@ export class ActorContext {
     return new DeferredReply();
   }
 
-  /** Sends what `promise` gives to this actor as a message of `type`; a rejection comes as `failed` with the reason. */
+  /**
+   * Sends the promise's result to this actor as a message of `type`. A rejection is logged and
+   * sends nothing.
+   */
   pipeToSelf<T>(promise: Promise<T>, type: string, map: (value: T) => unknown = (v) => v): void {
     const { tell } = this.detached();
     const { ref, system } = this.#cell;
@@ -200,6 +252,7 @@ export class ActorContext {
     );
   }
 
+  /** Returns `tell` and `ask` for use in callbacks that run after the current turn has ended. */
   detached(): Detached {
     const { system, ref: sender, trace, current } = this.#cell;
     const notAfterMs = current?.deadlineMs;
@@ -215,9 +268,12 @@ export class ActorContext {
     };
   }
 
-  // --- the tree
-
-  /** @throws NAME_TAKEN or ARGUMENT_INVALID (a name that is no safe name), as a `SkeinException`. */
+  /**
+   * Starts a child actor on this thread. The child is stopped when this actor stops or restarts.
+   * @throws SkeinException with NAME_TAKEN, or ARGUMENT_INVALID for an invalid name
+   * @example
+   * const child = ctx.spawn(counter, { start: 0 }, { name: 'visits' });
+   */
   spawn<S, A, H extends Handlers<S>>(
     definition: ActorDefinition<S, A, H>,
     args: A,
@@ -228,8 +284,9 @@ export class ActorContext {
   }
 
   /**
-   * Starts an actor on another thread, which loads its module by URL. The ref is good at once: what is sent meanwhile waits
-   * for the start. A start that fails comes back as `childFailed`.
+   * Starts a child actor on another thread, which imports the definition from its module URL. The
+   * ref is usable immediately: messages wait until the actor has started. A failed start is
+   * reported to `signals.childFailed`.
    */
   spawnOn<P extends Protocol>(
     module: ActorModule,
@@ -241,7 +298,9 @@ export class ActorContext {
     return this.system.spawnChild(this.#cell, origin, options.name, options.thread);
   }
 
-  /** Stops a child, or this actor itself. `drain` lets it work off its mailbox first. */
+  /**
+   * Stops a child, or by default this actor. With `drain` the actor processes its mailbox first.
+   */
   stop(ref: ActorRef = this.self, mode: 'now' | 'drain' = 'now'): void {
     const child = this.#cell.childAt(ref);
     const reason: ExitReason = { kind: 'normal' };
@@ -249,9 +308,10 @@ export class ActorContext {
     else this.system.signal(ref, { kind: 'stop', mode, reason });
   }
 
+  /** Restarts a child with a new state. Its ref and mailbox are kept. */
   restartChild(ref: ActorRef, reason: ExitReason = { kind: 'normal' }): void {
     const child = this.#cell.childAt(ref);
-    // It failed as well, and is started anew for another reason: that failure needs no judgement any more.
+    // The restart supersedes a failure of the child that is still waiting for a decision.
     this.#cell.retract(
       (signal) =>
         signal.kind === 'child-failed' && signal.exit.child.incarnation === ref.incarnation,
@@ -260,50 +320,63 @@ export class ActorContext {
     else if (child) this.system.signal(ref, { kind: 'restart', reason });
   }
 
+  /** Lets a failed child continue with its current state and next message. */
   resumeChild(ref: ActorRef): void {
     if (this.#cell.childAt(ref)) this.system.signal(ref, { kind: 'resume' });
   }
 
-  /** Fails this actor for a reason it cannot handle: its own parent decides. At the root it ends the node. */
+  /**
+   * Fails this actor so that its own parent handles the failure. At the root this ends the actor
+   * system.
+   */
   escalate(reason: ExitReason): void {
     this.#cell.escalate(reason);
   }
 
-  /** Asks to be told, by the signal `terminated`, when `ref` ends. Holds across restarts of either. */
+  /** Calls `signals.terminated` when `ref` stops. The watch survives restarts of either actor. */
   watch(ref: ActorRef): void {
     this.#cell.watch(ref);
   }
 
+  /** Cancels a `watch`. */
   unwatch(ref: ActorRef): void {
     this.#cell.unwatch(ref);
   }
 
-  // --- behaviour, stash, timers
-
+  /** Switches to the handlers in `behaviours[behaviour]`, or back to `receive`. */
   become(behaviour: string): void {
     this.#cell.become(behaviour);
   }
 
-  /** Puts the current message aside; an ask stays open. `unstashAll` puts all of them back in front, in order. */
+  /**
+   * Defers the current message until `unstashAll`. An ask keeps waiting. A full stash rejects the
+   * message with STASH_FULL.
+   */
   stash(): void {
     this.#cell.stashCurrent();
   }
 
+  /** Puts all stashed messages back at the front of the mailbox, in their original order. */
   unstashAll(): void {
     this.#cell.unstashAll();
   }
 
-  /** Sends a message to this actor after `delayMs`; it carries the trace of this turn. */
+  /**
+   * Sends a message to this actor after `delayMs`, with the trace of this turn. It replaces a timer
+   * of the same name. Timers are not durable: a stop or restart cancels them.
+   */
   after(name: string, delayMs: number, type: string, payload?: unknown): void {
     const { tell } = this.detached();
     this.#cell.timers.once(name, delayMs, () => tell(this.self, type, payload));
   }
 
+  /** Like `after`, but repeats every `periodMs` until it is cancelled. */
   every(name: string, periodMs: number, type: string, payload?: unknown): void {
     const { tell } = this.detached();
     this.#cell.timers.every(name, periodMs, () => tell(this.self, type, payload));
   }
 
+  /** Cancels a timer that `after` or `every` set. */
   cancelTimer(name: string): void {
     this.#cell.timers.cancel(name);
   }

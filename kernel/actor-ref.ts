@@ -1,31 +1,39 @@
 /**
- * A reference to an actor: an address and an incarnation, typed by the protocol of the actor behind it. It is a value: it
- * may be kept, compared by `address`, and sent in messages to any thread. Sending is done by a context or a system, so that
- * sender, deadline and correlation ID always go along.
+ * Actor references. Messages are sent through a context or a system instead of through the ref, so
+ * that they always carry the sender, deadline and correlation ID.
  */
 import { formatAddress, type NodeId, type ThreadName } from '../contracts/index.ts';
 import { registerWireType } from '../transport/index.ts';
 import type { Cell } from './cell.ts';
 
-/** For each message type: what it carries and what an ask for it answers. */
+/** Maps each message type of an actor to the types of its payload and reply. */
 // biome-ignore lint/suspicious/noExplicitAny: a ref of unknown protocol accepts any message
 export type Protocol = Record<string, { payload: any; reply: any }>;
 
-/** By which an actor is reached, on whatever thread and node. */
+/**
+ * A location-transparent reference to an actor, typed by its protocol. It is a value: it can be
+ * stored, compared by `address`, and sent in messages to any thread or node.
+ */
 // biome-ignore lint/suspicious/noExplicitAny: see Protocol
 export class ActorRef<P extends Protocol = any> {
   /** Exists only for the type checker. */
   declare readonly protocol: P;
   readonly node: NodeId;
   readonly thread: ThreadName;
-  /** The name that was given; undefined for a generated one. Without a parent: the whole path. */
+  /**
+   * The explicit name, or undefined for a generated one. In a ref without `parent` it is the whole
+   * path.
+   */
   readonly label: string | undefined;
-  /** Tells this actor from an earlier one of the same path; 0 addresses whichever lives there now. */
+  /**
+   * Distinguishes this actor from earlier ones at the same path. 0 addresses whichever actor is
+   * there now.
+   */
   readonly incarnation: number;
-  /** The local actor, once resolved: a path is looked up at most once per ref and incarnation. */
+  /** Caches the local actor, so that the path is resolved at most once per ref. */
   cell: Cell | undefined = undefined;
 
-  /** Known for refs that were made by spawning here: their path is put together only when somebody looks. */
+  /** Set on refs that were spawned on this thread, whose path is built only when it is read. */
   readonly parent: ActorRef | undefined;
 
   constructor(
@@ -42,15 +50,18 @@ export class ActorRef<P extends Protocol = any> {
     this.parent = parent;
   }
 
+  /** The names from the root to this actor, such as `root/orders/42`. */
   get path(): string {
     const { parent } = this;
     return parent ? `${parent.path}/${this.name}` : (this.label ?? '');
   }
 
+  /** The full address: `skein://<node>/<thread>/<path>`. */
   get address(): string {
     return formatAddress(this);
   }
 
+  /** The last name in the path. */
   get name(): string {
     const { label } = this;
     if (label === undefined) return `$${this.incarnation}`;

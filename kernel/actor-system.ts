@@ -1,6 +1,6 @@
 /**
- * The actors of one thread and their way to those of other threads. It gathers the parts: where a message goes is
- * decided here, what happens to it in `cell.ts`, how it crosses in `remote.ts`.
+ * The actor system of one thread. It routes messages; `cell.ts` processes them, and `remote.ts`
+ * carries them to other threads.
  */
 import {
   type Address,
@@ -57,17 +57,21 @@ import type { SendResult } from './send.ts';
 import type { Signal } from './signal.ts';
 import * as tracing from './tracing.ts';
 
+/** The identity and dependencies of an actor system. */
 export interface SystemOptions {
   readonly node: NodeId;
   readonly ports: Ports;
   readonly log: Log;
-  /** Default `main`. */
+  /** The name of this thread. Default `main`. */
   readonly thread?: ThreadName;
-  /** Which life of the thread this is, from 0: refs to an earlier one are stale. */
+  /** The incarnation of the thread, from 0. Refs from an earlier one are stale. */
   readonly epoch?: number;
 }
 
-/** Why the system ended: `shutdown` when it was asked to, otherwise what escalated to the root. */
+/**
+ * Why the system ended: `shutdown` if that was requested, or the failure that escalated to the
+ * root.
+ */
 export interface SystemEnd {
   readonly reason: ExitReason;
 }
@@ -75,7 +79,10 @@ export interface SystemEnd {
 const ROOT = 'root';
 const NO_OPTIONS: AskOptions & { readonly trace?: TraceContext } = {};
 
-/** The resolve function of the promise that was made last: one executor for all asks, rather than a closure for each. */
+/**
+ * The resolve function of the newest ask promise. All asks share one executor, which avoids a
+ * closure per ask.
+ */
 let takenResolve: Settle = () => undefined;
 const takeResolve = (resolve: (result: AskResult<never>) => void): void => {
   takenResolve = resolve as Settle;
@@ -88,7 +95,16 @@ const endingSpan =
     settled(result);
   };
 
-/** The actors of one thread. */
+/**
+ * Hosts the actors of one thread. Code outside any actor uses it to spawn top-level actors and send
+ * them messages.
+ * @example
+ * const ref = system.spawn(counter, { start: 0 });
+ * system.tell(ref, 'add', 2);
+ * const result = await system.ask(ref, 'add', 1);
+ * if (result.kind === 'answered') console.log(result.value);
+ * await system.shutdown({ drainMs: 1_000 });
+ */
 export class ActorSystem {
   readonly node: NodeId;
   readonly thread: ThreadName;
@@ -98,10 +114,11 @@ export class ActorSystem {
   readonly random: Random;
   readonly log: Log;
   readonly dispatcher: Dispatcher;
+  /** The latest messages that could not be delivered. */
   readonly deadLetters = new DeadLetters();
   readonly counters = new Counters();
   readonly passivation: Passivation;
-  /** Settles once, when every actor of this thread has ended. */
+  /** Resolves when every actor of this system has stopped. */
   readonly terminated: Promise<SystemEnd>;
   readonly cells = new Cells();
   readonly #asks: PendingAsks;
@@ -137,9 +154,11 @@ export class ActorSystem {
     this.#root.start(rootGuardian);
   }
 
-  // --- for everyone ----------------------------------------------------------------------------------------------
-
-  /** Starts a top-level actor. @throws NAME_TAKEN, ARGUMENT_INVALID, SYSTEM_STOPPING as a `SkeinException`. */
+  /**
+   * Starts a top-level actor. It is stopped if it fails, so put it under a supervisor if it should
+   * restart.
+   * @throws SkeinException with NAME_TAKEN, ARGUMENT_INVALID or SYSTEM_STOPPING
+   */
   spawn<S, A, H extends Handlers<S>>(
     definition: ActorDefinition<S, A, H>,
     args: A,
@@ -149,6 +168,7 @@ export class ActorSystem {
     return this.spawnChild(this.#root, { kind: 'local', definition, args }, options.name);
   }
 
+  /** Sends a message from outside any actor, without waiting for a reply. Delivery is at most once. */
   tell<P extends Protocol, T extends keyof P & string>(
     ref: ActorRef<P>,
     type: T,
@@ -166,6 +186,10 @@ export class ActorSystem {
     return result;
   }
 
+  /**
+   * Sends a message from outside any actor and resolves with the result. It never rejects: check
+   * `kind` to tell a reply from a failure. The default timeout is 5 seconds.
+   */
   ask<P extends Protocol, T extends keyof P & string>(
     ref: ActorRef<P>,
     type: T,
@@ -184,7 +208,10 @@ export class ActorSystem {
     return result;
   }
 
-  /** A ref to whichever actor lives at `address` when a message arrives. */
+  /**
+   * Returns a ref to whichever actor is at `address` when a message arrives. It does not check that
+   * one exists.
+   */
   refAt(address: string): Result<ActorRef, 'ADDRESS_INVALID'> {
     const parsed = parseAddress(address);
     if (!parsed.ok) return parsed;
@@ -202,7 +229,10 @@ export class ActorSystem {
     return new ActorRef(this.node, this.thread, `${ROOT}/${name}`, 0);
   }
 
-  /** Sends a dead letter again, to whoever lives at its address now. */
+  /**
+   * Resends a dead letter to the actor that is now at its address. Returns undefined if the ID is
+   * not in the list.
+   */
   resend(deadLetterId: number): SendResult | undefined {
     const dead = this.deadLetters.withdraw(deadLetterId);
     if (!dead) return undefined;
@@ -216,8 +246,9 @@ export class ActorSystem {
   }
 
   /**
-   * Ends every actor in order: youngest top-level actor first, each with its children before the next is told. Actors work
-   * off their mailboxes for up to `drainMs`; what is left then goes to the dead letters.
+   * Stops all actors: the youngest top-level actor first, each with its children before the next.
+   * Actors may process their mailboxes for up to `drainMs` in total. Messages that remain become
+   * dead letters.
    */
   async shutdown(options: { readonly drainMs: number }): Promise<SystemEnd> {
     if (!this.#isStopping) {
@@ -228,7 +259,10 @@ export class ActorSystem {
     return this.terminated;
   }
 
-  /** One instance a system, made on first use and closed at the end: what actors of a thread share. */
+  /**
+   * Returns a resource that the actors of this thread share. It is created on first use and closed
+   * at shutdown.
+   */
   extension<T>(
     key: string,
     create: () => { readonly value: T; readonly close: () => Promise<void> },
@@ -241,31 +275,37 @@ export class ActorSystem {
     return found.value as T;
   }
 
-  /** True from the start of a shutdown, or from a failure at the root. */
+  /** True once a shutdown has started or a failure has reached the root. */
   get isStopping(): boolean {
     return this.#isStopping;
   }
 
+  /** The number of live actors on this thread. */
   get actorCount(): number {
     return this.cells.size;
   }
 
+  /** The number of asks that are waiting for a reply. */
   get pendingAsks(): number {
     return this.#asks.size;
   }
 
+  /** Returns the statistics of this system. */
   counts(): SystemCounts {
     const { actorCount: actors, pendingAsks } = this;
     return { actors, pendingAsks, deadLetters: this.deadLetters.total, ...this.counters };
   }
 
-  // --- threads ---------------------------------------------------------------------------------------------------
+  // Threads and nodes.
 
   get remote(): Remote {
     return this.#remote;
   }
 
-  /** A thread is gone: its actors are reported to parents and watchers here, and asks that wait for it end `unknown`. */
+  /**
+   * Handles the loss of a thread: notifies local parents and watchers of its actors, and ends
+   * pending asks to it as `unknown`.
+   */
   threadLost(
     thread: ThreadName,
     reason: ExitReason & { readonly kind: 'thread' },
@@ -279,7 +319,9 @@ export class ActorSystem {
     );
   }
 
-  /** A thread of another node cannot be reached by the link that was: what waits for it ends `unknown`. */
+  /**
+   * Handles the loss of the link to a thread of another node. Pending asks to it end as `unknown`.
+   */
   peerLost(peer: Peer, why: string): void {
     const error = skeinError('PEER_LOST', { peer: `${peer.node}/${peer.thread}`, reason: why });
     this.#tellLost(peer, error, { kind: 'failed', error });
@@ -304,7 +346,7 @@ export class ActorSystem {
     return this.#asks;
   }
 
-  // --- for cells and contexts ------------------------------------------------------------------------------------
+  // Methods for cells and contexts.
 
   deliver(envelope: Envelope, sender: Cell | undefined): SendResult {
     const { target } = envelope;
@@ -321,7 +363,9 @@ export class ActorSystem {
     return { kind: 'refused', error };
   }
 
-  /** `notAfterMs`: the deadline of the message that is being handled, which no ask made for it outlives. */
+  /**
+   * `notAfterMs` is the deadline of the message being handled, which caps the deadline of this ask.
+   */
   askFrom(
     ref: ActorRef,
     type: string,
@@ -332,7 +376,7 @@ export class ActorSystem {
     parent: TraceContext | undefined,
   ): Promise<AskResult<never>> {
     if (this.#asks.isFull) {
-      const reason = `${LIMITS.pendingAsks} asks wait for answers on ${this.thread}`;
+      const reason = `thread ${this.thread} has reached its limit of ${LIMITS.pendingAsks} pending asks`;
       return Promise.resolve(notDelivered(skeinError('OVERLOADED', { reason })));
     }
     const nowMs = this.clock.monotonicMs();
@@ -376,7 +420,9 @@ export class ActorSystem {
     );
   }
 
-  /** A message that nobody will run: its asker is told, or it becomes a dead letter. Never silent. */
+  /**
+   * Reports a message that will not be processed: an ask fails, and a tell becomes a dead letter.
+   */
   undelivered(envelope: Envelope, error: SkeinError): void {
     if (envelope.asker) return this.answer(envelope, notDelivered(error));
     const letter = this.deadLetters.record(envelope, error, this.clock.wallMs());
@@ -408,7 +454,7 @@ export class ActorSystem {
     return ref;
   }
 
-  /** Starts a child again whose thread was lost, as soon as the thread is back. */
+  /** Restarts a child whose thread was lost, as soon as the thread is back. */
   respawn(parent: Cell, child: FarChild): void {
     this.#remote.whenConnected(child.ref.thread, () => {
       if (!child.isLost || !parent.children.find(child.ref)) return;
@@ -442,8 +488,6 @@ export class ActorSystem {
     this.log.warn(message, { actor: exit.child.address, reason: kind, error });
   }
 
-  // --- inside ----------------------------------------------------------------------------------------------------
-
   #startLocal(parent: Cell, ref: ActorRef, origin: Origin): void {
     const definition = origin.kind === 'local' ? origin.definition : undefined;
     const cell = new Cell(this, ref, parent.ref, definition, origin.args);
@@ -458,7 +502,7 @@ export class ActorSystem {
       throw refused('ARGUMENT_INVALID', {
         argument: 'thread',
         found: ref.thread,
-        expected: `${this.thread}: an actor on another thread is spawned by its module`,
+        expected: `${this.thread}; to spawn an actor on another thread, give its module`,
       });
     }
     parent.publish();
@@ -469,7 +513,7 @@ export class ActorSystem {
   #checkName(parent: Cell, name: string): void {
     if (!isSafeName(name)) {
       const found = JSON.stringify(name).slice(0, 100);
-      const expected = 'letters, digits, ".", "_", "-", 64 characters at most';
+      const expected = 'at most 64 letters, digits, ".", "_" and "-"';
       throw refused('ARGUMENT_INVALID', { argument: 'name', found, expected });
     }
     const isRegistered = parent === this.#root && this.cells.isAlias(`${ROOT}/${name}`);
@@ -517,7 +561,7 @@ export class ActorSystem {
     this.passivation.close();
     for (const { close } of [...this.#extensions.values()].reverse()) {
       await close().catch((thrown: unknown) =>
-        this.log.error('an extension did not close', { reason: reasonOf(thrown) }),
+        this.log.error('extension failed to close', { reason: reasonOf(thrown) }),
       );
     }
     this.#asks.settleAll(skeinError('SYSTEM_STOPPING', { thread: this.thread }));

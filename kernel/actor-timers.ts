@@ -1,4 +1,4 @@
-/** Timers of one actor: named, delivered as messages to itself, gone when it stops or restarts. */
+/** The named timers of one actor. They are cancelled when it stops or restarts. */
 import type { TimerHandle, Timers } from '../contracts/index.ts';
 
 export class ActorTimers {
@@ -9,7 +9,7 @@ export class ActorTimers {
     this.#timers = timers;
   }
 
-  /** A timer of the same name is replaced. */
+  /** Replaces a timer of the same name. */
   once(name: string, delayMs: number, fire: () => void): void {
     this.cancel(name);
     const handle = this.#timers.after(delayMs, () => {
@@ -19,7 +19,10 @@ export class ActorTimers {
     this.#running.set(name, handle);
   }
 
-  /** The next period starts when the last has fired, so a slow thread skips beats rather than piling them up. */
+  /**
+   * Each period starts when the previous one fires, so a slow thread skips ticks instead of
+   * queueing them.
+   */
   every(name: string, periodMs: number, fire: () => void): void {
     this.once(name, periodMs, () => {
       this.every(name, periodMs, fire);

@@ -1,5 +1,5 @@
 /**
- * What an actor is: a kind, a state, and a handler for each type of message. The protocol that refs are typed by is
+ * Actor definitions: a type name, a state, and a handler per message type. The protocol of a ref is
  * inferred from the handlers, so a wrong message type, payload or reply does not compile.
  */
 import {
@@ -12,65 +12,79 @@ import type { ActorContext } from './actor-context.ts';
 import type { ActorRef } from './actor-ref.ts';
 import { DEFINITION_OPTIONS } from './option-names.ts';
 
-/** What a handler returns when its answer comes later: made by `ctx.replyLater` and `ctx.forward`. */
+/** Marks a handler's reply as coming later. `ctx.replyLater` and `ctx.forward` return it. */
 export class DeferredReply<R> {
   declare readonly reply: R;
 }
 
 /**
- * Handles one message in one turn. A returned promise extends the turn: no other message runs until it settles. What is
- * returned answers an ask; for a tell it is ignored. A throw fails the actor, and its supervisor decides.
+ * Handles one message in one turn. If it returns a promise, no other message runs until the promise
+ * settles. The return value is the reply to an ask, and is ignored for a tell. If it throws, the
+ * actor fails and its supervisor decides what happens.
  */
 // biome-ignore lint/suspicious/noExplicitAny: each handler declares its own payload
 export type Handler<S> = (state: S, payload: any, ctx: ActorContext) => unknown;
-/** A handler for each message that an actor takes. */
+/** An actor's handlers, by message type. */
 export type Handlers<S> = { readonly [type: string]: Handler<S> };
 
 type Reply<R> =
   Awaited<R> extends DeferredReply<infer L> ? L : Exclude<Awaited<R>, DeferredReply<unknown>>;
 
-/** The messages and answers that handlers stand for. */
+/** Infers an actor's protocol from its handlers. */
 export type ProtocolOf<H> = {
   [T in keyof H & string]: H[T] extends (...args: infer Args) => infer R
     ? { payload: Args extends [unknown, infer P, ...unknown[]] ? P : void; reply: Reply<R> }
     : never;
 };
 
-/** What happens to a send when the mailbox is full. `block-sender` holds back the sending actor's next turn. */
+/**
+ * What happens when a message arrives at a full mailbox. `refuse` rejects it, `drop-oldest`
+ * discards the oldest message, and `block-sender` applies backpressure by delaying the sending
+ * actor's next turn.
+ */
 export type OverflowPolicy = 'refuse' | 'drop-oldest' | 'block-sender';
 
 export interface MailboxOptions {
-  /** Messages; default LIMITS.mailboxCapacity. */
+  /** The maximum number of waiting messages; default 1,000. */
   readonly capacity?: number;
   /** Default `refuse`. */
   readonly overflow?: OverflowPolicy;
 }
 
-/** How a child of an actor ended. */
+/** Describes the failure or termination of a child actor. */
 export interface ChildExit {
   readonly child: ActorRef;
   readonly reason: ExitReason;
-  /** The child did not fail by itself: it passed on a failure that it could not handle. */
+  /** True if the child escalated a failure that it could not handle, instead of failing itself. */
   readonly escalated: boolean;
 }
 
-/** What the kernel tells an actor beside its messages. They come on the control lane: a full mailbox cannot delay them. */
+/**
+ * Handlers for lifecycle and supervision events. Signals bypass the mailbox, so a full mailbox
+ * cannot delay them.
+ */
 export interface Signals<S> {
-  /** An actor that was watched has ended. */
+  /** Called when a watched actor has stopped. */
   readonly terminated?: (
     state: S,
     end: { readonly ref: ActorRef; readonly reason: ExitReason },
     ctx: ActorContext,
   ) => void;
-  /** A child failed and is suspended until this actor orders resume, restart, stop or escalate. Default: stop. */
+  /**
+   * Called when a child fails. The child stays suspended until this actor resumes, restarts or
+   * stops it, or escalates. Default: stop it.
+   */
   readonly childFailed?: (state: S, exit: ChildExit, ctx: ActorContext) => void;
-  /** A child has stopped and is gone. */
+  /** Called when a child has stopped. */
   readonly childStopped?: (state: S, exit: ChildExit, ctx: ActorContext) => void;
-  /** Before a restart throws the state away. */
+  /** Called before a restart discards the state. */
   readonly restarting?: (state: S, reason: ExitReason, ctx: ActorContext) => void;
-  /** After the last message and after all children have ended. */
+  /** Called after the last message, once all children have stopped. */
   readonly stopped?: (state: S, reason: ExitReason, ctx: ActorContext) => void | Promise<void>;
-  /** Before passivation; what it returns is `ctx.snapshot` when the actor wakes. */
+  /**
+   * Called before passivation. The return value becomes `ctx.snapshot` when the actor is
+   * reactivated.
+   */
   readonly passivated?: (state: S, ctx: ActorContext) => unknown;
 }
 
@@ -81,18 +95,23 @@ export interface RemoteMessage {
   readonly payload: unknown;
 }
 
-/** What an actor is made from: its first state, and a handler for each message. */
+/** Defines an actor: its initial state and its message handlers. Create one with `defineActor`. */
 export interface ActorDefinition<S, A, H extends Handlers<S>> {
-  /** The sort of actor, for traces, metrics and logs: `order`, `thread-keeper`. */
+  /** The actor type, such as `order`. It appears in traces, metrics and logs. */
   readonly kind: string;
   /**
-   * Makes the state, at start and at each restart. Write the types of both parameters (`ctx: ActorContext`): the type of
-   * the state in the handlers is inferred from what this returns.
+   * Creates the state, at the start and after each restart. Annotate both parameters (`ctx:
+   * ActorContext`), because the state type of the handlers is inferred from this function.
    */
   readonly initial: (args: A, ctx: ActorContext) => S | Promise<S>;
+  /** The handler of each message type. */
   readonly receive: H;
-  /** Other sets of handlers, entered with `ctx.become(name)`; `ctx.become('receive')` leads back. */
+  /**
+   * Alternative sets of handlers. `ctx.become(name)` switches to one, and `ctx.become('receive')`
+   * switches back.
+   */
   readonly behaviours?: Readonly<Record<string, Partial<Handlers<S>>>>;
+  /** Handlers for lifecycle and supervision events. */
   readonly signals?: Signals<S>;
   /**
    * Runs before the handler of each message from another node. Returning an error refuses the message: it is logged, an ask
@@ -105,19 +124,36 @@ export interface ActorDefinition<S, A, H extends Handlers<S>> {
   ) => SkeinError | undefined;
   /** Replaces the error that ends an ask whose handler threw. The supervisor still receives the original. */
   readonly errorForAsker?: (error: SkeinError<'ACTOR_FAILED'>) => SkeinError;
+  /** The capacity and overflow policy of the mailbox. */
   readonly mailbox?: MailboxOptions;
-  /** Without messages for this long, the actor gives up its state until the next message. Default: never. */
+  /**
+   * Passivates the actor after this long without a message: its state is released, and the next
+   * message calls `initial` again. Default: never.
+   */
   readonly passivateAfterIdleMs?: number;
 }
 
-/** A definition of whatever actor. */
+/** An actor definition of any type. */
 // biome-ignore lint/suspicious/noExplicitAny: the kernel runs definitions of every type
 export type AnyDefinition = ActorDefinition<any, any, any>;
-/** The ref to an actor of a definition. */
+/** The type of a ref to an actor with definition `D`. */
 export type RefOf<D> =
   D extends ActorDefinition<infer _S, infer _A, infer H> ? ActorRef<ProtocolOf<H>> : never;
 
-/** Declares an actor. Gives back its argument: the work is done by the types. */
+/**
+ * Defines an actor. It returns its argument, with the types of the state and protocol inferred. An
+ * actor handles one message at a time, so handlers can change the state without locks. The state is
+ * held in memory only.
+ * @throws SkeinException with ARGUMENT_INVALID for an unknown option
+ * @example
+ * const counter = defineActor({
+ *   kind: 'counter',
+ *   initial: (args: { start: number }, _ctx: ActorContext) => ({ count: args.start }),
+ *   receive: {
+ *     add: (state, amount: number) => (state.count += amount),
+ *   },
+ * });
+ */
 export function defineActor<S, A, H extends Handlers<S>>(
   definition: ActorDefinition<S, A, H>,
 ): ActorDefinition<S, A, H> {
@@ -125,7 +161,10 @@ export function defineActor<S, A, H extends Handlers<S>>(
   return definition;
 }
 
-/** Thrown by an actor that ends for a reason with a type of its own: a lost thread, a dead sandbox host. */
+/**
+ * Thrown by an actor to fail with a specific `ExitReason`, such as a lost thread or a dead sandbox
+ * host.
+ */
 export class ActorExit extends Error {
   readonly reason: ExitReason;
   constructor(reason: ExitReason, message: string) {

@@ -1,41 +1,42 @@
-/**
- * Asks that wait for an answer. The result has three values, because a caller who decides about a retry needs three:
- * `answered`, `not-delivered` (the work was certainly not run) and `unknown` (it may have been).
- */
+/** Pending asks and their results. */
 import { invariant, LIMITS, type SkeinError, skeinError } from '../contracts/index.ts';
 import type { Peer } from '../transport/index.ts';
 import type { ActorRef } from './actor-ref.ts';
 import { Deadline, type Deadlines } from './deadlines.ts';
 
-/** An answer, a message that was not delivered, or nobody knows. */
+/**
+ * The result of an ask. `answered` carries the reply. `not-delivered` means that the message was
+ * certainly not processed, so a retry is safe. `unknown` means that it may have been processed, so
+ * retry only idempotent work.
+ */
 export type AskResult<T> =
   | { readonly kind: 'answered'; readonly value: T }
   | { readonly kind: 'not-delivered'; readonly error: SkeinError }
   | { readonly kind: 'unknown'; readonly error: SkeinError };
 
-/** An ask that nobody has seen: it may be made again. */
+/** The result of an ask that was not processed and is safe to retry. */
 export const notDelivered = (error: SkeinError): AskResult<never> => ({
   kind: 'not-delivered',
   error,
 });
-/** An ask that may have been carried out, though no answer came. */
+/** The result of an ask that got no reply but may have been processed. */
 export const unknown = (error: SkeinError): AskResult<never> => ({ kind: 'unknown', error });
-/** An ask that was answered. */
+/** The result of an ask that got a reply. */
 export const answered = <T>(value: T): AskResult<T> => ({ kind: 'answered', value });
 
-/** What the asker is told, once. */
+/** Delivers the result to the caller, exactly once. */
 export type Settle = (result: AskResult<unknown>) => void;
 
-/** One ask. A local one is known by itself; it gets a number only when it goes to another thread. */
+/** A pending ask. It gets a numeric ID only if it is sent to another thread. */
 export class PendingAsk extends Deadline {
   readonly asks: PendingAsks;
   readonly target: ActorRef;
   readonly timeoutMs: number;
-  /** 0 while it stays on this thread. */
+  /** 0 while the ask is local. */
   id = 0;
   isOpen = true;
   readonly settled: Settle;
-  /** The actor that waits for the answer; undefined when none does. */
+  /** The actor that is waiting for the reply, if any. */
   readonly from: ActorRef | undefined;
 
   constructor(
@@ -53,7 +54,7 @@ export class PendingAsk extends Deadline {
     this.from = from;
   }
 
-  /** The deadline has passed; it is out of the wheel already. */
+  /** Called when the deadline has passed, after the ask was removed from the timer wheel. */
   expire(): void {
     const { target, timeoutMs } = this;
     const error = skeinError('ASK_TIMEOUT', {
@@ -65,7 +66,7 @@ export class PendingAsk extends Deadline {
 }
 
 export class PendingAsks {
-  /** Those that went to other threads, by number. */
+  /** The asks that were sent to other threads, by ID. */
   readonly #remote = new Map<number, PendingAsk>();
   readonly #deadlines: Deadlines;
   #lastId = 0;
@@ -98,7 +99,7 @@ export class PendingAsks {
     return this.#deadlines.list() as PendingAsk[];
   }
 
-  /** The number by which another thread will answer. */
+  /** Returns the ID that another thread uses in its reply. */
   numberOf(ask: PendingAsk): number {
     if (ask.id === 0) {
       ask.id = ++this.#lastId;
@@ -107,30 +108,36 @@ export class PendingAsks {
     return ask.id;
   }
 
-  /** The first settlement counts; one that comes late is ignored. */
+  /** Only the first result counts. A late one is ignored. */
   settle(ask: PendingAsk, result: AskResult<unknown>): void {
     if (!ask.isOpen) return;
     this.#deadlines.cancel(ask);
     this.finish(ask, result);
   }
 
-  /** An answer that came over the link from `peer`. @throws when another thread was asked: numbers are easy to guess. */
+  /**
+   * Settles an ask with a reply from `peer`.
+   * @throws if the ask went to a different thread, because IDs are easy to guess
+   */
   settleNumber(id: number, { node, thread }: Peer, result: AskResult<unknown>): void {
     const ask = this.#remote.get(id);
     if (!ask) return;
     const { target } = ask;
-    invariant(target.node === node && target.thread === thread, 'who answers was asked');
+    invariant(
+      target.node === node && target.thread === thread,
+      'a reply must come from the thread that was asked',
+    );
     this.settle(ask, result);
   }
 
-  /** For an ask that is out of the wheel. */
+  /** Settles an ask that is no longer in the timer wheel. */
   finish(ask: PendingAsk, result: AskResult<unknown>): void {
     ask.isOpen = false;
     if (ask.id !== 0) this.#remote.delete(ask.id);
     ask.settled(result);
   }
 
-  /** Everything that waits for a lost thread ends now, rather than at its deadline. */
+  /** Ends the asks to a lost thread immediately instead of at their deadlines. */
   settleThread(node: string, thread: string, error: SkeinError): void {
     for (const ask of [...this.#remote.values()]) {
       const { target } = ask;

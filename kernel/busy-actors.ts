@@ -1,19 +1,19 @@
-/** What the actors of a thread are doing: found out when somebody looks, at no cost before. */
+/** Inspects what the actors of a thread are doing. It costs nothing until it is called. */
 import type { ActorSystem } from './actor-system.ts';
 
-/** An actor that is at work, or has messages that wait. */
+/** An actor that is handling a message or has messages waiting. */
 export interface BusyActor {
   readonly address: string;
   readonly kind: string;
-  /** Messages in its mailbox. */
+  /** The number of messages in its mailbox. */
   readonly waiting: number;
-  /** The message that it has not finished, and for how long; null between two of them. */
+  /** The message being handled and its elapsed time, or null between turns. */
   readonly turn: { readonly type: string; readonly forMs: number } | null;
-  /** Whose answers it waits for. */
+  /** The addresses of the actors whose replies it is waiting for. */
   readonly asked: readonly string[];
 }
 
-/** Those with the longest mailboxes first, then those that have been at one message for longest. */
+/** Lists busy actors, ordered by mailbox length and then by the duration of the current turn. */
 export function busyActors({ cells, asks }: ActorSystem, limit: number): readonly BusyActor[] {
   const asked = Map.groupBy(asks.list(), ({ from }) => from?.incarnation);
   return cells

@@ -1,6 +1,7 @@
 /**
- * One actor at work: its state and its place in the tree. The cell runs turns and walks the lifecycle table; when it runs is
- * in `turns.ts`, what a handler may do in `actor-context.ts`, where a message goes in `actor-system.ts`.
+ * A running actor: its state and its position in the supervision tree. The cell executes turns and
+ * lifecycle transitions. Its base class decides when it runs, `actor-context.ts` defines what a
+ * handler may do, and `actor-system.ts` routes messages.
  */
 import {
   assertNever,
@@ -39,7 +40,10 @@ import { Turns } from './turns.ts';
 const NORMAL: ExitReason = { kind: 'normal' };
 
 type LoadDefinition = () => Promise<AnyDefinition>;
-/** Of actors whose module has not been loaded: few, and only for a moment. */
+/**
+ * The loaders of actors whose module is still loading. This is rare and brief, so it is not a field
+ * of every cell.
+ */
 const loaders = new WeakMap<Cell, LoadDefinition>();
 
 export class Cell extends Turns {
@@ -47,19 +51,19 @@ export class Cell extends Turns {
   readonly ref: ActorRef;
   readonly parent: ActorRef | undefined;
   readonly context: ActorContext;
-  /** A cell is on this thread, and is never lost alone. */
+  /** Always false: a local child cannot be lost without its parent. */
   isLost = false;
-  /** Its address is known on other threads, or by name. */
+  /** The actor can be found by path, because it has a name or its address has left the thread. */
   isPublished = false;
   mailbox: Mailbox;
   definition: AnyDefinition | undefined;
   behaviour = 'receive';
-  /** The message of the current turn and the trace that its sends belong to. */
+  /** The message of the current turn, and the trace of the messages that it sends. */
   current: Envelope | undefined;
   trace: TraceContext | undefined;
   snapshot: unknown;
   lastActiveMs = 0;
-  /** Asks that it has promised to answer later. */
+  /** The number of asks with a deferred reply. */
   owed = 0;
   #turnSinceMs = 0;
   readonly #args: unknown;
@@ -70,7 +74,7 @@ export class Cell extends Turns {
   #stash: Stash | undefined;
   #timers: ActorTimers | undefined;
   #hasState = false;
-  /** The current message was stashed: it will be answered another time. */
+  /** The current message was stashed, so this turn must not reply to it. */
   #isStashed = false;
   #exit: ExitReason = NORMAL;
   #stopMode: StopMode = 'now';
@@ -120,7 +124,9 @@ export class Cell extends Turns {
     if (!this.isPublished) this.system.cells.publish(this);
   }
 
-  /** Begins the first life. The definition may have to be loaded first: a restart tries that again until it was. */
+  /**
+   * Starts the actor, loading its definition first if necessary. A restart retries a failed load.
+   */
   start(definition: AnyDefinition | LoadDefinition): void {
     if (typeof definition !== 'function') return this.#begin(definition);
     loaders.set(this, definition);
@@ -134,7 +140,7 @@ export class Cell extends Turns {
     );
   }
 
-  /** Ends everything at once, for a shutdown whose time is up. */
+  /** Stops the actor immediately, when a shutdown has timed out. */
   kill(reason: ExitReason): void {
     if (this.lifecycle === 'stopped') return;
     this.#exit = reason;
@@ -191,7 +197,7 @@ export class Cell extends Turns {
     return quiet && this.lifecycle === 'running' && (this.#children?.size ?? 0) === 0;
   }
 
-  /** How long it has been at a message that takes more than one go of the event loop; null when it is at none. */
+  /** The duration of the current asynchronous turn, or null if there is none. */
   get turnForMs(): number | null {
     const isAtOne = this.isBusy && this.current !== undefined;
     return isAtOne ? this.system.clock.monotonicMs() - this.#turnSinceMs : null;
@@ -351,12 +357,13 @@ export class Cell extends Turns {
     this.#stopNextChild();
   }
 
-  /** An actor that failed before it had a state has nothing to resume with: it starts anew. */
+  /** An actor that failed before it had a state cannot resume, so it restarts. */
   #resume(): void {
     if (!permits(this.lifecycle, 'resume')) return;
     if (!this.#hasState) return this.#restart(this.#exit);
     this.move('resume');
-    // What it passed up was judged with it; what came since was not.
+    // The decision also covers the child failure that this actor escalated. Later failures still
+    // need one.
     const [judged, ...unjudged] = this.#children?.takeHeld() ?? [];
     if (judged) this.system.signal(judged.child, { kind: 'resume' });
     for (const exit of unjudged) this.signal({ kind: 'child-failed', exit });
@@ -382,7 +389,10 @@ export class Cell extends Turns {
     this.#stopNextChild();
   }
 
-  /** Children end in the reverse order of their start, each before the next is told; then this actor goes on. */
+  /**
+   * Stops the children one at a time in reverse start order, then continues this actor's own stop
+   * or restart.
+   */
   #stopNextChild(): void {
     if (this.#children !== undefined && this.#children.size > 0) {
       const next = this.#children.nextToStop();
@@ -501,7 +511,10 @@ export class Cell extends Turns {
     this.system.counters.failed(exit.reason);
     const decide = this.definition?.signals?.childFailed;
     if (!decide) {
-      this.system.logExit('a child failed and is stopped: its parent has no strategy', exit);
+      this.system.logExit(
+        'child actor failed and was stopped: its parent has no supervision strategy',
+        exit,
+      );
       return this.context.stop(child.ref);
     }
     this.#react(() => decide(this.#state, exit, this.context));
@@ -530,7 +543,7 @@ export class Cell extends Turns {
     if (this.parent?.thread === thread) this.#stop('now', reason);
   }
 
-  /** Runs a signal handler; a throw in one fails the actor like a throw in any turn. */
+  /** Runs a signal handler. If it throws, the actor fails as in any other turn. */
   #react(handle: () => void): void {
     try {
       handle();
@@ -540,13 +553,16 @@ export class Cell extends Turns {
     }
   }
 
-  /** Runs a hook of an ending life: a throw is logged, since nobody is left to restart. */
+  /**
+   * Runs a stop, restart or passivation hook. An exception is only logged, because the state is
+   * being discarded anyway.
+   */
   #hook<T>(run: () => T): T | undefined {
     try {
       return run();
     } catch (thrown) {
       const fields = { actor: this.ref.address, reason: reasonOf(thrown) };
-      this.system.log.error('a lifecycle hook threw', fields);
+      this.system.log.error('lifecycle hook threw', fields);
       return undefined;
     }
   }

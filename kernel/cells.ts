@@ -1,12 +1,13 @@
 /**
- * The actors of one thread by path, for messages that bring an address. A local ref knows its cell, so an actor gets an
- * entry only when it has a name of its own or when its address leaves the thread; another is found by walking the tree.
+ * The registry of a thread's actors by path. A local ref caches its cell, so an actor is indexed
+ * only if it has an explicit name or its address leaves the thread. Others are found by walking the
+ * tree.
  */
 import type { Cell } from './cell.ts';
 
 export class Cells {
   readonly #byPath = new Map<string, Cell>();
-  /** Those whose parent lives on another thread: with the root, where every walk begins. */
+  /** Actors whose parent is on another thread. Tree walks start from these and from the root. */
   readonly #adopted = new Set<Cell>();
   /** Maps the path of a registered name to the path of its actor. */
   readonly #aliases = new Map<string, string>();
@@ -24,7 +25,7 @@ export class Cells {
     if (cell.ref.label !== undefined) this.publish(cell);
   }
 
-  /** Its address is about to be known elsewhere. */
+  /** Indexes an actor before its address leaves the thread. */
   publish(cell: Cell): void {
     if (cell.isPublished || cell.lifecycle === 'stopped') return;
     cell.isPublished = true;
@@ -51,7 +52,7 @@ export class Cells {
     if (this.#byPath.get(path) === cell) this.#byPath.delete(path);
   }
 
-  /** Parents before their children, elder siblings before younger. */
+  /** Lists parents before their children, and older siblings first. */
   list(): readonly Cell[] {
     const all: Cell[] = this.#root ? [this.#root, ...this.#adopted] : [...this.#adopted];
     for (let at = 0; at < all.length; at++) all.push(...(all[at] as Cell).localChildren());
@@ -63,7 +64,7 @@ export class Cells {
     return target === undefined ? undefined : this.#byPath.get(target);
   }
 
-  /** Only generated names can be missing in the table. */
+  /** Only actors with generated names can be missing from the index. */
   #walk(path: string): Cell | undefined {
     const cut = path.lastIndexOf('/');
     if (cut < 0 || path[cut + 1] !== '$') return undefined;

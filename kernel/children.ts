@@ -1,14 +1,14 @@
 /**
- * The children of one actor, in the order they were started; they are stopped in the reverse order, one after the other.
- * They form a linked list of themselves, so that a child costs its parent no entry; only those with a name of their own, and
- * those on other threads, are in a table too.
+ * The children of one actor, in start order. They are stopped one at a time in reverse order. The
+ * list is intrusive, so a child costs its parent no allocation. Only named children and those on
+ * other threads are also in a map.
  */
 import type { AnyDefinition, ChildExit } from './actor.ts';
 import type { ActorRef } from './actor-ref.ts';
 
-/** A definition by name, so that another thread can load it. */
+/** Locates an actor definition so that another thread can import it. */
 export interface ActorModule {
-  /** An ES module by absolute URL. */
+  /** The absolute URL of an ES module. */
   readonly url: string;
   /** The export that holds the definition; default `default`. */
   readonly exportName?: string;
@@ -23,10 +23,10 @@ export type Origin =
   | { readonly kind: 'local'; readonly definition: AnyDefinition; readonly args: unknown }
   | ModuleOrigin;
 
-/** A child as its parent sees it: the cell itself, or what stands here for one on another thread. */
+/** A child as its parent sees it: a local cell, or a proxy for an actor on another thread. */
 export abstract class Child {
   abstract readonly ref: ActorRef;
-  /** The thread it lived on is gone; a restart has to spawn it again there. */
+  /** The child's thread has ended, so a restart must spawn it there again. */
   abstract isLost: boolean;
   siblings: Children | undefined = undefined;
   elder: Child | undefined = undefined;
@@ -46,7 +46,10 @@ export class FarChild extends Child {
 }
 
 export class Children {
-  /** The failure that the parent passed up, and those that came since: they wait until somebody has judged the parent. */
+  /**
+   * The failure that the parent escalated, and any later ones. They wait until the parent's
+   * supervisor has decided.
+   */
   #held: ChildExit[] = [];
   #byName: Map<string, Child> | undefined;
   #youngest: Child | undefined;
@@ -69,13 +72,16 @@ export class Children {
     this.#byName.set(ref.name, child);
   }
 
-  /** The child behind a ref of the current incarnation; a stale ref finds nothing. */
+  /** Finds the child that a ref points to. A stale ref finds nothing. */
   find(ref: ActorRef): Child | undefined {
     const child = ref.cell?.siblings === this ? ref.cell : this.named(ref.name);
     return child?.ref.incarnation === ref.incarnation ? child : undefined;
   }
 
-  /** By name; a generated one is looked for along the list, which only a ref that was written by hand needs. */
+  /**
+   * Finds a child by name. A generated name needs a linear search, but only hand-written addresses
+   * cause one.
+   */
   named(name: string): Child | undefined {
     const known = this.#byName?.get(name);
     if (known || !name.startsWith('$')) return known;
@@ -95,7 +101,7 @@ export class Children {
     child.siblings = undefined;
     child.elder = undefined;
     child.younger = undefined;
-    // Who keeps the ref of an actor that has ended must not keep the actor.
+    // A retained ref must not keep a stopped actor in memory.
     child.ref.cell = undefined;
     this.#size--;
     if (this.#stopping === child) this.#stopping = undefined;
@@ -103,7 +109,7 @@ export class Children {
       this.#byName?.delete(child.ref.name);
   }
 
-  /** Oldest first. */
+  /** Lists the children, oldest first. */
   list(): readonly Child[] {
     const all: Child[] = [];
     for (let each = this.#youngest; each; each = each.elder) all.push(each);
@@ -118,7 +124,7 @@ export class Children {
     return this.#held.splice(0);
   }
 
-  /** The next child to be told to stop: the youngest, unless one is being waited for. */
+  /** Returns the youngest child, or undefined while another child is still stopping. */
   nextToStop(): Child | undefined {
     if (this.#stopping) return undefined;
     this.#stopping = this.#youngest;

@@ -1,4 +1,4 @@
-/** A log whose lines carry a correlation ID, so that no line of a request can be without. */
+/** Wraps a logger so that every line carries a correlation ID. */
 import type { CorrelationId, Log } from '../contracts/index.ts';
 
 export function correlated(log: Log, correlationId: CorrelationId): Log {

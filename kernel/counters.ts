@@ -1,14 +1,14 @@
-/** What a system counts from its start: plain numbers, cheap to keep, read by whoever exports metrics. */
+/** Cheap cumulative counters of an actor system, which the metrics read. */
 import type { ExitReason } from '../contracts/index.ts';
 
-/** What the actors of a thread add up to. */
+/** Statistics of the actors of one thread. */
 export interface SystemCounts {
   readonly actors: number;
   readonly pendingAsks: number;
   readonly deadLetters: number;
-  /** Messages that full mailboxes gave up. */
+  /** Messages dropped because a mailbox was full. */
   readonly mailboxOverflows: number;
-  /** Failed children by what they died of: `actor`, `thread_hung` and so on, a closed set. */
+  /** Child failures by cause, from a closed set such as `actor` and `thread_hung`. */
   readonly failures: Readonly<Record<string, number>>;
 }
 

@@ -1,8 +1,8 @@
-/** Messages that nobody received. Bounded, newest kept; each can be listed and sent again. Never silent. */
+/** A bounded list of the latest undelivered messages, which can be inspected and resent. */
 import { type CorrelationId, LIMITS, type SkeinError } from '../contracts/index.ts';
 import type { Envelope } from './envelope.ts';
 
-/** A message that reached nobody, and why. */
+/** A message that could not be delivered, and the reason. */
 export interface DeadLetter {
   readonly id: number;
   readonly atMs: number;
@@ -22,7 +22,7 @@ export class DeadLetters {
   readonly #entries = new Map<number, Entry>();
   #total = 0;
 
-  /** All dead letters there ever were, those that fell out of the list included. */
+  /** The total number of dead letters, including those evicted from the list. */
   get total(): number {
     return this.#total;
   }
@@ -46,7 +46,10 @@ export class DeadLetters {
     return Array.from(this.#entries.values(), (entry) => entry.letter);
   }
 
-  /** Takes a letter out, to be sent again. @returns undefined when it is not (or no longer) in the list. */
+  /**
+   * Removes a dead letter in order to resend it.
+   * @returns undefined if it is not in the list
+   */
   withdraw(id: number): Envelope | undefined {
     const entry = this.#entries.get(id);
     this.#entries.delete(id);

@@ -1,7 +1,8 @@
 /**
- * Deadlines by the thousand on one timer: a hashed wheel whose buckets are linked lists (Varghese and Lauck, 1987, scheme 6).
- * Adding and cancelling change a few links and allocate nothing. A deadline fires up to one bucket late, never early. The
- * timer looks at least every LOOK_MS while there are deadlines, so that it is not set anew for each of them.
+ * A hashed timer wheel whose buckets are linked lists (Varghese and Lauck, 1987, scheme 6), which
+ * serves thousands of deadlines with one timer. Adding and cancelling allocate nothing. A deadline
+ * fires up to one bucket late, never early. The timer ticks at least every TICK_MS while deadlines
+ * exist, so it need not be reset for each one.
  */
 import type { Clock, TimerHandle, Timers } from '../contracts/index.ts';
 
@@ -9,9 +10,9 @@ const BUCKET_MS = 8;
 const BUCKETS = 256;
 const LOOK_MS = 100;
 
-/** Something with a deadline; it extends this, so that it is its own list entry. */
+/** The base class of anything with a deadline. The object is its own list entry. */
 export abstract class Deadline {
-  /** Since the clock's start; set by `add`. */
+  /** The absolute bucket number, which `add` sets. */
   bucket = 0;
   next: Deadline | undefined = undefined;
   previous: Deadline | undefined = undefined;
@@ -26,7 +27,7 @@ export class Deadlines {
   #size = 0;
   #timer: TimerHandle | undefined;
   #timerBucket = 0;
-  /** All before this bucket have been looked at. */
+  /** All earlier buckets have been scanned. */
   #lookedAt = 0;
 
   constructor(clock: Clock, timers: Timers) {
@@ -60,7 +61,7 @@ export class Deadlines {
     this.#size--;
   }
 
-  /** All that wait, in no order. */
+  /** Lists the pending deadlines in no particular order. */
   list(): Deadline[] {
     const all: Deadline[] = [];
     for (const head of this.#heads) {
@@ -91,11 +92,11 @@ export class Deadlines {
       this.cancel(each);
       each.expire();
     }
-    // Something that expired may have set the timer already.
+    // An expiry callback may have set the timer already.
     if (this.#size > 0 && !this.#timer) this.#arm(this.#nextBucket(nowBucket + 1), nowMs);
   };
 
-  /** Of the slots that time has passed, the entries of this turn of the wheel, in the order of their deadlines. */
+  /** Returns the expired entries of the buckets since the last scan, in deadline order. */
   #due(nowBucket: number): Deadline[] {
     const due: Deadline[] = [];
     const last = Math.min(nowBucket, this.#lookedAt + BUCKETS - 1);
@@ -107,7 +108,7 @@ export class Deadlines {
     return due.sort((a, b) => a.bucket - b.bucket);
   }
 
-  /** The first slot with an entry; LOOK_MS bounds how far it is worth looking. */
+  /** Finds the first non-empty bucket within TICK_MS. */
   #nextBucket(from: number): number {
     const last = from + Math.ceil(LOOK_MS / BUCKET_MS);
     for (let at = from; at < last; at++) {

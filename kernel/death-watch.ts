@@ -1,4 +1,4 @@
-/** Who is to be told of this actor's end, and whose end it wants to be told of. By address and incarnation. */
+/** The actors that watch this actor, and those that it watches, by address and incarnation. */
 import type { ActorRef } from './actor-ref.ts';
 
 const key = (ref: ActorRef): string => `${ref.address}#${ref.incarnation}`;
@@ -25,7 +25,7 @@ export class DeathWatch {
     this.#watched.set(key(ref), ref);
   }
 
-  /** @returns whether it was watched: the news of an end is told once. */
+  /** @returns whether the actor was being watched, so that its termination is reported only once */
   end(ref: ActorRef): boolean {
     return this.#watched?.delete(key(ref)) ?? false;
   }

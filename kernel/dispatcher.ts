@@ -1,18 +1,21 @@
 /**
- * One run queue a thread. A cell that has work stands in it once; it runs a bounded number of messages, then goes to the
- * back, so a busy actor cannot starve others. After `drainMs` the dispatcher lets the event loop have its turn, so timers
- * and I/O cannot starve either.
+ * The run queue of a thread. An actor with work is queued once, processes a bounded number of
+ * messages, and goes to the back, so it cannot starve other actors. After `drainMs` the dispatcher
+ * yields to the event loop, so timers and I/O cannot starve either.
  *
- * A look at the clock costs as much as two messages, so it comes after as many messages as took a fraction of `drainMs` the
- * last time: hundreds of fast ones, one by one when they are slow.
+ * Reading the clock costs as much as two messages, so the interval between readings adapts:
+ * hundreds of fast messages, or one slow one.
  */
 import { type Clock, LIMITS, type Timers } from '../contracts/index.ts';
 import { RingQueue } from './ring-queue.ts';
 
 export interface Runnable {
-  /** Runs up to `budget` messages. @returns how many it ran; a run for signals alone counts as one. */
+  /**
+   * Processes up to `budget` messages.
+   * @returns the number processed; handling only signals counts as one
+   */
   readonly run: (budget: number) => number;
-  /** Is there more to run at once? */
+  /** Whether more work is ready immediately. */
   readonly isReady: boolean;
 }
 
@@ -27,14 +30,17 @@ export class Dispatcher {
   #awake = false;
   #lookMessages = 16;
 
-  /** `afterDrain` is called whenever the queue has run empty or yields: the moment to flush frames. */
+  /**
+   * `afterDrain` is called when the queue is empty or the dispatcher yields, which is the time to
+   * flush frames.
+   */
   constructor(clock: Clock, timers: Timers, afterDrain: () => void) {
     this.#clock = clock;
     this.#timers = timers;
     this.#afterDrain = afterDrain;
   }
 
-  /** The caller guarantees that `cell` is not in the queue already. */
+  /** The caller must ensure that `cell` is not already queued. */
   schedule(cell: Runnable): void {
     this.#queue.push(cell);
     if (this.#awake) return;

@@ -1,6 +1,6 @@
 /**
- * A message on its way. One shape, every field always set and of one representation: the engine then keeps one hidden class
- * for all of them and boxes no number. NO_DEADLINE is `undefined` for that reason, since an infinite number would be boxed.
+ * A message in transit. Every field is always set and has one representation, so V8 uses one hidden
+ * class and boxes no numbers. That is why NO_DEADLINE is `undefined`: Infinity would be boxed.
  */
 import type { NodeId, TraceContext } from '../contracts/index.ts';
 import type { Link, Peer } from '../transport/index.ts';
@@ -9,11 +9,11 @@ import type { PendingAsk } from './ask.ts';
 
 export const NO_DEADLINE = undefined;
 
-/** Who waits for the answer on the other side of `link`; `id` is the ask's number there. */
+/** A caller that is waiting on the other side of `link`. `id` identifies the ask there. */
 export class RemoteAsker {
   readonly id: number;
   readonly link: Link;
-  /** Which thread of which node that is, as the link knows it. */
+  /** The caller's node and thread, as the link knows them. */
   readonly from: Peer;
 
   constructor(id: number, link: Link, from: Peer) {
@@ -28,12 +28,18 @@ export class Envelope {
   readonly sender: ActorRef | undefined;
   readonly type: string;
   readonly payload: unknown;
-  /** The ask that waits for an answer; undefined for a tell. */
+  /** The ask that is waiting for a reply, or undefined for a tell. */
   readonly asker: PendingAsk | RemoteAsker | undefined;
-  /** On this thread's monotonic clock, ms. Past it the message is dropped, not run. */
+  /**
+   * The deadline on this thread's monotonic clock. An expired message is dropped without being
+   * processed.
+   */
   readonly deadlineMs: number | undefined;
   readonly trace: TraceContext | undefined;
-  /** When it entered the mailbox, wall clock, ms; only while its trace is sampled. */
+  /**
+   * The wall-clock time at which the message entered the mailbox. It is set only for sampled
+   * traces.
+   */
   enqueuedAtMs: number | undefined = undefined;
   /** The other node that sent this message, as its link proved. Unlike `sender`, the peer cannot set or omit it. */
   fromNode: NodeId | undefined = undefined;

@@ -1,6 +1,6 @@
 /**
- * What actors of different nodes may tell each other beside messages: death watch. No node starts, stops or restarts an actor
- * of another by a signal. What comes in is checked part by part.
+ * Validates signals and replies from other nodes. Only death watch signals cross nodes: no node can
+ * start, stop or restart another node's actor with a signal.
  */
 
 import Type from 'typebox';
@@ -50,7 +50,10 @@ const AnswerSchema = Type.Object(
 const messages = checker(MessageSchema);
 const answers = checker(AnswerSchema);
 
-/** @returns undefined for a signal that stays on its node. Stacks and details of threads and sandboxes stay, too. */
+/**
+ * Converts a signal for another node, without stacks or details of threads and sandboxes.
+ * @returns undefined if the signal must stay on this node
+ */
 export function toForeignSignal(signal: Signal): Signal | undefined {
   switch (signal.kind) {
     case 'watch':
@@ -71,32 +74,38 @@ function toForeignReason({
   if (reason.kind === 'failed') return { kind: 'failed', error: reason.error };
   const error = skeinError('ACTOR_FAILED', {
     actor,
-    type: 'its end',
+    type: 'its termination',
     reason: describeExit(reason),
   });
   return { kind: 'failed', error };
 }
 
-/** @throws for anything but death watch between actors. */
+/**
+ * Validates a signal from another node.
+ * @throws unless it is a death watch signal
+ */
 export function readForeignSignal(message: unknown): {
   readonly to: string;
   readonly incarnation: number;
   readonly signal: Signal;
-  /** Whom it speaks of: who watches, or has ended. */
+  /** The actor that is watching or has terminated. */
   readonly subject: ActorRef;
 } {
   const checked = messages(message);
-  invariant(checked.ok, 'between nodes only death watch is signalled');
+  invariant(checked.ok, 'only death watch signals may cross nodes');
   const { signal } = checked.value;
   const subject = signal.kind === 'terminated' ? signal.ref : signal.watcher;
-  invariant(subject instanceof ActorRef, 'a signal names an actor');
+  invariant(subject instanceof ActorRef, 'a signal must refer to an actor');
   return { ...checked.value, signal: signal as Signal, subject };
 }
 
-/** @throws for an answer that is none. What an answered ask carries is the asker's to judge. */
+/**
+ * Validates a reply from another node. The caller must validate the value itself.
+ * @throws if it is not an `AskResult`
+ */
 export function checkAnswer(answer: unknown): AskResult<unknown> {
   const result = answer as AskResult<unknown>;
   if (result.kind === 'answered') return result;
-  invariant(answers(answer).ok, 'an answer is a result');
+  invariant(answers(answer).ok, 'a reply must be an AskResult');
   return result;
 }

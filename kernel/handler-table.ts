@@ -1,4 +1,7 @@
-/** Handlers of a definition by behaviour and type, without a prototype: a message named `toString` finds nothing. */
+/**
+ * A definition's handlers by behaviour and message type. The tables inherit nothing, so a message
+ * named `toString` finds no handler.
+ */
 import type { AnyDefinition, Handler } from './actor.ts';
 
 export type HandlerTable = { readonly [type: string]: Handler<unknown> | undefined };
@@ -6,9 +9,12 @@ type Tables = { readonly [behaviour: string]: HandlerTable | undefined };
 
 const known = new WeakMap<AnyDefinition, Tables>();
 
-/** Objects made by a constructor keep fast properties; those of `Object.create(null)` are hash tables to the engine. */
+/**
+ * V8 keeps fast properties for objects made by a constructor, but treats `Object.create(null)` as a
+ * hash table.
+ */
 function Bare(this: object): void {
-  // Everything is in its prototype, which is empty.
+  // The constructor exists only for its empty prototype.
 }
 Bare.prototype = Object.create(null);
 

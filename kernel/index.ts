@@ -1,4 +1,4 @@
-/** The actor model itself. Rooms above use these names; nothing else of the kernel is reached. */
+/** The actor model. Higher layers import the kernel only through this file. */
 export {
   type ActorDefinition,
   ActorExit,

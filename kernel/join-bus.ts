@@ -1,22 +1,33 @@
-/** Joins an actor system to others by a bus: from then on the actors of other nodes are reached like those of other threads. */
+/**
+ * Connects an actor system to a bus, so that actors on other nodes can be reached like those on
+ * other threads.
+ */
 import type { PacketBus, WhileAway } from '../contracts/index.ts';
 import { type Identity, PeerSessions, RefusedPackets } from '../transport/index.ts';
 import type { ActorSystem } from './actor-system.ts';
 
 export interface JoinOptions {
-  /** Systems of one cluster hear each other. Letters, digits, `-` and `_`. */
+  /**
+   * Only systems with the same cluster name communicate. It may contain letters, digits, `-` and
+   * `_`.
+   */
   readonly cluster: string;
   readonly bus: PacketBus;
   readonly identity: Identity;
-  /** Default: that of the system. */
+  /** Default: the system's epoch. */
   readonly epoch?: number;
   /** Default `park`. */
   readonly whileAway?: WhileAway;
-  /** Actors that other nodes may not send to, with all below them: `root/kv`, or `root/run-*`. Default: none. */
+  /**
+   * Subtrees that other nodes may not send to, such as `root/kv` or `root/run-*`. Default: none.
+   */
   readonly privatePaths?: readonly string[];
 }
 
-/** Close the sessions before the bus. */
+/**
+ * Connects an actor system to the other nodes on a bus. Close the returned sessions before closing
+ * the bus.
+ */
 export function joinBus(system: ActorSystem, options: JoinOptions): PeerSessions {
   const { node, thread, clock, timers, random, log } = system;
   const { nodes } = system.remote;

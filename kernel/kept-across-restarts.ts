@@ -5,8 +5,9 @@ import type { ActorContext } from './actor-context.ts';
 const kept = new WeakMap<ActorContext, unknown>();
 
 /**
- * Returns what `create` returned at the actor's first start. Call it once in `initial`, for state that work in flight still
- * refers to or that protects somebody, such as a quarantine list. A restart cannot repair this state, so keep it simple.
+ * Returns what `create` returned at the actor's first start. Call it once in `initial`, for state
+ * that work in flight still refers to or that enforces a protection, such as a quarantine list. A
+ * restart cannot repair this state, so keep it simple.
  */
 export function keptAcrossRestarts<T>(ctx: ActorContext, create: () => T): T {
   if (!kept.has(ctx)) kept.set(ctx, create());

@@ -1,27 +1,30 @@
 /**
- * The life of an actor as a table: which states there are, and which event leads where. Code asks `transition`; the docs
- * draw the table; a test walks it. An event that a state does not list is a broken invariant, not a no-op.
+ * The actor lifecycle as a state table, which the code, the docs and a test all read. An event that
+ * a state does not list breaks an invariant; it is not ignored.
  */
 import { invariant } from '../contracts/index.ts';
 
-/** Where an actor is in its life. */
+/** The lifecycle state of an actor. */
 export type LifecycleState =
-  /** `initial` is running or its module is being loaded; the mailbox collects. */
+  /** Its module is loading or `initial` is running. Messages wait in the mailbox. */
   | 'starting'
   | 'running'
-  /** It failed and waits for its supervisor's verdict; the mailbox collects, the control lane works. */
+  /**
+   * It has failed and awaits its supervisor's decision. Messages wait, and signals are still
+   * handled.
+   */
   | 'suspended'
-  /** Its children are being stopped so that it can start anew. */
+  /** Its children are being stopped before it restarts. */
   | 'restarting'
-  /** It works off its mailbox and takes nothing new. */
+  /** It is processing its remaining messages and accepts no new ones. */
   | 'draining'
-  /** Idle and without state; the next message starts it again. */
+  /** It was idle and released its state. The next message reactivates it. */
   | 'passivated'
-  /** Its children are being stopped; its mailbox goes to the dead letters. */
+  /** Its children are being stopped. Its remaining messages become dead letters. */
   | 'stopping'
   | 'stopped';
 
-/** What can happen to an actor. */
+/** An event that changes an actor's lifecycle state. */
 export type LifecycleEvent =
   | 'started'
   | 'failed'
@@ -34,7 +37,7 @@ export type LifecycleEvent =
   | 'stop'
   | 'ended';
 
-/** Where each event leads from each state. */
+/** The next state for each state and event. */
 export const LIFECYCLE: Readonly<
   Record<LifecycleState, Readonly<Partial<Record<LifecycleEvent, LifecycleState>>>>
 > = {
@@ -58,19 +61,25 @@ type TransitionObserver = (state: LifecycleState, event: LifecycleEvent) => void
 
 let observer: TransitionObserver | undefined;
 
-/** One at a time hears of every transition in this process: a simulation, to see what it has covered. */
+/**
+ * Sets the single observer of all transitions in this process. The simulator uses it to measure
+ * coverage.
+ */
 export function observeTransitions(next: TransitionObserver | undefined): void {
   observer = next;
 }
 
-/** The state after an event. */
+/**
+ * Returns the state after an event.
+ * @throws if the state does not permit the event
+ */
 export function transition(state: LifecycleState, event: LifecycleEvent): LifecycleState {
   const next = LIFECYCLE[state][event];
   observer?.(state, event);
-  invariant(next, `an actor that is ${state} cannot meet the event ${event}`);
+  invariant(next, `the event ${event} is not valid for an actor that is ${state}`);
   return next;
 }
 
-/** Whether an event means anything in a state. */
+/** Returns whether an event is valid in a state. */
 export const permits = (state: LifecycleState, event: LifecycleEvent): boolean =>
   LIFECYCLE[state][event] !== undefined;

@@ -1,4 +1,4 @@
-/** Loads an actor's definition from its module, on the thread that is to run it. */
+/** Imports an actor's definition on the thread that will run it. */
 import { SkeinException, skeinError } from '../contracts/index.ts';
 import type { AnyDefinition } from './actor.ts';
 import type { ActorModule } from './children.ts';
@@ -13,7 +13,10 @@ type Exports = Readonly<Record<string, unknown>>;
 
 const atHand = new Map<string, Exports>();
 
-/** Modules that need no loading: on virtual time nothing may wait for a disk. */
+/**
+ * Registers a module that is already loaded, because code on virtual time must not wait for the
+ * disk.
+ */
 export function provideModule(url: string, module: Exports): void {
   atHand.set(url, module);
 }

@@ -1,14 +1,17 @@
 /**
- * A bounded mailbox. At its capacity the policy decides: `refuse` gives the message back, `drop-oldest` gives back the one
- * that waited longest, `block-sender` parks it (bounded too) until there is room. Control signals have a lane of their own
- * in the cell and never come here.
+ * A bounded mailbox. When it is full, `refuse` rejects the new message, `drop-oldest` discards the
+ * oldest, and `block-sender` parks the new message in a second bounded queue. Signals have their
+ * own queue in the cell.
  */
 import { LIMITS } from '../contracts/index.ts';
 import type { MailboxOptions, OverflowPolicy } from './actor.ts';
 import type { Envelope } from './envelope.ts';
 import { RingQueue } from './ring-queue.ts';
 
-/** What becomes of a message that found the mailbox full. `dropped`: the oldest for `displaced`, the offered one else. */
+/**
+ * The outcome of an overflow. `dropped` is the oldest message for `displaced`, and the new message
+ * for `refused`.
+ */
 export type Overflow =
   | { readonly kind: 'parked' }
   | { readonly kind: 'refused'; readonly dropped: Envelope }
@@ -44,14 +47,19 @@ export class Mailbox {
     return this.#parked?.length ?? 0;
   }
 
-  /** @returns false when it is full: the policy decides then, in `overflowing`. */
+  /**
+   * @returns false if the mailbox is full. The caller then applies the policy with `overflowing`.
+   */
   offer(envelope: Envelope): boolean {
     if (this.#queue.length >= this.capacity) return false;
     this.#queue.push(envelope);
     return true;
   }
 
-  /** `admitted` is called when a parked message gets its place; it is not called otherwise. */
+  /**
+   * Applies the overflow policy. `admitted` is called only when a parked message leaves the parked
+   * queue.
+   */
   overflowing(envelope: Envelope, admitted: () => void): Overflow {
     switch (this.overflow) {
       case 'refuse':
@@ -74,14 +82,17 @@ export class Mailbox {
     return envelope;
   }
 
-  /** Puts messages that were taken out before (a stash) in front of all that wait. They had their place already. */
+  /**
+   * Puts stashed messages back at the front. They were admitted once, so the capacity is not
+   * checked.
+   */
   putBack(envelopes: readonly Envelope[]): void {
     const waiting = this.#queue.drain();
     for (const envelope of envelopes) this.#queue.push(envelope);
     for (const envelope of waiting) this.#queue.push(envelope);
   }
 
-  /** Empties the mailbox, parked messages included; their senders go on. */
+  /** Empties the mailbox, including parked messages, and unblocks their senders. */
   drain(): Envelope[] {
     const parked = this.#parked?.drain() ?? [];
     for (const each of parked) each.admitted();

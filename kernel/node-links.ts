@@ -1,4 +1,7 @@
-/** Links from this thread to threads of other nodes: opened by the first message, or by the other side. */
+/**
+ * The links from this thread to threads of other nodes. The first message in either direction opens
+ * one.
+ */
 import {
   type FramePort,
   invariant,
@@ -22,12 +25,15 @@ import { ActorRef } from './actor-ref.ts';
 import type { ActorSystem } from './actor-system.ts';
 import { checkAnswer, readForeignSignal } from './foreign-signal.ts';
 
-/** Gives a port to a peer at once; it closes with a reason when nobody answers. */
+/**
+ * Returns a port to a remote thread immediately. The port closes with a reason if the thread does
+ * not respond.
+ */
 export type OpenPeer = (peer: Peer) => FramePort;
 
 type Receive = (link: Link, from: Peer, message: UserMessage) => void;
 
-/** As text: the address, `#`, the incarnation. */
+/** Encodes a ref as `address#incarnation`. */
 const refText: RefText = {
   isRef: (value) => value instanceof ActorRef,
   write: (ref) => {
@@ -41,7 +47,7 @@ const refText: RefText = {
     const incarnation = Number(text.slice(cut + 1));
     invariant(
       parsed.ok && Number.isSafeInteger(incarnation) && incarnation >= 0,
-      'a ref has an address',
+      'a ref must have a valid address and incarnation',
     );
     const { node, thread, path } = parsed.value;
     return new ActorRef(node, thread, path, incarnation);
@@ -51,16 +57,19 @@ const dialect = betweenNodes(refText);
 
 const SYSTEM_ENDED = 'the system ended';
 
-/** Ends that nobody has to look into. */
+/** Close reasons that are normal and need no warning. */
 const ORDERLY: ReadonlySet<string> = new Set([SYSTEM_ENDED, CLOSED_BY_REMOTE]);
 const TYPE_LENGTH_MAX = 128;
 const LEFT_MS_MAX = 2 ** 31;
 
 export interface NodeLinkRules {
-  /** Hears of frames that could not be read. */
+  /** Called when a frame cannot be decoded. */
   readonly refuse: (peer: Peer) => void;
   readonly whileAway: WhileAway;
-  /** Actors that other nodes may not send to, with all below them: `root/kv`, or `root/run-*` for all that begin so. */
+  /**
+   * Subtrees that other nodes may not send to: a path such as `root/kv`, or a prefix such as
+   * `root/run-*`.
+   */
   readonly privatePaths: readonly string[];
 }
 
@@ -81,7 +90,7 @@ export class NodeLinks {
     this.#receive = receive;
   }
 
-  /** From now on messages to other nodes find a way. */
+  /** Enables messages to other nodes. */
   use(open: OpenPeer, { refuse, whileAway, privatePaths }: NodeLinkRules): void {
     this.#open = open;
     this.#refuse = refuse;
@@ -89,19 +98,22 @@ export class NodeLinks {
     this.#private = privatePaths;
   }
 
-  /** Whether an actor at the path, or one above it, takes no messages from other nodes. */
+  /** Returns whether the path is in a subtree that other nodes may not send to. */
   isPrivate(path: string): boolean {
     return this.#private.some((each) =>
       each.endsWith('*') ? path.startsWith(each.slice(0, -1)) : isWithin(path, each),
     );
   }
 
-  /** Whether what goes over the link would wait for a way, and is not to. */
+  /**
+   * Returns whether the link is unavailable and the policy is to reject messages instead of
+   * buffering them.
+   */
   refuses(link: Link): boolean {
     return this.#whileAway === 'refuse' && link.isAway;
   }
 
-  /** A peer that opened a link, or opened one anew. */
+  /** Accepts a link from a remote thread, replacing any previous one. */
   accept(peer: Peer, port: FramePort): Link {
     this.#find(peer)?.close('replaced by a new link');
     const link: Link = new Link(
@@ -158,29 +170,36 @@ export class NodeLinks {
     this.#system.peerLost(peer, reason);
   }
 
-  /** @throws for what no link of ours would send: the peer is then not to be trusted with anything else. */
+  /**
+   * Validates a message from another node.
+   * @throws if no correct node would send it, which closes the link
+   */
   #checked(peer: Peer, message: UserMessage): UserMessage {
     const { target, sender, type, leftMs } = message;
     const { node, thread } = this.#system;
     const isHere = target instanceof ActorRef && target.node === node && target.thread === thread;
-    invariant(isHere, 'a message is for an actor of this thread');
-    // Whoever answers a sender speaks for this node: a peer must not have it speak to whom it could not reach itself.
+    invariant(isHere, 'a message must be addressed to this thread');
+    // Replies go to the sender. A forged sender would make this node message actors that the remote
+    // node cannot reach itself.
     const isItsOwn = sender instanceof ActorRef && sender.node === peer.node;
-    invariant(sender === undefined || isItsOwn, 'a sender is an actor of the node that sends');
+    invariant(sender === undefined || isItsOwn, 'the sender must be an actor of the sending node');
     const isType = typeof type === 'string' && type.length > 0 && type.length <= TYPE_LENGTH_MAX;
-    invariant(isType, 'a type is a short text');
-    invariant(leftMs === undefined || Math.abs(leftMs) < LEFT_MS_MAX, 'a deadline is near');
+    invariant(isType, 'a message type must be a short string');
+    invariant(
+      leftMs === undefined || Math.abs(leftMs) < LEFT_MS_MAX,
+      'a deadline must be within range',
+    );
     return message;
   }
 
-  /** @throws unless the peer speaks for an actor of its own: that it watches, or that it has ended. */
+  /** @throws unless the watcher or the terminated actor belongs to the sending thread */
   #receiveSignal(peer: Peer, message: OtherMessage): void {
     const { to, incarnation, signal, subject } = readForeignSignal(message);
     const isItsOwn = subject.node === peer.node && subject.thread === peer.thread;
-    invariant(isItsOwn, 'a thread speaks for its own actors');
+    invariant(isItsOwn, 'a thread may signal only for its own actors');
     invariant(
       to.split('/').every((name) => isSafeName(name) || isGeneratedName(name)),
-      'a path is of names',
+      'a path must consist of valid names',
     );
     const { node, thread } = this.#system;
     this.#system.signal(new ActorRef(node, thread, to, incarnation), signal);

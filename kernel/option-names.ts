@@ -1,4 +1,4 @@
-/** The names of the kernel's options, by which an unknown one is refused. */
+/** The names of the kernel's options, used to reject unknown ones. */
 import { knownOptions, type TraceContext } from '../contracts/index.ts';
 import type { AnyDefinition, MailboxOptions, Signals } from './actor.ts';
 import type { AskOptions, SpawnOnOptions, SpawnOptions } from './actor-context.ts';

@@ -1,4 +1,4 @@
-/** Finds actors that have been idle for long enough and asks them to give up their state. One timer for all of them. */
+/** Passivates actors that have been idle for long enough, using one timer for all of them. */
 import type { Clock, TimerHandle, Timers } from '../contracts/index.ts';
 import type { Cell } from './cell.ts';
 
@@ -43,7 +43,8 @@ export class Passivation {
       if (cell.lifecycle !== 'running') this.#cells.delete(cell);
       else if (dueMs > nowMs) this.#plan(dueMs);
       else {
-        // Should a message slip in before the signal, the next sweep looks again.
+        // If a message arrives before the signal, the actor stays active and the next sweep checks
+        // it again.
         if (cell.isIdle) cell.signal({ kind: 'passivate' });
         this.#plan(nowMs + idleLimitMs(cell));
       }

@@ -1,10 +1,13 @@
-/** Messages that an actor does not run, each with its reason: its asker is told, or it becomes a dead letter. */
+/**
+ * The cases in which an actor does not process a message. An ask then fails, and a tell becomes a
+ * dead letter.
+ */
 import { reasonOf, type SkeinError, skeinError } from '../contracts/index.ts';
 import type { Cell } from './cell.ts';
 import type { Envelope } from './envelope.ts';
 import { ACCEPTED, type SendResult } from './send.ts';
 
-/** It found the mailbox full. `block-sender` holds back the sender's next turn until there is room. */
+/** Handles a full mailbox. `block-sender` delays the sender's next turn until there is space. */
 export function overflow(cell: Cell, envelope: Envelope, sender: Cell | undefined): SendResult {
   let resume: (() => void) | undefined;
   const outcome = cell.mailbox.overflowing(envelope, () => resume?.());
@@ -32,7 +35,10 @@ export function refuseStopped(cell: Cell, envelope: Envelope): SendResult {
   return { kind: 'refused', error };
 }
 
-/** @returns whether its deadline has passed: expired work is dropped, not run. */
+/**
+ * Drops a message whose deadline has passed.
+ * @returns whether it was dropped
+ */
 export function isExpired(cell: Cell, envelope: Envelope, deadlineMs: number): boolean {
   const lateMs = cell.system.clock.monotonicMs() - deadlineMs;
   if (lateMs < 0) return false;

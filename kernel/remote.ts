@@ -1,4 +1,4 @@
-/** Links from this thread to others: envelopes go out as wire messages and come in as envelopes again. */
+/** The links from this thread to other threads. Converts envelopes to wire messages and back. */
 import {
   assertNever,
   type FramePort,
@@ -19,7 +19,7 @@ import { ACCEPTED, type SendResult } from './send.ts';
 import type { Signal } from './signal.ts';
 import * as tracing from './tracing.ts';
 
-/** On the wire: a message that nobody waits for. */
+/** The ask ID of a tell on the wire. */
 const NO_ASK = 0;
 
 export class Remote {
@@ -29,7 +29,7 @@ export class Remote {
   readonly #waiting = new Map<ThreadName, (() => void)[]>();
   #nextThread = 0;
   #isFlushPlanned = false;
-  /** Whose message is being taken. */
+  /** The link whose message is being received. */
   #taking: Link | undefined;
   #isPulling = false;
 
@@ -86,7 +86,10 @@ export class Remote {
     this.#waiting.set(thread, [...(this.#waiting.get(thread) ?? []), resume]);
   }
 
-  /** Threads in turn for `anywhere`: those that do nothing but run actors, or this one where there are none. */
+  /**
+   * Chooses the thread for `anywhere`: the worker threads round-robin, or this thread if there are
+   * none.
+   */
   nextThread(): ThreadName {
     const workers = this.threads.filter((name) => name !== MAIN_THREAD).sort();
     return workers[this.#nextThread++ % workers.length] ?? this.#system.thread;
@@ -111,7 +114,7 @@ export class Remote {
     const { id: askId, link } = asker;
     const encoded = link.answer(askId, answer);
     if (!encoded.ok) {
-      const reason = `its answer cannot be sent: ${encoded.reason}`;
+      const reason = `its reply cannot be sent: ${encoded.reason}`;
       const error = skeinError('ACTOR_FAILED', { actor: target.address, type, reason });
       link.answer(askId, { kind: 'unknown', error });
     }
@@ -146,15 +149,18 @@ export class Remote {
     });
   }
 
-  /** Called when the run queue is empty: all that this turn produced leaves as one frame a link. */
+  /**
+   * Called when the run queue is empty. Sends everything that was produced as one frame per link.
+   */
   readonly flush = (): void => {
     for (const link of this.#links.values()) link.flush();
     this.#nodes.flush();
   };
 
   /**
-   * Takes what other threads have sent before the message that is being taken, and that has come by another way: who got a ref from its parent may
-   * be faster than the parent's order to start the actor. @returns whether there may be something new
+   * Receives the pending frames of the other links. A message that uses a new actor's ref can
+   * overtake the parent's spawn request, which travels on a different link.
+   * @returns whether anything may have been received
    */
   pull(): boolean {
     const taking = this.#taking;
@@ -165,7 +171,7 @@ export class Remote {
     return true;
   }
 
-  /** For sends from outside any turn. */
+  /** Schedules a flush, for messages that are sent outside a turn. */
   flushSoon(): void {
     if (this.#isFlushPlanned) return;
     this.#isFlushPlanned = true;
@@ -215,7 +221,7 @@ export class Remote {
     const { target, sender, type, payload, asker, deadlineMs, trace } = envelope;
     const { clock, asks } = this.#system;
     const ask = asker instanceof RemoteAsker ? this.#relay(envelope, asker) : asker;
-    // Of a message that is forwarded to a third node only this one can vouch for who sent it.
+    // When it forwards to a third node, this node can vouch only for its own senders.
     const isVouchedFor = target.node === this.#system.node || sender?.node === this.#system.node;
     return {
       target,
@@ -229,7 +235,10 @@ export class Remote {
     };
   }
 
-  /** An ask from one thread that is forwarded to another: the answer comes back here and goes on to who asked. */
+  /**
+   * Relays an ask that is forwarded to another thread: the reply returns here and is passed on to
+   * the caller.
+   */
   #relay({ target, type, deadlineMs }: Envelope, asker: RemoteAsker): PendingAsk {
     const nowMs = this.#system.clock.monotonicMs();
     const leftMs = (deadlineMs ?? nowMs + LIMITS.askTimeoutMs) - nowMs;
@@ -284,6 +293,6 @@ export class Remote {
 }
 
 const notKeepingUp = ({ node, thread }: ActorRef) => {
-  const reason = `thread ${node}/${thread} does not keep up with what is sent to it`;
+  const reason = `thread ${node}/${thread} cannot keep up with the messages sent to it`;
   return skeinError('OVERLOADED', { reason });
 };

@@ -1,4 +1,7 @@
-/** A first-in-first-out queue in a ring that doubles when full. Push and shift allocate nothing between doublings. */
+/**
+ * A FIFO queue in a circular buffer that doubles when full. Otherwise `push` and `shift` allocate
+ * nothing.
+ */
 const FIRST_SLOTS = 8;
 
 export class RingQueue<T> {
@@ -25,7 +28,7 @@ export class RingQueue<T> {
     return item;
   }
 
-  /** Takes everything out, oldest first. */
+  /** Removes and returns all items, oldest first. */
   drain(): T[] {
     const items: T[] = [];
     for (let item = this.shift(); item !== undefined; item = this.shift()) items.push(item);

@@ -1,9 +1,9 @@
-/** Actors that wait for each other: each has asked the next, and does nothing else until it has its answer. */
+/** Finds deadlocks: cycles of actors in which each is blocked on an ask to the next. */
 
-/** By the address of an actor those that it waits for. */
+/** The wait-for graph: maps an actor's address to the addresses that it is waiting for. */
 export type Waits = ReadonlyMap<string, readonly string[]>;
 
-/** Each ring once, from whichever of its actors comes first. */
+/** Returns each cycle once, starting from its first actor in the graph. */
 export function ringsIn(waits: Waits): readonly (readonly string[])[] {
   const rings: (readonly string[])[] = [];
   for (const start of waits.keys()) {
@@ -14,13 +14,13 @@ export function ringsIn(waits: Waits): readonly (readonly string[])[] {
   return rings;
 }
 
-/** `a waits for b, which waits for a`. */
+/** Describes a cycle, such as `a waits for b, which waits for a`. */
 export function describeRing(ring: readonly string[]): string {
   const [first, ...others] = [...ring, ring[0]];
   return `${first} waits for ${others.join(', which waits for ')}`;
 }
 
-/** The shortest way from an actor over those that it waits for to itself. */
+/** Finds the shortest cycle through `start` by breadth-first search. */
 function wayBack(start: string, waits: Waits): readonly string[] | undefined {
   const seen = new Set<string>();
   let ways: (readonly string[])[] = [[start]];

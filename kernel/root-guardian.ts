@@ -1,6 +1,6 @@
 /**
- * The parent of all top-level actors. One that fails is stopped; one that escalates brings a failure that nobody could
- * handle, and the system ends with it as its reason.
+ * The parent of all top-level actors. It stops an actor that fails. If an actor escalates a
+ * failure, the system ends with that reason.
  */
 import { defineActor } from './actor.ts';
 
@@ -11,7 +11,7 @@ export const rootGuardian = defineActor({
   signals: {
     childFailed: (_state, exit, ctx) => {
       if (exit.escalated) return ctx.escalate(exit.reason);
-      ctx.system.logExit('a top-level actor failed and is stopped', exit);
+      ctx.system.logExit('top-level actor failed and was stopped', exit);
       ctx.stop(exit.child);
     },
   },

@@ -1,7 +1,11 @@
-/** What a sender learns at once. `blocked`: the message is parked and will be taken; `refused`: it was given back. */
+/** The immediate result of a tell. */
 import type { SkeinError } from '../contracts/index.ts';
 
-/** Whether a message was taken. */
+/**
+ * The result of `tell`. `accepted` means that the message was queued, not that it was processed.
+ * `blocked` means that it is parked until the mailbox has space. `refused` means that it will not
+ * be delivered.
+ */
 export type SendResult =
   | { readonly kind: 'accepted' }
   | { readonly kind: 'blocked'; readonly admitted: Promise<void> }

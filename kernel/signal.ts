@@ -1,9 +1,9 @@
-/** What the kernel's actors tell each other beside messages: orders of a parent, news of children, death watch. */
+/** Control signals between actors: supervision directives, child exits and death watch. */
 import type { ExitReason } from '../contracts/index.ts';
 import type { ChildExit } from './actor.ts';
 import type { ActorRef } from './actor-ref.ts';
 
-/** `drain` lets an actor work off its mailbox first; `now` ends it after the current turn. */
+/** `drain` lets an actor process its mailbox first. `now` stops it after the current turn. */
 export type StopMode = 'now' | 'drain';
 
 export type Signal =

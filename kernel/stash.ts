@@ -1,4 +1,6 @@
-/** Messages an actor put aside for later, in the order they came. Bounded: a full stash gives the message back. */
+/**
+ * The messages that an actor has deferred, in arrival order. A full stash rejects further messages.
+ */
 import { LIMITS, type SkeinError, skeinError } from '../contracts/index.ts';
 import type { ActorRef } from './actor-ref.ts';
 import type { Envelope } from './envelope.ts';
@@ -11,7 +13,7 @@ export class Stash {
     this.#owner = owner;
   }
 
-  /** @returns the error when there is no room. */
+  /** @returns STASH_FULL if there is no space */
   push(envelope: Envelope): SkeinError | undefined {
     if (this.#envelopes.length >= LIMITS.stashCapacity) {
       const facts = { actor: this.#owner.address, capacity: LIMITS.stashCapacity };

@@ -1,6 +1,6 @@
 /**
- * Spans of the message path, by the OpenTelemetry API alone. Every function is called only for a sampled message, so any
- * other costs a test of one bit. Without a provider the API hands back the parent's context and nothing is recorded.
+ * Spans for actor messages, using only the OpenTelemetry API. They are created only for sampled
+ * messages, so other messages pay for one flag test. Without a provider nothing is recorded.
  */
 import { ROOT_CONTEXT, type Span, SpanStatusCode, trace } from '@opentelemetry/api';
 import type { CorrelationId, SkeinError, TraceContext } from '../contracts/index.ts';
@@ -9,7 +9,7 @@ import type { Envelope } from './envelope.ts';
 
 const tracer = () => trace.getTracer('skein');
 
-/** The parent for a span of any room: pass it to `tracer.startSpan` as its context. */
+/** Converts a trace context to the parent context for `tracer.startSpan`. */
 export const parentContext = (parent: TraceContext) =>
   trace.setSpanContext(ROOT_CONTEXT, {
     traceId: parent.correlationId,
@@ -18,7 +18,7 @@ export const parentContext = (parent: TraceContext) =>
     isRemote: true,
   });
 
-/** What goes along with messages that a span has caused. */
+/** Returns the trace context for messages that a span causes. */
 export function traceOf(span: Span): TraceContext {
   const { traceId, spanId, traceFlags } = span.spanContext();
   return { correlationId: traceId as CorrelationId, spanId, sampled: (traceFlags & 1) === 1 };
@@ -57,7 +57,7 @@ export function startTurn(
   );
 }
 
-/** What is known only when it is over. `endMs`: of the wall clock. */
+/** A span that is recorded after it has ended. Its times are wall-clock times. */
 interface PastSpan {
   readonly name: string;
   readonly startMs: number;
@@ -65,7 +65,7 @@ interface PastSpan {
   readonly attributes?: Readonly<Record<string, string | number>>;
 }
 
-/** Notes what was done, or waited for, under a span. */
+/** Records a finished span under `parent`. */
 function recordSpan(parent: TraceContext, span: PastSpan): void {
   const { name, startMs: startTime, endMs, attributes = {} } = span;
   tracer().startSpan(name, { startTime, attributes }, parentContext(parent)).end(endMs);
@@ -73,7 +73,10 @@ function recordSpan(parent: TraceContext, span: PastSpan): void {
 
 const SHORT_MS = 1;
 
-/** Says in a trace why something stood still: `why` goes on "it waited …". What was over in a moment is not worth a line. */
+/**
+ * Records a wait in the trace. `why` completes the phrase "waited …". Waits under a millisecond are
+ * skipped.
+ */
 export function recordPause(
   parent: TraceContext | undefined,
   why: string,

@@ -1,4 +1,4 @@
-/** What a handler came to: a promise that extends the turn, or a throw that fails the actor. */
+/** Interprets a handler's result: a promise extends the turn, and an exception fails the actor. */
 import type { ExitReason, SkeinError } from '../contracts/index.ts';
 import { ActorExit } from './actor.ts';
 
@@ -7,7 +7,7 @@ export const isThenable = (value: unknown): value is PromiseLike<unknown> =>
   value !== null &&
   typeof (value as { then?: unknown }).then === 'function';
 
-/** The reason that the actor itself gave, or the failure with its stack. */
+/** Returns the reason of an `ActorExit`, or else a failure with the stack. */
 export const exitOf = (thrown: unknown, error: SkeinError): ExitReason => {
   if (thrown instanceof ActorExit) return thrown.reason;
   const stack = thrown instanceof Error ? thrown.stack : undefined;

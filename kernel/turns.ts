@@ -1,6 +1,7 @@
 /**
- * When an actor runs: its mailbox, its control lane, and what holds its next turn back. What it does in a turn is in
- * `cell.ts`. One message a turn, one turn at a time; signals before messages.
+ * Decides when an actor runs, from its mailbox, its signal queue and whatever blocks its next turn.
+ * Each turn handles one message, turns never overlap, and signals go before messages. `cell.ts`
+ * implements the turn itself.
  */
 import { Child } from './children.ts';
 import type { Dispatcher, Runnable } from './dispatcher.ts';
@@ -13,11 +14,11 @@ import type { Signal } from './signal.ts';
 export abstract class Turns extends Child implements Runnable {
   abstract mailbox: Mailbox;
   lifecycle: LifecycleState = 'starting';
-  /** It has work and stands in the run queue, or is being run. */
+  /** The actor has work and is in the run queue or running. */
   isReady = false;
-  /** It runs, nothing holds it back and no signal waits: messages are all there is to look at. */
+  /** The fast path applies: the actor is running, is not blocked, and has no pending signals. */
   protected isPlain = false;
-  /** A turn waits for a promise; nothing else runs in this actor until it settles. */
+  /** The current turn is awaiting a promise. Nothing else runs in this actor until it settles. */
   protected isBusy = false;
   #signals: RingQueue<Signal> | undefined;
   #blockedSends = 0;
@@ -30,9 +31,9 @@ export abstract class Turns extends Child implements Runnable {
 
   protected abstract receive(envelope: Envelope): void;
   protected abstract handleSignal(signal: Signal): void;
-  /** A message has come for an actor that gave up its state. */
+  /** Called when a message arrives for a passivated actor. */
   protected abstract awake(): void;
-  /** Its mailbox is worked off, and it was to end then. */
+  /** Called when a draining actor's mailbox is empty. */
   protected abstract drained(): void;
 
   run(budget: number): number {
@@ -49,7 +50,7 @@ export abstract class Turns extends Child implements Runnable {
     this.wake();
   }
 
-  /** Takes back signals that have not had their turn yet. */
+  /** Removes matching signals that have not been handled yet. */
   retract(isMeant: (signal: Signal) => boolean): void {
     for (let left = this.#signals?.length ?? 0; left > 0; left--) {
       const signal = this.#signals?.shift() as Signal;
@@ -57,7 +58,7 @@ export abstract class Turns extends Child implements Runnable {
     }
   }
 
-  /** A send of this actor waits for room in another's mailbox: its next turn waits with it. */
+  /** Delays this actor's next turn while one of its messages waits for space in a full mailbox. */
   block(): void {
     this.#blockedSends++;
     this.isPlain = false;
@@ -69,7 +70,7 @@ export abstract class Turns extends Child implements Runnable {
     this.wake();
   }
 
-  /** Puts it into the run queue, if it has work and is not there yet. */
+  /** Adds the actor to the run queue if it has work and is not already queued. */
   wake(): void {
     if (this.isReady || !this.#hasWork()) return;
     this.isReady = true;
@@ -85,7 +86,10 @@ export abstract class Turns extends Child implements Runnable {
     return state !== 'stopped' && state !== 'stopping' && state !== 'draining';
   }
 
-  /** It ends its children, to end or to start anew: what becomes of them is decided. */
+  /**
+   * The actor is stopping its children in order to stop or restart, so their failures need no
+   * decision.
+   */
   protected get isGoing(): boolean {
     return this.lifecycle === 'stopping' || this.lifecycle === 'restarting';
   }
@@ -95,7 +99,7 @@ export abstract class Turns extends Child implements Runnable {
     this.#assess();
   }
 
-  /** Out of any state, for a shutdown whose time is up. */
+  /** Moves to `stopped` from any state, when a shutdown has timed out. */
   protected moveToStopped(): void {
     this.lifecycle = 'stopped';
     this.isPlain = false;
@@ -111,7 +115,7 @@ export abstract class Turns extends Child implements Runnable {
     this.#assess();
   }
 
-  /** The common case, with one thing to look at between two messages. */
+  /** The fast path, which checks only one flag between messages. */
   #runPlainly(budget: number): number {
     let ran = 0;
     while (ran < budget && this.isPlain) {
@@ -150,7 +154,7 @@ export abstract class Turns extends Child implements Runnable {
     return !this.isBusy && this.mailbox.length > 0 && this.#blockedSends === 0;
   }
 
-  /** Sets `isPlain` anew, after a change of anything that it depends on. */
+  /** Recomputes whether the fast path applies. */
   #assess(): void {
     const isFree = !this.isBusy && this.#blockedSends === 0 && !this.hasSignals;
     this.isPlain = isFree && this.lifecycle === 'running';

@@ -1,9 +1,12 @@
-/** A disk that is full or slow, as SQLite and whoever waits for a flush meet it. */
+/** Injects a full or slow disk into SQLite writes and flushes. */
 import { faultHit, standingFaults } from './standing.ts';
 
 const FULL = 13;
 
-/** Before a write. @throws what SQLite would */
+/**
+ * Call this before a write.
+ * @throws SQLite's error for a full disk while that fault is active
+ */
 export function meetFullDisk(): void {
   if (!standingFaults().disk.isFull) return;
   faultHit('writes refused by a full disk');
@@ -11,7 +14,7 @@ export function meetFullDisk(): void {
   throw Object.assign(full, { code: 'ERR_SQLITE_ERROR', errcode: FULL });
 }
 
-/** Before a flush is done. */
+/** Call this before completing a flush. It waits while a slow-disk fault is active. */
 export async function meetSlowDisk(): Promise<void> {
   const { stallMs } = standingFaults().disk;
   if (stallMs === 0) return;

@@ -1,7 +1,9 @@
-/** What becomes of packets between nodes on which toxics are at work: the same on a real bus and on the simulated one. */
+/**
+ * Applies network faults (toxics) to packets between nodes, on both the real and the simulated bus.
+ */
 import type { Clock, PacketBus, Random, Timers, Toxic } from '../../contracts/index.ts';
 
-/** What a toxic has done to a packet. */
+/** The effect that a fault had on a packet. */
 export type PacketHit = 'lost' | 'repeated' | 'corrupted' | 'forged' | 'cut' | 'delayed';
 
 export interface ToxicWayOptions {
@@ -10,13 +12,13 @@ export interface ToxicWayOptions {
   readonly hit: (what: PacketHit) => void;
 }
 
-/** A packet on its way. */
+/** A packet and the delay after which it arrives. */
 export interface Passage {
   readonly packet: Uint8Array;
   readonly afterMs: number;
 }
 
-/** Those that a packet from one node to another meets. */
+/** Returns the faults that apply to packets from one node to another. */
 export const toxicsBetween = (
   toxics: Iterable<Toxic>,
   from: string,
@@ -24,12 +26,12 @@ export const toxicsBetween = (
 ): readonly Toxic[] =>
   [...toxics].filter((toxic) => (toxic.from ?? from) === from && (toxic.to ?? to) === to);
 
-/** Decides for each packet what arrives of it, and when. */
+/** Decides for each packet whether, when and in what form it arrives. */
 export class ToxicWay {
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #hit: ToxicWayOptions['hit'];
-  /** Until when a direction with little bandwidth is taken. */
+  /** The time until which each bandwidth-limited direction is busy. */
   readonly #busyUntilMs = new Map<string, number>();
 
   constructor({ clock, random, hit }: ToxicWayOptions) {
@@ -38,7 +40,10 @@ export class ToxicWay {
     this.#hit = hit;
   }
 
-  /** What leaves for the other side, as a copy; undefined: it is lost. `hopMs`: what the way takes by itself. */
+  /**
+   * Returns a copy of the packet with its delay, or undefined if it is lost. `hopMs` gives the
+   * latency without faults.
+   */
   send(
     way: string,
     packet: Uint8Array,
@@ -67,7 +72,10 @@ export class ToxicWay {
     return true;
   }
 
-  /** What somebody sends who has seen the packet and has no key: its end, where seals and signatures are, is another. */
+  /**
+   * Imitates an attacker who saw the packet but has no key: each copy differs at the end, where the
+   * signature or tag is.
+   */
   forgeries(packet: Uint8Array, toxics: readonly Toxic[]): readonly Uint8Array[] {
     const count = toxics.reduce((sum, { forgeries = 0 }) => sum + forgeries, 0);
     return Array.from({ length: packet.byteLength === 0 ? 0 : count }, () => {
@@ -98,17 +106,20 @@ export class ToxicWay {
   }
 }
 
-/** Who speaks on a bus, and what its packets meet. */
+/** The sending node of a bus, and the faults that apply to its packets. */
 export interface ToxicBusOptions extends ToxicWayOptions {
-  /** The node that speaks. */
+  /** The sending node. */
   readonly from: string;
-  /** The node that a subject belongs to; undefined: it is for all. */
+  /** Returns the node that a subject addresses, or undefined for a broadcast. */
   readonly nodeOf: (subject: string) => string | undefined;
   readonly toxics: () => readonly Toxic[];
   readonly timers: Timers;
 }
 
-/** A bus whose packets meet toxics as they leave. What is said to all is cut off with the first of them. */
+/**
+ * Wraps a bus so that faults apply to outgoing packets. A broadcast is dropped if any link from the
+ * sender is cut.
+ */
 export function toxicBus<Bus extends PacketBus>(bus: Bus, options: ToxicBusOptions): Bus {
   const { from, nodeOf, timers } = options;
   const way = new ToxicWay(options);

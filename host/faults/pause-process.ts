@@ -1,14 +1,14 @@
-/** Lets a process stand still, all the time or most of it, and go on whatever becomes of whoever wanted that. */
+/** Pauses or throttles a process, and resumes it even if the caller dies. */
 
 import { spawn } from 'node:child_process';
 import { signalProcess } from '../signal-process.ts';
 
-/** For whoever wants it to say so again. */
+/** The caller must renew the pause within this time. */
 const LEASE_MS = 5_000;
-/** Of a process that goes on now and then, as one that shares a busy processor. */
+/** The duty cycle of a throttled process, which imitates a contended CPU. */
 const PERIOD_MS = 100;
 
-/** Runs beside it: it lets the process go on when it hears nothing for so long, whatever has become of whoever wanted the pause. */
+/** A watchdog process that resumes the target when the lease expires or its stdin closes. */
 const GUARD = `
 const [pid, leaseMs, share] = process.argv.slice(1).map(Number);
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => {});
@@ -35,14 +35,17 @@ process.stdin.on('end', goOn).on('error', goOn).on('data', () => {
 });
 `;
 
-/** A process that stands still. */
+/** A paused process. */
 export interface PausedProcess {
-  /** It stands still for another 5 s at most. */
+  /** Extends the pause by 5 s. */
   readonly renew: () => void;
   readonly goOn: () => void;
 }
 
-/** `share`: of the time in which it may go on. Without a word for 5 s it goes on by itself. */
+/**
+ * Pauses a process, except for the fraction `share` of the time. It resumes after 5 s without a
+ * renewal.
+ */
 export function pauseProcess(pid: number, share = 0): PausedProcess {
   const guard = spawn(
     process.execPath,
@@ -54,11 +57,11 @@ export function pauseProcess(pid: number, share = 0): PausedProcess {
   );
   guard.stdin.on('error', () => undefined);
   guard.once('error', () => undefined);
-  // One that is killed cannot do it.
+  // A watchdog that was killed cannot resume the process itself.
   guard.once('exit', () => signalProcess(pid, 'SIGCONT'));
   return {
     renew: () => void guard.stdin.write('\n'),
-    // It lets it go on when it ends, and once more when it has ended.
+    // The watchdog resumes the process as it exits, and the exit handler does so again.
     goOn: () => void guard.stdin.end(),
   };
 }

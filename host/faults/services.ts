@@ -1,8 +1,11 @@
-/** Services that are slow, fail or lie: what skills meet in a real or a simulated world while such faults stand. */
+/**
+ * Injects delays, errors and garbage responses into the HTTP calls of skills, on live and simulated
+ * nodes.
+ */
 import type { Random, ServiceFault, Timers } from '../../contracts/index.ts';
 import type { HttpClient, HttpReply, HttpSend } from '../http-client.ts';
 
-/** What is wrong now, and who counts how often it was met. */
+/** The source of the active service faults, and the counter of their effects. */
 export interface ServiceFaultOptions {
   readonly faults: () => readonly ServiceFault[];
   readonly hit: (what: string) => void;
@@ -11,10 +14,10 @@ export interface ServiceFaultOptions {
 }
 
 const NONSENSE = '<html>\u0000 }{ "ok": maybe';
-/** As services say it who have had enough. */
+/** The Retry-After header of an injected error response. */
 const RETRY_AFTER_S = '1';
 
-/** A client that meets what is wrong with services. */
+/** Wraps an HTTP client so that the active service faults apply to its requests. */
 export function breakableServices(client: HttpClient, options: ServiceFaultOptions): HttpClient {
   const { faults, hit, timers, random } = options;
   const wait = (ms: number, { signal }: HttpSend): Promise<void> =>

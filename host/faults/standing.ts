@@ -1,6 +1,7 @@
 /**
- * What is wrong on purpose with this process, on all of its threads. The main thread is told and tells the others; what stands ends by
- * itself unless it is told again, so that nothing is left when whoever asked for it is gone.
+ * The faults that are active in this process. The main thread receives them and broadcasts them to
+ * the other threads. They expire unless they are renewed, so none outlives the experiment that
+ * injected it.
  */
 import { BroadcastChannel, receiveMessageOnPort } from 'node:worker_threads';
 import {
@@ -13,23 +14,26 @@ import {
 } from '../../contracts/index.ts';
 import { realClock } from '../clock.ts';
 
-/** A blow that a thread deals itself. System actors are killed through their tree instead. */
+/**
+ * A kill that the target thread carries out itself. System actors are killed through their
+ * supervision tree instead.
+ */
 type ThreadBlow = Extract<Blow, { readonly thread: string }>;
 
 type Told =
   | { readonly kind: 'stand'; readonly faults: StandingFaults; readonly forMs: number }
   | { readonly kind: 'blow'; readonly blow: ThreadBlow; readonly chance: number }
-  /** Of a thread, since it last said so. */
+  /** A thread's fault counts since its last report. */
   | { readonly kind: 'hits'; readonly hits: FaultHits };
 
 const CHANNEL = 'skein faults';
-/** An answer that is under way leaves before the main thread stands still. */
+/** This delay lets a response in flight leave before the main thread blocks. */
 const ANSWERED_MS = 50;
 const LOOK_MS = 20;
 const HITS_MS = 500;
 const MIB = 1_048_576;
 
-/** A node is well. */
+/** The fault state of a healthy node. */
 export const NO_FAULTS: StandingFaults = {
   links: [],
   services: [],
@@ -44,22 +48,22 @@ let standing = NO_FAULTS;
 let ending: NodeJS.Timeout | undefined;
 let channel: BroadcastChannel | undefined;
 let thread: string = MAIN_THREAD;
-/** Not told yet, of this thread. */
+/** This thread's counts that have not been reported yet. */
 let hits: Record<string, number> = {};
-/** Of all threads, where the main one is asked. */
+/** The counts of all threads. Only the main thread keeps them. */
 const allHits: Record<string, number> = {};
 let isToTell = false;
 const listeners = new Set<() => void>();
-/** This thread stands still, or is about to. */
+/** This thread is blocked by a fault, or is about to be. */
 let isStill = false;
 const ballast: Buffer<ArrayBuffer>[] = [];
-/** Of this thread, oldest first. */
+/** This thread's sandbox hosts, oldest first. */
 const sandboxes = new Set<ProcessHandle>();
 
-/** What is wrong with this process now. */
+/** Returns the faults that are active in this process. */
 export const standingFaults = (): StandingFaults => standing;
 
-/** For people, what faults that are injected have to do with; empty: there are none. */
+/** Lists the parts of the node that have active faults, in human-readable words. */
 export function whatIsWrong(): readonly string[] {
   if (standing === NO_FAULTS) return [];
   const { links, services, clock, disk, filledMiB, isStateCut, hung } = standing;
@@ -69,18 +73,21 @@ export function whatIsWrong(): readonly string[] {
     ...(clock.skewMs !== 0 || clock.rate !== 1 ? ['its clock'] : []),
     ...(disk.isFull || disk.stallMs > 0 ? ['its disk'] : []),
     ...(filledMiB > 0 ? ['its memory'] : []),
-    ...(isStateCut ? ['what the nodes share'] : []),
+    ...(isStateCut ? ['the shared state'] : []),
     ...(hung.length > 0 ? ['its threads'] : []),
   ];
 }
 
-/** Hears of each change. @returns what ends it */
+/**
+ * Subscribes to changes of the active faults.
+ * @returns a function that unsubscribes
+ */
 export function onFaults(changed: () => void): () => void {
   listeners.add(changed);
   return () => void listeners.delete(changed);
 }
 
-/** Counts what a fault has done, as `packets lost`. */
+/** Counts an effect of a fault, such as `packets lost`. */
 export function faultHit(what: string, count = 1): void {
   hits[what] = (hits[what] ?? 0) + count;
   if (isToTell) return;
@@ -88,7 +95,7 @@ export function faultHit(what: string, count = 1): void {
   setTimeout(tellHits, HITS_MS).unref();
 }
 
-/** Those that are started by it are known as sandbox hosts of this thread, which a fault may kill. */
+/** Wraps `processes` so that a fault can kill the sandbox hosts that it starts. */
 export const breakableProcesses = (processes: Processes): Processes => ({
   start: (spec) => {
     const host = processes.start(spec);
@@ -98,7 +105,7 @@ export const breakableProcesses = (processes: Processes): Processes => ({
   },
 });
 
-/** From now on this thread is told. */
+/** Subscribes this thread to the fault broadcasts. */
 export function hearFaults(name: string = MAIN_THREAD): void {
   if (channel) return;
   thread = name;
@@ -107,18 +114,24 @@ export function hearFaults(name: string = MAIN_THREAD): void {
   channel.unref();
 }
 
-/** Lets faults stand in the whole process for so long, in the place of those that stood. Of the main thread. */
+/** Replaces the active faults of the whole process for `forMs`. Call it on the main thread. */
 export function letStand(faults: StandingFaults, forMs: number): void {
   say({ kind: 'stand', faults, forMs });
 }
 
-/** `chance`, 0 to 1, chooses among several that it could hit. Of the main thread. */
+/**
+ * Kills a thread or a sandbox host. `chance`, from 0 to 1, selects among several hosts. Call it on
+ * the main thread.
+ */
 export function strike(blow: ThreadBlow, chance: number): void {
   if (blow.kind === 'kill-thread') faultHit('threads killed');
   say({ kind: 'blow', blow, chance });
 }
 
-/** Since the process began, but for the last half second. Of the main thread. */
+/**
+ * Returns the counts since the process started, which lag by up to half a second. Call it on the
+ * main thread.
+ */
 export const faultHits = (): FaultHits => ({ ...allHits });
 
 function say(told: Told): void {
@@ -144,15 +157,15 @@ function hear(told: Told): void {
 function take(faults: StandingFaults, forMs: number): void {
   const { skewMs, rate } = faults.clock;
   if (rate !== standing.clock.rate) realClock.setRate(rate);
-  // As a time server would.
+  // Correct the accumulated drift, as NTP would.
   if (rate === 1) realClock.correct();
   if (skewMs !== 0 || standing.clock.skewMs !== 0) realClock.jump(skewMs);
   const isNews = skewMs !== standing.clock.skewMs || rate !== standing.clock.rate;
   if (isNews && thread === MAIN_THREAD) faultHit('changes of the clock');
   if (thread === MAIN_THREAD && faults.filledMiB !== standing.filledMiB) {
     faultHit('changes of free memory');
-    // Written to, or the machine would not give it.
-    // Given back now, not with the next collection.
+    // The old ballast is freed now instead of at the next garbage collection. The new ballast is
+    // filled, or the system would not commit its pages.
     for (const { buffer } of ballast.splice(0)) buffer.transfer(0);
     for (let at = 0; at < faults.filledMiB; at++) ballast.push(Buffer.alloc(MIB, 1));
   }
@@ -164,7 +177,10 @@ function take(faults: StandingFaults, forMs: number): void {
 
 const hungFor = (): number => standing.hung.find((each) => each.thread === thread)?.forMs ?? 0;
 
-/** Until its time is over, or it is told that it may go on, which nobody can tell the main thread. */
+/**
+ * Blocks this thread until the fault expires or is lifted. The main thread can only wait for the
+ * expiry.
+ */
 function standStill(): void {
   const endMs = performance.now() + hungFor();
   const cell = new Int32Array(new SharedArrayBuffer(4));

@@ -1,4 +1,6 @@
-/** What the nodes share while a fault cuts this one off from it: requests wait in vain, and watchers are told all anew afterwards. */
+/**
+ * Cuts a node off from the shared state: requests time out, and watchers resynchronize afterwards.
+ */
 import {
   failure,
   LIMITS,
@@ -10,13 +12,13 @@ import {
 
 export interface StateFaultOptions {
   readonly isCut: () => boolean;
-  /** Hears of each change of it. */
+  /** Subscribes to changes of `isCut`. */
   readonly onChange: (changed: () => void) => () => void;
   readonly hit: (what: string) => void;
   readonly timers: Timers;
 }
 
-/** A shared state from which a fault can cut this node off. */
+/** Wraps a shared state so that a fault can cut this node off from it. */
 export function breakableState(state: SharedState, options: StateFaultOptions): SharedState {
   const { isCut, onChange, hit, timers } = options;
   const reaching = <T>(
@@ -26,7 +28,7 @@ export function breakableState(state: SharedState, options: StateFaultOptions): 
   ): Promise<Result<T>> => {
     if (!isCut()) return ask();
     hit('requests to the shared state cut off');
-    const reason = `no answer in ${LIMITS.stateTimeoutMs} ms: a fault is injected`;
+    const reason = `no response within ${LIMITS.stateTimeoutMs} ms because of an injected fault`;
     const lost = { operation, key, reason, mayHaveHappened: false };
     return new Promise((resolve) => {
       timers.after(LIMITS.stateTimeoutMs, () => resolve(failure('STATE_UNAVAILABLE', lost)));

@@ -1,4 +1,7 @@
-/** Direct links while something is wrong with packets: there are none, and all takes the way on which toxics are at work. */
+/**
+ * Disables direct links while network faults are active, so that all traffic uses the bus, where
+ * the faults apply.
+ */
 import { type ByteStream, failure, type Streams } from '../../contracts/index.ts';
 import { onFaults, standingFaults } from './standing.ts';
 
@@ -24,7 +27,7 @@ export function breakableStreams(streams: Streams): Streams {
       if (isBroken())
         return failure('NODE_UNREACHABLE', {
           endpoint: address.kind,
-          reason: 'a fault is injected',
+          reason: 'an injected fault blocks direct links',
         });
       const dialled = await streams.dial(address, credentials);
       return dialled.ok ? { ...dialled, value: kept(dialled.value) } : dialled;

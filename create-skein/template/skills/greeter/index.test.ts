@@ -4,7 +4,7 @@ import { testSkill } from 'skein/testing';
 import skill from './index.ts';
 import manifest from './skill.json' with { type: 'json' };
 
-test('takes no empty name', async () => {
+test('rejects an empty name', async () => {
   const { result } = await testSkill({ skill, manifest, input: { name: '' } });
   assert.equal(result.ok, false);
 });

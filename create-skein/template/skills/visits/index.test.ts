@@ -4,7 +4,7 @@ import { testActor } from 'skein/testing';
 import { actor } from './index.ts';
 import manifest from './skill.json' with { type: 'json' };
 
-test('counts, and forgets after a week', async () => {
+test('counts visits and expires after a week', async () => {
   const visits = await testActor({ actor, manifest });
   await visits.ask('add');
   const { result } = await visits.ask('add');
