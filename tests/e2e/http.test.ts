@@ -21,11 +21,11 @@ it('serves a renewed certificate without a restart', async () => {
   const [cert, key] = [join(data.path, 'cert.pem'), fixture('key')];
   copyFileSync(fixture('cert'), cert);
   const place = ['serve', '--port', '0', '--json', '--tls-cert', cert, '--tls-key', key];
-  const door = startSkein(place, data.path);
-  const said = await new Promise<string>((hear) =>
-    door.stdout?.once('data', (text) => hear(`${text}`)),
+  const gateway = startSkein(place, data.path);
+  const readyLine = await new Promise<string>((onText) =>
+    gateway.stdout?.once('data', (text) => onText(`${text}`)),
   );
-  const port = Number(new URL(JSON.parse(said).ready.url).port);
+  const port = Number(new URL(JSON.parse(readyLine).ready.url).port);
   const shown = () =>
     new Promise((resolve) => {
       const socket = connect({ port, rejectUnauthorized: false }, () => {
@@ -34,15 +34,18 @@ it('serves a renewed certificate without a restart', async () => {
       });
     });
   expect(await shown()).toBe('localhost');
-  const heard = new Promise<string>((hear) =>
-    door.stderr?.on('data', (text) => /previous certificate/.test(`${text}`) && hear(`${text}`)),
+  const warning = new Promise<string>((onText) =>
+    gateway.stderr?.on(
+      'data',
+      (text) => /previous certificate/.test(`${text}`) && onText(`${text}`),
+    ),
   );
   writeFileSync(cert, 'half a cert');
-  expect(await heard).toContain('keeping the previous certificate');
+  expect(await warning).toContain('keeping the previous certificate');
   expect(await shown()).toBe('localhost');
   copyFileSync(fixture('renewed-cert'), cert);
   await until('the certificate is renewed', async () => (await shown()) === 'renewed.test');
-  door.kill('SIGINT');
+  gateway.kill('SIGINT');
 });
 
 it(
@@ -62,43 +65,45 @@ it(
       { id: 'go', skill: 'signal', input: { name: 'go' }, needs: ['greet'] },
     ];
     const body = JSON.stringify({ plan: { plan: 'order', steps } });
-    const begin = () => ask('/v1/runs', { method: 'POST', body });
+    const start = () => ask('/v1/runs', { method: 'POST', body });
     const up = ['--http-port', String(port), '--threads', '1'];
     const first = await startSkeinUp(data.path, up);
-    const begun = await until('the run has started', begin);
+    const started = await until('the run has started', start);
     await until(
       'the run is waiting',
-      async () => (await ask(`/v1/runs/${begun.id}`))?.state === 'waiting',
+      async () => (await ask(`/v1/runs/${started.id}`))?.state === 'waiting',
     );
 
     first.up.kill('SIGKILL');
     await first.ended;
     const second = await startSkeinUp(data.path, up);
-    expect(await until('the idempotency key finds the run', begin)).toMatchObject({ id: begun.id });
+    expect(await until('the idempotency key finds the run', start)).toMatchObject({
+      id: started.id,
+    });
     const send = { method: 'POST', body: '{"name":"go","value":7}' };
-    await until('the signal is accepted', () => ask(`/v1/runs/${begun.id}/signal`, send));
-    const over = await until('the run has succeeded', async () => {
-      const run = await ask(`/v1/runs/${begun.id}`);
+    await until('the signal is accepted', () => ask(`/v1/runs/${started.id}/signal`, send));
+    const finished = await until('the run has succeeded', async () => {
+      const run = await ask(`/v1/runs/${started.id}`);
       return run?.state === 'succeeded' && run;
     });
-    expect(over).toMatchObject({ output: 7 });
+    expect(finished).toMatchObject({ output: 7 });
 
     // A second HTTP server runs next to the node's own.
     const other = startSkein(['serve', '--port', '0', '--json'], data.path);
-    const said = await new Promise<string>((hear) =>
-      other.stdout?.once('data', (text) => hear(`${text}`)),
+    const readyLine = await new Promise<string>((onText) =>
+      other.stdout?.once('data', (text) => onText(`${text}`)),
     );
-    const { url } = JSON.parse(said).ready;
+    const { url } = JSON.parse(readyLine).ready;
     const list = await (await fetch(`${url}/v1/runs`, { headers })).json();
-    expect(list).toMatchObject({ runs: [{ id: begun.id }], next: null });
+    expect(list).toMatchObject({ runs: [{ id: started.id }], next: null });
     const race = await Promise.all(
       Array.from({ length: 12 }, async (_, at) => {
         const name = `P${at % 3}`;
-        const door = at % 2 ? url : `http://127.0.0.1:${port}`;
-        const wish = JSON.stringify({ skill: 'hello', input: { name } });
+        const gateway = at % 2 ? url : `http://127.0.0.1:${port}`;
+        const requestBody = JSON.stringify({ skill: 'hello', input: { name } });
         const own = { ...headers, 'idempotency-key': 'race' };
-        const asked = { method: 'POST', headers: own, body: wish };
-        const answer = await fetch(`${door}/v1/runs?waitMs=60000`, asked);
+        const init = { method: 'POST', headers: own, body: requestBody };
+        const answer = await fetch(`${gateway}/v1/runs?waitMs=60000`, init);
         return { name, told: (await answer.json()) as { readonly output?: unknown } };
       }),
     );

@@ -25,7 +25,7 @@ const dataDir = mkdtempSync(join(tmpdir(), 'skein-console-'));
 const keys = new ApiKeys(dataDir, realPorts);
 const keyOf = (role: 'reader' | 'runner' | 'operator') =>
   valueIn(keys.create({ name: role, tenant: 'ada', role, expiresAtMs: null }));
-const [key, looker] = [keyOf('runner'), keyOf('reader')];
+const [key, reader] = [keyOf('runner'), keyOf('reader')];
 let node: SkeinNode;
 let control: Awaited<ReturnType<typeof startControlServer>>;
 let server: HttpServer;
@@ -70,13 +70,16 @@ withChromium('the console', () => {
   /** Opens a logged-in page and collects the browser's errors. */
   async function open(by = key, path = ''): Promise<{ page: Page; complaints: string[] }> {
     const page = await (await browser.newContext()).newPage();
-    const complaints: string[] = [];
-    page.on('pageerror', ({ message }) => complaints.push(message));
-    page.on('console', (said) => said.type() === 'error' && complaints.push(said.text()));
+    const browserErrors: string[] = [];
+    page.on('pageerror', ({ message }) => browserErrors.push(message));
+    page.on(
+      'console',
+      (message) => message.type() === 'error' && browserErrors.push(message.text()),
+    );
     await page.goto(`${server.url}/#key=${by}`);
     await page.getByText('of ada').waitFor();
     if (path) await page.goto(`${server.url}/${path}`);
-    return { page, complaints };
+    return { page, complaints: browserErrors };
   }
 
   it('leads from the run list to the cause of a failure, and reruns with another input', async () => {
@@ -89,7 +92,7 @@ withChromium('the console', () => {
       { waitMs: 60_000 },
     );
     expect(failed.state).toBe('failed');
-    const { page, complaints } = await open();
+    const { page, complaints: browserErrors } = await open();
     expect(page.url()).not.toContain(key);
     await page.getByRole('button', { name: 'failed' }).click();
     await page.getByRole('link', { name: /greetings/ }).click();
@@ -113,7 +116,7 @@ withChromium('the console', () => {
     await other.getByText('of ada').waitFor();
     await page.getByRole('button', { name: 'Log out' }).click();
     await other.getByLabel(/^API key/).waitFor();
-    expect(complaints).toEqual([]);
+    expect(browserErrors).toEqual([]);
   });
 
   it('sends a signal with a value, and the run resumes with it', async () => {
@@ -129,7 +132,7 @@ withChromium('the console', () => {
       break;
     }
     expect(await client.get(id)).toMatchObject({ waitsFor: [waitsFor] });
-    const { page, complaints } = await open(key, `#/runs/${id}`);
+    const { page, complaints: browserErrors } = await open(key, `#/runs/${id}`);
     await page.getByRole('button', { name: 'Send visitor' }).click();
     await page.getByLabel('Value of visitor').fill('Eve');
     await page.getByRole('button', { name: 'Send visitor' }).click();
@@ -143,13 +146,13 @@ withChromium('the console', () => {
     await page.locator('[aria-pressed=true]', { hasText: 'waited for the signal' }).waitFor();
     await page.getByText('Include actor messages').click();
     await page.getByRole('cell', { name: 'mailbox wait' }).waitFor();
-    expect(complaints).toEqual([]);
+    expect(browserErrors).toEqual([]);
   });
 
   it('lets an approver approve exactly the action shown, with a key that stays in the browser', async () => {
     const note = { channel: 'ops', subject: 'Ship order 17?', text: 'Two parcels.' };
     const { id } = await client.run({ skill: 'notify', input: note });
-    const { page, complaints } = await open(key, '#/waiting');
+    const { page, complaints: browserErrors } = await open(key, '#/waiting');
     await page.getByText('Ship order 17?').waitFor();
     await page.getByLabel('your name').fill('bob');
     const approve = page.getByRole('button', { name: 'Approve once' });
@@ -165,24 +168,24 @@ withChromium('the console', () => {
     await page.getByText('1 decided or expired').click();
     await page.getByRole('link', { name: 'notify' }).click();
     await page.getByText('succeeded').first().waitFor();
-    expect(complaints).toEqual([]);
+    expect(browserErrors).toEqual([]);
   });
 
   it('renders text from skills as plain text, and shows a reader no actions', async () => {
     const evil = '<img src=x onerror="window.hit=1"><script>window.hit=1</script>';
     const plan = { plan: evil, steps: [{ id: 'say', skill: 'hello', input: { name: evil } }] };
     const { id } = await client.run({ plan }, { waitMs: 60_000 });
-    const { page, complaints } = await open(looker, `#/runs/${id}`);
+    const { page, complaints: browserErrors } = await open(reader, `#/runs/${id}`);
     await page.getByRole('button', { name: /say/ }).click();
     await page.getByText('Hello, <img src=x').first().waitFor();
     await page.getByRole('heading', { name: evil }).waitFor();
     expect(await page.evaluate('window.hit')).toBeUndefined();
     expect(await page.getByRole('button', { name: 'Rerun from a step' }).count()).toBe(0);
-    expect(complaints).toEqual([]);
+    expect(browserErrors).toEqual([]);
   });
 
   it('forecasts a plan while the author types, and runs it', async () => {
-    const { page, complaints } = await open(key, '#/plans');
+    const { page, complaints: browserErrors } = await open(key, '#/plans');
     const write = (text: string) => page.getByLabel('Plan (YAML or JSON)').fill(text);
     await write('plan: p\nsteps:\n  - { id: a, skill: helo, input: { name: "${input.name}" } }\n');
     await page.getByText('did you mean hello?').waitFor();
@@ -198,11 +201,13 @@ withChromium('the console', () => {
     await page.getByText('Hello, Ada!').first().waitFor();
     expect((await client.list({ plan: 'p' })).runs).toHaveLength(1);
     // The rejected requests were forecasts of the unfinished plan.
-    expect(complaints.filter((each) => !each.includes('400') && !each.includes('404'))).toEqual([]);
+    expect(browserErrors.filter((each) => !each.includes('400') && !each.includes('404'))).toEqual(
+      [],
+    );
   });
 
   it('lets an operator halt and release all work from any page', async () => {
-    const { page, complaints } = await open(keyOf('operator'), '#/skills');
+    const { page, complaints: browserErrors } = await open(keyOf('operator'), '#/skills');
     await page.getByRole('button', { name: /^Try hello/ }).click();
     await page.getByLabel('name').fill('Ada');
     await page.getByRole('button', { name: 'Run', exact: true }).click();
@@ -217,14 +222,14 @@ withChromium('the console', () => {
     await page.getByRole('button', { name: 'release' }).click();
     await page.getByText('All work is halted').waitFor({ state: 'detached' });
     await client.run({ skill: 'hello', input: { name: 'x' } });
-    expect(complaints).toEqual([]);
+    expect(browserErrors).toEqual([]);
     await expect(client.nodes()).rejects.toThrow('ROLE_MISSING');
   });
 
   it('sends messages to a skill actor and shows its replies', async () => {
     const basket = valueIn(await loadSkillPackage('examples/skills/basket'));
     valueIn(await node.register(basket));
-    const { page, complaints } = await open(key, '#/skills');
+    const { page, complaints: browserErrors } = await open(key, '#/skills');
     await page.getByText('Message an actor').click();
     await page.getByLabel('Actor key').fill('ada');
     await page.getByLabel(/^Message/).selectOption('add');
@@ -236,13 +241,13 @@ withChromium('the console', () => {
     await page.getByLabel('payload').fill('');
     await page.getByRole('button', { name: 'Send' }).click();
     await page.getByText('"tea": 2').waitFor();
-    expect(complaints).toEqual([]);
+    expect(browserErrors).toEqual([]);
   });
 
   it("shows a node's internals and resends a dead letter", async () => {
     const nobody = valueIn(node.system.refAt(`skein://${node.id}/main/root/nobody`));
     node.system.tell(nobody, 'hello', null);
-    const { page, complaints } = await open(keyOf('operator'), '#/nodes');
+    const { page, complaints: browserErrors } = await open(keyOf('operator'), '#/nodes');
     await page.getByRole('link', { name: node.id }).click();
     await page.getByText('% CPU').first().waitFor();
     await page.getByText('hello to main/root/nobody').waitFor();
@@ -256,11 +261,11 @@ withChromium('the console', () => {
     );
     // The address still has no actor, so the message becomes a dead letter again.
     await page.getByText('hello to main/root/nobody').waitFor();
-    expect(complaints).toEqual([]);
+    expect(browserErrors).toEqual([]);
   });
 
   it('lets a chaos engineer start an experiment, see it, and stop it from any page', async () => {
-    const { page, complaints } = await open(keyOf('operator'), '#/chaos');
+    const { page, complaints: browserErrors } = await open(keyOf('operator'), '#/chaos');
     await page.getByLabel('Fault plan').selectOption('disk-slow');
     await page.getByLabel('Duration in seconds').fill('600');
     await page.getByLabel('Runs per second').fill('0');
@@ -276,7 +281,7 @@ withChromium('the console', () => {
     await page.getByText('An operator stopped all faults').waitFor({ state: 'detached' });
     await page.getByRole('link', { name: /stopped/ }).click();
     await page.getByAltText('Latency over time').waitFor();
-    expect(complaints).toEqual([]);
+    expect(browserErrors).toEqual([]);
     await expect(client.switchFaults('stop')).rejects.toThrow('ROLE_MISSING');
   });
 

@@ -34,7 +34,7 @@ const dataDir = mkdtempSync(join(tmpdir(), 'skein-http-'));
 const keys = new ApiKeys(dataDir, realPorts);
 const keyOf = (tenant: string, role: 'reader' | 'runner' = 'runner'): string =>
   valueIn(keys.create({ name: `${role} of ${tenant}`, tenant, role, expiresAtMs: null }));
-const [ada, eve, looker] = [keyOf('ada'), keyOf('eve'), keyOf('ada', 'reader')];
+const [ada, eve, reader] = [keyOf('ada'), keyOf('eve'), keyOf('ada', 'reader')];
 
 let node: SkeinNode;
 let control: Awaited<ReturnType<typeof startControlServer>>;
@@ -55,12 +55,12 @@ afterAll(async () => {
   rmSync(dataDir, { recursive: true, force: true });
 });
 
-interface Sent {
+interface RequestOptions {
   readonly key?: string;
   readonly body?: unknown;
   readonly headers?: Readonly<Record<string, string>>;
 }
-interface Told {
+interface ResponseBody {
   readonly id: RunId;
   readonly correlationId: string;
   readonly code?: string;
@@ -72,13 +72,13 @@ interface Told {
   readonly path: TraceView['path'];
 }
 /** Sends a request and validates a successful response against the operation's schema. */
-async function ask(path: string, { key = ada, body, headers = {} }: Sent = {}) {
+async function ask(path: string, { key = ada, body, headers = {} }: RequestOptions = {}) {
   const response = await fetch(`${server.url}${path}`, {
     method: body === undefined ? 'GET' : 'POST',
     headers: { authorization: `Bearer ${key}`, ...headers },
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
   });
-  const answer = (await response.json()) as Told;
+  const answer = (await response.json()) as ResponseBody;
   const method = body === undefined ? 'GET' : 'POST';
   const place = path.replace(/\?.*/, '').replace(/run-[0-9a-f]+|[0-9a-f]{16}/, '{id}');
   const operation = OPERATIONS.find((each) => each.method === method && each.path === place);
@@ -87,7 +87,7 @@ async function ask(path: string, { key = ada, body, headers = {} }: Sent = {}) {
   return { status: response.status, answer, code: answer.code };
 }
 const hello = (name: string) => ({ skill: 'hello', input: { name } });
-const done = async (body: object, sent: Sent = {}) =>
+const done = async (body: object, sent: RequestOptions = {}) =>
   (await ask('/v1/runs?waitMs=60000', { ...sent, body })).answer;
 
 it('runs a skill and a plan, and returns their output', async () => {
@@ -102,7 +102,7 @@ it('runs a skill and a plan, and returns their output', async () => {
   };
   const made = await done({ plan, input: { who: 'Bob' }, labels: { team: 'x' } });
   expect(made).toMatchObject({ output: { greeting: 'Hello, Bob!' }, labels: { team: 'x' } });
-  expect((await ask(`/v1/runs/${made.id}`, { key: looker })).answer).toEqual(made);
+  expect((await ask(`/v1/runs/${made.id}`, { key: reader })).answer).toEqual(made);
   const { spans, path } = (await ask(`/v1/runs/${made.id}/trace`)).answer;
   const whole = spans.find(({ name }) => name === 'run');
   expect(whole).toMatchObject({ parentId: null, atMs: 0, isOpen: false, why: null });
@@ -120,8 +120,10 @@ it('runs a skill and a plan, and returns their output', async () => {
 
 it('starts one run for concurrent requests with the same idempotency key', async () => {
   const headers = { 'idempotency-key': 'order-17' };
-  const asked = Array.from({ length: 20 }, () => ask('/v1/runs', { headers, body: hello('Ada') }));
-  const ids = new Set((await Promise.all(asked)).map(({ answer }) => answer.id));
+  const pending = Array.from({ length: 20 }, () =>
+    ask('/v1/runs', { headers, body: hello('Ada') }),
+  );
+  const ids = new Set((await Promise.all(pending)).map(({ answer }) => answer.id));
   expect(ids.size).toBe(1);
   expect(await ask('/v1/runs', { headers, body: hello('Bob') })).toMatchObject({
     status: 400,
@@ -142,15 +144,15 @@ it('delivers every event of a run across dropped connections', async () => {
   const { answer } = await ask('/v1/runs', {
     body: { plan: { plan: 'p', steps: [...steps, waits] } },
   });
-  const heard: (readonly [number, string])[] = [];
+  const received: (readonly [number, string])[] = [];
   /** Reads at most this many events, then disconnects. */
   const listen = (most: number) =>
     new Promise<number>((resolve) => {
       const headers = {
         authorization: `Bearer ${ada}`,
-        'last-event-id': `${heard.at(-1)?.[0] ?? 0}`,
+        'last-event-id': `${received.at(-1)?.[0] ?? 0}`,
       };
-      const asked = request(
+      const pending = request(
         `${server.url}/v1/runs/${answer.id}/events`,
         { headers },
         (response) => {
@@ -162,31 +164,32 @@ it('delivers every event of a run across dropped connections', async () => {
             text = text.slice(
               events.reduce((sum, event) => Math.max(sum, event.index + event[0].length), 0),
             );
-            for (const [, id, type = ''] of events.slice(0, most)) heard.push([Number(id), type]);
-            if (events.length > 0) asked.destroy();
+            for (const [, id, type = ''] of events.slice(0, most))
+              received.push([Number(id), type]);
+            if (events.length > 0) pending.destroy();
           });
           response.on('close', () => resolve(response.statusCode ?? 0));
           response.on('error', () => undefined);
         },
       );
-      asked.on('error', () => undefined);
-      asked.end();
+      pending.on('error', () => undefined);
+      pending.end();
     });
-  for (let times = 0; !heard.some(([, type]) => type === 'step.paused'); times++)
+  for (let times = 0; !received.some(([, type]) => type === 'step.paused'); times++)
     await listen(1 + (times % 3));
   await ask(`/v1/runs/${answer.id}/signal`, { body: { name: 'go', value: 'well' } });
   for (;;) if ((await listen(2)) === 204) break;
-  expect(heard.map(([id]) => id)).toEqual(heard.map((_, at) => at + 1));
-  expect(heard.at(-1)?.[1]).toBe('run.completed');
+  expect(received.map(([id]) => id)).toEqual(received.map((_, at) => at + 1));
+  expect(received.at(-1)?.[1]).toBe('run.completed');
   expect((await ask(`/v1/runs/${answer.id}`)).answer.output).toBe('well');
 });
 
 it('hides a run from other tenants and does not let them change it', async () => {
   const steps = [{ id: 'go', skill: 'signal', input: { name: 'canary' } }];
   const { answer } = await ask('/v1/runs', { body: { plan: { plan: 'canary', steps } } });
-  const stands = async () => valueIn(await node.query({ kind: 'run', run: answer.id })).run;
-  await until('the run is waiting', async () => (await stands()).state === 'waiting');
-  const before = await stands();
+  const summary = async () => valueIn(await node.query({ kind: 'run', run: answer.id })).run;
+  await until('the run is waiting', async () => (await summary()).state === 'waiting');
+  const before = await summary();
   for (const { method, path } of OPERATIONS) {
     const body = path.endsWith('signal')
       ? { name: 'canary' }
@@ -195,12 +198,13 @@ it('hides a run from other tenants and does not let them change it', async () =>
         : {};
     for (const id of [answer.id, answer.correlationId]) {
       const sent = { key: eve, ...(method === 'POST' ? { body } : {}) };
-      const told = await ask(path.replace('{id}', id), sent);
-      expect(JSON.stringify(told.answer).replaceAll(id, ''), path).not.toMatch(/canary/);
-      if (path.startsWith('/v1/runs/')) expect(told, path).toMatchObject({ code: 'RUN_NOT_FOUND' });
+      const reply = await ask(path.replace('{id}', id), sent);
+      expect(JSON.stringify(reply.answer).replaceAll(id, ''), path).not.toMatch(/canary/);
+      if (path.startsWith('/v1/runs/'))
+        expect(reply, path).toMatchObject({ code: 'RUN_NOT_FOUND' });
     }
   }
-  expect(await stands()).toEqual(before);
+  expect(await summary()).toEqual(before);
   await ask(`/v1/runs/${answer.id}/cancel`, { body: {} });
 });
 
@@ -220,7 +224,7 @@ it('paginates runs without duplicates', async () => {
 it.each([
   ['an invalid key', { key: 'skein_00000000_ff' }, 401, 'API_KEY_REFUSED'],
   ['a foreign origin', { headers: { origin: 'https://evil.example' } }, 403, 'STRANGER_REFUSED'],
-  ['a run started by a reader', { key: looker, body: hello('x') }, 403, 'ROLE_MISSING'],
+  ['a run started by a reader', { key: reader, body: hello('x') }, 403, 'ROLE_MISSING'],
   ['neither plan nor skill', { body: {} }, 400, 'ARGUMENT_INVALID'],
   ['a path as the skill name', { body: { skill: '/etc' } }, 400, 'PLAN_INVALID'],
   ['an unknown field', { body: { ...hello('x'), tenant: 'eve' } }, 400, 'ARGUMENT_INVALID'],
@@ -275,7 +279,7 @@ it('rejects a foreign Host header, and a non-loopback address without TLS', asyn
 it('shows a tenant only its own balance', async () => {
   const deposit = { id: 'first', from: 'outside', to: 'tenant:ada', amount: '70' };
   valueIn(await node.accounts.order({ kind: 'transfer', ...deposit }));
-  expect((await ask('/v1/account', { key: looker })).answer).toEqual({ balance: '70' });
+  expect((await ask('/v1/account', { key: reader })).answer).toEqual({ balance: '70' });
   expect((await ask('/v1/account', { key: eve })).answer).toEqual({ balance: '0' });
 });
 
@@ -373,7 +377,7 @@ it('records changes in the audit log and explains policy decisions', async () =>
 
   const url = `https://${await refusingHost()}/`;
   const call = { skill: 'http_call', call: 'http.request', args: [{ url }] };
-  const { answer } = await ask('/v1/policy/evaluate', { key: looker, body: call });
+  const { answer } = await ask('/v1/policy/evaluate', { key: reader, body: call });
   expect(answer).toMatchObject({ allowed: false });
   expect(JSON.stringify(answer)).toContain('a grant of http');
   const { decision = '' } = record ?? {};
@@ -462,7 +466,7 @@ it('offers skills as MCP tools', async () => {
   const ran = await ask('/v1/runs?plan=hello&limit=1');
   expect(ran.answer.runs).toMatchObject([{ state: 'succeeded' }]);
   await client.close();
-  await expect(connect(looker)).rejects.toThrow();
+  await expect(connect(reader)).rejects.toThrow();
 });
 
 it('accepts only clients with a certificate from the configured CA', async () => {
@@ -475,12 +479,12 @@ it('accepts only clients with a certificate from the configured CA', async () =>
   const guarded = valueIn(await startHttpServer({ ...place, tls }));
   const health = (client: object, ca = own['ca.pem']) =>
     new Promise((resolve) => {
-      const asked = secureRequest(`${guarded.url}/v1/health`, { ca, ...client }, (response) => {
+      const pending = secureRequest(`${guarded.url}/v1/health`, { ca, ...client }, (response) => {
         response.resume();
         resolve(response.statusCode);
       });
-      asked.once('error', () => resolve('refused'));
-      asked.end();
+      pending.once('error', () => resolve('refused'));
+      pending.end();
     });
   const clientOf = (made: Certificates) => ({ cert: made['client.pem'], key: made['client.key'] });
   expect(await health({})).toBe('refused');
@@ -491,8 +495,8 @@ it('accepts only clients with a certificate from the configured CA', async () =>
   expect(guarded.renew({ cert: 'none', key: tls.key })).toMatchObject({ ok: false });
   expect(await health(clientOf(own))).toBe(200);
   // Certificates from an expired CA are rejected.
-  const over = { cert: old['server.pem'], key: old['server.key'], clientCa: old['ca.pem'] };
-  expect(guarded.renew(over)).toMatchObject({ ok: true });
+  const expired = { cert: old['server.pem'], key: old['server.key'], clientCa: old['ca.pem'] };
+  expect(guarded.renew(expired)).toMatchObject({ ok: true });
   expect(await health({ ...clientOf(old), rejectUnauthorized: false })).toBe('refused');
   await guarded.close();
 });
@@ -506,14 +510,14 @@ it('works through the typed client', async () => {
   const steps = [{ id: 'go', skill: 'signal', input: { name: 'go' } }];
   const waits = await client.run({ plan: { plan: 'typed', steps }, labels: { of: 'client' } });
   const types: string[] = [];
-  const heard = (async () => {
+  const received = (async () => {
     for await (const { type } of client.events(waits.id)) types.push(type);
   })();
   const given = client.output(waits.id);
   await until('the run is waiting', async () => (await client.get(waits.id)).state === 'waiting');
   await client.signal(waits.id, 'go', { well: true });
   expect(await given).toEqual({ well: true });
-  await heard;
+  await received;
   expect([types[0], types.at(-1)]).toEqual(['run.started', 'run.completed']);
   const forked = await ask(`/v1/runs/${id}/fork`, {
     body: { from: 'call', input: { name: 'Eve' } },

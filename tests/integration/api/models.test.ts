@@ -24,13 +24,13 @@ import { until } from '../../support/until.ts';
 const dataDir = mkdtempSync(join(tmpdir(), 'skein-models-'));
 const policyFile = join(dataDir, 'policy.cedar');
 const keys = new ApiKeys(dataDir, realPorts);
-const wish = { name: 'app', tenant: 'ada', role: 'runner', expiresAtMs: null } as const;
-const apiKey = valueIn(keys.create(wish));
+const keyOptions = { name: 'app', tenant: 'ada', role: 'runner', expiresAtMs: null } as const;
+const apiKey = valueIn(keys.create(keyOptions));
 const asked: {
   readonly messages: readonly { readonly content: string }[];
   readonly model: string;
 }[] = [];
-const { promise: nextWord, resolve: goOn } = Promise.withResolvers<void>();
+const { promise: nextWord, resolve: continueStream } = Promise.withResolvers<void>();
 const provider = createServer(async (request, response) => {
   let text = '';
   for await (const chunk of request) text += chunk;
@@ -43,22 +43,22 @@ const provider = createServer(async (request, response) => {
     }));
     return void response.end(JSON.stringify({ data: data.reverse(), usage: { prompt_tokens: 3 } }));
   }
-  const said = body.messages.at(-1).content;
+  const prompt = body.messages.at(-1).content;
   if (body.tools && body.tool_choice === 'auto' && body.messages.at(-1).role === 'user') {
     const [{ function: tool }] = body.tools;
     const call = { id: 'call_1', function: { name: tool.name, arguments: '{"city":"Oslo"}' } };
     const choice = { message: { content: null, tool_calls: [call] }, finish_reason: 'tool_calls' };
     return void response.end(JSON.stringify({ choices: [choice], usage: {} }));
   }
-  const message = { role: 'assistant', content: `you said ${said}` };
+  const message = { role: 'assistant', content: `you said ${prompt}` };
   const usage = { prompt_tokens: 9, completion_tokens: 4 };
-  if (body.stream && said !== 'whole') {
+  if (body.stream && prompt !== 'whole') {
     const send = (chunk: object) => void response.write(`data: ${JSON.stringify(chunk)}\n\n`);
-    for (const content of ['you ', 'said ', said]) {
+    for (const content of ['you ', 'said ', prompt]) {
       send({ choices: [{ delta: { content } }] });
-      if (said === 'slowly') await nextWord;
+      if (prompt === 'slowly') await nextWord;
     }
-    if (said === 'half') return void response.end();
+    if (prompt === 'half') return void response.end();
     send({ choices: [{ delta: {}, finish_reason: 'stop' }] });
     send({ choices: [], usage });
     return void response.end('data: [DONE]\n\n');
@@ -144,7 +144,7 @@ it('streams words while the model is still generating', async () => {
     words.push(choices[0]?.delta.content ?? '');
     total += usage?.total_tokens ?? 0;
     // The model continues only after the client has received its first word.
-    if (words.includes('you ')) goOn();
+    if (words.includes('you ')) continueStream();
   }
   expect(words.join('')).toBe('you said slowly');
   expect(total).toBe(13);
@@ -236,8 +236,8 @@ it('forecasts the policy decisions for model calls and notifications', async () 
   const ask = '{ id: ask, skill: ask_model, input: { model: small, prompt: hi } }';
   const tell = '{ id: tell, skill: notify, input: { channel: ops, subject: a, text: b } }';
   const { steps } = await skein.forecast(`plan: p\nsteps:\n  - ${ask}\n  - ${tell}\n`);
-  const told = steps.map(({ asks }) => asks.find(({ call }) => call !== 'run')?.verdict);
-  expect(told).toEqual(['allowed', 'asks']);
+  const verdicts = steps.map(({ asks }) => asks.find(({ call }) => call !== 'run')?.verdict);
+  expect(verdicts).toEqual(['allowed', 'asks']);
 });
 
 it('shows approvals only to their tenant, verifies votes, and applies the policy to API calls', async () => {
@@ -252,7 +252,7 @@ it('shows approvals only to their tenant, verifies votes, and applies the policy
   expect(await list(apiKey)).toMatchObject({
     approvals: [{ state: 'waiting', call: 'notify.send', arguments: [note], correlationId }],
   });
-  const other = valueIn(keys.create({ ...wish, tenant: 'eve' }));
+  const other = valueIn(keys.create({ ...keyOptions, tenant: 'eve' }));
   expect(await list(other)).toEqual({ approvals: [] });
 
   // Bob's signature approves exactly this action, and only for this tenant.

@@ -10,11 +10,11 @@ import { until } from '../../support/until.ts';
 const dataDir = mkdtempSync(join(tmpdir(), 'skein-answers-'));
 const outcome = Promise.withResolvers<object>();
 let begun = 0;
-let allOut: () => Promise<void> = async () => undefined;
+let allSent: () => Promise<void> = async () => undefined;
 /** The parts of a node that the control server needs for a run. */
 const node = {
   onDrain: (handOver: () => Promise<void>) => {
-    allOut = handOver;
+    allSent = handOver;
   },
   execute: () => {
     begun++;
@@ -54,12 +54,12 @@ function run() {
 it("finishes a drain only when each run's response is sent or its client has disconnected", async () => {
   let isDrained = false;
   const first = run();
-  const left = run();
+  const abandoned = run();
   await until('both runs have started', () => begun === 2);
-  const drained = allOut().then(() => {
+  const drained = allSent().then(() => {
     isDrained = true;
   });
-  left.asked.destroy();
+  abandoned.asked.destroy();
   await new Promise((turn) => setImmediate(turn));
   expect(isDrained).toBe(false);
   outcome.resolve({ ok: true, value: 1, correlationId: 'c' });

@@ -31,20 +31,23 @@ const answerOf = (error?: SkeinError): Result<RunAnswer> => {
   const outcome = error ? { ok: false, error, ...facts } : { ok: true, value: 1, ...facts };
   return success({ outcome: outcome as RunAnswer['outcome'] });
 };
-const away = failure('NODE_UNREACHABLE', { endpoint: 'a socket', reason: 'it closed' });
+const unreachable = failure('NODE_UNREACHABLE', { endpoint: 'a socket', reason: 'it closed' });
 
-type Play = (onEvent: (event: RunEvent) => void) => Promise<Result<RunAnswer>> | Result<RunAnswer>;
+type Script = (
+  onEvent: (event: RunEvent) => void,
+) => Promise<Result<RunAnswer>> | Result<RunAnswer>;
 
 /**
  * Builds a group whose nodes are named by their data directories. Each node answers runs with its
  * scripted responses in order, and repeats the last one.
  */
-function world(
-  plays: Readonly<Record<string, readonly Play[]>>,
-  follow: (dataDir: string, onEvent: (event: RunEvent) => void) => ReturnType<Play> = () => away,
+function fakeGroup(
+  scripts: Readonly<Record<string, readonly Script[]>>,
+  follow: (dataDir: string, onEvent: (event: RunEvent) => void) => ReturnType<Script> = () =>
+    unreachable,
 ) {
   const time = simulatedTime();
-  const states = new Map<string, NodeState>(Object.keys(plays).map((name) => [name, 'ready']));
+  const states = new Map<string, NodeState>(Object.keys(scripts).map((name) => [name, 'ready']));
   const listeners = new Set<() => void>();
   const asked: string[] = [];
   const turns: Record<string, number> = {};
@@ -62,8 +65,8 @@ function world(
       asked.push(dataDir);
       const turn = (turns[dataDir] ?? -1) + 1;
       turns[dataDir] = turn;
-      const mine = plays[dataDir] ?? [];
-      return (mine[turn] ?? mine.at(-1))?.(onEvent) ?? away;
+      const mine = scripts[dataDir] ?? [];
+      return (mine[turn] ?? mine.at(-1))?.(onEvent) ?? unreachable;
     },
   }));
   const set = (name: string, state: NodeState): void => {
@@ -78,7 +81,7 @@ const nothing = (): void => undefined;
 describe("a group's runs", () => {
   it('go to the ready node with the fewest runs in flight', async () => {
     const never = () => new Promise<Result<RunAnswer>>(nothing);
-    const { runs, asked, set } = world({ a: [never], b: [never], c: [never] });
+    const { runs, asked, set } = fakeGroup({ a: [never], b: [never], c: [never] });
     set('c', 'draining');
     for (let run = 0; run < 4; run++) void runs.run(REQUEST, nothing);
     expect(asked).toEqual(['a', 'b', 'a', 'b']);
@@ -87,23 +90,24 @@ describe("a group's runs", () => {
   it.each([
     ['drains', () => answerOf(DRAINING)],
     ['is full', () => answerOf(skeinError('OVERLOADED', { reason: '64 runs are active' }))],
-    ['closed the connection before the run started', () => away],
+    ['closed the connection before the run started', () => unreachable],
     ['is the only one halted', () => answerOf(haltedBy('h-1', 'node n-a'))],
     ['has not read the halt orders yet', () => answerOf(haltedBy('lease', 'everything'))],
-  ] as const)('go to the next node when one %s', async (_what, play) => {
-    const { runs, asked } = world({ a: [play], b: [() => answerOf()] });
+  ] as const)('go to the next node when one %s', async (_what, script) => {
+    const { runs, asked } = fakeGroup({ a: [script], b: [() => answerOf()] });
     expect(await runs.run(REQUEST, nothing)).toMatchObject({ value: { outcome: { ok: true } } });
     expect(asked).toEqual(['a', 'b']);
   });
 
   it('with a caller-chosen ID start only once, but can be resubmitted if no node started them', async () => {
     const end = Promise.withResolvers<Result<RunAnswer>>();
-    const begins: Play = (onEvent) => {
+    const begins: Script = (onEvent) => {
       onEvent(EVENT);
       return end.promise;
     };
-    const denied: Play = () => answerOf(skeinError('PLAN_INVALID', { found: 'x', expected: 'y' }));
-    const { runs, asked } = world({ a: [denied, begins], b: [begins] });
+    const denied: Script = () =>
+      answerOf(skeinError('PLAN_INVALID', { found: 'x', expected: 'y' }));
+    const { runs, asked } = fakeGroup({ a: [denied, begins], b: [begins] });
     const request = { ...REQUEST, runId: 'run-0000000000000001' as RunId };
     expect(await runs.run(request, nothing)).toMatchObject({ value: { outcome: { ok: false } } });
     const first = runs.run(request, nothing);
@@ -114,30 +118,37 @@ describe("a group's runs", () => {
     expect(asked).toHaveLength(2);
   });
 
-  const cut: Play = (onEvent) => {
+  const cut: Script = (onEvent) => {
     onEvent(EVENT);
     return failure('RUN_INTERRUPTED', { runId: 'run-1', reason: 'it closed' });
   };
 
   it('are not started again after their node dies, and deliver each event once when it returns', async () => {
-    let lives = 0;
-    const { runs, asked, set, time } = world({ a: [cut], b: [() => answerOf()] }, (at, onEvent) => {
-      if (at === 'b') return failure('RUN_NOT_FOUND', { runId: 'run-1' });
-      for (const event of [EVENT, NEXT]) onEvent(event);
-      const stopping = failure('SYSTEM_STOPPING', { thread: 'main' });
-      return [cut(() => undefined), stopping][lives++] ?? answerOf();
-    });
+    let incarnations = 0;
+    const { runs, asked, set, time } = fakeGroup(
+      { a: [cut], b: [() => answerOf()] },
+      (at, onEvent) => {
+        if (at === 'b') return failure('RUN_NOT_FOUND', { runId: 'run-1' });
+        for (const event of [EVENT, NEXT]) onEvent(event);
+        const stopping = failure('SYSTEM_STOPPING', { thread: 'main' });
+        return [cut(() => undefined), stopping][incarnations++] ?? answerOf();
+      },
+    );
     const seen: RunEvent[] = [];
     set('a', 'starting');
     set('a', 'ready');
     const run = runs.run(REQUEST, (event) => seen.push(event));
     await time.advance(1_000);
     expect(await run).toMatchObject({ value: { outcome: { ok: true } } });
-    expect({ asked, seen, lives }).toEqual({ asked: ['a'], seen: [EVENT, NEXT], lives: 3 });
+    expect({ asked, seen, lives: incarnations }).toEqual({
+      asked: ['a'],
+      seen: [EVENT, NEXT],
+      lives: 3,
+    });
   });
 
   it('fail with RUN_INTERRUPTED if their node does not return', async () => {
-    const { runs, asked, time } = world({ a: [cut], b: [() => answerOf()] });
+    const { runs, asked, time } = fakeGroup({ a: [cut], b: [() => answerOf()] });
     const run = runs.run(REQUEST, nothing);
     await time.advance(91_000);
     const details = { runId: 'run-1' };
@@ -146,9 +157,9 @@ describe("a group's runs", () => {
   });
 
   it('are still awaited if their node dies after an hour without events', async () => {
-    let lives = 0;
-    const { runs, time } = world({ a: [cut] }, async () => {
-      if (lives++ > 0) return answerOf();
+    let incarnations = 0;
+    const { runs, time } = fakeGroup({ a: [cut] }, async () => {
+      if (incarnations++ > 0) return answerOf();
       await new Promise<void>((due) => void time.timers.after(3_600_000, due));
       return cut(nothing);
     });
@@ -159,20 +170,20 @@ describe("a group's runs", () => {
 
   it('are not retried on another node after an ordinary failure', async () => {
     const error = skeinError('SKILL_NOT_FOUND', { skill: 'hello' });
-    const { runs, asked } = world({ a: [() => answerOf(error)], b: [() => answerOf()] });
+    const { runs, asked } = fakeGroup({ a: [() => answerOf(error)], b: [() => answerOf()] });
     expect(await runs.run(REQUEST, nothing)).toMatchObject({ value: { outcome: { error } } });
     expect(asked).toEqual(['a']);
   });
 
   it('fail immediately under a cluster-wide halt', async () => {
     const error = haltedBy('h-1', 'everything');
-    const { runs, asked } = world({ a: [() => answerOf(error)], b: [() => answerOf()] });
+    const { runs, asked } = fakeGroup({ a: [() => answerOf(error)], b: [() => answerOf()] });
     expect(await runs.run(REQUEST, nothing)).toMatchObject({ value: { outcome: { error } } });
     expect(asked).toEqual(['a']);
   });
 
   it('wait while no node is ready, and start as soon as one is', async () => {
-    const { runs, set, time, asked, listeners } = world({ a: [() => answerOf()] });
+    const { runs, set, time, asked, listeners } = fakeGroup({ a: [() => answerOf()] });
     set('a', 'starting');
     const run = runs.run(REQUEST, nothing);
     await time.advance(5_000);
@@ -186,7 +197,7 @@ describe("a group's runs", () => {
   });
 
   it('fail with OVERLOADED after the timeout, or when too many are waiting', async () => {
-    const { runs, time, set, asked } = world({ a: [() => answerOf(DRAINING)] });
+    const { runs, time, set, asked } = fakeGroup({ a: [() => answerOf(DRAINING)] });
     const passedOver = runs.run(REQUEST, nothing);
     await time.advance(31_000);
     expect(await passedOver).toMatchObject({
@@ -203,10 +214,10 @@ describe("a group's runs", () => {
 
 it('fails a follower immediately when the node cannot read the run from its store', async () => {
   const unread = failure('STORE_UNAVAILABLE', { store: '/mnt', reason: 'gone' });
-  const { runs, time } = world({ n1: [] }, () => unread);
+  const { runs, time } = fakeGroup({ n1: [] }, () => unread);
   let answer: unknown;
-  void runs.follow('run-1', nothing).then((told) => {
-    answer = told;
+  void runs.follow('run-1', nothing).then((result) => {
+    answer = result;
   });
   await time.settle();
   expect(answer).toEqual(unread);
