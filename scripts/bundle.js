@@ -25,7 +25,8 @@ const ENTRIES = [
   'cluster/membership/gossip-thread.ts',
   'chaos/sweep/sweep-thread.ts',
   'ops/node-operations.ts',
-  'features/*/index.ts',
+  // esbuild does not expand a wildcard that stands for a folder.
+  ...fs.globSync('features/*/index.ts', { cwd: ROOT }),
   'features/ai/memory/text-thread.ts',
   'cli/authoring/testing/*.ts',
 ];

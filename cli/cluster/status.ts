@@ -110,7 +110,7 @@ export function groupLines(status: GroupStatus & { readonly waitingRuns?: number
     ...table(rows, { header: HEADER, indent: 2, gap: 1 }),
     ...problemLines(nodes),
     ...(parts.length > 1 && status.isNatsAnswering !== false
-      ? [red(`  network partition: ${parts.join(' | ')}`)]
+      ? [red(`  nodes do not all see each other: ${parts.join(' | ')}`)]
       : []),
     ...otherMembers(nodes),
   ];

@@ -115,7 +115,7 @@ describe('skein run', () => {
     );
     const { code, stderr } = await run(['run', plan]);
     expect(code).toBe(1);
-    expect(stderr).toContain('step one has a place, and this node is in no cluster');
+    expect(stderr).toContain('step one sets `place`, but this node is not in a cluster');
   });
 
   it(

@@ -71,7 +71,7 @@ it('reports a network partition even if all nodes are ready', () => {
   const nodes = [seeing('n1', one), seeing('n2', two), seeing('n3', three)] as GroupNode[];
   expect(partsOf(nodes)).toEqual(['n1', 'n2, n3']);
   expect(partsOf(nodes.slice(1))).toEqual(['n2, n3']);
-  const parted = '  network partition: n1 | n2, n3';
+  const parted = '  nodes do not all see each other: n1 | n2, n3';
   expect(linesOf(nodes, { parts: partsOf(nodes) })).toContain(parted);
   expect(linesOf(nodes, { parts: ['n1'] })).not.toContain(parted);
 });

@@ -132,7 +132,7 @@ export default ({ city }: { city: string }) => ({ degrees: round(again(city.leng
       code: 'SKILL_BUILD_FAILED',
       details: { file: 'index.ts', line: 1 },
     });
-    expect(error.message).toMatch(/^index\.ts:1:\d+: node:fs is a module of Node/);
+    expect(error.message).toMatch(/^index\.ts:1:\d+: the Node module node:fs is not available/);
   });
 
   it.each([
@@ -146,7 +146,7 @@ export default ({ city }: { city: string }) => ({ degrees: round(again(city.leng
     [
       'an import of Skein itself',
       "import { startNode } from 'skein';\nexport default () => startNode;\n",
-      /not for skills/,
+      /a skill can import only skein\/skill/,
     ],
   ])('rejects %s', async (_what, source, message) => {
     expect((await refusal(source)).message).toMatch(message);

@@ -106,7 +106,7 @@ describe('a newly created skill folder', () => {
     );
     const messages = report.cases.map(({ message }) => message ?? '').join('\n');
     expect(messages).toContain('no test at all');
-    expect(messages).toContain('the replay gave {"greeting":"Hi, Ada!"}');
+    expect(messages).toContain('the replay produced {"greeting":"Hi, Ada!"}');
   });
 
   it('reports an infinite loop in an example, and skips the tests', FULL, async () => {
