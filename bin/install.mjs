@@ -27,8 +27,8 @@ const MIN_MAJOR = 24;
 
 /** A release or installation failed verification, or must not be installed. */
 export class Refused extends Error {}
-const must = (isSo, otherwise) => {
-  if (!isSo) throw new Refused(otherwise);
+const must = (condition, message) => {
+  if (!condition) throw new Refused(message);
 };
 
 export const sha256 = (bytes) => createHash('sha256').update(bytes).digest('hex');
@@ -44,7 +44,7 @@ function statementIn(folder, key) {
   must(/^[\w-]{43}$/.test(key), `${key} is not a valid key: expected 43 letters, digits, - and _`);
   const file = join(folder, STATEMENT);
   const text = read(file).toString();
-  let said;
+  let statement;
   try {
     const { payloadType, payload, signatures } = JSON.parse(text);
     const [bytes, sig] = [payload, signatures[0].sig].map((each) => Buffer.from(each, 'base64'));
@@ -55,13 +55,14 @@ function statementIn(folder, key) {
     const isNamed = signatures[0].keyid === sha256(Buffer.from(key, 'base64url'));
     must(isSigned || isNamed, `the release is not signed with the key ${key}`);
     must(isSigned, `${file} has been changed since it was signed`);
-    said = JSON.parse(bytes.toString());
+    statement = JSON.parse(bytes.toString());
   } catch (thrown) {
     throw thrown instanceof Refused ? thrown : new Refused(`${file} is not a signed statement`);
   }
-  const isRelease = said.predicateType === PREDICATE && VERSION.test(said.predicate.version);
+  const isRelease =
+    statement.predicateType === PREDICATE && VERSION.test(statement.predicate.version);
   must(isRelease, 'the signed statement does not describe a release of Skein');
-  return { ...said.predicate, subject: said.subject, text };
+  return { ...statement.predicate, subject: statement.subject, text };
 }
 
 /**
@@ -119,8 +120,8 @@ export function checkInstalled(folder, key) {
   const [signed, found] = [statement.contents, contentsOf(folder)];
   must(signed[LOCK] === found[LOCK], `${join(folder, LOCK)} has been changed`);
   const { packages } = JSON.parse(read(join(folder, LOCK)).toString());
-  const isOfOneKind = (part) => packages[part]?.optional && packages[part].cpu !== undefined;
-  const unchecked = Object.keys(found).filter((part) => !signed[part] && isOfOneKind(part));
+  const isPlatformSpecific = (part) => packages[part]?.optional && packages[part].cpu !== undefined;
+  const unchecked = Object.keys(found).filter((part) => !signed[part] && isPlatformSpecific(part));
   const wrong = [...new Set([...Object.keys(signed), ...Object.keys(found)])].flatMap((part) => {
     if (found[part] === undefined) return packages[part]?.optional ? [] : `${part} is missing`;
     if (found[part] === signed[part] || unchecked.includes(part)) return [];

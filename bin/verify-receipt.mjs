@@ -18,8 +18,8 @@ const sha256 = (...parts) => {
 
 /** The receipt failed verification. */
 class Refused extends Error {}
-const must = (isSo, otherwise) => {
-  if (!isSo) throw new Refused(otherwise);
+const must = (condition, message) => {
+  if (!condition) throw new Refused(message);
 };
 
 /** Returns the canonical JSON (RFC 8785) over which hashes are computed. */
@@ -79,14 +79,14 @@ function rootFrom(entry, index, size, path) {
  * Verifies a signature line of a signed note: a name, then a four-byte key ID and the signature
  * (https://c2sp.org/signed-note).
  */
-function isLine(line, { name, publicKey, isWitness = false }, said) {
+function isValidSignatureLine(line, { name, publicKey, isWitness = false }, signed) {
   if (!line.startsWith(`— ${name} `)) return false;
   const bytes = bytesOf(line.replace(`— ${name} `, ''));
   const keyId = sha256(`${name}\n${isWitness ? '\x04' : '\x01'}`, publicKey).subarray(0, 4);
   const [time, signature] = isWitness
     ? [bytes.subarray(4, 12), bytes.subarray(12)]
     : [undefined, bytes.subarray(4)];
-  const text = said(time && time.length === 8 ? time.readBigUInt64BE() : 0n);
+  const text = signed(time && time.length === 8 ? time.readBigUInt64BE() : 0n);
   return (
     keyId.equals(bytes.subarray(0, 4)) &&
     verify(null, Buffer.from(text), keyOf(publicKey), signature)
@@ -108,7 +108,7 @@ export function checkProof({ proof, witnesses = [] }, payload, { node, log }) {
     signatures === `${[own, ...others].join('\n')}\n` && more.length === 0,
     'the signatures of the log checkpoint are malformed',
   );
-  const isOwn = isLine(
+  const isOwn = isValidSignatureLine(
     own,
     { name: origin, publicKey: bytesOf(node.publicKey, 'base64url') },
     () => `${text}\n`,
@@ -121,9 +121,9 @@ export function checkProof({ proof, witnesses = [] }, payload, { node, log }) {
   for (const [at, witness] of witnesses.entries()) {
     const publicKey = bytesOf(witness, 'base64url');
     const name = `skein.dev/${nodeIdOf(publicKey)}`;
-    const said = (seconds) => `cosignature/v1\ntime ${seconds}\n${text}\n`;
+    const signed = (seconds) => `cosignature/v1\ntime ${seconds}\n${text}\n`;
     must(
-      isLine(others[at], { name, publicKey, isWitness: true }, said),
+      isValidSignatureLine(others[at], { name, publicKey, isWitness: true }, signed),
       `witness ${name} did not sign the log checkpoint`,
     );
   }
@@ -141,8 +141,8 @@ function checkPeers({ run: own, calls }) {
     if (peer === undefined) continue;
     const { run, node, plan } = peer;
     const { input, output } = hashes;
-    const said = { task: `${own}/${step}/${call}`, run, node, plan, input, output };
-    const claim = Buffer.from(`skein peer answer 1\n${canonical(said)}`);
+    const signed = { task: `${own}/${step}/${call}`, run, node, plan, input, output };
+    const claim = Buffer.from(`skein peer answer 1\n${canonical(signed)}`);
     const [key, signature] = [peer.key, peer.signature].map((text) => bytesOf(text, 'base64url'));
     must(
       verify(null, claim, keyOf(key), signature),

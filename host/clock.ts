@@ -9,7 +9,7 @@ import { DriftingClock } from './drifting-clock.ts';
  * A larger difference means that the system clock was set or the machine slept, which `now` does
  * not notice.
  */
-const SET_MS = 100;
+const CLOCK_STEP_MS = 100;
 
 /** Creates a wall clock with sub-millisecond precision that follows changes of the system clock. */
 export function wallClock(
@@ -20,7 +20,7 @@ export function wallClock(
   return () => {
     const elapsedMs = now();
     const trueMs = date();
-    if (Math.abs(originMs + elapsedMs - trueMs) > SET_MS) originMs = trueMs - elapsedMs;
+    if (Math.abs(originMs + elapsedMs - trueMs) > CLOCK_STEP_MS) originMs = trueMs - elapsedMs;
     return originMs + elapsedMs;
   };
 }

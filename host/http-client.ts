@@ -61,7 +61,7 @@ const RESOLVE_MS = 5_000;
 /**
  * A timer that fires this late means that this process was paused, not that the service is slow.
  */
-const STANDSTILL_MS = 500;
+const PAUSE_MS = 500;
 
 /** The HTTP client that uses the real network. */
 export const realHttpClient: HttpClient = {
@@ -86,18 +86,18 @@ export const realHttpClient: HttpClient = {
       };
       const fail = (reason: string) => end({ kind: 'failed', reason, bytes });
       let deadline: NodeJS.Timeout;
-      let stoodStillMs = 0;
+      let pausedMs = 0;
       const waitFor = (ms: number): void => {
         const dueMs = performance.now() + ms;
         deadline = setTimeout(() => {
           const lateMs = Math.round(performance.now() - dueMs);
           // This process was stopped or starved of CPU, so the response may have arrived unread.
-          if (lateMs >= STANDSTILL_MS) {
-            stoodStillMs += lateMs;
-            return waitFor(STANDSTILL_MS);
+          if (lateMs >= PAUSE_MS) {
+            pausedMs += lateMs;
+            return waitFor(PAUSE_MS);
           }
-          if (stoodStillMs === 0) return end({ kind: 'timeout', bytes });
-          fail(`this node was paused for ${stoodStillMs} ms while it waited for the response`);
+          if (pausedMs === 0) return end({ kind: 'timeout', bytes });
+          fail(`this node was paused for ${pausedMs} ms while it waited for the response`);
         }, ms);
       };
       waitFor(request.timeoutMs);

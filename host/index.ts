@@ -11,24 +11,24 @@ export { stopAt } from './debugger.ts';
 export { dyingWithParent } from './die-with-parent.ts';
 export { DriftingClock } from './drifting-clock.ts';
 export { threadCpuMs, watchEventLoop } from './event-loop.ts';
-export { meetFullDisk, meetSlowDisk } from './faults/disk.ts';
+export { injectFullDisk, injectSlowDisk } from './faults/disk.ts';
 export {
-  ToxicWay,
+  PacketFaultInjector,
   toxicBus,
   toxicsBetween,
 } from './faults/packets.ts';
 export { type PausedProcess, pauseProcess } from './faults/pause-process.ts';
 export { breakableServices } from './faults/services.ts';
 export {
+  activeFaults,
   breakableProcesses,
+  describeActiveFaults,
   faultHit,
   faultHits,
-  letStand,
   NO_FAULTS,
   onFaults,
-  standingFaults,
+  setActiveFaults,
   strike,
-  whatIsWrong,
 } from './faults/standing.ts';
 export { breakableState } from './faults/state.ts';
 export { fileStamp } from './file-stamp.ts';

@@ -20,7 +20,7 @@ export function pidIn(file: string): number | undefined {
  */
 export function endLeftover(pid: number | undefined, mark: string): boolean {
   try {
-    return isCalled(pid, mark) && process.kill(Number(pid), 'SIGKILL');
+    return commandLineHas(pid, mark) && process.kill(Number(pid), 'SIGKILL');
   } catch {
     return false;
   }
@@ -34,17 +34,17 @@ export async function whilePaused<T>(
   mark: string,
   act: () => Promise<T>,
 ): Promise<T> {
-  if (pid === undefined || !isCalled(pid, mark)) return act();
+  if (pid === undefined || !commandLineHas(pid, mark)) return act();
   process.kill(pid, 'SIGSTOP');
   try {
     return await act();
   } finally {
     // The process may have exited in the meantime.
-    if (isCalled(pid, mark)) process.kill(pid, 'SIGCONT');
+    if (commandLineHas(pid, mark)) process.kill(pid, 'SIGCONT');
   }
 }
 
-function isCalled(pid: number | undefined, mark: string): boolean {
+function commandLineHas(pid: number | undefined, mark: string): boolean {
   try {
     return readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes(mark);
   } catch {
@@ -56,7 +56,7 @@ function isCalled(pid: number | undefined, mark: string): boolean {
  * Returns the start time in ticks since boot, which with the PID identifies a process uniquely:
  * https://man7.org/linux/man-pages/man5/proc_pid_stat.5.html
  */
-const birthOf = (pid: number | string): string => {
+const startTimeOf = (pid: number | string): string => {
   const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1)?.split(' ') ?? [];
   // A zombie still has an entry in /proc.
   return 'ZX'.includes(fields[0] ?? '') ? '' : (fields[19] ?? '');
@@ -65,7 +65,7 @@ const birthOf = (pid: number | string): string => {
 /** Writes this process's PID and start time to a file, so that a successor can kill it. */
 export function noteProcess(file: string): void {
   try {
-    writeFileSync(file, `${process.pid} ${birthOf(process.pid)}`);
+    writeFileSync(file, `${process.pid} ${startTimeOf(process.pid)}`);
   } catch {
     // The disk is full or there is no /proc. An operator then has to stop the process.
   }
@@ -77,7 +77,7 @@ export function noteProcess(file: string): void {
 export function notedIn(file: string): number | undefined {
   try {
     const [pid = '', birth] = readFileSync(file, 'utf8').split(' ');
-    return birthOf(pid) === birth && Number(pid) !== process.pid ? Number(pid) : undefined;
+    return startTimeOf(pid) === birth && Number(pid) !== process.pid ? Number(pid) : undefined;
   } catch {
     return undefined;
   }

@@ -28,12 +28,12 @@ export const realProcesses: Processes = {
       }
       child.kill('SIGKILL');
       // A surviving descendant may hold the pipes open, so do not wait for them to close.
-      const letGo = (): void => {
+      const closePipes = (): void => {
         pipe.destroy();
         child.stderr?.destroy();
       };
-      if (child.exitCode === null && child.signalCode === null) child.once('exit', letGo);
-      else letGo();
+      if (child.exitCode === null && child.signalCode === null) child.once('exit', closePipes);
+      else closePipes();
     };
     // If something else kills the leader, the rest of its group would survive.
     if (spec.isGroup) child.once('exit', () => killGroup(child.pid));
@@ -41,7 +41,7 @@ export const realProcesses: Processes = {
     const exitListeners: ((exit: ProcessExit) => void)[] = [];
     let exit: ProcessExit | undefined;
     /** The nice value for the session that the kernel has not accepted yet. */
-    let wanted: number | undefined;
+    let pendingNice: number | undefined;
     const ended = (seen: ProcessExit): void => {
       if (exit) return;
       exit = seen;
@@ -77,11 +77,12 @@ export const realProcesses: Processes = {
       },
       processorTimes: () => (child.pid === undefined || exit ? undefined : timesOf(child.pid)),
       yieldProcessor: (nice) => {
-        const isUnderWay = wanted !== undefined;
-        wanted = nice;
+        const isUnderWay = pendingNice !== undefined;
+        pendingNice = nice;
         const change = (tries: number): void => {
-          if (exit || tries === 0 || isSessionAt(child.pid, wanted ?? 0)) wanted = undefined;
-          else realTimers.after(AGAIN_MS, () => change(tries - 1));
+          if (exit || tries === 0 || setSessionNice(child.pid, pendingNice ?? 0))
+            pendingNice = undefined;
+          else realTimers.after(RETRY_MS, () => change(tries - 1));
         };
         if (!isUnderWay) change(TRIES);
       },
@@ -92,9 +93,9 @@ export const realProcesses: Processes = {
 };
 
 /** The kernel allows non-root users ten autogroup changes per second in total. */
-const AGAIN_MS = 150;
+const RETRY_MS = 150;
 const TRIES = 40;
-const LOOK_AGAIN_MS = 50;
+const POLL_MS = 50;
 
 /**
  * Adopts a process that another parent started, using a socket as its pipe. Its exit status is
@@ -102,12 +103,12 @@ const LOOK_AGAIN_MS = 50;
  */
 export function processOver(pipe: Duplex, pid: number): ProcessHandle {
   const { promise: gone, resolve } = Promise.withResolvers<ProcessExit>();
-  const look = (): void => {
-    if (isProcessAlive(pid)) realTimers.after(LOOK_AGAIN_MS, look);
+  const poll = (): void => {
+    if (isProcessAlive(pid)) realTimers.after(POLL_MS, poll);
     else resolve({ exitCode: null, signal: null });
   };
   pipe.on('error', () => undefined);
-  pipe.once('close', look);
+  pipe.once('close', poll);
   return {
     pid,
     write: (bytes, sent) => {
@@ -166,9 +167,9 @@ function timesOf(pid: number): ProcessorTimes | undefined {
  * Sets the autogroup nice value of the leaf processes, which do the work. Returns false if the
  * kernel asks for a retry. See https://man7.org/linux/man-pages/man7/sched.7.html
  */
-function isSessionAt(pid: number | undefined, nice: number): boolean {
+function setSessionNice(pid: number | undefined, nice: number): boolean {
   const children = childrenOf(pid);
-  if (children.length > 0) return children.every((child) => isSessionAt(child, nice));
+  if (children.length > 0) return children.every((child) => setSessionNice(child, nice));
   try {
     writeFileSync(`/proc/${pid}/autogroup`, String(nice));
     return true;

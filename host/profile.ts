@@ -16,15 +16,19 @@ export type ProfileKind =
  * Writes a profile that only its owner can read, because a heap contains the node's secrets.
  * @throws if the file exists or cannot be written
  */
-export async function writeProfile(wish: ProfileKind, file: string, timers: Timers): Promise<void> {
+export async function writeProfile(
+  request: ProfileKind,
+  file: string,
+  timers: Timers,
+): Promise<void> {
   closeSync(openSync(file, 'wx', 0o600));
-  if (wish.kind === 'heap') return void writeHeapSnapshot(file);
+  if (request.kind === 'heap') return void writeHeapSnapshot(file);
   const session = new Session();
   session.connect();
   try {
     await session.post('Profiler.enable');
     await session.post('Profiler.start');
-    await sleep(timers, wish.forMs);
+    await sleep(timers, request.forMs);
     const { profile } = await session.post('Profiler.stop');
     writeFileSync(file, JSON.stringify(profile));
   } finally {

@@ -26,7 +26,7 @@ export function readGreeting({
   const { promise, resolve } = Promise.withResolvers<Result<Greeting>>();
   const socket = net.connect({ host, port });
   let isConnected = false;
-  let said = '';
+  let received = '';
   const end = (result: Result<Greeting>): void => {
     resolve(result);
     socket.destroy();
@@ -43,10 +43,10 @@ export function readGreeting({
     isConnected = true;
   });
   socket.on('data', (text: string) => {
-    said += text;
-    const [line, ...rest] = said.split('\n');
+    received += text;
+    const [line, ...rest] = received.split('\n');
     if (rest.length > 0) end(success({ line: (line ?? '').trimEnd() }));
-    else if (said.length > LINE_BYTES) end(success({ line: undefined }));
+    else if (received.length > LINE_BYTES) end(success({ line: undefined }));
   });
   socket.once('error', (error: NodeJS.ErrnoException) => silent(error.code ?? error.message));
   socket.once('close', () => silent('the server closed the connection'));

@@ -28,10 +28,10 @@ const RING_BYTES = 1024 * 1024;
  * that could keep up.
  */
 const FRAMES_PER_TURN = 4;
-const BELL = 0;
+const WAKE_UP = 0;
 /** The longest polling time, which is the cost of about two wake-ups. */
-const WATCH_MS_MAX = 0.06;
-const WATCH_MS_MIN = 0.005;
+const POLL_MS_MAX = 0.06;
+const POLL_MS_MIN = 0.005;
 
 export function ringEnds(port1: MessagePort, port2: MessagePort): readonly [RingEnd, RingEnd] {
   const [there, back] = [ringMemory(RING_BYTES), ringMemory(RING_BYTES)];
@@ -48,7 +48,7 @@ export function ringPort({ port, outgoing, incoming }: RingEnd): FramePort {
   /** Large frames that arrived before their marker was read. */
   const large: Uint8Array[] = [];
   let backlogBytes = 0;
-  let owedLarge = 0;
+  let pendingLarge = 0;
   let receive: ((frame: Uint8Array) => void) | undefined;
   let closed: ((reason: string) => void) | undefined;
   let isOpen = true;
@@ -57,12 +57,12 @@ export function ringPort({ port, outgoing, incoming }: RingEnd): FramePort {
    * How long to poll before sleeping. It is reset to the maximum when polling would have avoided a
    * wake-up, and halved when it finds nothing.
    */
-  let watchMs = 0;
+  let pollMs = 0;
   let lastFrameMs = 0;
   let sleptMs = 0;
 
-  const bell = (): void => {
-    if (isOpen) port.postMessage(BELL);
+  const wakeOtherSide = (): void => {
+    if (isOpen) port.postMessage(WAKE_UP);
   };
   const isLarge = (frame: Uint8Array): boolean => frame.byteLength > ring.out.frameBytesMax;
   const write = (frame: Uint8Array): boolean => {
@@ -85,7 +85,7 @@ export function ringPort({ port, outgoing, incoming }: RingEnd): FramePort {
       ring.out.wait();
       writeBacklog();
     }
-    if (ring.out.takeSleep()) bell();
+    if (ring.out.takeSleep()) wakeOtherSide();
   };
 
   /**
@@ -93,16 +93,16 @@ export function ringPort({ port, outgoing, incoming }: RingEnd): FramePort {
    * it.
    */
   const takeOne = (): boolean => {
-    if (owedLarge > 0) {
+    if (pendingLarge > 0) {
       const frame = large.shift();
       if (!frame) return false;
-      owedLarge--;
+      pendingLarge--;
       receive?.(frame);
       return true;
     }
     const frame = ring.in.read();
     if (frame === undefined) return false;
-    if (frame === 'elsewhere') owedLarge++;
+    if (frame === 'elsewhere') pendingLarge++;
     else receive?.(frame);
     return true;
   };
@@ -120,19 +120,19 @@ export function ringPort({ port, outgoing, incoming }: RingEnd): FramePort {
     let taken = 0;
     while (taken < FRAMES_PER_TURN && takeOne()) taken++;
     if (taken > 0) {
-      if (ring.in.takeWait()) bell();
+      if (ring.in.takeWait()) wakeOtherSide();
       lastFrameMs = performance.now();
       return planTurn();
     }
     const nowMs = performance.now();
-    if (watchMs > 0 && nowMs - lastFrameMs < watchMs) return planTurn();
-    watchMs = watchMs > WATCH_MS_MIN ? watchMs / 2 : 0;
+    if (pollMs > 0 && nowMs - lastFrameMs < pollMs) return planTurn();
+    pollMs = pollMs > POLL_MS_MIN ? pollMs / 2 : 0;
     sleptMs = nowMs;
     if (!ring.in.sleep()) planTurn();
   };
   const wake = (): void => {
     ring.in.wake();
-    if (performance.now() - sleptMs < WATCH_MS_MAX) watchMs = WATCH_MS_MAX;
+    if (performance.now() - sleptMs < POLL_MS_MAX) pollMs = POLL_MS_MAX;
   };
 
   port.on('message', (message: unknown) => {
@@ -153,7 +153,7 @@ export function ringPort({ port, outgoing, incoming }: RingEnd): FramePort {
     post: (frame) => {
       if (!isOpen) return;
       if (backlog.length === 0 && write(frame)) {
-        if (ring.out.takeSleep()) bell();
+        if (ring.out.takeSleep()) wakeOtherSide();
         return;
       }
       backlog.push(new Uint8Array(frame));

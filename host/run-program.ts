@@ -59,14 +59,14 @@ export function runProgram({
   const stop = (): void => kill('the program was cancelled');
   const timer = setTimeout(() => kill(`the program timed out after ${timeoutMs} ms`), timeoutMs);
   if (signal?.aborted) stop();
-  const sayNothing = (): NodeJS.Timeout =>
+  const startSilenceTimer = (): NodeJS.Timeout =>
     setTimeout(() => kill(`the program printed nothing for ${silentMs} ms`), silentMs);
-  let silence = sayNothing();
+  let silence = startSilenceTimer();
   signal?.addEventListener('abort', stop);
   child.stdout.setEncoding('utf8');
   child.stdout.on('data', (text: string) => {
     clearTimeout(silence);
-    silence = sayNothing();
+    silence = startSilenceTimer();
     if (output.length + text.length > OUTPUT_BYTES_MAX) kill('the program’s output exceeded 1 MiB');
     else output += text;
   });

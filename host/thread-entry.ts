@@ -4,7 +4,7 @@
 import type { MessagePort } from 'node:worker_threads';
 import type { FramePort, Ports, Streams } from '../contracts/index.ts';
 import { realClock } from './clock.ts';
-import { hearFaults } from './faults/standing.ts';
+import { listenForFaults } from './faults/standing.ts';
 import { framePort } from './frame-port.ts';
 import { realRandom } from './random.ts';
 import { ringPort } from './ring-port.ts';
@@ -35,9 +35,9 @@ export type ThreadMain = (start: ThreadStart) => Promise<void>;
 const HEARTBEAT_MS = 250;
 
 export default async function runThread(task: ThreadTask): Promise<void> {
-  const heart = setInterval(() => Atomics.add(task.beats, 0, 1), HEARTBEAT_MS);
-  heart.unref();
-  hearFaults(task.name);
+  const heartbeat = setInterval(() => Atomics.add(task.beats, 0, 1), HEARTBEAT_MS);
+  heartbeat.unref();
+  listenForFaults(task.name);
   const control = framePort(task.control);
   const module = (await import(task.main)) as { readonly default: ThreadMain };
   try {
@@ -49,6 +49,6 @@ export default async function runThread(task: ThreadTask): Promise<void> {
       onPeer: (receive) => control.onPeer(({ peer, end }) => receive(peer, ringPort(end))),
     });
   } finally {
-    clearInterval(heart);
+    clearInterval(heartbeat);
   }
 }

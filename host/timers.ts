@@ -28,11 +28,11 @@ export const realTimers: Timers = {
     const dueMs = performance.now() + realClock.trueMs(delayMs);
     let timer: NodeJS.Timeout;
     const wait = (ms: number): void => {
-      timer = setTimeout(look, Math.min(Math.max(0, Math.ceil(ms)), DELAY_MS_MAX));
+      timer = setTimeout(check, Math.min(Math.max(0, Math.ceil(ms)), DELAY_MS_MAX));
       timer.unref();
     };
     /** Node counts whole milliseconds from the start of the tick, so its timer may fire early. */
-    const look = (): void => {
+    const check = (): void => {
       const leftMs = dueMs - timeOfTurn();
       if (leftMs > 0) wait(leftMs);
       else fire();

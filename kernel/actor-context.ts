@@ -21,7 +21,7 @@ import type { ActorRef, Protocol } from './actor-ref.ts';
 import type { ActorSystem } from './actor-system.ts';
 import { type AskResult, notDelivered } from './ask.ts';
 import type { Cell } from './cell.ts';
-import { type ActorModule, FarChild } from './children.ts';
+import { type ActorModule, RemoteChild } from './children.ts';
 import { correlated } from './correlated-log.ts';
 import { Envelope, NO_DEADLINE, RemoteAsker } from './envelope.ts';
 import { ACTOR_ASK_OPTIONS, SPAWN_ON_OPTIONS, SPAWN_OPTIONS } from './option-names.ts';
@@ -226,9 +226,9 @@ export class ActorContext {
     const cell = this.#cell;
     const { current, system } = cell;
     if (current) {
-      cell.owed++;
+      cell.deferredReplies++;
       system.answerLater(current, reply, () => {
-        cell.owed--;
+        cell.deferredReplies--;
         cell.lastActiveMs = system.clock.monotonicMs();
       });
     }
@@ -316,7 +316,7 @@ export class ActorContext {
       (signal) =>
         signal.kind === 'child-failed' && signal.exit.child.incarnation === ref.incarnation,
     );
-    if (child instanceof FarChild && child.isLost) this.system.respawn(this.#cell, child);
+    if (child instanceof RemoteChild && child.isLost) this.system.respawn(this.#cell, child);
     else if (child) this.system.signal(ref, { kind: 'restart', reason });
   }
 

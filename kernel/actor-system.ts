@@ -41,8 +41,8 @@ import {
   unknown,
 } from './ask.ts';
 import { Cell } from './cell.ts';
-import { Cells } from './cells.ts';
-import { FarChild, type ModuleOrigin, type Origin } from './children.ts';
+import { CellRegistry } from './cells.ts';
+import { type ModuleOrigin, type Origin, RemoteChild } from './children.ts';
 import { Counters, type SystemCounts } from './counters.ts';
 import { DeadLetters } from './dead-letters.ts';
 import { Deadlines } from './deadlines.ts';
@@ -120,7 +120,7 @@ export class ActorSystem {
   readonly passivation: Passivation;
   /** Resolves when every actor of this system has stopped. */
   readonly terminated: Promise<SystemEnd>;
-  readonly cells = new Cells();
+  readonly cells = new CellRegistry();
   readonly #asks: PendingAsks;
   readonly #remote: Remote;
   readonly #root: Cell;
@@ -312,7 +312,7 @@ export class ActorSystem {
     text: string,
   ): void {
     this.#remote.disconnect(thread, text);
-    this.#tellLost(
+    this.#notifyLost(
       { node: this.node, thread },
       skeinError('THREAD_LOST', { thread, reason: text }),
       reason,
@@ -324,10 +324,10 @@ export class ActorSystem {
    */
   peerLost(peer: Peer, why: string): void {
     const error = skeinError('PEER_LOST', { peer: `${peer.node}/${peer.thread}`, reason: why });
-    this.#tellLost(peer, error, { kind: 'failed', error });
+    this.#notifyLost(peer, error, { kind: 'failed', error });
   }
 
-  #tellLost({ node, thread }: Peer, error: SkeinError, reason: ExitReason): void {
+  #notifyLost({ node, thread }: Peer, error: SkeinError, reason: ExitReason): void {
     this.#asks.settleThread(node, thread, error);
     const signal = { kind: 'thread-lost', node, thread, reason } as const;
     for (const cell of this.cells.list()) cell.signal(signal);
@@ -358,7 +358,7 @@ export class ActorSystem {
     }
     const cell = this.#resolve(target);
     if (cell) return cell.deliver(envelope, sender);
-    const error = this.#whyNobody(target);
+    const error = this.#missingActorError(target);
     this.undelivered(envelope, error);
     return { kind: 'refused', error };
   }
@@ -435,7 +435,7 @@ export class ActorSystem {
     const cell = this.#resolve(ref);
     if (cell) return cell.signal(signal);
     if (signal.kind !== 'watch') return;
-    const reason: ExitReason = { kind: 'failed', error: this.#whyNobody(ref) };
+    const reason: ExitReason = { kind: 'failed', error: this.#missingActorError(ref) };
     this.signal(signal.watcher, { kind: 'terminated', ref, reason });
   }
 
@@ -450,12 +450,12 @@ export class ActorSystem {
     if (name !== undefined) this.#checkName(parent, name);
     const ref = new ActorRef(this.node, chosen, name, ++this.#lastIncarnation, parent.ref);
     if (chosen === this.thread) this.#startLocal(parent, ref, origin);
-    else this.#startFar(parent, ref, origin);
+    else this.#startRemote(parent, ref, origin);
     return ref;
   }
 
   /** Restarts a child whose thread was lost, as soon as the thread is back. */
-  respawn(parent: Cell, child: FarChild): void {
+  respawn(parent: Cell, child: RemoteChild): void {
     this.#remote.whenConnected(child.ref.thread, () => {
       if (!child.isLost || !parent.children.find(child.ref)) return;
       child.isLost = false;
@@ -497,7 +497,7 @@ export class ActorSystem {
     cell.start(origin.kind === 'local' ? origin.definition : () => loadActor(origin.module));
   }
 
-  #startFar(parent: Cell, ref: ActorRef, origin: Origin): void {
+  #startRemote(parent: Cell, ref: ActorRef, origin: Origin): void {
     if (origin.kind !== 'module') {
       throw refused('ARGUMENT_INVALID', {
         argument: 'thread',
@@ -506,7 +506,7 @@ export class ActorSystem {
       });
     }
     parent.publish();
-    parent.children.add(new FarChild(ref, origin));
+    parent.children.add(new RemoteChild(ref, origin));
     this.#remote.spawn(parent.ref, ref, origin);
   }
 
@@ -537,7 +537,7 @@ export class ActorSystem {
     return cell;
   }
 
-  #whyNobody(ref: ActorRef): SkeinError {
+  #missingActorError(ref: ActorRef): SkeinError {
     const current = this.cells.find(ref.path)?.ref.incarnation;
     if (current === undefined || ref.incarnation === 0) {
       return skeinError('ACTOR_NOT_FOUND', { actor: ref.address });

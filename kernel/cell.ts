@@ -35,7 +35,7 @@ import type { Signal, StopMode } from './signal.ts';
 import { Stash } from './stash.ts';
 import * as tracing from './tracing.ts';
 import { exitOf, isThenable } from './turn-result.ts';
-import { Turns } from './turns.ts';
+import { TurnScheduler } from './turns.ts';
 
 const NORMAL: ExitReason = { kind: 'normal' };
 
@@ -46,7 +46,7 @@ type LoadDefinition = () => Promise<AnyDefinition>;
  */
 const loaders = new WeakMap<Cell, LoadDefinition>();
 
-export class Cell extends Turns {
+export class Cell extends TurnScheduler {
   readonly system: ActorSystem;
   readonly ref: ActorRef;
   readonly parent: ActorRef | undefined;
@@ -64,7 +64,7 @@ export class Cell extends Turns {
   snapshot: unknown;
   lastActiveMs = 0;
   /** The number of asks with a deferred reply. */
-  owed = 0;
+  deferredReplies = 0;
   #turnSinceMs = 0;
   readonly #args: unknown;
   #children: Children | undefined;
@@ -99,7 +99,7 @@ export class Cell extends Turns {
   }
 
   deliver(envelope: Envelope, sender: Cell | undefined): SendResult {
-    if (!this.isPlain && !this.takesMessages()) return refuseStopped(this, envelope);
+    if (!this.isFastPath && !this.takesMessages()) return refuseStopped(this, envelope);
     if (envelope.trace?.sampled) envelope.enqueuedAtMs = this.system.clock.wallMs();
     if (!this.mailbox.offer(envelope)) return overflow(this, envelope, sender);
     if (!this.isReady) this.wake();
@@ -147,7 +147,7 @@ export class Cell extends Turns {
     this.#timers?.cancelAll();
     this.moveToStopped();
     this.#discardMessages();
-    this.#tellOfEnd();
+    this.#notifyTermination();
   }
 
   get timers(): ActorTimers {
@@ -193,14 +193,15 @@ export class Cell extends Turns {
   }
 
   get isIdle(): boolean {
-    const quiet = !this.isBusy && this.owed === 0 && this.mailbox.length === 0 && !this.hasSignals;
+    const quiet =
+      !this.isBusy && this.deferredReplies === 0 && this.mailbox.length === 0 && !this.hasSignals;
     return quiet && this.lifecycle === 'running' && (this.#children?.size ?? 0) === 0;
   }
 
   /** The duration of the current asynchronous turn, or null if there is none. */
   get turnForMs(): number | null {
-    const isAtOne = this.isBusy && this.current !== undefined;
-    return isAtOne ? this.system.clock.monotonicMs() - this.#turnSinceMs : null;
+    const isInTurn = this.isBusy && this.current !== undefined;
+    return isInTurn ? this.system.clock.monotonicMs() - this.#turnSinceMs : null;
   }
 
   protected receive(envelope: Envelope): void {
@@ -339,7 +340,7 @@ export class Cell extends Turns {
     if (!permits(this.lifecycle, 'failed')) return;
     this.#exit = reason;
     this.move('failed');
-    if (this.lifecycle === 'stopping') return this.#endLife();
+    if (this.lifecycle === 'stopping') return this.#beginStop();
     const exit: ChildExit = { child: this.ref, reason, escalated: this.#isEscalated };
     this.#isEscalated = false;
     if (this.parent) this.system.signal(this.parent, { kind: 'child-failed', exit });
@@ -364,23 +365,23 @@ export class Cell extends Turns {
     this.move('resume');
     // The decision also covers the child failure that this actor escalated. Later failures still
     // need one.
-    const [judged, ...unjudged] = this.#children?.takeHeld() ?? [];
-    if (judged) this.system.signal(judged.child, { kind: 'resume' });
-    for (const exit of unjudged) this.signal({ kind: 'child-failed', exit });
+    const [escalated, ...undecided] = this.#children?.takeHeld() ?? [];
+    if (escalated) this.system.signal(escalated.child, { kind: 'resume' });
+    for (const exit of undecided) this.signal({ kind: 'child-failed', exit });
   }
 
   #stop(mode: StopMode, reason: ExitReason): void {
     this.#stopMode = mode;
     this.#exit = reason;
     if (mode === 'drain' && permits(this.lifecycle, 'drain')) this.move('drain');
-    else this.#endLife();
+    else this.#beginStop();
   }
 
   protected drained(): void {
-    this.#endLife();
+    this.#beginStop();
   }
 
-  #endLife(): void {
+  #beginStop(): void {
     if (this.lifecycle !== 'stopping') {
       if (!permits(this.lifecycle, 'stop')) return;
       this.move('stop');
@@ -426,10 +427,10 @@ export class Cell extends Turns {
   #ended(): void {
     this.move('ended');
     this.#discardMessages();
-    this.#tellOfEnd();
+    this.#notifyTermination();
   }
 
-  #tellOfEnd(): void {
+  #notifyTermination(): void {
     this.system.forget(this);
     for (const watcher of this.#watch?.watchers() ?? []) {
       this.system.signal(watcher, { kind: 'terminated', ref: this.ref, reason: this.#exit });
@@ -506,7 +507,7 @@ export class Cell extends Turns {
 
   #onChildFailed(exit: ChildExit): void {
     const child = this.childAt(exit.child);
-    if (!child || this.isGoing) return;
+    if (!child || this.isStoppingChildren) return;
     if (this.lifecycle === 'suspended') return this.#children?.hold(exit);
     this.system.counters.failed(exit.reason);
     const decide = this.definition?.signals?.childFailed;
@@ -524,7 +525,7 @@ export class Cell extends Turns {
   #onChildStopped(exit: ChildExit): void {
     const child = this.childAt(exit.child);
     if (!child) return;
-    if (this.isGoing) return this.#childGone(child);
+    if (this.isStoppingChildren) return this.#childGone(child);
     this.#children?.remove(child);
     const react = this.definition?.signals?.childStopped;
     if (react) this.#react(() => react(this.#state, exit, this.context));
@@ -537,7 +538,7 @@ export class Cell extends Turns {
       if (child.ref.thread !== thread) continue;
       child.isLost = true;
       const exit: ChildExit = { child: child.ref, reason, escalated: false };
-      if (this.isGoing) this.#onChildStopped(exit);
+      if (this.isStoppingChildren) this.#onChildStopped(exit);
       else this.#onChildFailed(exit);
     }
     if (this.parent?.thread === thread) this.#stop('now', reason);

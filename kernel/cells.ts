@@ -5,7 +5,7 @@
  */
 import type { Cell } from './cell.ts';
 
-export class Cells {
+export class CellRegistry {
   readonly #byPath = new Map<string, Cell>();
   /** Actors whose parent is on another thread. Tree walks start from these and from the root. */
   readonly #adopted = new Set<Cell>();

@@ -33,7 +33,7 @@ export abstract class Child {
   younger: Child | undefined = undefined;
 }
 
-export class FarChild extends Child {
+export class RemoteChild extends Child {
   readonly ref: ActorRef;
   readonly origin: ModuleOrigin;
   isLost = false;
@@ -67,7 +67,7 @@ export class Children {
     if (this.#youngest) this.#youngest.younger = child;
     this.#youngest = child;
     this.#size++;
-    if (ref.label === undefined && !(child instanceof FarChild)) return;
+    if (ref.label === undefined && !(child instanceof RemoteChild)) return;
     this.#byName ??= new Map();
     this.#byName.set(ref.name, child);
   }
@@ -105,7 +105,7 @@ export class Children {
     child.ref.cell = undefined;
     this.#size--;
     if (this.#stopping === child) this.#stopping = undefined;
-    if (child.ref.label !== undefined || child instanceof FarChild)
+    if (child.ref.label !== undefined || child instanceof RemoteChild)
       this.#byName?.delete(child.ref.name);
   }
 

@@ -38,7 +38,7 @@ export class DeadLetters {
       correlationId: envelope.trace?.correlationId,
     };
     this.#entries.set(letter.id, { letter, envelope });
-    if (this.#entries.size > LIMITS.deadLetters) this.#forgetOldest();
+    if (this.#entries.size > LIMITS.deadLetters) this.#evictOldest();
     return letter;
   }
 
@@ -56,7 +56,7 @@ export class DeadLetters {
     return entry?.envelope;
   }
 
-  #forgetOldest(): void {
+  #evictOldest(): void {
     for (const id of this.#entries.keys()) {
       this.#entries.delete(id);
       return;

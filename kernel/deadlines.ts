@@ -8,7 +8,7 @@ import type { Clock, TimerHandle, Timers } from '../contracts/index.ts';
 
 const BUCKET_MS = 8;
 const BUCKETS = 256;
-const LOOK_MS = 100;
+const TICK_MS = 100;
 
 /** The base class of anything with a deadline. The object is its own list entry. */
 export abstract class Deadline {
@@ -28,7 +28,7 @@ export class Deadlines {
   #timer: TimerHandle | undefined;
   #timerBucket = 0;
   /** All earlier buckets have been scanned. */
-  #lookedAt = 0;
+  #scannedTo = 0;
 
   constructor(clock: Clock, timers: Timers) {
     this.#clock = clock;
@@ -47,7 +47,7 @@ export class Deadlines {
     deadline.next = head;
     if (head) head.previous = deadline;
     this.#heads[slot] = deadline;
-    if (this.#size++ === 0) this.#lookedAt = Math.min(bucket, Math.floor(nowMs / BUCKET_MS));
+    if (this.#size++ === 0) this.#scannedTo = Math.min(bucket, Math.floor(nowMs / BUCKET_MS));
     if (!this.#timer || bucket < this.#timerBucket) this.#arm(bucket, nowMs);
   }
 
@@ -77,17 +77,17 @@ export class Deadlines {
 
   #arm(bucket: number, nowMs: number): void {
     this.#timer?.cancel();
-    const delayMs = Math.min(LOOK_MS, Math.max(0, bucket * BUCKET_MS - nowMs));
+    const delayMs = Math.min(TICK_MS, Math.max(0, bucket * BUCKET_MS - nowMs));
     this.#timerBucket = Math.min(bucket, Math.ceil((nowMs + delayMs) / BUCKET_MS));
-    this.#timer = this.#timers.after(delayMs, this.#look);
+    this.#timer = this.#timers.after(delayMs, this.#tick);
   }
 
-  readonly #look = (): void => {
+  readonly #tick = (): void => {
     this.#timer = undefined;
     const nowMs = this.#clock.monotonicMs();
     const nowBucket = Math.floor(nowMs / BUCKET_MS);
     const due = this.#due(nowBucket);
-    this.#lookedAt = nowBucket + 1;
+    this.#scannedTo = nowBucket + 1;
     for (const each of due) {
       this.cancel(each);
       each.expire();
@@ -99,8 +99,8 @@ export class Deadlines {
   /** Returns the expired entries of the buckets since the last scan, in deadline order. */
   #due(nowBucket: number): Deadline[] {
     const due: Deadline[] = [];
-    const last = Math.min(nowBucket, this.#lookedAt + BUCKETS - 1);
-    for (let at = this.#lookedAt; at <= last; at++) {
+    const last = Math.min(nowBucket, this.#scannedTo + BUCKETS - 1);
+    for (let at = this.#scannedTo; at <= last; at++) {
       for (let each = this.#heads[at & (BUCKETS - 1)]; each; each = each.next) {
         if (each.bucket <= nowBucket) due.push(each);
       }
@@ -110,7 +110,7 @@ export class Deadlines {
 
   /** Finds the first non-empty bucket within TICK_MS. */
   #nextBucket(from: number): number {
-    const last = from + Math.ceil(LOOK_MS / BUCKET_MS);
+    const last = from + Math.ceil(TICK_MS / BUCKET_MS);
     for (let at = from; at < last; at++) {
       if (this.#heads[at & (BUCKETS - 1)]) return at;
     }

@@ -19,8 +19,8 @@ export interface Runnable {
   readonly isReady: boolean;
 }
 
-const LOOK_MESSAGES_MAX = 512;
-const LOOKS_PER_DRAIN = 8;
+const BATCH_MESSAGES_MAX = 512;
+const BATCHES_PER_DRAIN = 8;
 
 export class Dispatcher {
   readonly #queue = new RingQueue<Runnable>();
@@ -28,7 +28,7 @@ export class Dispatcher {
   readonly #timers: Timers;
   readonly #afterDrain: () => void;
   #awake = false;
-  #lookMessages = 16;
+  #batchMessages = 16;
 
   /**
    * `afterDrain` is called when the queue is empty or the dispatcher yields, which is the time to
@@ -49,14 +49,14 @@ export class Dispatcher {
   }
 
   readonly #drain = (): void => {
-    let lookedMs = this.#clock.monotonicMs();
-    const untilMs = lookedMs + LIMITS.drainMs;
+    let checkedMs = this.#clock.monotonicMs();
+    const untilMs = checkedMs + LIMITS.drainMs;
     while (this.#queue.length > 0) {
-      this.#runSome(this.#lookMessages);
+      this.#runSome(this.#batchMessages);
       if (this.#queue.length === 0) break;
       const nowMs = this.#clock.monotonicMs();
-      this.#adapt(nowMs - lookedMs);
-      lookedMs = nowMs;
+      this.#adapt(nowMs - checkedMs);
+      checkedMs = nowMs;
       if (nowMs >= untilMs) break;
     }
     this.#afterDrain();
@@ -75,12 +75,12 @@ export class Dispatcher {
   }
 
   #adapt(tookMs: number): void {
-    const shareMs = LIMITS.drainMs / LOOKS_PER_DRAIN;
+    const shareMs = LIMITS.drainMs / BATCHES_PER_DRAIN;
     if (tookMs > shareMs) {
-      const fitting = Math.floor((this.#lookMessages * shareMs) / tookMs);
-      this.#lookMessages = Math.max(1, fitting);
+      const fitting = Math.floor((this.#batchMessages * shareMs) / tookMs);
+      this.#batchMessages = Math.max(1, fitting);
     } else {
-      this.#lookMessages = Math.min(LOOK_MESSAGES_MAX, this.#lookMessages * 2);
+      this.#batchMessages = Math.min(BATCH_MESSAGES_MAX, this.#batchMessages * 2);
     }
   }
 }

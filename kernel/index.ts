@@ -31,6 +31,6 @@ export {
   transition,
 } from './lifecycle.ts';
 export { provideModule } from './load-actor.ts';
-export { describeRing, ringsIn } from './rings.ts';
+export { describeDeadlock, findDeadlocks } from './rings.ts';
 export type { SendResult } from './send.ts';
 export { parentContext, recordPause, traceOf } from './tracing.ts';

@@ -11,21 +11,21 @@ const isDefinition = (value: unknown): value is AnyDefinition => {
 
 type Exports = Readonly<Record<string, unknown>>;
 
-const atHand = new Map<string, Exports>();
+const preloaded = new Map<string, Exports>();
 
 /**
  * Registers a module that is already loaded, because code on virtual time must not wait for the
  * disk.
  */
 export function provideModule(url: string, module: Exports): void {
-  atHand.set(url, module);
+  preloaded.set(url, module);
 }
 
 export async function loadActor({
   url,
   exportName = 'default',
 }: ActorModule): Promise<AnyDefinition> {
-  const module = atHand.get(url) ?? ((await import(url)) as Exports);
+  const module = preloaded.get(url) ?? ((await import(url)) as Exports);
   const found = module[exportName];
   if (isDefinition(found)) return found;
   const reason = `${url} does not export an actor definition as ${exportName}`;

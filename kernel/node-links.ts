@@ -165,8 +165,8 @@ export class NodeLinks {
     threads.delete(peer.thread);
     if (threads.size === 0) this.#links.delete(peer.node);
     const { node, thread } = peer;
-    const say = ORDERLY.has(reason) ? this.#system.log.info : this.#system.log.warn;
-    say('a link to another node closed', { peer: `${node}/${thread}`, reason });
+    const logAt = ORDERLY.has(reason) ? this.#system.log.info : this.#system.log.warn;
+    logAt('a link to another node closed', { peer: `${node}/${thread}`, reason });
     this.#system.peerLost(peer, reason);
   }
 

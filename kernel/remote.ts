@@ -30,7 +30,7 @@ export class Remote {
   #nextThread = 0;
   #isFlushPlanned = false;
   /** The link whose message is being received. */
-  #taking: Link | undefined;
+  #receivingLink: Link | undefined;
   #isPulling = false;
 
   constructor(system: ActorSystem) {
@@ -54,16 +54,16 @@ export class Remote {
     const peer = { node: this.#system.node, thread };
     const link = new Link(port, {
       onUser: (message) => {
-        this.#taking = link;
+        this.#receivingLink = link;
         this.#receiveUser(link, peer, message);
-        this.#taking = undefined;
+        this.#receivingLink = undefined;
       },
       onAnswer: (askId, answer) =>
         this.#system.asks.settleNumber(askId, peer, answer as AskResult<unknown>),
       onOther: (message) => {
-        this.#taking = link;
+        this.#receivingLink = link;
         this.#receiveOther(message);
-        this.#taking = undefined;
+        this.#receivingLink = undefined;
       },
       onClosed: (reason) => {
         if (this.#links.get(thread) === link) this.#links.delete(thread);
@@ -123,11 +123,11 @@ export class Remote {
 
   signal(ref: ActorRef, signal: Signal): void {
     const link = this.#linkTo(ref);
-    if (!link) return this.#signalNobody(ref, signal);
+    if (!link) return this.#signalUnreachable(ref, signal);
     const isOwn = ref.node === this.#system.node;
-    const said = isOwn ? signal : toForeignSignal(signal);
-    if (said)
-      link.other({ kind: 'signal', to: ref.path, incarnation: ref.incarnation, signal: said });
+    const outgoing = isOwn ? signal : toForeignSignal(signal);
+    if (outgoing)
+      link.other({ kind: 'signal', to: ref.path, incarnation: ref.incarnation, signal: outgoing });
     this.#sent();
   }
 
@@ -163,7 +163,7 @@ export class Remote {
    * @returns whether anything may have been received
    */
   pull(): boolean {
-    const taking = this.#taking;
+    const taking = this.#receivingLink;
     if (!taking || this.#isPulling) return false;
     this.#isPulling = true;
     for (const link of this.#links.values()) if (link !== taking) link.pull();
@@ -205,7 +205,7 @@ export class Remote {
     return { kind: 'refused', error };
   }
 
-  #signalNobody(ref: ActorRef, signal: Signal): void {
+  #signalUnreachable(ref: ActorRef, signal: Signal): void {
     if (signal.kind !== 'watch') return;
     const reason = { kind: 'failed', error: this.#noLink(ref) } as const;
     this.#system.signal(signal.watcher, { kind: 'terminated', ref, reason });

@@ -4,36 +4,36 @@
 export type Waits = ReadonlyMap<string, readonly string[]>;
 
 /** Returns each cycle once, starting from its first actor in the graph. */
-export function ringsIn(waits: Waits): readonly (readonly string[])[] {
-  const rings: (readonly string[])[] = [];
+export function findDeadlocks(waits: Waits): readonly (readonly string[])[] {
+  const cycles: (readonly string[])[] = [];
   for (const start of waits.keys()) {
-    if (rings.some((ring) => ring.includes(start))) continue;
-    const ring = wayBack(start, waits);
-    if (ring) rings.push(ring);
+    if (cycles.some((cycle) => cycle.includes(start))) continue;
+    const ring = shortestCycle(start, waits);
+    if (ring) cycles.push(ring);
   }
-  return rings;
+  return cycles;
 }
 
 /** Describes a cycle, such as `a waits for b, which waits for a`. */
-export function describeRing(ring: readonly string[]): string {
-  const [first, ...others] = [...ring, ring[0]];
+export function describeDeadlock(cycle: readonly string[]): string {
+  const [first, ...others] = [...cycle, cycle[0]];
   return `${first} waits for ${others.join(', which waits for ')}`;
 }
 
 /** Finds the shortest cycle through `start` by breadth-first search. */
-function wayBack(start: string, waits: Waits): readonly string[] | undefined {
+function shortestCycle(start: string, waits: Waits): readonly string[] | undefined {
   const seen = new Set<string>();
-  let ways: (readonly string[])[] = [[start]];
-  while (ways.length > 0) {
+  let paths: (readonly string[])[] = [[start]];
+  while (paths.length > 0) {
     const longer: (readonly string[])[] = [];
-    for (const way of ways) {
-      for (const next of waits.get(way.at(-1) as string) ?? []) {
-        if (next === start) return way;
-        if (!seen.has(next)) longer.push([...way, next]);
+    for (const path of paths) {
+      for (const next of waits.get(path.at(-1) as string) ?? []) {
+        if (next === start) return path;
+        if (!seen.has(next)) longer.push([...path, next]);
         seen.add(next);
       }
     }
-    ways = longer;
+    paths = longer;
   }
   return undefined;
 }

@@ -11,13 +11,13 @@ import type { Mailbox } from './mailbox.ts';
 import { RingQueue } from './ring-queue.ts';
 import type { Signal } from './signal.ts';
 
-export abstract class Turns extends Child implements Runnable {
+export abstract class TurnScheduler extends Child implements Runnable {
   abstract mailbox: Mailbox;
   lifecycle: LifecycleState = 'starting';
   /** The actor has work and is in the run queue or running. */
   isReady = false;
   /** The fast path applies: the actor is running, is not blocked, and has no pending signals. */
-  protected isPlain = false;
+  protected isFastPath = false;
   /** The current turn is awaiting a promise. Nothing else runs in this actor until it settles. */
   protected isBusy = false;
   #signals: RingQueue<Signal> | undefined;
@@ -37,8 +37,8 @@ export abstract class Turns extends Child implements Runnable {
   protected abstract drained(): void;
 
   run(budget: number): number {
-    const ran = this.isPlain ? this.#runPlainly(budget) : 0;
-    if (!this.isPlain) return ran + this.#runCarefully(budget - ran);
+    const ran = this.isFastPath ? this.#runFastPath(budget) : 0;
+    if (!this.isFastPath) return ran + this.#runSlowPath(budget - ran);
     this.isReady = this.mailbox.length > 0;
     return ran;
   }
@@ -46,27 +46,27 @@ export abstract class Turns extends Child implements Runnable {
   signal(signal: Signal): void {
     this.#signals ??= new RingQueue();
     this.#signals.push(signal);
-    this.isPlain = false;
+    this.isFastPath = false;
     this.wake();
   }
 
   /** Removes matching signals that have not been handled yet. */
-  retract(isMeant: (signal: Signal) => boolean): void {
+  retract(matches: (signal: Signal) => boolean): void {
     for (let left = this.#signals?.length ?? 0; left > 0; left--) {
       const signal = this.#signals?.shift() as Signal;
-      if (!isMeant(signal)) this.#signals?.push(signal);
+      if (!matches(signal)) this.#signals?.push(signal);
     }
   }
 
   /** Delays this actor's next turn while one of its messages waits for space in a full mailbox. */
   block(): void {
     this.#blockedSends++;
-    this.isPlain = false;
+    this.isFastPath = false;
   }
 
   unblock(): void {
     this.#blockedSends--;
-    this.#assess();
+    this.#updateFastPath();
     this.wake();
   }
 
@@ -90,35 +90,35 @@ export abstract class Turns extends Child implements Runnable {
    * The actor is stopping its children in order to stop or restart, so their failures need no
    * decision.
    */
-  protected get isGoing(): boolean {
+  protected get isStoppingChildren(): boolean {
     return this.lifecycle === 'stopping' || this.lifecycle === 'restarting';
   }
 
   protected move(event: LifecycleEvent): void {
     this.lifecycle = transition(this.lifecycle, event);
-    this.#assess();
+    this.#updateFastPath();
   }
 
   /** Moves to `stopped` from any state, when a shutdown has timed out. */
   protected moveToStopped(): void {
     this.lifecycle = 'stopped';
-    this.isPlain = false;
+    this.isFastPath = false;
   }
 
   protected hold(): void {
     this.isBusy = true;
-    this.isPlain = false;
+    this.isFastPath = false;
   }
 
   protected release(): void {
     this.isBusy = false;
-    this.#assess();
+    this.#updateFastPath();
   }
 
   /** The fast path, which checks only one flag between messages. */
-  #runPlainly(budget: number): number {
+  #runFastPath(budget: number): number {
     let ran = 0;
-    while (ran < budget && this.isPlain) {
+    while (ran < budget && this.isFastPath) {
       const envelope = this.mailbox.take();
       if (envelope === undefined) break;
       ran++;
@@ -127,7 +127,7 @@ export abstract class Turns extends Child implements Runnable {
     return ran;
   }
 
-  #runCarefully(budget: number): number {
+  #runSlowPath(budget: number): number {
     this.#runSignals();
     if (this.lifecycle === 'passivated' && this.mailbox.length > 0) this.awake();
     let ran = 0;
@@ -141,7 +141,7 @@ export abstract class Turns extends Child implements Runnable {
   }
 
   #hasWork(): boolean {
-    if (this.isPlain) return this.mailbox.length > 0;
+    if (this.isFastPath) return this.mailbox.length > 0;
     if (this.isBusy) return false;
     if (this.hasSignals) return true;
     if (this.mailbox.length === 0) return this.lifecycle === 'draining';
@@ -155,14 +155,14 @@ export abstract class Turns extends Child implements Runnable {
   }
 
   /** Recomputes whether the fast path applies. */
-  #assess(): void {
+  #updateFastPath(): void {
     const isFree = !this.isBusy && this.#blockedSends === 0 && !this.hasSignals;
-    this.isPlain = isFree && this.lifecycle === 'running';
+    this.isFastPath = isFree && this.lifecycle === 'running';
   }
 
   #runSignals(): void {
     if (!this.hasSignals) return;
     while (!this.isBusy && this.hasSignals) this.handleSignal(this.#signals?.shift() as Signal);
-    this.#assess();
+    this.#updateFastPath();
   }
 }

@@ -12,9 +12,9 @@ import type { ActorSystem } from '../kernel/index.ts';
 import type { RestartIntensity, Strategy } from '../supervisor/index.ts';
 import {
   createLog,
+  type ExportConfig,
+  exportConfigFrom,
   type LogOptions,
-  type OtlpWish,
-  otlpWish,
   startTracing,
   type Tracing,
   type TracingOptions,
@@ -42,7 +42,7 @@ export interface NodePorts extends Ports {
   readonly createLog: (options: Omit<LogOptions, 'clock'>) => Log;
   readonly startTracing: (options: TracingOptions) => Tracing;
   /** Where telemetry is to go. Failure: ARGUMENT_INVALID. Default: nowhere. */
-  readonly otlp?: () => Result<OtlpWish | undefined>;
+  readonly otlp?: () => Result<ExportConfig | undefined>;
   /** Keeps the process alive, also while a thread waits for its restart. @returns what lets it end. */
   readonly keepAlive?: () => () => void;
   /** What the main thread starts host processes by, and reaches services; default: this machine. */
@@ -76,5 +76,5 @@ export const realNode: NodePorts = {
   http: realHttpClient,
   createLog: (options) => createLog({ ...options, clock }),
   startTracing,
-  otlp: () => otlpWish(process.env),
+  otlp: () => exportConfigFrom(process.env),
 };

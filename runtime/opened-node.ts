@@ -1,5 +1,5 @@
 import type { KeyValue, Log } from '../contracts/index.ts';
-import type { Logging, Metrics, OtlpWish } from '../telemetry/index.ts';
+import type { ExportConfig, Logging, Metrics } from '../telemetry/index.ts';
 import type { NodeKey } from '../transport/index.ts';
 import type { Cluster } from './cluster/open-cluster.ts';
 import type { NodeSecret } from './data-directory/node-key-file.ts';
@@ -22,6 +22,6 @@ export interface OpenedNode {
   readonly skills: NodeSkills;
   readonly metrics: Metrics | undefined;
   /** Where telemetry goes. */
-  readonly otlp: OtlpWish | undefined;
+  readonly otlp: ExportConfig | undefined;
   readonly cluster: Cluster | undefined;
 }

@@ -11,11 +11,11 @@ import { checkTerms } from '../contracts/schemas.ts';
 import { VERSION } from '../host/index.ts';
 import { unresolvedDamage } from '../store/index.ts';
 import {
+  type ExportConfig,
   LOG_FOLDER,
   type Logging,
   type Metrics,
   metricPush,
-  type OtlpWish,
   startMetrics,
 } from '../telemetry/index.ts';
 import { withoutPassword } from '../transport/index.ts';
@@ -65,7 +65,7 @@ const loggingOf = ({ dataDir, log = { level: 'warn', format: 'plain' } }: NodeOp
 /** Served, sent, both or neither. */
 async function openMetrics(
   { metrics }: NodeOptions,
-  otlp: OtlpWish | undefined,
+  otlp: ExportConfig | undefined,
   node: NodeId,
 ): Promise<Result<Metrics | undefined>> {
   if (!metrics && !otlp?.metrics) return success(undefined);

@@ -5,7 +5,7 @@
 import { type Failure, failure, type Result, success } from '../contracts/index.ts';
 
 /** The signals that a node exports. The SDK reads all other settings from the environment itself. */
-export interface OtlpWish {
+export interface ExportConfig {
   readonly traces: boolean;
   readonly metrics: boolean;
   readonly logs: boolean;
@@ -27,7 +27,7 @@ const variable = (env: Environment, name: string): string => env[name]?.trim() ?
  * Returns undefined if export is not configured. Fails with ARGUMENT_INVALID for a value that the
  * SDK would silently ignore or replace.
  */
-export function otlpWish(env: Environment): Result<OtlpWish | undefined> {
+export function exportConfigFrom(env: Environment): Result<ExportConfig | undefined> {
   if (variable(env, 'OTEL_SDK_DISABLED').toLowerCase() === 'true') return success(undefined);
   const enabled = SIGNALS.filter((signal) => isEnabled(env, signal));
   if (enabled.length === 0) return success(undefined);

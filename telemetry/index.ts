@@ -1,8 +1,8 @@
 /** Logs, metrics and traces, with their storage and export. */
 
-export { type OtlpWish, otlpWish } from './export-config.ts';
+export { type ExportConfig, exportConfigFrom } from './export-config.ts';
 export { createLog, type Logging, type LogOptions, silentLog } from './log.ts';
-export { type LinesPlace, LOG_FOLDER, type LogFilter, linesAfter, readLogs } from './log-files.ts';
+export { LOG_FOLDER, type LogCursor, type LogFilter, linesAfter, readLogs } from './log-files.ts';
 export { type LogLine, LogLineSchema } from './log-line.ts';
 export type { MetricName } from './metric-table.ts';
 export { METRICS } from './metric-table.ts';
@@ -17,8 +17,8 @@ export {
   firstFailure,
   HOST_CALL,
   labelOf,
+  type PathSegment,
   runIn,
-  type Stretch,
   timeIn,
   type Work,
   withGaps,

@@ -70,7 +70,7 @@ function removeOldest(folder: string): void {
 }
 
 /** A cursor into the log files of a folder. */
-export interface LinesPlace {
+export interface LogCursor {
   /** Older lines are skipped. */
   readonly sinceMs: number;
   readonly file: string;
@@ -78,7 +78,7 @@ export interface LinesPlace {
   readonly offset: number;
 }
 
-const PIECE_BYTES = 262_144;
+const CHUNK_BYTES = 262_144;
 
 /**
  * Reads the next batch of lines after a cursor, in file order. Returns undefined if there are none
@@ -86,18 +86,18 @@ const PIECE_BYTES = 262_144;
  */
 export async function linesAfter(
   folder: string,
-  place: LinesPlace,
-): Promise<{ readonly items: readonly LogLine[]; readonly place: LinesPlace } | undefined> {
+  place: LogCursor,
+): Promise<{ readonly items: readonly LogLine[]; readonly place: LogCursor } | undefined> {
   const first = place.file === '' ? fileAt(place.sinceMs) : place.file;
   for (const file of filesIn(folder).filter((name) => name >= first)) {
     const offset = file === place.file ? place.offset : 0;
-    const piece = Buffer.alloc(PIECE_BYTES);
+    const piece = Buffer.alloc(CHUNK_BYTES);
     const descriptor = fs.openSync(join(folder, file), 'r');
-    const bytes = fs.readSync(descriptor, piece, 0, PIECE_BYTES, offset);
+    const bytes = fs.readSync(descriptor, piece, 0, CHUNK_BYTES, offset);
     fs.closeSync(descriptor);
     const end = piece.subarray(0, bytes).lastIndexOf(NEWLINE) + 1;
     // Skip a line that is longer than the read buffer.
-    const taken = end > 0 ? end : bytes === PIECE_BYTES ? bytes : 0;
+    const taken = end > 0 ? end : bytes === CHUNK_BYTES ? bytes : 0;
     if (taken === 0) continue;
     const since = new Date(place.sinceMs).toISOString();
     const lines = piece
@@ -132,7 +132,7 @@ export async function readLogs(folder: string, filter: LogFilter): Promise<reado
   const { of = [], skill, level = 'debug', sinceMs = 0, limit } = filter;
   const since = new Date(sinceMs).toISOString();
   const until = filter.untilMs === undefined ? undefined : new Date(filter.untilMs).toISOString();
-  const isMeant = (line: LogLine): boolean =>
+  const matches = (line: LogLine): boolean =>
     line.time >= since &&
     (until === undefined || line.time < until) &&
     LEVELS.indexOf(line.level) >= LEVELS.indexOf(level) &&
@@ -146,7 +146,7 @@ export async function readLogs(folder: string, filter: LogFilter): Promise<reado
     for await (const text of file?.readLines() ?? []) {
       if (of.length > 0 && !of.some((each) => text.includes(each))) continue;
       const line = parsed(text);
-      if (!line || !isMeant(line)) continue;
+      if (!line || !matches(line)) continue;
       here.push(line);
       // Bound the memory used for a large file.
       if (here.length > 2 * limit) here.splice(0, limit);

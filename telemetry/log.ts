@@ -45,7 +45,7 @@ const ORDER: readonly LogLevel[] = ['debug', 'info', 'warn', 'error', 'silent'];
  * Lines of this level and above are always stored, even if stderr shows fewer. That includes the
  * logs of skills.
  */
-const KEPT = 'info';
+const STORED_LEVEL = 'info';
 
 /** Creates a logger that writes JSON lines, or plain lines for a terminal. */
 export function createLog(options: LogOptions): Log {
@@ -54,16 +54,20 @@ export function createLog(options: LogOptions): Log {
   const stderr = sink ?? standardError();
   const shown = format === 'json' ? stderr : plainLines(stderr);
   const kept = folder === undefined ? undefined : logFiles(folder, clock);
-  const isKeptOnly = kept !== undefined && ORDER.indexOf(level) > ORDER.indexOf(KEPT);
+  const storesMoreThanShown =
+    kept !== undefined && ORDER.indexOf(level) > ORDER.indexOf(STORED_LEVEL);
   const both = (line: string): void => {
     kept?.write(line);
     // The level is the first field of each line.
-    if (!isKeptOnly || ORDER.indexOf(line.split('"', 4)[3] as LogLevel) >= ORDER.indexOf(level))
+    if (
+      !storesMoreThanShown ||
+      ORDER.indexOf(line.split('"', 4)[3] as LogLevel) >= ORDER.indexOf(level)
+    )
       shown.write(line);
   };
   const logger = pino(
     {
-      level: isKeptOnly ? KEPT : level,
+      level: storesMoreThanShown ? STORED_LEVEL : level,
       base: bindings,
       timestamp: () => `,"time":"${new Date(clock.wallMs()).toISOString()}"`,
       formatters: { level: (label) => ({ level: label }) },
@@ -96,7 +100,7 @@ function standardError(): DestinationStream {
   };
 }
 
-const SAID_FIRST = ['level', 'time', 'message'];
+const LEADING_FIELDS = ['level', 'time', 'message'];
 
 function plainLines(output: DestinationStream): DestinationStream {
   return {
@@ -104,7 +108,7 @@ function plainLines(output: DestinationStream): DestinationStream {
       const record = JSON.parse(line) as Record<string, unknown>;
       const clockTime = String(record.time).slice(11, 23);
       const fields = Object.entries(record)
-        .filter(([key]) => !SAID_FIRST.includes(key) && key !== 'node')
+        .filter(([key]) => !LEADING_FIELDS.includes(key) && key !== 'node')
         .map(
           ([key, value]) =>
             `${key}=${printable(typeof value === 'string' ? value : JSON.stringify(value))}`,

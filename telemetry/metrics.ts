@@ -41,7 +41,7 @@ export interface Metrics {
   /** The URL that Prometheus scrapes, or undefined if metrics are only pushed. */
   readonly url: string | undefined;
   /** Sets the readiness check. Until it is set, the node reports that it is starting. */
-  readonly onHealth: (judge: () => Health) => void;
+  readonly onHealth: (checkHealth: () => Health) => void;
   readonly close: () => Promise<void>;
 }
 
@@ -76,7 +76,7 @@ export async function startMetrics(
     ...(push ? { resource: push.resource } : {}),
     views: [{ instrumentName: '*', aggregationCardinalityLimit: SERIES_MAX }],
   });
-  let judge = (): Health => ({ isReady: false, reasons: ['the node is starting'] });
+  let checkHealth = (): Health => ({ isReady: false, reasons: ['the node is starting'] });
   const served = endpoint
     ? await serve(endpoint, (request, response) => {
         if (request.url === '/metrics') {
@@ -91,7 +91,7 @@ export async function startMetrics(
             (thrown: unknown) => response.writeHead(500).end(reasonOf(thrown)),
           );
         }
-        const [status, text] = healthAt(request.url, version, () => judge());
+        const [status, text] = healthAt(request.url, version, () => checkHealth());
         response.writeHead(status, { 'content-type': 'text/plain' }).end(`${text}\n`);
       })
     : success(undefined);
@@ -101,7 +101,7 @@ export async function startMetrics(
     exemplars,
     url: served.value?.url,
     onHealth: (next) => {
-      judge = next;
+      checkHealth = next;
     },
     close: async () => {
       if (served.value) await closed(served.value.server);
@@ -114,22 +114,22 @@ export async function startMetrics(
 function healthAt(
   path: string | undefined,
   version: string,
-  judge: () => Health,
+  checkHealth: () => Health,
 ): readonly [status: number, text: string] {
   if (path === '/livez') return [200, 'ok'];
   if (path === '/version') return [200, version];
   if (path !== '/readyz')
     return [404, 'not found; the paths are /metrics, /livez, /readyz and /version'];
-  const { isReady, reasons, degraded = 'ok' } = judge();
+  const { isReady, reasons, degraded = 'ok' } = checkHealth();
   return isReady ? [200, degraded] : [503, reasons.join('\n')];
 }
 
 async function serve(
   { port, host = '127.0.0.1' }: MetricsOptions,
-  answer: (request: IncomingMessage, response: ServerResponse) => void,
+  handle: (request: IncomingMessage, response: ServerResponse) => void,
 ): Promise<Result<{ readonly server: Server; readonly url: string }>> {
   const server = createServer({ requestTimeout: SCRAPE_TIMEOUT_MS }, (request, response) => {
-    if (request.method === 'GET') answer(request, response);
+    if (request.method === 'GET') handle(request, response);
     else response.writeHead(405, { allow: 'GET' }).end();
   });
   try {

@@ -108,26 +108,26 @@ const hexIds = (random: Random): IdGenerator => {
  * Runs per second in which every actor message is traced. Tracing a message costs more than sending
  * it.
  */
-const FOLLOWED_A_SECOND = 10;
+const SAMPLED_RUNS_PER_SECOND = 10;
 
 /**
  * Calls, waits and delegations are always recorded. The sampled flag only decides whether the actor
  * messages between them are traced too. It is set when a run starts and propagates to every node.
  */
-function followSome(clock: Clock): Sampler {
+function rateLimitedSampler(clock: Clock): Sampler {
   let [second, begun] = [0, 0];
   const begins = (): boolean => {
     const now = Math.floor(clock.monotonicMs() / 1_000);
     if (now !== second) [second, begun] = [now, 0];
-    return begun++ < FOLLOWED_A_SECOND;
+    return begun++ < SAMPLED_RUNS_PER_SECOND;
   };
   return {
     shouldSample: (context) => {
       const parent = trace.getSpanContext(context);
-      const isFollowed = parent ? (parent.traceFlags & TraceFlags.SAMPLED) !== 0 : begins();
-      return { decision: isFollowed ? RECORD_AND_SAMPLED : RECORD };
+      const isSampled = parent ? (parent.traceFlags & TraceFlags.SAMPLED) !== 0 : begins();
+      return { decision: isSampled ? RECORD_AND_SAMPLED : RECORD };
     },
-    toString: () => `the first ${FOLLOWED_A_SECOND} runs of each second`,
+    toString: () => `the first ${SAMPLED_RUNS_PER_SECOND} runs of each second`,
   };
 }
 
@@ -137,7 +137,7 @@ export function startTracing(options: TracingOptions): Tracing {
   const batcher = new Batcher(options);
   const provider = new TracerProvider({
     idGenerator: hexIds(options.random),
-    sampler: followSome(options.clock),
+    sampler: rateLimitedSampler(options.clock),
     spanProcessors: [batcher],
   });
   trace.setGlobalTracerProvider(provider);

@@ -106,8 +106,8 @@ function worksOf(span: SpanRecord, children: Children): readonly Work[] {
   // Collapse a step that has a single attempt into one row.
   if (attributes['skein.calls'] === 1 && parts.length === 1 && only?.label === 'attempt 1')
     return [{ ...work, thread: only.thread, error: error ?? only.error, parts: only.parts }];
-  const isTold = parts.some((part) => part.error !== null && part.error === error);
-  return [{ ...work, error: isTold ? null : error, parts: shortened(parts) }];
+  const isReportedByChild = parts.some((part) => part.error !== null && part.error === error);
+  return [{ ...work, error: isReportedByChild ? null : error, parts: shortened(parts) }];
 }
 
 /** Returns the display label of a span, or undefined for internal spans and the run itself. */
@@ -123,8 +123,8 @@ export function labelOf({ name, attributes }: SpanRecord): string | undefined {
   if (name === 'verification') return 're-executed for verification';
   if (name.startsWith('attempt ')) {
     const call = Number(attributes['skein.call'] ?? 0);
-    const made = skill === undefined ? `call ${call}` : `call ${call} (${skill})`;
-    return call === 0 ? name : `${made}, ${name}`;
+    const attempts = skill === undefined ? `call ${call}` : `call ${call} (${skill})`;
+    return call === 0 ? name : `${attempts}, ${name}`;
   }
   if (!name.startsWith(HOST_CALL)) return undefined;
   const call = name.slice(HOST_CALL.length);
@@ -156,7 +156,7 @@ function shortened(parts: readonly Work[]): readonly Work[] {
 }
 
 /** A segment of the critical path, in which the run was doing or waiting for one thing. */
-export interface Stretch {
+export interface PathSegment {
   readonly kind: 'waiting' | 'calling' | 'computing' | 'overhead';
   /** A human-readable description. */
   readonly what: string;
@@ -177,12 +177,12 @@ export function timeIn(
 }
 
 /** Returns, in chronological order, what the completion of the run depended on at each moment. */
-export function criticalPath(spans: readonly SpanRecord[]): readonly Stretch[] {
+export function criticalPath(spans: readonly SpanRecord[]): readonly PathSegment[] {
   const run = runIn(spans);
   if (!run) return [];
   const children = partsIn(run, spans);
   const ofRun = (children.get(run.spanId) ?? []).filter(({ name }) => name === 'wait');
-  const path: Stretch[] = [];
+  const path: PathSegment[] = [];
   const isFull = spans.length >= LIMITS.spansPerTrace;
   const ends = new Map<SpanRecord, number>();
   // A span that sends a message ends long before its children do.
@@ -244,7 +244,7 @@ function partsIn(run: SpanRecord, spans: readonly SpanRecord[]): Children {
   );
 }
 
-type Activity = readonly [Stretch['kind'], string];
+type Activity = readonly [PathSegment['kind'], string];
 
 function blankOf({ attributes }: SpanRecord, isFull: boolean): Activity {
   if (attributes['skein.peer'])
@@ -272,11 +272,13 @@ function activityOf({ name, attributes }: SpanRecord): Activity {
  * succeeded.
  */
 export function firstFailure(spans: readonly SpanRecord[]): SpanRecord | undefined {
-  const made = spans.filter(({ name }) => /^(attempt|run)/.test(name));
+  const attempts = spans.filter(({ name }) => /^(attempt|run)/.test(name));
   const callOf = ({ parentSpanId, attributes }: SpanRecord): string =>
     `${parentSpanId} ${attributes['skein.call']}`;
-  const hasFailed = made.some(({ name, error }) => name === 'run' && error !== null);
-  const mended = new Set(hasFailed ? made.filter(({ error }) => error === null).map(callOf) : []);
-  const failed = made.filter((span) => span.error !== null && !mended.has(callOf(span)));
+  const hasFailed = attempts.some(({ name, error }) => name === 'run' && error !== null);
+  const recovered = new Set(
+    hasFailed ? attempts.filter(({ error }) => error === null).map(callOf) : [],
+  );
+  const failed = attempts.filter((span) => span.error !== null && !recovered.has(callOf(span)));
   return failed.toSorted((a, b) => a.endMs - b.endMs || (a.name === 'run' ? 1 : -1))[0];
 }

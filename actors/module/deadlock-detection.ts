@@ -17,9 +17,9 @@ import {
 import {
   type ActorSystem,
   defineActor,
-  describeRing,
+  describeDeadlock,
+  findDeadlocks,
   type RefOf,
-  ringsIn,
 } from '../../kernel/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
 
@@ -94,7 +94,7 @@ export class ActorWaits {
     ];
     const waits = Map.groupBy(pairs.flat(), ([from]) => from);
     const known = new Set(this.#cycles.map(readable));
-    this.#cycles = ringsIn(
+    this.#cycles = findDeadlocks(
       new Map([...waits].map(([from, all]) => [from, all.map(([, to]) => to)])),
     );
     for (const ring of this.#cycles.map(readable)) {
@@ -117,7 +117,7 @@ export class ActorWaits {
  * Formats a cycle as `cart ada waits for order 7, which waits …`, with names as `skein actors ask`
  * takes them.
  */
-const readable = (ring: readonly string[]): string => describeRing(ring.map(nameOf));
+const readable = (ring: readonly string[]): string => describeDeadlock(ring.map(nameOf));
 
 function nameOf(address: string): string {
   const parsed = parseVirtualAddress(address);

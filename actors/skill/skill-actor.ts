@@ -14,15 +14,15 @@ import {
   type TraceContext,
 } from '../../contracts/index.ts';
 import {
+  activeFaults,
   breakableProcesses,
   breakableServices,
+  describeActiveFaults,
   faultHit,
   type HttpClient,
   realHttpClient,
   realPorts,
   realProcesses,
-  standingFaults,
-  whatIsWrong,
 } from '../../host/index.ts';
 import {
   type ActorContext,
@@ -122,7 +122,7 @@ const PROCESSES = breakableProcesses(realProcesses);
 const HTTP = breakableServices(realHttpClient, {
   ...realPorts,
   hit: faultHit,
-  faults: () => standingFaults().services,
+  faults: () => activeFaults().services,
 });
 
 /**
@@ -213,7 +213,7 @@ async function executeCall(
     : undefined;
   const own = span && traceOf(span);
   const spans = own && hostCallSpans(own);
-  const faults = new Set(whatIsWrong());
+  const faults = new Set(describeActiveFaults());
   const policy = await runPolicyOf(system, state.policy, request);
   recordPause(own, 'for the policy', startTime, clock.wallMs());
   const services = { http: httpClientOf(system), ...effectsOf(state, request, send) };
@@ -258,7 +258,7 @@ async function executeCall(
       span.setAttribute('skein.error', report.result.error.code);
     }
     span.setAttribute('skein.cpu_ms', report.usage.cpuMs);
-    for (const each of whatIsWrong()) faults.add(each);
+    for (const each of describeActiveFaults()) faults.add(each);
     if (faults.size > 0) span.setAttribute('skein.faults', [...faults].join(', '));
     span.end(clock.wallMs());
   }

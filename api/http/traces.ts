@@ -5,9 +5,9 @@ import { closed, type ErrorCode, type Result, success } from '../../contracts/in
 import {
   criticalPath,
   labelOf,
+  type PathSegment,
   runIn,
   type SpanRecord,
-  type Stretch,
 } from '../../telemetry/index.ts';
 import { operation } from './operation.ts';
 import { detailOf } from './run-views.ts';
@@ -41,7 +41,7 @@ const SpanSchema = Type.Object(
 );
 const StretchSchema = Type.Object(
   {
-    kind: Type.Unsafe<Stretch['kind']>({
+    kind: Type.Unsafe<PathSegment['kind']>({
       type: 'string',
       enum: ['waiting', 'calling', 'computing', 'overhead'],
     }),

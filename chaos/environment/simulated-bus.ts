@@ -3,7 +3,7 @@
  * partitioned.
  */
 import type { PacketBus, Random, Toxic } from '../../contracts/index.ts';
-import { ToxicWay, toxicsBetween } from '../../host/index.ts';
+import { PacketFaultInjector, toxicsBetween } from '../../host/index.ts';
 import type { SimulatedTime } from './simulated-clock.ts';
 import type { SimulatedLife } from './simulated-life.ts';
 
@@ -61,7 +61,8 @@ export function simulatedBus(time: SimulatedTime, random: Random): SimulatedBus 
   };
   let isDown = false;
 
-  const newWay = () => new ToxicWay({ clock: time.clock, random, hit: (what) => counts[what]++ });
+  const newWay = () =>
+    new PacketFaultInjector({ clock: time.clock, random, hit: (what) => counts[what]++ });
   let way = newWay();
   const between = (from: string, to: string): readonly Toxic[] =>
     toxics.size === 0 ? [] : toxicsBetween(toxics, from, to);

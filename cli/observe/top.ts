@@ -3,7 +3,7 @@
 import type { NodeSnapshot } from '../../api/control/group-queries.ts';
 import { printable, sleep } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
-import { type BusyActor, describeRing, ringsIn } from '../../kernel/index.ts';
+import { type BusyActor, describeDeadlock, findDeadlocks } from '../../kernel/index.ts';
 import type { NodeActivity } from '../../runtime/index.ts';
 import {
   COLUMNS,
@@ -171,5 +171,7 @@ function deadlockLines(now: Samples): readonly string[] {
   const waits = actorsIn(now).flatMap(({ address, turn, asked }) =>
     turn ? [[address, asked] as const] : [],
   );
-  return ringsIn(new Map(waits)).map((ring) => red(wrap(describeRing(ring.map(shortOf)), 2)));
+  return findDeadlocks(new Map(waits)).map((ring) =>
+    red(wrap(describeDeadlock(ring.map(shortOf)), 2)),
+  );
 }

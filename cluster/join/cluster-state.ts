@@ -18,7 +18,7 @@ import {
   type SharedState,
   success,
 } from '../../contracts/index.ts';
-import { breakableState, faultHit, onFaults, standingFaults } from '../../host/index.ts';
+import { activeFaults, breakableState, faultHit, onFaults } from '../../host/index.ts';
 import { openJetStreamState, SealedValues, writeFileDurably } from '../../store/index.ts';
 import { type ClusterOptions, natsAccessOf } from '../../supervisor/index.ts';
 import {
@@ -174,7 +174,7 @@ export async function openClusterState(
     timers,
     hit: faultHit,
     onChange: onFaults,
-    isCut: () => standingFaults().isStateCut,
+    isCut: () => activeFaults().isStateCut,
   });
   return success({ ...reached, nats: nats.value, close });
 }

@@ -6,14 +6,14 @@ import type { Clock, PacketBus, Random, Timers, Toxic } from '../../contracts/in
 /** The effect that a fault had on a packet. */
 export type PacketHit = 'lost' | 'repeated' | 'corrupted' | 'forged' | 'cut' | 'delayed';
 
-export interface ToxicWayOptions {
+export interface PacketFaultOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly hit: (what: PacketHit) => void;
 }
 
 /** A packet and the delay after which it arrives. */
-export interface Passage {
+export interface DelayedPacket {
   readonly packet: Uint8Array;
   readonly afterMs: number;
 }
@@ -27,14 +27,14 @@ export const toxicsBetween = (
   [...toxics].filter((toxic) => (toxic.from ?? from) === from && (toxic.to ?? to) === to);
 
 /** Decides for each packet whether, when and in what form it arrives. */
-export class ToxicWay {
+export class PacketFaultInjector {
   readonly #clock: Clock;
   readonly #random: Random;
-  readonly #hit: ToxicWayOptions['hit'];
+  readonly #hit: PacketFaultOptions['hit'];
   /** The time until which each bandwidth-limited direction is busy. */
   readonly #busyUntilMs = new Map<string, number>();
 
-  constructor({ clock, random, hit }: ToxicWayOptions) {
+  constructor({ clock, random, hit }: PacketFaultOptions) {
     this.#clock = clock;
     this.#random = random;
     this.#hit = hit;
@@ -49,7 +49,7 @@ export class ToxicWay {
     packet: Uint8Array,
     toxics: readonly Toxic[],
     hopMs: () => number = () => 0,
-  ): Passage | undefined {
+  ): DelayedPacket | undefined {
     if (toxics.some(({ loss }) => this.#happens(loss))) {
       this.#hit('lost');
       return undefined;
@@ -107,7 +107,7 @@ export class ToxicWay {
 }
 
 /** The sending node of a bus, and the faults that apply to its packets. */
-export interface ToxicBusOptions extends ToxicWayOptions {
+export interface ToxicBusOptions extends PacketFaultOptions {
   /** The sending node. */
   readonly from: string;
   /** Returns the node that a subject addresses, or undefined for a broadcast. */
@@ -122,7 +122,7 @@ export interface ToxicBusOptions extends ToxicWayOptions {
  */
 export function toxicBus<Bus extends PacketBus>(bus: Bus, options: ToxicBusOptions): Bus {
   const { from, nodeOf, timers } = options;
-  const way = new ToxicWay(options);
+  const way = new PacketFaultInjector(options);
   const publish = (subject: string, packet: Uint8Array): void => {
     const all = options.toxics();
     if (all.length === 0) return bus.publish(subject, packet);

@@ -29,18 +29,18 @@ export function breakableServices(client: HttpClient, options: ServiceFaultOptio
       });
     });
   const send = async (request: HttpSend): Promise<HttpReply> => {
-    const met = faults().filter(
+    const matching = faults().filter(
       ({ host, share = 1 }) =>
         (host === undefined || host === request.hostname || host === request.hostHeader) &&
         (share === 1 || random.next() < share),
     );
-    const delayMs = met.reduce((sum, fault) => sum + (fault.delayMs ?? 0), 0);
+    const delayMs = matching.reduce((sum, fault) => sum + (fault.delayMs ?? 0), 0);
     if (delayMs > 0) {
       hit('service calls delayed');
       await wait(Math.min(delayMs, request.timeoutMs), request);
       if (delayMs >= request.timeoutMs) return { kind: 'timeout', bytes: 0 };
     }
-    const status = met.find((fault) => fault.status !== undefined)?.status;
+    const status = matching.find((fault) => fault.status !== undefined)?.status;
     if (status !== undefined) {
       hit('service calls refused');
       if (status === 0) return { kind: 'failed', reason: 'ECONNREFUSED', bytes: 0 };
@@ -48,7 +48,7 @@ export function breakableServices(client: HttpClient, options: ServiceFaultOptio
       return { kind: 'answered', status, headers, body: '', bytes: 0 };
     }
     const reply = await client.send({ ...request, timeoutMs: request.timeoutMs - delayMs });
-    if (reply.kind !== 'answered' || !met.some(({ isLying }) => isLying)) return reply;
+    if (reply.kind !== 'answered' || !matching.some(({ isLying }) => isLying)) return reply;
     hit('answers of services replaced');
     return { ...reply, body: NONSENSE };
   };

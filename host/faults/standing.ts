@@ -18,18 +18,18 @@ import { realClock } from '../clock.ts';
  * A kill that the target thread carries out itself. System actors are killed through their
  * supervision tree instead.
  */
-type ThreadBlow = Extract<Blow, { readonly thread: string }>;
+type ThreadKill = Extract<Blow, { readonly thread: string }>;
 
-type Told =
+type FaultMessage =
   | { readonly kind: 'stand'; readonly faults: StandingFaults; readonly forMs: number }
-  | { readonly kind: 'blow'; readonly blow: ThreadBlow; readonly chance: number }
+  | { readonly kind: 'blow'; readonly blow: ThreadKill; readonly chance: number }
   /** A thread's fault counts since its last report. */
   | { readonly kind: 'hits'; readonly hits: FaultHits };
 
 const CHANNEL = 'skein faults';
 /** This delay lets a response in flight leave before the main thread blocks. */
 const ANSWERED_MS = 50;
-const LOOK_MS = 20;
+const POLL_MS = 20;
 const HITS_MS = 500;
 const MIB = 1_048_576;
 
@@ -44,7 +44,7 @@ export const NO_FAULTS: StandingFaults = {
   hung: [],
 };
 
-let standing = NO_FAULTS;
+let active = NO_FAULTS;
 let ending: NodeJS.Timeout | undefined;
 let channel: BroadcastChannel | undefined;
 let thread: string = MAIN_THREAD;
@@ -52,21 +52,21 @@ let thread: string = MAIN_THREAD;
 let hits: Record<string, number> = {};
 /** The counts of all threads. Only the main thread keeps them. */
 const allHits: Record<string, number> = {};
-let isToTell = false;
+let isReportScheduled = false;
 const listeners = new Set<() => void>();
 /** This thread is blocked by a fault, or is about to be. */
-let isStill = false;
+let isBlocked = false;
 const ballast: Buffer<ArrayBuffer>[] = [];
 /** This thread's sandbox hosts, oldest first. */
 const sandboxes = new Set<ProcessHandle>();
 
 /** Returns the faults that are active in this process. */
-export const standingFaults = (): StandingFaults => standing;
+export const activeFaults = (): StandingFaults => active;
 
 /** Lists the parts of the node that have active faults, in human-readable words. */
-export function whatIsWrong(): readonly string[] {
-  if (standing === NO_FAULTS) return [];
-  const { links, services, clock, disk, filledMiB, isStateCut, hung } = standing;
+export function describeActiveFaults(): readonly string[] {
+  if (active === NO_FAULTS) return [];
+  const { links, services, clock, disk, filledMiB, isStateCut, hung } = active;
   return [
     ...(links.length > 0 ? ['links to other nodes'] : []),
     ...(services.length > 0 ? ['services that skills call'] : []),
@@ -90,9 +90,9 @@ export function onFaults(changed: () => void): () => void {
 /** Counts an effect of a fault, such as `packets lost`. */
 export function faultHit(what: string, count = 1): void {
   hits[what] = (hits[what] ?? 0) + count;
-  if (isToTell) return;
-  isToTell = true;
-  setTimeout(tellHits, HITS_MS).unref();
+  if (isReportScheduled) return;
+  isReportScheduled = true;
+  setTimeout(reportHits, HITS_MS).unref();
 }
 
 /** Wraps `processes` so that a fault can kill the sandbox hosts that it starts. */
@@ -106,26 +106,26 @@ export const breakableProcesses = (processes: Processes): Processes => ({
 });
 
 /** Subscribes this thread to the fault broadcasts. */
-export function hearFaults(name: string = MAIN_THREAD): void {
+export function listenForFaults(name: string = MAIN_THREAD): void {
   if (channel) return;
   thread = name;
   channel = new BroadcastChannel(CHANNEL);
-  channel.onmessage = (event: unknown) => hear((event as { readonly data: Told }).data);
+  channel.onmessage = (event: unknown) => receive((event as { readonly data: FaultMessage }).data);
   channel.unref();
 }
 
 /** Replaces the active faults of the whole process for `forMs`. Call it on the main thread. */
-export function letStand(faults: StandingFaults, forMs: number): void {
-  say({ kind: 'stand', faults, forMs });
+export function setActiveFaults(faults: StandingFaults, forMs: number): void {
+  broadcast({ kind: 'stand', faults, forMs });
 }
 
 /**
  * Kills a thread or a sandbox host. `chance`, from 0 to 1, selects among several hosts. Call it on
  * the main thread.
  */
-export function strike(blow: ThreadBlow, chance: number): void {
+export function strike(blow: ThreadKill, chance: number): void {
   if (blow.kind === 'kill-thread') faultHit('threads killed');
-  say({ kind: 'blow', blow, chance });
+  broadcast({ kind: 'blow', blow, chance });
 }
 
 /**
@@ -134,69 +134,69 @@ export function strike(blow: ThreadBlow, chance: number): void {
  */
 export const faultHits = (): FaultHits => ({ ...allHits });
 
-function say(told: Told): void {
-  hearFaults();
-  channel?.postMessage(told);
-  hear(told);
+function broadcast(message: FaultMessage): void {
+  listenForFaults();
+  channel?.postMessage(message);
+  receive(message);
 }
 
-function hear(told: Told): void {
-  switch (told.kind) {
+function receive(message: FaultMessage): void {
+  switch (message.kind) {
     case 'hits':
-      return count(told.hits);
+      return count(message.hits);
     case 'blow':
-      return suffer(told.blow, told.chance);
+      return applyKill(message.blow, message.chance);
     case 'stand':
-      take(told.faults, told.forMs);
-      if (hungFor() === 0 || isStill) return;
-      isStill = true;
-      setTimeout(standStill, ANSWERED_MS).unref();
+      activate(message.faults, message.forMs);
+      if (hungFor() === 0 || isBlocked) return;
+      isBlocked = true;
+      setTimeout(blockThread, ANSWERED_MS).unref();
   }
 }
 
-function take(faults: StandingFaults, forMs: number): void {
+function activate(faults: StandingFaults, forMs: number): void {
   const { skewMs, rate } = faults.clock;
-  if (rate !== standing.clock.rate) realClock.setRate(rate);
+  if (rate !== active.clock.rate) realClock.setRate(rate);
   // Correct the accumulated drift, as NTP would.
   if (rate === 1) realClock.correct();
-  if (skewMs !== 0 || standing.clock.skewMs !== 0) realClock.jump(skewMs);
-  const isNews = skewMs !== standing.clock.skewMs || rate !== standing.clock.rate;
-  if (isNews && thread === MAIN_THREAD) faultHit('changes of the clock');
-  if (thread === MAIN_THREAD && faults.filledMiB !== standing.filledMiB) {
+  if (skewMs !== 0 || active.clock.skewMs !== 0) realClock.jump(skewMs);
+  const hasChanged = skewMs !== active.clock.skewMs || rate !== active.clock.rate;
+  if (hasChanged && thread === MAIN_THREAD) faultHit('changes of the clock');
+  if (thread === MAIN_THREAD && faults.filledMiB !== active.filledMiB) {
     faultHit('changes of free memory');
     // The old ballast is freed now instead of at the next garbage collection. The new ballast is
     // filled, or the system would not commit its pages.
     for (const { buffer } of ballast.splice(0)) buffer.transfer(0);
     for (let at = 0; at < faults.filledMiB; at++) ballast.push(Buffer.alloc(MIB, 1));
   }
-  standing = faults;
+  active = faults;
   clearTimeout(ending);
-  if (faults !== NO_FAULTS) ending = setTimeout(() => take(NO_FAULTS, 0), forMs).unref();
+  if (faults !== NO_FAULTS) ending = setTimeout(() => activate(NO_FAULTS, 0), forMs).unref();
   for (const changed of listeners) changed();
 }
 
-const hungFor = (): number => standing.hung.find((each) => each.thread === thread)?.forMs ?? 0;
+const hungFor = (): number => active.hung.find((each) => each.thread === thread)?.forMs ?? 0;
 
 /**
  * Blocks this thread until the fault expires or is lifted. The main thread can only wait for the
  * expiry.
  */
-function standStill(): void {
+function blockThread(): void {
   const endMs = performance.now() + hungFor();
   const cell = new Int32Array(new SharedArrayBuffer(4));
   faultHit('standstills of threads');
   while (hungFor() > 0 && performance.now() < endMs) {
-    Atomics.wait(cell, 0, 0, LOOK_MS);
+    Atomics.wait(cell, 0, 0, POLL_MS);
     for (let next = pulled(); next; next = pulled())
-      if (next.kind === 'stand') take(next.faults, next.forMs);
+      if (next.kind === 'stand') activate(next.faults, next.forMs);
   }
-  isStill = false;
+  isBlocked = false;
 }
 
-const pulled = (): Told | undefined =>
-  channel && (receiveMessageOnPort(channel as never)?.message as Told | undefined);
+const pulled = (): FaultMessage | undefined =>
+  channel && (receiveMessageOnPort(channel as never)?.message as FaultMessage | undefined);
 
-function suffer({ kind, thread: wanted }: ThreadBlow, chance: number): void {
+function applyKill({ kind, thread: wanted }: ThreadKill, chance: number): void {
   if (wanted !== thread) return;
   if (kind === 'kill-thread' && thread !== MAIN_THREAD) process.exit(1);
   if (kind === 'kill-thread') return;
@@ -206,8 +206,8 @@ function suffer({ kind, thread: wanted }: ThreadBlow, chance: number): void {
   host.kill();
 }
 
-function tellHits(): void {
-  isToTell = false;
+function reportHits(): void {
+  isReportScheduled = false;
   if (thread === MAIN_THREAD) count(hits);
   else channel?.postMessage({ kind: 'hits', hits });
   hits = {};

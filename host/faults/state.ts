@@ -44,12 +44,12 @@ export function breakableState(state: SharedState, options: StateFaultOptions): 
     delete: (key, revision) => reaching('delete', key, () => state.delete(key, revision)),
     keys: (prefix) => reaching('keys', prefix, () => state.keys(prefix)),
     room: () => reaching('room', '', state.room),
-    watch: (prefix, tell) => {
+    watch: (prefix, notify) => {
       let isBehind = false;
       const follow = (): Result<() => void> =>
         state.watch(prefix, (change) => {
           isBehind ||= isCut();
-          if (!isBehind) tell(change);
+          if (!isBehind) notify(change);
         });
       let watched = follow();
       if (!watched.ok) return watched;

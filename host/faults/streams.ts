@@ -3,9 +3,9 @@
  * the faults apply.
  */
 import { type ByteStream, failure, type Streams } from '../../contracts/index.ts';
-import { onFaults, standingFaults } from './standing.ts';
+import { activeFaults, onFaults } from './standing.ts';
 
-const isBroken = (): boolean => standingFaults().links.length > 0;
+const isBroken = (): boolean => activeFaults().links.length > 0;
 
 export function breakableStreams(streams: Streams): Streams {
   const open = new Set<ByteStream>();

@@ -24,11 +24,11 @@ import { VERSION } from '../../host/index.ts';
 import type { RunIndex } from '../../runs/index.ts';
 import { TRACE_ENDED, traceIn } from '../../runs/index.ts';
 import {
-  type LinesPlace,
+  type ExportConfig,
   LOG_FOLDER,
+  type LogCursor,
   type LogLine,
   linesAfter,
-  type OtlpWish,
   type Sender,
   type SpanRecord,
   startLogSender,
@@ -58,12 +58,12 @@ interface Source<P, T> {
 }
 
 const SPACE = 'telemetry';
-const LOOK_EVERY_MS = 1_000;
-const AGAIN_MS = { min: 1_000, max: 30_000 };
+const POLL_INTERVAL_MS = 1_000;
+const BACKOFF_MS = { min: 1_000, max: 30_000 };
 /** How long shutdown waits for a request in flight. */
 const CLOSE_MS = 2_000;
 /** Items per request, which is about 200 KiB. */
-const AT_ONCE = 512;
+const BATCH_SIZE = 512;
 
 /**
  * Starts exporting the configured signals.
@@ -71,38 +71,38 @@ const AT_ONCE = 512;
  * start.
  */
 export async function startExport(
-  wish: OtlpWish | undefined,
+  config: ExportConfig | undefined,
   node: NodeId,
   parts: ExportParts,
 ): Promise<() => Promise<void>> {
-  if (!wish) return async () => undefined;
+  if (!config) return async () => undefined;
   const { dataDir } = parts;
   const running = [
-    ...(wish.traces
-      ? [new Export(parts, tracesOf(parts, wish), await startSpanSender(node, VERSION))]
+    ...(config.traces
+      ? [new ExportLoop(parts, tracesOf(parts, config), await startSpanSender(node, VERSION))]
       : []),
-    ...(wish.logs && dataDir !== 'memory'
-      ? [new Export(parts, logsOf(dataDir, parts), await startLogSender(node, VERSION))]
+    ...(config.logs && dataDir !== 'memory'
+      ? [new ExportLoop(parts, logsOf(dataDir, parts), await startLogSender(node, VERSION))]
       : []),
   ];
   return async () => void (await Promise.all(running.map((each) => each.close())));
 }
 
-class Export<P, T> {
+class ExportLoop<P, T> {
   readonly #parts: ExportParts;
   readonly #source: Source<P, T>;
   readonly #sender: Sender<T>;
-  #place: P | undefined;
+  #cursor: P | undefined;
   #isClosed = false;
   /** The last request to the collector failed and will be retried. */
-  #isAway = false;
+  #isUnavailable = false;
   #working: Promise<void> = Promise.resolve();
 
   constructor(parts: ExportParts, source: Source<P, T>, sender: Sender<T>) {
     this.#parts = parts;
     this.#source = source;
     this.#sender = sender;
-    this.#later(LOOK_EVERY_MS);
+    this.#schedule(POLL_INTERVAL_MS);
   }
 
   async close(): Promise<void> {
@@ -111,43 +111,43 @@ class Export<P, T> {
     await this.#sender.close();
   }
 
-  #later(delayMs: number): void {
+  #schedule(delayMs: number): void {
     this.#parts.timers.after(delayMs, () => {
-      if (!this.#isClosed) this.#working = this.#look(delayMs);
+      if (!this.#isClosed) this.#working = this.#poll(delayMs);
     });
   }
 
-  async #look(waitedMs: number): Promise<void> {
-    const isTaken = await this.#sendAll().catch((thrown: unknown) => {
+  async #poll(waitedMs: number): Promise<void> {
+    const isDelivered = await this.#sendAll().catch((thrown: unknown) => {
       const { name } = this.#source;
       this.#parts.log.warn(`cannot read ${name} for export, will retry`, {
         reason: reasonOf(thrown),
       });
       return false;
     });
-    const againMs = Math.min(AGAIN_MS.max, Math.max(AGAIN_MS.min, waitedMs * 2));
-    this.#later(isTaken ? LOOK_EVERY_MS : againMs);
+    const backoffMs = Math.min(BACKOFF_MS.max, Math.max(BACKOFF_MS.min, waitedMs * 2));
+    this.#schedule(isDelivered ? POLL_INTERVAL_MS : backoffMs);
   }
 
   /** @returns false if the collector is unavailable */
   async #sendAll(): Promise<boolean> {
     const { keyValue } = this.#parts;
     const { name, start, next } = this.#source;
-    if (!this.#place) {
+    if (!this.#cursor) {
       const kept = await keyValue.get(SPACE, name);
-      this.#place = kept.ok && kept.value ? (kept.value.value as P) : start;
+      this.#cursor = kept.ok && kept.value ? (kept.value.value as P) : start;
     }
-    const before = this.#place;
-    let isTaken = true;
-    while (isTaken && !this.#isClosed) {
-      const found = await next(this.#place);
+    const before = this.#cursor;
+    let isDelivered = true;
+    while (isDelivered && !this.#isClosed) {
+      const found = await next(this.#cursor);
       if (!found) break;
-      for (let at = 0; at < found.items.length && isTaken; at += AT_ONCE)
-        isTaken = await this.#send(found.items.slice(at, at + AT_ONCE));
-      if (isTaken) this.#place = found.place;
+      for (let at = 0; at < found.items.length && isDelivered; at += BATCH_SIZE)
+        isDelivered = await this.#send(found.items.slice(at, at + BATCH_SIZE));
+      if (isDelivered) this.#cursor = found.place;
     }
-    if (this.#place !== before) await keyValue.put(SPACE, name, this.#place as Json);
-    return isTaken;
+    if (this.#cursor !== before) await keyValue.put(SPACE, name, this.#cursor as Json);
+    return isDelivered;
   }
 
   async #send(items: readonly T[]): Promise<boolean> {
@@ -156,23 +156,23 @@ class Export<P, T> {
     const refused = await this.#sender.send(items);
     if (refused?.isForGood)
       log.warn(`collector rejected a batch of ${name}, dropping it`, { ...refused });
-    else if (refused && !this.#isAway)
+    else if (refused && !this.#isUnavailable)
       log.warn(`collector unavailable, ${name} will be sent later`, { ...refused });
-    else if (!refused && this.#isAway) log.warn(`collector accepts ${name} again`);
-    this.#isAway = refused !== undefined && !refused.isForGood;
-    return !this.#isAway;
+    else if (!refused && this.#isUnavailable) log.warn(`collector accepts ${name} again`);
+    this.#isUnavailable = refused !== undefined && !refused.isForGood;
+    return !this.#isUnavailable;
   }
 }
 
 /** Reads the log lines of all threads. */
-function logsOf(dataDir: string, { clock }: ExportParts): Source<LinesPlace, LogLine> {
+function logsOf(dataDir: string, { clock }: ExportParts): Source<LogCursor, LogLine> {
   const folder = join(dataDir, LOG_FOLDER);
   const start = { sinceMs: clock.wallMs(), file: '', offset: 0 };
   return { name: 'log lines', start, next: (place) => linesAfter(folder, place) };
 }
 
 /** A cursor into the journal. */
-interface TracePlace {
+interface TraceCursor {
   readonly sequence: number;
   /** Older traces predate the first export and are skipped. */
   readonly sinceMs: number;
@@ -183,12 +183,12 @@ const PAGE = 1_000;
 /** Reads one whole trace at a time, after its run has finished. */
 function tracesOf(
   { journal, runs, clock }: ExportParts,
-  { ratio }: OtlpWish,
-): Source<TracePlace, SpanRecord> {
-  const usual = new UsualTimes();
+  { ratio }: ExportConfig,
+): Source<TraceCursor, SpanRecord> {
+  const usual = new RunDurations();
   let ended: readonly RecordedEvent[] = [];
   /** Tail sampling keeps every failed or slow run, and a fraction of the others. */
-  const isWanted = (id: CorrelationId, spans: readonly SpanRecord[]): boolean => {
+  const isSampled = (id: CorrelationId, spans: readonly SpanRecord[]): boolean => {
     const run = spans.find(({ name }) => name === 'run');
     const isSlow = run !== undefined && usual.isSlow(run);
     // The last digits of a trace ID are random:
@@ -199,7 +199,7 @@ function tracesOf(
   const spansOf = async ({ stream, streamSequence }: RecordedEvent) => {
     const id = stream.slice(stream.indexOf('/') + 1) as CorrelationId;
     const all = await traceIn(journal, runs, id);
-    if (!isWanted(id, all)) return [];
+    if (!isSampled(id, all)) return [];
     // A failed run that is retried ends more than once, so skip the spans that were already sent.
     const before = await journal.read(stream, { limit: streamSequence - 1 });
     const sentMs = before.ok ? before.value.findLast(({ type }) => type === TRACE_ENDED)?.atMs : 0;
@@ -226,11 +226,11 @@ function tracesOf(
 }
 
 const PLANS_MAX = 1_000;
-const SLOW_TIMES = 3;
+const SLOW_FACTOR = 3;
 const WEIGHT = 0.1;
 
 /** Tracks a moving average of the run duration of each plan. */
-class UsualTimes {
+class RunDurations {
   readonly #ofPlan = new Map<string, number>();
 
   isSlow({ startMs, endMs, attributes }: SpanRecord): boolean {
@@ -238,6 +238,6 @@ class UsualTimes {
     const tookMs = endMs - startMs;
     const usualMs = this.#ofPlan.get(plan) ?? tookMs;
     keepNewest(this.#ofPlan, plan, usualMs + (tookMs - usualMs) * WEIGHT, PLANS_MAX);
-    return tookMs > usualMs * SLOW_TIMES;
+    return tookMs > usualMs * SLOW_FACTOR;
   }
 }

@@ -19,13 +19,13 @@ import {
   success,
 } from '../../contracts/index.ts';
 import {
+  activeFaults,
+  describeActiveFaults,
   faultHit,
   faultHits,
-  letStand,
   NO_FAULTS,
-  standingFaults,
+  setActiveFaults,
   strike,
-  whatIsWrong,
 } from '../../host/index.ts';
 import type { ActorSystem, AskResult } from '../../kernel/index.ts';
 import type { PolicyRefs } from '../../sandbox/index.ts';
@@ -131,7 +131,7 @@ export class NodeFaults {
 
   /** For people who look at the node; empty: nothing is wrong on purpose. */
   warnings(): readonly string[] {
-    const what = whatIsWrong();
+    const what = describeActiveFaults();
     if (what.length > 0) return [`faults are injected into ${what.join(', ')}`];
     // Others may be broken, which could not say so.
     const isHeld = holder && this.#system.clock.monotonicMs() < holder.untilMs;
@@ -200,11 +200,11 @@ export class NodeFaults {
   }
 
   #stand(faults: StandingFaults, by: string): void {
-    const isNews = nameOf(faults) !== nameOf(standingFaults());
+    const isNews = nameOf(faults) !== nameOf(activeFaults());
     if (isNews) void this.#note('faults.changed', { by, faults: broken(faults) });
     // A main thread that stands still is not told again.
     const stillMs = Math.max(0, ...faults.hung.map(({ forMs }) => forMs));
-    letStand(isNone(faults) ? NO_FAULTS : faults, FAULT_LEASE_MS + stillMs);
+    setActiveFaults(isNone(faults) ? NO_FAULTS : faults, FAULT_LEASE_MS + stillMs);
   }
 
   #note(

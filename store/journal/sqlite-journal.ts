@@ -23,7 +23,7 @@ import {
   success,
   type Timers,
 } from '../../contracts/index.ts';
-import { meetSlowDisk } from '../../host/index.ts';
+import { injectSlowDisk } from '../../host/index.ts';
 import { openForWriting, syncFolder } from '../sqlite/database-file.ts';
 import { openFailure } from '../sqlite/errors.ts';
 import { finishReplacement, type Recovered } from '../sqlite/quarantine.ts';
@@ -185,7 +185,7 @@ function logFile(file: string): {
   let descriptor: number | undefined;
   return {
     flush: async () => {
-      await meetSlowDisk();
+      await injectSlowDisk();
       if (descriptor === undefined) {
         // An empty commit creates no log.
         if (!fs.existsSync(`${file}-wal`)) return;

@@ -1,6 +1,6 @@
 /** Implements transactions on a connection that is the database's only writer. */
 import type { DatabaseSync } from 'node:sqlite';
-import { meetFullDisk } from '../../host/index.ts';
+import { injectFullDisk } from '../../host/index.ts';
 import type { Transactions } from '../journal/event-store.ts';
 import { isTransient } from './errors.ts';
 
@@ -9,7 +9,7 @@ export function sqliteTransactions(database: DatabaseSync): Transactions {
   const commit = database.prepare('COMMIT');
   return {
     begin: () => {
-      meetFullDisk();
+      injectFullDisk();
       begin.run();
     },
     commit: () => void commit.run(),

@@ -3,7 +3,7 @@
  * retransmit whatever was not acknowledged.
  */
 import { failure, type PacketBus, type Result, success } from '../../contracts/index.ts';
-import { faultHit, realPorts, standingFaults, toxicBus } from '../../host/index.ts';
+import { activeFaults, faultHit, realPorts, toxicBus } from '../../host/index.ts';
 import { dialNats, type Nats, type NatsOptions } from './connection.ts';
 import { PAYLOAD_BYTES_MIN } from './server-info.ts';
 
@@ -31,7 +31,7 @@ const withInjectedFaults = (bus: NatsBus, from: string): NatsBus =>
   toxicBus(bus, {
     ...realPorts,
     from,
-    toxics: () => standingFaults().links,
+    toxics: () => activeFaults().links,
     hit: (what) => faultHit(`packets ${what}`),
     // Subjects have the form `skein.CLUSTER.KIND.NODE…`, where NODE may be `all`.
     nodeOf: (subject) => {

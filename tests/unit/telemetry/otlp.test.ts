@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { otlpWish } from '../../../telemetry/index.ts';
+import { exportConfigFrom } from '../../../telemetry/index.ts';
 
 const endpoint = { OTEL_EXPORTER_OTLP_ENDPOINT: 'http://collector:4318' };
 const all = { traces: true, metrics: true, logs: true, ratio: 1 };
@@ -33,7 +33,7 @@ describe('the export configuration from OTEL_* variables', () => {
       { ...all, ratio: 0 },
     ],
   ])('is read from %o', (env, value) => {
-    expect(otlpWish(env)).toEqual({ ok: true, value });
+    expect(exportConfigFrom(env)).toEqual({ ok: true, value });
   });
 
   it.each([
@@ -46,7 +46,7 @@ describe('the export configuration from OTEL_* variables', () => {
       'OTEL_TRACES_SAMPLER_ARG',
     ],
   ])('rejects the unsupported value in %o', (env, argument) => {
-    const config = otlpWish({ ...endpoint, ...env });
+    const config = exportConfigFrom({ ...endpoint, ...env });
     expect(config).toMatchObject({ error: { code: 'ARGUMENT_INVALID', details: { argument } } });
   });
 });
