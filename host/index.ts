@@ -11,14 +11,6 @@ export { stopAt } from './debugger.ts';
 export { dyingWithParent } from './die-with-parent.ts';
 export { DriftingClock } from './drifting-clock.ts';
 export { threadCpuMs, watchEventLoop } from './event-loop.ts';
-export { injectFullDisk, injectSlowDisk } from './faults/disk.ts';
-export {
-  PacketFaultInjector,
-  toxicBus,
-  toxicsBetween,
-} from './faults/packets.ts';
-export { type PausedProcess, pauseProcess } from './faults/pause-process.ts';
-export { breakableServices } from './faults/services.ts';
 export {
   activeFaults,
   breakableProcesses,
@@ -29,12 +21,23 @@ export {
   onFaults,
   setActiveFaults,
   strike,
-} from './faults/standing.ts';
+} from './faults/active.ts';
+export { injectFullDisk, injectSlowDisk } from './faults/disk.ts';
+export {
+  PacketFaultInjector,
+  toxicBus,
+  toxicsBetween,
+} from './faults/packets.ts';
+export { type PausedProcess, pauseProcess } from './faults/pause-process.ts';
+export { breakableServices } from './faults/services.ts';
 export { breakableState } from './faults/state.ts';
 export { fileStamp } from './file-stamp.ts';
 export { findProgram, hasProgram } from './find-program.ts';
 export { type HttpClient, type HttpReply, realHttpClient } from './http-client.ts';
 export { keepAlive } from './keep-alive.ts';
+export { makeFolder } from './make-folder.ts';
+export { packageFile, VERSION } from './package-file.ts';
+export { openParentPipe } from './parent-pipe.ts';
 export {
   endLeftover,
   endNoted,
@@ -43,10 +46,7 @@ export {
   pidIn,
   SUPERVISOR_FILE,
   whilePaused,
-} from './leftover.ts';
-export { makeFolder } from './make-folder.ts';
-export { packageFile, VERSION } from './package-file.ts';
-export { openParentPipe } from './parent-pipe.ts';
+} from './pid-file.ts';
 export { processOver, realProcesses } from './processes.ts';
 export { type ProfileKind, writeProfile } from './profile.ts';
 export { readGreeting } from './read-greeting.ts';

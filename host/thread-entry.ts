@@ -4,7 +4,7 @@
 import type { MessagePort } from 'node:worker_threads';
 import type { FramePort, Ports, Streams } from '../contracts/index.ts';
 import { realClock } from './clock.ts';
-import { listenForFaults } from './faults/standing.ts';
+import { listenForFaults } from './faults/active.ts';
 import { framePort } from './frame-port.ts';
 import { realRandom } from './random.ts';
 import { ringPort } from './ring-port.ts';

@@ -41,7 +41,7 @@ import {
   unknown,
 } from './ask.ts';
 import { Cell } from './cell.ts';
-import { CellRegistry } from './cells.ts';
+import { CellRegistry } from './cell-registry.ts';
 import { type ModuleOrigin, type Origin, RemoteChild } from './children.ts';
 import { Counters, type SystemCounts } from './counters.ts';
 import { DeadLetters } from './dead-letters.ts';

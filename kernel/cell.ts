@@ -35,7 +35,7 @@ import type { Signal, StopMode } from './signal.ts';
 import { Stash } from './stash.ts';
 import * as tracing from './tracing.ts';
 import { exitOf, isThenable } from './turn-result.ts';
-import { TurnScheduler } from './turns.ts';
+import { TurnScheduler } from './turn-scheduler.ts';
 
 const NORMAL: ExitReason = { kind: 'normal' };
 

@@ -20,6 +20,7 @@ export { type BusyActor, busyActors } from './busy-actors.ts';
 export type { ActorModule } from './children.ts';
 export type { SystemCounts } from './counters.ts';
 export type { DeadLetter } from './dead-letters.ts';
+export { describeDeadlock, findDeadlocks } from './deadlocks.ts';
 export { joinBus } from './join-bus.ts';
 export { keptAcrossRestarts } from './kept-across-restarts.ts';
 export {
@@ -31,6 +32,5 @@ export {
   transition,
 } from './lifecycle.ts';
 export { provideModule } from './load-actor.ts';
-export { describeDeadlock, findDeadlocks } from './rings.ts';
 export type { SendResult } from './send.ts';
 export { parentContext, recordPause, traceOf } from './tracing.ts';

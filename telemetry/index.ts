@@ -10,7 +10,6 @@ export { type Metrics, type MetricsOptions, startMetrics } from './metrics.ts';
 export { metricPush, type Sender, startLogSender, startSpanSender } from './otlp.ts';
 export type { SpanRecord } from './span-record.ts';
 export { SpanStore } from './span-store.ts';
-export { NO_TRACING, startTracing, type Tracing, type TracingOptions } from './tracing.ts';
 export {
   childrenIn,
   criticalPath,
@@ -23,4 +22,5 @@ export {
   type Work,
   withGaps,
   workIn,
-} from './work.ts';
+} from './trace-summary.ts';
+export { NO_TRACING, startTracing, type Tracing, type TracingOptions } from './tracing.ts';

@@ -14,7 +14,7 @@ import {
   spanExporters,
 } from './otel-sdk.ts';
 import type { SpanRecord } from './span-record.ts';
-import { HOST_CALL } from './work.ts';
+import { HOST_CALL } from './trace-summary.ts';
 
 /** Why a collector did not accept a batch. */
 export interface ExportFailure {

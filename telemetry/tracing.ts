@@ -13,7 +13,7 @@ import {
 } from '@opentelemetry/sdk-trace';
 import type { Clock, Random, Timers } from '../contracts/index.ts';
 import { recordOf, type SpanRecord } from './span-record.ts';
-import { HOST_CALL } from './work.ts';
+import { HOST_CALL } from './trace-summary.ts';
 
 /** The dependencies of a thread's tracing, and the receiver of its spans. */
 export interface TracingOptions {

@@ -10,7 +10,7 @@ import {
 } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
-import { firstFailure, runIn, timeIn } from '../../telemetry/work.ts';
+import { firstFailure, runIn, timeIn } from '../../telemetry/trace-summary.ts';
 import { askJournals, warnOfMissingNodes } from '../shared/ask-node.ts';
 import { readStdin } from '../shared/input.ts';
 import {

@@ -2,7 +2,7 @@
 import stringWidth from 'fast-string-width';
 import { printable } from '../../contracts/index.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
-import { childrenIn, type Work, workIn } from '../../telemetry/work.ts';
+import { childrenIn, type Work, workIn } from '../../telemetry/trace-summary.ts';
 import { dim, formatDuration, red, wrap } from '../shared/output.ts';
 import { type Row, table, truncate } from '../shared/table.ts';
 

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { ControlClient } from '../../api/control/client.ts';
 import type { SkeinError } from '../../contracts/index.ts';
-import { notedIn, SUPERVISOR_FILE } from '../../host/leftover.ts';
+import { notedIn, SUPERVISOR_FILE } from '../../host/pid-file.ts';
 import type { GroupStatus } from '../../ops/index.ts';
 import type { NodeStatus } from '../../runtime/index.ts';
 import type { GroupNode } from '../../supervisor/index.ts';

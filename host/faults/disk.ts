@@ -1,5 +1,5 @@
 /** Injects a full or slow disk into SQLite writes and flushes. */
-import { activeFaults, faultHit } from './standing.ts';
+import { activeFaults, faultHit } from './active.ts';
 
 const SQLITE_FULL = 13;
 

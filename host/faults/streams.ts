@@ -3,7 +3,7 @@
  * the faults apply.
  */
 import { type ByteStream, failure, type Streams } from '../../contracts/index.ts';
-import { activeFaults, onFaults } from './standing.ts';
+import { activeFaults, onFaults } from './active.ts';
 
 const isBroken = (): boolean => activeFaults().links.length > 0;
 

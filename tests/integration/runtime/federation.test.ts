@@ -10,7 +10,7 @@ import { makeAuthority } from '../../../cli/gateway/certificates.ts';
 import { type RunEventView, SkeinClient } from '../../../client.ts';
 import { type Json, type TenantId, valueIn } from '../../../contracts/index.ts';
 import type { RunEvent } from '../../../runs/history/events.ts';
-import { workIn } from '../../../telemetry/work.ts';
+import { workIn } from '../../../telemetry/trace-summary.ts';
 import { peerKeyOf } from '../../../transport/index.ts';
 import { startTestNats } from '../../support/nats.ts';
 import { refusingHost } from '../../support/own-addresses.ts';
