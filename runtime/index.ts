@@ -1,4 +1,4 @@
-/** Runs: the node that carries them out, plans, and `execute`. */
+/** A node: its options, supervision tree, startup, shutdown, status and feature host. */
 
 export type { Confirmation, HaltRequest } from '../sandbox/index.ts';
 export type { WayIn } from './cluster/join-cluster.ts';

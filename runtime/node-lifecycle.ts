@@ -23,7 +23,7 @@ export class NodeLifecycle {
     this.#parts = parts;
   }
 
-  /** Starts everything that the first run needs. @returns why the node cannot work */
+  /** Starts everything that the first run needs, or returns why the node cannot work. */
   async start(node: Pick<SkeinNode, 'execute' | 'query'>, phase: OnPhase): Promise<Result<void>> {
     const parts = this.#parts;
     const { place, services } = parts;
@@ -37,11 +37,11 @@ export class NodeLifecycle {
     await parts.features.start();
     const joined = await place?.join();
     if (joined?.ok === false) return joined;
-    if (place) phase('its place in the cluster');
+    if (place) phase('cluster connection');
     const virtual = this.#openVirtual();
     if (!virtual.ok) return virtual;
     await this.#openHalts(virtual.value);
-    if (place) phase('the halt orders of the cluster');
+    if (place) phase('halt orders');
     this.#enter(phase);
     const hosted = await this.#hostActors(virtual.value);
     if (!hosted.ok) return hosted;

@@ -1,4 +1,4 @@
-/** The threads of a node, with the actor system of the main one, and the spans of them all. */
+/** Starts the threads of a node, the main thread's actor system, and span collection. */
 import { firstEpochOf, LIMITS, type Result, type ThreadName } from '../contracts/index.ts';
 import { type ActorRef, ActorSystem } from '../kernel/index.ts';
 import {
@@ -24,11 +24,11 @@ export interface NodeMain {
   readonly tree: NodeTree;
   readonly group: ThreadGroup;
   readonly names: readonly ThreadName[];
-  /** Starts lost threads again. */
+  /** Restarts lost threads. */
   readonly supervisor: ActorRef;
-  /** The spans that its threads have made, as far as they are in memory. */
+  /** The spans of all threads that are still in memory. */
   readonly spans: LiveSpans;
-  /** Settles once every thread is linked. Failure: THREAD_START_FAILED. */
+  /** Settles once every thread is linked. Fails with THREAD_START_FAILED. */
   readonly linked: () => Promise<Result<void>>;
   readonly close: () => Promise<void>;
 }

@@ -1,4 +1,4 @@
-/** The names of all options of `startNode` and of a node's methods, by which an unknown one is refused. */
+/** The option names of `startNode` and of a node's methods, used to reject unknown options. */
 import { LEASE_TERM_OPTIONS } from '../cluster/index.ts';
 import { knownOptions, optionsOfSchema } from '../contracts/index.ts';
 import { CeilingSchema, EffectsFileSchema, GrantSchema } from '../contracts/schemas.ts';

@@ -1,4 +1,4 @@
-/** What a node is started with. Every setting has a default that suits one machine. */
+/** The options of `startNode`. Every default suits a single machine. */
 
 import type { LeaseTerms, VirtualActorsOptions } from '../cluster/index.ts';
 import type {
@@ -12,127 +12,173 @@ import type { KeepSettings, Schedules } from '../runs/index.ts';
 import type { SandboxSettings } from '../sandbox/index.ts';
 import type { Logging, MetricsOptions } from '../telemetry/index.ts';
 
+/** How a node joins a cluster. */
 export interface ClusterMembership {
-  /** Letters, digits, `-` and `_`, 64 characters at most. Default: that of the invitation, else `default`. */
+  /**
+   * The cluster name: up to 64 letters, digits, `-` and `_`. Default: the invitation's, or
+   * `default`.
+   */
   readonly name?: string;
-  /** An invitation, as a member of the cluster gave it (`SkeinNode.invite`). Default: the node begins a cluster, or is a member already. */
+  /**
+   * An invitation from a member (`node.invite`). Without one, the node creates a cluster or rejoins
+   * its own.
+   */
   readonly join?: string;
-  /** Whoever has invited may be told salted hashes of this machine and its network. Default: no. */
+  /**
+   * Allows sending salted hashes of this machine and its network to the inviting node. Default
+   * false.
+   */
   readonly sharesDevice?: boolean;
-  /** Default: that of the invitation, else a nats-server of this node's own, on a free loopback port. */
+  /**
+   * The NATS server. Default: the invitation's, or an embedded nats-server on a free loopback port.
+   */
   readonly natsUrl?: string;
-  /** A `.creds` file or one with the seed of an nkey. Default: the key of the node, which a server of Skein's own takes. */
+  /**
+   * A `.creds` file or an nkey seed file. Default: the node's key, which an embedded server
+   * accepts.
+   */
   readonly natsCredsFile?: string;
-  /** PEM file of the authorities that vouch for the server's certificate. */
+  /** A PEM file of the certificate authorities that are trusted for the NATS server. */
   readonly natsCaFile?: string;
-  /** Address of this machine on which peers of other machines may dial; without it only those of this machine do. */
+  /**
+   * The address on which nodes of other machines may connect directly. Default: local nodes only.
+   */
   readonly directHost?: string;
   /**
-   * Public keys of the only other nodes that are let in, as the status of each shows its own. Nodes that name each other need no invitation.
-   * It cannot be combined with `join` or `memberKeysFile`.
+   * The public keys of the only other nodes that are admitted; `status` shows each node's key.
+   * Nodes that list each other need no invitation. Cannot be combined with `join` or
+   * `memberKeysFile`.
    */
   readonly trustedKeys?: readonly string[];
   /**
-   * The list of members that the node's group keeps, a file. Default: the node keeps its own, `member-keys` in its data directory, and
-   * exchanges it with the others.
+   * The member list file of the node's group. Default: the node keeps its own list in `member-keys`
+   * and exchanges it with the other members.
    */
   readonly memberKeysFile?: string;
-  /** Messages to other nodes while NATS is away: they wait, which is the default, or are refused at once with PEER_AWAY. */
+  /**
+   * Whether messages to other nodes wait while NATS is unreachable (default) or fail with
+   * PEER_AWAY.
+   */
   readonly whileAway?: WhileAway;
   /**
-   * A node that has heard nothing of halt orders for so long halts what skills do, until it has read them again; 0: it goes on.
-   * Default CONTROL_LEASE_MS, 60,000.
+   * A node that cannot read the cluster's halt orders for this long halts its skills until it can.
+   * 0 disables that. Default 60,000.
    */
   readonly controlLeaseMs?: number;
-  /** Short for `terms.audit`: the least chance, from 0 to 100, that a wrong answer of another node is caught before it is used. */
+  /**
+   * Shorthand for `terms.audit`: the minimum chance, in percent, that a wrong result from another
+   * node is caught before it is used.
+   */
   readonly auditPercent?: number;
-  /** What sets this node apart for those who choose one: up to 32, as `zone: a`. */
+  /** Up to 32 labels that placement can select by, such as `zone: a`. */
   readonly labels?: Readonly<Record<string, string>>;
 }
 
+/** The secrets and external services that skills can be granted. */
 export interface EffectSettings {
-  /** YAML or JSON: secrets that skills use by name. Its owner alone may read it; it is read again when it changes. */
+  /**
+   * A YAML or JSON file of named secrets, readable only by its owner. It is reloaded when it
+   * changes.
+   */
   readonly secretsFile?: string;
-  /** Channels that skills may send notes to. */
+  /** The notification channels that skills may send to. */
   readonly notify?: EffectsFile['notify'];
-  /** Models that skills may ask. */
+  /** The language models that skills may call. */
   readonly llm?: EffectsFile['llm'];
-  /** How what agents remember is searched. */
+  /** The embedding model with which agent memory is searched. */
   readonly memory?: EffectsFile['memory'];
 }
 
-/** How the leases and the state of virtual actors are kept. */
+/** Lease and storage settings of virtual actors. */
 export interface VirtualSettings
   extends Partial<Pick<VirtualActorsOptions, 'patienceMs' | 'handOverAfterMs'>> {
-  /** Of the lease of each active key; default VIRTUAL_TERMS and, for the rest, DEFAULT_TERMS. */
+  /** The timing of each active actor's lease. */
   readonly terms?: Partial<LeaseTerms>;
-  /** Servers that keep a copy of the state, when this node is the first to open it; default 1. */
+  /** The number of JetStream replicas of the state, if this node creates it. Default 1. */
   readonly replicas?: number;
 }
 
-/** What a node is started with. */
+/** The options of `startNode`. */
 export interface NodeOptions {
-  /** Where journal and key-value store live; created when missing. `memory` keeps nothing. */
+  /** The data directory, created if it is missing. With `memory`, nothing is persisted. */
   readonly dataDir: string | 'memory';
-  /** Worker threads, 1 to 16; default 2. */
+  /** The number of worker threads, from 1 to 16. Default 2. */
   readonly threads?: number;
   readonly log?: Logging;
-  /** Host processes kept ready on each thread; default 1. */
+  /** The number of idle sandbox host processes kept ready on each thread. Default 1. */
   readonly warmHosts?: number;
-  /** What the operating system is asked for around skills, and which skills run without compilers. */
+  /** The operating system isolation around skills, and which skills run without a JIT compiler. */
   readonly sandbox?: SandboxSettings;
-  /** Skill actors on each thread; default 4. */
+  /** The number of concurrent skill calls on each thread. Default 4. */
   readonly slotsPerThread?: number;
-  /** Heap of a worker thread; default LIMITS.threadHeapMiB. */
+  /** The heap limit of each worker thread. */
   readonly threadHeapMiB?: number;
-  /** Sets a damaged journal aside and goes on with what came before the damage. Default: refuse to start. */
+  /**
+   * Quarantines a damaged journal and continues with its intact prefix. Default: refuse to start.
+   */
   readonly recoverJournal?: boolean;
-  /** Plans that run by themselves, as `readSchedules` gives them. */
+  /** Plans that run on a schedule. */
   readonly schedules?: Schedules;
-  /** For how long runs that are over can be looked up, and how large the journal may grow. Default: 30 and 90 days, 10 GiB. */
+  /**
+   * Retention of finished runs, and the journal's size limit. Default: 30 days for succeeded runs,
+   * 90 for failed ones, 10 GiB.
+   */
   readonly keep?: KeepSettings;
   /**
-   * Where published packages and large values of runs that are over live: a folder, `nats://HOST:PORT/BUCKET` or `ipfs+http://HOST:PORT/FOLDER`.
-   * Default: in the NATS of the cluster, and in the journal.
+   * The blob store for published packages and for large values of finished runs: a folder,
+   * `nats://HOST:PORT/BUCKET` or `ipfs+http://HOST:PORT/FOLDER`. Default: the cluster's NATS and
+   * the journal.
    */
   readonly store?: string | undefined;
-  /** Goes on with the runs that earlier lives of the node have left. Default true. */
+  /** Resumes the runs that were unfinished when the node last stopped. Default true. */
   readonly resumesRuns?: boolean;
-  /** Folders of skill packages to load beside the built-in ones. */
+  /** Folders of skill packages to load in addition to the built-in skills. */
   readonly skillFolders?: readonly string[];
   /**
-   * Whose packages run here: YAML, read again whenever it has changed. Default: `trusted-signers.yaml` in the data directory; without
-   * one nobody is trusted.
+   * The YAML file of trusted signers, reloaded when it changes. Default: `trusted-signers.yaml` in
+   * the data directory. Without the file, no signer is trusted.
    */
   readonly signersFile?: string;
-  /** Runs nothing but what a trusted signer has signed and what comes with Skein. Default: folders run as they are, too. */
+  /**
+   * Runs only built-in skills and packages from a trusted signer. Default: unsigned folders run
+   * too.
+   */
   readonly requireSigned?: boolean;
-  /** The operator's ceiling over every run: skills, resources and grants that nobody gets past. */
+  /** The operator's limits on the skills, resources and grants of every run. */
   readonly policy?: Ceiling;
-  /** What skills reach beyond the node, under their grants. */
+  /** The secrets and external services that skills can be granted. */
   readonly effects?: EffectSettings;
   /**
-   * What the actors of skill packages may have, under the manifest of each and `policy`. Default: what a policy file permits; without
-   * one log lines alone.
+   * The grants of actors from skill packages, limited by each manifest and by `policy`. Default:
+   * what the policy file permits, or only logging when there is no policy file.
    */
   readonly actorGrants?: CapabilityGrants;
-  /** The operator's policy in Cedar, which decides about every run and host call. Default: `policy.cedar` in the data directory. */
+  /**
+   * The Cedar policy that authorises every run and host call. Default: `policy.cedar` in the data
+   * directory.
+   */
   readonly policyFile?: string;
-  /** Serves Prometheus at `http://HOST:PORT/metrics`; port 0 takes a free one, the host is loopback by default. */
+  /**
+   * Serves Prometheus metrics at `http://HOST:PORT/metrics`. Port 0 picks a free one; the default
+   * host is loopback.
+   */
   readonly metrics?: MetricsOptions;
-  /** Joins the nodes of one name through NATS. Default: the node stays by itself. */
+  /** Makes the node a member of a cluster. Default: it runs alone. */
   readonly cluster?: ClusterMembership;
-  /** On which it gives calls to other nodes, and takes theirs. Default: nothing is checked, paid or limited. */
+  /**
+   * The terms on which nodes execute calls for each other. Default: no spot checks, payments or
+   * rate limits.
+   */
   readonly terms?: Terms;
-  /** The channel of `effects.notify` that is told when something is wrong. Default: nobody is told. */
+  /** The channel of `effects.notify` that receives alerts. Default: alerts are only logged. */
   readonly alertsTo?: string | undefined;
-  /** How the leases and the state of virtual actors are kept. */
+  /** Lease and storage settings of virtual actors. */
   readonly virtual?: VirtualSettings;
-  /** Called for each phase of the start. */
+  /** Called after each startup phase. */
   readonly onPhase?: (phase: { readonly name: string; readonly elapsedMs: number }) => void;
 }
 
-/** With `auditPercent` as the least for each risk. */
+/** Returns the node's terms, with `auditPercent` as the minimum confidence for each risk level. */
 export function termsIn({ terms = {}, cluster }: NodeOptions): Terms {
   const { low = 0, medium = low, high = medium } = terms.audit ?? {};
   const atLeast = (confidence: number) => Math.max(confidence, (cluster?.auditPercent ?? 0) / 100);

@@ -56,7 +56,7 @@ export class NodeParts {
   readonly faults: NodeFaults;
   readonly gate: RunGate;
   readonly features: FeatureHost;
-  /** Undefined for a node that is in no cluster, as are `runsOfAll` and `homes`. */
+  /** Undefined for a node that is in no cluster, as are `clusterRuns` and `failover`. */
   readonly place: NodeCluster | undefined;
   readonly index: RunIndex;
   readonly trace: Trace;
@@ -295,7 +295,7 @@ export class NodeParts {
   #openRetention(): Retention {
     const { options, ports, opened, main } = this.base;
     const { journal } = opened.stores;
-    // A node that runs for one command, or keeps nothing, only reads from the operator's store.
+    // A temporary or in-memory node only reads from the blob store.
     const onlyReads = this.durability === 'memory' || options.resumesRuns === false;
     const mover = new ValueMover({
       node: main.system.node,

@@ -1,33 +1,20 @@
-/** What a node takes from the world around it. `realNode` is this machine; the simulator gives it another one. */
+/**
+ * A node's interface to its machine. `realNode` is the real one; the simulator supplies another.
+ */
 import type { Log, Ports, Result, Threads } from '../contracts/index.ts';
-import {
-  type HttpClient,
-  keepAlive,
-  type RealThreadsOptions,
-  realHttpClient,
-  realPorts,
-  realThreads,
-} from '../host/index.ts';
+import { type HttpClient, keepAlive, type RealThreadsOptions, realHttpClient, realPorts, realThreads } from '../host/index.ts';
 import type { ActorSystem } from '../kernel/index.ts';
 import type { RestartIntensity, Strategy } from '../supervisor/index.ts';
-import {
-  createLog,
-  type ExportConfig,
-  exportConfigFrom,
-  type LogOptions,
-  startTracing,
-  type Tracing,
-  type TracingOptions,
-} from '../telemetry/index.ts';
+import { createLog, type ExportConfig, exportConfigFrom, type LogOptions, startTracing, type Tracing, type TracingOptions } from '../telemetry/index.ts';
 import { type NodeKey, nodeKeyOf } from '../transport/index.ts';
 import { openCluster } from './cluster/open-cluster.ts';
 import { type NodeSecret, openNodeKey } from './data-directory/node-key-file.ts';
 import { openStores, type Stores } from './data-directory/stores.ts';
 import { openRegistry } from './services/open-registry.ts';
 
-/** What a node needs of its machine; a simulator gives it another one. */
+/** Everything that a node needs from its machine. */
 export interface NodePorts extends Ports {
-  /** Begins the next life of the node. */
+  /** Reads the node's key and starts its next incarnation. */
   readonly openKey: (dataDir: string | 'memory') => Result<NodeSecret & { readonly key: NodeKey }>;
   readonly openStores: (
     dataDir: string | 'memory',
@@ -36,24 +23,27 @@ export interface NodePorts extends Ports {
   ) => Promise<Result<Stores>>;
   readonly openRegistry: typeof openRegistry;
   readonly openCluster: typeof openCluster;
-  /** Each kind of thread by its main module. */
+  /** Creates the threads that run one main module. */
   readonly threads: (options: RealThreadsOptions) => Threads;
   readonly http: HttpClient;
   readonly createLog: (options: Omit<LogOptions, 'clock'>) => Log;
   readonly startTracing: (options: TracingOptions) => Tracing;
-  /** Where telemetry is to go. Failure: ARGUMENT_INVALID. Default: nowhere. */
+  /** Returns the OpenTelemetry export configuration, if any. Fails with ARGUMENT_INVALID. */
   readonly otlp?: () => Result<ExportConfig | undefined>;
-  /** Keeps the process alive, also while a thread waits for its restart. @returns what lets it end. */
+  /**
+   * Keeps the process alive, even while a thread awaits its restart, until the returned function is
+   * called.
+   */
   readonly keepAlive?: () => () => void;
-  /** What the main thread starts host processes by, and reaches services; default: this machine. */
+  /** Replaces the process launcher and HTTP client of the main thread. Default: the real ones. */
   readonly equip?: (system: ActorSystem) => void;
-  /** Of lost threads; default: that of `startThreads`. */
+  /** The restart strategy for lost threads. Default: that of `startThreads`. */
   readonly threadStrategy?: Strategy;
   /** The restart limit of the node's other supervisors; default RESTART_LIMIT. */
   readonly restartLimit?: RestartIntensity;
-  /** Tasks that the node does for others at once; default LIMITS.delegatedTasks. */
+  /** The number of concurrent tasks for other nodes. Default LIMITS.delegatedTasks. */
   readonly tasksMax?: number;
-  /** Runs of this node that are over and whose records the others keep; default 100. */
+  /** How many finished runs of this node stay replicated in the cluster. Default 100. */
   readonly endedRunsMax?: number;
 }
 

@@ -1,4 +1,4 @@
-/** The worker threads of a node: when all are there, and what their supervisor says of them. */
+/** Waits for a node's worker threads and collects their reports. */
 import {
   describeExit,
   failure,
@@ -9,7 +9,10 @@ import {
 import type { ActorRef, ActorSystem, SystemCounts } from '../kernel/index.ts';
 import type { SupervisorReport, ThreadGroup } from '../supervisor/index.ts';
 
-/** Settles once every thread is linked. Failure: THREAD_START_FAILED, when the system ends before. */
+/**
+ * Settles once every thread is linked. Fails with THREAD_START_FAILED if the actor system ends
+ * first.
+ */
 export async function threadsLinked(
   system: ActorSystem,
   names: readonly ThreadName[],
@@ -25,7 +28,7 @@ export async function threadsLinked(
   });
 }
 
-/** Of the main thread and all others. */
+/** Returns the counters of the main thread and of each worker thread. */
 export const threadCounts = async (
   system: ActorSystem,
   group: ThreadGroup,
@@ -35,7 +38,7 @@ export const threadCounts = async (
     ...[...(await group.reports())].map(([name, { counts }]) => [name, counts] as const),
   ]);
 
-/** Null: the supervisor answers no more. */
+/** Returns null when the supervisor does not answer. */
 export async function reportOf(
   system: ActorSystem,
   ref: ActorRef,

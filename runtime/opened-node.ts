@@ -7,7 +7,7 @@ import type { Stores } from './data-directory/stores.ts';
 import type { FeatureEntry } from './features/feature.ts';
 import type { NodeSkills } from './services/node-skills.ts';
 
-/** What a node has before it begins to work. */
+/** The resources that a node opens before it starts its actors. */
 export interface OpenedNode {
   readonly features: readonly FeatureEntry[];
   readonly startedMs: number;
@@ -15,13 +15,13 @@ export interface OpenedNode {
   readonly log: Log;
   readonly logging: Logging;
   readonly stores: Stores;
-  /** What skills remember. */
+  /** The key-value store of skills. */
   readonly values: KeyValue;
-  /** What the journal has lost. */
+  /** Describes what was lost from the journal in a recovery, if anything. */
   readonly damage: string | undefined;
   readonly skills: NodeSkills;
   readonly metrics: Metrics | undefined;
-  /** Where telemetry goes. */
+  /** The OpenTelemetry export configuration. */
   readonly otlp: ExportConfig | undefined;
   readonly cluster: Cluster | undefined;
 }

@@ -1,4 +1,7 @@
-/** A node as programs see it. `node-parts.ts` wires its parts, `node-lifecycle.ts` starts and stops them, `node-status.ts` reports on them. */
+/**
+ * Implements `SkeinNode`. `node-parts.ts` wires the parts, `node-lifecycle.ts` starts and stops
+ * them, and `node-status.ts` reports on them.
+ */
 import { contractOf } from '../actors/index.ts';
 import type { VirtualActors } from '../cluster/index.ts';
 import {
@@ -74,7 +77,7 @@ export class RunningNode implements SkeinNode {
     this.#observe();
   }
 
-  /** Starts everything that the first run needs. @returns why the node cannot work */
+  /** Starts everything that the first run needs, or returns why the node cannot work. */
   async begin(phase: (name: string) => void): Promise<Result<void>> {
     const started = await this.#lifecycle.start(this, phase);
     if (started.ok) void this.#closeAfterFailure();
@@ -94,17 +97,17 @@ export class RunningNode implements SkeinNode {
   }
 
   get virtual(): VirtualActors {
-    invariant(this.#parts.virtual, 'a node is given out when it is ready');
+    invariant(this.#parts.virtual, 'the node has started');
     return this.#parts.virtual.actors;
   }
 
   get schedules(): ScheduledRuns {
-    invariant(this.#parts.schedules, 'a node is given out when it is ready');
+    invariant(this.#parts.schedules, 'the node has started');
     return this.#parts.schedules;
   }
 
   get actors(): NodeActors {
-    invariant(this.#parts.actors, 'a node is given out when it is ready');
+    invariant(this.#parts.actors, 'the node has started');
     return this.#parts.actors;
   }
 
@@ -190,19 +193,23 @@ export class RunningNode implements SkeinNode {
     this.#parts.runs.wake();
   };
   readonly invite: SkeinNode['invite'] = (name) =>
-    this.#opened.cluster?.invite(name) ?? cannotInvite('a node in no cluster');
+    this.#opened.cluster?.invite(name) ?? cannotInvite('a node that is in no cluster');
 
   readonly close: SkeinNode['close'] = () => {
     this.#closing ??= this.#lifecycle.stop();
     return this.#closing;
   };
 
-  /** A node whose actors have ended must not keep its threads, or go on telling its cluster that it is alive. */
+  /**
+   * A node whose actors have failed must release its threads and stop gossiping that it is alive.
+   */
   async #closeAfterFailure(): Promise<void> {
     const { reason } = await this.ended;
     if (reason.kind === 'shutdown') return;
     await this.close().catch((thrown: unknown) =>
-      this.system.log.error('the failed node did not close', { reason: reasonOf(thrown) }),
+      this.system.log.error('failed to close the node after its failure', {
+        reason: reasonOf(thrown),
+      }),
     );
   }
 

@@ -1,4 +1,4 @@
-/** A node as a program holds it: what it can be asked and told. */
+/** The public interface of a node. */
 import type { CallContract, ProfileRequest, Quarantine, SandboxStatus } from '../actors/index.ts';
 import type { VirtualActors } from '../cluster/index.ts';
 import type {
@@ -38,7 +38,7 @@ import type { NodeActors } from './services/node-actors.ts';
 import type { NodeFaults } from './services/node-faults.ts';
 import type { RegistryReport } from './services/node-skills.ts';
 
-/** All that `skein status` says of a node. */
+/** The status of a node, as `skein status` shows it. */
 export interface NodeStatus {
   readonly node: NodeId;
   readonly pid: number;
@@ -49,125 +49,165 @@ export interface NodeStatus {
   readonly skills: number;
   readonly actors: number;
   readonly activeRuns: number;
-  /** Whether it takes runs. */
+  /** Whether the node accepts runs or is draining. */
   readonly work: NodeFacts['work'];
-  /** Whether work should be sent to it now. */
+  /** Whether work should be sent to the node now. */
   readonly readiness: Readiness;
-  /** What the kill switch holds. */
+  /** The active halt orders. */
   readonly halts: HaltStatus;
   readonly deadLetters: number;
-  /** Skills that do not run for a while, since their processes died repeatedly. */
+  /** Skills that are temporarily blocked because their sandbox processes crashed repeatedly. */
   readonly quarantined: readonly Quarantine[];
   /** The supervisor of the worker threads. */
   readonly supervision: SupervisorReport | null;
   /** Every actor of the node itself, with its state and restarts. */
   readonly tree: TreeReport;
   readonly processors: number;
-  /** What is wrong with it on purpose. */
+  /** Descriptions of the injected faults. */
   readonly faults: readonly string[];
   readonly cluster: ClusterStatus | null;
   readonly policy: PolicyStatus;
 }
 
-/** A running node, for programs. */
+/** A running node, as `startNode` returns it. */
 export interface SkeinNode {
-  /** Actions that wait for people, and what people say to them. */
+  /** Lists and decides the actions that wait for approval. */
   readonly approvals: NodeApprovals;
+  /** The node ID, derived from the node's public key. */
   readonly id: NodeId;
+  /** The actor system of the main thread. */
   readonly system: ActorSystem;
   readonly threads: ThreadGroup;
-  /** Actors that are addressed by kind and key, wherever they live. */
+  /** Registers and calls virtual actors, which are addressed by type and key on any node. */
   readonly virtual: VirtualActors;
-  /** Actors that skill packages bring, behind the wall. */
+  /** Calls the sandboxed actors that skill packages define. */
   readonly actors: Pick<NodeActors, 'ask' | 'active'>;
+  /** Describes the damaged files that `recoverJournal` quarantined at startup. */
   readonly recovered: readonly string[];
-  /** Where Prometheus scrapes, when the node was started with `metrics`. */
+  /** The Prometheus endpoint, if the node was started with `metrics`. */
   readonly metricsUrl: string | undefined;
   /**
-   * Runs a plan or a skill. Never throws or rejects. `left`: whoever asks waits no longer; the run goes on, and can be followed by its ID. The
-   * outcome is RUN_INTERRUPTED then, when the run comes to wait.
+   * Runs a plan or a skill and returns its outcome. Never rejects: a failure is an outcome with
+   * `ok: false`.
+   * `onEvent` receives the run's events. Aborting `left` detaches the caller without cancelling the
+   * run; the outcome is then RUN_INTERRUPTED if the run suspends, and the run can be followed by
+   * its ID.
+   * @example
+   * const outcome = await node.execute({
+   *   target: { kind: 'skill', skill: 'hello' },
+   *   input: { name: 'Ada' },
+   * });
+   * console.log(outcome.ok ? outcome.value : outcome.error.code);
    */
   readonly execute: (
     request: ExecuteRequest,
     onEvent?: (event: RunEvent) => void,
     left?: AbortSignal,
   ) => Promise<StructuredOutcome>;
-  /** Runs that were begun: followed, cancelled, paused, tried again. */
+  /** Follows, cancels, pauses, signals, retries and forks runs. */
   readonly runs: RunControl;
-  /** What is wrong with the node, or with its cluster, for people. */
+  /** The alerts of the node and its cluster. */
   readonly alerts: AlertsApi;
-  /** The books in which it pays other nodes, and its disputes with them. */
+  /** The ledger in which the node pays other nodes, and its disputes with them. */
   readonly accounts: AccountsApi;
-  /** What people break on purpose. */
+  /** Injects faults for a live chaos experiment. */
   readonly faults: Pick<NodeFaults, 'inject' | 'reach'>;
-  /** What agents remember, of all tenants. */
+  /** The memories of all tenants' agents. */
   readonly memories: MemoriesApi;
-  /** Plans that run by themselves. */
+  /** Lists, pauses and triggers scheduled plans. */
   readonly schedules: Pick<ScheduledRuns, 'list' | 'steer'>;
+  /** Finds a skill by `name`, `name@range` or folder path. Fails with SKILL_NOT_FOUND. */
   readonly describe: (skill: string) => Promise<Result<SkillPackage>>;
-  /** Holds a package from now on, after every restart too. */
+  /** Stores a skill package, so that it survives restarts. */
   readonly register: (skill: SkillPackage) => Promise<Result<SkillPackage>>;
   /**
-   * Holds a signed package, given as the text of its file; in a cluster all nodes do that trust its signer. Failures:
-   * PACKAGE_INVALID, PACKAGE_TAMPERED, SIGNATURE_REFUSED, VERSION_REFUSED, STATE_UNAVAILABLE, FILE_UNWRITABLE.
+   * Publishes a signed package, given as the text of its file, to every node that trusts its
+   * signer. Fails with PACKAGE_INVALID, PACKAGE_TAMPERED, SIGNATURE_REFUSED, VERSION_REFUSED,
+   * STATE_UNAVAILABLE or FILE_UNWRITABLE.
    */
   readonly publish: (text: string, options?: PublishOptions) => Promise<Result<SkillPackage>>;
-  /** Forgets a version that was registered. Failures: SKILL_NOT_FOUND, VERSION_REFUSED when it is published, FILE_UNWRITABLE. */
+  /**
+   * Deletes a registered version. Fails with SKILL_NOT_FOUND, FILE_UNWRITABLE, or VERSION_REFUSED
+   * if it is published.
+   */
   readonly remove: (name: string, version: string) => Promise<Result<void>>;
   /**
-   * Takes a published version out of what ranges find; who names the very version still gets it. Undefined puts it back.
-   * Failures: SKILL_NOT_FOUND, STATE_UNAVAILABLE, FILE_UNWRITABLE.
+   * Excludes a published version from range resolution; an exact version still finds it. An
+   * undefined reason restores it. Fails with SKILL_NOT_FOUND, STATE_UNAVAILABLE or FILE_UNWRITABLE.
    */
   readonly yank: (
     name: string,
     version: string,
     reason: string | undefined,
   ) => Promise<Result<void>>;
-  /** Lets the name of a skill stand for a version. Failures: VERSION_REFUSED, LINEAGE_BROKEN, FILE_UNWRITABLE. */
+  /**
+   * Makes a version the default for its skill's name. Fails with VERSION_REFUSED, LINEAGE_BROKEN or
+   * FILE_UNWRITABLE.
+   */
   readonly promote: (promotion: Promotion) => Result<Generation>;
-  /** Every skill that the node holds or was offered: where it came from, who signed it, whether it would run. */
+  /**
+   * Lists every skill that the node holds or has refused, with its origin, its signer and whether
+   * it may run.
+   */
   readonly registry: () => RegistryReport;
   /**
-   * What a call of the skill would be held to: its manifest's figures and capabilities, under the caller's grants and profile
-   * and the node's policy; the tighter wins. Failures: SKILL_NOT_FOUND, CAPABILITY_DENIED.
+   * Returns the limits and capabilities that a call of the skill would get: the strictest of its
+   * manifest, the caller's grants and profile, and the node's limits. Fails with SKILL_NOT_FOUND or
+   * CAPABILITY_DENIED.
    */
   readonly resourceContract: (
     skill: string,
     terms?: { readonly grants?: CapabilityGrants; readonly profile?: Ceiling },
   ) => Promise<Result<CallContract>>;
+  /**
+   * Reads runs, logs, traces, stored values or the policy. The answer's type follows from `kind`.
+   * @example
+   * const failed = await node.query({ kind: 'runs', state: 'failed', limit: 10 });
+   */
   readonly query: <Q extends Query>(query: Q) => Promise<Result<QueryAnswers[Q['kind']]>>;
   readonly skills: () => readonly SkillPackage[];
-  /** The spans of a request, by start; those of every thread included, and of other nodes that answer in two seconds. */
+  /**
+   * Returns the spans of a correlation ID by start time, from all threads and from every node that
+   * answers within two seconds.
+   */
   readonly trace: Trace;
-  /** Copies what it keeps into a new folder, while it works. Failure: FILE_UNWRITABLE. */
+  /**
+   * Copies the data directory into a new folder while the node runs. Fails with FILE_UNWRITABLE.
+   */
   readonly backUp: (folder: string) => Promise<Result<BackedUp>>;
+  /** Returns the status that `skein status` shows. */
   readonly status: () => Promise<NodeStatus>;
-  /** What its threads, skills and actors do now. */
+  /** Samples what the node's threads, skills and actors are doing. */
   readonly activity: () => Promise<NodeActivity>;
-  /** Writes a profile of one of its threads into a new file. Failures: ARGUMENT_INVALID, FILE_UNWRITABLE. */
+  /**
+   * Writes a CPU or heap profile of one thread to a new file. Fails with ARGUMENT_INVALID or
+   * FILE_UNWRITABLE.
+   */
   readonly profile: (thread: string, wish: ProfileRequest) => Promise<Result<null>>;
   readonly deadLetters: () => readonly DeadLetter[];
-  /** Sends one of them again; false: it is no longer there. */
+  /** Resends a dead letter by its number. Returns false when it is no longer kept. */
   readonly resend: (letter: number) => boolean;
-  /** The little of the status that costs nothing to say often. */
+  /** Returns the part of the status that is cheap enough to poll often. */
   readonly facts: () => NodeFacts;
   /**
-   * Takes no more runs, waits for those that are active, hands over what it owns and says so to the cluster. The node stays up.
-   * Failure: DRAIN_TIMEOUT; it goes on refusing runs until it is asked again or told to `resume`.
+   * Stops accepting runs, waits for the active ones, and hands off what the node owns. The node
+   * stays up. After DRAIN_TIMEOUT it keeps refusing runs until `resume` is called.
    */
   readonly drain: (options: { readonly timeoutMs: number }) => Promise<Result<DrainReport>>;
-  /** What else the node has to give away before it is drained; called when no run is active. */
+  /** Registers a further hand-off that a drain waits for. It is called once no run is active. */
   readonly onDrain: (handOver: () => Promise<void>) => void;
-  /** Takes runs again. */
+  /** Accepts runs again after a drain. */
   readonly resume: () => void;
-  /** The kill switch. */
+  /** The kill switch: gives, lists and releases halt orders. */
   readonly halts: HaltControl;
   /**
-   * Text by which one node or group joins this node's cluster (`ClusterMembership.join`), once and within a day: keep it as a password.
-   * Failures: ARGUMENT_INVALID, also for a node in no cluster or of a group, FILE_UNWRITABLE.
+   * Creates an invitation with which one node or group can join the cluster (`cluster.join`), once
+   * and within a day. Treat it as a password. Fails with FILE_UNWRITABLE, or with ARGUMENT_INVALID
+   * on a node that is in a group or in no cluster.
    */
   readonly invite: (name: string) => Result<string>;
+  /** Settles when the node's actor system has ended, by `close` or by a failure. */
   readonly ended: Promise<SystemEnd>;
-  /** Ends the node in order; settles when nothing of it is left. */
+  /** Shuts the node down gracefully, and settles once all its threads and processes have ended. */
   readonly close: () => Promise<void>;
 }

@@ -1,3 +1,7 @@
+/**
+ * Starts a node. Its stores, key, skills and cluster are opened in that order, and closed in
+ * reverse.
+ */
 import { resolve } from 'node:path';
 import {
   failure,
@@ -31,7 +35,7 @@ import { RunningNode } from './running-node.ts';
 import { NodeSkills } from './services/node-skills.ts';
 import type { SkeinNode } from './skein-node.ts';
 
-/** Programs without types may pass anything. */
+/** Validates the options at run time, because JavaScript callers can pass anything. */
 function wrongFigure(options: NodeOptions): Result<never> | undefined {
   for (const name of ['threads', 'slotsPerThread', 'warmHosts', 'threadHeapMiB'] as const) {
     const found = options[name];
@@ -41,16 +45,16 @@ function wrongFigure(options: NodeOptions): Result<never> | undefined {
   }
   const { takes, read } = settingOf('store').kind;
   if (options.store !== undefined && read(String(options.store)) === undefined) {
-    // It may have a password, anywhere.
-    const found = 'something else';
+    // The value is not quoted, because it may contain a password.
+    const found = 'an invalid address';
     return failure('ARGUMENT_INVALID', { argument: 'store', found, expected: takes });
   }
   const { trustedKeys, join, memberKeysFile } = options.cluster ?? {};
   if (trustedKeys && (join ?? memberKeysFile) !== undefined)
     return failure('ARGUMENT_INVALID', {
       argument: 'trustedKeys',
-      found: `it together with ${join === undefined ? 'memberKeysFile' : 'an invitation'}`,
-      expected: 'only one of them: each decides who is a member',
+      found: `trustedKeys together with ${join === undefined ? 'memberKeysFile' : 'an invitation'}`,
+      expected: 'only one of them, because each defines the members of the cluster',
     });
   const terms = options.terms && checkTerms(options.terms);
   return terms?.ok === false
@@ -58,11 +62,11 @@ function wrongFigure(options: NodeOptions): Result<never> | undefined {
     : undefined;
 }
 
-/** What a node that lasts has to say lasts too. */
+/** A node with a data directory also writes its log there. */
 const loggingOf = ({ dataDir, log = { level: 'warn', format: 'plain' } }: NodeOptions): Logging =>
   dataDir === 'memory' ? log : { folder: resolve(dataDir, LOG_FOLDER), ...log };
 
-/** Served, sent, both or neither. */
+/** Starts metrics when they are served to Prometheus, exported over OTLP, or both. */
 async function openMetrics(
   { metrics }: NodeOptions,
   otlp: ExportConfig | undefined,
@@ -73,7 +77,10 @@ async function openMetrics(
   return startMetrics(metrics, VERSION, await metricPush(node, VERSION));
 }
 
-/** `ports` are those of this machine, unless somebody simulates one. */
+/**
+ * Implements the public `startNode` for a list of features. `ports` replaces the machine in a
+ * simulation.
+ */
 export async function startNodeWith(
   features: readonly FeatureEntry[],
   options: NodeOptions,

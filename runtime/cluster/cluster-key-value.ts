@@ -1,14 +1,19 @@
-/** What skills remember in a cluster: all its nodes have it together, so that a run may go on wherever it likes. */
+/**
+ * The key-value store of skills in a cluster. All nodes share it, so a run can resume on any node.
+ */
 import { type Clock, type KeyValue, type Log, success } from '../../contracts/index.ts';
 import { SharedKeyValue } from '../../store/index.ts';
 import type { Stores } from '../data-directory/stores.ts';
 import { withAdoptedSpaces } from '../data-format/format-1/folder-values.ts';
 import type { Cluster } from './open-cluster.ts';
 
-/** As the capability `kv` names them. */
+/** The prefix of the namespaces that the `kv` capability uses. */
 const SKILL_SPACES = 'skill/';
 
-/** With what this node kept while it had no cluster, where nobody else has written meanwhile. */
+/**
+ * Opens the shared store. Values that this node stored before it joined move into it, unless the
+ * key exists there already.
+ */
 export function keyValueOfCluster(
   cluster: Pick<Cluster, 'openState'>,
   own: Stores['keyValue'],
@@ -19,16 +24,13 @@ export function keyValueOfCluster(
     if (!state.ok || !own.moveTo) return state;
     const values = new SharedKeyValue({ clock, openState: async () => success(state.value) });
     const moved = await own.moveTo(values, SKILL_SPACES, ({ space, key }) =>
-      log.warn(
-        'the cluster has another value for a key; the value of this node stays in its kv.db',
-        {
-          space: `displaced/${space}`,
-          key,
-        },
-      ),
+      log.warn('key already has another value in the cluster; the local value stays in kv.db', {
+        space: `displaced/${space}`,
+        key,
+      }),
     );
     if (moved.ok && moved.value > 0)
-      log.info('what skills remembered here is now known to the cluster', { keys: moved.value });
+      log.info('local key-value entries moved to the cluster', { keys: moved.value });
     if (moved.ok) return state;
     await state.value.close();
     return moved;

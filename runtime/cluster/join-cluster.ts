@@ -1,4 +1,4 @@
-/** The way into a cluster, for a node by itself and for a group: who belongs to it, and the NATS that its members meet through. */
+/** Joins or creates a cluster for a single node or a group: its member list and its NATS server. */
 
 import fs from 'node:fs';
 import { join } from 'node:path';
@@ -35,44 +35,48 @@ import { agreeOnSecret } from './trusted-secret.ts';
 export interface WayInOptions {
   readonly readGuard: ReadJoinGuard;
   readonly dataDir: string;
-  /** Default: that of the invitation, else the one that the directory was in, else `default`. */
+  /**
+   * The cluster name. Default: the invitation's, then the one stored in the directory, then
+   * `default`.
+   */
   readonly cluster?: string;
-  /** An invitation, as `invite` gave it. It is used once; later starts may name it again. */
+  /** An invitation from `invite`. It is redeemed once, and later starts may pass it again. */
   readonly join?: string;
-  /** Default: that of the invitation, else the last one, else a server of one's own. */
+  /** Default: the invitation's URL, then the stored one, then an embedded server. */
   readonly natsUrl?: string;
   readonly natsCredsFile?: string;
   readonly natsCaFile?: string;
   readonly replicas?: number;
   /** Public keys of the only other nodes that are members. */
   readonly trustedKeys?: readonly string[] | undefined;
-  /** Whoever invites may be told salted hashes of this machine and its network. */
+  /** Allows sending salted hashes of this machine and its network to the inviting node. */
   readonly sharesDevice?: boolean;
-  /** The secret of the key of the group, or of the node that is by itself. */
+  /** The private key seed of the group or of the single node. */
   readonly keySeed: Uint8Array;
-  /** Those that come in by this way. */
+  /** The nodes that join together. */
   readonly nodes: readonly Pick<MemberLine, 'key' | 'name'>[];
   readonly log: Log;
 }
 
+/** A data directory's membership in a cluster. */
 export interface WayIn {
   readonly cluster: string;
   readonly access: NatsAccess;
-  /** Undefined: somebody else runs it. */
+  /** The embedded server. Undefined when NATS is external. */
   readonly server: NatsServer | undefined;
   readonly members: ClusterMembers;
   readonly close: () => Promise<void>;
 }
 
-/** The line of a node on the list of its own group. */
+/** Returns a node's entry for the member list of its own group. */
 export const nodeLine = (keySeed: Uint8Array, name?: string): Pick<MemberLine, 'key' | 'name'> => {
   const { publicKey, id } = nodeKeyOf(keySeed);
   return { key: keyText(publicKey), name: name ?? id };
 };
 
 /**
- * Failures: ARGUMENT_INVALID, CONFIG_INVALID, FILE_UNREADABLE, FILE_UNWRITABLE, INVITATION_REFUSED, PROGRAM_MISSING, NATS_FAILED,
- * NATS_CREDENTIALS_UNUSABLE.
+ * Fails with ARGUMENT_INVALID, CONFIG_INVALID, FILE_UNREADABLE, FILE_UNWRITABLE,
+ * INVITATION_REFUSED, PROGRAM_MISSING, NATS_FAILED or NATS_CREDENTIALS_UNUSABLE.
  */
 export async function openWayIn(options: WayInOptions): Promise<Result<WayIn>> {
   const { dataDir, keySeed, replicas, nodes, trustedKeys, log } = options;
@@ -114,7 +118,7 @@ export async function openWayIn(options: WayInOptions): Promise<Result<WayIn>> {
   members.onChange((allowed) => {
     const admitted = server.value?.admit(allowed);
     if (admitted?.ok === false)
-      log.error('NATS does not learn of new members', { error: admitted.error });
+      log.error('failed to update the users of the NATS server', { error: admitted.error });
   });
   const close = async (): Promise<void> => {
     await members.close();
@@ -132,7 +136,7 @@ export async function openWayIn(options: WayInOptions): Promise<Result<WayIn>> {
   if (entered.ok && trusting) entered = await agreeOnSecret(trusting, access);
   if (!entered.ok) {
     await close();
-    // Else the next start, without the invitation, would begin a cluster of the same name.
+    // Otherwise a later start without the invitation would create a new cluster with the same name.
     if (!before.value) for (const file of made) fs.rmSync(join(dataDir, file), { force: true });
     return entered;
   }
@@ -150,18 +154,24 @@ export async function openWayIn(options: WayInOptions): Promise<Result<WayIn>> {
   return success({ cluster, access, server: server.value, members, close });
 }
 
-/** A directory that was in a cluster and has lost a part of that would go on without it, unnoticed. Failure: FILE_UNREADABLE. */
+/**
+ * Reads the stored cluster settings. Fails with FILE_UNREADABLE when one of the cluster's files is
+ * missing, because the node would otherwise silently start without it.
+ */
 export function placeBefore(dataDir: string): Result<ClusterJson | undefined> {
   const place = readClusterJson(dataDir);
   if (!place.ok || !fs.existsSync(join(dataDir, ALL_MEMBERS))) return place;
   const gone = [CLUSTER_JSON, OWN_LIST].find((name) => !fs.existsSync(join(dataDir, name)));
   if (gone === undefined) return place;
-  const lost = gone === OWN_LIST ? 'whom this directory has let in' : 'the secret of the cluster';
-  const reason = `it is gone, and with it ${lost}: put a copy of it back. To begin anew instead remove ${ALL_MEMBERS}, ${OWN_LIST} and ${CLUSTER_JSON}`;
+  const lost = gone === OWN_LIST ? 'the list of admitted members' : 'the cluster secret';
+  const reason = `the file, which holds ${lost}, is missing. Restore it from a backup, or delete ${ALL_MEMBERS}, ${OWN_LIST} and ${CLUSTER_JSON} to create a new cluster`;
   return failure('FILE_UNREADABLE', { file: join(dataDir, gone), reason });
 }
 
-/** What is told now counts, then the invitation, then what was told before. */
+/**
+ * Merges the NATS settings. Options take precedence over the invitation, and that over stored
+ * values.
+ */
 function placeFor(
   kept: ClusterJson,
   { natsUrl, natsCredsFile, natsCaFile }: WayInOptions,
@@ -187,12 +197,12 @@ interface Entering {
   readonly dataDir: string;
   readonly access: NatsAccess;
   readonly invitation: Invitation | undefined;
-  /** It has been there before: whoever runs the NATS may only begin a little later. */
+  /** Whether the directory has used this server before. If so, the node waits for it to come up. */
   readonly isKnown: boolean;
   readonly guest: Parameters<ClusterMembers['join']>[2];
 }
 
-/** The place is kept once it is one. */
+/** Stores the cluster settings only after the invitation has been accepted. */
 async function enter(
   members: ClusterMembers,
   place: ClusterJson,
@@ -206,7 +216,7 @@ async function enter(
   const brought = haltsBroughtBy(dataDir);
   if (brought.length > 0)
     return failure('INVITATION_REFUSED', {
-      reason: `halt orders stand in ${dataDir} and would halt the whole cluster (${brought.join(', ')}): skein halt --release all --data ${dataDir}`,
+      reason: `${dataDir} has active halt orders that would halt the whole cluster (${brought.join(', ')}). Release them first: skein halt --release all --data ${dataDir}`,
     });
   const joined = await members.join(invitation, access, guest);
   if (!joined.ok) return joined;
@@ -214,7 +224,7 @@ async function enter(
   return kept.ok ? members.follow(access, false) : kept;
 }
 
-/** Orders for a whole cluster, by their ID, that whoever runs here takes along. */
+/** Returns the IDs of the active cluster-wide halt orders that this directory would bring along. */
 const haltsBroughtBy = (dataDir: string): readonly string[] => {
   const records = nodeDirsIn(dataDir).flatMap((each) => new HaltFolder(each).read().records);
   const standing = records.filter(({ order, release }) => !release && order?.reach === 'cluster');
@@ -234,9 +244,12 @@ function nameOf(
   if (before && before.cluster !== cluster && options.join === undefined)
     return refuse(
       cluster,
-      `${before.cluster}, which this directory is in, or no name: its runs and the state of its actors are there. For another cluster take another --data`,
+      `${before.cluster} or no name, because this directory belongs to that cluster, which holds its runs and actor state. Use another --data directory for another cluster`,
     );
   if (invitation && invitation.cluster !== cluster)
-    return refuse(cluster, `${invitation.cluster}, which the invitation is for, or no name`);
+    return refuse(
+      cluster,
+      `${invitation.cluster} or no name, because the invitation is for that cluster`,
+    );
   return success(cluster);
 }

@@ -1,4 +1,6 @@
-/** A node's part in its cluster: entered once its threads run, left before they end. */
+/**
+ * A node's participation in its cluster. It joins once its threads run and leaves before they stop.
+ */
 import type { MemberReport } from '../../cluster/index.ts';
 import { type NodeId, type Result, success } from '../../contracts/index.ts';
 import { loadOf } from '../../runs/index.ts';
@@ -14,12 +16,16 @@ export interface NodeClusterParts
   readonly activeRuns: () => number;
 }
 
+/** Combines a node's connections, gossip membership and delegation actors. */
 export class NodeCluster {
   readonly #cluster: Cluster;
   readonly #parts: NodeClusterParts;
   #joined: Joined | undefined;
   #members: NodeMembers | undefined;
-  /** Not before it knows the halt orders: the others may still take it for its last life. */
+  /**
+   * False until the node has read the halt orders. Other nodes may still address its previous
+   * incarnation.
+   */
   #takesWork = false;
   readonly delegation: NodeDelegation;
 
@@ -34,12 +40,15 @@ export class NodeCluster {
     return this.#cluster.options.name;
   }
 
-  /** Everybody who is not gone, this node included; nobody before it entered. */
+  /**
+   * Returns the members that are not dead and have not left, including this node. Empty before
+   * `enter`.
+   */
   members(): readonly MemberReport[] {
     return this.#members?.list() ?? [];
   }
 
-  /** Members that are held to be dead. */
+  /** Returns the members that have been declared dead. */
   dead(): readonly NodeId[] {
     return this.#members?.dead() ?? [];
   }
@@ -52,7 +61,7 @@ export class NodeCluster {
     return this.#joined?.isRefused() ?? false;
   }
 
-  /** Links to other nodes. Failures: NATS_FAILED, PORT_UNAVAILABLE. */
+  /** Connects to the other nodes. Fails with NATS_FAILED or PORT_UNAVAILABLE. */
   async join(): Promise<Result<void>> {
     const joined = await this.#cluster.join(this.#parts.system);
     if (!joined.ok) return joined;
@@ -60,7 +69,7 @@ export class NodeCluster {
     return success(undefined);
   }
 
-  /** Is a member from now on, whom the others may give work. */
+  /** Joins the gossip membership. From now on other nodes may delegate work to this one. */
   enter(): void {
     const { system, labels, logging, registry, activeRuns, onChange, threads, timers } =
       this.#parts;
@@ -81,7 +90,7 @@ export class NodeCluster {
     });
   }
 
-  /** What the others are told of this node from now on. */
+  /** Sets the state that this node advertises to the others. */
   describe(state: 'ready' | 'draining'): void {
     this.#takesWork = state === 'ready';
     this.#members?.describe(state);
@@ -92,7 +101,7 @@ export class NodeCluster {
     return { ...status, delegation: await this.delegation.status() };
   }
 
-  /** Says good-bye and ends the links of the main thread. */
+  /** Announces that the node leaves, and closes the main thread's connections. */
   async leave(): Promise<void> {
     await this.#members?.close();
     await this.#joined?.close();

@@ -1,4 +1,4 @@
-/** A node's part in the work of the others: what it does for them, and what it has done by them. */
+/** Starts the actors that delegate skill calls to other nodes and execute calls for them. */
 
 import type { DelegationGuards, Distrust } from '../../actors/index.ts';
 import { type DelegationCounts, delegateActor, delegatorActor } from '../../actors/index.ts';
@@ -22,11 +22,11 @@ export interface DelegationParts {
   readonly registry: SkillRegistry;
   readonly policy: Ceiling | undefined;
   readonly members: () => readonly MemberReport[];
-  /** Calls of skills that this node does at once. */
+  /** The number of skill calls that this node executes concurrently. */
   readonly capacity: number;
   /** False while the node drains. */
   readonly takesWork: () => boolean;
-  /** Tasks for others at once. Default LIMITS.delegatedTasks. */
+  /** The number of concurrent tasks for other nodes. Default LIMITS.delegatedTasks. */
   readonly tasksMax?: number;
   readonly guards: DelegationGuards;
   readonly key: NodeKey;
@@ -34,22 +34,24 @@ export interface DelegationParts {
 }
 
 export interface DelegationStatus extends DelegationCounts {
-  /** Tasks of other nodes that run here now, and offers of theirs that were accepted and refused. */
+  /**
+   * Tasks that run here for other nodes now, and how many offers this node accepted and refused.
+   */
   readonly activeForOthers: number;
   readonly acceptedForOthers: number;
   readonly refusedToOthers: number;
-  /** Who answered which skill wrongly, and gets no more calls of it from this one. */
+  /** Nodes that returned a wrong result for a skill and get no more calls of it from this node. */
   readonly wrong: readonly Distrust[];
 }
 
 export interface NodeDelegation {
-  /** Takes calls of skills, as the pool does. */
+  /** Accepts skill calls through the same messages as the skill pool. */
   readonly delegator: ActorRef;
-  /** What the node does for others now. */
+  /** Returns the number of tasks that run here for other nodes. */
   readonly active: () => number;
-  /** Settles when the node does nothing for others. */
+  /** Settles when no task runs here for another node. */
   readonly idle: () => Promise<void>;
-  /** A skill that this node lacks. Failure: SKILL_NOT_FOUND. */
+  /** Finds a skill that only another node has. Fails with SKILL_NOT_FOUND. */
   readonly find: (wanted: string) => Promise<Result<SkillPackage>>;
   readonly memberGone: (node: NodeId) => void;
   readonly status: () => Promise<DelegationStatus | null>;
@@ -61,7 +63,7 @@ export function startDelegation(parts: DelegationParts): NodeDelegation {
   const { system, pool, kv, registry, policy, members, capacity, takesWork, tasksMax } = parts;
   let active = 0;
   let onIdle: (() => void)[] = [];
-  // What this node would refuse to run it does not offer to do for others.
+  // A skill that this node would refuse to run is not offered to other nodes.
   const skills = {
     list: () => registry.list().filter((skill) => !registry.refusal(skill)),
     find: (wanted: string): Result<SkillPackage> => {

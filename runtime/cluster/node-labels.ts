@@ -1,10 +1,12 @@
-/** Labels: what sets a node apart for those who choose one. They travel with every report that it is alive, so they are small. */
+/**
+ * Validates node labels, which placement selects by. They are small because gossip carries them.
+ */
 import { LABEL, LIMITS, preview } from '../../contracts/index.ts';
 
 const WHOLE = new RegExp(`^${LABEL}$`);
-const EXPECTED = `1 to ${LIMITS.nodeLabelLength} letters, digits and ". _ / -" on both sides`;
+const EXPECTED = `key=value, each of 1 to ${LIMITS.nodeLabelLength} letters, digits and ". _ / -"`;
 
-/** What is wrong first, if anything. */
+/** Returns the first problem with the labels, if there is one. */
 export function labelFault(
   labels: Readonly<Record<string, string>>,
 ): { readonly found: string; readonly expected: string } | undefined {

@@ -1,4 +1,4 @@
-/** A node's place in the membership of its cluster: a thread that gossips, and what the node says of itself. */
+/** Starts the gossip thread of a node and keeps the facts that the node advertises up to date. */
 
 import {
   epochOf,
@@ -33,20 +33,20 @@ export interface NodeMembersOptions {
   readonly labels: Readonly<Record<string, string>>;
   readonly system: ActorSystem;
   readonly logging: Logging;
-  /** 0 is idle, 1 is as much as the node can do. */
+  /** Returns the load, from 0 (idle) to 1 (saturated). */
   readonly load: () => number;
-  /** Changes whenever the set of skills that the node holds does. */
+  /** Returns a digest that changes whenever the node's set of skills does. */
   readonly skills: () => string;
-  /** What it says of itself as it comes. */
+  /** The state that the node advertises at first. */
   readonly state: MemberFacts['state'];
-  /** A member is dead or has left, or is there in another life. */
+  /** Called when a member is dead, has left or has restarted. */
   readonly onGone: (node: NodeId) => void;
-  /** Somebody came, went, or says something else of itself. */
+  /** Called when a member joins, leaves or advertises different facts. */
   readonly onChange?: () => void;
 }
 
 const LOAD_MS = 2_000;
-/** A change of load that is worth a word to everybody. */
+/** The smallest change of load that is gossiped. */
 const LOAD_STEP = 0.05;
 
 export function startMembers(options: NodeMembersOptions): NodeMembers {
@@ -87,10 +87,12 @@ export function startMembers(options: NodeMembersOptions): NodeMembers {
       if (isGone(member) || isAnotherLife(member)) onGone(node);
       if (isGone(member)) lives.delete(node);
       const tell = status === 'suspect' || status === 'dead' ? log.warn : log.info;
-      tell('a member of the cluster is seen otherwise', { member: node, status });
+      tell('member status changed', { member: node, status });
     },
   });
-  /** One that was killed and is back before anybody missed it: what it did is lost all the same. */
+  /**
+   * Detects a member that restarted before it was declared dead. Its calls are lost all the same.
+   */
   const lives = new Map<NodeId, number>();
   const isAnotherLife = ({ node, incarnation }: MemberReport): boolean => {
     // A new gossip thread raises the epoch too, but its node has lost none of its calls.
@@ -117,7 +119,7 @@ export function startMembers(options: NodeMembersOptions): NodeMembers {
   };
   timers.after(LOAD_MS, lookAgain);
   return {
-    // What the node says of itself holds at once; the thread that gossips tells it back later.
+    // The node's own facts apply immediately, although the gossip thread reports them back later.
     list: () =>
       members.list().map((each) => (each.node === self ? { ...each, facts: told } : each)),
     dead: () => members.dead(),

@@ -1,6 +1,7 @@
 /**
- * The virtual actors of a node: over the cluster's JetStream state with a connection of its own, or over a file of the
- * data directory where there is no cluster. Who may have an actor follows from the membership; that alone never moves one, its lease does.
+ * Opens the virtual actors of a node. Their state is in JetStream, over a separate connection, or
+ * in a local file when there is no cluster. Membership decides which nodes may host an actor, but
+ * only a change of its lease moves it.
  */
 
 import fs from 'node:fs';
@@ -26,7 +27,7 @@ import type { Cluster } from './open-cluster.ts';
 
 export interface NodeVirtual {
   readonly actors: VirtualActors;
-  /** Hands all actors over, then ends the connection. */
+  /** Hands off all actors and then closes the connection. */
   readonly close: () => Promise<void>;
 }
 
@@ -37,12 +38,12 @@ export interface NodeVirtualParts {
   readonly members: () => readonly MemberReport[];
   readonly settings: VirtualSettings;
   readonly dataDir: string | 'memory';
-  /** Sets a damaged state aside and keeps what can be read of it. */
+  /** Whether to quarantine a damaged state file and keep its readable part. */
   readonly recovers: boolean;
   readonly halted: () => SkeinError | undefined;
 }
 
-/** Opens nothing yet: the first kind that is registered does. Failure: ARGUMENT_INVALID. */
+/** The state is opened when the first actor type is registered. Fails with ARGUMENT_INVALID. */
 export function openNodeVirtual(parts: NodeVirtualParts): Result<NodeVirtual> {
   const { system, ports, cluster, members, settings, halted } = parts;
   const { node, log } = system;
@@ -54,7 +55,7 @@ export function openNodeVirtual(parts: NodeVirtualParts): Result<NodeVirtual> {
     halted,
     patienceMs: settings.patienceMs,
     handOverAfterMs: settings.handOverAfterMs,
-    // Alone: one process and no faults, nobody has to wait for a lease.
+    // A single process has no competitor, so it never has to wait for a lease to expire.
     terms: { ...(cluster ? {} : { isStateForgetful: false }), ...settings.terms },
     openState: async () => {
       const state = await (cluster?.openState('actors', log) ?? openAlone(parts));
@@ -73,7 +74,7 @@ export function openNodeVirtual(parts: NodeVirtualParts): Result<NodeVirtual> {
   return success({ actors: actors.value, close });
 }
 
-/** Those that lived here while this node had no cluster. */
+/** Moves the actors that this node stored before it joined a cluster into the shared state. */
 async function bringActors(parts: NodeVirtualParts, cluster: SharedState): Promise<Result<void>> {
   const { dataDir, system } = parts;
   const file = stateFileIn(dataDir);
@@ -84,7 +85,7 @@ async function bringActors(parts: NodeVirtualParts, cluster: SharedState): Promi
   await own.value.close();
   if (!moved.ok) return moved;
   fs.renameSync(file, `${file}.moved`);
-  system.log.info('the actors that lived here live in the cluster now', moved.value);
+  system.log.info('local actors moved to the cluster', moved.value);
   return success(undefined);
 }
 

@@ -1,4 +1,4 @@
-/** What a node needs before it can join a cluster: a NATS that somebody runs, or one of its own, and a list of members. */
+/** Opens what a node needs before it can join a cluster: a NATS server and the member list. */
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -51,29 +51,34 @@ export interface PackagesState {
   readonly objects: Objects;
 }
 
-/** A node's place in a cluster. */
+/** A node's access to its cluster. */
 export interface Cluster {
   readonly options: ClusterOptions;
-  /** Whose key is whose, among the members. */
+  /** Maps members to their public keys. */
   readonly book: TrustStore;
-  /** Whose a member is, as the own list calls them; undefined: it is on no list now. */
+  /**
+   * Returns a member's operator, as this directory's list names it, or undefined for a non-member.
+   */
   readonly operatorOf: (node: NodeId) => string | undefined;
-  /** The links of the main thread. Failures: NATS_FAILED, NATS_CREDENTIALS_UNUSABLE, PORT_UNAVAILABLE. */
+  /**
+   * Connects the main thread. Fails with NATS_FAILED, NATS_CREDENTIALS_UNUSABLE or
+   * PORT_UNAVAILABLE.
+   */
   readonly join: (system: ActorSystem) => Promise<Result<Joined>>;
-  /** What its members share. Failures: NATS_FAILED, NATS_CREDENTIALS_UNUSABLE. */
+  /** Opens a bucket of shared state. Fails with NATS_FAILED or NATS_CREDENTIALS_UNUSABLE. */
   readonly openState: (bucket: SharedBucket, log: Log) => Promise<Result<SharedState>>;
-  /** Where packages of skills are published. Failures: those of `openState`. */
+  /** Opens the store of published skill packages. Fails like `openState`. */
   readonly openPackages: (log: Log, store?: BlobStore) => Promise<Result<PackagesState>>;
-  /** Entries there that no member has written. */
+  /** Counts the entries of the shared state that were not written by a member. */
   readonly refused: () => RefusalCounts;
-  /** Of the server that this node runs itself. */
+  /** Counts the slow consumers of the embedded NATS server, if the node runs one. */
   readonly slowConsumers?: (() => SlowConsumerCount) | undefined;
-  /** Text for whoever is to join. */
+  /** Creates an invitation. */
   readonly invite: (name: string) => Result<string>;
   readonly close: () => Promise<void>;
 }
 
-/** The link of one thread of this node to a thread of another. */
+/** The connection from one thread of this node to a thread of another node. */
 export interface PeerLink extends PeerStatus {
   readonly from: string;
 }
@@ -81,32 +86,34 @@ export interface PeerLink extends PeerStatus {
 export interface ClusterStatus {
   readonly name: string;
   readonly nats: string;
-  /** Null: NATS is not shown a file. */
+  /** Null when the node authenticates to NATS with its own key. */
   readonly natsCredsFile: string | null;
   readonly natsCaFile: string | null;
-  /** Connections that NATS cut off because they read too slowly; null when the server is not this node's own. */
+  /**
+   * Connections that NATS closed because they read too slowly. Null when the server is external.
+   */
   readonly slowConsumers: SlowConsumerCount | null;
-  /** The node's public key, as the lists of members take it. */
+  /** The node's public key, in the format of member lists. */
   readonly key: string;
   readonly isConnected: boolean;
   readonly peers: readonly PeerLink[];
-  /** Everybody who is not gone, as this node sees it. */
+  /** The members that are not dead and have not left, as this node sees them. */
   readonly members: readonly MemberReport[];
-  /** How much the node doubts its own view: 0 to 8; null while nobody can say. */
+  /** The Lifeguard local health score, from 0 (healthy) to 8. Null while it is unknown. */
   readonly doubt: number | null;
-  /** How well each of the others answers this one. */
+  /** How reliably each other node answers this node's probes. */
   readonly health: readonly PeerHealthReport[];
-  /** Packets that all threads have refused, by the reason. */
+  /** The packets that the node's threads have rejected, by reason. */
   readonly refused: RefusalCounts;
-  /** What was done by other nodes, and for them. */
+  /** Counts of the calls that this node has delegated and has executed for others. */
   readonly delegation: DelegationStatus | null;
-  /** Nodes that speak no version of the wire that this one does, each with the reason. */
+  /** Nodes that share no wire protocol version with this one, each with the reason. */
   readonly mismatches: Mismatches;
 }
 
 /**
- * Failures: ARGUMENT_INVALID, CONFIG_INVALID, FILE_UNREADABLE, FILE_UNWRITABLE, INVITATION_REFUSED, PROGRAM_MISSING, NATS_FAILED,
- * NATS_CREDENTIALS_UNUSABLE.
+ * Fails with ARGUMENT_INVALID, CONFIG_INVALID, FILE_UNREADABLE, FILE_UNWRITABLE,
+ * INVITATION_REFUSED, PROGRAM_MISSING, NATS_FAILED or NATS_CREDENTIALS_UNUSABLE.
  */
 export async function openCluster(
   { cluster = {}, dataDir, virtual }: NodeOptions,
@@ -130,7 +137,7 @@ export async function openCluster(
     if (!shared.ok) return shared;
     return success({
       ...shared.value,
-      invite: () => cannotInvite('a node of a group'),
+      invite: () => cannotInvite('a node in a group'),
       close: async () => undefined,
     });
   }
@@ -186,7 +193,7 @@ export async function openCluster(
 
 type Shared = Omit<Cluster, 'slowConsumers' | 'invite' | 'close'>;
 
-/** What follows from the list of members and the secret beside it. */
+/** Builds the parts that depend only on the member list and the cluster secret next to it. */
 function shareWith(
   options: ClusterOptions,
   replicas: number | undefined,
@@ -196,7 +203,7 @@ function shareWith(
   const place = ensureClusterJson(dirname(memberKeysFile), name, realPorts.random);
   if (!place.ok) return place;
   const secret = Buffer.from(place.value.secret, 'base64url');
-  const what = 'entries of the shared state that no member has written';
+  const what = 'shared state entries not written by a member';
   const refused = new RefusedPackets({ timers: realPorts.timers, log, what });
   const shared = { cluster: options, secret, replicas, ports: realPorts, refused };
   const members = new MemberKeys(memberKeysFile);
@@ -227,13 +234,13 @@ function shareWith(
   });
 }
 
-/** Why somebody cannot be let in here. */
+/** The failure of a node that cannot create invitations. */
 export const cannotInvite = (found: string): Result<never> =>
   failure('ARGUMENT_INVALID', {
     argument: 'invite',
     found,
     expected:
-      'a node by itself that was started with `cluster`; the nodes of a group come by its own list',
+      'a single node that was started with `cluster`; for a group, run `skein invite` on its directory',
   });
 
 export async function statusOf(

@@ -26,10 +26,13 @@ import {
 } from '../../transport/index.ts';
 import { isClaimedWith } from '../data-format/format-1/claim.ts';
 
-/** What only the shared state holds. Runs are also in their node's journal. */
+/** The buckets whose data exists nowhere else. Runs are also in their node's journal. */
 const DATA_BUCKETS = [BUCKETS.actors, BUCKETS.values, BUCKETS.memories, BUCKETS.skills];
 
-/** Failures: those of NATS and of the data directory; ARGUMENT_INVALID when agreeing would make stored data unreadable. */
+/**
+ * Fails with a NATS or file error, or with ARGUMENT_INVALID when agreeing would make stored data
+ * unreadable.
+ */
 export async function agreeOnSecret(
   options: TrustedKeysOptions,
   access: NatsAccess,
@@ -61,7 +64,7 @@ class Agreement {
   readonly #place: ClusterJson;
   readonly #nats: Nats;
   readonly #self: string;
-  /** By the other node's key. */
+  /** The cipher shared with each trusted node, by that node's key. */
   readonly #pairs = new Map<string, SealedValues>();
   readonly #opened: SharedState[] = [];
 

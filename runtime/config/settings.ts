@@ -1,4 +1,4 @@
-/** Makes what was said by flags, variables and files into the options of a node. */
+/** Converts settings from flags, environment variables and files into node options. */
 import Type from 'typebox';
 import {
   failure,
@@ -16,7 +16,7 @@ import type { ClusterMembership, EffectSettings, NodeOptions } from '../node-opt
 import { readCeiling } from './ceiling-file.ts';
 import { readEffects } from './effects-file.ts';
 
-/** Fields for the settings of some scopes, in the schema of a file. */
+/** Returns the schema fields of the settings in some scopes, for a configuration file. */
 export const settingFields = (...scopes: readonly Scope[]) =>
   Object.fromEntries(
     Object.entries(schemasOf(...scopes)).map(([name, schema]) => [
@@ -25,7 +25,10 @@ export const settingFields = (...scopes: readonly Scope[]) =>
     ]),
   );
 
-/** Files that cannot be read are refused here, before a node starts and denies everything. Failures: FILE_UNREADABLE, POLICY_INVALID, CONFIG_INVALID. */
+/**
+ * Reads the files that the settings name, so that an invalid one is reported before a node starts
+ * and denies everything. Fails with FILE_UNREADABLE, POLICY_INVALID or CONFIG_INVALID.
+ */
 export async function nodeOptionsOf(settings: Settings): Promise<Result<Partial<NodeOptions>>> {
   const policy = await policyOf(settings.policy);
   if (!policy.ok) return policy;
@@ -39,7 +42,7 @@ export async function nodeOptionsOf(settings: Settings): Promise<Result<Partial<
   const { alertsTo } = settings;
   const channels = Object.keys(effects.value?.notify ?? {});
   if (alertsTo !== undefined && !channels.includes(alertsTo)) {
-    const expected = `a channel of --effects: ${channels.join(', ') || 'there is none'}`;
+    const expected = `a channel defined in --effects: ${channels.join(', ') || 'none is configured'}`;
     return failure('ARGUMENT_INVALID', { argument: '--alerts-to', found: alertsTo, expected });
   }
   const schedules =
@@ -74,7 +77,7 @@ export async function nodeOptionsOf(settings: Settings): Promise<Result<Partial<
   });
 }
 
-/** Of a node that is to be in a cluster. */
+/** Returns the cluster options in the settings. */
 export const membershipOf = (settings: Settings): ClusterMembership => ({
   name: settings.cluster,
   join: settings.join,

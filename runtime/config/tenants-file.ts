@@ -1,4 +1,4 @@
-/** What each tenant may have: `tenants.yaml` in the data directory. */
+/** Per-tenant quotas and limits, from `tenants.yaml`. */
 
 import { join } from 'node:path';
 import Type, { type Static } from 'typebox';
@@ -15,7 +15,7 @@ import { CeilingSchema } from '../../contracts/schemas.ts';
 import { readConfigSync } from '../../host/config-file.ts';
 import { ConfigReloader, fileStamp } from '../../host/index.ts';
 
-/** In the data directory. */
+/** The name of the file in the data directory. */
 export const TENANTS_FILE = 'tenants.yaml';
 
 const { skills, resources, grants } = CeilingSchema.properties;
@@ -25,17 +25,24 @@ const TenantSchema = Type.Object(
       Type.Integer({
         minimum: 0,
         maximum: 999,
-        description: 'Those that wait for something, too.',
+        description: 'Maximum number of unfinished runs, including suspended ones.',
       }),
     ),
     runsPerSecond: Type.Optional(
-      Type.Number({ exclusiveMinimum: 0, description: 'Begun; so many may come in one moment.' }),
+      Type.Number({
+        exclusiveMinimum: 0,
+        description: 'Rate limit for starting runs. It is also the burst size.',
+      }),
     ),
     tokensPerDay: Type.Optional(
-      Type.Integer({ minimum: 0, description: 'Of language models; a day of UTC.' }),
+      Type.Integer({ minimum: 0, description: 'Maximum language model tokens per UTC day.' }),
     ),
     costPerDay: Type.Optional(
-      Type.Number({ minimum: 0, description: 'For them, in the currency of their prices.' }),
+      Type.Number({
+        minimum: 0,
+        description:
+          'Maximum language model cost per UTC day, in the currency of the model prices.',
+      }),
     ),
     skills,
     resources,
@@ -48,13 +55,13 @@ export const TenantsSchema = Type.Object(
   { ...closed, $id: 'https://skein.dev/schemas/tenants.json', title: 'Tenants' },
 );
 const check = checker(TenantsSchema);
-/** What one tenant may have; what is not said is not bounded. */
+/** The quotas and limits of one tenant. An omitted field means no limit. */
 export type Tenant = Static<typeof TenantSchema>;
 
-/** Whoever has no line of their own. */
+/** The entry for tenants that have none of their own. */
 const OTHERS = '*';
 
-/** What tenants may have, as the file says it now. */
+/** Follows `tenants.yaml`. While the file is invalid, its last valid content stays in effect. */
 export class TenantTerms {
   readonly #file: ConfigReloader<Readonly<Record<string, Tenant>>> | undefined;
 
@@ -84,7 +91,10 @@ export class TenantTerms {
     );
   }
 
-  /** What each skill that is called for it may have at most: nothing while nobody knows. */
+  /**
+   * Returns the limits for the tenant's skill calls. They allow nothing while the file is
+   * unreadable.
+   */
   ceilingOf(tenant: string): Ceiling {
     const terms = this.of(tenant);
     const name = `tenant ${tenant}`;
@@ -99,14 +109,14 @@ export class TenantTerms {
   }
 }
 
-/** An editor may be about to write it anew; whoever wants no bounds any more says so in it. */
+/** Deleting the file does not lift the limits, because an editor may be about to write it again. */
 const gone = (dataDir: string) =>
   failure('FILE_UNREADABLE', {
     file: join(dataDir, TENANTS_FILE),
-    reason: 'it is gone; `tenants: {}` in it lifts all bounds',
+    reason: 'the file was deleted; to remove all limits, write `tenants: {}` into it',
   });
 
-/** Failures: FILE_UNREADABLE, CONFIG_INVALID with the place. */
+/** Fails with FILE_UNREADABLE, or with CONFIG_INVALID and the line of the error. */
 export function readTenants(dataDir: string): Result<Readonly<Record<string, Tenant>>> {
   const file = join(dataDir, TENANTS_FILE);
   if (fileStamp(file) === undefined) return success({});

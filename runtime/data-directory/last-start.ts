@@ -1,6 +1,7 @@
 /**
- * How a data directory was last started, in its `last-start.json`. Rules belong to the directory: what runs there later without flags
- * of its own, such as a node for one command, is held to the same ones; and a group's directory is known as one while it is stopped.
+ * Stores in `last-start.json` how a data directory was last started. A later node without flags of
+ * its own, such as the temporary node of one command, obeys the same rules. The file also
+ * identifies the directory of a stopped group.
  */
 import fs from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
@@ -30,13 +31,13 @@ const LastStartSchema = Type.Object(
       Type.Array(Type.String({ pattern: '^[A-Za-z0-9_-]{1,64}$' }), {
         minItems: 1,
         maxItems: LIMITS.groupNodes,
-        description: 'Of a group: its nodes, each with its data in nodes/NAME.',
+        description: 'The nodes of a group. Each keeps its data in nodes/NAME.',
       }),
     ),
     file: Type.Optional(
       Type.String({
         minLength: 1,
-        description: 'Of a group: the cluster.yaml that has its nodes.',
+        description: 'The cluster.yaml that defines the nodes of a group.',
       }),
     ),
     ...settingFields('rules'),
@@ -44,20 +45,23 @@ const LastStartSchema = Type.Object(
   },
   { additionalProperties: false },
 );
-/** The rules that were said. */
+/** The content of `last-start.json`. */
 export type LastStart = Settings & {
   readonly nodes?: readonly string[];
   readonly file?: string;
 };
 const check = checker(LastStartSchema);
 
-/** What the next start has too unless it says otherwise: the rules, and the plans that run by themselves. */
+/** Returns the settings that carry over to the next start: the rules and the schedules. */
 export const lastingOf = (settings: Settings): Settings => ({
   ...settingsOf(settings, 'rules'),
   ...settingsOf({ schedules: settings.schedules }, 'node'),
 });
 
-/** Undefined: nothing was ever started there. Failures: CONFIG_INVALID, DATA_TOO_NEW, FILE_UNREADABLE. */
+/**
+ * Returns undefined for a directory that was never started. Fails with CONFIG_INVALID, DATA_TOO_NEW
+ * or FILE_UNREADABLE.
+ */
 export function readLastStart(dataDir: string): Result<LastStart | undefined> {
   const accepted = refuseNewerData(dataDir);
   if (!accepted.ok) return accepted;
@@ -75,7 +79,11 @@ export function readLastStart(dataDir: string): Result<LastStart | undefined> {
     if (checked.ok) return success(checked.value as LastStart);
     return failure('CONFIG_INVALID', { file, ...checked.mismatch });
   } catch {
-    return failure('CONFIG_INVALID', { file, found: 'no JSON', expected: 'what `skein up` wrote' });
+    return failure('CONFIG_INVALID', {
+      file,
+      found: 'no JSON',
+      expected: 'the JSON that `skein up` wrote',
+    });
   }
 }
 
@@ -85,7 +93,7 @@ function format1Group(dataDir: string): LastStart | undefined {
   return nodes.length > 0 && !fs.existsSync(join(dataDir, 'journal.db')) ? { nodes } : undefined;
 }
 
-/** Failure: FILE_UNWRITABLE. */
+/** Fails with FILE_UNWRITABLE. */
 export function keepLastStart(dataDir: string, start: LastStart): Result<void> {
   const file = join(dataDir, LAST_START_FILE);
   try {
@@ -97,7 +105,7 @@ export function keepLastStart(dataDir: string, start: LastStart): Result<void> {
   }
 }
 
-/** The data directory of the group whose node has `dataDir`; undefined for a node by itself. */
+/** Returns the directory of the group that a node belongs to, or undefined for a single node. */
 export function groupDirOf(dataDir: string): string | undefined {
   const nodes = dirname(resolve(dataDir));
   if (basename(nodes) !== 'nodes') return undefined;
@@ -106,7 +114,7 @@ export function groupDirOf(dataDir: string): string | undefined {
   return isMember ? dirname(nodes) : undefined;
 }
 
-/** Where nodes keep their data: the directory itself, then those of the nodes of a group below it. */
+/** Returns the directory itself, followed by the directories of a group's nodes below it. */
 export function nodeDirsIn(dataDir: string): readonly string[] {
   const nodes = join(dataDir, 'nodes');
   const names = fs.existsSync(nodes) ? fs.readdirSync(nodes).sort() : [];

@@ -1,6 +1,7 @@
 /**
- * The secret of the node's key in the data directory, `node.key`, readable by its owner alone, and how often the node has begun:
- * with a key that stays, its ID stays, and refs to actors of an earlier life have to be told from those of this one.
+ * Reads and writes `node.key`, which only its owner may read. It holds the node's private key and
+ * its incarnation number. The key fixes the node ID, so the incarnation is what distinguishes refs
+ * to actors from before a restart.
  */
 import { hash as digest } from 'node:crypto';
 import fs from 'node:fs';
@@ -13,16 +14,17 @@ import { makeDataDir } from './create-directory.ts';
 
 export interface NodeSecret {
   readonly seed: Uint8Array;
-  /** Counts the lives of the node, from 1. */
+  /** The incarnation number, from 1. */
   readonly life: number;
 }
 
+/** The name of the file in the data directory. */
 export const KEY_FILE = 'node.key';
 const OWNER_ONLY = 0o600;
 const OTHERS = 0o077;
 const RECORD = /^skein-node-key 1 ([0-9a-f]{64}) (\d{10}) [0-9a-f]{16}\n$/;
 
-/** Begins the next life of the node. In memory it is the only one. Failures: NODE_KEY_UNUSABLE, FILE_UNWRITABLE. */
+/** Starts the next incarnation of the node. Fails with NODE_KEY_UNUSABLE or FILE_UNWRITABLE. */
 export function openNodeKey(dataDir: string | 'memory', random: Random): Result<NodeSecret> {
   if (dataDir === 'memory') return success({ seed: newSeed(random), life: 1 });
   const before = inspectNodeKey(dataDir);
@@ -31,7 +33,10 @@ export function openNodeKey(dataDir: string | 'memory', random: Random): Result<
   return write(join(dataDir, KEY_FILE), { seed, life: life + 1 });
 }
 
-/** The key of a node that has not begun yet, or of a group; made where there is none. Failures: NODE_KEY_UNUSABLE, FILE_UNWRITABLE. */
+/**
+ * Returns the key of a group or of a node that has not started yet, and creates it if necessary.
+ * Fails with NODE_KEY_UNUSABLE or FILE_UNWRITABLE.
+ */
 export function keySeedOf(dataDir: string, random: Random, name = KEY_FILE): Result<Uint8Array> {
   const found = inspectNodeKey(dataDir, name);
   if (!found.ok) return found;
@@ -50,7 +55,10 @@ function write(file: string, secret: NodeSecret): Result<NodeSecret> {
   }
 }
 
-/** Reads the key without beginning a life; undefined: there is none. Failures: DATA_TOO_NEW, NODE_KEY_UNUSABLE. */
+/**
+ * Reads the key, if there is one, without starting an incarnation. Fails with DATA_TOO_NEW or
+ * NODE_KEY_UNUSABLE.
+ */
 export function inspectNodeKey(dataDir: string, name = KEY_FILE): Result<NodeSecret | undefined> {
   const accepted = refuseNewerData(dataDir);
   if (!accepted.ok) return accepted;
@@ -68,13 +76,13 @@ function read(file: string): NodeSecret | string | undefined {
   const found = fs.statSync(file, { throwIfNoEntry: false });
   if (!found) return undefined;
   if ((found.mode & OTHERS) !== 0) {
-    return `others may read or write it: its mode is ${(found.mode & 0o777).toString(8)}`;
+    return `other users can read or write the file (mode ${(found.mode & 0o777).toString(8)})`;
   }
   const text = fs.readFileSync(file, 'latin1');
   const [, seed, life] = RECORD.exec(text) ?? [];
-  if (seed === undefined || life === undefined) return 'it is damaged';
+  if (seed === undefined || life === undefined) return 'the file is damaged';
   const secret = { seed: Buffer.from(seed, 'hex'), life: Number(life) };
-  return recordOf(secret) === text ? secret : 'it is damaged';
+  return recordOf(secret) === text ? secret : 'the file is damaged';
 }
 
 function recordOf({ seed, life }: NodeSecret): string {

@@ -25,15 +25,15 @@ import { prepareDataDir } from '../data-format/migrate.ts';
 import { upcasting } from '../data-format/upcast.ts';
 import { makeDataDir } from './create-directory.ts';
 
-/** Where a node keeps what has to last. */
+/** The durable stores of a node. */
 export interface Stores {
-  /** `store`: the operator's, to which large values of it move. */
+  /** `store` is the blob store that large values of the journal move to. */
   readonly journal: Journal & { readonly store?: BlobStore | undefined };
-  /** Of this node alone. */
+  /** The local key-value store, which is not shared with a cluster. */
   readonly keyValue: KeyValue & Partial<Pick<SqliteKeyValue, 'hasAny' | 'moveTo'>>;
-  /** Why the journal takes nothing now. */
+  /** Returns why the journal is currently not writable, if it is not. */
   readonly journalProblem: () => string | undefined;
-  /** What was set aside at opening, for the person who starts the node. */
+  /** Describes, for the operator, the damaged files that were quarantined at startup. */
   readonly recovered: readonly string[];
 }
 
@@ -82,7 +82,7 @@ export async function openStores(
     .filter((each) => each !== undefined)
     .map(
       ({ sequence, reason, setAside }) =>
-        `${reason} (sequence ${sequence}); set aside as ${setAside}`,
+        `${reason} (sequence ${sequence}); the damaged file was moved to ${setAside}`,
     );
   const { journal: watched, problem } = watchJournal(upcasting(journal.value, dataDir), {
     clock,
@@ -95,13 +95,13 @@ export async function openStores(
       hasAny: keyValue.value.hasAny,
       moveTo: keyValue.value.moveTo,
     },
-    // What is written to a file without a name nobody ever reads.
+    // Writes to a deleted file succeed, but can never be read again.
     journalProblem: () => problem() ?? (fs.existsSync(file) ? undefined : `${file} was removed`),
     recovered,
   });
 }
 
-/** Who starts a moment after another finds its databases locked. */
+/** A node that starts just after another one finds the databases locked. */
 async function perhapsInUse(dataDir: string, failed: Result<never>): Promise<Result<never>> {
   const isLocked = await isInUse(join(dataDir, 'journal.db'));
   return isLocked ? failure('NODE_RUNNING', { dataDir, pid: 0 }) : failed;

@@ -1,13 +1,17 @@
 /**
- * Halt orders bind a data directory and all that runs on it, whoever was there to hear them. So a node begins under those of its group
- * and of the group's other nodes, and a node by itself under those of a group that ran there before it.
+ * A halt order binds everything that runs on a data directory, including nodes that were down when
+ * it was given. A node therefore inherits the orders of its group and of the group's other nodes,
+ * and a single node inherits those of a group that used the directory before.
  */
 import { join } from 'node:path';
 import { type Result, success } from '../../contracts/index.ts';
 import { HaltFolder, type HaltRecord, type HaltRecords, withRecord } from '../../sandbox/index.ts';
 import { groupDirOf, nodeDirsIn } from '../data-directory/last-start.ts';
 
-/** Keeps what others know and this directory does not. Orders for one node alone stay where they are. Failure: FILE_UNREADABLE. */
+/**
+ * Copies the orders that this directory lacks, except those for one other node. Fails with
+ * FILE_UNREADABLE.
+ */
 export function inheritOrders(dataDir: string): Result<void> {
   const group = groupDirOf(dataDir);
   const own = new HaltFolder(dataDir);
@@ -28,6 +32,6 @@ export function inheritOrders(dataDir: string): Result<void> {
   return success(undefined);
 }
 
-/** Its end is of no use to who never heard its beginning. */
+/** A release is irrelevant to a directory that never had the order. */
 const isOver = ({ id, release }: HaltRecord, known: HaltRecords): boolean =>
   release !== null && !known.has(id);

@@ -1,4 +1,7 @@
-/** The kill switch among the parts of a node: what it stops, where its orders come from, and what an operator may ask of it. */
+/**
+ * Connects the kill switch to a node: what it stops, where orders come from, and the operator's
+ * methods.
+ */
 
 import { resolve } from 'node:path';
 import type { effectsActor, SandboxKeeperArgs, skillPoolActor } from '../../actors/index.ts';
@@ -41,16 +44,19 @@ import type { NodeOptions } from '../node-options.ts';
 import { auditTo } from '../policy/audit-operator.ts';
 import { keeperHalt } from '../services/sandbox-keepers.ts';
 
-/** What stands on a node, and whether it would hear of more. */
+/** The active halt orders of a node, and whether it can receive more. */
 export interface HaltStatus {
-  /** The order under which the node as a whole is halted. */
+  /** The ID of the order that halts the whole node, if any. */
   readonly haltedBy: string | null;
   readonly standing: readonly HaltOrder[];
-  /** Null for a node by itself. */
+  /**
+   * Whether the cluster's control channel is reachable (`heard`). Null when the node is in no
+   * cluster.
+   */
   readonly channel: 'heard' | 'away' | null;
 }
 
-/** An order with what every node said to it. */
+/** An order, with the acknowledgement of every node. */
 export interface HaltAnswer {
   readonly record: HaltRecord;
   readonly confirmations: readonly Confirmation[];
@@ -59,16 +65,19 @@ export interface HaltAnswer {
 /** The orders that were released. */
 export interface HaltReleased {
   readonly released: readonly HaltAnswer[];
-  /** Damaged files that no longer count. */
+  /** Damaged order files that were quarantined and no longer apply. */
   readonly setAside: readonly string[];
 }
 
-/** What an operator may ask of a node's kill switch. */
+/** The kill switch of a node. */
 export interface HaltControl {
   readonly status: () => HaltStatus;
-  /** Gives an order to the members of the cluster, or to this node alone. Failure: OVERLOADED. */
+  /**
+   * Sends a halt order to the cluster or to this node only, and waits for acknowledgements. Fails
+   * with OVERLOADED.
+   */
   readonly order: (wish: HaltRequest, timeoutMs: number) => Promise<Result<HaltAnswer>>;
-  /** Releases an order that this node knows, or all that stand. Failure: ARGUMENT_INVALID. */
+  /** Releases one order, or all active ones. Fails with ARGUMENT_INVALID. */
   readonly release: (
     order: string | 'all',
     said: Pick<HaltOrder, 'reason' | 'by'>,
@@ -86,7 +95,7 @@ export interface NodeHaltsParts {
   readonly threads: readonly ThreadName[];
 }
 
-/** What exists only once the node is put together. */
+/** The parts that a halt stops. They exist only once the node has been assembled. */
 export interface HaltedParts {
   readonly pool: ActorRef;
   readonly keepers: ActorRef;
@@ -94,7 +103,7 @@ export interface HaltedParts {
   readonly runs: Pick<NodeRuns, 'halt'>;
   readonly virtual: Pick<VirtualActors, 'halt'>;
   readonly place: Pick<NodeCluster, 'members' | 'dead'> | undefined;
-  /** The node as a whole was halted, or is no longer. */
+  /** Called when the whole node is halted or released. */
   readonly onWhole: () => void;
 }
 
@@ -104,7 +113,7 @@ export class NodeHalts implements HaltControl {
   #halted: HaltedParts | undefined;
   #channel: ControlChannel | undefined;
 
-  /** Knows the orders of earlier lives from here on. */
+  /** Loads the orders of earlier incarnations. */
   constructor(parts: NodeHaltsParts) {
     const { system, ports, key, journal } = parts;
     const { dataDir } = parts.options;
@@ -124,16 +133,19 @@ export class NodeHalts implements HaltControl {
     return this.#killSwitch.judge;
   }
 
-  /** What the keepers of sandboxes are told. */
+  /** The arguments with which the sandbox managers read the orders. */
   get keeperArgs(): Pick<SandboxKeeperArgs, 'dataDir'> {
     const { dataDir } = this.#parts.options;
     return dataDir === 'memory' ? {} : { dataDir: resolve(dataDir) };
   }
 
-  /** Why the node as a whole does nothing. */
+  /** Returns the error of the order that halts the whole node, if there is one. */
   readonly whole = (): SkeinError | undefined => this.#killSwitch.judge({});
 
-  /** From here on orders of others are taken. Settles when those of the cluster were read: nothing may run before. */
+  /**
+   * Starts accepting orders from other nodes. Settles once the cluster's orders have been read;
+   * nothing may run before that.
+   */
   async open(halted: HaltedParts): Promise<void> {
     const { cluster, ports, system, options } = this.#parts;
     const leaseMs = options.cluster?.controlLeaseMs ?? CONTROL_LEASE_MS;
@@ -154,7 +166,8 @@ export class NodeHalts implements HaltControl {
       await this.#channel.firstRead();
       if (leaseMs === 0) this.#killSwitch.lease(() => undefined);
     }
-    // Threads read the folder as they start. What only the channel says they hear of now, and that nothing is unread any more.
+    // Threads read the order files as they start. This sends them the orders that exist only on the
+    // control channel, and tells them that the channel has been read.
     if (cluster || this.#killSwitch.standing().length > 0) await this.#stop();
     halted.onWhole();
   }
@@ -197,13 +210,13 @@ export class NodeHalts implements HaltControl {
     await this.#channel?.close();
   }
 
-  /** At once here and to all others; a record of this node alone stays here. */
+  /** Applies the record here and on all other nodes concurrently, unless it is a local order. */
   async #giveOut(record: HaltRecord, timeoutMs: number): Promise<HaltAnswer> {
     const { system, ports, cluster } = this.#parts;
     const self = system.node;
     const { place } = this.#halted ?? {};
     const members = place?.members().map(({ node }) => node) ?? [];
-    // Of those who were put out nobody waits for a receipt.
+    // A node that was removed from the member list is not waited for.
     const dead = place?.dead().filter((node) => cluster?.operatorOf(node)) ?? [];
     const known = [self, ...members, ...dead];
     const { scope } = record.order ?? {};
@@ -227,7 +240,7 @@ export class NodeHalts implements HaltControl {
     return cluster?.book.accepts(signer, publicKey) ?? false;
   };
 
-  /** Ends what may not run, on the main thread and on all others. */
+  /** Stops everything that the orders forbid, on all threads. */
   async #stop(): Promise<Result<Stopped>> {
     const { system, threads } = this.#parts;
     const { judge } = this.#killSwitch;
@@ -244,13 +257,13 @@ export class NodeHalts implements HaltControl {
     const virtual = whole ? parts.virtual.halt(whole) : Promise.resolve(0);
     const actors = await ended;
     if (actors.kind !== 'answered') return { ok: false, error: actors.error };
-    // Calls of runs: the threads count them.
+    // These calls belong to runs, so the threads count them.
     const calls = await givenUp;
     if (calls.kind !== 'answered') return { ok: false, error: calls.error };
     let stopped: Stopped = { ...NOTHING_STOPPED, runs, actors: actors.value + (await virtual) };
     for (const [at, answer] of (await Promise.all(told)).entries()) {
       if (answer.kind === 'answered') {
-        // A run is counted by its node, its calls by the threads.
+        // The node counts runs, and the threads count their calls.
         stopped = addStopped(stopped, { ...answer.value, runs: 0 });
       } else if (!isGone(answer, threads[at], system)) return { ok: false, error: answer.error };
     }
@@ -258,7 +271,7 @@ export class NodeHalts implements HaltControl {
   }
 }
 
-/** On a thread that is not there nothing runs; the next one reads the orders as it starts. */
+/** Nothing runs on a lost thread, and its replacement reads the orders as it starts. */
 const isGone = (answer: AskResult<unknown>, thread: string | undefined, system: ActorSystem) =>
   answer.kind === 'not-delivered' &&
   thread !== undefined &&

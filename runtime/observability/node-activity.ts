@@ -1,4 +1,4 @@
-/** What a node does now, down to single calls and actors: for people who look while something is slow. */
+/** Reports what a node is doing right now, down to single calls and actors, for `skein top`. */
 import {
   BUSY_ACTORS_MAX,
   type ProfileRequest,
@@ -18,21 +18,21 @@ import { type ActorRef, type ActorSystem, busyActors, type RefOf } from '../../k
 import type { ThreadGroup } from '../../supervisor/index.ts';
 import { keeperActivity, keeperProfile } from '../services/sandbox-keepers.ts';
 
-/** One look at a node. What it has used since its start becomes a share of time with a second look. */
+/** One sample of a node's activity. CPU times are totals, so utilisation needs two samples. */
 export interface NodeActivity {
   readonly node: NodeId;
-  /** Of the node’s monotonic clock. */
+  /** The time on the node's monotonic clock. */
   readonly atMs: number;
   readonly residentBytes: number;
   readonly activeRuns: number;
-  /** Calls of skills that wait for a slot. */
+  /** Skill calls that are waiting for a free slot. */
   readonly waitingCalls: number;
-  /** Those that it makes now. */
+  /** Skill calls that are executing. */
   readonly callsNow: number;
-  /** Of its build. */
+  /** The version of Skein. */
   readonly version: string;
   readonly threads: readonly ThreadActivity[];
-  /** That are injected on purpose; empty: none. */
+  /** Descriptions of the injected faults, if any. */
   readonly faults: readonly string[];
 }
 
@@ -40,13 +40,13 @@ interface ActivityParts {
   readonly system: ActorSystem;
   readonly pool: ActorRef;
   readonly keepers: ActorRef;
-  /** Its worker threads. */
+  /** The names of the worker threads. */
   readonly names: readonly string[];
   readonly activeRuns: number;
   readonly faults: readonly string[];
 }
 
-/** What the slots of a node are at; undefined while their pool does not answer. */
+/** Returns the slot counts of the skill pool, or undefined when it does not answer. */
 export async function poolCounts(system: ActorSystem, pool: ActorRef, timeoutMs?: number) {
   const counts = await system.ask(pool as RefOf<typeof skillPoolActor>, 'counts', undefined, {
     timeoutMs,
@@ -84,7 +84,7 @@ export async function activityOf({
   };
 }
 
-/** Failures: ARGUMENT_INVALID (it has no such thread), FILE_UNWRITABLE. */
+/** Fails with ARGUMENT_INVALID for an unknown thread, or with FILE_UNWRITABLE. */
 export async function profileThread(
   {
     system,

@@ -1,6 +1,6 @@
 /**
- * What a node tells of itself in figures. Calls of skills are counted from the events of runs, so a metric and the journal never disagree; the rest
- * is read when somebody asks. Labels are skills, error codes and thread names: all bounded.
+ * The gauges and totals that are read from the node at each scrape. Their labels are states, error
+ * codes and thread names, so cardinality is bounded.
  */
 
 import { statfs } from 'node:fs/promises';
@@ -20,10 +20,10 @@ import type { Readiness } from '../readiness.ts';
 import type { SkeinNode } from '../skein-node.ts';
 import { poolCounts } from './node-activity.ts';
 
-/** One figure, as it is now. */
+/** The current value of one metric. */
 export type Reading = readonly [name: MetricName, value: number, labels?: Attributes];
 
-/** The node is asked whenever somebody wants to know. */
+/** Registers the callbacks that read the node's metrics and health. */
 export function observeNode({ meter, onHealth }: Metrics, parts: ObservedParts): void {
   onHealth(parts.readiness);
   const machine = machineReadings(parts.dataDir === 'memory' ? undefined : parts.dataDir);
@@ -44,7 +44,7 @@ export function observeNode({ meter, onHealth }: Metrics, parts: ObservedParts):
   );
 }
 
-/** What the threads of a node say. */
+/** Converts the counters of each thread into readings. */
 const readingsOf = (threads: ReadonlyMap<string, SystemCounts>): readonly Reading[] =>
   [...threads].flatMap(([thread, counts]): readonly Reading[] => [
     ['skein_actors', counts.actors, { thread }],
@@ -56,7 +56,7 @@ const readingsOf = (threads: ReadonlyMap<string, SystemCounts>): readonly Readin
     ),
   ]);
 
-/** What the process and its machine say. `dataDir`: undefined where nothing is kept. */
+/** Reads process and disk metrics. `dataDir` is undefined for an in-memory node. */
 function machineReadings(dataDir: string | undefined): () => Promise<readonly Reading[]> {
   const lag = watchEventLoop();
   return async () => {
@@ -69,7 +69,7 @@ function machineReadings(dataDir: string | undefined): () => Promise<readonly Re
   };
 }
 
-/** What a node says of its cluster; nothing when it is in none. */
+/** Reads the cluster metrics. A node in no cluster has none. */
 async function clusterReadings(place: NodeCluster | undefined): Promise<readonly Reading[]> {
   if (!place) return [];
   const members = place.members();
@@ -103,7 +103,7 @@ export interface ObservedParts {
   readonly readiness: () => Readiness;
 }
 
-/** Of the runs, calls and threads of a node. */
+/** Reads the metrics of runs, calls and threads. */
 async function workReadings(parts: ObservedParts): Promise<readonly Reading[]> {
   const { node, index, rules, stores } = parts;
   const runs = await index.counts();

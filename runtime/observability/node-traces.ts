@@ -1,6 +1,7 @@
 /**
- * Traces over all nodes. What a run did is on its record, and below each of its attempts stand the spans of the threads that had to do with it: in
- * memory first, and in the journal when the run has ended. Each node tells what it has in pages to whoever puts the trace together.
+ * Assembles traces across nodes. A run's event history gives its own spans; below each attempt are
+ * the spans of the threads involved. Those are in memory at first, and in the journal once the run
+ * has finished. Each node serves its spans in pages.
  */
 
 import Type from 'typebox';
@@ -19,29 +20,29 @@ import { type SpanRecord, withGaps } from '../../telemetry/index.ts';
 interface PageRequest {
   readonly correlationId: string;
   readonly from: number;
-  /** Only what is in memory. */
+  /** Restricts the page to spans that are still in memory. */
   readonly isLive?: boolean;
 }
 
-/** Spans in the memory of a node. */
+/** The spans that a node holds in memory. */
 export interface LiveSpans {
-  /** Settles when all that the threads have is there. */
+  /** Settles once every thread has delivered its pending spans. */
   readonly flush: () => Promise<void>;
   readonly of: (correlationId: string) => readonly SpanRecord[];
-  /** They are not kept there any more. */
+  /** Returns the spans of a trace and removes them from memory. */
   readonly take: (correlationId: string) => readonly SpanRecord[];
 }
 
 interface OwnSpans {
   readonly live: LiveSpans;
-  /** What its journal has. */
+  /** Reads the spans that are stored in the journal. */
   readonly kept: (correlationId: string) => Promise<readonly SpanRecord[]>;
 }
 
 const PAGE_SPANS = 500;
 const PAGES_MAX = Math.ceil(LIMITS.spansPerTrace / PAGE_SPANS);
 const ASK_MS = 2_000;
-/** Nodes that are asked for one trace. */
+/** The maximum number of nodes that are asked for one trace. */
 const NODES_MAX = 100;
 
 const text = Type.String({ maxLength: 1_000 });
@@ -71,7 +72,7 @@ const checkPage = checker(
   ),
 );
 
-/** Answers for the traces of this node. */
+/** Serves this node's spans to other nodes. */
 const spansActor = defineActor({
   kind: 'spans',
   initial: (own: OwnSpans) => own,
@@ -91,8 +92,8 @@ const allOf = async ({ live, kept }: OwnSpans, id: string): Promise<readonly Spa
 const SPANS = 'spans';
 
 /**
- * Who is asked for a trace: every member; or, at the end of each run, those alone that were asked for something under it, so that
- * what a run costs does not grow with the cluster.
+ * Which nodes are asked for a trace: all members, or only those that its spans refer to. The second
+ * is used when a run finishes, so that the cost of a run does not grow with the cluster.
  */
 export type TraceSources = 'all' | 'asked';
 
@@ -104,9 +105,15 @@ export interface TraceParts extends OwnSpans {
 }
 
 export interface Traces {
-  /** The spans of a trace on every node that answers in two seconds, by start; threads of others as `node/thread`. */
+  /**
+   * Returns the spans from every node that answers within two seconds, ordered by start time.
+   * Threads of other nodes are named `node/thread`.
+   */
   readonly trace: Trace;
-  /** Those that are in memory, of each: to be written down. This node keeps them there no longer. */
+  /**
+   * Collects the in-memory spans of each trace for storage, and removes them from this node's
+   * memory.
+   */
   readonly collect: (
     correlationIds: readonly CorrelationId[],
   ) => Promise<ReadonlyMap<CorrelationId, readonly SpanRecord[]>>;
@@ -151,7 +158,7 @@ export function startTraces({ system, members, live, kept }: TraceParts): Traces
       found.push(...(await Promise.all(next.map((node) => ofNode(node, request)))).flat());
     }
   };
-  /** The threads of this node have no need of its name. */
+  /** Removes this node's ID from the names of its own threads. */
   const here = (spans: readonly SpanRecord[]): readonly SpanRecord[] =>
     spans.map((span) =>
       span.thread.startsWith(`${system.node}/`)
@@ -175,7 +182,10 @@ export function startTraces({ system, members, live, kept }: TraceParts): Traces
   };
 }
 
-/** Of a run that has moved an earlier node may say that it still goes on. */
+/**
+ * Removes duplicate spans. After a failover the previous owner may still report a span as open, so
+ * the closed version wins.
+ */
 export function onceEach(spans: readonly SpanRecord[]): readonly SpanRecord[] {
   const found = new Map<string, SpanRecord>();
   for (const span of spans) {
@@ -186,7 +196,7 @@ export function onceEach(spans: readonly SpanRecord[]): readonly SpanRecord[] {
   return [...found.values()];
 }
 
-/** Nodes that spans say were asked for something. */
+/** Returns the nodes that the spans refer to. */
 const nodesIn = (spans: readonly SpanRecord[]): ReadonlySet<string> =>
   new Set(
     spans.flatMap(({ attributes }) => {

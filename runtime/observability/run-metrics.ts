@@ -1,3 +1,7 @@
+/**
+ * The counters and histograms of runs, calls and denials. Calls are counted from the events of
+ * runs, so these metrics always agree with the journal.
+ */
 import type { Meter } from '@opentelemetry/api';
 import { SLOT_WAIT } from '../../actors/index.ts';
 import type { Clock, Usage } from '../../contracts/index.ts';
@@ -61,13 +65,16 @@ export function countRuns({ meter, exemplars }: Metrics, clock: Clock): RunCount
   };
 }
 
-/** Denials of the policy and of what was granted, by the code that the skill got. */
+/** Counts calls that the policy or the grants denied, by error code. */
 export function countDenials(meter: Meter): (count: number, code: string) => void {
   const denials = counterOf(meter, 'skein_policy_denials_total');
   return (count, code) => denials.add(count, { code });
 }
 
-/** How long messages are on their way, and calls wait, from the spans of runs: nothing is measured on the path itself. */
+/**
+ * Derives message latency and queueing time from spans, so that nothing is measured on the message
+ * path.
+ */
 export function measureSpans(meter: Meter): (spans: readonly SpanRecord[]) => void {
   const propagation = histogramOf(meter, 'skein_epoch_propagation_seconds', MICROSECONDS);
   const dispatch = histogramOf(meter, 'skein_dispatch_seconds', MICROSECONDS);

@@ -1,19 +1,20 @@
-/** Writes into the audit log of a node what was done to the node itself and by whom. */
+/** Records in the audit log what operators do to the node itself. */
 
 import { AUDIT_STREAM, type Journal, type Json, type Log } from '../../contracts/index.ts';
 import { storableAuditEvent } from '../../sandbox/index.ts';
 
+/** One entry of the audit log. */
 export interface AuditEvent {
   readonly type: string;
   readonly body: Json;
 }
 
-/** Settles when it is written. Never rejects: what the journal does not take is said in the log. */
+/** Returns a writer that never rejects. An entry that the journal refuses is logged as an error. */
 export const auditTo =
   (journal: Journal, log: Log) =>
   (event: AuditEvent): Promise<void> =>
     journal.append(AUDIT_STREAM, [storableAuditEvent(event)]).then((appended) => {
       if (appended.ok) return;
       const { code, message: reason } = appended.error;
-      log.error('an audit event is not in the journal', { type: event.type, code, reason });
+      log.error('failed to write an audit event', { type: event.type, code, reason });
     });

@@ -1,4 +1,4 @@
-/** What people do to a node themselves, by the same policy as skills. */
+/** Authorises the actions of operators and API clients with the same policy as those of skills. */
 import { type CorrelationId, failure, type Result, success } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import {
@@ -8,13 +8,16 @@ import {
   runPolicyOf,
 } from '../../sandbox/index.ts';
 
-/** Something that somebody is about to do. */
+/** An action that a user is about to perform. */
 export type PersonRequest = Omit<PolicyRequest, 'principal'> & {
   readonly by: string;
   readonly tenant: string;
 };
 
-/** `failureReportOf`: what it is done to; then it is on the audit log, permitted or not. Failure: POLICY_DENIED. */
+/**
+ * Decides a request. With `toldOf`, the ID of its target, the decision is written to the audit log
+ * whether or not it permits. Fails with POLICY_DENIED.
+ */
 export async function judgePerson(
   system: ActorSystem,
   refs: PolicyRefs,
@@ -30,12 +33,12 @@ export async function judgePerson(
   const decision = await policy?.decide(request);
   const isAllowed = decision?.allowed === true && decision.risk === 'low';
   const reason = decision?.allowed
-    ? `it is of ${decision.risk} risk, and cannot wait for approval`
+    ? `the action has ${decision.risk} risk and needs approval, which this request cannot wait for`
     : (decision?.reasons.join('; ') ?? 'no policy is loaded');
   if (decision && toldOf !== undefined) {
     const code = isAllowed ? {} : { code: 'POLICY_DENIED' };
     const told = { ...decision, allowed: isAllowed };
-    // In the place of the run that a skill belongs to.
+    // The target takes the place of the correlation ID that a skill's decision has.
     const correlationId = toldOf as CorrelationId;
     policy?.audit?.({ decision: told, request, correlationId, isEffect: true, ...code });
   }

@@ -1,6 +1,6 @@
 /**
- * Explains a decision: which policies permit and forbid it, and what it would take. Of one that was made, by its ID from the audit
- * log; of one that would be, by a dry decision on a call that nobody makes.
+ * Explains a policy decision: which policies permit or forbid it, and what a denied call would
+ * need. It explains a past decision from the audit log, or a hypothetical call without making it.
  */
 
 import type { CallContract } from '../../actors/index.ts';
@@ -34,18 +34,18 @@ import {
 } from '../../sandbox/index.ts';
 import type { NodePolicy } from './node-policy.ts';
 
-/** A decision that was made, or a call that might be. */
+/** The ID of a past decision, or a hypothetical call. */
 export type ExplainQuery =
   | { readonly decision: string }
   | {
-      /** name, name@range. */
+      /** `name` or `name@range`. */
       readonly skill: string;
       readonly call: string;
       readonly args: readonly Json[];
       readonly tenant?: TenantId;
     };
 
-/** A policy that had a part in a decision. */
+/** A policy that contributed to a decision. */
 export interface PolicyLine {
   readonly id: string;
   readonly effect: 'permit' | 'forbid';
@@ -54,19 +54,22 @@ export interface PolicyLine {
   readonly text: string;
 }
 
-/** Why something is permitted or denied, and what it would take. */
+/** Why a call is permitted or denied, and what a denied call would need. */
 export interface Explanation {
   readonly request: PolicyRequest;
-  /** As it would be made now. */
+  /** The decision under the current policy. */
   readonly decision: Decision;
   readonly file: string | null;
   readonly permits: readonly PolicyLine[];
   readonly forbids: readonly PolicyLine[];
-  /** What stands in the way, and what would be needed; empty: it passes. */
+  /** What the call lacks. Empty when it is permitted without approval. */
   readonly needed: readonly string[];
-  /** It is denied as it is, and a policy would permit it with other attributes: a path, a method. */
+  /**
+   * Whether the call is denied but would be permitted with other attributes, such as another path
+   * or method.
+   */
   readonly isConditional: boolean;
-  /** What the audit log has of it. */
+  /** The audit log entry of a past decision. */
   readonly recorded: AuditEntry | null;
 }
 
@@ -83,7 +86,7 @@ export interface ExplainParts {
   };
 }
 
-/** Failures: DECISION_NOT_FOUND, SKILL_NOT_FOUND, ARGUMENT_INVALID, and those of the journal. */
+/** Fails with DECISION_NOT_FOUND, SKILL_NOT_FOUND, ARGUMENT_INVALID or a journal error. */
 export async function explain(
   query: ExplainQuery,
   parts: ExplainParts,
@@ -101,7 +104,8 @@ async function explainMade(
   const record = entry && decisionIn(entry);
   if (!record) return failure('DECISION_NOT_FOUND', { decision: id });
   const { inForce } = rules;
-  // What a run was granted went with it: without a file the decision stands as it was made.
+  // The grants of a finished run are not kept, so without a policy file the decision is reported as
+  // it was made.
   if (inForce.kind !== 'file') {
     const { allowed, risk, determining, reasons, policyHash } = record;
     const made = { id, allowed, risk, determining, reasons, policyHash, cached: false };
@@ -126,7 +130,7 @@ async function explainDry(
   return explainCall({ principal, contract: contract.value, name, args }, rules);
 }
 
-/** A call that somebody might make. */
+/** A hypothetical call. */
 export interface LikelyCall {
   readonly principal: PolicyRequest['principal'];
   readonly contract: Omit<CallContract, 'resources'>;
@@ -135,7 +139,7 @@ export interface LikelyCall {
   readonly args: readonly Json[];
 }
 
-/** What would be decided about a call, and what stands in its way; nobody makes it. Failure: ARGUMENT_INVALID. */
+/** Explains a hypothetical call without making it. Fails with ARGUMENT_INVALID. */
 export function explainCall(
   { principal, contract: { grants, withheld }, name, args }: LikelyCall,
   rules: Pick<NodePolicy, 'inForce'>,
@@ -164,9 +168,9 @@ export function explainCall(
   const judged = judge(request, set);
   if (isOfWhole) return success({ ...judged, ...own });
   const refused = refuseCall({ name, args }, withinDecision(grants, request));
-  // A ceiling over every run is not lifted by a policy.
+  // A policy cannot grant what the operator's resource limits withhold.
   const lacking = withheld[name.split('.', 1)[0] ?? ''];
-  const why = lacking ? `of ${name}: ${lacking}` : refused?.error.message;
+  const why = lacking ? `${name} is not available: ${lacking}` : refused?.error.message;
   const needed = [...judged.needed, ...(refused && why ? [why] : [])];
   return success({ ...judged, needed, ...own });
 }
@@ -196,7 +200,7 @@ function judge(request: PolicyRequest, set: PolicySource): Omit<Explanation, 're
   return { request, decision, file: set.file ?? null, permits, forbids, isConditional, needed };
 }
 
-/** What it says of principal, action and resource alone. */
+/** Removes the `when` and `unless` clauses of a policy, which leaves only its scope. */
 const withoutConditions = (text: string): string =>
   text.replace(/\)\s*(when|unless)\s*\{[\s\S]*$/, ');');
 
@@ -223,12 +227,15 @@ const scopeOf = ({ principal, action, resource }: PolicyRequest): readonly strin
 const narrowestPermit = (request: PolicyRequest): string =>
   `permit (${scopeOf(request).join(', ')});`;
 
-/** What in a policy file lets such actions pass without people: the permit of a risk leaves them out, and another one has them. */
+/**
+ * Returns the policy change that lets such actions pass without approval: an exception in the
+ * `@risk` permit, and a permit of their own.
+ */
 export const passWithoutPeople = (request: PolicyRequest): string =>
   [
-    '// at the end of the permit with @risk, before its semicolon:',
+    '// Add to the permit with @risk, before its semicolon:',
     `unless { ${scopeOf(request).join(' && ')} }`,
-    '// and beside it:',
+    '// Then add this policy:',
     narrowestPermit(request),
   ].join('\n');
 
@@ -239,15 +246,18 @@ function neededFor(
 ): readonly string[] {
   if (allowed && risk === 'low') return [];
   if (allowed) {
-    const people = risk === 'medium' ? 'one person' : 'two different people, and `release` for it';
-    return [`it is of ${risk} risk: the approval of ${people}`];
+    const people =
+      risk === 'medium'
+        ? 'one approver'
+        : 'two different approvers, with `release.high` enabled in the approvers file';
+    return [`the action has ${risk} risk and needs ${people}`];
   }
   if (determining.length > 0 || !reasons[0]?.startsWith('no policy permits')) return reasons;
   const [capability] = request.action.split('.', 1);
   const permit = narrowestPermit(request);
   return origin === 'grants'
     ? [
-        `a grant of ${capability} in the plan, the ceiling and the manifest; or in a policy file`,
+        `a grant of ${capability} in the plan, the resource limits and the manifest, or this in a policy file:`,
         permit,
       ]
     : [permit];

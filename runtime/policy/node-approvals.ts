@@ -1,4 +1,4 @@
-/** The approvals of a node, for whoever approves. */
+/** Lists, shows and votes on the approval requests of a node. */
 
 import type { Journal } from '../../contracts/index.ts';
 import type { ActorSystem, RefOf } from '../../kernel/index.ts';
@@ -35,8 +35,8 @@ export function approvalsOf(system: ActorSystem, ref: RefOf<typeof approvalActor
 }
 
 /**
- * After a start: other nodes may have gone on with runs meanwhile, and used what people decide about here. That is on the records of these runs,
- * which this node has by now.
+ * Catches up after a start. Other nodes may have resumed this node's runs and used approvals that
+ * are still open here; the replicated event histories record that.
  */
 export async function hearApprovals({
   system,

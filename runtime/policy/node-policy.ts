@@ -1,6 +1,7 @@
 /**
- * The policy of a node: read at its start and whenever the file changes. A file that is broken at the start denies everything; one that
- * is broken by an edit is refused, and the last good one stays in force until the node is started again.
+ * Loads the policy of a node at startup and whenever its file changes. A file that is invalid at
+ * startup denies everything. After an invalid edit, the last valid policy stays in effect until the
+ * node restarts.
  */
 
 import { existsSync } from 'node:fs';
@@ -33,51 +34,58 @@ import { judgePerson } from './authorize-operator.ts';
 import { approvalsOf } from './node-approvals.ts';
 
 export interface NodePolicyOptions {
-  /** The operator's file; default `policy.cedar` in the data directory or in that of the group, when there is one. */
+  /**
+   * The policy file. Default: `policy.cedar` in the data directory of the node or its group, if it
+   * exists.
+   */
   readonly file: string | undefined;
-  /** Of the ceiling over every run. */
+  /** The name of the operator's resource limits. */
   readonly ceiling: string | undefined;
   readonly dataDir: string | 'memory';
   readonly journal: Journal;
   readonly onDenied: (count: number, code: string) => void;
-  /** People were asked for an approval, or have said something to one. */
+  /** Called when an approval is requested or decided. */
   readonly onApproval: (event: ApprovalEvent) => void;
 }
 
-/** Something that somebody does with a key of theirs. */
+/** A request to the HTTP API. */
 export interface ApiCall {
-  /** By its name in the OpenAPI document. */
+  /** The operation ID in the OpenAPI document. */
   readonly operation: string;
-  /** The name of the key, and its ID. */
+  /** The name of the API key. `key` is its ID. */
   readonly by: string;
   readonly key: string;
   readonly role: string;
   readonly tenant: string;
-  /** The run, approval or actor that is meant; empty: none yet. */
+  /** The run, approval or actor that the request targets. Empty when there is none yet. */
   readonly on: string;
 }
 
+/** The state of a node's policy, as `skein status` shows it. */
 export interface PolicyStatus {
-  /** What decides: the operator's file, the grants of each run, or nothing, which denies. */
+  /**
+   * What decides: the policy file, the grants of each run, or nothing, in which case everything is
+   * denied.
+   */
   readonly decidedBy: PolicyKind['kind'];
   readonly file: string | null;
-  /** The name of what no run gets past, whoever decides. */
+  /** The name of the operator's resource limits, which apply in either case. */
   readonly ceiling: string | null;
   readonly hash: string | null;
   readonly policies: number;
-  /** Why the file as it is now is not in force. */
+  /** Why the current content of the file is not in effect. */
   readonly problem: string | null;
   readonly denials: number;
 }
 
-/** The policy of a node, for people. */
+/** The status of the policy together with its text. */
 export interface PolicyView extends PolicyStatus {
   readonly list: readonly Omit<NamedPolicy, 'text'>[];
   readonly text: string;
 }
 
 const LOOK_EVERY_MS = 1_000;
-/** A file that changed is read when it has not changed any more for so long. */
+/** A changed file is read once it has stayed the same for this long. */
 const SETTLE_MS = 200;
 
 export class NodePolicy {
@@ -127,7 +135,7 @@ export class NodePolicy {
     this.approvals = approvalsOf(system, approvals);
   }
 
-  /** Reads the file. Never fails: with one that cannot be read everything is denied. */
+  /** Reads the file. If it is unreadable or invalid, everything is denied. */
   async begin(): Promise<void> {
     const file = this.#file;
     // Later polls compare the file with its state now.
@@ -139,12 +147,14 @@ export class NodePolicy {
     this.#lookLater();
   }
 
-  /** What the pool of skills is told. */
+  /** The arguments by which the skill pool reaches the policy. */
   get poolArgs(): Pick<SkillPoolArgs, 'policy' | 'policyGeneration'> {
     return { policy: this.refs, policyGeneration: () => this.#generation };
   }
 
-  /** The operator's file decides: who brings no grants is held to it alone. */
+  /**
+   * Whether a policy file is in effect. A run without grants is then limited by that file alone.
+   */
   get hasFile(): boolean {
     return this.#loaded.kind === 'file';
   }
@@ -170,7 +180,7 @@ export class NodePolicy {
 
   get warnings(): string[] {
     if (this.#problem === undefined || this.inForce.kind === 'denied') return [];
-    const what = 'the policy from before is in force until it is mended or the node ends';
+    const what = 'the previous policy stays in effect until the file is fixed or the node restarts';
     return [`${what}: ${this.#problem}`.slice(0, 1_000)];
   }
 
@@ -180,7 +190,10 @@ export class NodePolicy {
     return { ...this.status, list, text: policies.map(({ text }) => text).join('\n') };
   }
 
-  /** Whether somebody may do that by HTTP, which is on the audit log from now on. Failure: POLICY_DENIED. */
+  /**
+   * Authorises an HTTP API request and writes the decision to the audit log. Fails with
+   * POLICY_DENIED.
+   */
   permit({ operation, by, tenant, on, ...attributes }: ApiCall): Promise<Result<Decision>> {
     const request = {
       action: 'api.call',
@@ -193,14 +206,17 @@ export class NodePolicy {
     return judgePerson(this.#system, this.refs, request, options);
   }
 
-  /** Whether a call of a skill may go to a peer, which is on the audit log from now on. Failure: POLICY_DENIED. */
+  /**
+   * Authorises sending a call to a peer cluster and writes the decision to the audit log. Fails
+   * with POLICY_DENIED.
+   */
   readonly permitForward = (skill: string, { peer, tenant, trace }: Forward) => {
     const what = { action: 'peer.forward', resource: { type: 'Peer', id: peer }, attributes: {} };
     const options = { policyGeneration: this.#generation, toldOf: trace.correlationId };
     return judgePerson(this.#system, this.refs, { ...what, by: skill, tenant }, options);
   };
 
-  /** Looks at the file. What is the same as at the look before is read, and in force when this settles. */
+  /** Reloads the file if it has changed and has been stable since the previous poll. */
   async look(): Promise<void> {
     const file = this.#file;
     if (file !== undefined && this.#changes?.hasChangedAndSettled()) await this.#read(file);
@@ -217,7 +233,9 @@ export class NodePolicy {
     this.#tell('policy.loaded', { file, hash, policies });
   }
 
-  /** In one go: whatever is sent under the new generation finds it. */
+  /**
+   * The policy and its generation change together, so a call of the new generation always finds it.
+   */
   async #install(next: PolicyKind): Promise<void> {
     this.#loaded = next;
     this.#generation++;
@@ -228,7 +246,7 @@ export class NodePolicy {
     return { ...this.inForce, generation: this.#generation };
   }
 
-  /** No record, no effect: while the log cannot be written nothing is permitted. */
+  /** Denies everything while the audit log is not writable, because no effect may go unrecorded. */
   #auditing(isWritten: boolean): void {
     if (isWritten !== this.#isAuditing) {
       this.#isAuditing = isWritten;
@@ -255,11 +273,11 @@ export class NodePolicy {
     const { message } = error;
     this.#problem = message;
     const isDenied = this.#loaded.kind === 'denied';
-    const what = isDenied ? 'everything is denied' : 'the policy from before stays in force';
+    const what = isDenied ? 'everything is denied' : 'the previous policy stays in effect';
     this.#system.log.error(`policy refused: ${what}`, { error: message });
     this.#tell('policy.refused', { file: this.#file ?? '', reason: message, what });
-    // Whoever is denied may be anybody: where it is wrong is the operator's matter.
-    const reason = 'the policy of the node cannot be read, and `skein status` says why';
+    // Any caller may see this reason, so it does not reveal the content of the file.
+    const reason = "the node's policy file is invalid; run `skein status` for details";
     if (isDenied) void this.#install({ kind: 'denied', reason });
   }
 
@@ -268,7 +286,7 @@ export class NodePolicy {
   }
 }
 
-/** Arguments are with the approval; the log has their hash. */
+/** The audit log holds only the hash of the arguments. The approval itself holds the arguments. */
 function auditedOf({ type, body }: ApprovalEvent): Json {
   if (type !== 'approval.requested') return body as unknown as Json;
   const { args: _, request, ...facts } = body;
@@ -276,7 +294,7 @@ function auditedOf({ type, body }: ApprovalEvent): Json {
   return { ...facts, principal: { ...principal }, resource: { ...resource } };
 }
 
-/** Of a node with these options. */
+/** Creates the policy of a node from its options. */
 export const openNodePolicy = (
   system: ActorSystem,
   { policyFile: file, policy, dataDir }: Pick<NodeOptions, 'policyFile' | 'policy' | 'dataDir'>,
@@ -289,7 +307,7 @@ export const openNodePolicy = (
   return new NodePolicy(system, { file, ceiling, dataDir, journal, onDenied, onApproval });
 };
 
-/** That of a node's group holds for it too, unless it has one of its own. */
+/** A node uses the policy file of its group unless it has its own. */
 const fileOf = ({ file, dataDir }: NodePolicyOptions): string | undefined => {
   if (file !== undefined || dataDir === 'memory') return file;
   const own = join(dataDir, POLICY_FILE);

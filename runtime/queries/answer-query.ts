@@ -41,13 +41,13 @@ export interface QueryParts {
   readonly runs: RunIndex;
   readonly simulated: SimulateParts;
   readonly features: Pick<FeatureHost, 'load'>;
-  /** Whether its record waits for NATS. */
+  /** Whether the run is blocked until its history can be replicated to NATS. */
   readonly awaitsNats: (run: RunId) => boolean;
 }
 
 const RUNS_MAX = 1_000;
 
-/** Failures: ARGUMENT_INVALID, RUN_NOT_FOUND, and those of the journal. */
+/** Fails with ARGUMENT_INVALID, RUN_NOT_FOUND or a journal error. */
 export async function answerQuery<Q extends Query>(
   query: Q,
   parts: QueryParts,
@@ -55,7 +55,7 @@ export async function answerQuery<Q extends Query>(
   return (await answer(query, parts)) as Result<QueryAnswers[Q['kind']]>;
 }
 
-/** Failures: as of `answerQuery`. */
+/** Answers a query that needs only the journal. Fails like `answerQuery`. */
 export async function answerFromJournal(
   query: JournalQuery,
   {
@@ -87,7 +87,7 @@ export async function answerFromJournal(
     case 'audit-summary':
       return summariseAudit(journal, query, pause);
     default:
-      return assertNever(query, 'question to a journal');
+      return assertNever(query, 'journal query');
   }
 }
 

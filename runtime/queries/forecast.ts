@@ -1,4 +1,7 @@
-/** What a plan would do, told without doing any of it: who is asked for what, who says no, how long it takes, and whether its budget is enough. */
+/**
+ * Forecasts a run without executing it: its calls, their policy decisions, its duration, and
+ * whether its budget suffices.
+ */
 import { isIP } from 'node:net';
 import { contractOf, isOnce, type Quote, quoteOf } from '../../actors/index.ts';
 import {
@@ -35,45 +38,51 @@ import { type NodeOptions, termsIn } from '../node-options.ts';
 import { explainCall } from '../policy/explain.ts';
 import type { NodePolicy } from '../policy/node-policy.ts';
 
-/** From and to. */
+/** A range from a minimum to a maximum. */
 export type Span = readonly [number, number];
 
-/** One thing that a skill asks for, and what would be said to it. */
+/** One host call that a skill may make, and the decision that it would get. */
 export interface ForecastCall {
-  /** `http.request GET api.example.com` */
+  /** For example `http.request GET api.example.com`. */
   readonly call: string;
-  /** `asks`: people have to approve it. `depends`: a policy looks at more of the request than can be told before. */
+  /**
+   * `asks`: the call needs approval. `depends`: the decision depends on attributes that are not
+   * known in advance.
+   */
   readonly verdict: 'allowed' | 'asks' | 'depends' | 'denied';
   readonly why: readonly string[];
 }
 
-/** One step that would be done. */
+/** The forecast of one step. */
 export interface ForecastStep {
   readonly step: string;
   readonly skill: string;
   readonly needs: readonly string[];
   readonly when: string | null;
-  /** Null: that depends on what other steps give. */
+  /** The number of calls. Null when it depends on the output of other steps. */
   readonly calls: number | null;
-  /** Null: there is nothing to go by. */
+  /** Null when there are no earlier runs to estimate from. */
   readonly elapsedMs: Span | null;
   readonly asks: readonly ForecastCall[];
-  /** Of each call that another node does, where it is checked or paid. */
+  /** The terms of each delegated call, if it is spot-checked or paid. */
   readonly quote?: Quote;
 }
 
 type Figure = 'wallMs' | 'cpuMs' | 'attempts' | 'egressBytes' | 'tokens' | 'cost';
 
-/** A plan as it would be carried out now. */
+/** The forecast of a run. */
 export interface Forecast {
   readonly plan: string;
   readonly steps: readonly ForecastStep[];
-  /** So many earlier runs of the plan the figures go by; 0: they go by the limits of its skills. */
+  /**
+   * The number of earlier runs behind the estimates. With 0, they come from the limits of the
+   * skills.
+   */
   readonly runs: number;
   readonly expected: Readonly<Partial<Record<Figure, Span>>>;
-  /** Reads a part of what a step gives that may be left out, and fails then. */
+  /** References into the output of a step that may be skipped. They fail when it is. */
   readonly risks: readonly { readonly step: string; readonly reference: string }[];
-  /** Figures of its budget that are certainly too small, or may be. */
+  /** Budget limits that may be too low, or certainly are. */
   readonly short: readonly {
     readonly figure: Figure;
     readonly most: number;
@@ -88,11 +97,11 @@ export interface SimulateParts extends PrepareParts {
   readonly options: NodeOptions;
 }
 
-/** With so many before it, the next run lies between the least and the most of them 95 times in 100. */
+/** With this many samples, the next run falls between their minimum and maximum 95% of the time. */
 const RUNS = 39;
-const UP_TO_PEERS = 'peers.yaml and the policy decide, here and there';
+const UP_TO_PEERS = 'decided by peers.yaml and the policy of both clusters';
 
-/** Failures: those of a run that would not begin. */
+/** Fails with the errors that would prevent the run from starting. */
 export async function simulate(
   request: ExecuteRequest,
   parts: SimulateParts,
@@ -158,12 +167,15 @@ function quoted(
   const contract = contractOf(skill.manifest, terms);
   if (!contract.ok || skill.peer) return {};
   const quote = quoteOf({ skill, ...contract.value, ...verify }, termsIn(options));
-  // Each replica is a call that is paid for.
+  // Each replica is a paid call.
   const held = `${BigInt(quote.held) * BigInt(verify?.replicas ?? 1)}`;
   return quote.confidence > 0 || held !== '0' ? { quote: { ...quote, held } } : {};
 }
 
-/** Those that came to their end. Another tenant may have a plan of the same name. */
+/**
+ * Returns the tenant's successful runs of the plan. Another tenant may have a plan of the same
+ * name.
+ */
 async function pastRuns(
   of: { readonly plan: string; readonly tenant: string },
   { journal, runs }: SimulateParts,
@@ -174,13 +186,13 @@ async function pastRuns(
     found.value.map(({ runId }) => reportRun(runId, journal, runs)),
   );
   const known = reports.flatMap((report) => (report.ok ? report.value : []));
-  // A fork has not done all of it.
+  // A fork has reused steps that it did not execute, so it is no sample.
   return success(
     known.filter(({ steps }) => steps.every(({ done, attempts }) => attempts >= done)),
   );
 }
 
-/** Whoever looks at the other step first, or is left out with it, reads nothing in vain. */
+/** A reference is safe when its step checks the other step first or is skipped together with it. */
 function risksOf({ steps, output }: Plan): Forecast['risks'] {
   const conditions = new Map(steps.map(({ id, when }) => [id, when]));
   const readers = [
@@ -205,14 +217,17 @@ function risksOf({ steps, output }: Plan): Forecast['risks'] {
 
 function spanOf(values: readonly number[]): Span | null {
   if (values.length === 0) return null;
-  // Of few not much can be said.
+  // A small sample gets a wider range.
   const doubt = values.length < RUNS ? 2 : 1;
   return [Math.min(...values) / doubt, Math.max(...values) * doubt];
 }
 
-/** As far as its input alone decides: null where other steps do. Failures: what it would fail of. */
+/**
+ * Counts a step's calls from the run's input, or returns null when other steps decide. Fails as the
+ * step would.
+ */
 function callsOf(step: Step, input: Json): Result<number | null> {
-  // How often it uses its tools nobody knows.
+  // The number of tool calls cannot be known in advance.
   if (step.tools) return success(null);
   if (dependenciesOf({ ...step, input: null, needs: [] }).length > 0 || step.id.includes(':'))
     return success(null);
@@ -247,7 +262,7 @@ function expectedOf(
     return Object.fromEntries(spans);
   }
   const least = steps.reduce((sum, { calls }) => sum + (calls ?? 0), 0);
-  // How many calls there are the steps before them decide.
+  // The number of calls depends on earlier steps.
   if (steps.some(({ calls, when }) => calls === null && when === null)) return {};
   let [attempts, cpuMs] = [0, 0];
   for (const [at, step] of plan.steps.entries()) {
@@ -266,7 +281,7 @@ const shortOf = (budget: Budget, expected: Forecast['expected']): Forecast['shor
     return [{ figure, most: limit, isCertain: least > limit }];
   });
 
-/** What it would be told, for all that its manifest asks for. */
+/** Returns the decision for each capability in the skill's manifest. */
 function asksOf(
   skill: SkillPackage,
   { terms }: Pick<RunDefinition, 'terms'>,
@@ -274,7 +289,7 @@ function asksOf(
     rules,
     tenant = DEFAULT_TENANT,
   }: Pick<SimulateParts, 'rules'> & { readonly tenant: ExecuteRequest['tenant'] },
-  /** Of its input what the plan says. */
+  /** The part of the step's input that the plan states. */
   given?: unknown,
 ): readonly ForecastCall[] {
   if (skill.peer)
@@ -295,22 +310,24 @@ function asksOf(
       return {
         call,
         verdict: 'depends',
-        why: ['a policy permits some such requests: it looks at more of them'],
+        why: ['the policy permits only some of these requests, depending on their attributes'],
       };
     const isPeople = decision.allowed && decision.risk !== 'low' && needed.length === 1;
-    // Such a call is not made again when it is approved: its run is.
+    // An at-most-once call is not repeated after approval. The run has to be retried.
     const once =
-      isPeople && isOnce(skill) ? ['its run fails until then, and is to be tried again'] : [];
+      isPeople && isOnce(skill)
+        ? ['the run fails until this is approved, and must then be retried']
+        : [];
     const verdict = needed.length === 0 ? 'allowed' : isPeople ? 'asks' : 'denied';
     const what =
       verdict === 'denied'
-        ? needed.map((each) => each.replace(/^permit (.*);$/, 'it takes permit $1'))
+        ? needed.map((each) => each.replace(/^permit (.*);$/, 'the policy needs: permit $1'))
         : needed;
     return { call, verdict, why: [...what, ...once] };
   });
 }
 
-/** Why a host that is an address, or this machine, is not dialled. */
+/** Returns why the egress guard would refuse a host that is an IP address or localhost. */
 function privateHost(args: readonly Json[], http: CapabilityGrants['http']): string | undefined {
   const { hostname = '' } = URL.parse(String(Object(args[0]).url)) ?? {};
   const address = hostname === 'localhost' ? '127.0.0.1' : hostname.replace(/^\[|\]$/g, '');
@@ -321,17 +338,20 @@ function privateHost(args: readonly Json[], http: CapabilityGrants['http']): str
 interface Likely {
   readonly name: string;
   readonly args: readonly Json[];
-  /** For people. */
+  /** The target of the call, for display. */
   readonly about?: string;
 }
 
-/** One for each host, channel, model and so on: what else is in a call only the skill knows. */
+/**
+ * Returns one example call for each host, channel, model and so on. Only the skill knows the real
+ * arguments.
+ */
 function likelyCalls(
   { capabilities = {}, effects }: Pick<SkillPackage['manifest'], 'capabilities' | 'effects'>,
   granted: CapabilityGrants,
   given: unknown,
 ): readonly Likely[] {
-  // Of a skill that asks for any host, channel or model those count that it gets.
+  // For a skill that requests any host, channel or model, the granted ones are used.
   const { http, fs, kv, secret, actor, notify, llm, memory } = capabilities;
   const isReader = effects === 'read' || effects === 'none';
   const isForAll = http?.hosts.includes('*') === true;
@@ -340,7 +360,7 @@ function likelyCalls(
   const had = (asked: readonly string[] = [], has: readonly string[] = [], ...named: unknown[]) => {
     const plain = named.flat().filter((name) => typeof name === 'string' && !name.includes('${'));
     if (!asked.includes('*')) return asked;
-    // It can do without: nobody names one, and none is granted.
+    // The capability is optional here: the plan names no target, and none is granted.
     if (has.length === 0 && named.every((name) => name === undefined)) return [];
     return plain.length > 0 ? (plain as string[]) : has.length > 0 ? has : asked;
   };

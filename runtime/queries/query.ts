@@ -1,22 +1,8 @@
+/** The queries that `node.query` accepts, and the type of each answer. */
 import type { ModelCost } from '../../actors/index.ts';
 import type { Ceiling, Json, RunId, StructuredOutcome, TenantId } from '../../contracts/index.ts';
-import type {
-  BudgetReport,
-  ExecuteRequest,
-  ReportOptions,
-  RunFilter,
-  RunQuery,
-  RunRecording,
-  RunReport,
-  RunSummary,
-} from '../../runs/index.ts';
-import type {
-  AuditEntry,
-  AuditFilter,
-  AuditSummary,
-  Decision,
-  MemoryOwner,
-} from '../../sandbox/index.ts';
+import type { BudgetReport, ExecuteRequest, ReportOptions, RunFilter, RunQuery, RunRecording, RunReport, RunSummary } from '../../runs/index.ts';
+import type { AuditEntry, AuditFilter, AuditSummary, Decision, MemoryOwner } from '../../sandbox/index.ts';
 import type { LogFilter, LogLine, SpanRecord } from '../../telemetry/index.ts';
 import type { Recalled, RecallQuery, Receipt, ReceiptQuery } from '../features/feature-types.ts';
 import type { ExplainQuery, Explanation } from '../policy/explain.ts';
@@ -24,33 +10,33 @@ import type { ApiCall, PolicyView } from '../policy/node-policy.ts';
 import type { Forecast } from './forecast.ts';
 
 interface OfCluster {
-  /** What this node knows by itself. Default: what all nodes of its cluster know. */
+  /** Restricts the answer to this node. Default: all nodes of the cluster answer. */
   readonly isHere?: boolean;
 }
 
-/** What a node can be asked about its past and its skills. */
+/** A read-only request about a node's runs, skills, logs or policy. */
 export type Query =
-  /** Runs, newest first; `limit` 1 to 1,000, default 20. */
+  /** Lists runs, newest first. `limit` is 1 to 1,000, default 20. */
   | ({ readonly kind: 'runs' } & Partial<RunFilter> & OfCluster)
-  /** All about one run, by its ID or its correlation ID. */
+  /** Reports one run, by its ID or correlation ID. */
   | ({ readonly kind: 'run'; readonly run: string } & ReportOptions & OfCluster)
-  /** What a run may spend, has spent, and has left. */
+  /** Reports a run's budget and usage. */
   | ({ readonly kind: 'budget'; readonly runId: RunId } & OfCluster)
-  /** What it takes to repeat a run, by its ID or its correlation ID. */
+  /** Returns everything needed to replay a run, by its ID or correlation ID. */
   | ({ readonly kind: 'recording'; readonly run: string } & OfCluster)
-  /** The receipt of a run that is over, or of a step of it. */
+  /** Returns the signed receipt of a finished run or of one of its steps. */
   | ({ readonly kind: 'receipt' } & ReceiptQuery)
-  /** What the journal has of a trace, by its correlation ID. */
+  /** Returns the stored spans of a trace, by its correlation ID. */
   | { readonly kind: 'trace'; readonly trace: string }
-  /** How many runs have ended since, by their outcome code or OK. */
+  /** Counts the runs that have finished since a time, by error code or OK. */
   | ({ readonly kind: 'ends'; readonly sinceMs: number } & OfCluster)
-  /** Log lines, oldest first. */
+  /** Returns log lines, oldest first. */
   | ({ readonly kind: 'logs' } & LogFilter & OfCluster)
-  /** Skills that may be called under a profile and the node's policy. */
+  /** Lists the skills that may be called under a resource profile and the node's limits. */
   | { readonly kind: 'skills'; readonly profile?: Ceiling }
-  /** The outcome of the latest run that ended, of one plan or of any. */
+  /** Returns the outcome of the last finished run, of one plan or of any. */
   | { readonly kind: 'last-outcome'; readonly plan?: string }
-  /** Keys that a skill keeps, in order; `limit` 1 to 1,000, default 100. */
+  /** Lists a skill's key-value entries in key order. `limit` is 1 to 1,000, default 100. */
   | {
       readonly kind: 'memories';
       readonly skill: string;
@@ -58,30 +44,36 @@ export type Query =
       readonly prefix?: string;
       readonly limit?: number;
     }
-  /** What an agent remembers that matters for a goal, the most relevant first, or without one the newest: `limit` 1 to 1,000, default 20. */
+  /**
+   * Returns an agent's facts that are most relevant to a goal, or its newest. `limit` is 1 to
+   * 1,000, default 20.
+   */
   | ({
       readonly kind: 'relevant-memories';
       readonly agent: string;
       readonly tenant?: TenantId;
     } & RecallQuery)
-  /** Who remembers something, of one tenant or of all. */
+  /** Lists the agents that have a memory, for one tenant or all. */
   | { readonly kind: 'agents'; readonly tenant?: TenantId }
-  /** The audit log of this node, oldest first. */
+  /** Returns this node's audit log, oldest first. */
   | ({ readonly kind: 'audit' } & AuditFilter)
-  /** What the audit log adds up to. */
+  /** Summarises the audit log. */
   | ({ readonly kind: 'audit-summary' } & Pick<AuditFilter, 'sinceMs' | 'untilMs'>)
-  /** Which policies permit and forbid something, and what it would take. */
+  /** Explains a policy decision. */
   | ({ readonly kind: 'explain' } & ExplainQuery)
-  /** What a request for a run would come to; nothing of it is done. */
+  /** Forecasts a run without executing it. */
   | { readonly kind: 'simulate'; readonly request: ExecuteRequest }
-  /** Whether somebody may do that by HTTP, which is on the audit log from now on. */
+  /** Authorises an HTTP API request and writes the decision to the audit log. */
   | ({ readonly kind: 'permit' } & ApiCall)
-  /** What tenants have spent on language models on a day of UTC, as `2027-01-31`, where that is bounded. */
+  /**
+   * Returns what tenants with a quota have spent on language models on a UTC day, such as
+   * `2027-01-31`.
+   */
   | { readonly kind: 'spent'; readonly day: string }
-  /** The policy that is in force. */
+  /** Returns the policy in effect. */
   | { readonly kind: 'policy' };
 
-/** The answer to each kind of question. */
+/** The type of the answer to each kind of query. */
 export interface QueryAnswers {
   readonly runs: readonly RunSummary[];
   readonly run: RunReport;
@@ -105,11 +97,11 @@ export interface QueryAnswers {
   readonly simulate: Forecast;
 }
 
-/** The question is one about runs, which belong to the whole cluster. */
+/** Whether a query is about runs and should be answered by the whole cluster. */
 export const isOfCluster = (query: Query): query is Query & RunQuery =>
   ['runs', 'run', 'budget', 'logs', 'ends'].includes(query.kind) && !(query as OfCluster).isHere;
 
-/** What the journal alone answers: also when its node does not run. */
+/** The queries that the journal alone can answer, even when its node is stopped. */
 export type JournalQuery = Extract<
   Query,
   {

@@ -1,4 +1,6 @@
-/** What the disk of a node that does not run can answer. Nothing is made or changed for it, not even where there is no data directory. */
+/**
+ * Answers queries from the data directory of a stopped node, without creating or changing anything.
+ */
 import { join } from 'node:path';
 import { type Result, success, type Timers } from '../../contracts/index.ts';
 import { realClock } from '../../host/index.ts';
@@ -13,7 +15,10 @@ import { standaloneHook } from '../features/standalone-hooks.ts';
 import { answerFromJournal } from './answer-query.ts';
 import type { JournalQuery } from './query.ts';
 
-/** Failures: as of a running node; JOURNAL_UNAVAILABLE also while a process has the journal that answers no command. */
+/**
+ * Fails like a running node, and with JOURNAL_UNAVAILABLE while an unresponsive process holds the
+ * journal.
+ */
 export async function askStoppedNode(
   dataDir: string,
   query: JournalQuery,
@@ -34,7 +39,7 @@ export async function askStoppedNode(
   const journal = { ...upcasting(opened.value ?? NOTHING, dataDir), store };
   const runs = new RunIndex(journal, timers);
   try {
-    // What is written down as running is interrupted there.
+    // A run that the journal lists as running is interrupted, because its node is stopped.
     const isInterrupted = query.kind === 'runs' && query.state === 'interrupted';
     const asked = isInterrupted ? { ...query, state: 'running' as const } : query;
     return standing(await answerFromJournal(asked, { dataDir, journal, runs }));
@@ -45,7 +50,7 @@ export async function askStoppedNode(
   }
 }
 
-/** Without its node a run does not go on. */
+/** Reports running runs as interrupted and open spans as stopped. */
 function standing(answer: Result<unknown>): Result<unknown> {
   if (!answer.ok) return answer;
   const still = (run: RunSummary): RunSummary =>
@@ -62,7 +67,7 @@ function standing(answer: Result<unknown>): Result<unknown> {
   return run ? success({ ...Object(value), run: still(run) }) : answer;
 }
 
-/** Nothing is under way there. */
+/** Marks an open span as stopped. */
 function stopped(span: SpanRecord): SpanRecord {
   const { 'skein.open': isOpen, ...attributes } = span.attributes;
   return isOpen ? { ...span, attributes: { ...attributes, 'skein.stopped': true } } : span;

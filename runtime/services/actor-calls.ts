@@ -1,4 +1,7 @@
-/** Virtual actors as skills reach them: those of packages, of the skill's own tenant; then kinds that the program around the node registered. */
+/**
+ * Serves the `actor` capability. A skill reaches its own tenant's actors from skill packages, and
+ * the actor types that the embedding program has registered.
+ */
 
 import type { ActorWaits } from '../../actors/index.ts';
 import { moduleKey } from '../../actors/index.ts';
@@ -7,7 +10,7 @@ import { failure, type Json, LIMITS, type Result, success } from '../../contract
 import type { ActorCall, Actors } from '../../sandbox/index.ts';
 import type { NodeActors } from './node-actors.ts';
 
-/** `actors`: undefined until the node is ready. */
+/** `actors` returns undefined until the node is ready. */
 export function actorCalls(actors: () => NodeActors | undefined, waits: ActorWaits): Actors {
   let onTheirWay = 0;
   const ask = (call: ActorCall): Promise<Result<Json>> => {
@@ -20,7 +23,7 @@ export function actorCalls(actors: () => NodeActors | undefined, waits: ActorWai
     if (!packages) return failure('OVERLOADED', { reason: 'the node is starting' });
     const { kind: skill, key, message: type, body: payload, tenant, timeoutMs } = call;
     const asked = await packages.ask({ skill, key, type, payload, tenant, timeoutMs });
-    // The kind is taken, and not by a package: the program's own.
+    // The name belongs to an actor type of the embedding program, not to a package.
     if (asked.ok || asked.error.code !== 'NAME_TAKEN') return asked;
     const handle = packages.virtual.at(formatVirtualAddress({ kind: skill, key }));
     if (!handle.ok) return handle;
@@ -31,7 +34,9 @@ export function actorCalls(actors: () => NodeActors | undefined, waits: ActorWai
   };
   const tell = async (call: ActorCall): Promise<Result<Json>> => {
     if (onTheirWay >= LIMITS.actorTells) {
-      return failure('OVERLOADED', { reason: `${onTheirWay} messages to actors are on their way` });
+      return failure('OVERLOADED', {
+        reason: `${onTheirWay} messages to actors are already in flight`,
+      });
     }
     onTheirWay++;
     void answerTo(call).finally(() => onTheirWay--);

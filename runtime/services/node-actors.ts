@@ -1,32 +1,17 @@
 /**
- * The actors of skill packages on a node: each package with an `actor` that can run here makes a kind of virtual actor, by the
- * name of the skill. A kind that this node has no package of can be asked all the same, when another node hosts it.
+ * Hosts the actors of skill packages. Each package with an `actor` defines a virtual actor type
+ * that is named after the skill. A node can also call a type whose package only another node has.
  */
-import {
-  type ActorMessage,
-  type ModuleKind,
-  moduleKey,
-  moduleKind,
-  readActorMessage,
-  type TurnDependencies,
-} from '../../actors/index.ts';
+import { type ActorMessage, type ModuleKind, moduleKey, moduleKind, readActorMessage, type TurnDependencies } from '../../actors/index.ts';
 import { NO_HOST, type VirtualActors } from '../../cluster/index.ts';
-import {
-  failure,
-  type Json,
-  type Log,
-  type Result,
-  SkeinException,
-  type SkillPackage,
-  type TraceContext,
-} from '../../contracts/index.ts';
+import { failure, type Json, type Log, type Result, SkeinException, type SkillPackage, type TraceContext } from '../../contracts/index.ts';
 import { isHeldHere } from '../../contracts/schemas.ts';
 import type { ActorRef, ActorSystem } from '../../kernel/index.ts';
 import type { SkillRegistry } from '../../skills/index.ts';
 import type { TenantTerms } from '../config/tenants-file.ts';
 import type { NodeOptions } from '../node-options.ts';
 
-/** A virtual actor that is awake on this node. */
+/** A virtual actor that is active on this node. */
 export interface ActiveActor {
   readonly skill: string;
   readonly tenant: string;
@@ -40,11 +25,17 @@ export interface NodeActorsParts {
   readonly pool: ActorRef;
   readonly terms: TurnDependencies['terms'];
   readonly log: Log;
-  /** It is in no cluster: what it does not hold nobody does. Default false. */
+  /**
+   * Whether the node is in no cluster, so that no other node can have a missing package. Default
+   * false.
+   */
   readonly isAlone?: boolean;
 }
 
-/** What actors of each tenant may have: what the operator lets all have, under the ceiling of the tenant. */
+/**
+ * Returns the grants and limits of a tenant's actors: the operator's, restricted by the tenant's
+ * own.
+ */
 export const termsOfActors =
   (
     tenants: TenantTerms,
@@ -61,7 +52,7 @@ const OF_ONE_KIND: ReadonlySet<string> = new Set(['NAME_TAKEN', 'OVERLOADED']);
 export class NodeActors {
   readonly #parts: NodeActorsParts;
   readonly #world: TurnDependencies;
-  /** Kinds that are registered, and whether their actors may live here. */
+  /** The registered actor types, and whether this node may host each. */
   readonly #kinds = new Map<string, { readonly kind: ModuleKind; readonly isHost: boolean }>();
   #turn: Promise<unknown> = Promise.resolve();
 
@@ -72,8 +63,10 @@ export class NodeActors {
   }
 
   /**
-   * Makes kinds of the packages that have come. A package whose name is taken, or that is one too many, has none, and keeps no other from
-   * having one: a publisher must not stop a node. Failures: those of `VirtualActors.register`; these two only of the package `wanted`.
+   * Registers an actor type for each new package. A package whose name is taken, or that exceeds
+   * the number of types, is skipped, because a publisher must not be able to stop a node. Those two
+   * failures are returned only for the package `wanted`; other failures of `VirtualActors.register`
+   * always are.
    */
   host(wanted?: string): Promise<Result<void>> {
     return this.#inTurn(async () => {
@@ -88,15 +81,17 @@ export class NodeActors {
         if (opened.ok) continue;
         if (name === wanted || !OF_ONE_KIND.has(opened.error.code)) return opened;
         const { message: reason } = opened.error;
-        this.#parts.log.error('the actors of a package cannot live here', { skill: name, reason });
+        this.#parts.log.error('cannot host the actors of a package', { skill: name, reason });
       }
       return { ok: true, value: undefined };
     });
   }
 
   /**
-   * Sends a message to an actor, wherever it lives, and gives its reply. Never rejects. Failures: ARGUMENT_INVALID, those of the turn (its state is
-   * then what it was), SKILL_NOT_FOUND (no node has such actors), VIRTUAL_UNREACHABLE (it was not run), ASK_TIMEOUT and whatever says that it may have been run.
+   * Sends a message to an actor on any node and returns its reply. Never rejects.
+   * Fails with ARGUMENT_INVALID; with the handler's error, which leaves the state unchanged; with
+   * SKILL_NOT_FOUND when no node has the actor type; with VIRTUAL_UNREACHABLE when the message was
+   * not handled; or with ASK_TIMEOUT or another error when it may have been.
    */
   async ask(message: ActorMessage, trace?: TraceContext): Promise<Result<Json>> {
     const read = readActorMessage(message);
@@ -128,12 +123,12 @@ export class NodeActors {
     }
   }
 
-  /** With the kinds that the program around the node registered. */
+  /** All virtual actors, including the types that the embedding program has registered. */
   get virtual(): VirtualActors {
     return this.#parts.virtual;
   }
 
-  /** Those that live on this node now. */
+  /** Lists the actors that are active on this node. */
   active(): readonly ActiveActor[] {
     return [...this.#parts.virtual.live()].flatMap(([skill, keys]) =>
       this.#kinds.has(skill)
@@ -164,7 +159,10 @@ export class NodeActors {
     return { ok: true, value: kind };
   }
 
-  /** A kind that nobody hosts may be a slip of the pen: it does not take a place for ever. */
+  /**
+   * Unregisters a type that no node hosts. Its name may be a typo, and must not hold a slot
+   * forever.
+   */
   #forgetSender(skill: string): Promise<void> {
     return this.#inTurn(async () => {
       if (this.#kinds.get(skill)?.isHost !== false) return;
@@ -173,7 +171,7 @@ export class NodeActors {
     });
   }
 
-  /** Two that register the same kind at once would be in each other's way. */
+  /** Serialises registrations, which would otherwise conflict. */
   #inTurn<T>(act: () => Promise<T>): Promise<T> {
     const done = this.#turn.then(act);
     this.#turn = done.catch(() => undefined);
@@ -181,7 +179,7 @@ export class NodeActors {
   }
 }
 
-/** The newest version of a skill that can run here. */
+/** Returns the newest version of a skill that this node can run. */
 function findHere(registry: SkillRegistry, skill: string): Result<SkillPackage> {
   const found = registry.find(skill);
   return found.ok && !isHeldHere(found.value)

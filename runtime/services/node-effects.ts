@@ -1,30 +1,16 @@
-/** What skills reach on this node beside network and key-value store: workspaces of runs, channels, models, virtual actors. */
+/**
+ * Starts the services behind the capabilities other than `http` and `kv`: workspaces,
+ * notifications, models, memory and virtual actors.
+ */
 
 import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ActorWaits, effectsActor, linesActor, type TransientEvent } from '../../actors/index.ts';
-import {
-  type Json,
-  LIMITS,
-  type NodeId,
-  type Ports,
-  type Result,
-  type RunId,
-  success,
-} from '../../contracts/index.ts';
+import { type Json, LIMITS, type NodeId, type Ports, type Result, type RunId, success } from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem } from '../../kernel/index.ts';
 import type { RunIndex } from '../../runs/index.ts';
-import {
-  HaltableCalls,
-  type HaltCheck,
-  type MemoryCall,
-  type Models,
-  Notifier,
-  type Notify,
-  SecretStore,
-  Workspaces,
-} from '../../sandbox/index.ts';
+import { HaltableCalls, type HaltCheck, type MemoryCall, type Models, Notifier, type Notify, SecretStore, Workspaces } from '../../sandbox/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
 import { TenantTerms } from '../config/tenants-file.ts';
 import { groupDirOf } from '../data-directory/last-start.ts';
@@ -41,11 +27,11 @@ export interface NodeEffectsParts {
   readonly features: Pick<FeatureHost, 'load'>;
   readonly halted: HaltCheck;
   readonly runs: () => Pick<RunIndex, 'open' | 'find'>;
-  /** Tells whoever follows a run. */
+  /** Passes a transient event to the clients that follow a run. */
   readonly hear: (run: RunId, event: TransientEvent) => void;
   /** Undefined until the node is ready. */
   readonly actors: () => NodeActors | undefined;
-  /** Whoever is in the cluster. */
+  /** Returns the members of the cluster. */
   readonly members: () => readonly { readonly node: NodeId }[];
 }
 
@@ -57,16 +43,16 @@ export interface OpenedEffects {
   };
   readonly tenants: TenantTerms;
   readonly secrets: SecretStore;
-  /** The channels of the operator. */
+  /** Sends to the operator's notification channels. */
   readonly notify: Notify;
-  /** Before the first run. Failures: FILE_FAILED, SECRETS_UNUSABLE. */
+  /** Must be called before the first run. Fails with FILE_FAILED or SECRETS_UNUSABLE. */
   readonly prepare: () => Promise<Result<void>>;
   readonly close: () => Promise<void>;
 }
 
 const SECRETS_EVERY_MS = 2_000;
 
-/** What skills reach beside computing, as the operator has set it up. */
+/** Creates the services from the operator's configuration. */
 export function openNodeEffects(parts: NodeEffectsParts): OpenedEffects {
   const { system, options, ports, features } = parts;
   const { dataDir, effects: { secretsFile, notify = {} } = {} } = options;
@@ -75,7 +61,7 @@ export function openNodeEffects(parts: NodeEffectsParts): OpenedEffects {
     folder: workspaceFolder(dataDir, ports),
     quota: { bytes: LIMITS.workspaceBytes, files: LIMITS.workspaceFiles },
     ports,
-    // A node that keeps nothing has no run that goes on.
+    // An in-memory node never resumes a run.
     goesOn: async ({ run }) => {
       if (dataDir === 'memory') return false;
       const found = await parts.runs().find(run);
@@ -86,13 +72,16 @@ export function openNodeEffects(parts: NodeEffectsParts): OpenedEffects {
     env: process.env,
     file: secretsFile,
     onChange: (names) => {
-      if (names.ok)
-        system.log.info('the secrets were read again', { file: secretsFile, names: names.value });
-      else system.log.error('no secret can be used now', { reason: names.error.message });
+      if (names.ok) system.log.info('secrets reloaded', { file: secretsFile, names: names.value });
+      else
+        system.log.error('secrets reload failed; no secret is available', {
+          reason: names.error.message,
+        });
     },
   });
   let isClosed = false;
-  // Threads read them for themselves when a skill wants one: a person is told here.
+  // Worker threads load the secrets themselves. This poll only reports changes and errors to the
+  // operator.
   const lookAtSecrets = (): void => {
     if (isClosed || secretsFile === undefined) return;
     secrets.load();
@@ -100,7 +89,7 @@ export function openNodeEffects(parts: NodeEffectsParts): OpenedEffects {
   };
   const home = dataDir === 'memory' ? undefined : (groupDirOf(dataDir) ?? dataDir);
   const tenants = new TenantTerms(home, ({ message: error }) =>
-    system.log.error('tenants.yaml cannot be read: what it said before holds', { error }),
+    system.log.error('tenants.yaml reload failed; keeping the previous limits', { error }),
   );
   const notifier = new Notifier({
     http: ports.http,
@@ -108,7 +97,7 @@ export function openNodeEffects(parts: NodeEffectsParts): OpenedEffects {
     clock: ports.clock,
     channels: notify,
     log: ({ channel, subject, text, skill, tenant }) =>
-      system.log.info(`note to ${channel}: ${subject}`, { text, skill, tenant }),
+      system.log.info(`notification to ${channel}: ${subject}`, { text, skill, tenant }),
   });
   const models: Models = {
     price: (model) => features.load('models').price(model),
@@ -138,7 +127,7 @@ export function openNodeEffects(parts: NodeEffectsParts): OpenedEffects {
     prepare: async () => {
       const loaded = secrets.load();
       lookAtSecrets();
-      // A node that keeps nothing has had no earlier life.
+      // An in-memory node has no workspaces from an earlier incarnation.
       if (!loaded.ok || dataDir === 'memory') return loaded;
       const isUsed = existsSync(workspaceFolder(dataDir, ports));
       const open = isUsed ? await parts.runs().open() : success([]);

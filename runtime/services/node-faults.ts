@@ -1,6 +1,7 @@
 /**
- * Faults that people inject into this node to see what it does. Whoever does so renews them each second: without a word for
- * `FAULT_LEASE_MS` they end. They are refused while somebody has barred them, which a file in the data directory says.
+ * Applies the faults that a live experiment injects into this node. The experiment renews them
+ * every second, and they end after `FAULT_LEASE_MS` without a renewal. A file in the data directory
+ * blocks all injection.
  */
 
 import fs from 'node:fs';
@@ -33,49 +34,58 @@ import { treeOf } from '../../supervisor/index.ts';
 import { auditTo } from '../policy/audit-operator.ts';
 import { judgePerson } from '../policy/authorize-operator.ts';
 
-/** A machine with much to do may be that late. */
+/** Long enough for a renewal from a heavily loaded machine. */
 export const FAULT_LEASE_MS = 5_000;
-/** In the data directory of a node that takes no faults; it holds who barred them. */
+/** The file that blocks fault injection. It holds the name of the user who created it. */
 export const FAULTS_BARRED_FILE = 'faults-barred';
 
-/** What is to be wrong with a node from now on, in the place of what was. */
+/** The faults that replace the node's current ones. */
 export interface FaultWish {
   readonly by: string;
-  /** While one renews its faults, others are refused. */
+  /** The experiment's ID. While one experiment renews its faults, others are refused. */
   readonly experiment?: string;
-  /** Of what an experiment says, from 1: a node that is busy may hear it in another order. */
+  /**
+   * The number of this request within its experiment, from 1. A busy node may receive requests out
+   * of order.
+   */
   readonly sequence?: number;
-  /** It says no more. */
+  /** Whether this is the experiment's last request. */
   readonly isOver?: boolean;
-  /** All that the experiment is going to do, for the policy of the node. Default: what it does here. */
+  /**
+   * Everything that the experiment will do, for the policy decision. Default: this request's
+   * faults.
+   */
   readonly intent?: FaultIntent;
-  /** What is about to be done to its process, which could not say so afterwards. */
+  /**
+   * A fault that is about to stop the process, recorded in advance because the node cannot do so
+   * afterwards.
+   */
   readonly announces?: string;
   readonly faults: StandingFaults;
-  /** What happens now, once. */
+  /** One-time faults to apply now. */
   readonly blows?: readonly Blow[];
 }
 
-/** How far an experiment reaches. */
+/** The scope of an experiment. */
 export interface FaultIntent {
-  /** Their names, as `disk-full`. */
+  /** The fault names, such as `disk-full`. */
   readonly faults: readonly string[];
-  /** That it touches. */
+  /** The number of affected nodes. */
   readonly nodes: number;
   readonly forMs: number;
 }
 
-/** How another node took a question. */
+/** The result of probing another node. */
 export interface Reached {
   readonly node: NodeId;
   readonly answer: AskResult<unknown>['kind'];
   readonly elapsedMs: number;
 }
 
-/** That was heard last. */
+/** The last request that was applied. */
 let last = { experiment: '', sequence: 0 };
 let deniedLast = '';
-/** Who has the faults of this process now. */
+/** The experiment that currently holds this process's fault lease. */
 let holder:
   | { readonly by: string; readonly experiment: string; readonly untilMs: number }
   | undefined;
@@ -93,7 +103,11 @@ export class NodeFaults {
     this.#policy = policy;
   }
 
-  /** Until it is said again, for FAULT_LEASE_MS at most. @returns what faults have done here since the node began. Failures: FAULTS_BARRED, FAULTS_UNDER_WAY, POLICY_DENIED, ARGUMENT_INVALID (it has no such actor). */
+  /**
+   * Applies faults until the next request, for at most FAULT_LEASE_MS, and returns how often faults
+   * have taken effect since the node started. Fails with FAULTS_BARRED, FAULTS_UNDER_WAY,
+   * POLICY_DENIED, or ARGUMENT_INVALID for an unknown actor.
+   */
   async inject(wish: FaultWish): Promise<Result<FaultHits>> {
     const { by, experiment = '', sequence = 0, isOver, faults, announces, blows = [] } = wish;
     const barredBy = this.#barredBy();
@@ -102,7 +116,7 @@ export class NodeFaults {
       this.#stand(NO_FAULTS, barredBy);
       return failure('FAULTS_BARRED', { by: barredBy });
     }
-    // Whatever the policy says by now, faults may end.
+    // Ending faults is always allowed, even if the policy has changed.
     const isEnd = isOver === true && isNone(faults) && blows.length === 0;
     if (!isEnd && (experiment === '' || experiment !== last.experiment)) {
       const denied = await this.#judge(wish);
@@ -111,7 +125,7 @@ export class NodeFaults {
     const nowMs = this.#system.clock.monotonicMs();
     if (holder && holder.experiment !== experiment && nowMs < holder.untilMs)
       return failure('FAULTS_UNDER_WAY', { by: holder.by });
-    // What was said later holds.
+    // A request that arrives after a later one is ignored.
     if (experiment !== '' && last.experiment === experiment && sequence <= last.sequence)
       return success(faultHits());
     const aimed = this.#aim(blows);
@@ -119,7 +133,7 @@ export class NodeFaults {
     last = { experiment, sequence };
     holder = isOver ? undefined : { by, experiment, untilMs: nowMs + FAULT_LEASE_MS };
     this.#stand(faults, by);
-    // It may be the last that it says.
+    // The process may not survive the fault, so the entry is written first.
     if (announces !== undefined) await this.#note('faults.struck', { by, what: announces });
     for (const blow of aimed.value) {
       void this.#note('faults.struck', { by, ...blow });
@@ -129,16 +143,16 @@ export class NodeFaults {
     return success(faultHits());
   }
 
-  /** For people who look at the node; empty: nothing is wrong on purpose. */
+  /** Describes the injected faults for the operator. Empty when there are none. */
   warnings(): readonly string[] {
     const what = describeActiveFaults();
     if (what.length > 0) return [`faults are injected into ${what.join(', ')}`];
-    // Others may be broken, which could not say so.
+    // The experiment may have broken other nodes so badly that they cannot report it.
     const isHeld = holder && this.#system.clock.monotonicMs() < holder.untilMs;
-    return isHeld ? [`${holder?.by} experiments with faults here`] : [];
+    return isHeld ? [`${holder?.by} is running a chaos experiment on this cluster`] : [];
   }
 
-  /** Asks nodes for a sign of life, as any actor asks another. */
+  /** Probes other nodes with an ordinary `ask`. */
   async reach(nodes: readonly NodeId[], timeoutMs: number): Promise<Result<readonly Reached[]>> {
     const { clock } = this.#system;
     const ask = async (node: NodeId): Promise<Reached> => {
@@ -151,7 +165,10 @@ export class NodeFaults {
     return success(await Promise.all(nodes.map(ask)));
   }
 
-  /** Names the actor of each blow that leaves it open, and refuses all blows if one names an actor that this node lacks. */
+  /**
+   * Picks an actor for each `kill-actor` fault that names none. Fails if one names an unknown
+   * actor.
+   */
   #aim(blows: readonly Blow[]): Result<readonly Required<Blow>[]> {
     const aimed: Required<Blow>[] = [];
     for (const blow of blows) {
@@ -171,7 +188,7 @@ export class NodeFaults {
     return success(aimed);
   }
 
-  /** @returns why the policy of this node does not let them do it */
+  /** Returns the failure if the node's policy denies the injection. */
   async #judge({
     by,
     faults,
@@ -192,7 +209,7 @@ export class NodeFaults {
       tenant: DEFAULT_TENANT,
     });
     if (judged.ok) return undefined;
-    // Whoever asks says it again each second.
+    // The experiment repeats its request every second, so only the first denial is recorded.
     if (experiment === '' || experiment !== deniedLast)
       void this.#note('faults.denied', { by, reason: judged.error.message });
     deniedLast = experiment;
@@ -202,7 +219,7 @@ export class NodeFaults {
   #stand(faults: StandingFaults, by: string): void {
     const isNews = nameOf(faults) !== nameOf(activeFaults());
     if (isNews) void this.#note('faults.changed', { by, faults: broken(faults) });
-    // A main thread that stands still is not told again.
+    // A frozen main thread cannot receive renewals, so the lease covers the freeze.
     const stillMs = Math.max(0, ...faults.hung.map(({ forMs }) => forMs));
     setActiveFaults(isNone(faults) ? NO_FAULTS : faults, FAULT_LEASE_MS + stillMs);
   }
@@ -214,10 +231,10 @@ export class NodeFaults {
     const { log } = this.#system;
     const isEnd = (body as { readonly faults?: Json }).faults === 'none';
     const what = isEnd
-      ? 'faults that were injected have ended'
+      ? 'injected faults ended'
       : type === 'faults.denied'
-        ? 'the policy denies faults on purpose'
-        : 'faults are injected on purpose';
+        ? 'fault injection denied by policy'
+        : 'faults injected';
     log.warn(what, { ...body });
     return auditTo(this.#journal, log)({ type, body });
   }
@@ -225,7 +242,7 @@ export class NodeFaults {
   #barredBy(): string | undefined {
     try {
       const by = fs.readFileSync(join(this.#dataDir, FAULTS_BARRED_FILE), 'utf8').trim();
-      // On a full disk there was no room for the name.
+      // The file is empty when the disk was full.
       return by || 'somebody';
     } catch {
       return undefined;
@@ -233,13 +250,13 @@ export class NodeFaults {
   }
 }
 
-/** Threads stand still for less and less: that is no news. */
+/** Ignores the remaining time of a frozen thread, which shrinks with every renewal. */
 const nameOf = (faults: StandingFaults): string =>
   canonicalJson({ ...faults, hung: faults.hung.map(({ thread }) => thread) });
 
 const isNone = (faults: StandingFaults): boolean => broken(faults) === 'none';
 
-/** Without what is well. */
+/** Returns only the faults that are active. */
 function broken(faults: StandingFaults): Json {
   const left = Object.entries(faults).filter(
     ([name, value]) =>

@@ -33,7 +33,7 @@ export interface NodeServices {
   readonly effects: OpenedEffects;
   readonly rules: NodePolicy;
   readonly pool: ActorRef;
-  /** The supervisor of the sandbox keepers. */
+  /** The supervisor of the sandbox managers. */
   readonly keepers: ActorRef;
   /** How many calls the pool runs at once. */
   readonly capacity: number;

@@ -1,6 +1,7 @@
 /**
- * The skills of a node: its own registry, the signers that its operator trusts, and, in a cluster, its part in the registry of all.
- * The shared one is opened in the background and tried again for ever: a node runs what it holds while NATS is away.
+ * The skills of a node: its registry, its trusted signers, and its replica of the cluster's
+ * registry. The replica is opened in the background and retried forever, so a node runs the skills
+ * that it has while NATS is unreachable.
  */
 import { join, resolve } from 'node:path';
 import {
@@ -30,11 +31,11 @@ import { SIGNERS_FILE } from './open-registry.ts';
 
 /** What `skein skills ls` shows. */
 export interface RegistryReport {
-  /** What the node holds, and then what it was offered and does not take. */
+  /** The packages that the node holds, followed by the published ones that it refuses. */
   readonly entries: readonly RegistryEntry[];
-  /** Whether it follows the registry of its cluster; null without one. */
+  /** Whether the node is up to date with the cluster's registry. Null when it is in no cluster. */
   readonly isFollowing: boolean | null;
-  /** What is wrong with the file of trusted signers, while an older state of it counts. */
+  /** The error in the trusted signers file, while its previous content stays in effect. */
   readonly signersProblem: string | null;
 }
 
@@ -67,11 +68,11 @@ export class NodeSkills {
     this.registry = registry;
     this.#trust = trust;
     this.#parts = parts;
-    registry.onChange((change, skill) => parts.log.info(`a skill was ${change}`, { skill }));
+    registry.onChange((change, skill) => parts.log.info(`skill ${change}`, { skill }));
     trust?.onChange(() => void this.#readFolders().then(() => this.#judgeAgain()));
   }
 
-  /** Failures: those of the files that are read, and of packages that contradict each other. */
+  /** Fails when a file cannot be read or when two packages conflict. */
   static async open(
     options: NodeOptions,
     ports: Pick<NodePorts, 'clock' | 'timers' | 'openRegistry'>,
@@ -100,37 +101,43 @@ export class NodeSkills {
     return success(skills);
   }
 
-  /** Begins to follow the registry of the cluster. */
+  /** Starts replicating the cluster's registry. */
   follow(open: OpenPackages): void {
-    this.#why = 'it is not open yet';
+    this.#why = 'the connection is not open yet';
     this.#opening = this.#open(open);
   }
 
-  /** Why no host process may get this skill now. */
+  /** Returns why a skill may not run now, if it may not. */
   readonly refusal = (skill: SkillPackage): Failure | undefined => this.registry.refusal(skill);
 
-  /** `act`: what has to be done about each package that is taken; a failure is logged. */
+  /** Calls `act` whenever a package is accepted, and logs its failure. */
   onTaken(act: () => Promise<Result<void>>): void {
     this.registry.onTaken(() => {
       void act().then((done) => {
         if (done.ok) return;
-        this.#parts.log.error('a package that was taken is not ready', {
+        this.#parts.log.error('failed to activate an accepted package', {
           reason: done.error.message,
         });
       });
     });
   }
 
-  /** The text of a package file; in a cluster, for all its nodes. Failures: those of `parsePackage` and of the registries. */
+  /**
+   * Publishes the text of a package file to this node or its cluster. Fails like `parsePackage` and
+   * the registry.
+   */
   async publish(text: string, options: PublishOptions = {}): Promise<Result<SkillPackage>> {
     const signed = parsePackage(text, 'the package');
     if (!signed.ok) return signed;
-    // The answer of a person who has just had a key trusted.
+    // The publisher may have added its key to the trusted signers a moment ago.
     await this.#trust?.refresh();
     return this.#publish(signed.value, options);
   }
 
-  /** Undefined puts the version back. Failures: SKILL_NOT_FOUND, STATE_UNAVAILABLE, FILE_UNWRITABLE. */
+  /**
+   * An undefined reason restores the version. Fails with SKILL_NOT_FOUND, STATE_UNAVAILABLE or
+   * FILE_UNWRITABLE.
+   */
   async yank(name: string, version: string, reason: string | undefined): Promise<Result<void>> {
     if (this.#followed) return this.#followed.replica.yank(name, version, reason);
     return this.#away() ?? this.registry.yank(name, version, reason);
@@ -178,7 +185,7 @@ export class NodeSkills {
 
   #away(): Result<never> | undefined {
     if (this.#why === undefined) return undefined;
-    const reason = `the registry of the cluster cannot be reached: ${this.#why}`;
+    const reason = `the cluster's skill registry is unreachable: ${this.#why}`;
     const details = { operation: 'update', key: 'registry', reason, mayHaveHappened: false };
     return failure('STATE_UNAVAILABLE', details);
   }
@@ -192,7 +199,7 @@ export class NodeSkills {
     }
     const { message } = opened.error;
     if (this.#why !== message)
-      this.#parts.log.warn('the registry of the cluster cannot be reached', { reason: message });
+      this.#parts.log.warn('cluster skill registry unreachable', { reason: message });
     this.#why = message;
     if (this.#isClosed) return;
     this.#retry = this.#parts.timers.after(RETRY_MS, () => {
@@ -223,24 +230,27 @@ export class NodeSkills {
     return success({ replica: replica.value, close });
   }
 
-  /** What is registered with its group while this node starts, or hangs, nobody tells it. */
+  /**
+   * Polls the group's skill folder, because a node that is starting or hung misses the notification
+   * of a new skill.
+   */
   #lookForOthers(problem = ''): void {
     this.#looker = this.#parts.timers.after(LOOK_MS, async () => {
       const refreshed = await this.registry.refresh();
       const now = refreshed.ok ? '' : refreshed.error.message;
       if (now !== '' && now !== problem)
-        this.#parts.log.warn('the skills of the group cannot be read', { reason: now });
+        this.#parts.log.warn("failed to read the group's skills", { reason: now });
       if (!this.#isClosed) this.#lookForOthers(now);
     });
   }
 
-  /** Runs of earlier lives, and of other nodes, may go on with what is in them. */
+  /** Loads the trusted folders, whose skills resumed or failed-over runs may need. */
   async #readFolders(): Promise<void> {
     for (const folder of this.#trust?.trust().folders ?? []) {
       const read = await this.registry.read(folder);
       if (read.ok) continue;
       const reason = read.error.message;
-      this.#parts.log.warn('a skill that may run without the sandbox cannot be read', { reason });
+      this.#parts.log.warn('failed to read a trusted unsandboxed skill', { reason });
     }
   }
 
@@ -252,7 +262,7 @@ export class NodeSkills {
   #sayRefused(): void {
     for (const { name, version, refused } of this.registry.entries()) {
       if (refused === null) continue;
-      this.#parts.log.warn('a skill that is held does not run', {
+      this.#parts.log.warn('stored skill is not allowed to run', {
         skill: `${name}@${version}`,
         reason: refused,
       });
@@ -260,7 +270,7 @@ export class NodeSkills {
   }
 }
 
-/** A node that keeps nothing trusts nobody, unless it is told whom. */
+/** An in-memory node trusts no signer unless it is given a file. */
 function signersFileOf({ dataDir, signersFile }: NodeOptions): string | undefined {
   if (signersFile !== undefined) return resolve(signersFile);
   return dataDir === 'memory' ? undefined : join(dataDir, SIGNERS_FILE);

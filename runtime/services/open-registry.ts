@@ -1,4 +1,6 @@
-/** The skills of a node: registered in its data directory, built in, and from folders named at its start. */
+/**
+ * Opens a node's skill registry: stored skills, built-in skills, and folders named in the options.
+ */
 import { join } from 'node:path';
 import { type Result, type SkillPackage, success } from '../../contracts/index.ts';
 import {
@@ -16,10 +18,13 @@ import { readOwnNames, unmigratedRegistry } from '../data-format/format-1/regist
 import { refuseNewerData } from '../data-format/marker.ts';
 import type { NodeOptions } from '../node-options.ts';
 
-/** Beside the data of a node, unless it is told another. */
+/** The default name of the trusted signers file in the data directory. */
 export const SIGNERS_FILE = 'trusted-signers.yaml';
 
-/** Where skills are registered: the nodes of a group have one folder, so that whoever was away finds what was added meanwhile. */
+/**
+ * Returns the folder of registered skills. The nodes of a group share one, so a node that was down
+ * finds what was added meanwhile.
+ */
 export const skillsFolderOf = (dataDir: string): string =>
   join(groupDirOf(dataDir) ?? dataDir, 'skills');
 
@@ -36,7 +41,7 @@ async function storedSkills(
   return success({ store: folderPackageStore(folder), ownNames: readOwnNames(folder) });
 }
 
-/** `trust`: whose packages run; default nobody's. */
+/** `trust` decides whose packages may run. By default no signer is trusted. */
 export async function openRegistry(
   { dataDir, skillFolders: folders = [] }: Pick<NodeOptions, 'dataDir' | 'skillFolders'>,
   trust?: RegistryTrust,

@@ -1,4 +1,6 @@
-/** Lets the name of a skill stand for a version, and enters that into the log that the receipts of this node are in. */
+/**
+ * Makes a version the default for a skill's name, and records that in the node's transparency log.
+ */
 
 import { hashOf } from '../../actors/index.ts';
 import { type Clock, failure, type Result } from '../../contracts/index.ts';
@@ -13,14 +15,17 @@ export interface PromotionParts {
   readonly receipts: Pick<ReceiptsHook, 'prove'>;
 }
 
-/** Failures: SKILL_NOT_FOUND, VERSION_REFUSED, and those of the files. */
+/** Fails with SKILL_NOT_FOUND, VERSION_REFUSED or a file error. */
 export function promote(promotion: Promotion, parts: PromotionParts): Result<Generation> {
   const { registry, key, clock, receipts } = parts;
   const { name: skill, version, contentHash } = promotion;
   const refuse = (reason: string) => failure('VERSION_REFUSED', { skill, version, reason });
-  if (!registry.lineages) return refuse('a node without a data directory keeps no lineage');
+  if (!registry.lineages) return refuse('a node without a data directory cannot store promotions');
   const held = registry.offered(promotion);
-  if (!held) return refuse(`content ${contentHash.slice(0, 12)} is yanked, or not held`);
+  if (!held)
+    return refuse(
+      `the package with hash ${contentHash.slice(0, 12)} is yanked or not on this node`,
+    );
   const said = { ...promotion, atMs: Math.floor(clock.wallMs()) };
   const hash = hashOf(said);
   const proof = receipts.prove(Buffer.from(hash, 'hex'));

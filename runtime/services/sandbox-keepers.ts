@@ -1,4 +1,4 @@
-/** The keepers of sandbox hosts, one a thread: how they are started and asked. */
+/** Starts and calls the sandbox managers, one per worker thread. */
 
 import {
   type ProfileRequest,
@@ -13,12 +13,15 @@ import type { ActorRef, ActorSystem, AskResult } from '../../kernel/index.ts';
 import type { Stopped } from '../../sandbox/index.ts';
 import type { NodeTree } from '../../supervisor/index.ts';
 
-/** People look each second. */
+/** `skein top` samples once a second. */
 const ACTIVITY_MS = 1_000;
-/** To write it. */
+/** The time allowed for writing a profile. */
 const PROFILE_MS = 120_000;
 
-/** Starts a keeper on each thread. @returns their supervisor, by which the other functions here find them */
+/**
+ * Starts a manager on each thread and returns their supervisor, by which the other functions find
+ * them.
+ */
 export function startKeepers(
   tree: NodeTree,
   threads: readonly ThreadName[],
@@ -43,7 +46,7 @@ export async function keeperStatus(
     : { ok: false, error: answer.error };
 }
 
-/** Undefined: the thread does not answer. */
+/** Returns undefined when the thread does not answer. */
 export async function keeperActivity(
   system: ActorSystem,
   keepers: ActorRef,
@@ -55,7 +58,7 @@ export async function keeperActivity(
   return answer && answer.kind === 'answered' ? (answer.value as ThreadActivity) : undefined;
 }
 
-/** Null: it is written. Else why it is not. */
+/** Returns null when the profile was written, and otherwise the reason. */
 export async function keeperProfile(
   system: ActorSystem,
   keepers: ActorRef,
@@ -68,7 +71,7 @@ export async function keeperProfile(
   return answer.kind === 'answered' ? (answer.value as string | null) : answer.error.message;
 }
 
-/** Tells a thread which orders stand, and hears what it has stopped. */
+/** Sends the active halt orders to a thread and returns what it has stopped. */
 export async function keeperHalt(
   system: ActorSystem,
   keepers: ActorRef,
@@ -82,7 +85,7 @@ export async function keeperHalt(
   })) as AskResult<Stopped>;
 }
 
-/** Tells every thread that a run is over, whatever its calls still do. */
+/** Tells every thread to abandon the calls of a finished run. */
 export function keepersGiveUp(
   system: ActorSystem,
   keepers: ActorRef,
