@@ -18,7 +18,7 @@ import {
   type TimerHandle,
   within,
 } from '../../contracts/index.ts';
-import { fingerprintOf } from '../../host/index.ts';
+import { FileChanges, fingerprintOf } from '../../host/index.ts';
 import { openJetStreamState, writeFileDurably } from '../../store/index.ts';
 import {
   dialNats,
@@ -83,8 +83,8 @@ export class ClusterMembers {
   readonly #refused: RefusedPackets;
   /** The local group's list. */
   #own: readonly MemberLine[] = [];
-  /** The inode, size and modification time of the local list when it was last read. */
-  #ownFileStamp = '';
+  readonly #ownChanges: FileChanges;
+  #ownState: 'unread' | 'loaded' | 'unreadable' = 'unread';
   /** The members and invitations from all trusted lists. */
   #all: readonly MemberLine[] = [];
   /** The contents of the `members` file as last written. */
@@ -124,6 +124,7 @@ export class ClusterMembers {
 
   private constructor(options: ClusterMembersOptions) {
     this.#options = options;
+    this.#ownChanges = new FileChanges(this.#ownFile);
     const { ports, log } = options;
     const what = 'unauthenticated member lists';
     this.#refused = new RefusedPackets({ timers: ports.timers, log, what });
@@ -385,24 +386,22 @@ export class ClusterMembers {
   #readOwn(): void {
     const { log } = this.#options;
     try {
-      if (this.#ownFileStamp !== '' && !fs.existsSync(this.#ownFile)) {
+      if (this.#ownState !== 'unread' && !fs.existsSync(this.#ownFile)) {
         log.warn('member list file is missing; recreating it', { file: this.#ownFile });
         writeFileDurably(this.#ownFile, listText([OWN_HEAD, ...this.#own.map(writeMemberLine)]));
       }
-      const { ino, size, mtimeMs } = fs.statSync(this.#ownFile);
-      const stamp = `${ino} ${size} ${mtimeMs}`;
-      if (stamp === this.#ownFileStamp) return;
-      this.#ownFileStamp = stamp;
+      if (!this.#ownChanges.hasChanged() && this.#ownState === 'loaded') return;
       const { lines, wrong } = parseMemberList(readMemberFile(this.#ownFile));
       for (const { at, text } of wrong)
         log.error('ignoring an invalid line in the member list', { at, text });
       this.#own = lines;
+      this.#ownState = 'loaded';
     } catch (thrown) {
       // Keep the previous list while the file is unreadable, so that an editing mistake evicts no
       // member.
-      if (this.#ownFileStamp !== UNREADABLE)
+      if (this.#ownState !== 'unreadable')
         log.error('member list could not be read', { reason: reasonOf(thrown) });
-      this.#ownFileStamp = UNREADABLE;
+      this.#ownState = 'unreadable';
       return;
     }
     this.#lists?.changed();
@@ -442,7 +441,6 @@ export class ClusterMembers {
 }
 
 const OPERATOR_PROBLEM = 'the cluster cannot admit nodes until its operator fixes a problem';
-const UNREADABLE = 'unreadable';
 const listText = (lines: readonly string[]): string => `${lines.join('\n')}\n`;
 
 /** Reads the last seen list version of each group from the `members` file. */

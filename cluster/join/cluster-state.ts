@@ -31,6 +31,7 @@ import {
   withoutPassword,
 } from '../../transport/index.ts';
 
+/** The name of the file in the data directory. */
 export const CLUSTER_JSON = 'cluster.json';
 const OWNER_ONLY = 0o600;
 
@@ -122,6 +123,7 @@ export function ensureClusterJson(
   }
 }
 
+/** The buckets that the nodes of a cluster share. */
 export type SharedBucket = 'actors' | 'halts' | 'memories' | 'runs' | 'skills' | 'values';
 
 /** A shared bucket with its own NATS connection, which closes with it. */

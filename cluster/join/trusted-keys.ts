@@ -14,6 +14,7 @@ import {
 } from '../../transport/index.ts';
 import { changeList, memberListsOf, OWN_LIST } from './invitation.ts';
 
+/** A node's data directory and key, and the public keys that it trusts. */
 export interface TrustedKeysOptions {
   readonly dataDir: string;
   readonly keySeed: Uint8Array;

@@ -16,6 +16,7 @@ import {
   reasonOf,
   success,
 } from '../../contracts/index.ts';
+import { FileChanges } from '../../host/index.ts';
 import { nodeIdOf, parseKeyText } from './node-key.ts';
 
 const MAX_BYTES = 4_194_304;
@@ -144,13 +145,16 @@ export const wrongLine = (file: string, { at, text }: MemberList['wrong'][number
  */
 export class MemberKeys {
   readonly #file: string;
-  #fileStamp = '';
+  readonly #changes: FileChanges;
+  /** False after a failed read, which is retried even if the file has not changed. */
+  #isLoaded = false;
   /** Maps each key to its operator. */
   #keys: ReadonlyMap<string, string> = new Map();
   #nodes: ReadonlyMap<NodeId, string> | undefined;
 
   constructor(file: string) {
     this.#file = file;
+    this.#changes = new FileChanges(file);
   }
 
   /**
@@ -174,23 +178,19 @@ export class MemberKeys {
   }
 
   #current(): ReadonlyMap<string, string> {
+    if (!this.#changes.hasChanged() && this.#isLoaded) return this.#keys;
     try {
-      const { ino, size, mtimeMs } = fs.statSync(this.#file);
-      const stamp = `${ino} ${size} ${mtimeMs}`;
-      if (stamp !== this.#fileStamp) {
-        const { lines } = parseMemberList(readMemberFile(this.#file));
-        this.#keys = new Map(
-          lines.filter(isMember).map(({ key, through = OWN_OPERATOR }) => [key, through]),
-        );
-        this.#fileStamp = stamp;
-        this.#nodes = undefined;
-      }
+      const { lines } = parseMemberList(readMemberFile(this.#file));
+      this.#keys = new Map(
+        lines.filter(isMember).map(({ key, through = OWN_OPERATOR }) => [key, through]),
+      );
+      this.#isLoaded = true;
     } catch {
+      this.#isLoaded = false;
       if (fs.existsSync(this.#file)) return this.#keys;
-      this.#fileStamp = '';
       this.#keys = new Map();
-      this.#nodes = undefined;
     }
+    this.#nodes = undefined;
     return this.#keys;
   }
 }

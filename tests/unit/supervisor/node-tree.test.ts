@@ -57,7 +57,7 @@ it('the registered address reaches the actor that replaces a stopped one, and it
     expect(await settled(kit, system.ask(each, 'add', undefined))).toMatchObject({
       kind: 'answered',
     });
-  expect(() => system.spawn(counter, undefined, { name: 'kv' })).toThrow(/exists already/);
+  expect(() => system.spawn(counter, undefined, { name: 'kv' })).toThrow(/already exists/);
 });
 
 it('exceeding the restart limit stops the system, naming the supervisor and the last failure', async () => {
@@ -70,7 +70,7 @@ it('exceeding the restart limit stops the system, naming the supervisor and the 
   expect(await settled(kit, system.terminated)).toMatchObject({
     reason: { kind: 'failed', error: { code: 'RESTART_INTENSITY_EXCEEDED' } },
   });
-  expect(tree.report().failure).toMatch(/services gave up: more than 20 restarts.*a defect/);
+  expect(tree.report().failure).toMatch(/services gave up after more than 20 restarts.*a defect/);
 });
 
 it('failures of an actor that other nodes can reach never stop the system', async () => {
