@@ -1,8 +1,8 @@
 /** A node: its options, supervision tree, startup, shutdown, status and feature host. */
 
 export type { Confirmation, HaltRequest } from '../sandbox/index.ts';
-export type { WayIn } from './cluster/join-cluster.ts';
-export { nodeLine, openWayIn, placeBefore } from './cluster/join-cluster.ts';
+export type { JoinedCluster } from './cluster/join-cluster.ts';
+export { joinOrCreateCluster, memberEntryOf, readStoredCluster } from './cluster/join-cluster.ts';
 export { NodeCluster } from './cluster/node-cluster.ts';
 export { type Cluster, cannotInvite } from './cluster/open-cluster.ts';
 export { WITNESS, witnessActor } from './cluster/witness-actor.ts';
@@ -13,16 +13,16 @@ export {
   readTenants,
   TENANTS_FILE,
   type Tenant,
-  TenantTerms,
+  TenantLimits,
 } from './config/tenants-file.ts';
 export { IGNORE_TEXT, makeDataDir } from './data-directory/create-directory.ts';
 export {
   groupDirOf,
-  keepLastStart,
   type LastStart,
-  lastingOf,
   nodeDirsIn,
+  persistentSettingsOf,
   readLastStart,
+  writeLastStart,
 } from './data-directory/last-start.ts';
 export { inspectNodeKey, KEY_FILE, keySeedOf } from './data-directory/node-key-file.ts';
 export type { Stores } from './data-directory/stores.ts';
@@ -51,30 +51,30 @@ export type { AccountsApi, AlertsApi, MemoriesApi } from './features/hooks.ts';
 export { joinGuardReader, standaloneHook } from './features/standalone-hooks.ts';
 export type { HaltAnswer, HaltReleased, HaltStatus } from './halt/node-halts.ts';
 export type { EffectSettings, NodeOptions } from './node-options.ts';
-export { termsIn } from './node-options.ts';
+export { delegationTermsOf } from './node-options.ts';
 export type { NodePorts } from './node-ports.ts';
 export type { NodeActivity } from './observability/node-activity.ts';
-export { onceEach } from './observability/node-traces.ts';
+export { deduplicateSpans } from './observability/node-traces.ts';
 export type { AuditEvent } from './policy/audit-operator.ts';
 export { auditTo } from './policy/audit-operator.ts';
 export {
   type ExplainQuery,
   type Explanation,
   type PolicyLine,
-  passWithoutPeople,
+  policyToSkipApproval,
 } from './policy/explain.ts';
 export type { PolicyStatus, PolicyView } from './policy/node-policy.ts';
 export type { Forecast, ForecastStep, Span } from './queries/forecast.ts';
 export type { JournalQuery, Query, QueryAnswers } from './queries/query.ts';
 export { askStoppedNode } from './queries/stopped-node.ts';
-export { ACTORS_DOWN, DEGRADED, JOURNAL_STANDS, NATS_AWAY } from './readiness.ts';
+export { ACTORS_DOWN, DEGRADED, JOURNAL_UNWRITABLE, NATS_UNREACHABLE } from './readiness.ts';
 export type { ActiveActor } from './services/node-actors.ts';
 export {
   FAULT_LEASE_MS,
   FAULTS_BARRED_FILE,
   type FaultIntent,
-  type FaultWish,
-  type Reached,
+  type FaultRequest,
+  type ProbeResult,
 } from './services/node-faults.ts';
 export type { RegistryReport } from './services/node-skills.ts';
 export { openRegistry, SIGNERS_FILE, skillsFolderOf } from './services/open-registry.ts';

@@ -79,7 +79,7 @@ export class NodeLifecycle {
     await this.#endExport();
     await parts.virtual?.close();
     await halts.close();
-    await parts.homes?.close();
+    await parts.failover?.close();
     await main.system.shutdown({ drainMs: DRAIN_MS * 2 });
     await parts.features.stop();
     await skills.close();
@@ -174,7 +174,7 @@ export class NodeLifecycle {
 
   /** Resumes the runs that were unfinished when the node last stopped. */
   async #resumeRuns(): Promise<Result<void>> {
-    const { index, homes, runs, base } = this.#parts;
+    const { index, failover: homes, runs, base } = this.#parts;
     if (base.options.resumesRuns === false) return success(undefined);
     const { damage: reason } = base.opened;
     // If the journal has lost its tail, it is unknown what such a run has already done.

@@ -19,7 +19,7 @@ import type { OpenedNode } from './opened-node.ts';
 export const DRAIN_MS = 1_000;
 const THREADS = 2;
 
-export interface NodeMain {
+export interface MainThread {
   readonly system: ActorSystem;
   readonly tree: NodeTree;
   readonly group: ThreadGroup;
@@ -33,11 +33,11 @@ export interface NodeMain {
   readonly close: () => Promise<void>;
 }
 
-export function startMain(
+export function startMainThread(
   options: NodeOptions,
   ports: NodePorts,
   { secret, log, logging, metrics, cluster }: OpenedNode,
-): NodeMain {
+): MainThread {
   const { threads: count = THREADS, threadHeapMiB: heapMiB = LIMITS.threadHeapMiB } = options;
   const node = secret.key.id;
   const firstEpoch = firstEpochOf(secret.life);

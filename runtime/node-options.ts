@@ -179,7 +179,7 @@ export interface NodeOptions {
 }
 
 /** Returns the node's terms, with `auditPercent` as the minimum confidence for each risk level. */
-export function termsIn({ terms = {}, cluster }: NodeOptions): Terms {
+export function delegationTermsOf({ terms = {}, cluster }: NodeOptions): Terms {
   const { low = 0, medium = low, high = medium } = terms.audit ?? {};
   const atLeast = (confidence: number) => Math.max(confidence, (cluster?.auditPercent ?? 0) / 100);
   const audit = { low: atLeast(low), medium: atLeast(medium), high: atLeast(high) };

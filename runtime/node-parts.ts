@@ -32,13 +32,13 @@ import type { FeatureContext } from './features/feature.ts';
 import { FeatureHost } from './features/feature-host.ts';
 import { startTraces, type Trace } from './observability/node-traces.ts';
 import { countRuns } from './observability/run-metrics.ts';
-import { hearApprovals } from './policy/node-approvals.ts';
+import { reconcileApprovals } from './policy/node-approvals.ts';
 import { answerQuery } from './queries/answer-query.ts';
 import type { Query, QueryAnswers } from './queries/query.ts';
 import type { NodeActors } from './services/node-actors.ts';
 import { NodeFaults } from './services/node-faults.ts';
 import { type NodeBase, type NodeServices, startServices } from './services/node-services.ts';
-import { keepersGiveUp } from './services/sandbox-keepers.ts';
+import { abandonCalls } from './services/sandbox-keepers.ts';
 import type { SkeinNode } from './skein-node.ts';
 
 /** The run index. It is rebuilt from the journal when it is missing. */
@@ -62,12 +62,12 @@ export class NodeParts {
   readonly trace: Trace;
   readonly traces: StoredTraces;
   readonly runs: NodeRuns;
-  readonly runsOfAll: ClusterRuns | undefined;
+  readonly clusterRuns: ClusterRuns | undefined;
   /** Reaches the runs of the whole cluster, as does `approvals`. */
   readonly control: RunControl;
   readonly approvals: NodeApprovals;
   readonly retention: Retention;
-  readonly homes: RunFailover | undefined;
+  readonly failover: RunFailover | undefined;
   /** These three are set during startup. */
   virtual: NodeVirtual | undefined;
   actors: NodeActors | undefined;
@@ -77,7 +77,7 @@ export class NodeParts {
   readonly #node: SkeinNode;
   readonly #contents: Contents;
   readonly #prepare: PrepareParts;
-  readonly #ownControl: RunController;
+  readonly #localControl: RunController;
 
   constructor(base: NodeBase, node: SkeinNode) {
     const { options, ports, opened } = base;
@@ -110,14 +110,19 @@ export class NodeParts {
       clock,
       timers,
       onWork: () => this.advertise(),
-      hasRoom: () => this.homes?.hasRoom() ?? true,
+      hasRoom: () => this.failover?.hasRoom() ?? true,
     });
-    this.place = opened.cluster && this.#openPlace(opened.cluster);
+    this.place = opened.cluster && this.#openMembership(opened.cluster);
     const file = dataDir === 'memory' ? undefined : join(dataDir, RUNS_FILE);
     this.index = new RunIndex(journal, timers, file);
     this.#contents = new Contents(journal, clock);
-    const kept = (id: string) => traceIn(journal, this.index, id, clock.wallMs());
-    const { trace, collect } = startTraces({ system, members, live: base.main.spans, kept });
+    const stored = (id: string) => traceIn(journal, this.index, id, clock.wallMs());
+    const { trace, collect } = startTraces({
+      system,
+      members,
+      live: base.main.spans,
+      kept: stored,
+    });
     this.trace = trace;
     this.traces = new StoredTraces({ journal, timers, log: system.log, collect });
     this.#prepare = {
@@ -128,14 +133,14 @@ export class NodeParts {
       peers: () => this.features.configured('remoteSteps'),
     };
     this.runs = this.#openRuns();
-    this.#ownControl = this.#openControl();
-    this.runsOfAll = opened.cluster && this.#openRunsOfAll(opened.cluster);
-    this.control = this.runsOfAll ?? this.#ownControl;
-    this.approvals = this.runsOfAll?.approvals ?? rules.approvals;
+    this.#localControl = this.#openControl();
+    this.clusterRuns = opened.cluster && this.#openClusterRuns(opened.cluster);
+    this.control = this.clusterRuns ?? this.#localControl;
+    this.approvals = this.clusterRuns?.approvals ?? rules.approvals;
     const receipts = () => this.features.load('receipts');
     base.main.tree.start('peers', WITNESS, witnessActor, { receipts });
     this.retention = this.#openRetention();
-    this.homes = opened.cluster && this.#openHomes(opened.cluster);
+    this.failover = opened.cluster && this.#openFailover(opened.cluster);
   }
 
   readonly members = (): readonly MemberReport[] => this.place?.members() ?? [];
@@ -162,14 +167,14 @@ export class NodeParts {
       simulated: { ...this.#prepare, journal, rules, runs: this.index, options },
       features: this.features,
       awaitsNats: (run: RunId) =>
-        this.place?.isConnected() === false && this.homes?.shared()?.isBehind(run) === true,
+        this.place?.isConnected() === false && this.failover?.shared()?.isBehind(run) === true,
     });
   };
 
-  #openPlace(cluster: Cluster): NodeCluster {
+  #openMembership(cluster: Cluster): NodeCluster {
     const { options, ports, opened, main } = this.base;
     const { pool, kv, capacity } = this.services;
-    const place = new NodeCluster(cluster, {
+    const membership = new NodeCluster(cluster, {
       system: main.system,
       group: main.group,
       pool,
@@ -191,11 +196,11 @@ export class NodeParts {
       activeRuns: () => this.gate.active,
       onChange: () => {
         this.virtual?.actors.reconsider();
-        this.homes?.reconsider();
+        this.failover?.reconsider();
       },
     });
-    this.gate.onDrain(place.delegation.idle);
-    return place;
+    this.gate.onDrain(membership.delegation.idle);
+    return membership;
   }
 
   #featureContext(): FeatureContext {
@@ -215,7 +220,7 @@ export class NodeParts {
       membership: this.place,
       pool,
       runIndex: this.index,
-      runControl: this.#ownControl,
+      runControl: this.#localControl,
       halted: halts.judge,
       policy: rules,
       tenants: effects.tenants,
@@ -252,9 +257,9 @@ export class NodeParts {
       traces: this.traces,
       halted: halts.judge,
       counter: opened.metrics && countRuns(opened.metrics, ports.clock),
-      shared: () => this.homes?.shared(),
-      knowsOthers: () => !this.homes || this.homes.shared() !== undefined,
-      giveUpCalls: (run) => keepersGiveUp(system, keepers, names, run),
+      shared: () => this.failover?.shared(),
+      knowsOthers: () => !this.failover || this.failover.shared() !== undefined,
+      giveUpCalls: (run) => abandonCalls(system, keepers, names, run),
       resumes: options.resumesRuns ?? true,
       failureRules: failureRules(options.dataDir, () => groupDirOf(options.dataDir), system.log),
       ceilingOf: (tenant) => effects.tenants.ceilingOf(tenant),
@@ -280,11 +285,11 @@ export class NodeParts {
     });
   }
 
-  #openRunsOfAll(cluster: Cluster): ClusterRuns {
+  #openClusterRuns(cluster: Cluster): ClusterRuns {
     return new ClusterRuns({
       system: this.base.main.system,
       members: this.members,
-      control: this.#ownControl,
+      control: this.#localControl,
       query: this.answer,
       approvals: this.services.rules.approvals,
       keepsRuns: () => this.gate.work === 'ready',
@@ -319,7 +324,7 @@ export class NodeParts {
     });
   }
 
-  #openHomes(cluster: Cluster): RunFailover {
+  #openFailover(cluster: Cluster): RunFailover {
     const { system } = this.base.main;
     const { journal } = this.base.opened.stores;
     const { approvals } = this.services.rules.refs;
@@ -328,7 +333,7 @@ export class NodeParts {
       ports: this.base.ports,
       journal,
       contents: this.#contents,
-      hearApprovals: () => hearApprovals({ system, approvals, index: this.index, journal }),
+      hearApprovals: () => reconcileApprovals({ system, approvals, index: this.index, journal }),
       members: this.members,
       runs: () => this.runs,
       open: () => listOf(this.index.open()),
@@ -338,7 +343,7 @@ export class NodeParts {
       takesWork: () => this.gate.work === 'ready' && !this.stopping.signal.aborted,
       // A node already declared dead is not probed: that would delay failover of its runs.
       answers: async (node) =>
-        !this.place?.dead().includes(node) && ((await this.runsOfAll?.answers(node)) ?? false),
+        !this.place?.dead().includes(node) && ((await this.clusterRuns?.answers(node)) ?? false),
     });
   }
 }

@@ -5,10 +5,10 @@ import type { Result, ThreadName } from '../contracts/index.ts';
 import { loadOf } from '../runs/index.ts';
 import type { NodeFacts, TreeReport } from '../supervisor/index.ts';
 import type { NodeParts } from './node-parts.ts';
-import { reportOf } from './node-threads.ts';
+import { supervisorReportOf } from './node-threads.ts';
 import { poolCounts } from './observability/node-activity.ts';
 import { judgeReadiness, type Readiness } from './readiness.ts';
-import { keeperStatus } from './services/sandbox-keepers.ts';
+import { sandboxStatusOf } from './services/sandbox-keepers.ts';
 import type { NodeStatus } from './skein-node.ts';
 
 /** While actors are down, the status waits only this long for the others: it is needed most then. */
@@ -56,7 +56,7 @@ export function sandboxStatuses(
 ): Promise<readonly Result<SandboxStatus>[]> {
   const { system, names } = base.main;
   return Promise.all(
-    names.map((thread) => keeperStatus(system, services.keepers, thread, timeoutMs)),
+    names.map((thread) => sandboxStatusOf(system, services.keepers, thread, timeoutMs)),
   );
 }
 
@@ -68,7 +68,7 @@ export async function statusOf(parts: NodeParts): Promise<NodeStatus> {
   const [sandboxes, pool, supervision, cluster] = await Promise.all([
     sandboxStatuses(parts, timeoutMs),
     poolCounts(system, services.pool, timeoutMs),
-    reportOf(system, supervisor),
+    supervisorReportOf(system, supervisor),
     parts.place?.status(),
   ]);
   return {

@@ -39,7 +39,7 @@ export const threadCounts = async (
   ]);
 
 /** Returns null when the supervisor does not answer. */
-export async function reportOf(
+export async function supervisorReportOf(
   system: ActorSystem,
   ref: ActorRef,
 ): Promise<SupervisorReport | null> {

@@ -40,10 +40,10 @@ export const DEGRADED = 'degraded: ';
 export const ACTORS_DOWN = 'system actors are down: ';
 
 /** The reason of a node that has lost its NATS connection. */
-export const NATS_AWAY = 'NATS is unreachable';
+export const NATS_UNREACHABLE = 'NATS is unreachable';
 /** The prefix of the reason of a node that cannot write its journal. */
-export const JOURNAL_STANDS = 'the journal is not writable';
-const NATS_REFUSES = 'NATS rejects the node: it is no longer a member of the cluster';
+export const JOURNAL_UNWRITABLE = 'the journal is not writable';
+const NATS_REJECTS = 'NATS rejects the node: it is no longer a member of the cluster';
 
 /**
  * A node without NATS still does local work, but reports that it is not ready so that clients
@@ -60,10 +60,10 @@ export function judgeReadiness(facts: ReadinessFacts): Readiness {
     troubles.push(`${ACTORS_DOWN}restarting ${actorsDown.join(', ')}`.slice(0, 1_000));
   const missing = threads.wanted - threads.linked;
   if (missing > 0) troubles.push(`${missing} of ${threads.wanted} worker threads are down`);
-  if (isConnected === false) troubles.push(isRefused ? NATS_REFUSES : NATS_AWAY);
+  if (isConnected === false) troubles.push(isRefused ? NATS_REJECTS : NATS_UNREACHABLE);
   else if (isStateAway) troubles.push('the cluster state in JetStream is unavailable');
   if (journalProblem !== undefined)
-    troubles.push(`${JOURNAL_STANDS}: ${journalProblem}`.slice(0, 1_000));
+    troubles.push(`${JOURNAL_UNWRITABLE}: ${journalProblem}`.slice(0, 1_000));
   if (policy?.decidedBy === 'denied')
     troubles.push(`everything is denied: ${policy.problem ?? 'no audit log'}`.slice(0, 1_000));
   const drain = work === 'draining' ? ['the node is draining'] : ['the node is drained'];

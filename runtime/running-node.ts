@@ -17,7 +17,7 @@ import { loadSkillPackage } from '../skills/index.ts';
 import type { ThreadGroup } from '../supervisor/index.ts';
 import { cannotInvite } from './cluster/open-cluster.ts';
 import { NodeLifecycle } from './node-lifecycle.ts';
-import { startMain } from './node-main.ts';
+import { startMainThread } from './node-main.ts';
 import {
   CONTRACT_OPTIONS,
   DRAIN_OPTIONS,
@@ -31,7 +31,7 @@ import { factsOf, readinessOf, statusOf } from './node-status.ts';
 import { activityOf, profileThread } from './observability/node-activity.ts';
 import { observeNode } from './observability/node-metrics.ts';
 import type { OpenedNode } from './opened-node.ts';
-import { isOfCluster, type Query, type QueryAnswers } from './queries/query.ts';
+import { isClusterQuery, type Query, type QueryAnswers } from './queries/query.ts';
 import type { NodeActors } from './services/node-actors.ts';
 import { promote } from './services/promotions.ts';
 import type { SkeinNode } from './skein-node.ts';
@@ -56,7 +56,7 @@ export class RunningNode implements SkeinNode {
 
   /** Spawns the node's actors. They do nothing before `begin`. */
   constructor(options: NodeOptions, ports: NodePorts, opened: OpenedNode) {
-    const main = startMain(options, ports, opened);
+    const main = startMainThread(options, ports, opened);
     this.id = main.system.node;
     this.system = main.system;
     this.threads = main.group;
@@ -111,8 +111,11 @@ export class RunningNode implements SkeinNode {
     return this.#parts.actors;
   }
 
-  readonly execute: SkeinNode['execute'] = (request, onEvent = () => undefined, left = undefined) =>
-    this.#parts.runs.execute(request, onEvent, left);
+  readonly execute: SkeinNode['execute'] = (
+    request,
+    onEvent = () => undefined,
+    detach = undefined,
+  ) => this.#parts.runs.execute(request, onEvent, detach);
 
   readonly describe: SkeinNode['describe'] = async (skill) =>
     skill.includes('/') ? loadSkillPackage(skill) : this.#opened.skills.registry.find(skill);
@@ -145,15 +148,15 @@ export class RunningNode implements SkeinNode {
       unknownOption('resourceContract', CONTRACT_OPTIONS, terms) ?? (await this.describe(skill));
     if (!found.ok) return found;
     const ceilings = [this.#options.policy, terms.profile].filter((each) => each !== undefined);
-    const left = this.#parts.services.rules.hasFile ? 'to-policy' : {};
-    return contractOf(found.value.manifest, { grants: terms.grants ?? left, ceilings });
+    const detach = this.#parts.services.rules.hasFile ? 'to-policy' : {};
+    return contractOf(found.value.manifest, { grants: terms.grants ?? detach, ceilings });
   };
 
   readonly query: SkeinNode['query'] = <Q extends Query>(query: Q) => {
     const unknown = unknownOption('query', QUERY_OPTIONS, query);
     if (unknown) return Promise.resolve(unknown);
-    const { runsOfAll, answer } = this.#parts;
-    const found = runsOfAll && isOfCluster(query) ? runsOfAll.query(query) : answer(query);
+    const { clusterRuns: runsOfAll, answer } = this.#parts;
+    const found = runsOfAll && isClusterQuery(query) ? runsOfAll.query(query) : answer(query);
     return found as Promise<Result<QueryAnswers[Q['kind']]>>;
   };
 

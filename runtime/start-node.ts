@@ -23,7 +23,7 @@ import {
   startMetrics,
 } from '../telemetry/index.ts';
 import { withoutPassword } from '../transport/index.ts';
-import { hasOwnValues, keyValueOfCluster, shareOwnValues } from './cluster/cluster-key-value.ts';
+import { hasOwnValues, openClusterKeyValue, shareOwnValues } from './cluster/cluster-key-value.ts';
 import { closeStores } from './data-directory/stores.ts';
 import type { FeatureEntry } from './features/feature.ts';
 import { joinGuardReader, standaloneHook } from './features/standalone-hooks.ts';
@@ -36,7 +36,7 @@ import { NodeSkills } from './services/node-skills.ts';
 import type { SkeinNode } from './skein-node.ts';
 
 /** Validates the options at run time, because JavaScript callers can pass anything. */
-function wrongFigure(options: NodeOptions): Result<never> | undefined {
+function invalidOption(options: NodeOptions): Result<never> | undefined {
   for (const name of ['threads', 'slotsPerThread', 'warmHosts', 'threadHeapMiB'] as const) {
     const found = options[name];
     const { takes, read } = settingOf(name === 'slotsPerThread' ? 'slots' : name).kind;
@@ -89,7 +89,7 @@ export async function startNodeWith(
   const unknown = unknownOption('startNode', START_NODE_OPTIONS, options);
   if (unknown) return unknown;
   // A simulated node may do without worker threads.
-  const wrong = ports === realNode ? wrongFigure(options) : undefined;
+  const wrong = ports === realNode ? invalidOption(options) : undefined;
   if (wrong) return wrong;
   const otlp = ports.otlp?.() ?? success(undefined);
   if (!otlp.ok) return otlp;
@@ -133,7 +133,7 @@ export async function startNodeWith(
   const { keyValue } = stores.value;
   const { clock } = ports;
   const values = cluster.value
-    ? keyValueOfCluster(cluster.value, keyValue, { clock, log })
+    ? openClusterKeyValue(cluster.value, keyValue, { clock, log })
     : keyValue;
   if (cluster.value && hasOwnValues(keyValue)) await shareOwnValues(values, log);
   if (cluster.value) phase(`NATS at ${withoutPassword(cluster.value.options.natsUrl)}`);

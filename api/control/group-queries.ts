@@ -30,9 +30,9 @@ import type { BackedUp, StandingAlert } from '../../runtime/index.ts';
 import {
   type ActiveActor,
   askStoppedNode,
+  deduplicateSpans,
   type JournalQuery,
   type NodeActivity,
-  onceEach,
 } from '../../runtime/index.ts';
 import type { ApprovalView } from '../../sandbox/index.ts';
 import { type AuditEntry, type AuditSummary, addSummaries } from '../../sandbox/index.ts';
@@ -185,7 +185,7 @@ export async function traceOfGroup(
     // This node has queried the others, unless it cannot reach them.
     if (spans.ok && runIn(spans.value)) break;
   }
-  return collected.length > 0 ? success(withGaps(onceEach(collected))) : last;
+  return collected.length > 0 ? success(withGaps(deduplicateSpans(collected))) : last;
 }
 
 const prefixThreads = (node: string | null, spans: readonly SpanRecord[]): readonly SpanRecord[] =>
@@ -354,7 +354,7 @@ function mergeResults(query: JournalQuery, answers: readonly unknown[]): unknown
     case 'logs':
       return newestLines(answers as readonly LogLine[][], query.limit);
     case 'trace':
-      return onceEach(answers.flat() as readonly SpanRecord[]);
+      return deduplicateSpans(answers.flat() as readonly SpanRecord[]);
     case 'last-outcome':
       return answers.find((answer) => answer !== null) ?? null;
     default:

@@ -2,7 +2,7 @@
 
 import Type, { type Static } from 'typebox';
 import { closed, failure, type Json, type Result, success } from '../../contracts/index.ts';
-import { type Explanation, passWithoutPeople } from '../../runtime/index.ts';
+import { type Explanation, policyToSkipApproval } from '../../runtime/index.ts';
 import type { ApprovalView, Vote } from '../../sandbox/index.ts';
 import { type AuditEntry, decisionIn } from '../../sandbox/index.ts';
 import { type ApiRequest, type Operation, operation } from './operation.ts';
@@ -61,7 +61,7 @@ const approvalOf = (view: ApprovalView): ApprovalOfCaller => ({
   actionHash: view.actionHash,
   tenant: view.request.principal.tenant,
   contentHash: view.request.principal.contentHash,
-  withoutPeople: passWithoutPeople(view.request),
+  withoutPeople: policyToSkipApproval(view.request),
   requestedAt: new Date(view.requestedAtMs).toISOString(),
   expiresAt: new Date(view.expiresAtMs).toISOString(),
 });

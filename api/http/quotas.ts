@@ -13,12 +13,12 @@ import {
   type TenantId,
 } from '../../contracts/index.ts';
 import type { RunSummary } from '../../runs/index.ts';
-import { type Tenant, TenantTerms } from '../../runtime/index.ts';
+import { type Tenant, TenantLimits } from '../../runtime/index.ts';
 import type { ControlClient } from '../control/client.ts';
 
 /** Admission control for the runs of tenants. */
 export class Quotas {
-  readonly #terms: TenantTerms;
+  readonly #terms: TenantLimits;
   readonly #ports: Pick<Ports, 'clock'>;
   /** The recent start times, by tenant. */
   readonly #startedMs = new Map<string, readonly number[]>();
@@ -31,7 +31,7 @@ export class Quotas {
     ports: Pick<Ports, 'clock'>,
     onBroken: (error: SkeinError) => void = () => undefined,
   ) {
-    this.#terms = new TenantTerms(dataDir, onBroken);
+    this.#terms = new TenantLimits(dataDir, onBroken);
     this.#ports = ports;
   }
 

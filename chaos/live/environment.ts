@@ -24,8 +24,8 @@ import { NO_FAULTS, type PausedProcess, pauseProcess, signalProcess } from '../.
 import {
   FAULT_LEASE_MS,
   type FaultIntent,
-  type FaultWish,
-  type Reached,
+  type FaultRequest,
+  type ProbeResult,
 } from '../../runtime/index.ts';
 import type { BreakableNode, FaultEnvironment } from '../faults/fault.ts';
 
@@ -37,11 +37,11 @@ export interface LiveNode {
   readonly threads: readonly ThreadName[];
   /** Returns the current process ID, or undefined if the node is not running. */
   readonly pid: () => number | undefined;
-  readonly inject: (request: FaultWish) => Promise<Result<FaultHits>>;
+  readonly inject: (request: FaultRequest) => Promise<Result<FaultHits>>;
   readonly reach: (
     nodes: readonly NodeId[],
     timeoutMs: number,
-  ) => Promise<Result<readonly Reached[]>>;
+  ) => Promise<Result<readonly ProbeResult[]>>;
   /** Keeps the node from being restarted for the next `forMs`. */
   readonly hold: (forMs: number) => Promise<Result<unknown>>;
 }
@@ -357,7 +357,7 @@ export class LiveEnvironment implements FaultEnvironment {
     if (told) await within(this.#parts.timers, ANNOUNCED_MS, told);
   }
 
-  #requestFor(id: NodeId): FaultWish {
+  #requestFor(id: NodeId): FaultRequest {
     const { by, experiment, intent } = this.#parts;
     const sequence = ++this.#sequence;
     const told = { by, experiment, ...(intent ? { intent } : {}) };

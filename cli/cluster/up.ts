@@ -12,7 +12,7 @@ import {
   shownStore,
   skeinError,
 } from '../../contracts/index.ts';
-import { type LastStart, lastingOf, readLastStart } from '../../runtime/index.ts';
+import { type LastStart, persistentSettingsOf, readLastStart } from '../../runtime/index.ts';
 import { startGatewayProcess } from '../gateway/gateway-process.ts';
 import { settingsAmong } from '../shared/flags.ts';
 import { startLocalNode } from '../shared/local-node.ts';
@@ -63,7 +63,7 @@ function withPreviousGroup(options: UpOptions, last: LastStart | undefined): UpO
 function keptRules(options: UpOptions, last: LastStart | undefined): Settings {
   if (options.resetRules || options.file !== undefined) return {};
   const given = settingsAmong(options);
-  const kept = Object.entries(lastingOf(last ?? {})).filter(
+  const kept = Object.entries(persistentSettingsOf(last ?? {})).filter(
     ([name]) => given[name as SettingName] === undefined,
   );
   for (const [name, value] of kept)

@@ -12,14 +12,14 @@ import {
 } from '../../contracts/index.ts';
 import { NODE_FEATURES } from '../../features.ts';
 import {
-  keepLastStart,
-  lastingOf,
   membershipOf,
   type NodeOptions,
   type NodeStatus,
   nodeOptionsOf,
+  persistentSettingsOf,
   type SkeinNode,
   startNodeWith,
+  writeLastStart,
 } from '../../runtime/index.ts';
 import { printNote } from './output.ts';
 import { onStopSignal, type StopSignal } from './stop-signals.ts';
@@ -102,7 +102,9 @@ export async function startLocalNode(options: LocalNodeOptions): Promise<Result<
     return started;
   }
   node = started.value;
-  const kept = keepsRules ? keepLastStart(dataDir, lastingOf(settings)) : success(undefined);
+  const kept = keepsRules
+    ? writeLastStart(dataDir, persistentSettingsOf(settings))
+    : success(undefined);
   if (!kept.ok) printNote(`${kept.error.message}`);
   void node.ended.then(({ reason }) => {
     removeHandler();

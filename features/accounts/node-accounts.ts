@@ -10,7 +10,7 @@ import {
 } from '../../contracts/index.ts';
 import { fingerprintOf } from '../../host/index.ts';
 import type { FeatureContext } from '../../runtime/index.ts';
-import { auditTo, termsIn } from '../../runtime/index.ts';
+import { auditTo, delegationTermsOf } from '../../runtime/index.ts';
 import { OWN_OPERATOR } from '../../transport/index.ts';
 import { Bills } from './bills.ts';
 import { type DisputeFile, disputeFileOf, keepEvidence } from './dispute-file.ts';
@@ -60,7 +60,7 @@ export class NodeAccounts {
     this.ledger = new Ledger({ keeper, journal, clock, timers, file });
     this.jobs = new Jobs({
       system,
-      terms: termsIn(options),
+      terms: delegationTermsOf(options),
       ledger: this.ledger,
       fingerprint: fingerprintOf,
       key,

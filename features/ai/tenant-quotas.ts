@@ -19,14 +19,14 @@ import {
   type TenantId,
   type Timers,
 } from '../../contracts/index.ts';
-import type { Tenant, TenantTerms } from '../../runtime/index.ts';
+import type { Tenant, TenantLimits } from '../../runtime/index.ts';
 import type { Completion, Models, TokenPrice } from '../../sandbox/index.ts';
 
 export interface PurseParts {
   readonly values: KeyValue;
   readonly clock: Clock;
   readonly timers: Pick<Timers, 'after'>;
-  readonly tenants: Pick<TenantTerms, 'of'>;
+  readonly tenants: Pick<TenantLimits, 'of'>;
 }
 
 const SPACE = 'skein/spent';

@@ -19,7 +19,12 @@ import {
 import type { BusyActor } from '../../kernel/index.ts';
 import { rulesInForce } from '../../runs/index.ts';
 import type { Alert, Membership, SkeinNode, StandingAlert } from '../../runtime/index.ts';
-import { groupDirOf, JOURNAL_STANDS, NATS_AWAY, readTenants } from '../../runtime/index.ts';
+import {
+  groupDirOf,
+  JOURNAL_UNWRITABLE,
+  NATS_UNREACHABLE,
+  readTenants,
+} from '../../runtime/index.ts';
 import type { Notify } from '../../sandbox/index.ts';
 import type { DownNode } from '../../supervisor/index.ts';
 import { causesIn, DAYS, type Ends, FAST_BURN, type Level, levelOf } from './service-levels.ts';
@@ -78,8 +83,8 @@ const FAILURES_MIN = 5;
 
 /** For why a node takes no work. */
 const RUNBOOKS = [
-  [NATS_AWAY, 'skein runbook nats-away'],
-  [JOURNAL_STANDS, 'skein runbook full-disk'],
+  [NATS_UNREACHABLE, 'skein runbook nats-away'],
+  [JOURNAL_UNWRITABLE, 'skein runbook full-disk'],
 ] as const;
 
 /** What is wrong now. */

@@ -3,7 +3,7 @@ import { constants } from 'node:fs';
 import { access, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ERROR_TABLE, reasonOf } from '../../contracts/index.ts';
-import { placeBefore } from '../../runtime/index.ts';
+import { readStoredCluster } from '../../runtime/index.ts';
 import { type Check, fail, ok, warn } from './check.ts';
 
 const FREE_BYTES_MIN = 64 * 1024 * 1024;
@@ -37,7 +37,7 @@ export const dataDirectoryCheck: Check = {
           `Run chmod 600 ${join(dataDir, name)}. Whoever read it can speak for this node: if others did, begin with a new directory.`,
         );
     }
-    const place = placeBefore(dataDir);
+    const place = readStoredCluster(dataDir);
     if (!place.ok) return fail(place.error.message, ERROR_TABLE[place.error.code].advice);
     const { bavail, bsize } = await statfs(dataDir);
     const freeBytes = bavail * bsize;

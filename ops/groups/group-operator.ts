@@ -2,7 +2,12 @@
 
 import { failure, type Mismatch, type Result, success } from '../../contracts/index.ts';
 import { packageFile } from '../../host/index.ts';
-import { keepLastStart, NATS_AWAY, nodeOptionsOf, readLastStart } from '../../runtime/index.ts';
+import {
+  NATS_UNREACHABLE,
+  nodeOptionsOf,
+  readLastStart,
+  writeLastStart,
+} from '../../runtime/index.ts';
 import {
   type DrainReport,
   type GroupNode,
@@ -133,9 +138,11 @@ export class GroupOperator {
         if (!readable.ok) return readable;
       }
       const { supervisor, ports } = this.#group;
-      const cutOff = supervisor.nodes().find(({ facts }) => facts?.troubles.includes(NATS_AWAY));
+      const cutOff = supervisor
+        .nodes()
+        .find(({ facts }) => facts?.troubles.includes(NATS_UNREACHABLE));
       if (cutOff) {
-        const reason = `${NATS_AWAY}: a node that starts now could not join the others`;
+        const reason = `${NATS_UNREACHABLE}: a node that starts now could not join the others`;
         return failure('REDEPLOY_FAILED', { node: cutOff.name, reason, isBack: true });
       }
       const { timeoutMs } = request;
@@ -159,7 +166,7 @@ export class GroupOperator {
   #remember(file: string): void {
     const { dataDir } = this.#group;
     const last = readLastStart(dataDir);
-    if (last.ok) keepLastStart(dataDir, { ...last.value, file });
+    if (last.ok) writeLastStart(dataDir, { ...last.value, file });
   }
 
   async #settingsFor({

@@ -28,20 +28,20 @@ import {
 } from '../../host/index.ts';
 import {
   type FeatureEntry,
+  type JoinedCluster,
   joinGuardReader,
+  joinOrCreateCluster,
   KEY_FILE,
-  keepLastStart,
   keySeedOf,
-  lastingOf,
   makeDataDir,
+  memberEntryOf,
   membershipOf,
   nodeDirsIn,
-  nodeLine,
-  openWayIn,
+  persistentSettingsOf,
   prepareDataDir,
   SIGNERS_FILE,
   underLock,
-  type WayIn,
+  writeLastStart,
 } from '../../runtime/index.ts';
 import { isInUse } from '../../store/index.ts';
 import {
@@ -118,7 +118,7 @@ async function takeDirectory(
   return makeFirstOfGroup(dataDir, names);
 }
 
-/** Settles once the nodes are being started; `supervisor.ready()` tells when they are. Failures: those of `readGroupOptions` and `openWayIn`, and NODE_KEY_UNUSABLE. */
+/** Settles once the nodes are being started; `supervisor.ready()` tells when they are. Failures: those of `readGroupOptions` and `joinOrCreateCluster`, and NODE_KEY_UNUSABLE. */
 export async function startGroupWith(
   features: readonly FeatureEntry[],
   options: StartGroupOptions,
@@ -151,7 +151,7 @@ export async function startGroupWith(
   const unusable = lines.find((line) => !line.ok);
   if (unusable?.ok === false)
     log.error('a node is not on the list of members', { error: unusable.error });
-  const way = await openWayIn({
+  const way = await joinOrCreateCluster({
     ...membershipOf(settings),
     cluster: settings.cluster,
     readGuard: joinGuardReader(features),
@@ -162,10 +162,10 @@ export async function startGroupWith(
   });
   if (!way.ok) return way;
   const { cluster, access, server } = way.value;
-  const started = keepLastStart(dataDir, {
+  const started = writeLastStart(dataDir, {
     nodes: names,
     file: options.file,
-    ...lastingOf(settings),
+    ...persistentSettingsOf(settings),
   });
   if (!started.ok) {
     await way.value.close();
@@ -210,7 +210,7 @@ export async function startGroupWith(
 interface StarterParts {
   readonly dataDir: string;
   readonly settings: Settings;
-  readonly way: WayIn;
+  readonly way: JoinedCluster;
   /** The nodes that are taken over; each is removed when its first start uses it. */
   readonly atWork: Map<string, ProcessHandle>;
   /** Otherwise a node's log goes to this process's stderr, where it outlives the supervisor. */
@@ -337,5 +337,5 @@ function lineOf({
   name,
 }: Pick<NodeSettings, 'dataDir' | 'name'>): Result<Pick<MemberLine, 'key' | 'name'>> {
   const seed = keySeedOf(dataDir, realPorts.random);
-  return seed.ok ? success(nodeLine(seed.value, name)) : seed;
+  return seed.ok ? success(memberEntryOf(seed.value, name)) : seed;
 }

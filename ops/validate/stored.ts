@@ -11,9 +11,9 @@ import { FAILURE_RULES_FILE, readFailureRules } from '../../runs/index.ts';
 import {
   describeFormat,
   inspectNodeKey,
-  placeBefore,
   readCeiling,
   readLastStart,
+  readStoredCluster,
   readTenants,
   SIGNERS_FILE,
   skillsFolderOf,
@@ -132,7 +132,7 @@ export const nodeKeyGate: Gate = {
 export const memberKeysGate: Gate = {
   id: 'member-keys',
   look: async ({ dataDir }) => {
-    const place = placeBefore(dataDir);
+    const place = readStoredCluster(dataDir);
     if (!place.ok) return failed(place.error);
     const file = join(dataDir, OWN_LIST);
     if (!(await stat(file).catch(() => undefined)))

@@ -14,7 +14,7 @@ const SKILL_SPACES = 'skill/';
  * Opens the shared store. Values that this node stored before it joined move into it, unless the
  * key exists there already.
  */
-export function keyValueOfCluster(
+export function openClusterKeyValue(
   cluster: Pick<Cluster, 'openState'>,
   own: Stores['keyValue'],
   { clock, log }: { readonly clock: Clock; readonly log: Log },

@@ -32,7 +32,7 @@ import { nodeDirsIn } from '../data-directory/last-start.ts';
 import { migrateClusterState } from '../data-format/migrate-cluster.ts';
 import { agreeOnSecret } from './trusted-secret.ts';
 
-export interface WayInOptions {
+export interface JoinOptions {
   readonly readGuard: ReadJoinGuard;
   readonly dataDir: string;
   /**
@@ -59,7 +59,7 @@ export interface WayInOptions {
 }
 
 /** A data directory's membership in a cluster. */
-export interface WayIn {
+export interface JoinedCluster {
   readonly cluster: string;
   readonly access: NatsAccess;
   /** The embedded server. Undefined when NATS is external. */
@@ -69,7 +69,10 @@ export interface WayIn {
 }
 
 /** Returns a node's entry for the member list of its own group. */
-export const nodeLine = (keySeed: Uint8Array, name?: string): Pick<MemberLine, 'key' | 'name'> => {
+export const memberEntryOf = (
+  keySeed: Uint8Array,
+  name?: string,
+): Pick<MemberLine, 'key' | 'name'> => {
   const { publicKey, id } = nodeKeyOf(keySeed);
   return { key: keyText(publicKey), name: name ?? id };
 };
@@ -78,17 +81,17 @@ export const nodeLine = (keySeed: Uint8Array, name?: string): Pick<MemberLine, '
  * Fails with ARGUMENT_INVALID, CONFIG_INVALID, FILE_UNREADABLE, FILE_UNWRITABLE,
  * INVITATION_REFUSED, PROGRAM_MISSING, NATS_FAILED or NATS_CREDENTIALS_UNUSABLE.
  */
-export async function openWayIn(options: WayInOptions): Promise<Result<WayIn>> {
+export async function joinOrCreateCluster(options: JoinOptions): Promise<Result<JoinedCluster>> {
   const { dataDir, keySeed, replicas, nodes, trustedKeys, log } = options;
   const trusting = trustedKeys && { dataDir, keySeed, trustedKeys, replicas, log };
   const invitation = options.join === undefined ? success(undefined) : readInvitation(options.join);
   if (!invitation.ok) return invitation;
-  const before = placeBefore(dataDir);
-  if (!before.ok) return before;
-  const named = nameOf(options, invitation.value, before.value);
+  const stored = readStoredCluster(dataDir);
+  if (!stored.ok) return stored;
+  const named = chooseClusterName(options, invitation.value, stored.value);
   if (!named.ok) return named;
   const cluster = named.value;
-  const made = [CLUSTER_JSON, ALL_MEMBERS, OWN_LIST].filter(
+  const createdFiles = [CLUSTER_JSON, ALL_MEMBERS, OWN_LIST].filter(
     (file) => !fs.existsSync(join(dataDir, file)),
   );
   const kept = ensureClusterJson(dataDir, cluster, realPorts.random);
@@ -109,9 +112,9 @@ export async function openWayIn(options: WayInOptions): Promise<Result<WayIn>> {
   );
   if (!opened.ok) return opened;
   const members = opened.value;
-  const place = placeFor({ ...kept.value, cluster }, options, invitation.value);
+  const settings = mergeSettings({ ...kept.value, cluster }, options, invitation.value);
   const server =
-    place.nats === undefined
+    settings.nats === undefined
       ? await startEmbeddedNats(dataDir, { cluster, keySeed, members: members.allowed() }, log)
       : success(undefined);
   if (!server.ok) return server;
@@ -125,19 +128,20 @@ export async function openWayIn(options: WayInOptions): Promise<Result<WayIn>> {
     await server.value?.close();
   };
   const access: NatsAccess = {
-    url: place.nats ?? server.value?.url ?? '',
-    credsFile: place.natsCreds,
-    caFile: place.natsCa,
+    url: settings.nats ?? server.value?.url ?? '',
+    credsFile: settings.natsCreds,
+    caFile: settings.natsCa,
   };
-  const isKnown = place.nats !== undefined && place.nats === before.value?.nats;
+  const isKnown = settings.nats !== undefined && settings.nats === stored.value?.nats;
   const guest = { nodes: nodes.length, sharesDevice: options.sharesDevice ?? false };
   const entering = { dataDir, access, invitation: invitation.value, isKnown, guest };
-  let entered = await enter(members, place, entering);
+  let entered = await enter(members, settings, entering);
   if (entered.ok && trusting) entered = await agreeOnSecret(trusting, access);
   if (!entered.ok) {
     await close();
     // Otherwise a later start without the invitation would create a new cluster with the same name.
-    if (!before.value) for (const file of made) fs.rmSync(join(dataDir, file), { force: true });
+    if (!stored.value)
+      for (const file of createdFiles) fs.rmSync(join(dataDir, file), { force: true });
     return entered;
   }
   const migrated = await migrateClusterState({
@@ -158,23 +162,23 @@ export async function openWayIn(options: WayInOptions): Promise<Result<WayIn>> {
  * Reads the stored cluster settings. Fails with FILE_UNREADABLE when one of the cluster's files is
  * missing, because the node would otherwise silently start without it.
  */
-export function placeBefore(dataDir: string): Result<ClusterJson | undefined> {
-  const place = readClusterJson(dataDir);
-  if (!place.ok || !fs.existsSync(join(dataDir, ALL_MEMBERS))) return place;
-  const gone = [CLUSTER_JSON, OWN_LIST].find((name) => !fs.existsSync(join(dataDir, name)));
-  if (gone === undefined) return place;
-  const lost = gone === OWN_LIST ? 'the list of admitted members' : 'the cluster secret';
+export function readStoredCluster(dataDir: string): Result<ClusterJson | undefined> {
+  const settings = readClusterJson(dataDir);
+  if (!settings.ok || !fs.existsSync(join(dataDir, ALL_MEMBERS))) return settings;
+  const missing = [CLUSTER_JSON, OWN_LIST].find((name) => !fs.existsSync(join(dataDir, name)));
+  if (missing === undefined) return settings;
+  const lost = missing === OWN_LIST ? 'the list of admitted members' : 'the cluster secret';
   const reason = `the file, which holds ${lost}, is missing. Restore it from a backup, or delete ${ALL_MEMBERS}, ${OWN_LIST} and ${CLUSTER_JSON} to create a new cluster`;
-  return failure('FILE_UNREADABLE', { file: join(dataDir, gone), reason });
+  return failure('FILE_UNREADABLE', { file: join(dataDir, missing), reason });
 }
 
 /**
  * Merges the NATS settings. Options take precedence over the invitation, and that over stored
  * values.
  */
-function placeFor(
+function mergeSettings(
   kept: ClusterJson,
-  { natsUrl, natsCredsFile, natsCaFile }: WayInOptions,
+  { natsUrl, natsCredsFile, natsCaFile }: JoinOptions,
   invitation: Invitation | undefined,
 ): ClusterJson {
   const { cluster, secret, invitation: used } = kept;
@@ -193,7 +197,7 @@ function placeFor(
   };
 }
 
-interface Entering {
+interface Enrollment {
   readonly dataDir: string;
   readonly access: NatsAccess;
   readonly invitation: Invitation | undefined;
@@ -205,46 +209,46 @@ interface Entering {
 /** Stores the cluster settings only after the invitation has been accepted. */
 async function enter(
   members: ClusterMembers,
-  place: ClusterJson,
-  { dataDir, access, invitation, isKnown, guest }: Entering,
+  settings: ClusterJson,
+  { dataDir, access, invitation, isKnown, guest }: Enrollment,
 ): Promise<Result<void>> {
   const ticket = invitation && ticketOf(invitation);
-  if (!invitation || ticket === undefined || ticket === place.invitation) {
-    const kept = writeClusterJson(dataDir, place);
+  if (!invitation || ticket === undefined || ticket === settings.invitation) {
+    const kept = writeClusterJson(dataDir, settings);
     return kept.ok ? members.follow(access, isKnown) : kept;
   }
-  const brought = haltsBroughtBy(dataDir);
+  const brought = activeClusterHalts(dataDir);
   if (brought.length > 0)
     return failure('INVITATION_REFUSED', {
       reason: `${dataDir} has active halt orders that would halt the whole cluster (${brought.join(', ')}). Release them first: skein halt --release all --data ${dataDir}`,
     });
   const joined = await members.join(invitation, access, guest);
   if (!joined.ok) return joined;
-  const kept = writeClusterJson(dataDir, { ...place, secret: joined.value, invitation: ticket });
+  const kept = writeClusterJson(dataDir, { ...settings, secret: joined.value, invitation: ticket });
   return kept.ok ? members.follow(access, false) : kept;
 }
 
 /** Returns the IDs of the active cluster-wide halt orders that this directory would bring along. */
-const haltsBroughtBy = (dataDir: string): readonly string[] => {
+const activeClusterHalts = (dataDir: string): readonly string[] => {
   const records = nodeDirsIn(dataDir).flatMap((each) => new HaltFolder(each).read().records);
   const standing = records.filter(({ order, release }) => !release && order?.reach === 'cluster');
   return [...new Set(standing.map(({ id }) => id))];
 };
 
-function nameOf(
-  options: WayInOptions,
+function chooseClusterName(
+  options: JoinOptions,
   invitation: Invitation | undefined,
-  before: ClusterJson | undefined,
+  stored: ClusterJson | undefined,
 ): Result<string> {
-  const cluster = options.cluster ?? invitation?.cluster ?? before?.cluster ?? 'default';
+  const cluster = options.cluster ?? invitation?.cluster ?? stored?.cluster ?? 'default';
   const refuse = (found: string, expected: string) =>
     failure('ARGUMENT_INVALID', { argument: 'cluster', found: found.slice(0, 100), expected });
   if (!isSafeName(cluster) || cluster.includes('.'))
     return refuse(cluster, 'a name of letters, digits, "-" and "_"');
-  if (before && before.cluster !== cluster && options.join === undefined)
+  if (stored && stored.cluster !== cluster && options.join === undefined)
     return refuse(
       cluster,
-      `${before.cluster} or no name, because this directory belongs to that cluster, which holds its runs and actor state. Use another --data directory for another cluster`,
+      `${stored.cluster} or no name, because this directory belongs to that cluster, which holds its runs and actor state. Use another --data directory for another cluster`,
     );
   if (invitation && invitation.cluster !== cluster)
     return refuse(

@@ -7,7 +7,7 @@ import { loadOf } from '../../runs/index.ts';
 import type { Joined, ThreadGroup } from '../../supervisor/index.ts';
 import { type DelegationParts, type NodeDelegation, startDelegation } from './node-delegation.ts';
 import { type NodeMembers, type NodeMembersOptions, startMembers } from './node-members.ts';
-import { type Cluster, type ClusterStatus, statusOf } from './open-cluster.ts';
+import { type Cluster, type ClusterStatus, clusterStatusOf } from './open-cluster.ts';
 
 export interface NodeClusterParts
   extends Pick<NodeMembersOptions, 'labels' | 'logging' | 'onChange' | 'threads' | 'timers'>,
@@ -97,7 +97,12 @@ export class NodeCluster {
   }
 
   async status(): Promise<ClusterStatus> {
-    const status = await statusOf(this.#cluster, this.#joined, this.#parts.group, this.#members);
+    const status = await clusterStatusOf(
+      this.#cluster,
+      this.#joined,
+      this.#parts.group,
+      this.#members,
+    );
     return { ...status, delegation: await this.delegation.status() };
   }
 

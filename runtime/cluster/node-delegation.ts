@@ -74,7 +74,7 @@ export function startDelegation(parts: DelegationParts): NodeDelegation {
   const onActive = (count: number): void => {
     active = count;
     if (active > 0) return;
-    for (const tell of onIdle) tell();
+    for (const notify of onIdle) notify();
     onIdle = [];
   };
   const tree = treeOf(system);

@@ -53,7 +53,7 @@ export function startMembers(options: NodeMembersOptions): NodeMembers {
   const { system, cluster, logging, labels, skills, onGone, timers } = options;
   const { node: self, log } = system;
   let { state } = options;
-  const factsNow = (): MemberFacts => ({
+  const currentFacts = (): MemberFacts => ({
     labels,
     load: Math.round(options.load() * 100) / 100,
     wire: WIRE_VERSIONS,
@@ -65,7 +65,7 @@ export function startMembers(options: NodeMembersOptions): NodeMembers {
     heapMiB: GOSSIP_HEAP_MIB,
     maxThreads: 1,
   });
-  let told = factsNow();
+  let advertised = currentFacts();
   const members = new Members({
     boot: {
       self,
@@ -74,7 +74,7 @@ export function startMembers(options: NodeMembersOptions): NodeMembers {
       keySeed: cluster.keySeed,
       memberKeysFile: cluster.memberKeysFile,
       epoch: cluster.life * EPOCHS_PER_INCARNATION,
-      facts: told,
+      facts: advertised,
       log: logging,
     },
     threads,
@@ -84,48 +84,48 @@ export function startMembers(options: NodeMembersOptions): NodeMembers {
       const { node, status } = member;
       options.onChange?.();
       if (node === self) return;
-      if (isGone(member) || isAnotherLife(member)) onGone(node);
-      if (isGone(member)) lives.delete(node);
-      const tell = status === 'suspect' || status === 'dead' ? log.warn : log.info;
-      tell('member status changed', { member: node, status });
+      if (isGone(member) || hasRestarted(member)) onGone(node);
+      if (isGone(member)) incarnations.delete(node);
+      const logAtLevel = status === 'suspect' || status === 'dead' ? log.warn : log.info;
+      logAtLevel('member status changed', { member: node, status });
     },
   });
   /**
    * Detects a member that restarted before it was declared dead. Its calls are lost all the same.
    */
-  const lives = new Map<NodeId, number>();
-  const isAnotherLife = ({ node, incarnation }: MemberReport): boolean => {
+  const incarnations = new Map<NodeId, number>();
+  const hasRestarted = ({ node, incarnation }: MemberReport): boolean => {
     // A new gossip thread raises the epoch too, but its node has lost none of its calls.
     const life = Math.floor(epochOf(incarnation) / EPOCHS_PER_INCARNATION);
-    const before = lives.get(node);
-    lives.set(node, life);
+    const before = incarnations.get(node);
+    incarnations.set(node, life);
     return before !== undefined && life > before;
   };
   let isClosed = false;
-  const look = (): void => {
-    const facts = factsNow();
-    const isNews =
-      Math.abs(facts.load - told.load) >= LOAD_STEP ||
-      facts.state !== told.state ||
-      facts.skills !== told.skills;
-    if (!isNews) return;
-    told = facts;
+  const advertiseChanges = (): void => {
+    const facts = currentFacts();
+    const hasChanged =
+      Math.abs(facts.load - advertised.load) >= LOAD_STEP ||
+      facts.state !== advertised.state ||
+      facts.skills !== advertised.skills;
+    if (!hasChanged) return;
+    advertised = facts;
     members.describe(facts);
   };
-  const lookAgain = (): void => {
+  const poll = (): void => {
     if (isClosed) return;
-    look();
-    timers.after(LOAD_MS, lookAgain);
+    advertiseChanges();
+    timers.after(LOAD_MS, poll);
   };
-  timers.after(LOAD_MS, lookAgain);
+  timers.after(LOAD_MS, poll);
   return {
     // The node's own facts apply immediately, although the gossip thread reports them back later.
     list: () =>
-      members.list().map((each) => (each.node === self ? { ...each, facts: told } : each)),
+      members.list().map((each) => (each.node === self ? { ...each, facts: advertised } : each)),
     dead: () => members.dead(),
     describe: (next) => {
       state = next;
-      look();
+      advertiseChanges();
     },
     report: () => members.report(),
     close: async () => {

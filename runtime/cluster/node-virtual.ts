@@ -58,10 +58,10 @@ export function openNodeVirtual(parts: NodeVirtualParts): Result<NodeVirtual> {
     // A single process has no competitor, so it never has to wait for a lease to expire.
     terms: { ...(cluster ? {} : { isStateForgetful: false }), ...settings.terms },
     openState: async () => {
-      const state = await (cluster?.openState('actors', log) ?? openAlone(parts));
+      const state = await (cluster?.openState('actors', log) ?? openLocalState(parts));
       if (!state.ok) return state;
       opened.push(state.value.close);
-      const moved = cluster ? await bringActors(parts, state.value) : success(undefined);
+      const moved = cluster ? await moveLocalActors(parts, state.value) : success(undefined);
       return moved.ok ? state : moved;
     },
     candidates: () => (cluster ? candidatesAmong(members()) : [{ node, labels: {}, weight: 1 }]),
@@ -75,11 +75,14 @@ export function openNodeVirtual(parts: NodeVirtualParts): Result<NodeVirtual> {
 }
 
 /** Moves the actors that this node stored before it joined a cluster into the shared state. */
-async function bringActors(parts: NodeVirtualParts, cluster: SharedState): Promise<Result<void>> {
+async function moveLocalActors(
+  parts: NodeVirtualParts,
+  cluster: SharedState,
+): Promise<Result<void>> {
   const { dataDir, system } = parts;
   const file = stateFileIn(dataDir);
   if (dataDir === 'memory' || !fs.existsSync(file)) return success(undefined);
-  const own = await openAlone(parts);
+  const own = await openLocalState(parts);
   if (!own.ok) return own;
   const moved = await moveActors(own.value, cluster);
   await own.value.close();
@@ -91,7 +94,7 @@ async function bringActors(parts: NodeVirtualParts, cluster: SharedState): Promi
 
 const stateFileIn = (dataDir: string): string => join(dataDir, 'state.db');
 
-async function openAlone({
+async function openLocalState({
   dataDir,
   ports,
   recovers,

@@ -41,9 +41,9 @@ import {
 } from '../../transport/index.ts';
 import type { NodeSecret } from '../data-directory/node-key-file.ts';
 import type { NodeOptions } from '../node-options.ts';
-import { nodeLine, openWayIn } from './join-cluster.ts';
+import { joinOrCreateCluster, memberEntryOf } from './join-cluster.ts';
 import type { DelegationStatus } from './node-delegation.ts';
-import { labelFault } from './node-labels.ts';
+import { labelProblem } from './node-labels.ts';
 import type { NodeMembers } from './node-members.ts';
 
 export interface PackagesState {
@@ -122,18 +122,18 @@ export async function openCluster(
   readGuard: ReadJoinGuard,
 ): Promise<Result<Cluster>> {
   const { natsCredsFile, natsCaFile, directHost, whileAway, memberKeysFile } = cluster;
-  const label = labelFault(cluster.labels ?? {});
+  const label = labelProblem(cluster.labels ?? {});
   if (label) return failure('ARGUMENT_INVALID', { argument: 'labels', ...label });
   const nats = {
     natsCredsFile: natsCredsFile && resolve(natsCredsFile),
     natsCaFile: natsCaFile && resolve(natsCaFile),
   };
   const facts = { keySeed, life, privatePaths: PRIVATE_PATHS, ...nats, directHost, whileAway };
-  const sharing = (options: ClusterOptions): Result<Shared> =>
-    shareWith(options, virtual?.replicas, log);
+  const openShared = (options: ClusterOptions): Result<Shared> =>
+    openSharedParts(options, virtual?.replicas, log);
   if (memberKeysFile !== undefined) {
     const { name = 'default', natsUrl = '' } = cluster;
-    const shared = sharing({ ...facts, name, natsUrl, memberKeysFile: resolve(memberKeysFile) });
+    const shared = openShared({ ...facts, name, natsUrl, memberKeysFile: resolve(memberKeysFile) });
     if (!shared.ok) return shared;
     return success({
       ...shared.value,
@@ -141,16 +141,16 @@ export async function openCluster(
       close: async () => undefined,
     });
   }
-  const isShort = dataDir === 'memory';
-  const folder = isShort ? await mkdtemp(join(tmpdir(), 'skein-cluster-')) : resolve(dataDir);
+  const isTemporary = dataDir === 'memory';
+  const folder = isTemporary ? await mkdtemp(join(tmpdir(), 'skein-cluster-')) : resolve(dataDir);
   const remove = async (): Promise<void> => {
-    if (isShort) await rm(folder, { recursive: true, force: true });
+    if (isTemporary) await rm(folder, { recursive: true, force: true });
   };
   const { name, natsUrl, join: invitation, sharesDevice } = cluster;
-  const way = await openWayIn({
+  const joined = await joinOrCreateCluster({
     dataDir: folder,
     keySeed,
-    nodes: [nodeLine(keySeed)],
+    nodes: [memberEntryOf(keySeed)],
     sharesDevice,
     ...nats,
     cluster: name,
@@ -161,15 +161,15 @@ export async function openCluster(
     trustedKeys: cluster.trustedKeys,
     readGuard,
   });
-  if (!way.ok) {
+  if (!joined.ok) {
     await remove();
-    return way;
+    return joined;
   }
-  const { members, server, close } = way.value;
-  const { access } = way.value;
-  const shared = sharing({
+  const { members, server, close } = joined.value;
+  const { access } = joined.value;
+  const shared = openShared({
     ...facts,
-    name: way.value.cluster,
+    name: joined.value.cluster,
     natsUrl: access.url,
     memberKeysFile: members.file,
     natsCredsFile: access.credsFile,
@@ -194,7 +194,7 @@ export async function openCluster(
 type Shared = Omit<Cluster, 'slowConsumers' | 'invite' | 'close'>;
 
 /** Builds the parts that depend only on the member list and the cluster secret next to it. */
-function shareWith(
+function openSharedParts(
   options: ClusterOptions,
   replicas: number | undefined,
   log: Log,
@@ -243,7 +243,7 @@ export const cannotInvite = (found: string): Result<never> =>
       'a single node that was started with `cluster`; for a group, run `skein invite` on its directory',
   });
 
-export async function statusOf(
+export async function clusterStatusOf(
   { options, slowConsumers, refused }: Cluster,
   joined: Joined | undefined,
   group: ThreadGroup,

@@ -15,8 +15,8 @@ export async function readEffects(file: string): Promise<Result<EffectSettings>>
   const { memory, llm = {} } = rest;
   if (memory && !Object.hasOwn(llm, memory.embeddings)) {
     const expected = `a model name under llm: ${Object.keys(llm).join(', ') || 'none is configured'}`;
-    const fault = { pointer: '/memory/embeddings', found: memory.embeddings, expected };
-    return failure('CONFIG_INVALID', { file, ...fault });
+    const mismatch = { pointer: '/memory/embeddings', found: memory.embeddings, expected };
+    return failure('CONFIG_INVALID', { file, ...mismatch });
   }
   const secretsFile = secrets === undefined ? {} : { secretsFile: resolve(dirname(file), secrets) };
   return success({ ...rest, ...secretsFile });

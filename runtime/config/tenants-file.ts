@@ -62,7 +62,7 @@ export type Tenant = Static<typeof TenantSchema>;
 const OTHERS = '*';
 
 /** Follows `tenants.yaml`. While the file is invalid, its last valid content stays in effect. */
-export class TenantTerms {
+export class TenantLimits {
   readonly #file: ConfigReloader<Readonly<Record<string, Tenant>>> | undefined;
 
   /** `dataDir` is undefined for a node without one. `onError` reports an invalid file. */
@@ -73,7 +73,7 @@ export class TenantTerms {
       files: [file],
       read: (previous = {}) => {
         const isDeleted = fileStamp(file) === undefined && Object.keys(previous).length > 0;
-        return isDeleted ? gone(dataDir) : readTenants(dataDir);
+        return isDeleted ? deletedFailure(dataDir) : readTenants(dataDir);
       },
       keepsLastValid: true,
       onError,
@@ -110,7 +110,7 @@ export class TenantTerms {
 }
 
 /** Deleting the file does not lift the limits, because an editor may be about to write it again. */
-const gone = (dataDir: string) =>
+const deletedFailure = (dataDir: string) =>
   failure('FILE_UNREADABLE', {
     file: join(dataDir, TENANTS_FILE),
     reason: 'the file was deleted; to remove all limits, write `tenants: {}` into it',

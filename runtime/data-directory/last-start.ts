@@ -53,7 +53,7 @@ export type LastStart = Settings & {
 const check = checker(LastStartSchema);
 
 /** Returns the settings that carry over to the next start: the rules and the schedules. */
-export const lastingOf = (settings: Settings): Settings => ({
+export const persistentSettingsOf = (settings: Settings): Settings => ({
   ...settingsOf(settings, 'rules'),
   ...settingsOf({ schedules: settings.schedules }, 'node'),
 });
@@ -94,7 +94,7 @@ function format1Group(dataDir: string): LastStart | undefined {
 }
 
 /** Fails with FILE_UNWRITABLE. */
-export function keepLastStart(dataDir: string, start: LastStart): Result<void> {
+export function writeLastStart(dataDir: string, start: LastStart): Result<void> {
   const file = join(dataDir, LAST_START_FILE);
   try {
     makeDataDir(dataDir);

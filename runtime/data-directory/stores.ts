@@ -67,7 +67,7 @@ export async function openStores(
     timers,
     onDamage: recover ? 'keep-prefix' : 'fail',
   });
-  if (!journal.ok) return perhapsInUse(dataDir, journal);
+  if (!journal.ok) return explainIfLocked(dataDir, journal);
   const keyValue = await openSqliteKeyValue({
     file: join(dataDir, 'kv.db'),
     clock,
@@ -76,7 +76,7 @@ export async function openStores(
   });
   if (!keyValue.ok) {
     await journal.value.close();
-    return perhapsInUse(dataDir, keyValue);
+    return explainIfLocked(dataDir, keyValue);
   }
   const recovered = [journal.value.recovered, keyValue.value.recovered]
     .filter((each) => each !== undefined)
@@ -102,7 +102,7 @@ export async function openStores(
 }
 
 /** A node that starts just after another one finds the databases locked. */
-async function perhapsInUse(dataDir: string, failed: Result<never>): Promise<Result<never>> {
+async function explainIfLocked(dataDir: string, failed: Result<never>): Promise<Result<never>> {
   const isLocked = await isInUse(join(dataDir, 'journal.db'));
   return isLocked ? failure('NODE_RUNNING', { dataDir, pid: 0 }) : failed;
 }

@@ -9,7 +9,7 @@ import type { BlobStore } from '../../store/index.ts';
 import type { Metrics } from '../../telemetry/index.ts';
 import type { NodeKey } from '../../transport/index.ts';
 import type { Cluster } from '../cluster/open-cluster.ts';
-import type { TenantTerms } from '../config/tenants-file.ts';
+import type { TenantLimits } from '../config/tenants-file.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { NodePorts } from '../node-ports.ts';
 import type { NodePolicy } from '../policy/node-policy.ts';
@@ -89,7 +89,7 @@ export interface FeatureContext {
   readonly runControl: Pick<RunController, 'revoke'>;
   readonly halted: HaltCheck;
   readonly policy: Pick<NodePolicy, 'permitForward'>;
-  readonly tenants: TenantTerms;
+  readonly tenants: TenantLimits;
   readonly secrets: SecretStore;
   readonly notify: Notify;
 }

@@ -17,13 +17,13 @@ export function inheritOrders(dataDir: string): Result<void> {
   const own = new HaltFolder(dataDir);
   let known: HaltRecords = new Map();
   for (const record of own.read().records) known = withRecord(known, record);
-  for (const kin of group === undefined ? nodeDirsIn(dataDir) : nodeDirsIn(group)) {
-    if (join(kin) === join(dataDir)) continue;
-    const isOfAll = kin === group;
-    for (const record of new HaltFolder(kin).read().records) {
-      if (!isOfAll && record.order?.reach === 'local') continue;
+  for (const related of group === undefined ? nodeDirsIn(dataDir) : nodeDirsIn(group)) {
+    if (join(related) === join(dataDir)) continue;
+    const isGroupDir = related === group;
+    for (const record of new HaltFolder(related).read().records) {
+      if (!isGroupDir && record.order?.reach === 'local') continue;
       const merged = withRecord(known, record);
-      if (merged === known || isOver(record, known)) continue;
+      if (merged === known || isIrrelevantRelease(record, known)) continue;
       const kept = own.keep(record);
       if (!kept.ok) return kept;
       known = merged;
@@ -33,5 +33,5 @@ export function inheritOrders(dataDir: string): Result<void> {
 }
 
 /** A release is irrelevant to a directory that never had the order. */
-const isOver = ({ id, release }: HaltRecord, known: HaltRecords): boolean =>
+const isIrrelevantRelease = ({ id, release }: HaltRecord, known: HaltRecords): boolean =>
   release !== null && !known.has(id);

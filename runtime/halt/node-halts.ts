@@ -42,7 +42,7 @@ import type { NodeCluster } from '../cluster/node-cluster.ts';
 import type { Cluster } from '../cluster/open-cluster.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { auditTo } from '../policy/audit-operator.ts';
-import { keeperHalt } from '../services/sandbox-keepers.ts';
+import { haltThread } from '../services/sandbox-keepers.ts';
 
 /** The active halt orders of a node, and whether it can receive more. */
 export interface HaltStatus {
@@ -76,11 +76,11 @@ export interface HaltControl {
    * Sends a halt order to the cluster or to this node only, and waits for acknowledgements. Fails
    * with OVERLOADED.
    */
-  readonly order: (wish: HaltRequest, timeoutMs: number) => Promise<Result<HaltAnswer>>;
+  readonly order: (request: HaltRequest, timeoutMs: number) => Promise<Result<HaltAnswer>>;
   /** Releases one order, or all active ones. Fails with ARGUMENT_INVALID. */
   readonly release: (
     order: string | 'all',
-    said: Pick<HaltOrder, 'reason' | 'by'>,
+    cause: Pick<HaltOrder, 'reason' | 'by'>,
     timeoutMs: number,
   ) => Promise<Result<HaltReleased>>;
 }
@@ -180,15 +180,15 @@ export class NodeHalts implements HaltControl {
     return { haltedBy, standing, channel: channel ?? null };
   }
 
-  async order(wish: HaltRequest, timeoutMs: number): Promise<Result<HaltAnswer>> {
-    const record = this.#killSwitch.order(wish);
+  async order(request: HaltRequest, timeoutMs: number): Promise<Result<HaltAnswer>> {
+    const record = this.#killSwitch.order(request);
     if (!record.ok) return record;
-    return success(await this.#giveOut(record.value, timeoutMs));
+    return success(await this.#distribute(record.value, timeoutMs));
   }
 
   async release(
     order: string | 'all',
-    said: Pick<HaltOrder, 'reason' | 'by'>,
+    cause: Pick<HaltOrder, 'reason' | 'by'>,
     timeoutMs: number,
   ): Promise<Result<HaltReleased>> {
     const standing = this.#killSwitch.standing().map(({ id }) => id);
@@ -196,12 +196,12 @@ export class NodeHalts implements HaltControl {
     const released: HaltRecord[] = [];
     const setAside: string[] = [];
     for (const id of ids) {
-      const record = this.#killSwitch.release(id, said);
+      const record = this.#killSwitch.release(id, cause);
       if (!record.ok) return record;
       if ('setAside' in record.value) setAside.push(record.value.setAside);
       else released.push(record.value);
     }
-    const answers = released.map((record) => this.#giveOut(record, timeoutMs));
+    const answers = released.map((record) => this.#distribute(record, timeoutMs));
     return success({ released: await Promise.all(answers), setAside });
   }
 
@@ -211,7 +211,7 @@ export class NodeHalts implements HaltControl {
   }
 
   /** Applies the record here and on all other nodes concurrently, unless it is a local order. */
-  async #giveOut(record: HaltRecord, timeoutMs: number): Promise<HaltAnswer> {
+  async #distribute(record: HaltRecord, timeoutMs: number): Promise<HaltAnswer> {
     const { system, ports, cluster } = this.#parts;
     const self = system.node;
     const { place } = this.#halted ?? {};
@@ -247,32 +247,39 @@ export class NodeHalts implements HaltControl {
     const parts = this.#halted;
     if (!parts) return success(NOTHING_STOPPED);
     const orders = { records: this.#killSwitch.records(), passing: this.#killSwitch.passing() };
-    const told = threads.map((thread) => keeperHalt(system, parts.keepers, thread, orders));
+    const threadAnswers = threads.map((thread) =>
+      haltThread(system, parts.keepers, thread, orders),
+    );
     const pool = parts.pool as RefOf<typeof skillPoolActor>;
     const ended = system.ask(pool, 'halt', undefined);
     const effects = parts.effects as RefOf<typeof effectsActor>;
-    const givenUp = system.ask(effects, 'halt', undefined);
+    const cancelled = system.ask(effects, 'halt', undefined);
     const runs = parts.runs.halt(judge);
     const whole = this.whole();
     const virtual = whole ? parts.virtual.halt(whole) : Promise.resolve(0);
     const actors = await ended;
     if (actors.kind !== 'answered') return { ok: false, error: actors.error };
     // These calls belong to runs, so the threads count them.
-    const calls = await givenUp;
+    const calls = await cancelled;
     if (calls.kind !== 'answered') return { ok: false, error: calls.error };
     let stopped: Stopped = { ...NOTHING_STOPPED, runs, actors: actors.value + (await virtual) };
-    for (const [at, answer] of (await Promise.all(told)).entries()) {
+    for (const [at, answer] of (await Promise.all(threadAnswers)).entries()) {
       if (answer.kind === 'answered') {
         // The node counts runs, and the threads count their calls.
         stopped = addStopped(stopped, { ...answer.value, runs: 0 });
-      } else if (!isGone(answer, threads[at], system)) return { ok: false, error: answer.error };
+      } else if (!isThreadLost(answer, threads[at], system))
+        return { ok: false, error: answer.error };
     }
     return success(stopped);
   }
 }
 
 /** Nothing runs on a lost thread, and its replacement reads the orders as it starts. */
-const isGone = (answer: AskResult<unknown>, thread: string | undefined, system: ActorSystem) =>
+const isThreadLost = (
+  answer: AskResult<unknown>,
+  thread: string | undefined,
+  system: ActorSystem,
+) =>
   answer.kind === 'not-delivered' &&
   thread !== undefined &&
   !system.remote.threads.includes(thread as ThreadName);

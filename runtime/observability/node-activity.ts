@@ -16,7 +16,7 @@ import {
 import { threadCpuMs, VERSION, writeProfile } from '../../host/index.ts';
 import { type ActorRef, type ActorSystem, busyActors, type RefOf } from '../../kernel/index.ts';
 import type { ThreadGroup } from '../../supervisor/index.ts';
-import { keeperActivity, keeperProfile } from '../services/sandbox-keepers.ts';
+import { threadActivityOf, writeThreadProfile } from '../services/sandbox-keepers.ts';
 
 /** One sample of a node's activity. CPU times are totals, so utilisation needs two samples. */
 export interface NodeActivity {
@@ -62,7 +62,7 @@ export async function activityOf({
   activeRuns,
   faults,
 }: ActivityParts): Promise<NodeActivity> {
-  const asked = names.map((thread) => keeperActivity(system, keepers, thread));
+  const asked = names.map((thread) => threadActivityOf(system, keepers, thread));
   const counts = await poolCounts(system, pool);
   const own: ThreadActivity = {
     thread: system.thread,
@@ -106,6 +106,9 @@ export async function profileThread(
   const reason =
     thread === system.thread
       ? await writeProfile(wish, wish.file, system.timers).then(() => null, reasonOf)
-      : await group.excuse(thread as ThreadName, keeperProfile(system, keepers, { thread, wish }));
+      : await group.excuse(
+          thread as ThreadName,
+          writeThreadProfile(system, keepers, { thread, wish }),
+        );
   return reason === null ? success(null) : failure('FILE_UNWRITABLE', { file: wish.file, reason });
 }

@@ -14,7 +14,7 @@ import type { Metrics } from '../../telemetry/index.ts';
 import { METRICS, type MetricName } from '../../telemetry/index.ts';
 import type { NodeCluster } from '../cluster/node-cluster.ts';
 import type { Stores } from '../data-directory/stores.ts';
-import { reportOf, threadCounts } from '../node-threads.ts';
+import { supervisorReportOf, threadCounts } from '../node-threads.ts';
 import type { NodePolicy } from '../policy/node-policy.ts';
 import type { Readiness } from '../readiness.ts';
 import type { SkeinNode } from '../skein-node.ts';
@@ -98,7 +98,7 @@ export interface ObservedParts {
   readonly rules: NodePolicy;
   readonly stores: Stores;
   readonly pool: ActorRef;
-  readonly supervisor: Parameters<typeof reportOf>[1];
+  readonly supervisor: Parameters<typeof supervisorReportOf>[1];
   readonly tree: NodeTree;
   readonly readiness: () => Readiness;
 }
@@ -110,7 +110,7 @@ async function workReadings(parts: ObservedParts): Promise<readonly Reading[]> {
   const approvals = await rules.approvals.list(LIMITS.mailboxCapacity);
   const waiting = approvals.ok ? approvals.value.filter(({ state }) => state === 'waiting') : [];
   const pool = await poolCounts(node.system, parts.pool);
-  const threads = await reportOf(node.system, parts.supervisor);
+  const threads = await supervisorReportOf(node.system, parts.supervisor);
   const actors = parts.tree.report().branches.flatMap((branch) => branch.actors);
   return [
     ['skein_ready', parts.readiness().isReady ? 1 : 0],

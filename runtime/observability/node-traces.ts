@@ -87,7 +87,7 @@ const spansActor = defineActor({
 });
 
 const allOf = async ({ live, kept }: OwnSpans, id: string): Promise<readonly SpanRecord[]> =>
-  onceEach([...live.of(id), ...(await kept(id))]);
+  deduplicateSpans([...live.of(id), ...(await kept(id))]);
 
 const SPANS = 'spans';
 
@@ -153,7 +153,8 @@ export function startTraces({ system, members, live, kept }: TraceParts): Traces
         .map(({ node }) => node)
         .filter((node) => !asked.has(node) && (named?.has(node) ?? true))
         .slice(0, NODES_MAX + 1 - asked.size);
-      if (next.length === 0) return onceEach(found).toSorted((a, b) => a.startMs - b.startMs);
+      if (next.length === 0)
+        return deduplicateSpans(found).toSorted((a, b) => a.startMs - b.startMs);
       for (const node of next) asked.add(node);
       found.push(...(await Promise.all(next.map((node) => ofNode(node, request)))).flat());
     }
@@ -186,7 +187,7 @@ export function startTraces({ system, members, live, kept }: TraceParts): Traces
  * Removes duplicate spans. After a failover the previous owner may still report a span as open, so
  * the closed version wins.
  */
-export function onceEach(spans: readonly SpanRecord[]): readonly SpanRecord[] {
+export function deduplicateSpans(spans: readonly SpanRecord[]): readonly SpanRecord[] {
   const found = new Map<string, SpanRecord>();
   for (const span of spans) {
     const other = found.get(span.spanId);

@@ -9,7 +9,7 @@ import {
 } from '../../sandbox/index.ts';
 
 /** An action that a user is about to perform. */
-export type PersonRequest = Omit<PolicyRequest, 'principal'> & {
+export type OperatorRequest = Omit<PolicyRequest, 'principal'> & {
   readonly by: string;
   readonly tenant: string;
 };
@@ -18,10 +18,10 @@ export type PersonRequest = Omit<PolicyRequest, 'principal'> & {
  * Decides a request. With `toldOf`, the ID of its target, the decision is written to the audit log
  * whether or not it permits. Fails with POLICY_DENIED.
  */
-export async function judgePerson(
+export async function authorizeOperator(
   system: ActorSystem,
   refs: PolicyRefs,
-  { by, tenant, ...what }: PersonRequest,
+  { by, tenant, ...what }: OperatorRequest,
   {
     policyGeneration = 0,
     toldOf,
@@ -37,10 +37,10 @@ export async function judgePerson(
     : (decision?.reasons.join('; ') ?? 'no policy is loaded');
   if (decision && toldOf !== undefined) {
     const code = isAllowed ? {} : { code: 'POLICY_DENIED' };
-    const told = { ...decision, allowed: isAllowed };
+    const audited = { ...decision, allowed: isAllowed };
     // The target takes the place of the correlation ID that a skill's decision has.
     const correlationId = toldOf as CorrelationId;
-    policy?.audit?.({ decision: told, request, correlationId, isEffect: true, ...code });
+    policy?.audit?.({ decision: audited, request, correlationId, isEffect: true, ...code });
   }
   if (decision && isAllowed) return success(decision);
   const { action, resource } = what;

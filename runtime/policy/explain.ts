@@ -91,10 +91,12 @@ export async function explain(
   query: ExplainQuery,
   parts: ExplainParts,
 ): Promise<Result<Explanation>> {
-  return 'decision' in query ? explainMade(query.decision, parts) : explainDry(query, parts);
+  return 'decision' in query
+    ? explainPast(query.decision, parts)
+    : explainHypothetical(query, parts);
 }
 
-async function explainMade(
+async function explainPast(
   id: string,
   { journal, pause, rules }: ExplainParts,
 ): Promise<Result<Explanation>> {
@@ -118,7 +120,7 @@ async function explainMade(
   return success({ ...judge(record.request, inForce.set), recorded: entry });
 }
 
-async function explainDry(
+async function explainHypothetical(
   { skill, call: name, args, tenant = DEFAULT_TENANT }: Exclude<ExplainQuery, { decision: string }>,
   { rules, node }: ExplainParts,
 ): Promise<Result<Explanation>> {
@@ -131,7 +133,7 @@ async function explainDry(
 }
 
 /** A hypothetical call. */
-export interface LikelyCall {
+export interface HypotheticalCall {
   readonly principal: PolicyRequest['principal'];
   readonly contract: Omit<CallContract, 'resources'>;
   /** `run`, `log`, or a call such as `http.request`. */
@@ -141,11 +143,11 @@ export interface LikelyCall {
 
 /** Explains a hypothetical call without making it. Fails with ARGUMENT_INVALID. */
 export function explainCall(
-  { principal, contract: { grants, withheld }, name, args }: LikelyCall,
+  { principal, contract: { grants, withheld }, name, args }: HypotheticalCall,
   rules: Pick<NodePolicy, 'inForce'>,
 ): Result<Explanation> {
-  const isOfWhole = name === 'run' || name === 'log';
-  const action = isOfWhole ? WHOLE_RUN : actionOf({ name, args });
+  const isRunLevel = name === 'run' || name === 'log';
+  const action = isRunLevel ? WHOLE_RUN : actionOf({ name, args });
   if (!action) {
     const expected = 'run, log, or a call such as http.request';
     return failure('ARGUMENT_INVALID', { argument: 'call', found: name, expected });
@@ -166,7 +168,7 @@ export function explainCall(
   }
   const set = inForce.kind === 'grants' ? grantsSource(grants) : inForce.set;
   const judged = judge(request, set);
-  if (isOfWhole) return success({ ...judged, ...own });
+  if (isRunLevel) return success({ ...judged, ...own });
   const refused = refuseCall({ name, args }, withinDecision(grants, request));
   // A policy cannot grant what the operator's resource limits withhold.
   const lacking = withheld[name.split('.', 1)[0] ?? ''];
@@ -231,7 +233,7 @@ const narrowestPermit = (request: PolicyRequest): string =>
  * Returns the policy change that lets such actions pass without approval: an exception in the
  * `@risk` permit, and a permit of their own.
  */
-export const passWithoutPeople = (request: PolicyRequest): string =>
+export const policyToSkipApproval = (request: PolicyRequest): string =>
   [
     '// Add to the permit with @risk, before its semicolon:',
     `unless { ${scopeOf(request).join(' && ')} }`,
@@ -246,11 +248,11 @@ function neededFor(
 ): readonly string[] {
   if (allowed && risk === 'low') return [];
   if (allowed) {
-    const people =
+    const approvers =
       risk === 'medium'
         ? 'one approver'
         : 'two different approvers, with `release.high` enabled in the approvers file';
-    return [`the action has ${risk} risk and needs ${people}`];
+    return [`the action has ${risk} risk and needs ${approvers}`];
   }
   if (determining.length > 0 || !reasons[0]?.startsWith('no policy permits')) return reasons;
   const [capability] = request.action.split('.', 1);

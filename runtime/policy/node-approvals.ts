@@ -38,7 +38,7 @@ export function approvalsOf(system: ActorSystem, ref: RefOf<typeof approvalActor
  * Catches up after a start. Other nodes may have resumed this node's runs and used approvals that
  * are still open here; the replicated event histories record that.
  */
-export async function hearApprovals({
+export async function reconcileApprovals({
   system,
   approvals,
   index,

@@ -30,7 +30,7 @@ import { treeOf } from '../../supervisor/index.ts';
 import { groupDirOf } from '../data-directory/last-start.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { countDenials } from '../observability/run-metrics.ts';
-import { judgePerson } from './authorize-operator.ts';
+import { authorizeOperator } from './authorize-operator.ts';
 import { approvalsOf } from './node-approvals.ts';
 
 export interface NodePolicyOptions {
@@ -84,7 +84,7 @@ export interface PolicyView extends PolicyStatus {
   readonly text: string;
 }
 
-const LOOK_EVERY_MS = 1_000;
+const POLL_MS = 1_000;
 /** A changed file is read once it has stayed the same for this long. */
 const SETTLE_MS = 200;
 
@@ -117,7 +117,7 @@ export class NodePolicy {
       this.#denials += count;
       options.onDenied(count, code);
     };
-    const onWritten = (isWritten: boolean): void => this.#auditing(isWritten);
+    const onWritten = (isWritten: boolean): void => this.#setAuditWritable(isWritten);
     const { journal } = options;
     this.#audit = tree.start('services', 'audit', auditActor, { journal, onDenied, onWritten });
     const parts = {
@@ -126,7 +126,7 @@ export class NodePolicy {
       terms: approvalTerms(this.#file === undefined ? undefined : dirname(this.#file)),
       nowMs: () => Math.floor(system.clock.wallMs()),
       onEvent: (event: ApprovalEvent) => {
-        this.#tell(event.type, auditedOf(event));
+        this.#record(event.type, auditedOf(event));
         options.onApproval(event);
       },
     };
@@ -144,7 +144,7 @@ export class NodePolicy {
     const isWanted = exists || this.#options.file !== undefined;
     if (file === undefined || !isWanted) await this.#install({ kind: 'grants' });
     else await this.#read(file);
-    this.#lookLater();
+    this.#schedulePoll();
   }
 
   /** The arguments by which the skill pool reaches the policy. */
@@ -203,7 +203,7 @@ export class NodePolicy {
       attributes,
     };
     const options = { policyGeneration: this.#generation, toldOf: on };
-    return judgePerson(this.#system, this.refs, request, options);
+    return authorizeOperator(this.#system, this.refs, request, options);
   }
 
   /**
@@ -213,7 +213,7 @@ export class NodePolicy {
   readonly permitForward = (skill: string, { peer, tenant, trace }: Forward) => {
     const what = { action: 'peer.forward', resource: { type: 'Peer', id: peer }, attributes: {} };
     const options = { policyGeneration: this.#generation, toldOf: trace.correlationId };
-    return judgePerson(this.#system, this.refs, { ...what, by: skill, tenant }, options);
+    return authorizeOperator(this.#system, this.refs, { ...what, by: skill, tenant }, options);
   };
 
   /** Reloads the file if it has changed and has been stable since the previous poll. */
@@ -230,7 +230,7 @@ export class NodePolicy {
     await this.#install({ kind: 'file', set: read.value });
     const { hash, policies } = this.status;
     this.#system.log.info('policy loaded', { file, hash, policies });
-    this.#tell('policy.loaded', { file, hash, policies });
+    this.#record('policy.loaded', { file, hash, policies });
   }
 
   /**
@@ -247,13 +247,13 @@ export class NodePolicy {
   }
 
   /** Denies everything while the audit log is not writable, because no effect may go unrecorded. */
-  #auditing(isWritten: boolean): void {
+  #setAuditWritable(isWritten: boolean): void {
     if (isWritten !== this.#isAuditing) {
       this.#isAuditing = isWritten;
       void this.#install(this.#loaded);
     }
     if (!isWritten && !this.#isClosed)
-      this.#system.timers.after(LOOK_EVERY_MS, () => this.#tell('audit.resumed', null));
+      this.#system.timers.after(POLL_MS, () => this.#record('audit.resumed', null));
   }
 
   close(): void {
@@ -261,11 +261,11 @@ export class NodePolicy {
     this.#timer?.cancel();
   }
 
-  #lookLater(): void {
+  #schedulePoll(): void {
     if (this.#file === undefined || this.#isClosed) return;
-    const delayMs = this.#changes?.isSettling ? SETTLE_MS : LOOK_EVERY_MS;
+    const delayMs = this.#changes?.isSettling ? SETTLE_MS : POLL_MS;
     this.#timer = this.#system.timers.after(delayMs, () => {
-      void this.look().finally(() => this.#lookLater());
+      void this.look().finally(() => this.#schedulePoll());
     });
   }
 
@@ -275,13 +275,13 @@ export class NodePolicy {
     const isDenied = this.#loaded.kind === 'denied';
     const what = isDenied ? 'everything is denied' : 'the previous policy stays in effect';
     this.#system.log.error(`policy refused: ${what}`, { error: message });
-    this.#tell('policy.refused', { file: this.#file ?? '', reason: message, what });
+    this.#record('policy.refused', { file: this.#file ?? '', reason: message, what });
     // Any caller may see this reason, so it does not reveal the content of the file.
     const reason = "the node's policy file is invalid; run `skein status` for details";
     if (isDenied) void this.#install({ kind: 'denied', reason });
   }
 
-  #tell(type: string, body: Json): void {
+  #record(type: string, body: Json): void {
     this.#system.tell(this.#audit, 'event', { type, body });
   }
 }

@@ -28,7 +28,7 @@ import type { FeatureHost } from '../features/feature-host.ts';
 import { type ExplainParts, explain } from '../policy/explain.ts';
 import type { NodePolicy } from '../policy/node-policy.ts';
 import type { SkeinNode } from '../skein-node.ts';
-import { type SimulateParts, simulate } from './forecast.ts';
+import { type ForecastParts, forecast } from './forecast.ts';
 import type { JournalQuery, Query, QueryAnswers } from './query.ts';
 
 export interface QueryParts {
@@ -39,7 +39,7 @@ export interface QueryParts {
   readonly rules: NodePolicy;
   readonly node: ExplainParts['node'] & Pick<SkeinNode, 'skills' | 'memories'>;
   readonly runs: RunIndex;
-  readonly simulated: SimulateParts;
+  readonly simulated: ForecastParts;
   readonly features: Pick<FeatureHost, 'load'>;
   /** Whether the run is blocked until its history can be replicated to NATS. */
   readonly awaitsNats: (run: RunId) => boolean;
@@ -126,7 +126,7 @@ async function answer(query: Query, parts: QueryParts): Promise<Result<unknown>>
       return explain(query, { ...parts, pause: () => parts.runs.pause() });
     case 'simulate': {
       const request = readRequest(query.request);
-      return request.ok ? simulate(request.value, parts.simulated) : request;
+      return request.ok ? forecast(request.value, parts.simulated) : request;
     }
     case 'receipt':
       return parts.features.load('receipts').receiptOf(query);

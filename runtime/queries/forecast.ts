@@ -34,7 +34,7 @@ import {
 } from '../../runs/index.ts';
 import { addressRefusal, principalOf } from '../../sandbox/index.ts';
 import type { JournalReader } from '../../store/index.ts';
-import { type NodeOptions, termsIn } from '../node-options.ts';
+import { delegationTermsOf, type NodeOptions } from '../node-options.ts';
 import { explainCall } from '../policy/explain.ts';
 import type { NodePolicy } from '../policy/node-policy.ts';
 
@@ -68,7 +68,7 @@ export interface ForecastStep {
   readonly quote?: Quote;
 }
 
-type Figure = 'wallMs' | 'cpuMs' | 'attempts' | 'egressBytes' | 'tokens' | 'cost';
+type Resource = 'wallMs' | 'cpuMs' | 'attempts' | 'egressBytes' | 'tokens' | 'cost';
 
 /** The forecast of a run. */
 export interface Forecast {
@@ -79,18 +79,18 @@ export interface Forecast {
    * skills.
    */
   readonly runs: number;
-  readonly expected: Readonly<Partial<Record<Figure, Span>>>;
+  readonly expected: Readonly<Partial<Record<Resource, Span>>>;
   /** References into the output of a step that may be skipped. They fail when it is. */
   readonly risks: readonly { readonly step: string; readonly reference: string }[];
   /** Budget limits that may be too low, or certainly are. */
   readonly short: readonly {
-    readonly figure: Figure;
+    readonly figure: Resource;
     readonly most: number;
     readonly isCertain: boolean;
   }[];
 }
 
-export interface SimulateParts extends PrepareParts {
+export interface ForecastParts extends PrepareParts {
   readonly rules: Pick<NodePolicy, 'inForce'>;
   readonly journal: JournalReader;
   readonly runs: RunIndex;
@@ -99,12 +99,12 @@ export interface SimulateParts extends PrepareParts {
 
 /** With this many samples, the next run falls between their minimum and maximum 95% of the time. */
 const RUNS = 39;
-const UP_TO_PEERS = 'decided by peers.yaml and the policy of both clusters';
+const DECIDED_BY_PEERS = 'decided by peers.yaml and the policy of both clusters';
 
 /** Fails with the errors that would prevent the run from starting. */
-export async function simulate(
+export async function forecast(
   request: ExecuteRequest,
-  parts: SimulateParts,
+  parts: ForecastParts,
 ): Promise<Result<Forecast>> {
   const prepared = await prepare(request, parts);
   if (!prepared.ok) return prepared;
@@ -133,12 +133,12 @@ export async function simulate(
       ...quoted(step, skill, prepared.value, parts.options),
       asks: [
         ...fails,
-        ...asksOf(skill, prepared.value, { ...parts, tenant: request.tenant }, step.input),
+        ...decisionsFor(skill, prepared.value, { ...parts, tenant: request.tenant }, step.input),
         ...toolsOf(step).flatMap((tool) => {
           const used = skills.get(tool.skill) as SkillPackage;
           const { name } = used.manifest;
           const who = { ...parts, tenant: request.tenant };
-          const asks = asksOf(used, prepared.value, who, tool.input);
+          const asks = decisionsFor(used, prepared.value, who, tool.input);
           return asks.map(({ call, ...said }) => ({
             ...said,
             call: call === 'run' ? `use ${name}` : `${name}: ${call}`,
@@ -154,7 +154,7 @@ export async function simulate(
     runs: past.value.length,
     expected,
     risks: risksOf(plan),
-    short: shortOf(plan.budget ?? {}, expected),
+    short: budgetShortfalls(plan.budget ?? {}, expected),
   });
 }
 
@@ -166,7 +166,7 @@ function quoted(
 ): Pick<ForecastStep, 'quote'> {
   const contract = contractOf(skill.manifest, terms);
   if (!contract.ok || skill.peer) return {};
-  const quote = quoteOf({ skill, ...contract.value, ...verify }, termsIn(options));
+  const quote = quoteOf({ skill, ...contract.value, ...verify }, delegationTermsOf(options));
   // Each replica is a paid call.
   const held = `${BigInt(quote.held) * BigInt(verify?.replicas ?? 1)}`;
   return quote.confidence > 0 || held !== '0' ? { quote: { ...quote, held } } : {};
@@ -178,7 +178,7 @@ function quoted(
  */
 async function pastRuns(
   of: { readonly plan: string; readonly tenant: string },
-  { journal, runs }: SimulateParts,
+  { journal, runs }: ForecastParts,
 ): Promise<Result<readonly RunReport[]>> {
   const found = await runs.search({ ...of, state: 'succeeded', limit: RUNS });
   if (!found.ok) return found;
@@ -218,8 +218,8 @@ function risksOf({ steps, output }: Plan): Forecast['risks'] {
 function spanOf(values: readonly number[]): Span | null {
   if (values.length === 0) return null;
   // A small sample gets a wider range.
-  const doubt = values.length < RUNS ? 2 : 1;
-  return [Math.min(...values) / doubt, Math.max(...values) * doubt];
+  const margin = values.length < RUNS ? 2 : 1;
+  return [Math.min(...values) / margin, Math.max(...values) * margin];
 }
 
 /**
@@ -274,35 +274,35 @@ function expectedOf(
   return { attempts: [least, attempts], cpuMs: [0, cpuMs] };
 }
 
-const shortOf = (budget: Budget, expected: Forecast['expected']): Forecast['short'] =>
-  (Object.entries(expected) as [Figure, Span][]).flatMap(([figure, [least, most]]) => {
+const budgetShortfalls = (budget: Budget, expected: Forecast['expected']): Forecast['short'] =>
+  (Object.entries(expected) as [Resource, Span][]).flatMap(([figure, [least, most]]) => {
     const limit = budget[figure];
     if (limit === undefined || most <= limit) return [];
     return [{ figure, most: limit, isCertain: least > limit }];
   });
 
 /** Returns the decision for each capability in the skill's manifest. */
-function asksOf(
+function decisionsFor(
   skill: SkillPackage,
   { terms }: Pick<RunDefinition, 'terms'>,
   {
     rules,
     tenant = DEFAULT_TENANT,
-  }: Pick<SimulateParts, 'rules'> & { readonly tenant: ExecuteRequest['tenant'] },
+  }: Pick<ForecastParts, 'rules'> & { readonly tenant: ExecuteRequest['tenant'] },
   /** The part of the step's input that the plan states. */
   given?: unknown,
 ): readonly ForecastCall[] {
   if (skill.peer)
-    return [{ call: `peer.forward ${skill.peer}`, verdict: 'depends', why: [UP_TO_PEERS] }];
+    return [{ call: `peer.forward ${skill.peer}`, verdict: 'depends', why: [DECIDED_BY_PEERS] }];
   const contract = contractOf(skill.manifest, terms);
   if (!contract.ok) return [{ call: 'run', verdict: 'denied', why: [contract.error.message] }];
   const principal = principalOf(skill, tenant);
   const { grants } = contract.value;
   const { http } = grants;
-  return likelyCalls(skill.manifest, grants, given).flatMap(({ name, args, about }) => {
-    const told = explainCall({ principal, contract: contract.value, name, args }, rules);
-    if (!told.ok) return [];
-    const { decision, needed, isConditional } = told.value;
+  return exampleCalls(skill.manifest, grants, given).flatMap(({ name, args, about }) => {
+    const explained = explainCall({ principal, contract: contract.value, name, args }, rules);
+    if (!explained.ok) return [];
+    const { decision, needed, isConditional } = explained.value;
     const call = `${name}${about ? ` ${about}` : ''}`;
     const unreachable = name === 'http.request' && privateHost(args, http);
     if (unreachable && needed.length === 0) return { call, verdict: 'denied', why: [unreachable] };
@@ -312,13 +312,13 @@ function asksOf(
         verdict: 'depends',
         why: ['the policy permits only some of these requests, depending on their attributes'],
       };
-    const isPeople = decision.allowed && decision.risk !== 'low' && needed.length === 1;
+    const needsApproval = decision.allowed && decision.risk !== 'low' && needed.length === 1;
     // An at-most-once call is not repeated after approval. The run has to be retried.
     const once =
-      isPeople && isOnce(skill)
+      needsApproval && isOnce(skill)
         ? ['the run fails until this is approved, and must then be retried']
         : [];
-    const verdict = needed.length === 0 ? 'allowed' : isPeople ? 'asks' : 'denied';
+    const verdict = needed.length === 0 ? 'allowed' : needsApproval ? 'asks' : 'denied';
     const what =
       verdict === 'denied'
         ? needed.map((each) => each.replace(/^permit (.*);$/, 'the policy needs: permit $1'))
@@ -335,7 +335,7 @@ function privateHost(args: readonly Json[], http: CapabilityGrants['http']): str
   return isIP(address) === 0 ? undefined : addressRefusal(address, { privateAddresses });
 }
 
-interface Likely {
+interface ExampleCall {
   readonly name: string;
   readonly args: readonly Json[];
   /** The target of the call, for display. */
@@ -346,18 +346,22 @@ interface Likely {
  * Returns one example call for each host, channel, model and so on. Only the skill knows the real
  * arguments.
  */
-function likelyCalls(
+function exampleCalls(
   { capabilities = {}, effects }: Pick<SkillPackage['manifest'], 'capabilities' | 'effects'>,
   granted: CapabilityGrants,
   given: unknown,
-): readonly Likely[] {
+): readonly ExampleCall[] {
   // For a skill that requests any host, channel or model, the granted ones are used.
   const { http, fs, kv, secret, actor, notify, llm, memory } = capabilities;
   const isReader = effects === 'read' || effects === 'none';
   const isForAll = http?.hosts.includes('*') === true;
   const wanted = isForAll ? (granted.http ?? { hosts: ['*'] }) : http;
   const { model, otherwise, channel, agent } = Object(given) as Readonly<Record<string, unknown>>;
-  const had = (asked: readonly string[] = [], has: readonly string[] = [], ...named: unknown[]) => {
+  const targetsOf = (
+    asked: readonly string[] = [],
+    has: readonly string[] = [],
+    ...named: unknown[]
+  ) => {
     const plain = named.flat().filter((name) => typeof name === 'string' && !name.includes('${'));
     if (!asked.includes('*')) return asked;
     // The capability is optional here: the plan names no target, and none is granted.
@@ -390,17 +394,17 @@ function likelyCalls(
       args: [kind, 'key', 'message', null],
       about: kind,
     })),
-    ...had(notify?.channels, granted.notify?.channels, channel).map((channel) => ({
+    ...targetsOf(notify?.channels, granted.notify?.channels, channel).map((channel) => ({
       name: 'notify.send',
       args: [{ channel, subject: 'a note', text: '' }],
       about: channel,
     })),
-    ...had(llm?.models, granted.llm?.models, model, otherwise).map((model) => ({
+    ...targetsOf(llm?.models, granted.llm?.models, model, otherwise).map((model) => ({
       name: 'llm.complete',
       args: [{ model, messages: [{ role: 'user', content: '' }] }],
       about: model,
     })),
-    ...had(memory?.agents, granted.memory?.agents, agent).flatMap((agent) => [
+    ...targetsOf(memory?.agents, granted.memory?.agents, agent).flatMap((agent) => [
       { name: 'memory.recall', args: [{ agent }], about: agent },
       ...(isReader
         ? []

@@ -1,15 +1,30 @@
 /** The queries that `node.query` accepts, and the type of each answer. */
 import type { ModelCost } from '../../actors/index.ts';
 import type { Ceiling, Json, RunId, StructuredOutcome, TenantId } from '../../contracts/index.ts';
-import type { BudgetReport, ExecuteRequest, ReportOptions, RunFilter, RunQuery, RunRecording, RunReport, RunSummary } from '../../runs/index.ts';
-import type { AuditEntry, AuditFilter, AuditSummary, Decision, MemoryOwner } from '../../sandbox/index.ts';
+import type {
+  BudgetReport,
+  ExecuteRequest,
+  ReportOptions,
+  RunFilter,
+  RunQuery,
+  RunRecording,
+  RunReport,
+  RunSummary,
+} from '../../runs/index.ts';
+import type {
+  AuditEntry,
+  AuditFilter,
+  AuditSummary,
+  Decision,
+  MemoryOwner,
+} from '../../sandbox/index.ts';
 import type { LogFilter, LogLine, SpanRecord } from '../../telemetry/index.ts';
 import type { Recalled, RecallQuery, Receipt, ReceiptQuery } from '../features/feature-types.ts';
 import type { ExplainQuery, Explanation } from '../policy/explain.ts';
 import type { ApiCall, PolicyView } from '../policy/node-policy.ts';
 import type { Forecast } from './forecast.ts';
 
-interface OfCluster {
+interface ClusterScope {
   /** Restricts the answer to this node. Default: all nodes of the cluster answer. */
   readonly isHere?: boolean;
 }
@@ -17,21 +32,21 @@ interface OfCluster {
 /** A read-only request about a node's runs, skills, logs or policy. */
 export type Query =
   /** Lists runs, newest first. `limit` is 1 to 1,000, default 20. */
-  | ({ readonly kind: 'runs' } & Partial<RunFilter> & OfCluster)
+  | ({ readonly kind: 'runs' } & Partial<RunFilter> & ClusterScope)
   /** Reports one run, by its ID or correlation ID. */
-  | ({ readonly kind: 'run'; readonly run: string } & ReportOptions & OfCluster)
+  | ({ readonly kind: 'run'; readonly run: string } & ReportOptions & ClusterScope)
   /** Reports a run's budget and usage. */
-  | ({ readonly kind: 'budget'; readonly runId: RunId } & OfCluster)
+  | ({ readonly kind: 'budget'; readonly runId: RunId } & ClusterScope)
   /** Returns everything needed to replay a run, by its ID or correlation ID. */
-  | ({ readonly kind: 'recording'; readonly run: string } & OfCluster)
+  | ({ readonly kind: 'recording'; readonly run: string } & ClusterScope)
   /** Returns the signed receipt of a finished run or of one of its steps. */
   | ({ readonly kind: 'receipt' } & ReceiptQuery)
   /** Returns the stored spans of a trace, by its correlation ID. */
   | { readonly kind: 'trace'; readonly trace: string }
   /** Counts the runs that have finished since a time, by error code or OK. */
-  | ({ readonly kind: 'ends'; readonly sinceMs: number } & OfCluster)
+  | ({ readonly kind: 'ends'; readonly sinceMs: number } & ClusterScope)
   /** Returns log lines, oldest first. */
-  | ({ readonly kind: 'logs' } & LogFilter & OfCluster)
+  | ({ readonly kind: 'logs' } & LogFilter & ClusterScope)
   /** Lists the skills that may be called under a resource profile and the node's limits. */
   | { readonly kind: 'skills'; readonly profile?: Ceiling }
   /** Returns the outcome of the last finished run, of one plan or of any. */
@@ -98,8 +113,8 @@ export interface QueryAnswers {
 }
 
 /** Whether a query is about runs and should be answered by the whole cluster. */
-export const isOfCluster = (query: Query): query is Query & RunQuery =>
-  ['runs', 'run', 'budget', 'logs', 'ends'].includes(query.kind) && !(query as OfCluster).isHere;
+export const isClusterQuery = (query: Query): query is Query & RunQuery =>
+  ['runs', 'run', 'budget', 'logs', 'ends'].includes(query.kind) && !(query as ClusterScope).isHere;
 
 /** The queries that the journal alone can answer, even when its node is stopped. */
 export type JournalQuery = Extract<

@@ -36,13 +36,13 @@ export async function askStoppedNode(
     address === undefined || !features
       ? undefined
       : standaloneHook(features, 'openBlobStore')(address, { timers, log: silentLog(realClock) });
-  const journal = { ...upcasting(opened.value ?? NOTHING, dataDir), store };
+  const journal = { ...upcasting(opened.value ?? EMPTY_JOURNAL, dataDir), store };
   const runs = new RunIndex(journal, timers);
   try {
     // A run that the journal lists as running is interrupted, because its node is stopped.
     const isInterrupted = query.kind === 'runs' && query.state === 'interrupted';
     const asked = isInterrupted ? { ...query, state: 'running' as const } : query;
-    return standing(await answerFromJournal(asked, { dataDir, journal, runs }));
+    return asStopped(await answerFromJournal(asked, { dataDir, journal, runs }));
   } finally {
     runs.close();
     await store?.close();
@@ -51,20 +51,20 @@ export async function askStoppedNode(
 }
 
 /** Reports running runs as interrupted and open spans as stopped. */
-function standing(answer: Result<unknown>): Result<unknown> {
+function asStopped(answer: Result<unknown>): Result<unknown> {
   if (!answer.ok) return answer;
-  const still = (run: RunSummary): RunSummary =>
+  const interrupted = (run: RunSummary): RunSummary =>
     run.state === 'running' ? { ...run, state: 'interrupted' } : run;
   const { value } = answer;
   if (Array.isArray(value))
     return success(
       value.map((each) => {
-        if ('runId' in Object(each)) return still(each);
+        if ('runId' in Object(each)) return interrupted(each);
         return 'spanId' in Object(each) ? stopped(each) : each;
       }),
     );
   const { run } = Object(value) as { readonly run?: RunSummary };
-  return run ? success({ ...Object(value), run: still(run) }) : answer;
+  return run ? success({ ...Object(value), run: interrupted(run) }) : answer;
 }
 
 /** Marks an open span as stopped. */
@@ -73,7 +73,7 @@ function stopped(span: SpanRecord): SpanRecord {
   return isOpen ? { ...span, attributes: { ...attributes, 'skein.stopped': true } } : span;
 }
 
-const NOTHING: JournalReader = {
+const EMPTY_JOURNAL: JournalReader = {
   read: async () => success([]),
   follow: async (_prefix, sequence) => success({ events: [], sequence, hash: '' }),
 };

@@ -12,13 +12,13 @@ import type { NodeActors } from './node-actors.ts';
 
 /** `actors` returns undefined until the node is ready. */
 export function actorCalls(actors: () => NodeActors | undefined, waits: ActorWaits): Actors {
-  let onTheirWay = 0;
+  let inFlight = 0;
   const ask = (call: ActorCall): Promise<Result<Json>> => {
     const { kind, tenant, from } = call;
     const to = formatVirtualAddress({ kind, key: moduleKey(tenant, call.key) });
-    return from === undefined ? answerTo(call) : waits.during(from, to, answerTo(call));
+    return from === undefined ? deliver(call) : waits.during(from, to, deliver(call));
   };
-  const answerTo = async (call: ActorCall): Promise<Result<Json>> => {
+  const deliver = async (call: ActorCall): Promise<Result<Json>> => {
     const packages = actors();
     if (!packages) return failure('OVERLOADED', { reason: 'the node is starting' });
     const { kind: skill, key, message: type, body: payload, tenant, timeoutMs } = call;
@@ -33,13 +33,13 @@ export function actorCalls(actors: () => NodeActors | undefined, waits: ActorWai
       : { ok: false, error: answer.error };
   };
   const tell = async (call: ActorCall): Promise<Result<Json>> => {
-    if (onTheirWay >= LIMITS.actorTells) {
+    if (inFlight >= LIMITS.actorTells) {
       return failure('OVERLOADED', {
-        reason: `${onTheirWay} messages to actors are already in flight`,
+        reason: `${inFlight} messages to actors are already in flight`,
       });
     }
-    onTheirWay++;
-    void answerTo(call).finally(() => onTheirWay--);
+    inFlight++;
+    void deliver(call).finally(() => inFlight--);
     return success(null);
   };
   return { ask, tell };

@@ -2,13 +2,28 @@
  * Hosts the actors of skill packages. Each package with an `actor` defines a virtual actor type
  * that is named after the skill. A node can also call a type whose package only another node has.
  */
-import { type ActorMessage, type ModuleKind, moduleKey, moduleKind, readActorMessage, type TurnDependencies } from '../../actors/index.ts';
+import {
+  type ActorMessage,
+  type ModuleKind,
+  moduleKey,
+  moduleKind,
+  readActorMessage,
+  type TurnDependencies,
+} from '../../actors/index.ts';
 import { NO_HOST, type VirtualActors } from '../../cluster/index.ts';
-import { failure, type Json, type Log, type Result, SkeinException, type SkillPackage, type TraceContext } from '../../contracts/index.ts';
+import {
+  failure,
+  type Json,
+  type Log,
+  type Result,
+  SkeinException,
+  type SkillPackage,
+  type TraceContext,
+} from '../../contracts/index.ts';
 import { isHeldHere } from '../../contracts/schemas.ts';
 import type { ActorRef, ActorSystem } from '../../kernel/index.ts';
 import type { SkillRegistry } from '../../skills/index.ts';
-import type { TenantTerms } from '../config/tenants-file.ts';
+import type { TenantLimits } from '../config/tenants-file.ts';
 import type { NodeOptions } from '../node-options.ts';
 
 /** A virtual actor that is active on this node. */
@@ -38,7 +53,7 @@ export interface NodeActorsParts {
  */
 export const termsOfActors =
   (
-    tenants: TenantTerms,
+    tenants: TenantLimits,
     { actorGrants, policy }: Pick<NodeOptions, 'actorGrants' | 'policy'>,
     hasPolicyFile: () => boolean,
   ): TurnDependencies['terms'] =>
@@ -47,7 +62,7 @@ export const termsOfActors =
     ceilings: [...(policy ? [policy] : []), tenants.ceilingOf(tenant)],
   });
 
-const OF_ONE_KIND: ReadonlySet<string> = new Set(['NAME_TAKEN', 'OVERLOADED']);
+const PER_PACKAGE_ERRORS: ReadonlySet<string> = new Set(['NAME_TAKEN', 'OVERLOADED']);
 
 export class NodeActors {
   readonly #parts: NodeActorsParts;
@@ -59,7 +74,7 @@ export class NodeActors {
   constructor(parts: NodeActorsParts) {
     this.#parts = parts;
     const { system, pool, registry, terms } = parts;
-    this.#world = { system, pool, terms, find: (skill) => findHere(registry, skill) };
+    this.#world = { system, pool, terms, find: (skill) => findLocal(registry, skill) };
   }
 
   /**
@@ -69,7 +84,7 @@ export class NodeActors {
    * always are.
    */
   host(wanted?: string): Promise<Result<void>> {
-    return this.#inTurn(async () => {
+    return this.#serialised(async () => {
       const packages = this.#parts.registry.list();
       const names = new Set(
         packages
@@ -79,7 +94,7 @@ export class NodeActors {
       for (const name of names) {
         const opened = await this.#open(name, true);
         if (opened.ok) continue;
-        if (name === wanted || !OF_ONE_KIND.has(opened.error.code)) return opened;
+        if (name === wanted || !PER_PACKAGE_ERRORS.has(opened.error.code)) return opened;
         const { message: reason } = opened.error;
         this.#parts.log.error('cannot host the actors of a package', { skill: name, reason });
       }
@@ -97,12 +112,12 @@ export class NodeActors {
     const read = readActorMessage(message);
     if (!read.ok) return read;
     const { skill, key, type, payload, tenant, timeoutMs } = read.value;
-    const opened = await this.#inTurn(() => this.#open(skill, false));
+    const opened = await this.#serialised(() => this.#open(skill, false));
     if (!opened.ok) return opened;
-    const isNobodys = this.#parts.isAlone && this.#kinds.get(skill)?.isHost === false;
-    const held = isNobodys ? this.#parts.registry.find(skill) : undefined;
+    const isUnhosted = this.#parts.isAlone && this.#kinds.get(skill)?.isHost === false;
+    const held = isUnhosted ? this.#parts.registry.find(skill) : undefined;
     if (held?.ok === false) {
-      await this.#forgetSender(skill);
+      await this.#unregisterUnhosted(skill);
       return held;
     }
     try {
@@ -111,7 +126,7 @@ export class NodeActors {
       const answer = await actor.ask('message', { type, payload }, { timeoutMs, ...traced });
       if (answer.kind === 'answered') return answer.value;
       if (answer.error.code === 'VIRTUAL_UNREACHABLE') {
-        await this.#forgetSender(skill);
+        await this.#unregisterUnhosted(skill);
         const { reason } = answer.error.details as { readonly reason: string };
         const held = this.#parts.registry.find(skill);
         if (reason === NO_HOST && !held.ok) return held;
@@ -145,7 +160,7 @@ export class NodeActors {
     if (known && (known.isHost || !asHost)) return { ok: true, value: known.kind };
     const { virtual, registry } = this.#parts;
     if (known) await virtual.unregister(skill);
-    const held = findHere(registry, skill);
+    const held = findLocal(registry, skill);
     if (held.ok && !held.value.manifest.actor) {
       const reason = `${skill}@${held.value.manifest.version} has no actor`;
       return failure('SKILL_REFUSED', { skill, reason });
@@ -163,8 +178,8 @@ export class NodeActors {
    * Unregisters a type that no node hosts. Its name may be a typo, and must not hold a slot
    * forever.
    */
-  #forgetSender(skill: string): Promise<void> {
-    return this.#inTurn(async () => {
+  #unregisterUnhosted(skill: string): Promise<void> {
+    return this.#serialised(async () => {
       if (this.#kinds.get(skill)?.isHost !== false) return;
       this.#kinds.delete(skill);
       await this.#parts.virtual.unregister(skill);
@@ -172,7 +187,7 @@ export class NodeActors {
   }
 
   /** Serialises registrations, which would otherwise conflict. */
-  #inTurn<T>(act: () => Promise<T>): Promise<T> {
+  #serialised<T>(act: () => Promise<T>): Promise<T> {
     const done = this.#turn.then(act);
     this.#turn = done.catch(() => undefined);
     return done;
@@ -180,7 +195,7 @@ export class NodeActors {
 }
 
 /** Returns the newest version of a skill that this node can run. */
-function findHere(registry: SkillRegistry, skill: string): Result<SkillPackage> {
+function findLocal(registry: SkillRegistry, skill: string): Result<SkillPackage> {
   const found = registry.find(skill);
   return found.ok && !isHeldHere(found.value)
     ? failure('SKILL_NOT_FOUND', { skill, nearest: `${skill}, on other nodes` })

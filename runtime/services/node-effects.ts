@@ -7,12 +7,29 @@ import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ActorWaits, effectsActor, linesActor, type TransientEvent } from '../../actors/index.ts';
-import { type Json, LIMITS, type NodeId, type Ports, type Result, type RunId, success } from '../../contracts/index.ts';
+import {
+  type Json,
+  LIMITS,
+  type NodeId,
+  type Ports,
+  type Result,
+  type RunId,
+  success,
+} from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem } from '../../kernel/index.ts';
 import type { RunIndex } from '../../runs/index.ts';
-import { HaltableCalls, type HaltCheck, type MemoryCall, type Models, Notifier, type Notify, SecretStore, Workspaces } from '../../sandbox/index.ts';
+import {
+  HaltableCalls,
+  type HaltCheck,
+  type MemoryCall,
+  type Models,
+  Notifier,
+  type Notify,
+  SecretStore,
+  Workspaces,
+} from '../../sandbox/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
-import { TenantTerms } from '../config/tenants-file.ts';
+import { TenantLimits } from '../config/tenants-file.ts';
 import { groupDirOf } from '../data-directory/last-start.ts';
 import type { FeatureHost } from '../features/feature-host.ts';
 import type { NodeOptions } from '../node-options.ts';
@@ -41,7 +58,7 @@ export interface OpenedEffects {
     readonly lines: ActorRef;
     readonly secretsFile?: string;
   };
-  readonly tenants: TenantTerms;
+  readonly tenants: TenantLimits;
   readonly secrets: SecretStore;
   /** Sends to the operator's notification channels. */
   readonly notify: Notify;
@@ -50,7 +67,7 @@ export interface OpenedEffects {
   readonly close: () => Promise<void>;
 }
 
-const SECRETS_EVERY_MS = 2_000;
+const SECRETS_POLL_MS = 2_000;
 
 /** Creates the services from the operator's configuration. */
 export function openNodeEffects(parts: NodeEffectsParts): OpenedEffects {
@@ -82,13 +99,13 @@ export function openNodeEffects(parts: NodeEffectsParts): OpenedEffects {
   let isClosed = false;
   // Worker threads load the secrets themselves. This poll only reports changes and errors to the
   // operator.
-  const lookAtSecrets = (): void => {
+  const pollSecrets = (): void => {
     if (isClosed || secretsFile === undefined) return;
     secrets.load();
-    ports.timers.after(SECRETS_EVERY_MS, lookAtSecrets);
+    ports.timers.after(SECRETS_POLL_MS, pollSecrets);
   };
-  const home = dataDir === 'memory' ? undefined : (groupDirOf(dataDir) ?? dataDir);
-  const tenants = new TenantTerms(home, ({ message: error }) =>
+  const configDir = dataDir === 'memory' ? undefined : (groupDirOf(dataDir) ?? dataDir);
+  const tenants = new TenantLimits(configDir, ({ message: error }) =>
     system.log.error('tenants.yaml reload failed; keeping the previous limits', { error }),
   );
   const notifier = new Notifier({
@@ -126,7 +143,7 @@ export function openNodeEffects(parts: NodeEffectsParts): OpenedEffects {
     poolArgs: { effects: ref, lines, ...file },
     prepare: async () => {
       const loaded = secrets.load();
-      lookAtSecrets();
+      pollSecrets();
       // An in-memory node has no workspaces from an earlier incarnation.
       if (!loaded.ok || dataDir === 'memory') return loaded;
       const isUsed = existsSync(workspaceFolder(dataDir, ports));

@@ -32,7 +32,7 @@ import type { ActorSystem, AskResult } from '../../kernel/index.ts';
 import type { PolicyRefs } from '../../sandbox/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
 import { auditTo } from '../policy/audit-operator.ts';
-import { judgePerson } from '../policy/authorize-operator.ts';
+import { authorizeOperator } from '../policy/authorize-operator.ts';
 
 /** Long enough for a renewal from a heavily loaded machine. */
 export const FAULT_LEASE_MS = 5_000;
@@ -40,7 +40,7 @@ export const FAULT_LEASE_MS = 5_000;
 export const FAULTS_BARRED_FILE = 'faults-barred';
 
 /** The faults that replace the node's current ones. */
-export interface FaultWish {
+export interface FaultRequest {
   readonly by: string;
   /** The experiment's ID. While one experiment renews its faults, others are refused. */
   readonly experiment?: string;
@@ -76,7 +76,7 @@ export interface FaultIntent {
 }
 
 /** The result of probing another node. */
-export interface Reached {
+export interface ProbeResult {
   readonly node: NodeId;
   readonly answer: AskResult<unknown>['kind'];
   readonly elapsedMs: number;
@@ -108,18 +108,18 @@ export class NodeFaults {
    * have taken effect since the node started. Fails with FAULTS_BARRED, FAULTS_UNDER_WAY,
    * POLICY_DENIED, or ARGUMENT_INVALID for an unknown actor.
    */
-  async inject(wish: FaultWish): Promise<Result<FaultHits>> {
-    const { by, experiment = '', sequence = 0, isOver, faults, announces, blows = [] } = wish;
+  async inject(request: FaultRequest): Promise<Result<FaultHits>> {
+    const { by, experiment = '', sequence = 0, isOver, faults, announces, blows = [] } = request;
     const barredBy = this.#barredBy();
     if (barredBy !== undefined) {
       holder = undefined;
-      this.#stand(NO_FAULTS, barredBy);
+      this.#apply(NO_FAULTS, barredBy);
       return failure('FAULTS_BARRED', { by: barredBy });
     }
     // Ending faults is always allowed, even if the policy has changed.
     const isEnd = isOver === true && isNone(faults) && blows.length === 0;
     if (!isEnd && (experiment === '' || experiment !== last.experiment)) {
-      const denied = await this.#judge(wish);
+      const denied = await this.#authorize(request);
       if (denied) return denied;
     }
     const nowMs = this.#system.clock.monotonicMs();
@@ -128,15 +128,15 @@ export class NodeFaults {
     // A request that arrives after a later one is ignored.
     if (experiment !== '' && last.experiment === experiment && sequence <= last.sequence)
       return success(faultHits());
-    const aimed = this.#aim(blows);
+    const aimed = this.#chooseTargets(blows);
     if (!aimed.ok) return aimed;
     last = { experiment, sequence };
     holder = isOver ? undefined : { by, experiment, untilMs: nowMs + FAULT_LEASE_MS };
-    this.#stand(faults, by);
+    this.#apply(faults, by);
     // The process may not survive the fault, so the entry is written first.
-    if (announces !== undefined) await this.#note('faults.struck', { by, what: announces });
+    if (announces !== undefined) await this.#record('faults.struck', { by, what: announces });
     for (const blow of aimed.value) {
-      void this.#note('faults.struck', { by, ...blow });
+      void this.#record('faults.struck', { by, ...blow });
       if (blow.kind !== 'kill-actor') strike(blow, this.#system.random.next());
       else if (treeOf(this.#system).kill(blow.actor)) faultHit('system actors killed');
     }
@@ -153,9 +153,12 @@ export class NodeFaults {
   }
 
   /** Probes other nodes with an ordinary `ask`. */
-  async reach(nodes: readonly NodeId[], timeoutMs: number): Promise<Result<readonly Reached[]>> {
+  async reach(
+    nodes: readonly NodeId[],
+    timeoutMs: number,
+  ): Promise<Result<readonly ProbeResult[]>> {
     const { clock } = this.#system;
-    const ask = async (node: NodeId): Promise<Reached> => {
+    const ask = async (node: NodeId): Promise<ProbeResult> => {
       const begunMs = clock.monotonicMs();
       const ref = this.#system.refAt(`skein://${node}/main/root/runs`);
       const answered = ref.ok && (await this.#system.ask(ref.value, 'here', null, { timeoutMs }));
@@ -169,7 +172,7 @@ export class NodeFaults {
    * Picks an actor for each `kill-actor` fault that names none. Fails if one names an unknown
    * actor.
    */
-  #aim(blows: readonly Blow[]): Result<readonly Required<Blow>[]> {
+  #chooseTargets(blows: readonly Blow[]): Result<readonly Required<Blow>[]> {
     const aimed: Required<Blow>[] = [];
     for (const blow of blows) {
       if (blow.kind !== 'kill-actor') {
@@ -189,19 +192,19 @@ export class NodeFaults {
   }
 
   /** Returns the failure if the node's policy denies the injection. */
-  async #judge({
+  async #authorize({
     by,
     faults,
     intent,
     experiment = '',
     blows = [],
-  }: FaultWish): Promise<Result<never> | undefined> {
+  }: FaultRequest): Promise<Result<never> | undefined> {
     const standing = isNone(faults) ? [] : Object.keys(Object(broken(faults)));
     const names = [...standing, ...blows.map(({ kind }) => kind)];
     if (!intent && names.length === 0) return undefined;
     const here = { faults: names, nodes: 1, forMs: FAULT_LEASE_MS };
     const { node } = this.#system;
-    const judged = await judgePerson(this.#system, this.#policy, {
+    const judged = await authorizeOperator(this.#system, this.#policy, {
       action: 'fault.inject',
       resource: { type: 'Node', id: node },
       attributes: { ...(intent ?? here) },
@@ -211,20 +214,20 @@ export class NodeFaults {
     if (judged.ok) return undefined;
     // The experiment repeats its request every second, so only the first denial is recorded.
     if (experiment === '' || experiment !== deniedLast)
-      void this.#note('faults.denied', { by, reason: judged.error.message });
+      void this.#record('faults.denied', { by, reason: judged.error.message });
     deniedLast = experiment;
     return judged;
   }
 
-  #stand(faults: StandingFaults, by: string): void {
-    const isNews = nameOf(faults) !== nameOf(activeFaults());
-    if (isNews) void this.#note('faults.changed', { by, faults: broken(faults) });
+  #apply(faults: StandingFaults, by: string): void {
+    const hasChanged = fingerprintOf(faults) !== fingerprintOf(activeFaults());
+    if (hasChanged) void this.#record('faults.changed', { by, faults: broken(faults) });
     // A frozen main thread cannot receive renewals, so the lease covers the freeze.
-    const stillMs = Math.max(0, ...faults.hung.map(({ forMs }) => forMs));
-    setActiveFaults(isNone(faults) ? NO_FAULTS : faults, FAULT_LEASE_MS + stillMs);
+    const frozenMs = Math.max(0, ...faults.hung.map(({ forMs }) => forMs));
+    setActiveFaults(isNone(faults) ? NO_FAULTS : faults, FAULT_LEASE_MS + frozenMs);
   }
 
-  #note(
+  #record(
     type: 'faults.changed' | 'faults.struck' | 'faults.denied',
     body: Json & object,
   ): Promise<void> {
@@ -251,7 +254,7 @@ export class NodeFaults {
 }
 
 /** Ignores the remaining time of a frozen thread, which shrinks with every renewal. */
-const nameOf = (faults: StandingFaults): string =>
+const fingerprintOf = (faults: StandingFaults): string =>
   canonicalJson({ ...faults, hung: faults.hung.map(({ thread }) => thread) });
 
 const isNone = (faults: StandingFaults): boolean => broken(faults) === 'none';

@@ -3,13 +3,13 @@ import { kvActor, skillPoolActor } from '../../actors/index.ts';
 import type { ActorRef } from '../../kernel/index.ts';
 import type { ApprovalEvent } from '../../sandbox/index.ts';
 import { NodeHalts } from '../halt/node-halts.ts';
-import type { NodeMain } from '../node-main.ts';
+import type { MainThread } from '../node-main.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { NodePorts } from '../node-ports.ts';
 import type { OpenedNode } from '../opened-node.ts';
 import { type NodePolicy, openNodePolicy } from '../policy/node-policy.ts';
 import { type NodeEffectsParts, type OpenedEffects, openNodeEffects } from './node-effects.ts';
-import { startKeepers } from './sandbox-keepers.ts';
+import { startSandboxManagers } from './sandbox-keepers.ts';
 
 const SLOTS_PER_THREAD = 4;
 
@@ -18,7 +18,7 @@ export interface NodeBase {
   readonly options: NodeOptions;
   readonly ports: NodePorts;
   readonly opened: OpenedNode;
-  readonly main: NodeMain;
+  readonly main: MainThread;
 }
 
 /** The parts that are built after the services. The services call them only once the node has started. */
@@ -71,6 +71,6 @@ export function startServices(base: NodeBase, later: LaterParts): NodeServices {
     halted: halts.judge,
   });
   const keeperArgs = { ...halts.keeperArgs, warmHosts, sandbox, policy: rules.refs };
-  const keepers = startKeepers(tree, threads, keeperArgs);
+  const keepers = startSandboxManagers(tree, threads, keeperArgs);
   return { halts, kv, effects, rules, pool, keepers, capacity: threads.length * slotsPerThread };
 }

@@ -47,17 +47,17 @@ interface Followed {
 type OpenPackages = (log: Log) => Promise<Result<PackagesState>>;
 
 const RETRY_MS = 2_000;
-const LOOK_MS = 1_000;
+const POLL_MS = 1_000;
 
 export class NodeSkills {
   readonly registry: SkillRegistry;
   readonly #trust: TrustFile | undefined;
   readonly #parts: { readonly timers: Timers; readonly log: Log };
   #followed: Followed | undefined;
-  #why: string | undefined;
+  #unavailableReason: string | undefined;
   #opening: Promise<void> = Promise.resolve();
   #retry: TimerHandle | undefined;
-  #looker: TimerHandle | undefined;
+  #pollTimer: TimerHandle | undefined;
   #isClosed = false;
 
   private constructor(
@@ -69,7 +69,7 @@ export class NodeSkills {
     this.#trust = trust;
     this.#parts = parts;
     registry.onChange((change, skill) => parts.log.info(`skill ${change}`, { skill }));
-    trust?.onChange(() => void this.#readFolders().then(() => this.#judgeAgain()));
+    trust?.onChange(() => void this.#readFolders().then(() => this.#reevaluateTrust()));
   }
 
   /** Fails when a file cannot be read or when two packages conflict. */
@@ -95,15 +95,15 @@ export class NodeSkills {
       return registry;
     }
     const skills = new NodeSkills(registry.value, trust.value, { timers, log });
-    if (options.dataDir !== 'memory' && groupDirOf(options.dataDir)) skills.#lookForOthers();
+    if (options.dataDir !== 'memory' && groupDirOf(options.dataDir)) skills.#pollGroupFolder();
     await skills.#readFolders();
-    skills.#sayRefused();
+    skills.#logRefused();
     return success(skills);
   }
 
   /** Starts replicating the cluster's registry. */
   follow(open: OpenPackages): void {
-    this.#why = 'the connection is not open yet';
+    this.#unavailableReason = 'the connection is not open yet';
     this.#opening = this.#open(open);
   }
 
@@ -140,7 +140,7 @@ export class NodeSkills {
    */
   async yank(name: string, version: string, reason: string | undefined): Promise<Result<void>> {
     if (this.#followed) return this.#followed.replica.yank(name, version, reason);
-    return this.#away() ?? this.registry.yank(name, version, reason);
+    return this.#unavailable() ?? this.registry.yank(name, version, reason);
   }
 
   report(): RegistryReport {
@@ -159,7 +159,8 @@ export class NodeSkills {
           return { name, version, ...unknown, origin: 'published', refused: reason };
         }),
       ],
-      isFollowing: this.#why === undefined && !this.#followed ? null : this.#isFollowing(),
+      isFollowing:
+        this.#unavailableReason === undefined && !this.#followed ? null : this.#isFollowing(),
       signersProblem: this.#trust?.problem()?.message ?? null,
     };
   }
@@ -168,7 +169,7 @@ export class NodeSkills {
     this.#isClosed = true;
     this.#trust?.close();
     this.#retry?.cancel();
-    this.#looker?.cancel();
+    this.#pollTimer?.cancel();
     await this.#opening;
     await this.#followed?.close();
   }
@@ -179,13 +180,13 @@ export class NodeSkills {
 
   #publish(signed: SignedPackage, options: PublishOptions): Promise<Result<SkillPackage>> {
     if (this.#followed) return this.#followed.replica.publish(signed, options);
-    const away = this.#away();
+    const away = this.#unavailable();
     return away ? Promise.resolve(away) : this.registry.publish(signed, options);
   }
 
-  #away(): Result<never> | undefined {
-    if (this.#why === undefined) return undefined;
-    const reason = `the cluster's skill registry is unreachable: ${this.#why}`;
+  #unavailable(): Result<never> | undefined {
+    if (this.#unavailableReason === undefined) return undefined;
+    const reason = `the cluster's skill registry is unreachable: ${this.#unavailableReason}`;
     const details = { operation: 'update', key: 'registry', reason, mayHaveHappened: false };
     return failure('STATE_UNAVAILABLE', details);
   }
@@ -194,13 +195,13 @@ export class NodeSkills {
     const opened = await this.#tryOpen(open);
     if (opened.ok) {
       this.#followed = opened.value;
-      this.#why = undefined;
+      this.#unavailableReason = undefined;
       return;
     }
     const { message } = opened.error;
-    if (this.#why !== message)
+    if (this.#unavailableReason !== message)
       this.#parts.log.warn('cluster skill registry unreachable', { reason: message });
-    this.#why = message;
+    this.#unavailableReason = message;
     if (this.#isClosed) return;
     this.#retry = this.#parts.timers.after(RETRY_MS, () => {
       this.#opening = this.#open(open);
@@ -234,13 +235,13 @@ export class NodeSkills {
    * Polls the group's skill folder, because a node that is starting or hung misses the notification
    * of a new skill.
    */
-  #lookForOthers(problem = ''): void {
-    this.#looker = this.#parts.timers.after(LOOK_MS, async () => {
+  #pollGroupFolder(problem = ''): void {
+    this.#pollTimer = this.#parts.timers.after(POLL_MS, async () => {
       const refreshed = await this.registry.refresh();
       const now = refreshed.ok ? '' : refreshed.error.message;
       if (now !== '' && now !== problem)
         this.#parts.log.warn("failed to read the group's skills", { reason: now });
-      if (!this.#isClosed) this.#lookForOthers(now);
+      if (!this.#isClosed) this.#pollGroupFolder(now);
     });
   }
 
@@ -254,12 +255,12 @@ export class NodeSkills {
     }
   }
 
-  #judgeAgain(): void {
-    this.#sayRefused();
+  #reevaluateTrust(): void {
+    this.#logRefused();
     this.#followed?.replica.reconcileAll();
   }
 
-  #sayRefused(): void {
+  #logRefused(): void {
     for (const { name, version, refused } of this.registry.entries()) {
       if (refused === null) continue;
       this.#parts.log.warn('stored skill is not allowed to run', {

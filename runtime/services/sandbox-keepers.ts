@@ -22,7 +22,7 @@ const PROFILE_MS = 120_000;
  * Starts a manager on each thread and returns their supervisor, by which the other functions find
  * them.
  */
-export function startKeepers(
+export function startSandboxManagers(
   tree: NodeTree,
   threads: readonly ThreadName[],
   args: SandboxKeeperArgs,
@@ -32,13 +32,13 @@ export function startKeepers(
   return tree.branch('sandboxes');
 }
 
-export async function keeperStatus(
+export async function sandboxStatusOf(
   system: ActorSystem,
-  keepers: ActorRef,
+  managers: ActorRef,
   thread: string,
   timeoutMs: number = LIMITS.threadStartMs,
 ): Promise<Result<SandboxStatus>> {
-  const ref = keeperRef(system, keepers, thread);
+  const ref = managerRef(system, managers, thread);
   if (!ref.ok) return ref;
   const answer = await system.ask(ref.value, 'status', undefined, { timeoutMs });
   return answer.kind === 'answered'
@@ -47,24 +47,24 @@ export async function keeperStatus(
 }
 
 /** Returns undefined when the thread does not answer. */
-export async function keeperActivity(
+export async function threadActivityOf(
   system: ActorSystem,
-  keepers: ActorRef,
+  managers: ActorRef,
   thread: string,
 ): Promise<ThreadActivity | undefined> {
-  const ref = keeperRef(system, keepers, thread);
+  const ref = managerRef(system, managers, thread);
   const answer =
     ref.ok && (await system.ask(ref.value, 'activity', undefined, { timeoutMs: ACTIVITY_MS }));
   return answer && answer.kind === 'answered' ? (answer.value as ThreadActivity) : undefined;
 }
 
 /** Returns null when the profile was written, and otherwise the reason. */
-export async function keeperProfile(
+export async function writeThreadProfile(
   system: ActorSystem,
-  keepers: ActorRef,
+  managers: ActorRef,
   { thread, wish }: { readonly thread: string; readonly wish: ProfileRequest },
 ): Promise<string | null> {
-  const ref = keeperRef(system, keepers, thread);
+  const ref = managerRef(system, managers, thread);
   if (!ref.ok) return ref.error.message;
   const timeoutMs = PROFILE_MS + (wish.kind === 'cpu' ? wish.forMs : 0);
   const answer = await system.ask(ref.value, 'profile', wish, { timeoutMs });
@@ -72,13 +72,13 @@ export async function keeperProfile(
 }
 
 /** Sends the active halt orders to a thread and returns what it has stopped. */
-export async function keeperHalt(
+export async function haltThread(
   system: ActorSystem,
-  keepers: ActorRef,
+  managers: ActorRef,
   thread: string,
   orders: ThreadOrders,
 ): Promise<AskResult<Stopped>> {
-  const ref = keeperRef(system, keepers, thread);
+  const ref = managerRef(system, managers, thread);
   if (!ref.ok) return { kind: 'not-delivered', error: ref.error };
   return (await system.ask(ref.value, 'halt', orders, {
     timeoutMs: LIMITS.threadStartMs,
@@ -86,17 +86,17 @@ export async function keeperHalt(
 }
 
 /** Tells every thread to abandon the calls of a finished run. */
-export function keepersGiveUp(
+export function abandonCalls(
   system: ActorSystem,
-  keepers: ActorRef,
+  managers: ActorRef,
   threads: readonly string[],
   run: string,
 ): void {
   for (const thread of threads) {
-    const ref = keeperRef(system, keepers, thread);
+    const ref = managerRef(system, managers, thread);
     if (ref.ok) system.tell(ref.value, 'giveUp', run);
   }
 }
 
-const keeperRef = (system: ActorSystem, keepers: ActorRef, thread: string): Result<ActorRef> =>
-  system.refAt(`${keepers.address.replace(/\/main\//, `/${thread}/`)}/sandbox-${thread}`);
+const managerRef = (system: ActorSystem, managers: ActorRef, thread: string): Result<ActorRef> =>
+  system.refAt(`${managers.address.replace(/\/main\//, `/${thread}/`)}/sandbox-${thread}`);

@@ -5,7 +5,7 @@
 import { appendFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { realRandom } from '../../host/index.ts';
-import { keySeedOf, nodeLine } from '../../runtime/index.ts';
+import { keySeedOf, memberEntryOf } from '../../runtime/index.ts';
 import { writeMemberLine } from '../../transport/index.ts';
 
 /**
@@ -16,6 +16,6 @@ export function enlist(dataDir: string, folder = dirname(dataDir)): string {
   const seed = keySeedOf(dataDir, realRandom);
   if (!seed.ok) throw new Error(seed.error.message);
   const file = join(folder, 'members');
-  appendFileSync(file, `${writeMemberLine({ kind: 'node', ...nodeLine(seed.value) })}\n`);
+  appendFileSync(file, `${writeMemberLine({ kind: 'node', ...memberEntryOf(seed.value) })}\n`);
   return file;
 }

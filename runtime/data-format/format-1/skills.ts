@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { type Result, success } from '../../../contracts/index.ts';
 import { folderPackageStore } from '../../../skills/index.ts';
 import { writeFileDurably } from '../../../store/index.ts';
-import { keepLastStart, readLastStart } from '../../data-directory/last-start.ts';
+import { readLastStart, writeLastStart } from '../../data-directory/last-start.ts';
 import { skillsFolderOf } from '../../services/open-registry.ts';
 import type { DiskContext } from '../migration.ts';
 import { moveDurably, ORIGINALS, OWN_NAMES_FILE, reportConflicts } from './layout.ts';
@@ -13,7 +13,7 @@ import { namesOwnedBy, readRegistries, registriesIn } from './registries.ts';
 /** `readLastStart` infers a group from the registries of its nodes, which a later step moves away. */
 export async function recordGroup({ dataDir }: DiskContext): Promise<Result<unknown>> {
   const last = readLastStart(dataDir);
-  return last.ok && last.value ? keepLastStart(dataDir, last.value) : last;
+  return last.ok && last.value ? writeLastStart(dataDir, last.value) : last;
 }
 
 export async function mergeSkills(context: DiskContext): Promise<Result<unknown>> {

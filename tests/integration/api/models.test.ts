@@ -14,7 +14,7 @@ import { startControlServer } from '../../../api/index.ts';
 import { SkeinClient } from '../../../client.ts';
 import { loadHttpExtensions } from '../../../features.ts';
 import { realPorts } from '../../../host/index.ts';
-import { keepLastStart, readEffects, type SkeinNode } from '../../../runtime/index.ts';
+import { readEffects, type SkeinNode, writeLastStart } from '../../../runtime/index.ts';
 import { makeSignerKey } from '../../../skills/index.ts';
 import { startNode } from '../../../start.ts';
 import { keyText } from '../../../transport/index.ts';
@@ -90,7 +90,7 @@ beforeAll(async () => {
   );
   const parts = { dataDir, policyFile, threads: 1, effects: valueIn(await readEffects(effects)) };
   node = valueIn(await startNode(parts));
-  keepLastStart(dataDir, { effects });
+  writeLastStart(dataDir, { effects });
   control = await startControlServer(node, dataDir);
   const place = { dataDir, host: '127.0.0.1', port: 0 };
   server = valueIn(

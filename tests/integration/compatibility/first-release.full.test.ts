@@ -7,7 +7,7 @@ import { ControlClient } from '../../../api/index.ts';
 import { valueIn } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
 import { defineVirtualActor, equalNodes, startNode, startNodeGroup } from '../../../index.ts';
-import { nodeLine } from '../../../runtime/cluster/join-cluster.ts';
+import { memberEntryOf } from '../../../runtime/cluster/join-cluster.ts';
 import { keySeedOf } from '../../../runtime/data-directory/node-key-file.ts';
 import type { NodeStatus } from '../../../runtime/index.ts';
 import { startTestNats } from '../../support/nats.ts';
@@ -78,7 +78,7 @@ withNats.it(
     });
     const directories = ['a', 'b', 'c'].map((name) => mkdtempSync(join(scratch, name)));
     const keys = directories.map(
-      (each) => nodeLine(valueIn(keySeedOf(each, realPorts.random))).key,
+      (each) => memberEntryOf(valueIn(keySeedOf(each, realPorts.random))).key,
     );
     const counter = defineVirtualActor({
       kind: 'counter',

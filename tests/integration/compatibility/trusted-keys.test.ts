@@ -9,7 +9,7 @@ import { BUCKETS, valueIn } from '../../../contracts/index.ts';
 import { NODE_FEATURES } from '../../../features.ts';
 import { realPorts } from '../../../host/index.ts';
 import { startNode } from '../../../index.ts';
-import { nodeLine, openWayIn } from '../../../runtime/cluster/join-cluster.ts';
+import { joinOrCreateCluster, memberEntryOf } from '../../../runtime/cluster/join-cluster.ts';
 import { joinGuardReader } from '../../../runtime/index.ts';
 import { openJetStreamState, SealedValues } from '../../../store/index.ts';
 import { MemberKeys, newSeed } from '../../../transport/index.ts';
@@ -32,7 +32,7 @@ withNats.describe('trustedKeys', () => {
   function member(cluster: string) {
     const dataDir = mkdtempSync(join(root, 'node-'));
     const keySeed = newSeed(realPorts.random);
-    const line = nodeLine(keySeed);
+    const line = memberEntryOf(keySeed);
     const secret = () => valueIn(readClusterJson(dataDir))?.secret ?? '';
     return {
       key: line.key,
@@ -42,7 +42,7 @@ withNats.describe('trustedKeys', () => {
       enter: async (...trusted: { key: string }[]) => {
         const trustedKeys = trusted.map(({ key }) => key);
         const options = { dataDir, keySeed, cluster, natsUrl: nats.url, nodes: [line], log };
-        const way = await openWayIn({
+        const way = await joinOrCreateCluster({
           readGuard: joinGuardReader(NODE_FEATURES),
           ...options,
           trustedKeys,

@@ -20,7 +20,7 @@ import { startTemporaryNode } from '../../../cli/shared/temporary-node.ts';
 import { type TenantId, valueIn } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
 import { closeStores, openStores } from '../../../runtime/data-directory/stores.ts';
-import { keepLastStart, type SkeinNode } from '../../../runtime/index.ts';
+import { type SkeinNode, writeLastStart } from '../../../runtime/index.ts';
 import { HaltFolder, signOrder } from '../../../sandbox/index.ts';
 import { startNode } from '../../../start.ts';
 import { newSeed, nodeKeyOf } from '../../../transport/index.ts';
@@ -50,7 +50,7 @@ function folder(): string {
 function stoppedGroup(): string {
   const data = folder();
   for (const name of ['n1', 'n2']) mkdirSync(join(data, 'nodes', name), { recursive: true });
-  expect(keepLastStart(data, { nodes: ['n1', 'n2'] })).toEqual({ ok: true, value: undefined });
+  expect(writeLastStart(data, { nodes: ['n1', 'n2'] })).toEqual({ ok: true, value: undefined });
   return data;
 }
 
@@ -161,7 +161,7 @@ describe('a start', FULL, () => {
     const data = folder();
     const policy = join(folder(), 'ceiling.yaml');
     writeFileSync(policy, 'name: careful\n');
-    keepLastStart(data, { policy });
+    writeLastStart(data, { policy });
     expect(await started([], data)).toContain(`--policy ${policy} holds as at the last start`);
     expect(await started(['--forget-rules'], data)).not.toContain('holds as');
   });
@@ -171,7 +171,7 @@ describe('a start', FULL, () => {
     [{ nodes: ['w-1'], file: '/etc/cluster.yaml' }, ['--nodes', '1'], '--file /etc/cluster.yaml'],
   ])('on the directory of %j knows the group that has it', async (last, args, expected) => {
     const data = folder();
-    keepLastStart(data, last);
+    writeLastStart(data, last);
     expect(await started(args, data)).toContain(expected);
   });
 
@@ -190,7 +190,7 @@ describe('a node for one command', () => {
     const data = folder();
     const policy = join(folder(), 'strict.cedar');
     writeFileSync(policy, 'forbid(principal, action, resource);\n');
-    keepLastStart(data, { policy });
+    writeLastStart(data, { policy });
     expect(await (await own(data)).execute(HELLO)).toMatchObject({ ok: false });
   });
 

@@ -8,7 +8,7 @@ import { expect, onTestFinished } from 'vitest';
 import { valueIn } from '../../../contracts/index.ts';
 import { findProgram, realPorts, realProcesses } from '../../../host/index.ts';
 import { type SkeinNode, startNode } from '../../../index.ts';
-import { nodeLine } from '../../../runtime/cluster/join-cluster.ts';
+import { memberEntryOf } from '../../../runtime/cluster/join-cluster.ts';
 import { inspectNodeKey } from '../../../runtime/index.ts';
 import { silentLog } from '../../../telemetry/index.ts';
 import { startNatsServer } from '../../../transport/index.ts';
@@ -38,7 +38,7 @@ async function oldCluster() {
     fs.renameSync(join(dataDir, 'nodes', name), own);
     for (const file of ['policy.cedar', 'trusted-signers.yaml'])
       fs.copyFileSync(join(dataDir, file), join(own, file));
-    const { key } = nodeLine(valueIn(inspectNodeKey(own))?.seed ?? new Uint8Array());
+    const { key } = memberEntryOf(valueIn(inspectNodeKey(own))?.seed ?? new Uint8Array());
     const start = async (trustedKeys?: readonly string[]) => {
       const started = await startNode({
         dataDir: own,

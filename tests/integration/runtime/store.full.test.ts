@@ -6,7 +6,7 @@ import { afterAll, expect, it } from 'vitest';
 import { startHttpServer } from '../../../api/http/index.ts';
 import { startControlServer } from '../../../api/index.ts';
 import type { Plan } from '../../../contracts/index.ts';
-import { keepLastStart } from '../../../runtime/data-directory/last-start.ts';
+import { writeLastStart } from '../../../runtime/data-directory/last-start.ts';
 import type { NodeOptions, SkeinNode } from '../../../runtime/index.ts';
 import { realNode } from '../../../runtime/node-ports.ts';
 import { encodePackage } from '../../../skills/index.ts';
@@ -104,7 +104,7 @@ it('what runs that are over had is read from the store, and comes back for those
   await Promise.all([bad, fork.runId].map(waits));
   await node.close();
 
-  valueIn(keepLastStart(data, { store }));
+  valueIn(writeLastStart(data, { store }));
   expect((await skein(['runs', 'show', good, '--json'], data)).stdout).toContain(`good ${TEXT}`);
   node = await start({ dataDir: data });
   expect(await finish(bad)).toContain(`bad ${TEXT}`);

@@ -16,7 +16,11 @@ import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
 import { NODE_FEATURES } from '../../../features.ts';
 import { realRandom } from '../../../host/index.ts';
-import { nodeLine, openWayIn, type WayIn } from '../../../runtime/cluster/join-cluster.ts';
+import {
+  type JoinedCluster,
+  joinOrCreateCluster,
+  memberEntryOf,
+} from '../../../runtime/cluster/join-cluster.ts';
 import { makeDataDir } from '../../../runtime/data-directory/create-directory.ts';
 import { keySeedOf } from '../../../runtime/data-directory/node-key-file.ts';
 import { joinGuardReader } from '../../../runtime/index.ts';
@@ -28,7 +32,7 @@ import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-way-'));
-const open = new Map<string, WayIn>();
+const open = new Map<string, JoinedCluster>();
 const close = async (name: string): Promise<void> => {
   await open.get(name)?.close();
   open.delete(name);
@@ -41,9 +45,9 @@ afterEach(async () => {
 const at = (name: string, file = ''): string => join(folder, name, file);
 async function start(name: string, options: { cluster?: string; join?: string } = {}) {
   const keySeed = valueIn(keySeedOf(at(name), realRandom));
-  const nodes = [nodeLine(keySeed, name)];
+  const nodes = [memberEntryOf(keySeed, name)];
   const { log } = recordingLog();
-  const way = await openWayIn({
+  const way = await joinOrCreateCluster({
     readGuard: joinGuardReader(NODE_FEATURES),
     ...options,
     dataDir: at(name),
@@ -59,14 +63,14 @@ const membersOf = (name: string): readonly string[] =>
     .split('\n')
     .filter((line) => /^(node|group) /.test(line))
     .map((line) => line.split(' ')[1] ?? '');
-const keyOf = (name: string): string => nodeLine(valueIn(keySeedOf(at(name), realRandom))).key;
+const keyOf = (name: string): string => memberEntryOf(valueIn(keySeedOf(at(name), realRandom))).key;
 
 withNats.it(
   'let in whoever is invited, also by a guest, and find each other again without a word',
   async () => {
     const one = valueIn(await start('one', { cluster: 'shop' }));
     const invited = (by: string, name: string): string =>
-      valueIn((open.get(by) as WayIn).members.invite(name, one.access.url));
+      valueIn((open.get(by) as JoinedCluster).members.invite(name, one.access.url));
     const ticket = invited('one', 'two');
     const two = valueIn(await start('two', { join: ticket }));
     expect(two).toMatchObject({ cluster: 'shop', server: undefined, access: one.access });

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import type { Json, RunId } from '../../../contracts/index.ts';
 import { runStream } from '../../../runs/history/run-log.ts';
-import { approvalsOf, hearApprovals } from '../../../runtime/policy/node-approvals.ts';
+import { approvalsOf, reconcileApprovals } from '../../../runtime/policy/node-approvals.ts';
 import { approvalActor } from '../../../sandbox/index.ts';
 import { Contents, memoryJournal } from '../../../store/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
@@ -48,7 +48,7 @@ it('are known after a start, from the records of the runs that have used them', 
   };
   const approvals = system.spawn(approvalActor, parts);
   const index = { find: async () => ({ ok: true, value: { runId } }) as never };
-  await runOn(time, hearApprovals({ system, approvals, index, journal }));
+  await runOn(time, reconcileApprovals({ system, approvals, index, journal }));
   const known = valueIn(await runOn(time, approvalsOf(system, approvals).list()));
   const states = known.map(({ approval, state }) => `${approval} ${state}`);
   expect(states.sort()).toEqual(['a-used used', 'a-waits waiting']);

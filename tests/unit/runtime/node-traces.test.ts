@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { MemberReport } from '../../../cluster/index.ts';
 import type { CorrelationId, NodeId } from '../../../contracts/index.ts';
 import {
-  onceEach,
+  deduplicateSpans,
   startTraces,
   type TraceSources,
   type Traces,
@@ -100,7 +100,7 @@ describe('a trace over nodes', () => {
   it('has of a run that has moved what its last node says', () => {
     const ended = span('n-1', 'n-1');
     const open = { ...ended, endMs: 99, attributes: { 'skein.open': true } };
-    expect(onceEach([open, ended])).toEqual([ended]);
-    expect(onceEach([ended, open])).toEqual([ended]);
+    expect(deduplicateSpans([open, ended])).toEqual([ended]);
+    expect(deduplicateSpans([ended, open])).toEqual([ended]);
   });
 });

@@ -1,6 +1,6 @@
 /** What people are told to write when they do not want to be asked again, put into a policy as it says. */
 import { expect, it } from 'vitest';
-import { passWithoutPeople } from '../../../runtime/index.ts';
+import { policyToSkipApproval } from '../../../runtime/index.ts';
 import { PolicyEngine } from '../../../sandbox/policy/engine.ts';
 import { checkPolicies } from '../../../sandbox/policy/policy-file.ts';
 import type { PolicyRequest } from '../../../sandbox/policy/policy-request.ts';
@@ -13,7 +13,7 @@ const sending = (to: string): PolicyRequest => ({
 });
 
 it('lets exactly that action pass, and asks for all others as before', () => {
-  const [, unless = '', , permit = ''] = passWithoutPeople(sending('on "call"')).split('\n');
+  const [, unless = '', , permit = ''] = policyToSkipApproval(sending('on "call"')).split('\n');
   const text = `@risk("medium") permit (principal, action == Action::"notify.send", resource) ${unless};\n${permit}`;
   const { source, problems } = checkPolicies(text, 'policy.cedar');
   expect(problems).toEqual([]);
