@@ -183,7 +183,11 @@ function stepProblem(step: Step, pointer: string, known: Known): Problem | undef
     };
   }
   if (step.turns !== undefined && !step.tools)
-    return { pointer: `${pointer}/turns`, found: 'turns', expected: 'them beside `tools`' };
+    return {
+      pointer: `${pointer}/turns`,
+      found: 'turns',
+      expected: '`turns` only in a step with `tools`',
+    };
   const hasItem = step.forEach !== undefined;
   // A file may have changed by the time of compensation, so `undo` cannot refer to its chunks.
   const isOfValues = hasItem && !readsFiles(step);

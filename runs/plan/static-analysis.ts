@@ -326,8 +326,10 @@ function inSchema({ schema, of }: Extract<Known, { schema: unknown }>, name: str
 }
 
 function noSuch(name: string, known: readonly string[]): string {
-  const some = known.slice(0, NAMES_SHOWN).join(', ') || 'nothing';
-  return `no ${name.slice(0, 100)} (available: ${nearest(name, known) ?? some})`;
+  const some = known.slice(0, NAMES_SHOWN).join(', ') || 'none';
+  const near = nearest(name, known);
+  const hint = near === undefined ? `available: ${some}` : `did you mean ${near}?`;
+  return `no ${name.slice(0, 100)} (${hint})`;
 }
 
 /** Returns a value's JSON Schema type, or undefined if it is not known. */

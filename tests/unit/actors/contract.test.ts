@@ -42,7 +42,7 @@ const manifestOf = (resources: object, asked: object): SkillManifest => ({
 });
 
 describe('the contract of a call', () => {
-  it('has for each figure the smallest that manifest and ceilings name, in any order of ceilings', () => {
+  it('takes the smallest value of each limit from the manifest and all limits, in any order', () => {
     fc.assert(
       fc.property(figures, fc.array(ceiling, { maxLength: 4 }), (resources, ceilings) => {
         const grants = grantsFrom(undefined);
@@ -52,7 +52,7 @@ describe('the contract of a call', () => {
           ceilings: ceilings.toReversed(),
         });
         expect(reversed).toEqual(contract);
-        if (!contract.ok) throw new Error('nothing refuses it');
+        if (!contract.ok) throw new Error('the contract was refused');
         for (const name of FIGURES) {
           const own = resources[name] ?? DEFAULT_RESOURCES[name];
           const caps = ceilings.map((each) => each.resources?.[name] ?? Number.POSITIVE_INFINITY);
@@ -63,7 +63,7 @@ describe('the contract of a call', () => {
     );
   });
 
-  it('grants exactly what the manifest asks, the caller gives and no ceiling withholds', () => {
+  it('grants exactly what the manifest requests, the caller grants and no limit withholds', () => {
     fc.assert(
       fc.property(
         capabilities,
@@ -74,7 +74,7 @@ describe('the contract of a call', () => {
             grants: grantsFrom(given),
             ceilings,
           });
-          if (!contract.ok) throw new Error('nothing refuses it');
+          if (!contract.ok) throw new Error('the contract was refused');
           const { grants } = contract.value;
           const layers = [given, ...ceilings.flatMap((each) => (each.grants ? [each.grants] : []))];
           expect(grants.kv).toBe(asked.kv === true && layers.every((layer) => layer.kv === true));
@@ -92,7 +92,7 @@ describe('the contract of a call', () => {
     );
   });
 
-  it('is refused for a skill that a ceiling does not list, with the ceiling named', () => {
+  it('is refused for a skill that a limit does not list, and the error names the limit', () => {
     const ceilings = [{ name: 'readers', skills: ['other'] }];
     const contract = contractOf(manifestOf({}, {}), { grants: {}, ceilings });
     expect(contract).toMatchObject({ ok: false, error: { code: 'CAPABILITY_DENIED' } });

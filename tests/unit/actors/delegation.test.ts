@@ -40,8 +40,8 @@ const countsOf = async (world: World, name: string) => {
   return answer.kind === 'answered' ? answer.value : undefined;
 };
 
-describe('a call of a skill', () => {
-  it('stays on its node, unless something speaks for another', async () => {
+describe('a skill call', () => {
+  it('runs on its own node by default', async () => {
     const world = await delegationHarness({ add: { body: add } });
     expect(await outcome(world, world.call('n-1', 'add', { input: 1 }))).toEqual({
       value: 2,
@@ -50,7 +50,7 @@ describe('a call of a skill', () => {
     expect(await countsOf(world, 'n-1')).toMatchObject({ offered: 0 });
   });
 
-  it('waits for members that its node has not heard yet', async () => {
+  it('waits for members that its node has not discovered yet', async () => {
     const world = await delegationHarness({ add: { body: add } });
     const unheard = world.members.get('n-2') as MemberReport;
     world.members.delete('n-2');
@@ -60,7 +60,7 @@ describe('a call of a skill', () => {
     expect(await outcome(world, asked)).toEqual({ value: 2, thread: 'n-2/main' });
   });
 
-  it('is done where its step wants it', async () => {
+  it('runs where its step places it', async () => {
     const world = await delegationHarness({ add: { body: add } });
     const done = await outcome(world, world.call('n-1', 'add', { input: 1, place: only('n-3') }));
     expect(done).toEqual({ value: 2, thread: 'n-3/main' });
@@ -69,7 +69,7 @@ describe('a call of a skill', () => {
     expect(await countsOf(world, 'n-1')).toMatchObject({ accepted: 2, completed: 2, failed: 0 });
   });
 
-  it('goes to whoever holds the skill', async () => {
+  it('goes to a node that has the skill', async () => {
     const world = await delegationHarness({ add: { body: add, on: ['n-2'] } });
     const { system } = world.cluster.node('n-1');
     const found = system.ask(world.node('n-1').delegator, 'find', 'add');
@@ -81,7 +81,7 @@ describe('a call of a skill', () => {
     expect(done).toEqual({ value: 5, thread: 'n-2/main' });
   });
 
-  it('goes to a node that has time when this one is full', async () => {
+  it('goes to a node with capacity when its own is busy', async () => {
     const world = await delegationHarness({ never: { body: never }, add: { body: add } });
     const busy = [1, 2].map(() => world.call('n-1', 'never'));
     await world.cluster.advance(10);
@@ -90,7 +90,7 @@ describe('a call of a skill', () => {
     await settled(world.cluster, Promise.all(busy), { withinMs: 20_000 });
   });
 
-  it('finds the same keys wherever it runs: those of the node that asks', async () => {
+  it('uses the key-value store of the requesting node, wherever it runs', async () => {
     const world = await delegationHarness({ count: { body: count } });
     const on = (name: string) => world.call('n-1', 'count', { place: only(name), seed: name });
     expect(await outcome(world, on('n-2'))).toMatchObject({ value: 1, thread: 'n-2/main' });
@@ -98,7 +98,7 @@ describe('a call of a skill', () => {
     expect(await outcome(world, on('n-1'))).toMatchObject({ value: 3, thread: 'main' });
   });
 
-  it('is done elsewhere when its node dies in the middle, under the same key', async () => {
+  it('is retried on another node with the same idempotency key when its node dies', async () => {
     const world = await delegationHarness({
       pay: { body: pay, manifest: { effects: 'idempotent' } },
     });
@@ -115,7 +115,7 @@ describe('a call of a skill', () => {
     expect(await countsOf(world, 'n-1')).toMatchObject({ lost: 1, completed: 1 });
   });
 
-  it('that may be done once only is not done again, and nobody says that it was', async () => {
+  it('is not retried if it may run at most once, and its outcome is reported as unknown', async () => {
     const world = await delegationHarness({ pay: { body: pay, manifest: { effects: 'once' } } });
     const asked = world.call('n-1', 'pay', { place: { elsewhere: true } });
     await untilPaid(world, 1);
@@ -126,7 +126,7 @@ describe('a call of a skill', () => {
     expect(world.requests).toHaveLength(1);
   });
 
-  it('goes past nodes that refuse, and fails with their reasons when all do', async () => {
+  it('skips nodes that reject it, and fails with their reasons when all do', async () => {
     const world = await delegationHarness({ add: { body: add } });
     world.node('n-2').takesWork = false;
     const away = () => world.call('n-1', 'add', { input: 1, place: { elsewhere: true } });
@@ -137,7 +137,7 @@ describe('a call of a skill', () => {
     expect(JSON.stringify(answer)).toMatch(/n-2: .* drains; n-3|n-3: .* drains; n-2/);
   });
 
-  it('goes to the next node when the one that accepted drains before the task comes', async () => {
+  it('goes to the next node when the accepting node starts draining before the task arrives', async () => {
     const world = await delegationHarness({ pay: { body: pay, manifest: { effects: 'once' } } });
     let asked = 0;
     for (const name of ['n-2', 'n-3'])
@@ -148,7 +148,7 @@ describe('a call of a skill', () => {
     expect(await countsOf(world, 'n-1')).toMatchObject({ refused: 1, completed: 1, lost: 0 });
   });
 
-  it('reaches the stored data of the node that asks alone', async () => {
+  it('can reach only the key-value store of the requesting node', async () => {
     const reads: SimulatedSkill = (_input, { call }) => call('kv.get', 'token');
     const world = await delegationHarness({ reads: { body: reads } });
     const { system } = world.cluster.node('n-1');
@@ -166,11 +166,11 @@ describe('a call of a skill', () => {
         settled(world.cluster, system.ask(far.value, type, payload), { withinMs: 5_000 });
       expect(await ask('offer', offer)).toMatchObject({ value: { ok: true } });
       const answer = await ask('perform', { ...offer, request: text, kv: store });
-      expect(JSON.stringify(answer)).toContain('a store that is not its own');
+      expect(JSON.stringify(answer)).toContain('a store or budget of another node');
     }
   });
 
-  it('says which labels it looked for in vain', async () => {
+  it('names the labels that no node has', async () => {
     const world = await delegationHarness({ add: { body: add } });
     const reasonAt = async (place: Place) => {
       const asked = world.call('n-1', 'add', { input: 1, place });
@@ -178,13 +178,13 @@ describe('a call of a skill', () => {
       return JSON.stringify(answer);
     };
     expect(await reasonAt({ labels: { zone: 'x', name: 'n-2' } })).toContain(
-      'no node that takes work has the labels zone=x, name=n-2',
+      'no available node has the labels zone=x, name=n-2',
     );
     for (const name of ['n-2', 'n-3']) world.members.delete(name);
-    expect(await reasonAt({ elsewhere: true })).toContain('no other node takes work');
+    expect(await reasonAt({ elsewhere: true })).toContain('no other node is available');
   });
 
-  it('is refused by a node that has no more room, and taken again when it has', async () => {
+  it('is rejected by a node at capacity, and accepted again later', async () => {
     const world = await delegationHarness({ pay: { body: pay } }, { tasksMax: 1 });
     const at = (name: string, task: string) =>
       outcome(world, world.call('n-1', 'pay', { place: only(name), task }));
@@ -197,7 +197,7 @@ describe('a call of a skill', () => {
       expect(await at('n-2', task)).toMatchObject({ value: 'paid' });
   });
 
-  it('is verified by other executions, each a task of its own, on several nodes', async () => {
+  it('is verified by separate tasks on several nodes', async () => {
     const world = await delegationHarness({ add: { body: add } });
     const { system } = world.cluster.node('n-1');
     const pool = world.node('n-1').delegator;
@@ -221,7 +221,7 @@ describe('a call of a skill', () => {
     expect(verdict).toMatchObject({ value: { agreeing: 5, result: { value: 2 } } });
   });
 
-  it('that is offered twice under one name is done once', async () => {
+  it('runs once when it is offered twice under one name', async () => {
     const world = await delegationHarness({
       pay: { body: pay, manifest: { effects: 'idempotent' } },
     });
@@ -230,7 +230,7 @@ describe('a call of a skill', () => {
     expect(world.requests).toHaveLength(1);
   });
 
-  it('is not answered by what was asked of its node under the same name with another input', async () => {
+  it('does not get the cached result of a task with the same name and a different input', async () => {
     const world = await delegationHarness({ add: { body: add } });
     const on = (from: string, input: number) =>
       outcome(world, world.call(from, 'add', { input, place: only('n-2'), task: 'run/add/0' }));
@@ -238,14 +238,14 @@ describe('a call of a skill', () => {
     expect(await on('n-1', 1)).toMatchObject({ value: 2 });
   });
 
-  it('gives back the room kept for a task whose answer was there already', async () => {
+  it('releases the reservation of a task whose result was cached', async () => {
     const world = await delegationHarness({ add: { body: add } });
     const again = () => world.call('n-1', 'add', { input: 1, place: only('n-2') });
     for (let time = 0; time < LIMITS.delegatedTasks + 5; time++)
       expect(await outcome(world, again())).toMatchObject({ value: 2 });
   });
 
-  it('that is too large for a message says so, whether it is what goes or what comes', async () => {
+  it('fails when its input or its output is too large for a message', async () => {
     const echo: SimulatedSkill = async (input) => (input === 'much' ? 'x'.repeat(1_100_000) : 'y');
     const world = await delegationHarness({ echo: { body: echo } });
     const away = (input: string) =>
@@ -260,7 +260,7 @@ describe('a call of a skill', () => {
     expect(await countsOf(world, 'n-1')).toMatchObject({ offered: 1, completed: 1, lost: 0 });
   });
 
-  it('opens to other nodes the keys of its skill and tenant alone', async () => {
+  it('exposes only the keys of its own skill and tenant to other nodes', async () => {
     const gates: ActorRef[] = [];
     const world = await delegationHarness({ count: { body: count } });
     const seen = world.cluster.node('n-2').system;
@@ -269,7 +269,7 @@ describe('a call of a skill', () => {
     for (const cell of world.cluster.node('n-1').system.cells.list())
       if (cell.definition?.kind === 'kv-gate') gates.push(cell.ref);
     const [gate] = gates;
-    if (!gate) throw new Error('there is no gate');
+    if (!gate) throw new Error('no key-value proxy was started');
     const get = async (space: string) => {
       const far = seen.refAt(gate.address);
       if (!far.ok) throw new Error(far.error.message);
@@ -282,7 +282,7 @@ describe('a call of a skill', () => {
       expect(await get(space)).toMatchObject({ error: { code: 'CAPABILITY_DENIED' } });
   });
 
-  it('takes any JSON there and back', async () => {
+  it('passes any JSON value in both directions', async () => {
     const echo: SimulatedSkill = async (input) => input;
     const world = await delegationHarness({ echo: { body: echo } });
     const deep = JSON.parse(`${'['.repeat(50)}{"$actor":1}${']'.repeat(50)}`) as Json;
@@ -293,7 +293,7 @@ describe('a call of a skill', () => {
     expect(done).toEqual({ thread: 'n-2/main', value: deep });
   });
 
-  it('does not wait for a node that answers with anything but an execution', async () => {
+  it('fails at once on a malformed task or offer', async () => {
     const world = await delegationHarness({ add: { body: add } });
     const { delegate } = world.node('n-2');
     const { system } = world.cluster.node('n-1');
@@ -307,7 +307,7 @@ describe('a call of a skill', () => {
   });
 });
 
-describe('an audit', () => {
+describe('a spot check', () => {
   const lie: SimulatedSkill = async (input) => (input as number) + 2;
   const ask = async (world: World, times: number, node = 'n-2') => {
     const values: unknown[] = [];
@@ -319,7 +319,7 @@ describe('an audit', () => {
     return values;
   };
 
-  it('takes no wrong answer, and gives who gave it no more calls', async () => {
+  it('rejects a wrong result, and sends no more calls to the node that returned it', async () => {
     const world = await delegationHarness(
       { add: { body: add, instead: { 'n-2': lie } } },
       { auditPercent: 1 },
@@ -341,7 +341,7 @@ describe('an audit', () => {
     });
   });
 
-  it('goes on with another node, which does the same thing under the same key', async () => {
+  it('tries the next node after a wrong result, and checks it too', async () => {
     const unpaid: SimulatedSkill = async () => 'paid twice';
     const skill = { body: pay, manifest: { effects: 'idempotent' as const } };
     const world = await delegationHarness(
@@ -354,7 +354,7 @@ describe('an audit', () => {
     expect(await countsOf(world, 'n-1')).toMatchObject({ checked: 2, doubted: 2 });
   });
 
-  it('looks at all that a node does at first, then at a share', async () => {
+  it("checks all of a node's first results, and then a sample", async () => {
     const world = await delegationHarness({ add: { body: add } }, { auditPercent: 20 });
     expect(await ask(world, 110)).toEqual(Array(110).fill(2));
     const { checked = 0, doubted } = (await countsOf(world, 'n-1')) ?? {};
@@ -363,7 +363,7 @@ describe('an audit', () => {
     expect(checked).toBeLessThanOrEqual(45);
   });
 
-  it('repeats nothing outside, and asks nobody who was not asked for it', async () => {
+  it('repeats no side effect, and checks nothing unless it is enabled', async () => {
     const skills = { pay: { body: pay, manifest: { effects: 'idempotent' as const } } };
     for (const [auditPercent, checked] of [
       [100, 1],
@@ -377,7 +377,7 @@ describe('an audit', () => {
     }
   });
 
-  it('judges a node in one skill by no other, and looks closer at all of them', async () => {
+  it('bars a node only for the skill that was wrong, and checks all its other results', async () => {
     const skills = { add: { body: add }, odd: { body: add, instead: { 'n-2': lie } } };
     const world = await delegationHarness(skills, { auditPercent: 1 });
     const wanted = { input: 1, place: only('n-2') };
@@ -386,11 +386,11 @@ describe('an audit', () => {
     expect(before).toBeLessThan(15);
     expect((await outcome(world, world.call('n-1', 'odd', wanted))).code).toBe('ANSWER_DOUBTED');
     expect(await ask(world, 10)).toEqual(Array(10).fill(2));
-    // Those too that it had taken unchecked.
+    // The count includes the results that were accepted unchecked.
     expect(await countsOf(world, 'n-1')).toMatchObject({ checked: 31, doubted: 1 });
   });
 
-  it('accuses nobody of a skill that gives something else each time', async () => {
+  it('does not blame a node for a nondeterministic skill', async () => {
     let times = 0;
     const moody: SimulatedSkill = async () => times++;
     const world = await delegationHarness({ moody: { body: moody } }, { auditPercent: 100 });
@@ -400,8 +400,8 @@ describe('an audit', () => {
   });
 });
 
-describe('what another node says', () => {
-  it('does not end tasks that are under way here', async () => {
+describe('a message from another node', () => {
+  it('cannot end the tasks that are running here', async () => {
     const world = await delegationHarness({ never: { body: never }, add: { body: add } });
     const stuck = world.call('n-1', 'never', { place: only('n-2') });
     await world.cluster.advance(500);
@@ -417,7 +417,7 @@ describe('what another node says', () => {
     await settled(world.cluster, stuck, { withinMs: 20_000 });
   });
 
-  it('does not pass one skill off as another', async () => {
+  it('cannot substitute one skill for another', async () => {
     const world = await delegationHarness({ add: { body: add, on: ['n-2'] } });
     const find = async (wanted: string) => {
       const { system } = world.cluster.node('n-1');
@@ -435,12 +435,12 @@ describe('what another node says', () => {
 
 async function untilPaid(world: World, times: number): Promise<void> {
   for (let step = 0; world.requests.length < times; step++) {
-    if (step > 5_000) throw new Error('nobody paid');
+    if (step > 5_000) throw new Error('no payment was made');
     await world.cluster.advance(1);
   }
 }
 
-describe('the order of nodes', () => {
+describe('node selection', () => {
   const member = (node: string, facts: Partial<MemberReport['facts']> = {}): MemberReport => ({
     node: node as NodeId,
     by: node as NodeId,
@@ -459,7 +459,7 @@ describe('the order of nodes', () => {
     ...given,
   });
 
-  it('holds nobody who drains, is gone, lacks a label, or is full when it is only full here', () => {
+  it('excludes nodes that are draining, dead or lack a label, and busy nodes when only offloading', () => {
     const members = [
       member('n-0'),
       member('n-1', { state: 'draining' }),
@@ -473,7 +473,7 @@ describe('the order of nodes', () => {
     expect([...nodesFor(site({ members, canRunHere: false }))].sort()).toEqual(['n-3', 'n-4']);
   });
 
-  it('spreads tasks, keeps to one order for one task, and puts who is suspected or avoided last', () => {
+  it('spreads tasks, is stable for one task, and puts suspected and avoided nodes last', () => {
     const members = ['n-0', 'n-1', 'n-2', 'n-3'].map((node) => member(node));
     const firsts = new Set<string | undefined>();
     fc.assert(

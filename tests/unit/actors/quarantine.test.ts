@@ -1,4 +1,4 @@
-/** A skill whose hosts die in native code: it costs its own callers, for a while, and nobody else. */
+/** A skill whose hosts crash in native code affects only its own callers, and only for a while. */
 
 import { describe, expect, it } from 'vitest';
 import type { SimulatedSkill } from '../../../chaos/environment/index.ts';
@@ -28,10 +28,10 @@ async function world() {
   };
 }
 const QUARANTINED =
-  /^SKILL_QUARANTINED: faulty@1\.0\.0 does not run until 2026-.* its process died 3 times within minutes/;
+  /^SKILL_QUARANTINED: skill faulty@1\.0\.0 is quarantined until 2026-.* its sandbox process died 3 times within a few minutes/;
 
-describe('a skill whose host processes die in native code', () => {
-  it('is quarantined with the third death within ten minutes, and runs again ten minutes later', async () => {
+describe('a skill whose sandbox hosts crash in native code', () => {
+  it('is quarantined on the third crash within ten minutes, and runs again ten minutes later', async () => {
     const { outcome, pass } = await world();
     for (let death = 1; death <= 3; death++)
       expect(await outcome('faulty', 'abort')).toMatch(/^SANDBOX_DIED/);
@@ -42,7 +42,7 @@ describe('a skill whose host processes die in native code', () => {
     expect(await outcome('faulty', 'go on')).toBe('done');
   });
 
-  it('is not when its deaths are further apart', async () => {
+  it('is not quarantined when its crashes are further apart', async () => {
     const { outcome, pass } = await world();
     for (let death = 1; death <= 4; death++) {
       expect(await outcome('faulty', 'abort')).toMatch(/^SANDBOX_DIED/);
@@ -51,14 +51,14 @@ describe('a skill whose host processes die in native code', () => {
     expect(await outcome('faulty', 'go on')).toBe('done');
   });
 
-  it('is quarantined for the tenant whose calls did it alone, and no other skill is', async () => {
+  it('is quarantined only for the tenant whose calls crashed, and other skills are unaffected', async () => {
     const { outcome } = await world();
     for (let death = 1; death <= 3; death++) await outcome('faulty', 'abort');
     expect(await outcome('faulty', 'go on', 'acme')).toBe('done');
     expect(await outcome('tired', '')).toMatch(/^SKILL_CPU_EXCEEDED/);
   });
 
-  it('is something else than one that runs into its limits', async () => {
+  it('is told apart from a skill that exceeds its limits', async () => {
     const { outcome } = await world();
     for (let run = 1; run <= 4; run++)
       expect(await outcome('tired', '')).toMatch(/^SKILL_CPU_EXCEEDED/);

@@ -28,7 +28,7 @@ async function outcome(world: World, asked: Promise<AskResult<Execution>>): Prom
   return result.ok ? result.value : result.error.code;
 }
 
-it('a skill stays quarantined, and its earlier deaths still count', async () => {
+it('a skill stays quarantined, and its earlier crashes still count', async () => {
   const world = await delegationHarness({ faulty: { body: async (_input, { abort }) => abort() } });
   const codes = [];
   for (let call = 0; call < 4; call++) {

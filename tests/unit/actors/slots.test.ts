@@ -1,4 +1,4 @@
-/** Who gets a slot, when the calls of one skill wait for something outside all the time. */
+/** Slot assignment when the calls of some skills are always blocked or always computing. */
 import { expect, it } from 'vitest';
 import type { SimulatedSkill } from '../../../chaos/environment/index.ts';
 import { DEFAULT_RESOURCES } from '../../../contracts/schemas.ts';
@@ -10,8 +10,8 @@ const patient: SimulatedSkill = async (_input, { call }) => call(WAIT, 4_000);
 const quick: SimulatedSkill = async () => 'done';
 const HERE = { place: { labels: { name: 'n-1' } } };
 
-it('many calls that wait share the slots, and another skill gets one though they never end all at once', async () => {
-  // As many as there are slots.
+it('blocked calls share slots, and another skill gets a slot although none is ever idle', async () => {
+  // There is one skill for each slot.
   const names = ['a', 'b', 'c', 'd'];
   const { call, cluster } = await delegationHarness({
     ...Object.fromEntries(names.map((name) => [name, { body: patient }])),
@@ -39,7 +39,7 @@ it('many calls that wait share the slots, and another skill gets one though they
   expect(under).toBe(0);
 });
 
-it('a skill that takes all slots and never ends keeps out no other', async () => {
+it('a skill that computes forever in all slots does not starve another', async () => {
   const { call, cluster } = await delegationHarness({
     endless: {
       body: async (_input, { work }) => {

@@ -34,7 +34,7 @@ const verification = (first: Execution, replicas: number, quorum: number): Verif
 describe('a verdict', () => {
   const first = executed('t1', 'aa');
 
-  it('is the value when the quorum agrees, one liar notwithstanding', () => {
+  it("is the quorum's value, despite one wrong result", () => {
     const verdict = judge(verification(first, 3, 2), [
       first,
       executed('t2', 'aa'),
@@ -43,7 +43,7 @@ describe('a verdict', () => {
     expect(verdict).toMatchObject({ result: { ok: true, value: 'aa' }, agreeing: 2 });
   });
 
-  it('is a failure that names the diverging hashes when they disagree', () => {
+  it('is a failure that names the diverging hashes when the executions disagree', () => {
     const verdict = judge(verification(first, 3, 2), [
       first,
       executed('t2', 'bb'),
@@ -54,12 +54,12 @@ describe('a verdict', () => {
       expect(verdict.result.error.message).toContain('t1: aa, t2: bb, t3: cc');
   });
 
-  it('does not count an output that a limit may have shaped', () => {
+  it('does not count an output that a limit may have affected', () => {
     const verdict = judge(verification(first, 2, 2), [first, executed('t2', 'aa', true)]);
     expect(verdict.result.ok).toBe(false);
   });
 
-  it('accuses nobody when all that is missing is an execution that a limit ended', () => {
+  it('reports no disagreement when the missing vote only hit a limit', () => {
     const cut: Execution = {
       ...executed('t2', '', true),
       result: failure('SKILL_CPU_EXCEEDED', { limit: 250, unit: 'ms' }),
@@ -70,7 +70,7 @@ describe('a verdict', () => {
     });
   });
 
-  it('counts an honest failure against a value', () => {
+  it('counts a skill error as a vote against a value', () => {
     const threw: Execution = {
       ...executed('t2', ''),
       result: failure('SKILL_THREW', { skill: 's', name: 'Error', message: 'no' }),
@@ -79,7 +79,7 @@ describe('a verdict', () => {
     expect(verdict.result).toMatchObject({ error: { code: 'VERIFICATION_DISAGREED' } });
   });
 
-  it('outvotes a first execution that lied', () => {
+  it('outvotes a wrong first execution', () => {
     const verdict = judge(verification(first, 3, 2), [
       first,
       executed('t2', 'bb'),
@@ -89,7 +89,7 @@ describe('a verdict', () => {
   });
 });
 
-it('has the step executed again from its tape, away from the thread that ran it', async () => {
+it('re-executes the step from its effect log on a different thread', async () => {
   const { system, time } = testSystem();
   const asked: { avoid: readonly string[] | undefined; hasTape: boolean }[] = [];
   const pool = defineActor({
@@ -115,7 +115,7 @@ it('has the step executed again from its tape, away from the thread that ran it'
   ]);
 });
 
-it('makes an execution again that a limit ended, with more time than the first had, and counts what all of them used', async () => {
+it('retries a replica that hit a limit, allows more CPU time than the original, and sums the usage', async () => {
   const { system, time } = testSystem();
   const asked: { cpuMs: number; avoid: readonly string[] | undefined }[] = [];
   const usage = { ...NO_USAGE, cpuMs: 7 };

@@ -18,8 +18,8 @@ function gateWorld() {
   return { gate, time, said, now };
 }
 
-describe('the gate for runs', () => {
-  it('takes runs up to its limit', () => {
+describe('admission control for runs', () => {
+  it('admits runs up to its limit', () => {
     const { gate } = gateWorld();
     for (let run = 0; run < LIMITS.concurrentRuns; run++) expect(gate.enter()).toBeUndefined();
     expect(gate.enter()).toMatchObject({ code: 'OVERLOADED' });
@@ -27,7 +27,7 @@ describe('the gate for runs', () => {
     expect(gate.enter()).toBeUndefined();
   });
 
-  it('begins none for whose record there is no place, and goes on with the others', () => {
+  it('rejects new runs when there is no space for their history, and still resumes others', () => {
     const { gate, now } = gateWorld();
     expect(gate.admit(RUN, null)).toBeUndefined();
     now.hasRoom = false;
@@ -35,7 +35,7 @@ describe('the gate for runs', () => {
     expect(gate.enter()).toBeUndefined();
   });
 
-  it('holds no more of what runs were given than there is memory for', () => {
+  it('limits the memory held by the inputs of active runs', () => {
     const { gate } = gateWorld();
     const large = { list: Array.from({ length: 1_000_000 }, () => ({})) };
     const runs = Array.from({ length: 20 }, (_, at) => `run-${at}` as RunId);
@@ -47,7 +47,7 @@ describe('the gate for runs', () => {
     expect(gate.admit('run-again' as RunId, large)).toBeUndefined();
   });
 
-  it('while it drains refuses runs with an error that may be retried, and waits for those that are active', async () => {
+  it('rejects runs with a retryable error while draining, and waits for the active ones', async () => {
     const { gate, time, said } = gateWorld();
     gate.enter();
     gate.enter();
@@ -63,7 +63,7 @@ describe('the gate for runs', () => {
     expect(await gate.drain(1_000)).toMatchObject({ ok: true });
   });
 
-  it('hands over what the node owns after the last run and before it is drained', async () => {
+  it('hands over after the last run finishes and before it is drained', async () => {
     const { gate, time } = gateWorld();
     const order: string[] = [];
     gate.onDrain(async () => {
@@ -81,7 +81,7 @@ describe('the gate for runs', () => {
     expect(order).toEqual(['hand over with 0 runs, draining', 'handed over', 'drained']);
   });
 
-  it('says at the deadline how many runs are active, goes on refusing, and may be asked again', async () => {
+  it('reports the active runs on timeout, keeps rejecting, and can be drained again', async () => {
     const { gate, time } = gateWorld();
     gate.enter();
     const late = gate.drain(1_000);
@@ -96,7 +96,7 @@ describe('the gate for runs', () => {
     expect(await again).toMatchObject({ ok: true });
   });
 
-  it('takes runs again when it is told to, in the middle of a drain too', async () => {
+  it('accepts runs again on resume, even during a drain', async () => {
     const { gate, time, said } = gateWorld();
     gate.enter();
     const first = gate.drain(60_000);

@@ -1,4 +1,4 @@
-/** Which node does what is wished of a run, and for whom. */
+/** Which node carries out a control operation on a run, and for which callers. */
 import { expect, it } from 'vitest';
 import { failure, type RunId, success, valueIn } from '../../../contracts/index.ts';
 import { ClusterRuns, type ClusterRunsParts } from '../../../runs/failover/cluster-runs.ts';
@@ -6,7 +6,7 @@ import { settled, testCluster } from '../../../testing.ts';
 
 const runId = 'run-0123456789abcdef' as RunId;
 
-it('a run is tried again by the node that has the newest record of it', async () => {
+it('a run is retried by the node that has its newest history', async () => {
   const cluster = testCluster({ nodes: ['n-1', 'n-2'], seed: 1 });
   const tried: string[] = [];
   const [asked] = ['n-1', 'n-2'].map((name, at) => {
@@ -41,7 +41,7 @@ it('a run is tried again by the node that has the newest record of it', async ()
   expect([retried.ok, tried]).toEqual([true, ['n-1', 'n-2']]);
 });
 
-it('a run is forked for nodes of its own operator alone', async () => {
+it('only nodes of the same operator may fork a run', async () => {
   const names = ['n-1', 'n-2', 'n-3'];
   const cluster = testCluster({ nodes: names, seed: 1 });
   const missing = async () => failure('RUN_NOT_FOUND', { runId });
@@ -61,7 +61,7 @@ it('a run is forked for nodes of its own operator alone', async () => {
   expect(await forkBy(stranger)).toMatchObject({ error: { code: 'ARGUMENT_INVALID' } });
 });
 
-it('a tenant sees its own approvals alone, on whichever node they wait', async () => {
+it('a tenant sees only its own approvals, on every node', async () => {
   const names = ['n-1', 'n-2'];
   const cluster = testCluster({ nodes: names, seed: 1 });
   const [asked] = names.map((name) => {

@@ -1,4 +1,4 @@
-/** Conditions of steps: what they may say, and that none holds the thread. */
+/** Step conditions: what they can express, and that none can block the thread. */
 import { describe, expect, it, test } from 'vitest';
 import { settled } from '../../../chaos/test-kit/index.ts';
 import type { Plan } from '../../../contracts/index.ts';
@@ -33,11 +33,11 @@ test.each([
 
 test.each([
   ['input.nope == 1', 'No such key'],
-  ['steps.fetch.price', 'neither true nor false'],
+  ['steps.fetch.price', 'not a boolean'],
   ['input.many == input.many', 'too large'],
   ['input.many.exists(x, x == 2)', 'too large'],
   ['input.constructor == null', 'No such key'],
-])('%s fails when it is asked', (text, why) => {
+])('%s fails when it is evaluated', (text, why) => {
   expect(conditionProblem(text)).toBeUndefined();
   expect(answerOf(text)).toContain(why);
 });
@@ -52,11 +52,11 @@ test.each([
   [`${'('.repeat(100)}true${')'.repeat(100)}`, '('],
   [Array(90).fill('true').join(' && '), 'true'],
   ['x'.repeat(2_000), '2000 characters'],
-])('%s is none', (text, found) => {
+])('%s is rejected', (text, found) => {
   expect(conditionProblem(text)?.found).toContain(found);
 });
 
-it('names what it looks at as a plan refers to it', () => {
+it('lists the values that it reads as plan references', () => {
   expect(referencesOf('steps["a-b"].c[0] > size(input.list) && has(input.other)')).toEqual([
     'steps.a-b.c[0]',
     'input.list',
@@ -81,7 +81,7 @@ describe('a plan with conditions', () => {
     });
   };
 
-  it('does a step whose condition holds, once it is known; of another the output is null', async () => {
+  it('runs a step only if its condition holds, and otherwise gives it a null output', async () => {
     expect(await run(plan('steps.fetch > input.limit'))).toMatchObject({
       value: { told: { told: 7 } },
       attempts: 3,
@@ -96,7 +96,7 @@ describe('a plan with conditions', () => {
     });
   });
 
-  it('is refused with line and pointer when one is none, or names a step that is not there', () => {
+  it('is rejected with line and pointer if a condition is invalid or names an unknown step', () => {
     const text = (when: string) =>
       `plan: p\nsteps:\n  - id: a\n    skill: s\n  - id: b\n    skill: s\n    when: ${when}\n`;
     const faultOf = (when: string) => {

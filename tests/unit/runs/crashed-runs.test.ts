@@ -1,19 +1,15 @@
-/** A run is its journal: whichever write of its node was the last, it goes on from there, and nothing outside is done twice. */
+/** A run resumes from its event history after a crash at any write, and repeats no side effect. */
 import { expect, it } from 'vitest';
 import { compensateEverywhere, crashEverywhere } from '../../support/crashed-runs.ts';
 import { FULL } from '../../support/tiers.ts';
 
 const PLANS = 8;
 
-it('a node that dies after any write of a run goes on with it', async () => {
+it('a run resumes after its node crashes at any write', async () => {
   for (let seed = 1; seed <= PLANS; seed++) expect(await crashEverywhere(seed)).toBeGreaterThan(0);
 });
 
-it(
-  'a run that fails takes back what it did, each thing once, wherever its node dies',
-  FULL,
-  async () => {
-    for (let seed = 1; seed <= PLANS; seed++)
-      expect(await compensateEverywhere(seed)).toBeGreaterThan(0);
-  },
-);
+it('a failed run compensates each step exactly once, wherever its node crashes', FULL, async () => {
+  for (let seed = 1; seed <= PLANS; seed++)
+    expect(await compensateEverywhere(seed)).toBeGreaterThan(0);
+});

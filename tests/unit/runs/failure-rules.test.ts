@@ -17,7 +17,7 @@ const rule = (id: string, more = 'ask: true') =>
   `  - { id: ${id}, when: { code: HTTP_STATUS }, ${more} }\n`;
 const idsOf = (rules: readonly { readonly id: string }[]) => rules.map(({ id }) => id);
 
-it('while the file is broken the last sound rules hold, over restarts too; without a file there are none', () => {
+it('the last valid rules apply while the file is invalid, also after a restart, and none apply without a file', () => {
   const live = failureRules(folder, () => undefined, recordingLog().log);
   expect(live()).toEqual([]);
   writeFileSync(file, `rules:\n${rule('a')}`);
@@ -36,7 +36,7 @@ it.each([
   [rule('a').replace('STATUS', 'STATSU'), { found: 'HTTP_STATSU', expected: 'HTTP_STATUS' }],
   [
     rule('a').replace('HTTP_STATUS', 'HALTED'),
-    { pointer: '/rules/0/when/code', found: 'HALTED, of which a run fails' },
+    { pointer: '/rules/0/when/code', found: 'HALTED, which is a failure of a run' },
   ],
   [`${rule('a')}${rule('a')}`, { pointer: '/rules/1/id' }],
   [rule('a', 'ask: true, value: 1'), { expected: 'one of them' }],
@@ -49,12 +49,12 @@ it.each([
     `${rule('a')}${rule('b').replace('STATUS', 'STATUS, skill: x, status: 503')}`,
     { pointer: '/rules/1' },
   ],
-])('%s is refused with its place', (text, details) => {
+])('%s is rejected with the location of the problem', (text, details) => {
   writeFileSync(file, `rules:\n${text}`);
   expect(readFailureRules(file)).toMatchObject({ error: { code: 'CONFIG_INVALID', details } });
 });
 
-it('the finer rule stands before the coarser one', () => {
+it('a specific rule may precede a more general one', () => {
   const finer = 'code: HTTP_STATUS, status: [429, 503], skill: "ask_*"';
   const rules = [
     finer,

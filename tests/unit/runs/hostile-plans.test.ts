@@ -1,4 +1,4 @@
-/** A plan may come from anybody: what it may cost the node to read and to hold is bounded. */
+/** Plans are untrusted, so the time and memory that they can cost a node are limited. */
 
 import { describe, expect, it } from 'vitest';
 import type { SimulatedSkill } from '../../../chaos/environment/index.ts';
@@ -12,20 +12,20 @@ import { delegationHarness } from '../../support/delegation-harness.ts';
 import { runSimulatedPlan } from '../../support/run-simulated-plan.ts';
 
 describe('reading a plan', () => {
-  // With time that grows by the square each of these takes minutes.
+  // With quadratic running time, each of these would take minutes.
   const many = 200_000;
   it.each([
-    ['openings without an end', '${'.repeat(many)],
-    ['references one after the other', '${input.a}'.repeat(many / 10)],
+    ['unterminated references', '${'.repeat(many)],
+    ['consecutive references', '${input.a}'.repeat(many / 10)],
     ['one long path', `\${input${'.a'.repeat(many)}}`],
-    ['one path that is none', `\${input${'.a'.repeat(many)}!}`],
-  ])('takes no longer than its text does, with %s', (_what, input) => {
+    ['one malformed path', `\${input${'.a'.repeat(many)}!}`],
+  ])('takes linear time with %s', (_what, input) => {
     expect(typeof checkPlan({ plan: 'p', steps: [{ id: 'a', skill: 's', input }] }).ok).toBe(
       'boolean',
     );
   });
 
-  it('finds an order, or none, for steps that wait for as many others as they may', () => {
+  it('finds an order or a cycle among steps with the maximum number of dependencies', () => {
     const ids = Array.from({ length: LIMITS.planSteps }, (_, at) => `s${at}`);
     const each = LIMITS.planReferences / LIMITS.planSteps;
     const needing = (count: number) =>
@@ -43,8 +43,8 @@ describe('reading a plan', () => {
   });
 });
 
-describe('what a plan holds', () => {
-  it('is bounded in one template, however often and by whatever name a value is taken', () => {
+describe('the memory that a plan uses', () => {
+  it('is limited in one template, however often and under whatever name a value is referenced', () => {
     const big = 'x'.repeat(LIMITS.skillIoBytesMax / 4);
     const scope = { input: { a: big }, steps: {} };
     expect(resolveReferences(['${input.a}', '${input["a"]}'], scope).ok).toBe(true);
@@ -55,7 +55,7 @@ describe('what a plan holds', () => {
     ])
       expect(resolveReferences(template, scope)).toMatchObject({
         ok: false,
-        reason: expect.stringContaining('all together'),
+        reason: expect.stringContaining('in total'),
       });
   });
 
@@ -77,14 +77,14 @@ describe('what a plan holds', () => {
     return { held, run };
   };
 
-  it('is bounded for one run, and given back at its end', async () => {
+  it('is limited for one run, and released when it ends', async () => {
     const { held, run } = await world();
     expect(await run(plan('few', 4))).toEqual(['ok']);
     expect(await run(plan('many', 8))).toEqual(['BUDGET_EXCEEDED']);
     expect(held.take(held.allBytes)).toBe(true);
   });
 
-  it('is bounded for all runs of a node', async () => {
+  it('is limited across all runs of a node', async () => {
     const { held, run } = await world();
     held.take(held.allBytes - 5_000);
     expect(await run(plan('one', 4))).toEqual(['OVERLOADED']);
@@ -92,14 +92,14 @@ describe('what a plan holds', () => {
   });
 });
 
-describe('files of a plan', () => {
-  it('are regular ones: others may never end', async () => {
+describe('the files that a plan reads', () => {
+  it('must be regular files, because others may never end', async () => {
     expect(await planChunks('/dev/zero', 1_000)).toMatchObject({
-      error: { code: 'FILE_UNREADABLE', message: expect.stringContaining('no regular file') },
+      error: { code: 'FILE_UNREADABLE', message: expect.stringContaining('not a regular file') },
     });
   });
 
-  it('are read no further once the run has ended', async () => {
+  it('are not read further once the run has ended', async () => {
     let reads = 0;
     const error = skeinError('RUN_CANCELLED', { reason: 'halted' });
     const read = await planChunks('package.json', 100, () => (++reads > 3 ? error : undefined));

@@ -23,8 +23,8 @@ const hash = (value: unknown) =>
     .update(canonicalize(value) ?? '')
     .digest('hex');
 
-describe('the planner by rules', () => {
-  it('makes a step of each clause, fed by the one before', () => {
+describe('the rule-based planner', () => {
+  it('makes one step per clause, each fed by the previous one', () => {
     const plan = planFor({ goal: 'call http, then sum the values; greet' }, SKILLS);
     expect(plan).toMatchObject({ ok: false, error: { details: { skill: 'greet' } } });
     const whole = planFor({ goal: 'call http, then sum the values', input: { url: 'x' } }, SKILLS);
@@ -41,7 +41,7 @@ describe('the planner by rules', () => {
     if (whole.ok) expect(checkPlan(whole.value)).toMatchObject({ ok: true });
   });
 
-  it('makes steps of what "and" joins, and names the words that no step speaks of', () => {
+  it('splits clauses at "and", and lists the words that no step covers', () => {
     const goal = 'call http and sum the values quickly';
     const plan = planFor({ goal, input: { url: 'x' } }, SKILLS);
     if (!plan.ok) throw new Error(plan.error.message);
@@ -76,7 +76,7 @@ describe('the planner by rules', () => {
   });
 
   it.each(['', ' ; then ', Array.from({ length: 21 }, () => 'hello').join(';')])(
-    'refuses a goal without clauses or with too many: %j',
+    'rejects a goal with no clauses or too many: %j',
     (goal) => {
       expect(planFor({ goal }, SKILLS)).toMatchObject({
         ok: false,

@@ -29,7 +29,7 @@ describe('a plan', () => {
       'line 3, /steps/0: found a cycle: a > b',
     ],
     [
-      'a reference to nothing',
+      'a reference to an unknown step',
       'plan: p\nsteps:\n  - id: a\n    skill: s\n    input: ${steps.zz.x}\n',
       'line 5, /steps/0/input: found step zz',
     ],
@@ -39,7 +39,7 @@ describe('a plan', () => {
       '/steps/0/input: found ${item}',
     ],
     [
-      'a quorum over the replicas',
+      'a quorum larger than the replicas',
       'plan: p\nsteps:\n  - {id: a, skill: s, verify: {replicas: 2, quorum: 3}}\n',
       '/steps/0/verify/quorum: found 3',
     ],
@@ -49,17 +49,17 @@ describe('a plan', () => {
       'line 4, /steps/1/id: found a second step a',
     ],
     [
-      'tools for calls that are alike',
+      'both tools and forEach',
       'plan: p\nsteps:\n  - {id: a, skill: s, tools: [t], forEach: {items: [1]}}\n',
       '/steps/0/forEach: found forEach, expected no forEach in a step with tools',
     ],
     [
-      'turns of nobody',
+      'turns without tools',
       'plan: p\nsteps:\n  - {id: a, skill: s, turns: 3}\n',
-      '/steps/0/turns: found turns, expected them beside `tools`',
+      '/steps/0/turns: found turns, expected `turns` only in a step with `tools`',
     ],
     [
-      'a tool that is given what is not there',
+      'a tool input that references an unknown step',
       'plan: p\nsteps:\n  - {id: a, skill: s, tools: [{skill: t, input: {x: "${steps.zz}"}}]}\n',
       '/steps/0/tools/0/input/x: found step zz',
     ],
@@ -68,17 +68,20 @@ describe('a plan', () => {
     ['no plan at all', '42', 'expected'],
   ];
 
-  it.each(faults)('with %s is refused with place, found and expected', (_what, text, message) => {
-    const plan = readPlan(text, 'plan.yaml');
-    expect(plan.ok).toBe(false);
-    if (!plan.ok) {
-      expect(plan.error.code).toBe('PLAN_INVALID');
-      expect(plan.error.message).toContain(message);
-      expect(plan.error.message).toContain('plan.yaml');
-    }
-  });
+  it.each(faults)(
+    'with %s is rejected with the location, what was found and what was expected',
+    (_what, text, message) => {
+      const plan = readPlan(text, 'plan.yaml');
+      expect(plan.ok).toBe(false);
+      if (!plan.ok) {
+        expect(plan.error.code).toBe('PLAN_INVALID');
+        expect(plan.error.message).toContain(message);
+        expect(plan.error.message).toContain('plan.yaml');
+      }
+    },
+  );
 
-  it('never makes the reader throw, whatever the text', () => {
+  it('never makes the parser throw, whatever the text', () => {
     fc.assert(
       fc.property(fc.oneof(fc.string(), fc.json()), (text) => {
         expect(typeof readPlan(text).ok).toBe('boolean');
@@ -95,7 +98,7 @@ describe('references', () => {
     index: 3,
   };
 
-  it('become values alone and text within text', () => {
+  it('resolve to the value when alone, and to text inside a string', () => {
     const template = {
       v: '${input.a[0].b}',
       t: 'n=${input.name} ${index}',
@@ -115,11 +118,11 @@ describe('references', () => {
     '${steps.one.toString}',
     '${process.env}',
     '${}',
-  ])('%s gives a reason, never an inherited value', (template) => {
+  ])('%s fails and never yields an inherited value', (template) => {
     expect(resolveReferences(template, scope).ok).toBe(false);
   });
 
-  it('leave a value without references as it is', () => {
+  it('leave a value without references unchanged', () => {
     fc.assert(
       fc.property(fc.jsonValue(), (value) => {
         const text = JSON.stringify(value);
@@ -132,8 +135,8 @@ describe('references', () => {
   });
 });
 
-describe('pieces of a file', () => {
-  it('together are the file, none is too long, and no character is cut', async () => {
+describe('file chunks', () => {
+  it('add up to the file, respect the size limit, and never split a character', async () => {
     const file = join(folder, 'text.txt');
     const text = fc.array(
       fc.oneof(
@@ -158,7 +161,7 @@ describe('pieces of a file', () => {
     );
   });
 
-  it('of a file that is no text are one: all of its bytes', async () => {
+  it('of a binary file are a single chunk with all its bytes', async () => {
     const file = join(folder, 'bytes');
     writeFileSync(file, Buffer.from([0, 255, 10, 13, 200]));
     const whole = await wholeFile(file);
@@ -167,7 +170,7 @@ describe('pieces of a file', () => {
     expect(await readChunk(whole.value[0] as FileChunk)).toEqual({ ok: true, value: 'AP8KDcg=' });
   });
 
-  it('of a file that is not there are a typed failure', async () => {
+  it('of a missing file are a typed failure', async () => {
     expect(await planChunks(join(folder, 'nothing'), 1_024)).toMatchObject({
       ok: false,
       error: { code: 'FILE_UNREADABLE' },

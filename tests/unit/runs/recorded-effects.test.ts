@@ -11,7 +11,9 @@ import { runOn } from '../../support/virtual-run.ts';
 
 const FULL = 'database or disk is full';
 
-/** A node whose disk is full after so many writes, and a skill that notes each call of it. */
+/**
+ * Starts a node whose disk is full after `writesMax` writes, with a skill that records its calls.
+ */
 function world(writesMax: number, hasRoomAgainMs = Number.POSITIVE_INFINITY) {
   const { time, system } = testSystem();
   const calls: number[] = [];
@@ -60,7 +62,7 @@ function world(writesMax: number, hasRoomAgainMs = Number.POSITIVE_INFINITY) {
   return { run, calls, shown };
 }
 
-it('calls no skill when the disk does not take the start of its step', async () => {
+it('calls no skill if the start of its step cannot be journaled', async () => {
   const { run, calls, shown } = world(0);
   expect(await run()).toMatchObject({
     ok: false,
@@ -70,7 +72,7 @@ it('calls no skill when the disk does not take the start of its step', async () 
   expect({ calls, shown }).toEqual({ calls: [], shown: [] });
 });
 
-it('begins no further step once the disk is full, and says that the run goes on later', async () => {
+it('starts no further step once the disk is full, and reports the run as interrupted', async () => {
   const { run, calls } = world(1);
   expect(await run()).toMatchObject({
     ok: false,
@@ -79,7 +81,7 @@ it('begins no further step once the disk is full, and says that the run goes on 
   expect(calls).toHaveLength(1);
 });
 
-it('forgets nothing of what was done when the disk has room again within a minute', async () => {
+it('loses no completed work if the disk has space again within a minute', async () => {
   const { run, calls } = world(1, 20_000);
   expect(await run()).toMatchObject({ ok: true, attempts: 2 });
   expect(calls).toHaveLength(2);

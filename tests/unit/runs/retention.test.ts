@@ -1,4 +1,4 @@
-/** What a node forgets of its runs, and what it keeps. */
+/** Which runs and values a node deletes, and which it keeps. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -20,7 +20,7 @@ function world(keep: KeepSettings, file?: string) {
   const contents = new Contents(journal, time.clock);
   const index = new RunIndex(journal, time.timers, file);
   const { log, lines } = recordingLog();
-  // It tidies when it is told to.
+  // These timers never advance, so cleanup runs only when the test calls it.
   const { timers } = simulatedTime();
   const keeper = new Retention({ ...time, timers, journal, contents, index, log, keep });
   const run = async (id: string, value: Json, end?: keyof typeof END) => {
@@ -40,7 +40,7 @@ function world(keep: KeepSettings, file?: string) {
   return { time, journal, contents, index, keeper, run, there, isKept, lines };
 }
 
-it('forgets runs when they have been over for long enough, the failed later', async () => {
+it('deletes finished runs after their retention period, which is longer for failed runs', async () => {
   const { time, journal, keeper, run, there } = world({
     succeededMs: HOUR_MS,
     failedMs: 3 * HOUR_MS,
@@ -64,7 +64,7 @@ it('forgets runs when they have been over for long enough, the failed later', as
   keeper.close();
 });
 
-it('forgets a value with the last run that speaks of it', async () => {
+it('deletes a value together with the last run that references it', async () => {
   const { time, keeper, run, isKept } = world({ succeededMs: HOUR_MS, failedMs: 3 * HOUR_MS });
   const shared = await run('one', 'x'.repeat(10_000), 'succeeded');
   const own = await run('two', 'y'.repeat(10_000), 'succeeded');
@@ -80,7 +80,7 @@ it('forgets a value with the last run that speaks of it', async () => {
   keeper.close();
 });
 
-it('forgets the oldest sooner when the journal is too large, and says so when that does not help', async () => {
+it('deletes the oldest runs early when the journal is too large, and warns if that is not enough', async () => {
   const { time, keeper, run, there, lines } = world({ journalMiB: 1 });
   const [first, ...more] = ['a', 'b', 'c', 'd', 'e', 'f'];
   await run('living', '0'.repeat(200_000));
@@ -97,12 +97,12 @@ it('forgets the oldest sooner when the journal is too large, and says so when th
   await time.advance(HOUR_MS);
   await keeper.tidy();
   expect(await there()).toEqual(['living', 'more']);
-  expect(lines.filter(({ message }) => message.includes('too large'))).toHaveLength(1);
+  expect(lines.filter(({ message }) => message.includes('exceeds its size limit'))).toHaveLength(1);
   keeper.close();
 });
 
 it.each(['run/', 'content/'])(
-  'ends quietly while it forgets %s…, and its next life goes on',
+  'can be closed while it deletes %s…, and the next incarnation finishes the cleanup',
   async (stream) => {
     const folder = mkdtempSync(join(tmpdir(), 'skein-retention-'));
     const file = join(folder, 'runs.db');

@@ -1,4 +1,4 @@
-/** What of a failed call is tried again though its step asks for no retries. */
+/** Which failed calls are retried even though their step has no retry policy. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
@@ -35,23 +35,23 @@ const delay = (error: SkeinError, lost = 0, made = lost + 1, attempts = 1): numb
 
 it.each([
   ['its thread was lost', skeinError('THREAD_LOST', { thread: 't1', reason: 'it ended' })],
-  ['somebody killed its host', died('killed by SIGKILL')],
-])('a call is made again, twice at most, when %s', (_why, error) => {
+  ['its host was killed', died('killed by SIGKILL')],
+])('a call is retried at most twice when %s', (_why, error) => {
   expect([delay(error), delay(error, 1)]).toEqual([expect.any(Number), expect.any(Number)]);
   expect(delay(error, 2)).toBe(null);
 });
 
-it('a call that has ended its host itself is not', () => {
+it('a call that crashed its own host is not retried', () => {
   expect(delay(died('aborted with SIGSEGV'))).toBe(null);
 });
 
-it('a call that somebody else was faster than is made again until it wins', () => {
+it('a call that lost a write conflict gets up to 20 attempts', () => {
   const error = skeinError('KEY_CHANGED', { key: 'count', found: 2, expected: 1 } as never);
   expect(delay(error, 0, 19)).toEqual(expect.any(Number));
   expect(delay(error, 0, 20)).toBe(null);
 });
 
-it('a service that wants rest has it, and no more than ten minutes', () => {
+it('Retry-After is honoured, up to ten minutes', () => {
   const unwell = (retryAfterMs: number) =>
     skeinError('HTTP_STATUS', { url: 'http://x/', status: 429, retryAfterMs });
   expect(delay(unwell(7_000), 0, 1, 2)).toBe(7_000);
@@ -60,7 +60,7 @@ it('a service that wants rest has it, and no more than ten minutes', () => {
   expect(delay(unwell(7_000))).toBe(null);
 });
 
-it('what the kill switch has ended after it had reached outside is not to be done again by anybody who does not know', () => {
+it('an at-most-once call that is halted after its side effect began has an unknown effect', () => {
   const halt = { scope: 'skill hello', reason: 'a drill', by: 'an operator', atMs: 0 };
   const error = skeinError('HALTED', { order: 'h-1', ...halt });
   const skill = { manifest: { name: 'hello', effects: 'once' } } as SkillPackage;
@@ -68,7 +68,7 @@ it('what the kill switch has ended after it had reached outside is not to be don
   expect(unknownIfOnce(error, skill, false).code).toBe('HALTED');
 });
 
-it('a call for which nobody waits any longer failed of the budget, when the time of its run is over', () => {
+it('a call that passed its deadline fails with a budget error if its run is out of time', () => {
   const over = skeinError('BUDGET_EXCEEDED', { budget: 'of elapsed time', limit: 1, unit: 'ms' });
   const budget = (callLeftMs: number) => ({ callLeftMs, outOfTime: () => over });
   expect(attributeToBudget(CALL_DEADLINE_PASSED, {}, budget(1))).toBe(over);
@@ -76,7 +76,7 @@ it('a call for which nobody waits any longer failed of the budget, when the time
   expect(attributeToBudget(over, {}, budget(1))).toBe(over);
 });
 
-it('a rule of the operator fits by code, status and skill, and the first decides', () => {
+it('a failure rule matches by code, status and skill, and the first match applies', () => {
   const rule = (id: string, when: FailureRule['when']): FailureRule => ({ id, when });
   const rules = [
     rule('other-skill', { code: 'HTTP_STATUS', skill: 'order*' }),
@@ -90,7 +90,7 @@ it('a rule of the operator fits by code, status and skill, and the first decides
   expect(ruleFor(rules, died('aborted'), 'ask_the_price')).toBeUndefined();
 });
 
-it('the rules that the docs show are sound', () => {
+it('the rules shown in the docs are valid', () => {
   const page = readFileSync(join(root, 'docs/runs.md'), 'utf8');
   const [, text = ''] = /^```yaml\n(rules:\n.*?)^```$/ms.exec(page) ?? [];
   const read = readDocument(text, checker(FailureRulesSchema));

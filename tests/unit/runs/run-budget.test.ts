@@ -1,4 +1,7 @@
-/** What the budgets of runs and steps are worth: nothing is overspent, however many spend at once, and little is left unused. */
+/**
+ * The budgets of runs and steps are never overspent, however many calls run at once, and little is
+ * left unused.
+ */
 import { describe, expect, it } from 'vitest';
 import type { SimulatedSkill } from '../../../chaos/environment/index.ts';
 import type { Plan } from '../../../contracts/index.ts';
@@ -23,8 +26,8 @@ const PLAN: Plan = {
   budget: { wallMs: 500 },
 };
 
-describe('a run whose time is up', () => {
-  it('ends, and its calls with it, here and on other nodes', async () => {
+describe('a run that is out of time', () => {
+  it('fails and aborts its calls, on this node and on others', async () => {
     const world = await delegationHarness({
       posts: { body: posts, manifest: { resources } },
     });
@@ -39,7 +42,7 @@ describe('a run whose time is up', () => {
   });
 });
 
-describe('200 calls at once on one budget', () => {
+describe('200 concurrent calls on one budget', () => {
   const calls = Array.from({ length: 200 }, (_, at) => at);
   const many = (budget: Plan['budget'], more: Partial<Plan['steps'][number]> = {}): Plan => ({
     plan: 'many',
@@ -65,7 +68,7 @@ describe('200 calls at once on one budget', () => {
     return null;
   };
 
-  it('never take more processor time than there is, and use nearly all of it', async () => {
+  it('never exceed the CPU budget, and use nearly all of it', async () => {
     const short = await spent(many({ cpuMs: 1_000 }), works);
     expect(short).toMatchObject({ ok: false, error: { code: 'BUDGET_EXCEEDED' } });
     expect(short.usage.cpuMs).toBeLessThanOrEqual(1_000);
@@ -74,7 +77,7 @@ describe('200 calls at once on one budget', () => {
     expect(enough).toMatchObject({ ok: true });
   });
 
-  it('count what verifies them too', async () => {
+  it('are charged for their verification too', async () => {
     const verify = { replicas: 3, quorum: 2 };
     const short = await spent(many({ cpuMs: 1_000 }, { verify }), works);
     expect(short).toMatchObject({ ok: false, error: { code: 'BUDGET_EXCEEDED' } });
@@ -82,12 +85,12 @@ describe('200 calls at once on one budget', () => {
     expect(short.usage.cpuMs).toBeGreaterThanOrEqual(900);
   });
 
-  it('never make more attempts than there are', async () => {
+  it('never exceed the attempt budget', async () => {
     const short = await spent(many({ attempts: 50 }), works);
     expect(short).toMatchObject({ ok: false, error: { code: 'BUDGET_EXCEEDED' }, attempts: 50 });
   });
 
-  it('never send or get more than there is, wherever they run', async () => {
+  it('never exceed the network budget, wherever they run', async () => {
     const posts: SimulatedSkill = async (_input, { call }) =>
       call('http.request', { url: 'https://bank.test/', method: 'POST' });
     const short = await spent(many({ egressBytes: 100_000 }), posts, () => 1_000);
@@ -100,7 +103,7 @@ describe('200 calls at once on one budget', () => {
     });
   });
 
-  it('of a step, leave the rest of the run its own', async () => {
+  it("are limited by their step's budget, whatever the run has left", async () => {
     const plan = many({ cpuMs: 100_000 }, { budget: { cpuMs: 500 } });
     const short = await spent(plan, works);
     expect(short).toMatchObject({ ok: false, error: { code: 'BUDGET_EXCEEDED' } });
@@ -111,7 +114,7 @@ describe('200 calls at once on one budget', () => {
   });
 });
 
-it('what is spent on another node is spent of the same budget', async () => {
+it('a call on another node is charged to the same budget', async () => {
   const world = await delegationHarness(
     { posts: { body: posts, manifest: { resources } } },
     { replyBytes: () => 1_000 },

@@ -1,4 +1,7 @@
-/** What people do with runs that were begun: they follow, cancel, pause and retry them, on a node that keeps what it writes. */
+/**
+ * Following, cancelling, pausing, signalling and retrying runs, on a node whose journal survives
+ * restarts.
+ */
 import { describe, expect, it } from 'vitest';
 import { simulatedTime } from '../../../chaos/environment/index.ts';
 import type { Plan, RunId } from '../../../contracts/index.ts';
@@ -60,8 +63,8 @@ const chain = (...skills: readonly string[]): Plan['steps'] =>
     input: at === 0 ? 1 : `\${steps.s${at - 1}}`,
   }));
 
-describe('a run that was begun', () => {
-  it('is followed from its first event to its outcome, by its ID or its correlation ID, while it runs and after', async () => {
+describe('a started run', () => {
+  it('can be followed from its first event to its outcome, by run ID or correlation ID, during and after execution', async () => {
     const { runs, begin, on } = world();
     const { runId, ended, events } = await begin(chain('adds', 'adds', 'adds'));
     const during: RunEvent[] = [];
@@ -76,7 +79,7 @@ describe('a run that was begun', () => {
     expect(await on(runs.follow('run-none'))).toMatchObject({ error: { code: 'RUN_NOT_FOUND' } });
   });
 
-  it('ends when somebody cancels it, once', async () => {
+  it('can be cancelled, but only once', async () => {
     const { runs, begin, on, state, outside } = world();
     const { runId, ended } = await begin(chain('adds', 'adds', 'pays'));
     expect(await on(runs.cancel(runId, 'ada'))).toMatchObject({ ok: true });
@@ -87,7 +90,7 @@ describe('a run that was begun', () => {
     expect(await on(runs.cancel(runId, 'ada'))).toMatchObject({ error: { code: 'RUN_CONFLICT' } });
   });
 
-  it('that ends while it is given to another node is waited for no longer', async () => {
+  it('completes its handover if it finishes while being handed to another node', async () => {
     const { runs, begin, on } = world();
     const { runId, ended } = await begin(chain('adds'));
     const left = runs.leave([runId]);
@@ -95,7 +98,7 @@ describe('a run that was begun', () => {
     await expect(on(left)).resolves.toBeUndefined();
   });
 
-  it('stands still while it is paused, over a restart too, and goes on from there', async () => {
+  it('stays paused across a restart, and resumes where it stopped', async () => {
     const { runs, live, begin, on, state, time, outside } = world();
     const { runId } = await begin(chain('pays', 'pays', 'pays', 'pays'));
     expect(await on(runs.pause(runId, 'ada'))).toMatchObject({ ok: true });
@@ -111,7 +114,7 @@ describe('a run that was begun', () => {
     expect(outside.done.size).toBe(4);
   });
 
-  it('that has spent its budget stands still where its plan says so, and gets it once more', async () => {
+  it('pauses on an exhausted budget if its plan says so, and gets a new budget on resume', async () => {
     const { runs, begin, on, state, time, outside } = world();
     const budget = { attempts: 2, whenSpent: 'pause' } as const;
     const { runId } = await begin(chain('pays', 'pays', 'pays', 'pays', 'pays'), { budget });
@@ -123,7 +126,7 @@ describe('a run that was begun', () => {
     expect(await on(runs.follow(runId))).toMatchObject({ value: { ok: true, value: 6 } });
   });
 
-  it('does what the operator says of its failures, and says which rule it was', async () => {
+  it('follows the failure rules, and records which rule applied', async () => {
     const { begin, on } = world([
       { id: 'again', when: { code: 'SANDBOX_UNAVAILABLE', skill: 'tr*' }, retry: { attempts: 2 } },
       { id: 'nine', when: { code: ['SKILL_NEVER_SETTLED'], skill: 'breaks' }, value: 9 },
@@ -146,7 +149,7 @@ describe('a run that was begun', () => {
     }
   });
 
-  it('goes on from the step that failed, and does nothing twice', async () => {
+  it('is retried from the failed step, and repeats nothing', async () => {
     const { runs, begin, on, outside } = world();
     const { runId, ended, events } = await begin(chain('pays', 'tries', 'pays'));
     expect(await on(ended)).toMatchObject({ ok: false, step: 's1' });
@@ -156,7 +159,7 @@ describe('a run that was begun', () => {
     expect(events.filter(({ type }) => type === 'step.started')).toHaveLength(2);
   });
 
-  it('that was cancelled while it was paused goes on when it is tried again', async () => {
+  it('can be retried after it was cancelled while paused', async () => {
     const { runs, begin, on } = world();
     const { runId } = await begin(chain('pays', 'pays', 'pays'));
     expect(await on(runs.pause(runId, 'ada'))).toMatchObject({ ok: true });
@@ -165,7 +168,7 @@ describe('a run that was begun', () => {
     expect(await on(runs.follow(runId))).toMatchObject({ value: { ok: true, value: 4 } });
   });
 
-  it('that has missed a signal waits for it anew when it is tried again', async () => {
+  it('waits again for a missed signal when it is retried', async () => {
     const { runs, begin, on, time } = world();
     const input = { name: 'go', within: '5s' };
     const { runId, ended } = await begin([{ id: 'a', skill: 'signal', input }]);
@@ -177,7 +180,7 @@ describe('a run that was begun', () => {
     expect(await on(runs.follow(runId))).toMatchObject({ value: { ok: true, value: 5 } });
   });
 
-  it('takes the word of a person for what was done after all', async () => {
+  it("accepts an operator's output for the failed call", async () => {
     const { runs, begin, on } = world();
     const { runId, ended } = await begin(chain('adds', 'tries', 'adds'));
     expect(await on(ended)).toMatchObject({ ok: false, step: 's1' });
@@ -185,7 +188,7 @@ describe('a run that was begun', () => {
     expect(await on(runs.follow(runId))).toMatchObject({ value: { ok: true, value: 42 } });
   });
 
-  it('is finished by the next life of a node that was asked to rest', async () => {
+  it('is finished by the next incarnation of a node that suspended its runs', async () => {
     const { runs, live, begin, on, time, outside } = world();
     const { runId } = await begin(chain('mails', 'mails', 'mails'));
     runs.rest();
@@ -196,7 +199,7 @@ describe('a run that was begun', () => {
     expect([...outside.once.values()]).toEqual([1, 1, 1]);
   });
 
-  it('sleeps without an actor, over a restart, and wakes in time', async () => {
+  it('sleeps without an actor, across a restart, and wakes on time', async () => {
     const { runs, live, begin, on, state, time } = world();
     const steps = [{ id: 'nap', skill: 'sleep', input: { for: '2h' } }, ...chain('adds')];
     const { runId } = await begin(steps);
@@ -212,7 +215,7 @@ describe('a run that was begun', () => {
     expect(await state(runId)).toBe('succeeded');
   });
 
-  it('waits for a signal and goes on with what came with it; one that came before counts', async () => {
+  it('receives the value of a signal, including one that was sent early', async () => {
     const { runs, begin, on, time } = world();
     const hear = (id: string, name: string) => ({ id, skill: 'signal', input: { name } });
     const steps = [
@@ -238,7 +241,7 @@ describe('a run that was begun', () => {
     });
   });
 
-  it('fails when no signal comes in time, and says what it was given that is no time', async () => {
+  it('fails if no signal arrives in time, and rejects an invalid sleep time', async () => {
     const { runs, begin, on, time } = world();
     const input = { name: 'go', within: '1h' };
     const { runId, ended } = await begin([{ id: 'a', skill: 'signal', input }]);
@@ -252,7 +255,7 @@ describe('a run that was begun', () => {
     }
   });
 
-  it('goes on when a rest is over before the run has come to it, and once though it is told twice', async () => {
+  it('continues if it is woken before it has suspended, and runs once if it is resumed twice', async () => {
     const { runs, begin, on, outside } = world();
     const { runId, ended } = await begin(chain('mails', 'mails', 'mails'));
     runs.rest();
@@ -263,7 +266,7 @@ describe('a run that was begun', () => {
     expect([...outside.once.values()]).toEqual([1, 1, 1]);
   });
 
-  it('is paused from the moment it is said, though its node ends before the call that is under way', async () => {
+  it('is paused immediately, even if its node stops during an in-flight call', async () => {
     const { runs, live, begin, on, time, state } = world();
     const { runId } = await begin(chain('mails', 'mails'));
     await on(runs.pause(runId, 'ada'));
@@ -273,21 +276,21 @@ describe('a run that was begun', () => {
     expect(await state(runId)).toBe('paused');
   });
 
-  it('fails at once when a step has failed, though another waits for people', async () => {
+  it('fails at once when a step fails, even if another waits for a signal', async () => {
     const { begin, on } = world();
     const steps = [{ id: 'wait', skill: 'signal', input: { name: 'go' } }, ...chain('tries')];
     const { ended } = await begin(steps);
     expect(await on(ended)).toMatchObject({ ok: false, step: 's0' });
   });
 
-  it('tells of each call that may have been made, before it makes it again', async () => {
+  it('reports each call whose effect is unknown instead of repeating it', async () => {
     const { runs, live, begin, on, outside, time } = world();
     const forEach = { items: [1, 2, 3], inFlight: 3 };
     const steps = [{ id: 'a', skill: 'mails', forEach, input: '${item}' }];
     const { runId, events } = await begin(steps);
     const reached = () => events.filter(({ type }) => type === 'attempt.reached').length;
     while (reached() < 2) await time.advance(1);
-    // Its node is gone, and nobody has heard what became of the calls.
+    // The node has crashed, so the results of the calls are unknown.
     const next = live();
     void runs;
     next.resume([runId]);
@@ -299,14 +302,14 @@ describe('a run that was begun', () => {
       told.push(outcome.item as number);
       await on(next.retry(runId, { by: 'ada', output: outcome.item as number }));
     }
-    // One had not reached anybody, so it was simply made again.
+    // One call had not started its side effect, so it was simply retried.
     expect(told).toHaveLength(2);
     expect(await on(next.follow(runId))).toMatchObject({ value: { ok: true } });
     expect([...outside.once.values()].every((times) => times === 1)).toBe(true);
   });
 });
 
-describe('what a run did', () => {
+describe('compensation', () => {
   const pays = (id: string, more: object = {}): Plan['steps'][number] => ({
     id,
     skill: 'pays',
@@ -315,7 +318,7 @@ describe('what a run did', () => {
     ...more,
   });
 
-  it('is taken back when somebody cancels it, while it waits or works', async () => {
+  it('runs when a waiting or active run is cancelled', async () => {
     const { runs, begin, on, outside, time, state } = world();
     const waits = { id: 'go', skill: 'signal', needs: ['one'], input: { name: 'go' } };
     const { runId, ended } = await begin([pays('one'), waits, pays('two', { needs: ['go'] })]);
@@ -334,7 +337,7 @@ describe('what a run did', () => {
     expect(paid).toContain('three/0');
   });
 
-  it('is taken back to its end, however often somebody cancels it', async () => {
+  it('runs to completion, however often the run is cancelled', async () => {
     const { runs, begin, on, outside, time } = world();
     const { runId, ended } = await begin([
       pays('one'),
@@ -352,7 +355,7 @@ describe('what a run did', () => {
     expect(new Set(outside.refunds.keys())).toEqual(new Set(paid));
   });
 
-  it('is taken back though nobody knows whether it was done, where the step says so', async () => {
+  it('covers a call whose effect is unknown if the step sets `always`', async () => {
     const { begin, on, outside } = world();
     const undo = { skill: 'refunds', input: { of: 'one', call: 0, gave: '${steps.one}' } };
     const unsure = (always: boolean) => ({ id: 'one', skill: 'breaks', undo: { ...undo, always } });
@@ -362,7 +365,7 @@ describe('what a run did', () => {
     expect([...outside.refunds.keys()]).toEqual(['one/0']);
   });
 
-  it('is left as it is where taking it back fails, until somebody lets that go on', async () => {
+  it('stops at a failed compensation step until an operator retries it', async () => {
     const { runs, begin, on, outside } = world();
     const broken = pays('two', { needs: ['one'], undo: { skill: 'breaks' } });
     const last = { id: 'last', skill: 'breaks', needs: ['two'] };
@@ -377,7 +380,7 @@ describe('what a run did', () => {
     expect(await on(runs.retry(runId, { by: 'ada', output: null }))).toMatchObject({ ok: true });
     expect(await on(runs.follow(runId))).toMatchObject({ value: { ok: false, step: 'last' } });
     expect([...outside.refunds.keys()]).toEqual(['one/0']);
-    // What had failed is not done again for it.
+    // The retry does not execute the originally failed step again.
     expect(outside.done.size).toBe(paid);
     expect(await on(runs.retry(runId, { by: 'ada' }))).toMatchObject({
       error: { code: 'RUN_CONFLICT', details: { state: 'taken back' } },

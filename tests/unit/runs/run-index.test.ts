@@ -1,4 +1,4 @@
-/** The table of runs follows the journal, whatever becomes of its own file. */
+/** The run index follows the journal, whatever happens to its own file. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -16,7 +16,7 @@ import type { RunFilter } from '../../../runs/history/run-summary.ts';
 import { memoryJournal } from '../../../store/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 
-it('answers also while its file takes nothing, as on a full disk', async () => {
+it('answers queries while its file is not writable, as on a full disk', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-index-'));
   const time = simulatedTime();
   const journal = memoryJournal(time);
@@ -37,7 +37,7 @@ it('answers also while its file takes nothing, as on a full disk', async () => {
   rmSync(folder, { recursive: true });
 });
 
-it('finds the runs that began in a span of time, its end excluded', async () => {
+it('finds the runs that started in a time range, excluding its end', async () => {
   const time = simulatedTime();
   const journal = memoryJournal(time);
   const index = new RunIndex(journal, time.timers);
@@ -54,7 +54,7 @@ it('finds the runs that began in a span of time, its end excluded', async () => 
   index.close();
 });
 
-it('counts how a run ended once in a cluster, and finds it as the last who had it says', async () => {
+it("counts a run's outcome once per cluster, and filters by its newest copy", async () => {
   const time = simulatedTime();
   const nodes = [memoryJournal(time), memoryJournal(time)].map((journal) => ({
     journal,

@@ -1,4 +1,7 @@
-/** The records of runs that nodes share: each entry has one writer, and what a node has left others can read, wherever it stopped. */
+/**
+ * Replicated event histories: each log entry has one writer, and other nodes can read a log
+ * wherever its writer stopped.
+ */
 import { describe, expect, it } from 'vitest';
 import {
   portsOf,
@@ -52,7 +55,7 @@ function world() {
       logs.close();
       return found;
     };
-    /** So many later runs that the next takes the place of the first that is over. */
+    /** Finishes enough runs that the next one reuses the slot of the oldest finished run. */
     const doOthers = async () => {
       for (let at = 0; at < 99; at++) {
         const run = `run-1${String(at).padStart(15, '0')}` as RunId;
@@ -68,8 +71,8 @@ function world() {
   return { time, state, member };
 }
 
-describe('a run that two nodes believe is theirs', () => {
-  it('belongs to the one that writes next, and the other learns it', async () => {
+describe('a run that two nodes believe they own', () => {
+  it('belongs to the node that writes next, and the other learns that it has lost it', async () => {
     const { member } = world();
     const [a, b] = [member(A), member(B)];
     await a.write('run.started');
@@ -82,7 +85,7 @@ describe('a run that two nodes believe is theirs', () => {
     expect(await member('n-c' as NodeId).adopt(A)).toEqual([]);
   });
 
-  it('stays lost for a node that has read its log again', async () => {
+  it('stays lost for a node that rereads its log', async () => {
     const { member } = world();
     const [a, b] = [member(A), member(B)];
     await a.write('run.started');
@@ -93,7 +96,7 @@ describe('a run that two nodes believe is theirs', () => {
   });
 });
 
-it('what people said while the cluster was away is known to the node that heard it, and not to who went on', async () => {
+it('a node finds the signals and cancellations that it accepted but could not replicate', async () => {
   const { member } = world();
   const [a, b] = [member(A), member(B)];
   await a.write('run.started');
@@ -113,7 +116,7 @@ it('what people said while the cluster was away is known to the node that heard 
   logs.close();
 });
 
-it('what its node had not written whole does not keep others from the rest', async () => {
+it('a partly written frame does not keep other nodes from reading the rest', async () => {
   const { state, member } = world();
   let left = 3;
   const dying: SharedState = {
@@ -139,7 +142,7 @@ it('what its node had not written whole does not keep others from the rest', asy
   expect(await c.events()).toEqual(['run.started', 'run.resumed']);
 });
 
-it('what the state has lost of earlier runs does not cost a node its next one', async () => {
+it('a lost entry of an earlier run does not make a node lose its next run', async () => {
   const { state, member } = world();
   const a = member(A);
   await a.write('run.started');
@@ -155,8 +158,8 @@ it('what the state has lost of earlier runs does not cost a node its next one', 
   expect(valueIn(await state.keys('log.')).toSorted()).toEqual(before.toSorted());
 });
 
-describe('what a server lost with its power', () => {
-  /** A has written three events, of which the server loses the last `writes`. */
+describe('writes that a server lost in a power failure', () => {
+  /** Node A has written three events, and the server loses its last `writes` writes. */
   async function afterLoss(writes: number, last: string) {
     const { time, member } = world();
     const server = simulatedState(time, seededRandom('power'));
@@ -176,22 +179,25 @@ describe('what a server lost with its power', () => {
     return { server, a, b, done, pass: () => time.advance(10_000) };
   }
 
-  it.each([1, 2, 3, 4])('is written again (%i writes): an ended run stays so', async (writes) => {
-    const { server, b, done, pass } = await afterLoss(writes, 'run.completed');
-    await pass();
-    expect(await done(b.adopt(A))).toEqual([]);
-    const keys = await done(server.join('reader', new SimulatedLife()).keys(''));
-    expect(valueIn(keys)).toEqual(['home.n-a', 'log.n-a.0.0', 'log.n-a.0.1', 'log.n-a.0.2']);
-  });
+  it.each([1, 2, 3, 4])(
+    'are repeated (%i writes), so a finished run stays finished',
+    async (writes) => {
+      const { server, b, done, pass } = await afterLoss(writes, 'run.completed');
+      await pass();
+      expect(await done(b.adopt(A))).toEqual([]);
+      const keys = await done(server.join('reader', new SimulatedLife()).keys(''));
+      expect(valueIn(keys)).toEqual(['home.n-a', 'log.n-a.0.0', 'log.n-a.0.1', 'log.n-a.0.2']);
+    },
+  );
 
-  it('leaves no gap before what was written since', async () => {
+  it('leave no gap before later writes', async () => {
     const { a, b, done } = await afterLoss(2, 'attempt.succeeded');
     expect(await done(a.write('step.succeeded'))).toBe('kept');
     expect(await done(b.adopt(A))).toEqual([RUN]);
     expect(await b.events()).toEqual(await a.events());
   });
 
-  it('is not written over what another node has put there, and the run is lost to the first', async () => {
+  it("do not overwrite another node's entries, and the first node loses the run", async () => {
     const { server, a, b, done, pass } = await afterLoss(1, 'attempt.succeeded');
     const mend = server.cut(A);
     expect(await done(b.adopt(A))).toEqual([RUN]);
@@ -203,7 +209,7 @@ describe('what a server lost with its power', () => {
   });
 });
 
-it('how the last runs of a node ended is known to whoever stands in for it', async () => {
+it('a node that stands in for another learns how its latest runs ended', async () => {
   const { member } = world();
   const [a, b] = [member(A), member(B)];
   const value = a.contents.store({ text: 'x'.repeat(5_000) }).stored as unknown as Json;
@@ -220,14 +226,14 @@ it('how the last runs of a node ended is known to whoever stands in for it', asy
   logs.close();
 });
 
-describe('a node that starts again', () => {
+describe('a restarted node', () => {
   const logsOf = async (shared: RunReplicator, home: NodeId) => {
     const logs = shared.logsOf(home);
     await logs.caughtUp();
     return logs;
   };
 
-  it('goes on with what it has written last, and leaves the rest to whoever has it', async () => {
+  it('resumes the runs that it wrote to last, and leaves the others to their new owners', async () => {
     const { member } = world();
     const [a, b] = [member(A), member(B)];
     const other = 'run-0000000000000002' as RunId;
@@ -243,13 +249,13 @@ describe('a node that starts again', () => {
     expect([...next.shared.elsewhere]).toEqual([RUN]);
   });
 
-  it('begins no log where one is that has no end', async () => {
+  it('does not reuse the slot of an unfinished log', async () => {
     const { state, member } = world();
     const [a, b] = [member(A), member(B)];
     await a.write('run.started');
     await b.adopt(A);
     await b.write('run.resumed');
-    // What it cannot read now stays where it is.
+    // A log that the node cannot read now must be left in place.
     let isBlind = true;
     const get: SharedState['get'] = async (key) =>
       isBlind ? failure('STATE_UNAVAILABLE', NOT_NOW) : state.get(key);
@@ -263,7 +269,7 @@ describe('a node that starts again', () => {
     expect(valueIn(await state.keys('log.n-a.0.'))).toHaveLength(3);
   });
 
-  it('whoever comes back to a log that has given its place to another writes nothing there', async () => {
+  it('cannot write to a log whose slot has been reused', async () => {
     const { member } = world();
     const [a, b] = [member(A), member(B)];
     await a.write('run.started');
@@ -281,7 +287,7 @@ describe('a node that starts again', () => {
   });
 });
 
-it('brings the values that its events speak of, and the place of a run that is over is free', async () => {
+it('replicates the values that events reference, and frees the slot of a finished run', async () => {
   const { member } = world();
   const [a, b] = [member(A), member(B)];
   const value = { text: 'é"\n'.repeat(20_000) };
@@ -293,15 +299,18 @@ it('brings the values that its events speak of, and the place of a run that is o
   expect(await b.journal.read(`content/${hash}`)).toMatchObject({ ok: true });
   await a.write('run.completed', { outcome: { ok: false } });
   a.shared.end(RUN);
-  // It failed, and somebody lets it go on: its log begins anew where the old one stood.
+  // The failed run is retried, which starts a new log.
   await a.write('run.retried');
   const c = member('n-c' as NodeId);
   expect(await c.adopt(A)).toEqual([RUN]);
   expect((await c.events()).at(-1)).toBe('run.retried');
 });
 
-describe('the home of a node', () => {
-  /** A node that stands in for another, B: which it has heard of, and which may answer. */
+describe("failover of another node's runs", () => {
+  /**
+   * Starts a node that stands in for node B. The test controls whether B is a known member and
+   * whether it responds.
+   */
   async function standIn() {
     const time = simulatedTime();
     const { state, member } = world();
@@ -337,7 +346,7 @@ describe('the home of a node', () => {
     return { time, home, known, homes, resumed, now };
   }
 
-  it('is left alone when that has just joined, and its runs go on when it is gone', async () => {
+  it('does not happen when that node has just joined, and happens when it is gone', async () => {
     const { time, home, known, homes, resumed } = await standIn();
     known.add(B);
     await home.write('run.started');
@@ -350,7 +359,7 @@ describe('the home of a node', () => {
     await homes.close();
   });
 
-  it('is left alone when that answers, though nobody has heard of it yet', async () => {
+  it('does not happen while that node responds, even if it is not a known member yet', async () => {
     const { time, home, homes, resumed, now } = await standIn();
     now.answers = true;
     await home.write('run.started');
@@ -362,14 +371,14 @@ describe('the home of a node', () => {
     await homes.close();
   });
 
-  it('says when the cluster has no room for one more record, and when it has again', async () => {
+  it('reports when the cluster has no space for another history, and when it has again', async () => {
     const { time, homes, known, now } = await standIn();
     known.add(B);
     now.room = 0.05;
     await time.advance(6_000);
     expect(homes.hasRoom()).toBe(false);
     known.delete(B);
-    expect(homes.hasRoom(), 'alone it keeps none').toBe(true);
+    expect(homes.hasRoom(), 'a lone node replicates nothing').toBe(true);
     known.add(B);
     now.room = 0.5;
     await time.advance(6_000);
@@ -377,7 +386,7 @@ describe('the home of a node', () => {
     await homes.close();
   });
 
-  it('is left alone by a node that ends itself', async () => {
+  it('is not done by a node that is stopping', async () => {
     const { time, home, homes, resumed, now } = await standIn();
     now.takesWork = false;
     await home.write('run.started');
@@ -387,20 +396,20 @@ describe('the home of a node', () => {
   });
 });
 
-it('a run that a node gave away, and that nobody took, is its own again', async () => {
+it('a node takes back a run that it handed over and no other node resumed', async () => {
   const { member } = world();
   const a = member(A);
   await a.write('run.started');
   await a.write('run.parked', { wakeAtMs: null });
   a.shared.release(RUN);
   await a.journal.append(`run/${RUN}`, [{ type: 'run.moved', body: {} }]);
-  // Its next life has the same journal.
+  // The next incarnation has the same journal.
   expect(await a.adopt(A)).toEqual([RUN]);
   expect((await a.events()).at(-1)).toBe('run.resumed');
   expect(await a.write('run.parked', { wakeAtMs: null })).toBe('kept');
 });
 
-it('a run that somebody has paused stays paused, however often its node starts again', async () => {
+it('a paused run stays paused, however often its node restarts', async () => {
   const { member } = world();
   const a = member(A);
   const index = new RunIndex(a.journal, simulatedTime().timers);
@@ -419,7 +428,7 @@ it('a run that somebody has paused stays paused, however often its node starts a
   index.close();
 });
 
-it('a run that nobody else has heard of is not taken for lost when its node ends while the cluster is away', async () => {
+it('an unreplicated run is not considered lost if its node stops while the cluster is unreachable', async () => {
   const time = simulatedTime();
   const journal = memoryJournal(time);
   const away = async () => failure('STATE_UNAVAILABLE', NOT_NOW);
@@ -443,11 +452,11 @@ it('a run that nobody else has heard of is not taken for lost when its node ends
   expect(kept).toBeUndefined();
 });
 
-it('a node that died before it could say how a run ended says so first, and nobody does it once more', async () => {
+it("a node that died before replicating a run's end replicates it first, so the run is not repeated", async () => {
   const { member } = world();
   const a = member(A);
   await a.write('run.started');
-  // Its next life has the same journal, and nothing of what it knew.
+  // The next incarnation has the same journal, but none of the in-memory state.
   await a.journal.append(`run/${RUN}`, [
     { type: 'run.completed', body: { outcome: { ok: true } } },
   ]);

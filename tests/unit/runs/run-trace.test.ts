@@ -1,4 +1,4 @@
-/** What a trace has of a run by its record alone. */
+/** The spans that are derived from a run's event history alone. */
 import { describe, expect, it } from 'vitest';
 import { type CorrelationId, NO_USAGE, skeinError } from '../../../contracts/index.ts';
 import { spansOfRun, traceOfAttempt } from '../../../runs/history/run-trace.ts';
@@ -19,14 +19,14 @@ const fetch = { step: 'fetch', call: 0 };
 const busy = skeinError('THREAD_LOST', { thread: 't1', reason: 'it ended' });
 const worked = { skill: 'http_call', thread: 't1', usage: NO_USAGE };
 
-/** Events as `[atMs, type, body]`. */
+/** Returns the spans for events given as `[atMs, type, body]`. */
 const spansOf = (events: readonly (readonly [number, string, object])[], nowMs = 100_000) =>
   spansOfRun(
     events.map(([atMs, type, body]) => ({ atMs, type, body: body as never })),
     nowMs,
   );
 
-/** A line each: where it belongs, when it was, and what became of it. */
+/** Formats each span as one line with its parent, its times and its status. */
 function lines(spans: ReturnType<typeof spansOfRun>): readonly string[] {
   const names = new Map(spans.map(({ spanId, name }) => [spanId, name]));
   return spans.map(({ parentSpanId, name, startMs, endMs, error, attributes }) => {
@@ -46,7 +46,7 @@ const FAILED_ONCE = [
 ] as const;
 
 describe('the trace of a run', () => {
-  it('has its steps, attempts and pauses, and says that it goes on', () => {
+  it('has spans for steps, attempts and waits, and marks the open ones', () => {
     expect(lines(spansOf(FAILED_ONCE, 50))).toEqual([
       'run 0-50 open',
       'run > step fetch 1-50 open',
@@ -56,7 +56,7 @@ describe('the trace of a run', () => {
     ]);
   });
 
-  it('goes on over the end of its node, and names the time in which nobody had it', () => {
+  it('continues after the loss of its node, and shows the failover gap', () => {
     const spans = spansOf([
       ...FAILED_ONCE,
       [900, 'run.resumed', { node: 'n-2' }],
@@ -66,11 +66,11 @@ describe('the trace of a run', () => {
       [911, 'step.succeeded', { step: 'fetch', elapsedMs: 9 }],
       [912, 'run.completed', { outcome: { ok: true } }],
     ]);
-    expect(lines(spans)).toContain('run > wait for a node to go on with it: n-1 was gone 30-900');
+    expect(lines(spans)).toContain('run > wait for failover: n-1 was unavailable 30-900');
     expect(lines(spans).slice(0, 2)).toEqual(['run 0-912', 'run > step fetch 1-911']);
   });
 
-  it('names what it waits for', () => {
+  it('names what the run waits for', () => {
     const wait = { kind: 'signal', name: 'go', untilMs: null };
     const approval = { approval: 'apr-1', expiresAtMs: 9 };
     const spans = spansOf([
@@ -82,12 +82,12 @@ describe('the trace of a run', () => {
       [80, 'run.resumed', { node: 'n-1' }],
       [81, 'step.resumed', { ...fetch, ...approval }],
     ]);
-    expect(lines(spans)).toContain('attempt 2 > wait for people, who decide on apr-1 31-81');
+    expect(lines(spans)).toContain('attempt 2 > wait for approval apr-1 31-81');
     expect(lines(spans)).toContain('step hear > wait for the signal go 41-100000 open');
-    expect(lines(spans).filter((line) => line.includes('a node to go on'))).toEqual([]);
+    expect(lines(spans).filter((line) => line.includes('for failover'))).toEqual([]);
   });
 
-  it('goes on after a person has let it, as the same run', () => {
+  it('continues as the same run after a manual retry', () => {
     const error = busy;
     const spans = spansOf([
       ...FAILED_ONCE,
@@ -102,12 +102,10 @@ describe('the trace of a run', () => {
       'run 0-100000 open',
       'run > step fetch 1-100000 open',
     ]);
-    expect(lines(spans)).toContain(
-      'run > wait for grace, who let it go on after it had failed 42-90',
-    );
+    expect(lines(spans)).toContain('run > wait for a retry by grace 42-90');
   });
 
-  it('has attempts under which whatever is done for them belongs', () => {
+  it("makes an attempt's span the parent of the work done for it", () => {
     const [, , attempt] = spansOf(FAILED_ONCE);
     expect(traceOfAttempt(context, fetch, 1)?.spanId).toBe(attempt?.spanId);
     expect(traceOfAttempt(undefined, fetch, 1)).toBeUndefined();

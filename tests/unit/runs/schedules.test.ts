@@ -1,4 +1,7 @@
-/** Plans that run by themselves, on virtual time: when they do, when not, and that each time is one run whichever node begins it. */
+/**
+ * Schedules on virtual time: when they start runs, when they do not, and that each occurrence
+ * starts one run.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -27,7 +30,7 @@ const read = (text: string) => {
   return readSchedules(file);
 };
 
-/** A node that carries nothing out: each run ends when it is told to. */
+/** Sets up a fake node that executes nothing. Its runs finish when the test says so. */
 function world(start = '2026-01-01T00:00Z') {
   const time = simulatedTime(Date.parse(start));
   const state = memoryState();
@@ -80,7 +83,7 @@ function world(start = '2026-01-01T00:00Z') {
   const finish = () => {
     for (const run of runs.values()) run.state = 'succeeded';
   };
-  /** In steps, as a clock does. */
+  /** Advances the clock in small steps, as real time would. */
   const until = async (date: string) => {
     while (time.clock.wallMs() < Date.parse(date)) {
       await time.advance(Math.min(60_000, Date.parse(date) - time.clock.wallMs()));
@@ -92,7 +95,7 @@ function world(start = '2026-01-01T00:00Z') {
 const SKILL = 'skill: hello';
 
 describe('a schedule', () => {
-  it('begins a run at each of its times, in its time zone, also when the clocks change', async () => {
+  it('starts a run at each occurrence in its time zone, also across a daylight saving change', async () => {
     const { begin, times, finish, until } = world('2026-03-27T12:00Z');
     const { end } = await begin(`a: { cron: 0 8 * * *, timeZone: Europe/Vienna, ${SKILL} }`);
     for (const day of [28, 29, 30]) {
@@ -107,21 +110,24 @@ describe('a schedule', () => {
     ['skip', ['00:01', '00:05']],
     ['wait', ['00:01', '00:04']],
     ['allow', ['00:01', '00:02', '00:03', '00:04', '00:05']],
-  ])('that finds its last run at work does what it says: %s', async (overlap, expected) => {
-    const { begin, times, finish, until } = world();
-    const { end } = await begin(`a: { cron: "* * * * *", ${SKILL}, overlap: ${overlap} }`);
-    await until('2026-01-01T00:04:20Z');
-    finish();
-    await until('2026-01-01T00:05:30Z');
-    expect(times().map((at) => at.slice(11))).toEqual(expected);
-    await end();
-  });
+  ])(
+    'applies its overlap policy when the previous run is unfinished: %s',
+    async (overlap, expected) => {
+      const { begin, times, finish, until } = world();
+      const { end } = await begin(`a: { cron: "* * * * *", ${SKILL}, overlap: ${overlap} }`);
+      await until('2026-01-01T00:04:20Z');
+      finish();
+      await until('2026-01-01T00:05:30Z');
+      expect(times().map((at) => at.slice(11))).toEqual(expected);
+      await end();
+    },
+  );
 
   it.each([
     ['', []],
     ['catchUp: 7h', ['2026-01-01T08:00']],
   ])(
-    'that was missed while no node was there is made up for within its time: "%s"',
+    'catches up on a missed occurrence only within its catchUp window: "%s"',
     async (more, expected) => {
       const { begin, times, until } = world();
       const text = `a: { cron: 0 2 * * *, ${SKILL}${more && `, ${more}`} }`;
@@ -137,7 +143,7 @@ describe('a schedule', () => {
     },
   );
 
-  it('begins none while it is paused, and one when somebody says so', async () => {
+  it('starts no run while paused, except on request', async () => {
     const { begin, times, until } = world();
     const { scheduled, on, end } = await begin(`a: { cron: 0 * * * *, ${SKILL} }`);
     expect(valueIn(await on(scheduled.steer('a', 'pause')))).toMatchObject({ nextAtMs: null });
@@ -162,7 +168,7 @@ it.each([
   ['a: { cron: 0 2 * * * }', '/a'],
   ['a: { cron: 0 2 * * *, skill: x, plan: y }', '/a'],
   ['a: { cron: 0 2 * * *, skill: x, overlap: never }', '/a/overlap'],
-])('says where the file is wrong: %s', async (text, pointer) => {
+])('reports the location of an error in the file: %s', async (text, pointer) => {
   expect(await read(text)).toMatchObject({
     error: { code: 'CONFIG_INVALID', details: { line: 1, pointer } },
   });

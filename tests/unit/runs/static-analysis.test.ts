@@ -1,4 +1,7 @@
-/** A plan that reads what no step gives is known before it begins; one that may be right is left alone. */
+/**
+ * A plan that is certain to fail is rejected before it starts. A plan that may be correct is
+ * accepted.
+ */
 import { expect, test } from 'vitest';
 import type { Plan, SkillPackage } from '../../../contracts/index.ts';
 import { analysePlan } from '../../../runs/plan/static-analysis.ts';
@@ -39,18 +42,18 @@ const told = (more: Partial<Plan>): unknown => {
 };
 
 test.each([
-  ['steps.one.statsu', 'one gives no statsu, but status'],
-  ['steps.one["x y"]', 'one gives no x y, but status, body, parts'],
-  ['steps.one.parts.price', 'one gives a list there, of which [0] is the first'],
-  ['steps.one.parts[0].prize', 'one gives no prize, but price'],
-  ['steps.each.status', 'each gives a list there, of which [0] is the first'],
-  ['steps.each[0].statsu', 'each gives no statsu, but status'],
-  ['steps.inner.prize', 'there is no prize, but price'],
-  ['steps.inner.all.statsu', 'one gives no statsu, but status'],
-  ['steps.each[2].status', 'each gives 2, and the first is [0]'],
-  ['steps.think.value.bset', 'think gives no bset, but best'],
-  ['input.town', 'there is no town, but city'],
-])('%s is read, and never there', (reference, reason) => {
+  ['steps.one.statsu', 'one returns no statsu (did you mean status?)'],
+  ['steps.one["x y"]', 'one returns no x y (available: status, body, parts)'],
+  ['steps.one.parts.price', 'one returns an array there; index it, as in [0]'],
+  ['steps.one.parts[0].prize', 'one returns no prize (did you mean price?)'],
+  ['steps.each.status', 'each returns an array there; index it, as in [0]'],
+  ['steps.each[0].statsu', 'each returns no statsu (did you mean status?)'],
+  ['steps.inner.prize', 'there is no prize (did you mean price?)'],
+  ['steps.inner.all.statsu', 'one returns no statsu (did you mean status?)'],
+  ['steps.each[2].status', 'each returns 2 items, and the first is [0]'],
+  ['steps.think.value.bset', 'think returns no bset (did you mean best?)'],
+  ['input.town', 'there is no town (available: city)'],
+])('%s is rejected because it can never have a value', (reference, reason) => {
   expect(told({ output: `it is \${${reference}}` })).toEqual({ step: 'output', reference, reason });
 });
 
@@ -70,11 +73,11 @@ test.each([
   'steps.inner.price.any',
   'steps.inner.all.status',
   'steps.counts.any',
-])('%s may be there', (reference) => {
+])('%s is accepted because it may have a value', (reference) => {
   expect(told({ output: { it: [`\${${reference}}`] } })).toBeUndefined();
 });
 
-test('conditions, lists and what takes a step back are looked at too', () => {
+test('conditions, forEach items and compensations are analysed too', () => {
   const last = (more: object) =>
     told({ steps: [...steps, { id: 'last', skill: 'fetch', ...more }] });
   expect(last({ when: 'steps.one.statsu > 3' })).toMatchObject({ step: 'last' });
@@ -85,7 +88,7 @@ test('conditions, lists and what takes a step back are looked at too', () => {
   expect(last(undo('${steps.last.status}'))).toBeUndefined();
 });
 
-test('a chain of steps that give what others gave ends', () => {
+test('the analysis of a long chain of pass-through steps terminates', () => {
   const chain = Array.from({ length: 1_000 }, (_, at) => ({
     id: `s${at}`,
     skill: 'json_transform',
@@ -130,16 +133,16 @@ test.each([
   [{}, '/ no item'],
   [{ item: 5 }, '/item 5'],
   [{ item: '${input.five}' }, '/item 5'],
-  [{ item: '${steps.known.n}' }, '/item a value of type number, which known gives'],
+  [{ item: '${steps.known.n}' }, '/item a value of type number from known'],
   [{ item: 'x', count: 1.5 }, '/count 1.5'],
-  [{ item: 'x', count: '${steps.known.t}' }, '/count a value of type string, which known gives'],
+  [{ item: 'x', count: '${steps.known.t}' }, '/count a value of type string from known'],
   [{ item: 'x', count: 0 }, '/count 0'],
   [{ item: 'x', count: 10 }, '/count 10'],
   [{ item: 'x', way: 'rail' }, '/way "rail"'],
   [{ item: 'x', parts: [1, '2'] }, '/parts/1 "2"'],
   [{ item: 'x', parts: { a: 1 } }, '/parts {"a":1}'],
   ['${steps.known}', '/ no item'],
-])('a skill never takes %o', (input, fault) => {
+])('the input %o is rejected', (input, fault) => {
   expect(wrongInput(input)).toBe(fault);
 });
 
@@ -147,22 +150,22 @@ test.each([
   [{ item: '${input.city}', count: '${steps.known.n}', parts: ['${steps.known.n}', 2.5] }],
   [{ item: 'to ${steps.known.n}', way: '${steps.one.body}' }],
   ['${steps.one.body}'],
-])('a skill may take %o', (input) => expect(wrongInput(input)).toBeUndefined());
+])('the input %o is accepted', (input) => expect(wrongInput(input)).toBeUndefined());
 
-test('each item of a list is looked at', () => {
+test('each item of a list is analysed', () => {
   const forEach = (items: unknown) => ({ forEach: { items } });
   const input = { item: '${item.name}' };
   expect(wrongInput(input, forEach([{ name: 'a' }, { name: 'b' }]))).toBeUndefined();
   expect(wrongInput(input, forEach([{ name: 'a' }, { naem: 'b' }]))).toBe(
-    ' there is no name, but naem',
+    ' there is no name (did you mean naem?)',
   );
   expect(wrongInput(input, forEach([{ name: 'a' }, { name: 7 }]))).toBe('/item 7');
   expect(wrongInput(input, forEach('${steps.each}'))).toBe(
-    ' each gives no name, but status, body, parts',
+    ' each returns no name (available: status, body, parts)',
   );
 });
 
-test('a plan that is looked at for long is tried instead', () => {
+test('a plan that takes too long to analyse is accepted', () => {
   const items = Array.from({ length: 100 }, () => Array.from({ length: 100 }, () => 1));
   const input = { item: 'x', parts: '${item}' };
   const many = Array.from({ length: 900 }, (_, at) => ({
@@ -175,7 +178,7 @@ test('a plan that is looked at for long is tried instead', () => {
   expect(analysePlan({ plan: 'p', steps: many }, { items }, all)).toBeUndefined();
 });
 
-test('a number is not compared with a text', () => {
+test('comparing a number with a string is rejected', () => {
   const typed = closed({ n: { type: 'number' }, t: { type: 'string' }, any: {} });
   const all = new Map([['typed', { manifest: { output: typed } } as never]]);
   const faultOf = (when: string) => {

@@ -1,4 +1,4 @@
-/** Traces in the journal: written when a run has ended, read by whoever looks for them later. */
+/** Traces are written to the journal when a run finishes, and can be read later. */
 import { expect, it } from 'vitest';
 import { simulatedTime } from '../../../chaos/environment/index.ts';
 import type { CorrelationId } from '../../../contracts/index.ts';
@@ -40,7 +40,7 @@ function world(spans: readonly SpanRecord[]) {
   return { time, journal, index, traces, collected: () => collected };
 }
 
-it('keeps a trace of any length whole, once for all ends of its run in a moment', async () => {
+it('stores a trace of any length in full, and only once for repeated requests', async () => {
   const spans = Array.from({ length: 1_200 }, (_, at) => span(at));
   const { time, journal, index, traces, collected } = world(spans);
   traces.add(id, true);
@@ -52,7 +52,7 @@ it('keeps a trace of any length whole, once for all ends of its run in a moment'
   expect(await traceIn(journal, index, id)).toEqual(spans);
 });
 
-it('finds what is kept by the run too, under what the record of the run tells', async () => {
+it('finds a trace by run ID too, with the stored spans after the derived ones', async () => {
   const { journal, index, traces } = world([span(7)]);
   const started = {
     runId: 'run-1',
@@ -64,7 +64,7 @@ it('finds what is kept by the run too, under what the record of the run tells', 
   };
   valueIn(await journal.append('run/run-1', [{ type: 'run.started', body: started }]));
   traces.add(id, true);
-  // Before its node ends.
+  // A node does this before it stops.
   await traces.settle();
   for (const known of [id, 'run-1']) {
     const found = await traceIn(journal, index, known);

@@ -1,4 +1,4 @@
-/** Plans in plans: they become the steps of one, and what is wrong with one is told where it stands. */
+/** Sub-plans are inlined into one plan, and their errors are reported with their location. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -48,7 +48,7 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 const step = (skill: string, more: object = {}): Plan =>
   ({ plan: 'p', steps: [{ id: 's', skill, ...more }] }) as Plan;
 
-it('become steps that know what is theirs', async () => {
+it('sub-plans become steps with their own inputs, references and paths', async () => {
   const plan: Plan = {
     plan: 'tour',
     steps: [
@@ -90,14 +90,14 @@ it('become steps that know what is theirs', async () => {
   });
 });
 
-it('are refused where they have no end, or are wrong, or are told what their steps should be', async () => {
+it('sub-plans are rejected if they are recursive, invalid, or given options that belong on their steps', async () => {
   const errorOf = async (plan: Plan) => {
     const whole = await withSubPlans(plan, folder);
     return whole.ok ? 'ok' : whole.error;
   };
   expect(await errorOf(step('./parts/itself.json'))).toMatchObject({
     code: 'PLAN_INVALID',
-    details: { found: expect.stringContaining('in itself') },
+    details: { found: expect.stringContaining('includes itself') },
   });
   expect(await errorOf(step('./parts/wrong.json'))).toMatchObject({
     details: { file: join(folder, 'parts/wrong.json'), pointer: '/steps/0/needs/0' },

@@ -1,4 +1,4 @@
-/** Plans in TypeScript: what they become. `tests/types` shows what does not compile. */
+/** The plans that the TypeScript builder produces. `tests/types` shows what does not compile. */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
@@ -6,7 +6,7 @@ import { checkPlan } from '../../../runs/plan/plan-file.ts';
 import { ROOT } from '../../support/sources.ts';
 import { order, wrong } from '../../types/typed-plans.ts';
 
-it('is the plan that YAML would say', () => {
+it('produces the same plan as the equivalent YAML', () => {
   expect(order).toEqual({
     plan: 'order',
     input: { items: ['tea', 'milk'] },
@@ -36,7 +36,7 @@ it('is the plan that YAML would say', () => {
   expect(checkPlan(order)).toMatchObject({ ok: true });
 });
 
-it('compiles the right plan, and none of the wrong steps', () => {
+it('compiles the valid plan and rejects each invalid step', () => {
   const tsc = join(ROOT, 'node_modules/.bin/tsc');
   const { status, stdout } = spawnSync(tsc, ['-p', 'tests/types'], { cwd: ROOT, encoding: 'utf8' });
   expect({ status, stdout }).toEqual({ status: 0, stdout: '' });

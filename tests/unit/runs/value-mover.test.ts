@@ -1,4 +1,7 @@
-/** Large values move to the operator's store when their runs are over, and none is lost on the way or left behind there. */
+/**
+ * Large values move to the blob store when their runs finish, and none is lost on the way or left
+ * behind there.
+ */
 
 import { expect, it } from 'vitest';
 import { seededRandom, simulatedTime } from '../../../chaos/environment/index.ts';
@@ -19,7 +22,7 @@ function world() {
   const disk = memoryJournal(time);
   const objects = new Map<string, Uint8Array>();
   const { log, lines } = recordingLog();
-  /** `left`: writes of journal and store, after which both take nothing any more. */
+  /** `left` is the number of writes after which both the journal and the store fail. */
   const state = {
     isAway: false,
     keepsAll: false,
@@ -57,7 +60,7 @@ function world() {
   const journal = { ...disk, append, forget, store };
   const index = new RunIndex(journal, time.timers);
   const random = seededRandom(1);
-  /** A life of the node, which tidies when it is told to. */
+  /** Starts an incarnation of the node, which cleans up only when the test calls it. */
   const begin = () => {
     const contents = new Contents(journal, time.clock);
     const keeper = new Retention({
@@ -117,7 +120,7 @@ function world() {
   };
 }
 
-it('a value moves a minute after the last run that speaks of it is over, and goes with it', async () => {
+it('a value is offloaded a minute after the last run that references it finishes, and is deleted with that run', async () => {
   const { journal, disk, start, end, later, isHere, values } = world();
   const value = await start('one', large('x'));
   await start('two', large('x'));
@@ -137,11 +140,11 @@ it('a value moves a minute after the last run that speaks of it is over, and goe
   expect(valueIn(await disk.follow('', 0)).events).toEqual([]);
 });
 
-it('small values, packages, and what a run has that another node goes on with stay', async () => {
+it('small values, packages, and the values of a run that moved to another node stay in the journal', async () => {
   const { start, say, end, later, values } = world();
   await start('small', 'x'.repeat(60_000));
   const code = await start('code', large('y'), 'packages');
-  // So a small definition names its packages, and so anybody's input may look.
+  // A small definition names its packages like this, and any input may look the same.
   await start('input', { skills: { code } });
   await start('gone', large('z'));
   for (const run of ['small', 'code', 'input', 'gone']) await end(run);
@@ -150,7 +153,7 @@ it('small values, packages, and what a run has that another node goes on with st
   expect(values()).toEqual([]);
 });
 
-it('a value stays that a run begins to speak of while it is on its way', async () => {
+it('a value stays in the journal if a new run references it while it is being offloaded', async () => {
   const { time, state, start, end, later, isHere, values } = world();
   const value = await start('one', large('x'));
   await end('one');
@@ -164,7 +167,7 @@ it('a value stays that a run begins to speak of while it is on its way', async (
   expect([await isHere(value), values().length]).toEqual([false, 1]);
 });
 
-it('without its store a node says so once, keeps its values, and catches up afterwards', async () => {
+it('a node whose blob store fails logs that once, keeps its values, and catches up afterwards', async () => {
   const { keeper, journal, state, lines, start, end, later, isHere, values } = world();
   const old = await start('old', large('x'));
   await end('old');
@@ -173,9 +176,9 @@ it('without its store a node says so once, keeps its values, and catches up afte
   await end('new');
   state.isAway = true;
   for (const _ of [1, 2]) await later(10 * MINUTE_MS);
-  expect(keeper.storeProblem).toBe('the store /mnt is away: unplugged');
+  expect(keeper.storeProblem).toBe('the blob store /mnt is unavailable: unplugged');
   expect(await isHere(value)).toBe(true);
-  // Its object is there still, and nobody can read it.
+  // The object still exists, but nothing refers to it any more.
   expect(await loadValue(old, journal)).toMatchObject({ error: { code: 'JOURNAL_CORRUPT' } });
   const [left] = values();
   state.isAway = false;
@@ -186,10 +189,13 @@ it('without its store a node says so once, keeps its values, and catches up afte
     1,
   ]);
   expect(values()).not.toContain(left);
-  expect(JSON.stringify(lines).match(/is degraded|is back/g)).toEqual(['is degraded', 'is back']);
+  expect(JSON.stringify(lines).match(/is degraded|store recovered/g)).toEqual([
+    'is degraded',
+    'store recovered',
+  ]);
 });
 
-it('a store that loses what it is given is given up no value', async () => {
+it('no value leaves the journal if the store corrupts what it is given', async () => {
   const { keeper, objects, start, end, later, isHere } = world();
   const value = await start('one', large('x'));
   await end('one');
@@ -201,7 +207,7 @@ it('a store that loses what it is given is given up no value', async () => {
 });
 
 it.each(Array.from({ length: 12 }, (_, writes) => writes))(
-  'nothing is lost or left behind when the power goes after %i writes',
+  'nothing is lost or left behind if power fails after %i writes',
   async (writes) => {
     const { journal, state, begin, start, end, later, isHere, values } = world();
     const both = [await start('one', large('x')), await start('two', large('y'))];
@@ -224,12 +230,12 @@ it.each(Array.from({ length: 12 }, (_, writes) => writes))(
   },
 );
 
-it('a value that comes again does not move under a name that is about to be removed', async () => {
+it('a value that is stored again is not offloaded under a name that awaits deletion', async () => {
   const { journal, disk, state, start, end, later, values } = world();
   const value = await start('one', large('x'));
   await end('one');
   await later(2 * MINUTE_MS);
-  // As a node leaves it that ends before it has forgotten the note.
+  // This is the state that a node leaves if it dies halfway through a deletion.
   valueIn(await disk.append('garbage', [{ type: 'unneeded', body: values()[0] as string }]));
   await start('two', large('x'));
   await end('two');
@@ -240,7 +246,7 @@ it('a value that comes again does not move under a name that is about to be remo
   expect(valueIn(await loadValue(value, journal))).toBe(large('x'));
 });
 
-it('a node that starts with another store than it had is degraded until its values are there', async () => {
+it('a node that starts with a different store is degraded until its values are there', async () => {
   const { objects, begin, start, end, later } = world();
   await start('one', large('x'));
   await end('one');
