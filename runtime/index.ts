@@ -6,8 +6,8 @@ export { joinOrCreateCluster, memberEntryOf, readStoredCluster } from './cluster
 export { NodeCluster } from './cluster/node-cluster.ts';
 export { type Cluster, cannotInvite } from './cluster/open-cluster.ts';
 export { WITNESS, witnessActor } from './cluster/witness-actor.ts';
-export { readCeiling } from './config/ceiling-file.ts';
 export { readEffects } from './config/effects-file.ts';
+export { readCeiling } from './config/resource-limits-file.ts';
 export { membershipOf, nodeOptionsOf, settingFields } from './config/settings.ts';
 export {
   readTenants,
@@ -68,15 +68,15 @@ export type { Forecast, ForecastStep, Span } from './queries/forecast.ts';
 export type { JournalQuery, Query, QueryAnswers } from './queries/query.ts';
 export { askStoppedNode } from './queries/stopped-node.ts';
 export { ACTORS_DOWN, DEGRADED, JOURNAL_UNWRITABLE, NATS_UNREACHABLE } from './readiness.ts';
-export type { ActiveActor } from './services/node-actors.ts';
 export {
   FAULT_LEASE_MS,
   FAULTS_BARRED_FILE,
   type FaultIntent,
   type FaultRequest,
   type ProbeResult,
-} from './services/node-faults.ts';
+} from './services/fault-injection.ts';
 export type { RegistryReport } from './services/node-skills.ts';
 export { openRegistry, SIGNERS_FILE, skillsFolderOf } from './services/open-registry.ts';
+export type { ActiveActor } from './services/package-actors.ts';
 export type { NodeStatus, SkeinNode } from './skein-node.ts';
 export { startNodeWith } from './start-node.ts';

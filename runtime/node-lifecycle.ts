@@ -3,11 +3,11 @@ import { type Result, skeinError, success, within } from '../contracts/index.ts'
 import { ScheduledRuns } from '../runs/index.ts';
 import { type NodeVirtual, openNodeVirtual } from './cluster/node-virtual.ts';
 import { closeStores } from './data-directory/stores.ts';
-import { DRAIN_MS } from './node-main.ts';
+import { DRAIN_MS } from './main-thread.ts';
 import type { NodeParts } from './node-parts.ts';
 import { sandboxStatuses } from './node-status.ts';
 import { startExport } from './observability/telemetry-export.ts';
-import { NodeActors, termsOfActors } from './services/node-actors.ts';
+import { NodeActors, termsOfActors } from './services/package-actors.ts';
 import type { SkeinNode } from './skein-node.ts';
 
 /** How long calls in flight may take when the node stops. A group's supervisor waits 10 s in all. */

@@ -35,10 +35,10 @@ import { countRuns } from './observability/run-metrics.ts';
 import { reconcileApprovals } from './policy/node-approvals.ts';
 import { answerQuery } from './queries/answer-query.ts';
 import type { Query, QueryAnswers } from './queries/query.ts';
-import type { NodeActors } from './services/node-actors.ts';
-import { NodeFaults } from './services/node-faults.ts';
+import { NodeFaults } from './services/fault-injection.ts';
 import { type NodeBase, type NodeServices, startServices } from './services/node-services.ts';
-import { abandonCalls } from './services/sandbox-keepers.ts';
+import type { NodeActors } from './services/package-actors.ts';
+import { abandonCalls } from './services/sandbox-managers.ts';
 import type { SkeinNode } from './skein-node.ts';
 
 /** The run index. It is rebuilt from the journal when it is missing. */

@@ -8,7 +8,7 @@ import type { NodeParts } from './node-parts.ts';
 import { supervisorReportOf } from './node-threads.ts';
 import { poolCounts } from './observability/node-activity.ts';
 import { judgeReadiness, type Readiness } from './readiness.ts';
-import { sandboxStatusOf } from './services/sandbox-keepers.ts';
+import { sandboxStatusOf } from './services/sandbox-managers.ts';
 import type { NodeStatus } from './skein-node.ts';
 
 /** While actors are down, the status waits only this long for the others: it is needed most then. */

@@ -16,8 +16,8 @@ import type { ScheduledRuns } from '../runs/index.ts';
 import { loadSkillPackage } from '../skills/index.ts';
 import type { ThreadGroup } from '../supervisor/index.ts';
 import { cannotInvite } from './cluster/open-cluster.ts';
+import { startMainThread } from './main-thread.ts';
 import { NodeLifecycle } from './node-lifecycle.ts';
-import { startMainThread } from './node-main.ts';
 import {
   CONTRACT_OPTIONS,
   DRAIN_OPTIONS,
@@ -32,7 +32,7 @@ import { activityOf, profileThread } from './observability/node-activity.ts';
 import { observeNode } from './observability/node-metrics.ts';
 import type { OpenedNode } from './opened-node.ts';
 import { isClusterQuery, type Query, type QueryAnswers } from './queries/query.ts';
-import type { NodeActors } from './services/node-actors.ts';
+import type { NodeActors } from './services/package-actors.ts';
 import { promote } from './services/promotions.ts';
 import type { SkeinNode } from './skein-node.ts';
 

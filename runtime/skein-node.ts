@@ -34,9 +34,9 @@ import type { Trace } from './observability/node-traces.ts';
 import type { PolicyStatus } from './policy/node-policy.ts';
 import type { Query, QueryAnswers } from './queries/query.ts';
 import type { Readiness } from './readiness.ts';
-import type { NodeActors } from './services/node-actors.ts';
-import type { NodeFaults } from './services/node-faults.ts';
+import type { NodeFaults } from './services/fault-injection.ts';
 import type { RegistryReport } from './services/node-skills.ts';
+import type { NodeActors } from './services/package-actors.ts';
 
 /** The status of a node, as `skein status` shows it. */
 export interface NodeStatus {

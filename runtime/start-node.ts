@@ -27,7 +27,7 @@ import { hasOwnValues, openClusterKeyValue, shareOwnValues } from './cluster/clu
 import { closeStores } from './data-directory/stores.ts';
 import type { FeatureEntry } from './features/feature.ts';
 import { joinGuardReader, standaloneHook } from './features/standalone-hooks.ts';
-import { inheritOrders } from './halt/kin-orders.ts';
+import { inheritOrders } from './halt/inherit-orders.ts';
 import { START_NODE_OPTIONS } from './node-option-names.ts';
 import type { NodeOptions } from './node-options.ts';
 import { type NodePorts, realNode } from './node-ports.ts';

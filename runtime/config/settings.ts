@@ -13,8 +13,8 @@ import { readConfig } from '../../host/config-file.ts';
 import { readSchedules } from '../../runs/index.ts';
 import { isPolicyFile, readPolicyFile } from '../../sandbox/index.ts';
 import type { ClusterMembership, EffectSettings, NodeOptions } from '../node-options.ts';
-import { readCeiling } from './ceiling-file.ts';
 import { readEffects } from './effects-file.ts';
+import { readCeiling } from './resource-limits-file.ts';
 
 /** Returns the schema fields of the settings in some scopes, for a configuration file. */
 export const settingFields = (...scopes: readonly Scope[]) =>

@@ -42,7 +42,7 @@ import type { NodeCluster } from '../cluster/node-cluster.ts';
 import type { Cluster } from '../cluster/open-cluster.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { auditTo } from '../policy/audit-operator.ts';
-import { haltThread } from '../services/sandbox-keepers.ts';
+import { haltThread } from '../services/sandbox-managers.ts';
 
 /** The active halt orders of a node, and whether it can receive more. */
 export interface HaltStatus {

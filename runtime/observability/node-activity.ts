@@ -16,7 +16,7 @@ import {
 import { threadCpuMs, VERSION, writeProfile } from '../../host/index.ts';
 import { type ActorRef, type ActorSystem, busyActors, type RefOf } from '../../kernel/index.ts';
 import type { ThreadGroup } from '../../supervisor/index.ts';
-import { threadActivityOf, writeThreadProfile } from '../services/sandbox-keepers.ts';
+import { threadActivityOf, writeThreadProfile } from '../services/sandbox-managers.ts';
 
 /** One sample of a node's activity. CPU times are totals, so utilisation needs two samples. */
 export interface NodeActivity {

@@ -3,13 +3,17 @@ import { kvActor, skillPoolActor } from '../../actors/index.ts';
 import type { ActorRef } from '../../kernel/index.ts';
 import type { ApprovalEvent } from '../../sandbox/index.ts';
 import { NodeHalts } from '../halt/node-halts.ts';
-import type { MainThread } from '../node-main.ts';
+import type { MainThread } from '../main-thread.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { NodePorts } from '../node-ports.ts';
 import type { OpenedNode } from '../opened-node.ts';
 import { type NodePolicy, openNodePolicy } from '../policy/node-policy.ts';
-import { type NodeEffectsParts, type OpenedEffects, openNodeEffects } from './node-effects.ts';
-import { startSandboxManagers } from './sandbox-keepers.ts';
+import {
+  type NodeEffectsParts,
+  type OpenedEffects,
+  openNodeEffects,
+} from './capability-services.ts';
+import { startSandboxManagers } from './sandbox-managers.ts';
 
 const SLOTS_PER_THREAD = 4;
 

@@ -7,7 +7,7 @@ import { defineVirtualActor, VirtualActors } from '../../cluster/index.ts';
 import { type Json, LIMITS, type Result, success } from '../../contracts/index.ts';
 import { defineActor } from '../../kernel/index.ts';
 import type { SkeinNode } from '../../runtime/index.ts';
-import { NodeActors } from '../../runtime/services/node-actors.ts';
+import { NodeActors } from '../../runtime/services/package-actors.ts';
 import { memoryPackageStore, packageOf, SkillRegistry } from '../../skills/index.ts';
 import { startNode } from '../../start.ts';
 import { memoryState } from '../../store/index.ts';

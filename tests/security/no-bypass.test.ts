@@ -161,7 +161,7 @@ const STAGES: readonly Rule[] = [
     allowed: {
       'actors/skill/skill-pool-actor.ts': 'SKILL_ACTOR, a constant',
       'runtime/node-parts.ts': 'VERIFIER_WORKER, a constant',
-      'runtime/services/sandbox-keepers.ts': 'SANDBOX_KEEPER, a constant',
+      'runtime/services/sandbox-managers.ts': 'SANDBOX_KEEPER, a constant',
       'supervisor/supervisor.ts': 'the module of a child spec, which is one of the above',
     },
   },

@@ -35,7 +35,7 @@ import type { FeatureHost } from '../features/feature-host.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { NodePorts } from '../node-ports.ts';
 import { actorCalls } from './actor-calls.ts';
-import type { NodeActors } from './node-actors.ts';
+import type { NodeActors } from './package-actors.ts';
 
 export interface NodeEffectsParts {
   readonly system: ActorSystem;
