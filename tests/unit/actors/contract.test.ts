@@ -4,7 +4,7 @@ import { contractOf } from '../../../actors/index.ts';
 import type { Ceiling, SkillManifest } from '../../../contracts/index.ts';
 import { DEFAULT_RESOURCES, grantsFrom } from '../../../contracts/schemas.ts';
 
-const FIGURES = [
+const LIMIT_NAMES = [
   'cpuMs',
   'wallMs',
   'memoryMiB',
@@ -15,11 +15,10 @@ const FIGURES = [
   'hostCallsPerSecond',
 ] as const;
 const HOSTS = ['a.example', 'b.example:8080', 'c.example'];
-const figures = fc.record(
-  Object.fromEntries(FIGURES.map((name) => [name, fc.integer({ min: 1, max: 1_000 })])) as Record<
-    (typeof FIGURES)[number],
-    fc.Arbitrary<number>
-  >,
+const limits = fc.record(
+  Object.fromEntries(
+    LIMIT_NAMES.map((name) => [name, fc.integer({ min: 1, max: 1_000 })]),
+  ) as Record<(typeof LIMIT_NAMES)[number], fc.Arbitrary<number>>,
   { requiredKeys: [] },
 );
 const http = fc.record({
@@ -28,7 +27,7 @@ const http = fc.record({
 });
 const capabilities = fc.record({ http, kv: fc.boolean(), log: fc.boolean() }, { requiredKeys: [] });
 const ceiling: fc.Arbitrary<Ceiling> = fc.record(
-  { name: fc.constant('c'), resources: figures, grants: capabilities },
+  { name: fc.constant('c'), resources: limits, grants: capabilities },
   { requiredKeys: ['name'] },
 );
 const manifestOf = (resources: object, asked: object): SkillManifest => ({
@@ -44,7 +43,7 @@ const manifestOf = (resources: object, asked: object): SkillManifest => ({
 describe('the contract of a call', () => {
   it('takes the smallest value of each limit from the manifest and all limits, in any order', () => {
     fc.assert(
-      fc.property(figures, fc.array(ceiling, { maxLength: 4 }), (resources, ceilings) => {
+      fc.property(limits, fc.array(ceiling, { maxLength: 4 }), (resources, ceilings) => {
         const grants = grantsFrom(undefined);
         const contract = contractOf(manifestOf(resources, {}), { grants, ceilings });
         const reversed = contractOf(manifestOf(resources, {}), {
@@ -53,7 +52,7 @@ describe('the contract of a call', () => {
         });
         expect(reversed).toEqual(contract);
         if (!contract.ok) throw new Error('the contract was refused');
-        for (const name of FIGURES) {
+        for (const name of LIMIT_NAMES) {
           const own = resources[name] ?? DEFAULT_RESOURCES[name];
           const caps = ceilings.map((each) => each.resources?.[name] ?? Number.POSITIVE_INFINITY);
           expect(contract.value.resources[name]).toBe(Math.min(own, ...caps));

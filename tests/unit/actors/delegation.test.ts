@@ -24,137 +24,140 @@ const count: SimulatedSkill = async (_input, { call }) => {
 };
 
 type Place = NonNullable<CallSite['place']>;
-type World = Awaited<ReturnType<typeof delegationHarness>>;
+type Harness = Awaited<ReturnType<typeof delegationHarness>>;
 
-async function outcome(world: World, asked: ReturnType<World['call']>, withinMs = 60_000) {
-  const answer = await settled(world.cluster, asked, { withinMs });
+async function outcome(harness: Harness, asked: ReturnType<Harness['call']>, withinMs = 60_000) {
+  const answer = await settled(harness.cluster, asked, { withinMs });
   if (answer.kind !== 'answered') throw new Error(answer.error.message);
   const { result, thread } = answer.value;
   return result.ok ? { value: result.value, thread } : { code: result.error.code, thread };
 }
 
-const countsOf = async (world: World, name: string) => {
-  const node = world.node(name);
-  const asked = world.cluster.node(name).system.ask(node.delegator, 'counts', undefined);
-  const answer = await settled(world.cluster, asked, { withinMs: 1_000 });
+const countsOf = async (harness: Harness, name: string) => {
+  const node = harness.node(name);
+  const asked = harness.cluster.node(name).system.ask(node.delegator, 'counts', undefined);
+  const answer = await settled(harness.cluster, asked, { withinMs: 1_000 });
   return answer.kind === 'answered' ? answer.value : undefined;
 };
 
 describe('a skill call', () => {
   it('runs on its own node by default', async () => {
-    const world = await delegationHarness({ add: { body: add } });
-    expect(await outcome(world, world.call('n-1', 'add', { input: 1 }))).toEqual({
+    const harness = await delegationHarness({ add: { body: add } });
+    expect(await outcome(harness, harness.call('n-1', 'add', { input: 1 }))).toEqual({
       value: 2,
       thread: 'main',
     });
-    expect(await countsOf(world, 'n-1')).toMatchObject({ offered: 0 });
+    expect(await countsOf(harness, 'n-1')).toMatchObject({ offered: 0 });
   });
 
   it('waits for members that its node has not discovered yet', async () => {
-    const world = await delegationHarness({ add: { body: add } });
-    const unheard = world.members.get('n-2') as MemberReport;
-    world.members.delete('n-2');
-    const asked = world.call('n-1', 'add', { input: 1, place: only('n-2') });
-    await world.cluster.advance(1_000);
-    world.members.set('n-2', unheard);
-    expect(await outcome(world, asked)).toEqual({ value: 2, thread: 'n-2/main' });
+    const harness = await delegationHarness({ add: { body: add } });
+    const undiscovered = harness.members.get('n-2') as MemberReport;
+    harness.members.delete('n-2');
+    const asked = harness.call('n-1', 'add', { input: 1, place: only('n-2') });
+    await harness.cluster.advance(1_000);
+    harness.members.set('n-2', undiscovered);
+    expect(await outcome(harness, asked)).toEqual({ value: 2, thread: 'n-2/main' });
   });
 
   it('runs where its step places it', async () => {
-    const world = await delegationHarness({ add: { body: add } });
-    const done = await outcome(world, world.call('n-1', 'add', { input: 1, place: only('n-3') }));
+    const harness = await delegationHarness({ add: { body: add } });
+    const done = await outcome(
+      harness,
+      harness.call('n-1', 'add', { input: 1, place: only('n-3') }),
+    );
     expect(done).toEqual({ value: 2, thread: 'n-3/main' });
-    const away = world.call('n-1', 'add', { input: 2, place: { elsewhere: true } });
-    expect((await outcome(world, away)).thread).toMatch(/^n-[23]\/main$/);
-    expect(await countsOf(world, 'n-1')).toMatchObject({ accepted: 2, completed: 2, failed: 0 });
+    const away = harness.call('n-1', 'add', { input: 2, place: { elsewhere: true } });
+    expect((await outcome(harness, away)).thread).toMatch(/^n-[23]\/main$/);
+    expect(await countsOf(harness, 'n-1')).toMatchObject({ accepted: 2, completed: 2, failed: 0 });
   });
 
   it('goes to a node that has the skill', async () => {
-    const world = await delegationHarness({ add: { body: add, on: ['n-2'] } });
-    const { system } = world.cluster.node('n-1');
-    const found = system.ask(world.node('n-1').delegator, 'find', 'add');
-    const answer = await settled(world.cluster, found, { withinMs: 5_000 });
+    const harness = await delegationHarness({ add: { body: add, on: ['n-2'] } });
+    const { system } = harness.cluster.node('n-1');
+    const found = system.ask(harness.node('n-1').delegator, 'find', 'add');
+    const answer = await settled(harness.cluster, found, { withinMs: 5_000 });
     if (answer.kind !== 'answered' || !answer.value.ok) throw new Error('not found');
     const skill = answer.value.value;
     expect(skill.source).toBe('');
-    const done = await outcome(world, world.call('n-1', 'add', { skill, input: 4 }));
+    const done = await outcome(harness, harness.call('n-1', 'add', { skill, input: 4 }));
     expect(done).toEqual({ value: 5, thread: 'n-2/main' });
   });
 
   it('goes to a node with capacity when its own is busy', async () => {
-    const world = await delegationHarness({ never: { body: never }, add: { body: add } });
-    const busy = [1, 2].map(() => world.call('n-1', 'never'));
-    await world.cluster.advance(10);
-    const done = await outcome(world, world.call('n-1', 'add', { input: 1 }));
+    const harness = await delegationHarness({ never: { body: never }, add: { body: add } });
+    const busy = [1, 2].map(() => harness.call('n-1', 'never'));
+    await harness.cluster.advance(10);
+    const done = await outcome(harness, harness.call('n-1', 'add', { input: 1 }));
     expect(done.thread).toMatch(/^n-[23]\/main$/);
-    await settled(world.cluster, Promise.all(busy), { withinMs: 20_000 });
+    await settled(harness.cluster, Promise.all(busy), { withinMs: 20_000 });
   });
 
   it('uses the key-value store of the requesting node, wherever it runs', async () => {
-    const world = await delegationHarness({ count: { body: count } });
-    const on = (name: string) => world.call('n-1', 'count', { place: only(name), seed: name });
-    expect(await outcome(world, on('n-2'))).toMatchObject({ value: 1, thread: 'n-2/main' });
-    expect(await outcome(world, on('n-3'))).toMatchObject({ value: 2, thread: 'n-3/main' });
-    expect(await outcome(world, on('n-1'))).toMatchObject({ value: 3, thread: 'main' });
+    const harness = await delegationHarness({ count: { body: count } });
+    const on = (name: string) => harness.call('n-1', 'count', { place: only(name), seed: name });
+    expect(await outcome(harness, on('n-2'))).toMatchObject({ value: 1, thread: 'n-2/main' });
+    expect(await outcome(harness, on('n-3'))).toMatchObject({ value: 2, thread: 'n-3/main' });
+    expect(await outcome(harness, on('n-1'))).toMatchObject({ value: 3, thread: 'main' });
   });
 
   it('is retried on another node with the same idempotency key when its node dies', async () => {
-    const world = await delegationHarness({
+    const harness = await delegationHarness({
       pay: { body: pay, manifest: { effects: 'idempotent' } },
     });
-    const asked = world.call('n-1', 'pay', { place: { elsewhere: true } });
-    await untilPaid(world, 1);
-    const first = world.requests[0]?.node as string;
-    world.cluster.crash(first);
-    await world.cluster.advance(10);
-    world.declareDead(first);
-    const done = await outcome(world, asked, 5_000);
+    const asked = harness.call('n-1', 'pay', { place: { elsewhere: true } });
+    await untilPaid(harness, 1);
+    const first = harness.requests[0]?.node as string;
+    harness.cluster.crash(first);
+    await harness.cluster.advance(10);
+    harness.declareDead(first);
+    const done = await outcome(harness, asked, 5_000);
     expect(done.value).toBe('paid');
     expect(done.thread).not.toContain(first);
-    expect(world.requests.map(({ key }) => key)).toEqual(['"run/pay/0/1"', '"run/pay/0/1"']);
-    expect(await countsOf(world, 'n-1')).toMatchObject({ lost: 1, completed: 1 });
+    expect(harness.requests.map(({ key }) => key)).toEqual(['"run/pay/0/1"', '"run/pay/0/1"']);
+    expect(await countsOf(harness, 'n-1')).toMatchObject({ lost: 1, completed: 1 });
   });
 
   it('is not retried if it may run at most once, and its outcome is reported as unknown', async () => {
-    const world = await delegationHarness({ pay: { body: pay, manifest: { effects: 'once' } } });
-    const asked = world.call('n-1', 'pay', { place: { elsewhere: true } });
-    await untilPaid(world, 1);
-    world.cluster.crash(world.requests[0]?.node as string);
-    world.declareDead(world.requests[0]?.node as string);
-    expect(await outcome(world, asked, 5_000)).toMatchObject({ code: 'DELEGATION_UNKNOWN' });
-    await world.cluster.advance(30_000);
-    expect(world.requests).toHaveLength(1);
+    const harness = await delegationHarness({ pay: { body: pay, manifest: { effects: 'once' } } });
+    const asked = harness.call('n-1', 'pay', { place: { elsewhere: true } });
+    await untilPaid(harness, 1);
+    harness.cluster.crash(harness.requests[0]?.node as string);
+    harness.declareDead(harness.requests[0]?.node as string);
+    expect(await outcome(harness, asked, 5_000)).toMatchObject({ code: 'DELEGATION_UNKNOWN' });
+    await harness.cluster.advance(30_000);
+    expect(harness.requests).toHaveLength(1);
   });
 
   it('skips nodes that reject it, and fails with their reasons when all do', async () => {
-    const world = await delegationHarness({ add: { body: add } });
-    world.node('n-2').takesWork = false;
-    const away = () => world.call('n-1', 'add', { input: 1, place: { elsewhere: true } });
-    expect((await outcome(world, away())).thread).toBe('n-3/main');
-    world.node('n-3').takesWork = false;
-    const answer = await settled(world.cluster, away(), { withinMs: 10_000 });
+    const harness = await delegationHarness({ add: { body: add } });
+    harness.node('n-2').takesWork = false;
+    const away = () => harness.call('n-1', 'add', { input: 1, place: { elsewhere: true } });
+    expect((await outcome(harness, away())).thread).toBe('n-3/main');
+    harness.node('n-3').takesWork = false;
+    const answer = await settled(harness.cluster, away(), { withinMs: 10_000 });
     expect(answer).toMatchObject({ value: { result: { error: { code: 'DELEGATION_FAILED' } } } });
     expect(JSON.stringify(answer)).toMatch(/n-2: .* drains; n-3|n-3: .* drains; n-2/);
   });
 
   it('goes to the next node when the accepting node starts draining before the task arrives', async () => {
-    const world = await delegationHarness({ pay: { body: pay, manifest: { effects: 'once' } } });
+    const harness = await delegationHarness({ pay: { body: pay, manifest: { effects: 'once' } } });
     let asked = 0;
     for (const name of ['n-2', 'n-3'])
-      Object.defineProperty(world.node(name), 'takesWork', { get: () => ++asked !== 2 });
-    const done = world.call('n-1', 'pay', { place: { elsewhere: true } });
-    expect(await outcome(world, done, 5_000)).toMatchObject({ value: 'paid' });
-    expect(world.requests).toHaveLength(1);
-    expect(await countsOf(world, 'n-1')).toMatchObject({ refused: 1, completed: 1, lost: 0 });
+      Object.defineProperty(harness.node(name), 'takesWork', { get: () => ++asked !== 2 });
+    const done = harness.call('n-1', 'pay', { place: { elsewhere: true } });
+    expect(await outcome(harness, done, 5_000)).toMatchObject({ value: 'paid' });
+    expect(harness.requests).toHaveLength(1);
+    expect(await countsOf(harness, 'n-1')).toMatchObject({ refused: 1, completed: 1, lost: 0 });
   });
 
   it('can reach only the key-value store of the requesting node', async () => {
     const reads: SimulatedSkill = (_input, { call }) => call('kv.get', 'token');
-    const world = await delegationHarness({ reads: { body: reads } });
-    const { system } = world.cluster.node('n-1');
-    const target = world.node('n-2');
-    for (const store of [target.kv, world.node('n-3').kv]) {
-      const { skill, tenant, task = '', ...request } = world.invocation('reads');
+    const harness = await delegationHarness({ reads: { body: reads } });
+    const { system } = harness.cluster.node('n-1');
+    const target = harness.node('n-2');
+    for (const store of [target.kv, harness.node('n-3').kv]) {
+      const { skill, tenant, task = '', ...request } = harness.invocation('reads');
       const { manifest, contentHash } = skill;
       const named = { name: manifest.name, version: manifest.version, contentHash };
       const offer = { task, tenant, skill: named };
@@ -163,7 +166,7 @@ describe('a skill call', () => {
       const { grants, resources, seed, startWallMs, attempt, input } = request;
       const text = JSON.stringify({ grants, resources, seed, startWallMs, attempt, input });
       const ask = (type: string, payload: unknown) =>
-        settled(world.cluster, system.ask(far.value, type, payload), { withinMs: 5_000 });
+        settled(harness.cluster, system.ask(far.value, type, payload), { withinMs: 5_000 });
       expect(await ask('offer', offer)).toMatchObject({ value: { ok: true } });
       const answer = await ask('perform', { ...offer, request: text, kv: store });
       expect(JSON.stringify(answer)).toContain('a store or budget of another node');
@@ -171,23 +174,23 @@ describe('a skill call', () => {
   });
 
   it('names the labels that no node has', async () => {
-    const world = await delegationHarness({ add: { body: add } });
+    const harness = await delegationHarness({ add: { body: add } });
     const reasonAt = async (place: Place) => {
-      const asked = world.call('n-1', 'add', { input: 1, place });
-      const answer = await settled(world.cluster, asked, { withinMs: 5_000 });
+      const asked = harness.call('n-1', 'add', { input: 1, place });
+      const answer = await settled(harness.cluster, asked, { withinMs: 5_000 });
       return JSON.stringify(answer);
     };
     expect(await reasonAt({ labels: { zone: 'x', name: 'n-2' } })).toContain(
       'no available node has the labels zone=x, name=n-2',
     );
-    for (const name of ['n-2', 'n-3']) world.members.delete(name);
+    for (const name of ['n-2', 'n-3']) harness.members.delete(name);
     expect(await reasonAt({ elsewhere: true })).toContain('no other node is available');
   });
 
   it('is rejected by a node at capacity, and accepted again later', async () => {
-    const world = await delegationHarness({ pay: { body: pay } }, { tasksMax: 1 });
+    const harness = await delegationHarness({ pay: { body: pay } }, { tasksMax: 1 });
     const at = (name: string, task: string) =>
-      outcome(world, world.call('n-1', 'pay', { place: only(name), task }));
+      outcome(harness, harness.call('n-1', 'pay', { place: only(name), task }));
     const [first, second] = await Promise.all([at('n-2', 'first'), at('n-2', 'second')]);
     expect([first, second]).toEqual([
       { value: 'paid', thread: 'n-2/main' },
@@ -198,12 +201,12 @@ describe('a skill call', () => {
   });
 
   it('is verified by separate tasks on several nodes', async () => {
-    const world = await delegationHarness({ add: { body: add } });
-    const { system } = world.cluster.node('n-1');
-    const pool = world.node('n-1').delegator;
+    const harness = await delegationHarness({ add: { body: add } });
+    const { system } = harness.cluster.node('n-1');
+    const pool = harness.node('n-1').delegator;
     const verifier = system.spawn(verifierActor, { pool });
-    const invocation = world.invocation('add', { input: 1, place: { elsewhere: true } });
-    const first = await settled(world.cluster, system.ask(pool, 'invoke', invocation), {
+    const invocation = harness.invocation('add', { input: 1, place: { elsewhere: true } });
+    const first = await settled(harness.cluster, system.ask(pool, 'invoke', invocation), {
       withinMs: 5_000,
     });
     if (first.kind !== 'answered') throw new Error(first.error.message);
@@ -215,58 +218,59 @@ describe('a skill call', () => {
       execution: first.value,
       cpuMs: 10_000,
     };
-    const verdict = await settled(world.cluster, system.ask(verifier, 'verify', request), {
+    const verdict = await settled(harness.cluster, system.ask(verifier, 'verify', request), {
       withinMs: 5_000,
     });
     expect(verdict).toMatchObject({ value: { agreeing: 5, result: { value: 2 } } });
   });
 
   it('runs once when it is offered twice under one name', async () => {
-    const world = await delegationHarness({
+    const harness = await delegationHarness({
       pay: { body: pay, manifest: { effects: 'idempotent' } },
     });
-    const twice = [1, 2].map(() => world.call('n-1', 'pay', { place: only('n-2') }));
-    for (const asked of twice) expect(await outcome(world, asked)).toMatchObject({ value: 'paid' });
-    expect(world.requests).toHaveLength(1);
+    const twice = [1, 2].map(() => harness.call('n-1', 'pay', { place: only('n-2') }));
+    for (const asked of twice)
+      expect(await outcome(harness, asked)).toMatchObject({ value: 'paid' });
+    expect(harness.requests).toHaveLength(1);
   });
 
   it('does not get the cached result of a task with the same name and a different input', async () => {
-    const world = await delegationHarness({ add: { body: add } });
+    const harness = await delegationHarness({ add: { body: add } });
     const on = (from: string, input: number) =>
-      outcome(world, world.call(from, 'add', { input, place: only('n-2'), task: 'run/add/0' }));
+      outcome(harness, harness.call(from, 'add', { input, place: only('n-2'), task: 'run/add/0' }));
     expect(await on('n-3', 100)).toMatchObject({ value: 101 });
     expect(await on('n-1', 1)).toMatchObject({ value: 2 });
   });
 
   it('releases the reservation of a task whose result was cached', async () => {
-    const world = await delegationHarness({ add: { body: add } });
-    const again = () => world.call('n-1', 'add', { input: 1, place: only('n-2') });
+    const harness = await delegationHarness({ add: { body: add } });
+    const again = () => harness.call('n-1', 'add', { input: 1, place: only('n-2') });
     for (let time = 0; time < LIMITS.delegatedTasks + 5; time++)
-      expect(await outcome(world, again())).toMatchObject({ value: 2 });
+      expect(await outcome(harness, again())).toMatchObject({ value: 2 });
   });
 
   it('fails when its input or its output is too large for a message', async () => {
     const echo: SimulatedSkill = async (input) => (input === 'much' ? 'x'.repeat(1_100_000) : 'y');
-    const world = await delegationHarness({ echo: { body: echo } });
+    const harness = await delegationHarness({ echo: { body: echo } });
     const away = (input: string) =>
       outcome(
-        world,
-        world.call('n-1', 'echo', { input, place: { elsewhere: true }, task: input.slice(0, 9) }),
+        harness,
+        harness.call('n-1', 'echo', { input, place: { elsewhere: true }, task: input.slice(0, 9) }),
       );
     const resources = { ...DEFAULT_RESOURCES, outputBytes: 4_000_000, inputBytes: 4_000_000 };
     expect(await away('x'.repeat(1_100_000))).toMatchObject({ code: 'DELEGATION_FAILED' });
-    const much = world.call('n-1', 'echo', { input: 'much', place: only('n-2'), resources });
-    expect(await outcome(world, much)).toMatchObject({ code: 'DELEGATION_FAILED' });
-    expect(await countsOf(world, 'n-1')).toMatchObject({ offered: 1, completed: 1, lost: 0 });
+    const much = harness.call('n-1', 'echo', { input: 'much', place: only('n-2'), resources });
+    expect(await outcome(harness, much)).toMatchObject({ code: 'DELEGATION_FAILED' });
+    expect(await countsOf(harness, 'n-1')).toMatchObject({ offered: 1, completed: 1, lost: 0 });
   });
 
   it('exposes only the keys of its own skill and tenant to other nodes', async () => {
     const gates: ActorRef[] = [];
-    const world = await delegationHarness({ count: { body: count } });
-    const seen = world.cluster.node('n-2').system;
-    const asked = world.call('n-1', 'count', { place: only('n-2') });
-    expect(await outcome(world, asked)).toMatchObject({ value: 1 });
-    for (const cell of world.cluster.node('n-1').system.cells.list())
+    const harness = await delegationHarness({ count: { body: count } });
+    const seen = harness.cluster.node('n-2').system;
+    const asked = harness.call('n-1', 'count', { place: only('n-2') });
+    expect(await outcome(harness, asked)).toMatchObject({ value: 1 });
+    for (const cell of harness.cluster.node('n-1').system.cells.list())
       if (cell.definition?.kind === 'kv-gate') gates.push(cell.ref);
     const [gate] = gates;
     if (!gate) throw new Error('no key-value proxy was started');
@@ -274,7 +278,7 @@ describe('a skill call', () => {
       const far = seen.refAt(gate.address);
       if (!far.ok) throw new Error(far.error.message);
       const asking = seen.ask(far.value, 'get', { space, key: 'n' });
-      const answer = await settled(world.cluster, asking, { withinMs: 5_000 });
+      const answer = await settled(harness.cluster, asking, { withinMs: 5_000 });
       return answer.kind === 'answered' ? answer.value : answer;
     };
     expect(await get('skill/default/count')).toMatchObject({ ok: true, value: { value: 1 } });
@@ -284,24 +288,24 @@ describe('a skill call', () => {
 
   it('passes any JSON value in both directions', async () => {
     const echo: SimulatedSkill = async (input) => input;
-    const world = await delegationHarness({ echo: { body: echo } });
+    const harness = await delegationHarness({ echo: { body: echo } });
     const deep = JSON.parse(`${'['.repeat(50)}{"$actor":1}${']'.repeat(50)}`) as Json;
     const done = await outcome(
-      world,
-      world.call('n-1', 'echo', { input: deep, place: only('n-2') }),
+      harness,
+      harness.call('n-1', 'echo', { input: deep, place: only('n-2') }),
     );
     expect(done).toEqual({ thread: 'n-2/main', value: deep });
   });
 
   it('fails at once on a malformed task or offer', async () => {
-    const world = await delegationHarness({ add: { body: add } });
-    const { delegate } = world.node('n-2');
-    const { system } = world.cluster.node('n-1');
+    const harness = await delegationHarness({ add: { body: add } });
+    const { delegate } = harness.node('n-2');
+    const { system } = harness.cluster.node('n-1');
     const nonsense = system.ask(delegate, 'perform', { task: 'x' });
-    const answer = await settled(world.cluster, nonsense, { withinMs: 5_000 });
+    const answer = await settled(harness.cluster, nonsense, { withinMs: 5_000 });
     expect(answer).toMatchObject({ kind: 'unknown', error: { code: 'ACTOR_FAILED' } });
     const offered = system.ask(delegate, 'offer', { task: '', skill: 7 });
-    expect(await settled(world.cluster, offered, { withinMs: 5_000 })).toMatchObject({
+    expect(await settled(harness.cluster, offered, { withinMs: 5_000 })).toMatchObject({
       value: { ok: false, error: { code: 'DELEGATION_REFUSED' } },
     });
   });
@@ -309,33 +313,33 @@ describe('a skill call', () => {
 
 describe('a spot check', () => {
   const lie: SimulatedSkill = async (input) => (input as number) + 2;
-  const ask = async (world: World, times: number, node = 'n-2') => {
+  const ask = async (harness: Harness, times: number, node = 'n-2') => {
     const values: unknown[] = [];
     for (let time = 0; time < times; time++) {
       const wanted = { input: 1, task: `run/add/${values.length}`, place: only(node) };
-      const done = await outcome(world, world.call('n-1', 'add', wanted));
+      const done = await outcome(harness, harness.call('n-1', 'add', wanted));
       values.push('value' in done ? done.value : done.code);
     }
     return values;
   };
 
   it('rejects a wrong result, and sends no more calls to the node that returned it', async () => {
-    const world = await delegationHarness(
+    const harness = await delegationHarness(
       { add: { body: add, instead: { 'n-2': lie } } },
       { auditPercent: 1 },
     );
-    expect(await ask(world, 3)).toEqual([
+    expect(await ask(harness, 3)).toEqual([
       'ANSWER_DOUBTED',
       'DELEGATION_FAILED',
       'DELEGATION_FAILED',
     ]);
     const away = { input: 1, place: { elsewhere: true } };
     for (const task of ['a', 'b', 'c', 'd'])
-      expect(await outcome(world, world.call('n-1', 'add', { ...away, task }))).toEqual({
+      expect(await outcome(harness, harness.call('n-1', 'add', { ...away, task }))).toEqual({
         value: 2,
         thread: 'n-3/main',
       });
-    expect(await countsOf(world, 'n-1')).toMatchObject({
+    expect(await countsOf(harness, 'n-1')).toMatchObject({
       doubted: 1,
       wrong: [{ node: 'n-2', skill: 'add@1.0.0' }],
     });
@@ -344,20 +348,20 @@ describe('a spot check', () => {
   it('tries the next node after a wrong result, and checks it too', async () => {
     const unpaid: SimulatedSkill = async () => 'paid twice';
     const skill = { body: pay, manifest: { effects: 'idempotent' as const } };
-    const world = await delegationHarness(
+    const harness = await delegationHarness(
       { pay: { ...skill, instead: { 'n-2': unpaid, 'n-3': unpaid } } },
       { auditPercent: 100 },
     );
-    const done = await outcome(world, world.call('n-1', 'pay', { place: { elsewhere: true } }));
+    const done = await outcome(harness, harness.call('n-1', 'pay', { place: { elsewhere: true } }));
     expect(done.code).toBe('ANSWER_DOUBTED');
-    expect(world.requests).toEqual([]);
-    expect(await countsOf(world, 'n-1')).toMatchObject({ checked: 2, doubted: 2 });
+    expect(harness.requests).toEqual([]);
+    expect(await countsOf(harness, 'n-1')).toMatchObject({ checked: 2, doubted: 2 });
   });
 
   it("checks all of a node's first results, and then a sample", async () => {
-    const world = await delegationHarness({ add: { body: add } }, { auditPercent: 20 });
-    expect(await ask(world, 110)).toEqual(Array(110).fill(2));
-    const { checked = 0, doubted } = (await countsOf(world, 'n-1')) ?? {};
+    const harness = await delegationHarness({ add: { body: add } }, { auditPercent: 20 });
+    expect(await ask(harness, 110)).toEqual(Array(110).fill(2));
+    const { checked = 0, doubted } = (await countsOf(harness, 'n-1')) ?? {};
     expect(doubted).toBe(0);
     expect(checked).toBeGreaterThanOrEqual(20);
     expect(checked).toBeLessThanOrEqual(45);
@@ -369,74 +373,76 @@ describe('a spot check', () => {
       [100, 1],
       [0, 0],
     ] as const) {
-      const world = await delegationHarness(skills, { auditPercent });
-      const done = await outcome(world, world.call('n-1', 'pay', { place: only('n-2') }));
+      const harness = await delegationHarness(skills, { auditPercent });
+      const done = await outcome(harness, harness.call('n-1', 'pay', { place: only('n-2') }));
       expect(done).toEqual({ value: 'paid', thread: 'n-2/main' });
-      expect(world.requests).toHaveLength(1);
-      expect(await countsOf(world, 'n-1')).toMatchObject({ checked });
+      expect(harness.requests).toHaveLength(1);
+      expect(await countsOf(harness, 'n-1')).toMatchObject({ checked });
     }
   });
 
   it('bars a node only for the skill that was wrong, and checks all its other results', async () => {
     const skills = { add: { body: add }, odd: { body: add, instead: { 'n-2': lie } } };
-    const world = await delegationHarness(skills, { auditPercent: 1 });
+    const harness = await delegationHarness(skills, { auditPercent: 1 });
     const wanted = { input: 1, place: only('n-2') };
-    expect(await ask(world, 20)).toEqual(Array(20).fill(2));
-    const { checked: before = 0 } = (await countsOf(world, 'n-1')) ?? {};
+    expect(await ask(harness, 20)).toEqual(Array(20).fill(2));
+    const { checked: before = 0 } = (await countsOf(harness, 'n-1')) ?? {};
     expect(before).toBeLessThan(15);
-    expect((await outcome(world, world.call('n-1', 'odd', wanted))).code).toBe('ANSWER_DOUBTED');
-    expect(await ask(world, 10)).toEqual(Array(10).fill(2));
+    expect((await outcome(harness, harness.call('n-1', 'odd', wanted))).code).toBe(
+      'ANSWER_DOUBTED',
+    );
+    expect(await ask(harness, 10)).toEqual(Array(10).fill(2));
     // The count includes the results that were accepted unchecked.
-    expect(await countsOf(world, 'n-1')).toMatchObject({ checked: 31, doubted: 1 });
+    expect(await countsOf(harness, 'n-1')).toMatchObject({ checked: 31, doubted: 1 });
   });
 
   it('does not blame a node for a nondeterministic skill', async () => {
     let times = 0;
     const moody: SimulatedSkill = async () => times++;
-    const world = await delegationHarness({ moody: { body: moody } }, { auditPercent: 100 });
-    const done = await outcome(world, world.call('n-1', 'moody', { place: only('n-2') }));
+    const harness = await delegationHarness({ moody: { body: moody } }, { auditPercent: 100 });
+    const done = await outcome(harness, harness.call('n-1', 'moody', { place: only('n-2') }));
     expect(done.code).toBe('ANSWER_DOUBTED');
-    expect(await countsOf(world, 'n-1')).toMatchObject({ doubted: 1, wrong: [] });
+    expect(await countsOf(harness, 'n-1')).toMatchObject({ doubted: 1, wrong: [] });
   });
 });
 
 describe('a message from another node', () => {
   it('cannot end the tasks that are running here', async () => {
-    const world = await delegationHarness({ never: { body: never }, add: { body: add } });
-    const stuck = world.call('n-1', 'never', { place: only('n-2') });
-    await world.cluster.advance(500);
-    const { system } = world.cluster.node('n-3');
-    const { delegate, delegator } = world.node('n-2');
+    const harness = await delegationHarness({ never: { body: never }, add: { body: add } });
+    const stuck = harness.call('n-1', 'never', { place: only('n-2') });
+    await harness.cluster.advance(500);
+    const { system } = harness.cluster.node('n-3');
+    const { delegate, delegator } = harness.node('n-2');
     for (let time = 0; time < 3; time++) {
       system.tell(delegate, 'ended', {});
       system.tell(delegator, 'endedHere', {});
     }
     const counts = system.ask(delegate, 'counts', undefined);
-    const answer = await settled(world.cluster, counts, { withinMs: 1_000 });
+    const answer = await settled(harness.cluster, counts, { withinMs: 1_000 });
     expect(answer).toMatchObject({ value: { active: 1 } });
-    await settled(world.cluster, stuck, { withinMs: 20_000 });
+    await settled(harness.cluster, stuck, { withinMs: 20_000 });
   });
 
   it('cannot substitute one skill for another', async () => {
-    const world = await delegationHarness({ add: { body: add, on: ['n-2'] } });
+    const harness = await delegationHarness({ add: { body: add, on: ['n-2'] } });
     const find = async (wanted: string) => {
-      const { system } = world.cluster.node('n-1');
-      const asked = system.ask(world.node('n-1').delegator, 'find', wanted);
-      const answer = await settled(world.cluster, asked, { withinMs: 5_000 });
+      const { system } = harness.cluster.node('n-1');
+      const asked = system.ask(harness.node('n-1').delegator, 'find', wanted);
+      const answer = await settled(harness.cluster, asked, { withinMs: 5_000 });
       return answer.kind === 'answered' && answer.value.ok;
     };
     expect(await find('add@^1')).toBe(true);
-    world.node('n-2').heldInstead = 'add';
+    harness.node('n-2').heldInstead = 'add';
     expect(await find('pay')).toBe(false);
     expect(await find('add@^2')).toBe(false);
     expect(await find('add@1.0.0')).toBe(true);
   });
 });
 
-async function untilPaid(world: World, times: number): Promise<void> {
-  for (let step = 0; world.requests.length < times; step++) {
+async function untilPaid(harness: Harness, times: number): Promise<void> {
+  for (let step = 0; harness.requests.length < times; step++) {
     if (step > 5_000) throw new Error('no payment was made');
-    await world.cluster.advance(1);
+    await harness.cluster.advance(1);
   }
 }
 

@@ -8,13 +8,13 @@ import { delegationHarness } from '../../support/delegation-harness.ts';
 
 const WINDOW_MS = 600_000;
 const faulty: SimulatedSkill = async (input, { abort }) => (input === 'abort' ? abort() : 'done');
-const tired: SimulatedSkill = async (_input, { work }) => {
+const cpuHog: SimulatedSkill = async (_input, { work }) => {
   await work(1e9);
   return null;
 };
 
-async function world() {
-  const nodes = await delegationHarness({ faulty: { body: faulty }, tired: { body: tired } });
+async function setUp() {
+  const nodes = await delegationHarness({ faulty: { body: faulty }, tired: { body: cpuHog } });
   return {
     pass: (ms: number) => nodes.cluster.advance(ms),
     outcome: async (skill: string, input: string, tenant = 'default'): Promise<string> => {
@@ -32,7 +32,7 @@ const QUARANTINED =
 
 describe('a skill whose sandbox hosts crash in native code', () => {
   it('is quarantined on the third crash within ten minutes, and runs again ten minutes later', async () => {
-    const { outcome, pass } = await world();
+    const { outcome, pass } = await setUp();
     for (let death = 1; death <= 3; death++)
       expect(await outcome('faulty', 'abort')).toMatch(/^SANDBOX_DIED/);
     expect(await outcome('faulty', 'go on')).toMatch(QUARANTINED);
@@ -43,7 +43,7 @@ describe('a skill whose sandbox hosts crash in native code', () => {
   });
 
   it('is not quarantined when its crashes are further apart', async () => {
-    const { outcome, pass } = await world();
+    const { outcome, pass } = await setUp();
     for (let death = 1; death <= 4; death++) {
       expect(await outcome('faulty', 'abort')).toMatch(/^SANDBOX_DIED/);
       await pass(WINDOW_MS / 2);
@@ -52,14 +52,14 @@ describe('a skill whose sandbox hosts crash in native code', () => {
   });
 
   it('is quarantined only for the tenant whose calls crashed, and other skills are unaffected', async () => {
-    const { outcome } = await world();
+    const { outcome } = await setUp();
     for (let death = 1; death <= 3; death++) await outcome('faulty', 'abort');
     expect(await outcome('faulty', 'go on', 'acme')).toBe('done');
     expect(await outcome('tired', '')).toMatch(/^SKILL_CPU_EXCEEDED/);
   });
 
   it('is told apart from a skill that exceeds its limits', async () => {
-    const { outcome } = await world();
+    const { outcome } = await setUp();
     for (let run = 1; run <= 4; run++)
       expect(await outcome('tired', '')).toMatch(/^SKILL_CPU_EXCEEDED/);
   });

@@ -6,7 +6,7 @@ import { WAIT } from '../../../sandbox/capabilities/call-table.ts';
 import { settled } from '../../../testing.ts';
 import { delegationHarness } from '../../support/delegation-harness.ts';
 
-const patient: SimulatedSkill = async (_input, { call }) => call(WAIT, 4_000);
+const blocking: SimulatedSkill = async (_input, { call }) => call(WAIT, 4_000);
 const quick: SimulatedSkill = async () => 'done';
 const HERE = { place: { labels: { name: 'n-1' } } };
 
@@ -14,17 +14,17 @@ it('blocked calls share slots, and another skill gets a slot although none is ev
   // There is one skill for each slot.
   const names = ['a', 'b', 'c', 'd'];
   const { call, cluster } = await delegationHarness({
-    ...Object.fromEntries(names.map((name) => [name, { body: patient }])),
+    ...Object.fromEntries(names.map((name) => [name, { body: blocking }])),
     quick: { body: quick },
   });
-  let under = 0;
+  let inFlight = 0;
   let most = 0;
   let isOver = false;
   const again = async (name: string): Promise<void> => {
     while (!isOver) {
-      most = Math.max(most, ++under);
+      most = Math.max(most, ++inFlight);
       await call('n-1', name, HERE);
-      under--;
+      inFlight--;
     }
   };
   for (let lane = 0; lane < 40; lane++) {
@@ -36,7 +36,7 @@ it('blocked calls share slots, and another skill gets a slot although none is ev
   expect(answer).toMatchObject({ kind: 'answered', value: { result: { value: 'done' } } });
   isOver = true;
   await cluster.advance(10_000);
-  expect(under).toBe(0);
+  expect(inFlight).toBe(0);
 });
 
 it('a skill that computes forever in all slots does not starve another', async () => {

@@ -5,22 +5,22 @@ import { RunGate } from '../../../runs/engine/admission.ts';
 
 const RUN = 'run-0000000000000000' as RunId;
 
-function gateWorld() {
+function setUp() {
   const time = simulatedTime();
-  const said: string[] = [];
+  const reported: string[] = [];
   const now = { hasRoom: true };
   const gate = new RunGate({
     node: 'n-a' as NodeId,
     ...time,
-    onWork: (work) => said.push(work),
+    onWork: (work) => reported.push(work),
     hasRoom: () => now.hasRoom,
   });
-  return { gate, time, said, now };
+  return { gate, time, said: reported, now };
 }
 
 describe('admission control for runs', () => {
   it('admits runs up to its limit', () => {
-    const { gate } = gateWorld();
+    const { gate } = setUp();
     for (let run = 0; run < LIMITS.concurrentRuns; run++) expect(gate.enter()).toBeUndefined();
     expect(gate.enter()).toMatchObject({ code: 'OVERLOADED' });
     gate.leave(RUN);
@@ -28,7 +28,7 @@ describe('admission control for runs', () => {
   });
 
   it('rejects new runs when there is no space for their history, and still resumes others', () => {
-    const { gate, now } = gateWorld();
+    const { gate, now } = setUp();
     expect(gate.admit(RUN, null)).toBeUndefined();
     now.hasRoom = false;
     expect(gate.admit(RUN, null)).toMatchObject({ code: 'JOURNAL_UNAVAILABLE', retryable: true });
@@ -36,7 +36,7 @@ describe('admission control for runs', () => {
   });
 
   it('limits the memory held by the inputs of active runs', () => {
-    const { gate } = gateWorld();
+    const { gate } = setUp();
     const large = { list: Array.from({ length: 1_000_000 }, () => ({})) };
     const runs = Array.from({ length: 20 }, (_, at) => `run-${at}` as RunId);
     const taken = runs.filter((run) => gate.admit(run, large) === undefined);
@@ -48,7 +48,7 @@ describe('admission control for runs', () => {
   });
 
   it('rejects runs with a retryable error while draining, and waits for the active ones', async () => {
-    const { gate, time, said } = gateWorld();
+    const { gate, time, said: reported } = setUp();
     gate.enter();
     gate.enter();
     const drained = gate.drain(1_000);
@@ -58,13 +58,13 @@ describe('admission control for runs', () => {
     expect(gate.work).toBe('draining');
     gate.leave(RUN);
     expect(await drained).toEqual({ ok: true, value: { elapsedMs: 300, finishedRuns: 2 } });
-    expect({ work: gate.work, said }).toEqual({ work: 'drained', said: ['draining'] });
+    expect({ work: gate.work, said: reported }).toEqual({ work: 'drained', said: ['draining'] });
     expect(gate.enter()).toMatchObject({ code: 'NODE_DRAINING' });
     expect(await gate.drain(1_000)).toMatchObject({ ok: true });
   });
 
   it('hands over after the last run finishes and before it is drained', async () => {
-    const { gate, time } = gateWorld();
+    const { gate, time } = setUp();
     const order: string[] = [];
     gate.onDrain(async () => {
       order.push(`hand over with ${gate.active} runs, ${gate.work}`);
@@ -82,7 +82,7 @@ describe('admission control for runs', () => {
   });
 
   it('reports the active runs on timeout, keeps rejecting, and can be drained again', async () => {
-    const { gate, time } = gateWorld();
+    const { gate, time } = setUp();
     gate.enter();
     const late = gate.drain(1_000);
     await time.advance(1_000);
@@ -97,7 +97,7 @@ describe('admission control for runs', () => {
   });
 
   it('accepts runs again on resume, even during a drain', async () => {
-    const { gate, time, said } = gateWorld();
+    const { gate, time, said: reported } = setUp();
     gate.enter();
     const first = gate.drain(60_000);
     await time.advance(10);
@@ -109,7 +109,7 @@ describe('admission control for runs', () => {
     gate.leave(RUN);
     expect(await second).toMatchObject({ ok: true });
     gate.resume();
-    expect({ work: gate.work, said }).toEqual({
+    expect({ work: gate.work, said: reported }).toEqual({
       work: 'ready',
       said: ['draining', 'ready', 'draining', 'ready'],
     });

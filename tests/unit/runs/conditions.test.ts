@@ -75,8 +75,8 @@ describe('a plan with conditions', () => {
     ],
   });
   const run = async (wanted: Plan) => {
-    const world = await delegationHarness({ gives: { body: async (input) => input } });
-    return settled(world.cluster, runSimulatedPlan(world, wanted, ['gives'], { limit: 5 }), {
+    const harness = await delegationHarness({ gives: { body: async (input) => input } });
+    return settled(harness.cluster, runSimulatedPlan(harness, wanted, ['gives'], { limit: 5 }), {
       withinMs: 60_000,
     });
   };
@@ -99,14 +99,14 @@ describe('a plan with conditions', () => {
   it('is rejected with line and pointer if a condition is invalid or names an unknown step', () => {
     const text = (when: string) =>
       `plan: p\nsteps:\n  - id: a\n    skill: s\n  - id: b\n    skill: s\n    when: ${when}\n`;
-    const faultOf = (when: string) => {
+    const problemOf = (when: string) => {
       const read = readPlan(text(when), 'p.yaml');
       return read.ok ? 'ok' : read.error.details;
     };
-    expect(faultOf('steps.a > 1')).toBe('ok');
+    expect(problemOf('steps.a > 1')).toBe('ok');
     const place = { file: 'p.yaml', line: 7, pointer: '/steps/1/when' };
-    expect(faultOf('steps.a >')).toMatchObject(place);
-    expect(faultOf('steps.nope > 1')).toMatchObject({ ...place, found: 'step nope' });
-    expect(faultOf('steps.b > 1')).toMatchObject({ found: expect.stringContaining('cycle') });
+    expect(problemOf('steps.a >')).toMatchObject(place);
+    expect(problemOf('steps.nope > 1')).toMatchObject({ ...place, found: 'step nope' });
+    expect(problemOf('steps.b > 1')).toMatchObject({ found: expect.stringContaining('cycle') });
   });
 });

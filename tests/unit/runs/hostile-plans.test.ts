@@ -64,7 +64,7 @@ describe('the memory that a plan uses', () => {
     plan: name,
     steps: [{ id: 'a', skill: 'gives', forEach: { items: Array(calls).fill(1) }, input: null }],
   });
-  const world = async () => {
+  const setUp = async () => {
     const made = await delegationHarness({ gives: { body: gives } });
     const { system } = made.cluster.node('n-1');
     const held = new HeldOutputs(80_000);
@@ -78,14 +78,14 @@ describe('the memory that a plan uses', () => {
   };
 
   it('is limited for one run, and released when it ends', async () => {
-    const { held, run } = await world();
+    const { held, run } = await setUp();
     expect(await run(plan('few', 4))).toEqual(['ok']);
     expect(await run(plan('many', 8))).toEqual(['BUDGET_EXCEEDED']);
     expect(held.take(held.allBytes)).toBe(true);
   });
 
   it('is limited across all runs of a node', async () => {
-    const { held, run } = await world();
+    const { held, run } = await setUp();
     held.take(held.allBytes - 5_000);
     expect(await run(plan('one', 4))).toEqual(['OVERLOADED']);
     expect(held.take(5_000)).toBe(true);

@@ -16,7 +16,7 @@ const folder = mkdtempSync(join(tmpdir(), 'skein-chunks-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
 describe('a plan', () => {
-  const faults: readonly (readonly [string, string, string])[] = [
+  const problems: readonly (readonly [string, string, string])[] = [
     [
       'an unknown field',
       'plan: p\nsteps:\n  - id: a\n    skil: hello\n    skill: hello\n',
@@ -68,7 +68,7 @@ describe('a plan', () => {
     ['no plan at all', '42', 'expected'],
   ];
 
-  it.each(faults)(
+  it.each(problems)(
     'with %s is rejected with the location, what was found and what was expected',
     (_what, text, message) => {
       const plan = readPlan(text, 'plan.yaml');

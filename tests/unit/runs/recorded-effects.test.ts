@@ -14,7 +14,7 @@ const FULL = 'database or disk is full';
 /**
  * Starts a node whose disk is full after `writesMax` writes, with a skill that records its calls.
  */
-function world(writesMax: number, hasRoomAgainMs = Number.POSITIVE_INFINITY) {
+function setUp(writesMax: number, hasSpaceAgainMs = Number.POSITIVE_INFINITY) {
   const { time, system } = testSystem();
   const calls: number[] = [];
   const tape = { seed: '', startWallMs: 0, effects: [] };
@@ -25,8 +25,8 @@ function world(writesMax: number, hasRoomAgainMs = Number.POSITIVE_INFINITY) {
     receive: { invoke: () => calls.push(1) && { ...answer, result: success(1) } },
   });
   const kept = memoryJournal(time);
-  let room = writesMax;
-  const isFull = () => time.clock.monotonicMs() < hasRoomAgainMs && room-- <= 0;
+  let writesLeft = writesMax;
+  const isFull = () => time.clock.monotonicMs() < hasSpaceAgainMs && writesLeft-- <= 0;
   const journal: Journal = {
     ...kept,
     append: async (...args) =>
@@ -63,7 +63,7 @@ function world(writesMax: number, hasRoomAgainMs = Number.POSITIVE_INFINITY) {
 }
 
 it('calls no skill if the start of its step cannot be journaled', async () => {
-  const { run, calls, shown } = world(0);
+  const { run, calls, shown } = setUp(0);
   expect(await run()).toMatchObject({
     ok: false,
     attempts: 0,
@@ -73,7 +73,7 @@ it('calls no skill if the start of its step cannot be journaled', async () => {
 });
 
 it('starts no further step once the disk is full, and reports the run as interrupted', async () => {
-  const { run, calls } = world(1);
+  const { run, calls } = setUp(1);
   expect(await run()).toMatchObject({
     ok: false,
     error: { code: 'RUN_INTERRUPTED', message: expect.stringContaining(FULL) },
@@ -82,7 +82,7 @@ it('starts no further step once the disk is full, and reports the run as interru
 });
 
 it('loses no completed work if the disk has space again within a minute', async () => {
-  const { run, calls } = world(1, 20_000);
+  const { run, calls } = setUp(1, 20_000);
   expect(await run()).toMatchObject({ ok: true, attempts: 2 });
   expect(calls).toHaveLength(2);
 });

@@ -14,7 +14,7 @@ import { recordingLog } from '../../support/systems.ts';
 const HOUR_MS = 3_600_000;
 const END = { succeeded: { ok: true, value: { value: 1 } }, failed: { ok: false, error: {} } };
 
-function world(keep: KeepSettings, file?: string) {
+function setUp(keep: KeepSettings, file?: string) {
   const time = simulatedTime();
   const journal = memoryJournal(time);
   const contents = new Contents(journal, time.clock);
@@ -22,7 +22,7 @@ function world(keep: KeepSettings, file?: string) {
   const { log, lines } = recordingLog();
   // These timers never advance, so cleanup runs only when the test calls it.
   const { timers } = simulatedTime();
-  const keeper = new Retention({ ...time, timers, journal, contents, index, log, keep });
+  const retention = new Retention({ ...time, timers, journal, contents, index, log, keep });
   const run = async (id: string, value: Json, end?: keyof typeof END) => {
     const { stored } = contents.store(value);
     const started = { correlationId: id, tenant: 't', node: 'n', plan: 'p', skills: [] };
@@ -32,16 +32,22 @@ function world(keep: KeepSettings, file?: string) {
     valueIn(await journal.append(`trace/${id}`, [{ type: 'trace.spans', body: '' }]));
     return 'hash' in stored ? stored.hash : '';
   };
-  const there = async () =>
+  const listed = async () =>
     valueIn(await index.search({ limit: 100 }))
       .map(({ runId }) => runId as string)
       .sort();
   const isKept = async (hash: string) => valueIn(await journal.read(`content/${hash}`)).length > 0;
-  return { time, journal, contents, index, keeper, run, there, isKept, lines };
+  return { time, journal, contents, index, keeper: retention, run, there: listed, isKept, lines };
 }
 
 it('deletes finished runs after their retention period, which is longer for failed runs', async () => {
-  const { time, journal, keeper, run, there } = world({
+  const {
+    time,
+    journal,
+    keeper: retention,
+    run,
+    there: listed,
+  } = setUp({
     succeededMs: HOUR_MS,
     failedMs: 3 * HOUR_MS,
   });
@@ -49,39 +55,44 @@ it('deletes finished runs after their retention period, which is longer for fail
   await run('bad', 1, 'failed');
   await run('living', 1);
   valueIn(await journal.append(AUDIT_STREAM, [{ type: 'halt.ordered', body: null }]));
-  await keeper.tidy();
-  expect(await there()).toEqual(['bad', 'good', 'living']);
+  await retention.tidy();
+  expect(await listed()).toEqual(['bad', 'good', 'living']);
   await time.advance(2 * HOUR_MS);
-  await keeper.tidy();
-  expect(await there()).toEqual(['bad', 'living']);
+  await retention.tidy();
+  expect(await listed()).toEqual(['bad', 'living']);
   await time.advance(2 * HOUR_MS);
-  await keeper.tidy();
-  expect(await there()).toEqual(['living']);
+  await retention.tidy();
+  expect(await listed()).toEqual(['living']);
   for (const stream of ['run/good', 'trace/good'])
     expect(valueIn(await journal.read(stream))).toEqual([]);
   for (const stream of ['trace/living', AUDIT_STREAM])
     expect(valueIn(await journal.read(stream))).toHaveLength(1);
-  keeper.close();
+  retention.close();
 });
 
 it('deletes a value together with the last run that references it', async () => {
-  const { time, keeper, run, isKept } = world({ succeededMs: HOUR_MS, failedMs: 3 * HOUR_MS });
+  const {
+    time,
+    keeper: retention,
+    run,
+    isKept,
+  } = setUp({ succeededMs: HOUR_MS, failedMs: 3 * HOUR_MS });
   const shared = await run('one', 'x'.repeat(10_000), 'succeeded');
   const own = await run('two', 'y'.repeat(10_000), 'succeeded');
   await run('three', 'x'.repeat(10_000), 'failed');
   await time.advance(2 * HOUR_MS);
-  await keeper.tidy();
+  await retention.tidy();
   expect([await isKept(shared), await isKept(own)]).toEqual([true, false]);
   await run('four', 'y'.repeat(10_000));
   expect(await isKept(own)).toBe(true);
   await time.advance(2 * HOUR_MS);
-  await keeper.tidy();
+  await retention.tidy();
   expect([await isKept(shared), await isKept(own)]).toEqual([false, true]);
-  keeper.close();
+  retention.close();
 });
 
 it('deletes the oldest runs early when the journal is too large, and warns if that is not enough', async () => {
-  const { time, keeper, run, there, lines } = world({ journalMiB: 1 });
+  const { time, keeper: retention, run, there: listed, lines } = setUp({ journalMiB: 1 });
   const [first, ...more] = ['a', 'b', 'c', 'd', 'e', 'f'];
   await run('living', '0'.repeat(200_000));
   for (const name of [first, ...more]) {
@@ -89,16 +100,16 @@ it('deletes the oldest runs early when the journal is too large, and warns if th
     await time.advance(1_000);
   }
   await time.advance(HOUR_MS);
-  await keeper.tidy();
-  const kept = await there();
+  await retention.tidy();
+  const kept = await listed();
   expect(kept).toContain('living');
   expect(kept).not.toContain(first);
   await run('more', 'm'.repeat(1_200_000));
   await time.advance(HOUR_MS);
-  await keeper.tidy();
-  expect(await there()).toEqual(['living', 'more']);
+  await retention.tidy();
+  expect(await listed()).toEqual(['living', 'more']);
   expect(lines.filter(({ message }) => message.includes('exceeds its size limit'))).toHaveLength(1);
-  keeper.close();
+  retention.close();
 });
 
 it.each(['run/', 'content/'])(
@@ -106,23 +117,23 @@ it.each(['run/', 'content/'])(
   async (stream) => {
     const folder = mkdtempSync(join(tmpdir(), 'skein-retention-'));
     const file = join(folder, 'runs.db');
-    const { time, journal, contents, index, keeper, run, isKept } = world({}, file);
+    const { time, journal, contents, index, keeper: retention, run, isKept } = setUp({}, file);
     const hash = await run('one', 'x'.repeat(10_000), 'succeeded');
     await time.advance(31 * 24 * HOUR_MS);
     const { forget } = journal;
     const ending: typeof forget = async (streams) => {
       const forgotten = await forget(streams);
       if (!streams.some((name) => name.startsWith(stream))) return forgotten;
-      keeper.close();
+      retention.close();
       index.close();
       return forgotten;
     };
     Object.assign(journal, { forget: ending });
-    await keeper.tidy();
+    await retention.tidy();
     Object.assign(journal, { forget });
     const next = new RunIndex(journal, time.timers, file);
     const { log } = recordingLog();
-    const nextKeeper = new Retention({
+    const nextRetention = new Retention({
       ...time,
 
       journal,
@@ -131,11 +142,11 @@ it.each(['run/', 'content/'])(
       log,
       keep: {},
     });
-    await nextKeeper.tidy();
+    await nextRetention.tidy();
     expect(valueIn(await next.search({ limit: 9 }))).toEqual([]);
     expect(next.unreferenced(9)).toEqual([]);
     expect(await isKept(hash)).toBe(false);
-    nextKeeper.close();
+    nextRetention.close();
     next.close();
     rmSync(folder, { recursive: true });
   },

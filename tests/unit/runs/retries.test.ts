@@ -52,12 +52,12 @@ it('a call that lost a write conflict gets up to 20 attempts', () => {
 });
 
 it('Retry-After is honoured, up to ten minutes', () => {
-  const unwell = (retryAfterMs: number) =>
+  const rateLimited = (retryAfterMs: number) =>
     skeinError('HTTP_STATUS', { url: 'http://x/', status: 429, retryAfterMs });
-  expect(delay(unwell(7_000), 0, 1, 2)).toBe(7_000);
-  expect(delay(unwell(1), 0, 1, 2)).toBeGreaterThan(50);
-  expect(delay(unwell(999_999_000), 0, 1, 2)).toBe(600_000);
-  expect(delay(unwell(7_000))).toBe(null);
+  expect(delay(rateLimited(7_000), 0, 1, 2)).toBe(7_000);
+  expect(delay(rateLimited(1), 0, 1, 2)).toBeGreaterThan(50);
+  expect(delay(rateLimited(999_999_000), 0, 1, 2)).toBe(600_000);
+  expect(delay(rateLimited(7_000))).toBe(null);
 });
 
 it('an at-most-once call that is halted after its side effect began has an unknown effect', () => {

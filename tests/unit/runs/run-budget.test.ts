@@ -28,17 +28,17 @@ const PLAN: Plan = {
 
 describe('a run that is out of time', () => {
   it('fails and aborts its calls, on this node and on others', async () => {
-    const world = await delegationHarness({
+    const harness = await delegationHarness({
       posts: { body: posts, manifest: { resources } },
     });
-    const asked = runSimulatedPlan(world, PLAN, ['posts']);
-    const answer = await settled(world.cluster, asked, { withinMs: 10_000 });
+    const asked = runSimulatedPlan(harness, PLAN, ['posts']);
+    const answer = await settled(harness.cluster, asked, { withinMs: 10_000 });
     expect(answer).toMatchObject({ ok: false, error: { code: 'BUDGET_EXCEEDED' } });
-    await world.cluster.advance(10);
-    const sent = world.requests.length;
-    expect(new Set(world.requests.map(({ node }) => node)).size).toBe(2);
-    await world.cluster.advance(1_000);
-    expect(world.requests.length).toBe(sent);
+    await harness.cluster.advance(10);
+    const sent = harness.requests.length;
+    expect(new Set(harness.requests.map(({ node }) => node)).size).toBe(2);
+    await harness.cluster.advance(1_000);
+    expect(harness.requests.length).toBe(sent);
   });
 });
 
@@ -59,9 +59,9 @@ describe('200 concurrent calls on one budget', () => {
   });
   async function spent(plan: Plan, body: SimulatedSkill, replyBytes = () => 0) {
     const manifest = { resources: { cpuMs: 100, wallMs: 30_000 } };
-    const world = await delegationHarness({ spends: { body, manifest } }, { replyBytes });
-    const asked = runSimulatedPlan(world, plan, ['spends'], null);
-    return settled(world.cluster, asked, { withinMs: 600_000 });
+    const harness = await delegationHarness({ spends: { body, manifest } }, { replyBytes });
+    const asked = runSimulatedPlan(harness, plan, ['spends'], null);
+    return settled(harness.cluster, asked, { withinMs: 600_000 });
   }
   const works: SimulatedSkill = async (input, { work }) => {
     await work(5 + (Number(input) % 20));
@@ -115,16 +115,16 @@ describe('200 concurrent calls on one budget', () => {
 });
 
 it('a call on another node is charged to the same budget', async () => {
-  const world = await delegationHarness(
+  const harness = await delegationHarness(
     { posts: { body: posts, manifest: { resources } } },
     { replyBytes: () => 1_000 },
   );
   const step = { id: 'a', skill: 'posts', place: only('n-2') };
   const plan: Plan = { plan: 'posting', steps: [step], budget: { egressBytes: 100_000 } };
-  const asked = runSimulatedPlan(world, plan, ['posts']);
-  const short = await settled(world.cluster, asked, { withinMs: 600_000 });
+  const asked = runSimulatedPlan(harness, plan, ['posts']);
+  const short = await settled(harness.cluster, asked, { withinMs: 600_000 });
   expect(short).toMatchObject({ ok: false, error: { code: 'BUDGET_EXCEEDED' } });
   expect(short.usage.egressBytes).toBeLessThanOrEqual(100_000);
-  expect(world.requests.length).toBeGreaterThan(1);
-  expect(new Set(world.requests.map(({ node }) => node)).size).toBe(1);
+  expect(harness.requests.length).toBeGreaterThan(1);
+  expect(new Set(harness.requests.map(({ node }) => node)).size).toBe(1);
 });

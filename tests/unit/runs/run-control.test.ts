@@ -13,7 +13,7 @@ import { valueIn } from '../../conformance/journal-suite.ts';
 import { startIncarnation } from '../../support/crashed-runs.ts';
 import { runOn } from '../../support/virtual-run.ts';
 
-function world(rules: readonly FailureRule[] = []) {
+function setUp(rules: readonly FailureRule[] = []) {
   const time = simulatedTime();
   const journal = memoryJournal(time);
   const outside = {
@@ -65,7 +65,7 @@ const chain = (...skills: readonly string[]): Plan['steps'] =>
 
 describe('a started run', () => {
   it('can be followed from its first event to its outcome, by run ID or correlation ID, during and after execution', async () => {
-    const { runs, begin, on } = world();
+    const { runs, begin, on } = setUp();
     const { runId, ended, events } = await begin(chain('adds', 'adds', 'adds'));
     const during: RunEvent[] = [];
     const followed = runs.follow(runId, (event) => during.push(event));
@@ -80,7 +80,7 @@ describe('a started run', () => {
   });
 
   it('can be cancelled, but only once', async () => {
-    const { runs, begin, on, state, outside } = world();
+    const { runs, begin, on, state, outside } = setUp();
     const { runId, ended } = await begin(chain('adds', 'adds', 'pays'));
     expect(await on(runs.cancel(runId, 'ada'))).toMatchObject({ ok: true });
     const error = { code: 'RUN_CANCELLED', details: { reason: 'ada cancelled it' } };
@@ -91,7 +91,7 @@ describe('a started run', () => {
   });
 
   it('completes its handover if it finishes while being handed to another node', async () => {
-    const { runs, begin, on } = world();
+    const { runs, begin, on } = setUp();
     const { runId, ended } = await begin(chain('adds'));
     const left = runs.leave([runId]);
     expect(await on(ended)).toMatchObject({ ok: true });
@@ -99,7 +99,7 @@ describe('a started run', () => {
   });
 
   it('stays paused across a restart, and resumes where it stopped', async () => {
-    const { runs, live, begin, on, state, time, outside } = world();
+    const { runs, live, begin, on, state, time, outside } = setUp();
     const { runId } = await begin(chain('pays', 'pays', 'pays', 'pays'));
     expect(await on(runs.pause(runId, 'ada'))).toMatchObject({ ok: true });
     await time.advance(1_000);
@@ -115,7 +115,7 @@ describe('a started run', () => {
   });
 
   it('pauses on an exhausted budget if its plan says so, and gets a new budget on resume', async () => {
-    const { runs, begin, on, state, time, outside } = world();
+    const { runs, begin, on, state, time, outside } = setUp();
     const budget = { attempts: 2, whenSpent: 'pause' } as const;
     const { runId } = await begin(chain('pays', 'pays', 'pays', 'pays', 'pays'), { budget });
     for (const done of [2, 4]) {
@@ -127,7 +127,7 @@ describe('a started run', () => {
   });
 
   it('follows the failure rules, and records which rule applied', async () => {
-    const { begin, on } = world([
+    const { begin, on } = setUp([
       { id: 'again', when: { code: 'SANDBOX_UNAVAILABLE', skill: 'tr*' }, retry: { attempts: 2 } },
       { id: 'nine', when: { code: ['SKILL_NEVER_SETTLED'], skill: 'breaks' }, value: 9 },
     ]);
@@ -140,7 +140,7 @@ describe('a started run', () => {
       ['again', false],
       ['nine', true],
     ]);
-    const asking = world([{ id: 'look', when: { code: 'SKILL_NEVER_SETTLED' }, ask: true }]);
+    const asking = setUp([{ id: 'look', when: { code: 'SKILL_NEVER_SETTLED' }, ask: true }]);
     const { runId } = await asking.begin(chain('breaks'));
     for (let look = 0; look < 2; look++) {
       await asking.time.advance(1_000);
@@ -150,7 +150,7 @@ describe('a started run', () => {
   });
 
   it('is retried from the failed step, and repeats nothing', async () => {
-    const { runs, begin, on, outside } = world();
+    const { runs, begin, on, outside } = setUp();
     const { runId, ended, events } = await begin(chain('pays', 'tries', 'pays'));
     expect(await on(ended)).toMatchObject({ ok: false, step: 's1' });
     expect(await on(runs.retry(runId, { by: 'ada' }))).toMatchObject({ ok: true });
@@ -160,7 +160,7 @@ describe('a started run', () => {
   });
 
   it('can be retried after it was cancelled while paused', async () => {
-    const { runs, begin, on } = world();
+    const { runs, begin, on } = setUp();
     const { runId } = await begin(chain('pays', 'pays', 'pays'));
     expect(await on(runs.pause(runId, 'ada'))).toMatchObject({ ok: true });
     expect(await on(runs.cancel(runId, 'ada'))).toMatchObject({ ok: true });
@@ -169,7 +169,7 @@ describe('a started run', () => {
   });
 
   it('waits again for a missed signal when it is retried', async () => {
-    const { runs, begin, on, time } = world();
+    const { runs, begin, on, time } = setUp();
     const input = { name: 'go', within: '5s' };
     const { runId, ended } = await begin([{ id: 'a', skill: 'signal', input }]);
     await time.advance(6_000);
@@ -181,7 +181,7 @@ describe('a started run', () => {
   });
 
   it("accepts an operator's output for the failed call", async () => {
-    const { runs, begin, on } = world();
+    const { runs, begin, on } = setUp();
     const { runId, ended } = await begin(chain('adds', 'tries', 'adds'));
     expect(await on(ended)).toMatchObject({ ok: false, step: 's1' });
     expect(await on(runs.retry(runId, { by: 'ada', output: 41 }))).toMatchObject({ ok: true });
@@ -189,7 +189,7 @@ describe('a started run', () => {
   });
 
   it('is finished by the next incarnation of a node that suspended its runs', async () => {
-    const { runs, live, begin, on, time, outside } = world();
+    const { runs, live, begin, on, time, outside } = setUp();
     const { runId } = await begin(chain('mails', 'mails', 'mails'));
     runs.rest();
     await time.advance(1_000);
@@ -200,7 +200,7 @@ describe('a started run', () => {
   });
 
   it('sleeps without an actor, across a restart, and wakes on time', async () => {
-    const { runs, live, begin, on, state, time } = world();
+    const { runs, live, begin, on, state, time } = setUp();
     const steps = [{ id: 'nap', skill: 'sleep', input: { for: '2h' } }, ...chain('adds')];
     const { runId } = await begin(steps);
     await time.advance(1_000);
@@ -216,12 +216,12 @@ describe('a started run', () => {
   });
 
   it('receives the value of a signal, including one that was sent early', async () => {
-    const { runs, begin, on, time } = world();
-    const hear = (id: string, name: string) => ({ id, skill: 'signal', input: { name } });
+    const { runs, begin, on, time } = setUp();
+    const signalStep = (id: string, name: string) => ({ id, skill: 'signal', input: { name } });
     const steps = [
-      hear('first', 'go'),
-      hear('second', 'go'),
-      { ...hear('third', 'stop'), needs: ['first'] },
+      signalStep('first', 'go'),
+      signalStep('second', 'go'),
+      { ...signalStep('third', 'stop'), needs: ['first'] },
     ];
     const output = ['${steps.first}', '${steps.second}', '${steps.third}'];
     const { runId } = await begin(steps, { output });
@@ -242,7 +242,7 @@ describe('a started run', () => {
   });
 
   it('fails if no signal arrives in time, and rejects an invalid sleep time', async () => {
-    const { runs, begin, on, time } = world();
+    const { runs, begin, on, time } = setUp();
     const input = { name: 'go', within: '1h' };
     const { runId, ended } = await begin([{ id: 'a', skill: 'signal', input }]);
     await time.advance(3_601_000);
@@ -256,7 +256,7 @@ describe('a started run', () => {
   });
 
   it('continues if it is woken before it has suspended, and runs once if it is resumed twice', async () => {
-    const { runs, begin, on, outside } = world();
+    const { runs, begin, on, outside } = setUp();
     const { runId, ended } = await begin(chain('mails', 'mails', 'mails'));
     runs.rest();
     runs.wake();
@@ -267,7 +267,7 @@ describe('a started run', () => {
   });
 
   it('is paused immediately, even if its node stops during an in-flight call', async () => {
-    const { runs, live, begin, on, time, state } = world();
+    const { runs, live, begin, on, time, state } = setUp();
     const { runId } = await begin(chain('mails', 'mails'));
     await on(runs.pause(runId, 'ada'));
     const next = live();
@@ -277,14 +277,14 @@ describe('a started run', () => {
   });
 
   it('fails at once when a step fails, even if another waits for a signal', async () => {
-    const { begin, on } = world();
+    const { begin, on } = setUp();
     const steps = [{ id: 'wait', skill: 'signal', input: { name: 'go' } }, ...chain('tries')];
     const { ended } = await begin(steps);
     expect(await on(ended)).toMatchObject({ ok: false, step: 's0' });
   });
 
   it('reports each call whose effect is unknown instead of repeating it', async () => {
-    const { runs, live, begin, on, outside, time } = world();
+    const { runs, live, begin, on, outside, time } = setUp();
     const forEach = { items: [1, 2, 3], inFlight: 3 };
     const steps = [{ id: 'a', skill: 'mails', forEach, input: '${item}' }];
     const { runId, events } = await begin(steps);
@@ -294,16 +294,16 @@ describe('a started run', () => {
     const next = live();
     void runs;
     next.resume([runId]);
-    const told: number[] = [];
+    const reported: number[] = [];
     for (;;) {
       const outcome = valueIn(await on(next.follow(runId)));
       if (outcome.ok) break;
       expect(outcome.error.code).toBe('EFFECT_UNKNOWN');
-      told.push(outcome.item as number);
+      reported.push(outcome.item as number);
       await on(next.retry(runId, { by: 'ada', output: outcome.item as number }));
     }
     // One call had not started its side effect, so it was simply retried.
-    expect(told).toHaveLength(2);
+    expect(reported).toHaveLength(2);
     expect(await on(next.follow(runId))).toMatchObject({ value: { ok: true } });
     expect([...outside.once.values()].every((times) => times === 1)).toBe(true);
   });
@@ -319,7 +319,7 @@ describe('compensation', () => {
   });
 
   it('runs when a waiting or active run is cancelled', async () => {
-    const { runs, begin, on, outside, time, state } = world();
+    const { runs, begin, on, outside, time, state } = setUp();
     const waits = { id: 'go', skill: 'signal', needs: ['one'], input: { name: 'go' } };
     const { runId, ended } = await begin([pays('one'), waits, pays('two', { needs: ['go'] })]);
     await time.advance(1_000);
@@ -338,7 +338,7 @@ describe('compensation', () => {
   });
 
   it('runs to completion, however often the run is cancelled', async () => {
-    const { runs, begin, on, outside, time } = world();
+    const { runs, begin, on, outside, time } = setUp();
     const { runId, ended } = await begin([
       pays('one'),
       pays('two', { needs: ['one'] }),
@@ -356,7 +356,7 @@ describe('compensation', () => {
   });
 
   it('covers a call whose effect is unknown if the step sets `always`', async () => {
-    const { begin, on, outside } = world();
+    const { begin, on, outside } = setUp();
     const undo = { skill: 'refunds', input: { of: 'one', call: 0, gave: '${steps.one}' } };
     const unsure = (always: boolean) => ({ id: 'one', skill: 'breaks', undo: { ...undo, always } });
     await on((await begin([unsure(false)])).ended);
@@ -366,7 +366,7 @@ describe('compensation', () => {
   });
 
   it('stops at a failed compensation step until an operator retries it', async () => {
-    const { runs, begin, on, outside } = world();
+    const { runs, begin, on, outside } = setUp();
     const broken = pays('two', { needs: ['one'], undo: { skill: 'breaks' } });
     const last = { id: 'last', skill: 'breaks', needs: ['two'] };
     const { runId, ended } = await begin([pays('one'), broken, last]);

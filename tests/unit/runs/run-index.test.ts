@@ -60,16 +60,16 @@ it("counts a run's outcome once per cluster, and filters by its newest copy", as
     journal,
     index: new RunIndex(journal, time.timers),
   }));
-  const [stoodIn, home] = nodes as [(typeof nodes)[0], (typeof nodes)[0]];
+  const [standIn, owner] = nodes as [(typeof nodes)[0], (typeof nodes)[0]];
   const started = { correlationId: 'c', tenant: 't', node: 'n', plan: 'p', skills: [] };
   const failed = { outcome: { ok: false, error: { code: 'EFFECT_UNKNOWN' }, elapsedMs: 1 } };
   const events = [
     { type: 'run.started', body: started },
     { type: 'run.completed', body: failed },
   ];
-  valueIn(await stoodIn.journal.append('run/one', events));
-  const heard = events.map(({ type, body }) => ({ type, body: { atMs: 1, ...body } }));
-  valueIn(await home.journal.append('run/one', heard));
+  valueIn(await standIn.journal.append('run/one', events));
+  const replicated = events.map(({ type, body }) => ({ type, body: { atMs: 1, ...body } }));
+  valueIn(await owner.journal.append('run/one', replicated));
   const ends = async () =>
     sumCounts(await Promise.all(nodes.map(async ({ index }) => valueIn(await index.ends(0)))));
   expect(await ends()).toEqual({ EFFECT_UNKNOWN: 1 });
@@ -79,7 +79,7 @@ it("counts a run's outcome once per cluster, and filters by its newest copy", as
     { type: 'run.retried', body: { by: 'ada' } },
     { type: 'run.completed', body: { outcome: { ok: true, value: {}, elapsedMs: 2 } } },
   ];
-  valueIn(await home.journal.append('run/one', again));
+  valueIn(await owner.journal.append('run/one', again));
   const ask = async (query: Partial<RunFilter>) =>
     newestRuns(
       await Promise.all(

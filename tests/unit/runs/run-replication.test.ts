@@ -32,7 +32,7 @@ const [A, B] = ['n-a', 'n-b'] as NodeId[] as [NodeId, NodeId];
 
 const NOT_NOW = { operation: 'get', key: '', reason: 'not now', mayHaveHappened: false };
 
-function world() {
+function setUp() {
   const time = simulatedTime();
   const state = memoryState();
   const member = (node: NodeId, through: SharedState = state) => {
@@ -47,11 +47,11 @@ function world() {
       const read = await journal.read(`run/${RUN}`);
       return read.ok ? read.value.map(({ type }) => type) : [];
     };
-    const adopt = async (home: NodeId) => {
+    const adopt = async (owner: NodeId) => {
       const found: RunId[] = [];
-      const logs = shared.logsOf(home);
+      const logs = shared.logsOf(owner);
       await logs.caughtUp();
-      await shared.adopt(home, logs.all(), (runs) => found.push(...runs));
+      await shared.adopt(owner, logs.all(), (runs) => found.push(...runs));
       logs.close();
       return found;
     };
@@ -73,7 +73,7 @@ function world() {
 
 describe('a run that two nodes believe they own', () => {
   it('belongs to the node that writes next, and the other learns that it has lost it', async () => {
-    const { member } = world();
+    const { member } = setUp();
     const [a, b] = [member(A), member(B)];
     await a.write('run.started');
     expect(await a.write('step.started')).toBe('kept');
@@ -86,7 +86,7 @@ describe('a run that two nodes believe they own', () => {
   });
 
   it('stays lost for a node that rereads its log', async () => {
-    const { member } = world();
+    const { member } = setUp();
     const [a, b] = [member(A), member(B)];
     await a.write('run.started');
     await b.adopt(A);
@@ -97,16 +97,16 @@ describe('a run that two nodes believe they own', () => {
 });
 
 it('a node finds the signals and cancellations that it accepted but could not replicate', async () => {
-  const { member } = world();
+  const { member } = setUp();
   const [a, b] = [member(A), member(B)];
   await a.write('run.started');
   const signal = { name: 'go', by: 'ada' };
   await a.write('run.signalled', { ...signal, value: { value: 1 } });
-  const said: readonly JournalEvent[] = [
+  const commands: readonly JournalEvent[] = [
     { type: 'run.signalled', body: { ...signal, name: 'pay', value: { value: 2 } } },
     { type: 'run.completed', body: { outcome: { ok: false, error: { code: 'RUN_CANCELLED' } } } },
   ];
-  await a.journal.append(`run/${RUN}`, said);
+  await a.journal.append(`run/${RUN}`, commands);
   await b.adopt(A);
   await b.write('run.resumed');
   const logs = a.shared.logsOf(A);
@@ -117,7 +117,7 @@ it('a node finds the signals and cancellations that it accepted but could not re
 });
 
 it('a partly written frame does not keep other nodes from reading the rest', async () => {
-  const { state, member } = world();
+  const { state, member } = setUp();
   let left = 3;
   const dying: SharedState = {
     ...state,
@@ -143,7 +143,7 @@ it('a partly written frame does not keep other nodes from reading the rest', asy
 });
 
 it('a lost entry of an earlier run does not make a node lose its next run', async () => {
-  const { state, member } = world();
+  const { state, member } = setUp();
   const a = member(A);
   await a.write('run.started');
   await a.write('run.completed');
@@ -161,7 +161,7 @@ it('a lost entry of an earlier run does not make a node lose its next run', asyn
 describe('writes that a server lost in a power failure', () => {
   /** Node A has written three events, and the server loses its last `writes` writes. */
   async function afterLoss(writes: number, last: string) {
-    const { time, member } = world();
+    const { time, member } = setUp();
     const server = simulatedState(time, seededRandom('power'));
     const joined = (node: NodeId) => member(node, server.join(node, new SimulatedLife()));
     const [a, b] = [joined(A), joined(B)];
@@ -199,10 +199,10 @@ describe('writes that a server lost in a power failure', () => {
 
   it("do not overwrite another node's entries, and the first node loses the run", async () => {
     const { server, a, b, done, pass } = await afterLoss(1, 'attempt.succeeded');
-    const mend = server.cut(A);
+    const heal = server.cut(A);
     expect(await done(b.adopt(A))).toEqual([RUN]);
     expect(await done(b.write('run.resumed'))).toBe('kept');
-    mend();
+    heal();
     await pass();
     expect(await done(a.write('step.succeeded'))).toBe('lost');
     expect(await done(b.write('run.completed'))).toBe('kept');
@@ -210,7 +210,7 @@ describe('writes that a server lost in a power failure', () => {
 });
 
 it('a node that stands in for another learns how its latest runs ended', async () => {
-  const { member } = world();
+  const { member } = setUp();
   const [a, b] = [member(A), member(B)];
   const value = a.contents.store({ text: 'x'.repeat(5_000) }).stored as unknown as Json;
   await a.write('run.started');
@@ -227,14 +227,14 @@ it('a node that stands in for another learns how its latest runs ended', async (
 });
 
 describe('a restarted node', () => {
-  const logsOf = async (shared: RunReplicator, home: NodeId) => {
-    const logs = shared.logsOf(home);
+  const logsOf = async (shared: RunReplicator, owner: NodeId) => {
+    const logs = shared.logsOf(owner);
     await logs.caughtUp();
     return logs;
   };
 
   it('resumes the runs that it wrote to last, and leaves the others to their new owners', async () => {
-    const { member } = world();
+    const { member } = setUp();
     const [a, b] = [member(A), member(B)];
     const other = 'run-0000000000000002' as RunId;
     await a.write('run.started');
@@ -250,7 +250,7 @@ describe('a restarted node', () => {
   });
 
   it('does not reuse the slot of an unfinished log', async () => {
-    const { state, member } = world();
+    const { state, member } = setUp();
     const [a, b] = [member(A), member(B)];
     await a.write('run.started');
     await b.adopt(A);
@@ -270,7 +270,7 @@ describe('a restarted node', () => {
   });
 
   it('cannot write to a log whose slot has been reused', async () => {
-    const { member } = world();
+    const { member } = setUp();
     const [a, b] = [member(A), member(B)];
     await a.write('run.started');
     await a.write('step.started');
@@ -288,7 +288,7 @@ describe('a restarted node', () => {
 });
 
 it('replicates the values that events reference, and frees the slot of a finished run', async () => {
-  const { member } = world();
+  const { member } = setUp();
   const [a, b] = [member(A), member(B)];
   const value = { text: 'é"\n'.repeat(20_000) };
   const stored = a.contents.store(value).stored as unknown as Json;
@@ -313,9 +313,9 @@ describe("failover of another node's runs", () => {
    */
   async function standIn() {
     const time = simulatedTime();
-    const { state, member } = world();
-    const home = member(B);
-    home.shared.watchOwners(() => undefined);
+    const { state, member } = setUp();
+    const owner = member(B);
+    owner.shared.watchOwners(() => undefined);
     const known = new Set([A]);
     const members = () =>
       [...known].map((node) => ({ node, status: 'alive', facts: { labels: {}, load: 0 } }));
@@ -328,7 +328,7 @@ describe("failover of another node's runs", () => {
     };
     const now = { answers: false, takesWork: true, room: 1 };
     const ports = portsOf(new SimulatedLife(), time, seededRandom('homes'));
-    const homes = new RunFailover({
+    const failover = new RunFailover({
       hearApprovals: async () => undefined,
       system: { node: A, log: recordingLog().log },
       ports,
@@ -341,63 +341,63 @@ describe("failover of another node's runs", () => {
       answers: async () => now.answers,
       takesWork: () => now.takesWork,
     } as unknown as RunFailoverParts);
-    await homes.open();
+    await failover.open();
     await time.advance(7_000);
-    return { time, home, known, homes, resumed, now };
+    return { time, home: owner, known, homes: failover, resumed, now };
   }
 
   it('does not happen when that node has just joined, and happens when it is gone', async () => {
-    const { time, home, known, homes, resumed } = await standIn();
+    const { time, home: owner, known, homes: failover, resumed } = await standIn();
     known.add(B);
-    await home.write('run.started');
+    await owner.write('run.started');
     await time.advance(4_000);
     expect(resumed).toEqual([]);
     known.delete(B);
-    homes.reconsider();
+    failover.reconsider();
     await time.advance(10_000);
     expect(resumed).toEqual([RUN]);
-    await homes.close();
+    await failover.close();
   });
 
   it('does not happen while that node responds, even if it is not a known member yet', async () => {
-    const { time, home, homes, resumed, now } = await standIn();
+    const { time, home: owner, homes: failover, resumed, now } = await standIn();
     now.answers = true;
-    await home.write('run.started');
+    await owner.write('run.started');
     await time.advance(10_000);
     expect(resumed).toEqual([]);
     now.answers = false;
     await time.advance(2_000);
     expect(resumed).toEqual([RUN]);
-    await homes.close();
+    await failover.close();
   });
 
   it('reports when the cluster has no space for another history, and when it has again', async () => {
-    const { time, homes, known, now } = await standIn();
+    const { time, homes: failover, known, now } = await standIn();
     known.add(B);
     now.room = 0.05;
     await time.advance(6_000);
-    expect(homes.hasRoom()).toBe(false);
+    expect(failover.hasRoom()).toBe(false);
     known.delete(B);
-    expect(homes.hasRoom(), 'a lone node replicates nothing').toBe(true);
+    expect(failover.hasRoom(), 'a lone node replicates nothing').toBe(true);
     known.add(B);
     now.room = 0.5;
     await time.advance(6_000);
-    expect(homes.hasRoom()).toBe(true);
-    await homes.close();
+    expect(failover.hasRoom()).toBe(true);
+    await failover.close();
   });
 
   it('is not done by a node that is stopping', async () => {
-    const { time, home, homes, resumed, now } = await standIn();
+    const { time, home: owner, homes: failover, resumed, now } = await standIn();
     now.takesWork = false;
-    await home.write('run.started');
+    await owner.write('run.started');
     await time.advance(10_000);
     expect(resumed).toEqual([]);
-    await homes.close();
+    await failover.close();
   });
 });
 
 it('a node takes back a run that it handed over and no other node resumed', async () => {
-  const { member } = world();
+  const { member } = setUp();
   const a = member(A);
   await a.write('run.started');
   await a.write('run.parked', { wakeAtMs: null });
@@ -410,12 +410,12 @@ it('a node takes back a run that it handed over and no other node resumed', asyn
 });
 
 it('a paused run stays paused, however often its node restarts', async () => {
-  const { member } = world();
+  const { member } = setUp();
   const a = member(A);
   const index = new RunIndex(a.journal, simulatedTime().timers);
   await a.write('run.started', { plan: 'p', skills: [], correlationId: 'c', tenant: 't', node: A });
   await a.write('run.paused', { by: 'ada' });
-  for (let life = 0; life < 3; life++) {
+  for (let incarnation = 0; incarnation < 3; incarnation++) {
     a.shared.release(RUN);
     await a.journal.append(`run/${RUN}`, [{ type: 'run.moved', body: {} }]);
     expect(valueIn(await index.find(RUN))).toBeUndefined();
@@ -453,7 +453,7 @@ it('an unreplicated run is not considered lost if its node stops while the clust
 });
 
 it("a node that died before replicating a run's end replicates it first, so the run is not repeated", async () => {
-  const { member } = world();
+  const { member } = setUp();
   const a = member(A);
   await a.write('run.started');
   // The next incarnation has the same journal, but none of the in-memory state.

@@ -31,7 +31,7 @@ const read = (text: string) => {
 };
 
 /** Sets up a fake node that executes nothing. Its runs finish when the test says so. */
-function world(start = '2026-01-01T00:00Z') {
+function setUp(start = '2026-01-01T00:00Z') {
   const time = simulatedTime(Date.parse(start));
   const state = memoryState();
   const runs = new Map<string, { state: string; atMs: number }>();
@@ -96,7 +96,7 @@ const SKILL = 'skill: hello';
 
 describe('a schedule', () => {
   it('starts a run at each occurrence in its time zone, also across a daylight saving change', async () => {
-    const { begin, times, finish, until } = world('2026-03-27T12:00Z');
+    const { begin, times, finish, until } = setUp('2026-03-27T12:00Z');
     const { end } = await begin(`a: { cron: 0 8 * * *, timeZone: Europe/Vienna, ${SKILL} }`);
     for (const day of [28, 29, 30]) {
       await until(`2026-03-${day}T12:00Z`);
@@ -113,7 +113,7 @@ describe('a schedule', () => {
   ])(
     'applies its overlap policy when the previous run is unfinished: %s',
     async (overlap, expected) => {
-      const { begin, times, finish, until } = world();
+      const { begin, times, finish, until } = setUp();
       const { end } = await begin(`a: { cron: "* * * * *", ${SKILL}, overlap: ${overlap} }`);
       await until('2026-01-01T00:04:20Z');
       finish();
@@ -129,7 +129,7 @@ describe('a schedule', () => {
   ])(
     'catches up on a missed occurrence only within its catchUp window: "%s"',
     async (more, expected) => {
-      const { begin, times, until } = world();
+      const { begin, times, until } = setUp();
       const text = `a: { cron: 0 2 * * *, ${SKILL}${more && `, ${more}`} }`;
       await (await begin(text)).end();
       await until('2026-01-01T08:00Z');
@@ -144,7 +144,7 @@ describe('a schedule', () => {
   );
 
   it('starts no run while paused, except on request', async () => {
-    const { begin, times, until } = world();
+    const { begin, times, until } = setUp();
     const { scheduled, on, end } = await begin(`a: { cron: 0 * * * *, ${SKILL} }`);
     expect(valueIn(await on(scheduled.steer('a', 'pause')))).toMatchObject({ nextAtMs: null });
     await until('2026-01-01T02:30Z');

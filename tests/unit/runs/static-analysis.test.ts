@@ -36,9 +36,9 @@ const steps: Plan['steps'] = [
   { id: 'may', skill: 'fetch', mayFail: true },
   { id: 'counts', skill: 'json_transform', input: { value: { a: 1 }, ops: [{ count: true }] } },
 ];
-const told = (more: Partial<Plan>): unknown => {
-  const fault = analysePlan({ plan: 'p', steps, ...more }, { city: 'Graz' }, skills);
-  return fault?.error.details;
+const detailsOf = (more: Partial<Plan>): unknown => {
+  const problem = analysePlan({ plan: 'p', steps, ...more }, { city: 'Graz' }, skills);
+  return problem?.error.details;
 };
 
 test.each([
@@ -54,7 +54,11 @@ test.each([
   ['steps.think.value.bset', 'think returns no bset (did you mean best?)'],
   ['input.town', 'there is no town (available: city)'],
 ])('%s is rejected because it can never have a value', (reference, reason) => {
-  expect(told({ output: `it is \${${reference}}` })).toEqual({ step: 'output', reference, reason });
+  expect(detailsOf({ output: `it is \${${reference}}` })).toEqual({
+    step: 'output',
+    reference,
+    reason,
+  });
 });
 
 test.each([
@@ -74,12 +78,12 @@ test.each([
   'steps.inner.all.status',
   'steps.counts.any',
 ])('%s is accepted because it may have a value', (reference) => {
-  expect(told({ output: { it: [`\${${reference}}`] } })).toBeUndefined();
+  expect(detailsOf({ output: { it: [`\${${reference}}`] } })).toBeUndefined();
 });
 
 test('conditions, forEach items and compensations are analysed too', () => {
   const last = (more: object) =>
-    told({ steps: [...steps, { id: 'last', skill: 'fetch', ...more }] });
+    detailsOf({ steps: [...steps, { id: 'last', skill: 'fetch', ...more }] });
   expect(last({ when: 'steps.one.statsu > 3' })).toMatchObject({ step: 'last' });
   expect(last({ when: 'has(steps.open.any)' })).toBeUndefined();
   expect(last({ forEach: { items: '${steps.one.bodies}' } })).toMatchObject({ step: 'last' });
@@ -94,7 +98,7 @@ test('the analysis of a long chain of pass-through steps terminates', () => {
     skill: 'json_transform',
     input: { value: `\${steps.s${at + 1}}`, ops: [] },
   }));
-  expect(told({ steps: chain, output: '${steps.s0.any}' })).toBeUndefined();
+  expect(detailsOf({ steps: chain, output: '${steps.s0.any}' })).toBeUndefined();
 });
 
 const price = {
@@ -121,11 +125,11 @@ const wrongInput = (input: unknown, more: object = {}) => {
     { id: 'known', skill: 'typed' },
     { id: 'p', skill: 'price', input, ...more },
   ];
-  const fault = analysePlan({ plan: 'p', steps: given }, { city: 'Graz', five: 5 }, all);
-  const { pointer, found, reason } = (fault?.error.details ?? {}) as Readonly<
+  const problem = analysePlan({ plan: 'p', steps: given }, { city: 'Graz', five: 5 }, all);
+  const { pointer, found, reason } = (problem?.error.details ?? {}) as Readonly<
     Record<string, string>
   >;
-  return fault && `${pointer ?? ''} ${found ?? reason}`;
+  return problem && `${pointer ?? ''} ${found ?? reason}`;
 };
 
 test.each([
@@ -142,8 +146,8 @@ test.each([
   [{ item: 'x', parts: [1, '2'] }, '/parts/1 "2"'],
   [{ item: 'x', parts: { a: 1 } }, '/parts {"a":1}'],
   ['${steps.known}', '/ no item'],
-])('the input %o is rejected', (input, fault) => {
-  expect(wrongInput(input)).toBe(fault);
+])('the input %o is rejected', (input, problem) => {
+  expect(wrongInput(input)).toBe(problem);
 });
 
 test.each([
@@ -181,7 +185,7 @@ test('a plan that takes too long to analyse is accepted', () => {
 test('comparing a number with a string is rejected', () => {
   const typed = closed({ n: { type: 'number' }, t: { type: 'string' }, any: {} });
   const all = new Map([['typed', { manifest: { output: typed } } as never]]);
-  const faultOf = (when: string) => {
+  const codeOf = (when: string) => {
     const steps = [
       { id: 'a', skill: 'typed' },
       { id: 'b', skill: 'typed', when },
@@ -189,13 +193,13 @@ test('comparing a number with a string is rejected', () => {
     return analysePlan({ plan: 'p', steps }, { limit: '5' }, all)?.error.code;
   };
   for (const wrong of ['steps.a.n == "3"', '"3" != steps.a.n', 'steps.a.t > 3', 'input.limit < 3'])
-    expect(faultOf(wrong), wrong).toBe('CONDITION_FAILED');
-  for (const sound of [
+    expect(codeOf(wrong), wrong).toBe('CONDITION_FAILED');
+  for (const valid of [
     'steps.a.n == 3',
     'steps.a.n > 2.5',
     'steps.a.t == "3"',
     'steps.a.any == "3"',
   ])
-    expect(faultOf(sound), sound).toBeUndefined();
-  expect(faultOf('steps.a.n == null || size(steps.a.t) > 3')).toBeUndefined();
+    expect(codeOf(valid), valid).toBeUndefined();
+  expect(codeOf('steps.a.n == null || size(steps.a.t) > 3')).toBeUndefined();
 });

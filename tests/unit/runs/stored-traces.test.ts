@@ -22,7 +22,7 @@ const span = (at: number): SpanRecord => ({
   error: at === 7 ? 'refused' : null,
 });
 
-function world(spans: readonly SpanRecord[]) {
+function setUp(spans: readonly SpanRecord[]) {
   const time = simulatedTime();
   const journal = memoryJournal(time);
   const index = new RunIndex(journal, time.timers);
@@ -42,7 +42,7 @@ function world(spans: readonly SpanRecord[]) {
 
 it('stores a trace of any length in full, and only once for repeated requests', async () => {
   const spans = Array.from({ length: 1_200 }, (_, at) => span(at));
-  const { time, journal, index, traces, collected } = world(spans);
+  const { time, journal, index, traces, collected } = setUp(spans);
   traces.add(id, true);
   traces.add(id, true);
   expect(collected()).toBe(0);
@@ -53,7 +53,7 @@ it('stores a trace of any length in full, and only once for repeated requests', 
 });
 
 it('finds a trace by run ID too, with the stored spans after the derived ones', async () => {
-  const { journal, index, traces } = world([span(7)]);
+  const { journal, index, traces } = setUp([span(7)]);
   const started = {
     runId: 'run-1',
     correlationId: id,

@@ -69,7 +69,7 @@ it('sub-plans become steps with their own inputs, references and paths', async (
     skill: './parts/skill',
     undo: { skill: './undo', input: '${steps.one--own}' },
   });
-  const world = await delegationHarness({
+  const harness = await delegationHarness({
     gives: { body: async (input) => input },
     json_transform: { body: async (input) => (input as { readonly value: Json }).value },
   });
@@ -77,10 +77,10 @@ it('sub-plans become steps with their own inputs, references and paths', async (
     each.skill.startsWith('./') ? { ...each, skill: 'gives' } : each,
   );
   const known = { ...whole, steps: steps.map(({ undo: _, ...each }) => each) };
-  const run = runSimulatedPlan(world, known, ['gives', 'json_transform'], {
+  const run = runSimulatedPlan(harness, known, ['gives', 'json_transform'], {
     towns: ['Graz', 'Linz'],
   });
-  expect(await settled(world.cluster, run, { withinMs: 60_000 })).toMatchObject({
+  expect(await settled(harness.cluster, run, { withinMs: 60_000 })).toMatchObject({
     ok: true,
     value: [
       [{ town: 'Graz', for: 'input 1' }, null],

@@ -17,7 +17,7 @@ import { recordingLog } from '../../support/systems.ts';
 const [MINUTE_MS, HOUR_MS] = [60_000, 3_600_000];
 const large = (letter: string): string => letter.repeat(100_000);
 
-function world() {
+function setUp() {
   const time = simulatedTime();
   const disk = memoryJournal(time);
   const objects = new Map<string, Uint8Array>();
@@ -63,7 +63,7 @@ function world() {
   /** Starts an incarnation of the node, which cleans up only when the test calls it. */
   const begin = () => {
     const contents = new Contents(journal, time.clock);
-    const keeper = new Retention({
+    const retention = new Retention({
       journal,
       contents,
       index,
@@ -82,22 +82,23 @@ function world() {
       timers: simulatedTime().timers,
       keep: { succeededMs: HOUR_MS },
     });
-    return { contents, keeper };
+    return { contents, keeper: retention };
   };
   const first = begin();
-  const say = async (run: string, type: string, body: object) =>
+  const record = async (run: string, type: string, body: object) =>
     valueIn(await journal.append(`run/${run}`, [{ type, body: body as Json }]));
   const start = async (run: string, value: Json, field = 'definition') => {
     const { stored, written } = first.contents.store(value);
     await written;
     const facts = { correlationId: run, tenant: 't', node: 'n', plan: 'p', skills: [] };
-    await say(run, 'run.started', { ...facts, [field]: stored });
+    await record(run, 'run.started', { ...facts, [field]: stored });
     return stored as { hash: string; bytes: number };
   };
-  const end = (run: string) => say(run, 'run.completed', { outcome: { ok: true, elapsedMs: 1 } });
-  const later = async (ms: number, { keeper } = first) => {
+  const end = (run: string) =>
+    record(run, 'run.completed', { outcome: { ok: true, elapsedMs: 1 } });
+  const later = async (ms: number, { keeper: retention } = first) => {
     await time.advance(ms);
-    await keeper.tidy();
+    await retention.tidy();
   };
   const isHere = async ({ hash }: { hash: string }) =>
     valueIn(await readContentText(hash, disk)) !== undefined;
@@ -112,7 +113,7 @@ function world() {
     lines,
     begin,
     start,
-    say,
+    say: record,
     end,
     later,
     isHere,
@@ -121,7 +122,7 @@ function world() {
 }
 
 it('a value is offloaded a minute after the last run that references it finishes, and is deleted with that run', async () => {
-  const { journal, disk, start, end, later, isHere, values } = world();
+  const { journal, disk, start, end, later, isHere, values } = setUp();
   const value = await start('one', large('x'));
   await start('two', large('x'));
   await end('one');
@@ -141,20 +142,20 @@ it('a value is offloaded a minute after the last run that references it finishes
 });
 
 it('small values, packages, and the values of a run that moved to another node stay in the journal', async () => {
-  const { start, say, end, later, values } = world();
+  const { start, say: record, end, later, values } = setUp();
   await start('small', 'x'.repeat(60_000));
   const code = await start('code', large('y'), 'packages');
   // A small definition names its packages like this, and any input may look the same.
   await start('input', { skills: { code } });
   await start('gone', large('z'));
   for (const run of ['small', 'code', 'input', 'gone']) await end(run);
-  await say('gone', 'run.moved', {});
+  await record('gone', 'run.moved', {});
   await later(2 * MINUTE_MS);
   expect(values()).toEqual([]);
 });
 
 it('a value stays in the journal if a new run references it while it is being offloaded', async () => {
-  const { time, state, start, end, later, isHere, values } = world();
+  const { time, state, start, end, later, isHere, values } = setUp();
   const value = await start('one', large('x'));
   await end('one');
   state.onPut = async () => void (await start('two', large('x')));
@@ -168,7 +169,7 @@ it('a value stays in the journal if a new run references it while it is being of
 });
 
 it('a node whose blob store fails logs that once, keeps its values, and catches up afterwards', async () => {
-  const { keeper, journal, state, lines, start, end, later, isHere, values } = world();
+  const { keeper: retention, journal, state, lines, start, end, later, isHere, values } = setUp();
   const old = await start('old', large('x'));
   await end('old');
   await later(50 * MINUTE_MS);
@@ -176,14 +177,14 @@ it('a node whose blob store fails logs that once, keeps its values, and catches 
   await end('new');
   state.isAway = true;
   for (const _ of [1, 2]) await later(10 * MINUTE_MS);
-  expect(keeper.storeProblem).toBe('the blob store /mnt is unavailable: unplugged');
+  expect(retention.storeProblem).toBe('the blob store /mnt is unavailable: unplugged');
   expect(await isHere(value)).toBe(true);
   // The object still exists, but nothing refers to it any more.
   expect(await loadValue(old, journal)).toMatchObject({ error: { code: 'JOURNAL_CORRUPT' } });
   const [left] = values();
   state.isAway = false;
   await later(0);
-  expect([keeper.storeProblem, await isHere(value), values().length]).toEqual([
+  expect([retention.storeProblem, await isHere(value), values().length]).toEqual([
     undefined,
     false,
     1,
@@ -196,20 +197,20 @@ it('a node whose blob store fails logs that once, keeps its values, and catches 
 });
 
 it('no value leaves the journal if the store corrupts what it is given', async () => {
-  const { keeper, objects, start, end, later, isHere } = world();
+  const { keeper: retention, objects, start, end, later, isHere } = setUp();
   const value = await start('one', large('x'));
   await end('one');
   const { set } = objects;
   objects.set = (name, bytes) => set.call(objects, name, bytes.subarray(0, 1_000));
   await later(2 * MINUTE_MS);
   expect(await isHere(value)).toBe(true);
-  expect(keeper.storeProblem).toMatch(/has been changed/);
+  expect(retention.storeProblem).toMatch(/has been changed/);
 });
 
 it.each(Array.from({ length: 12 }, (_, writes) => writes))(
   'nothing is lost or left behind if power fails after %i writes',
   async (writes) => {
-    const { journal, state, begin, start, end, later, isHere, values } = world();
+    const { journal, state, begin, start, end, later, isHere, values } = setUp();
     const both = [await start('one', large('x')), await start('two', large('y'))];
     for (const run of ['one', 'two']) await end(run);
     const cutAfter = async (ms: number) => {
@@ -231,7 +232,7 @@ it.each(Array.from({ length: 12 }, (_, writes) => writes))(
 );
 
 it('a value that is stored again is not offloaded under a name that awaits deletion', async () => {
-  const { journal, disk, state, start, end, later, values } = world();
+  const { journal, disk, state, start, end, later, values } = setUp();
   const value = await start('one', large('x'));
   await end('one');
   await later(2 * MINUTE_MS);
@@ -247,7 +248,7 @@ it('a value that is stored again is not offloaded under a name that awaits delet
 });
 
 it('a node that starts with a different store is degraded until its values are there', async () => {
-  const { objects, begin, start, end, later } = world();
+  const { objects, begin, start, end, later } = setUp();
   await start('one', large('x'));
   await end('one');
   await later(2 * MINUTE_MS);
