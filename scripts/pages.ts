@@ -79,7 +79,9 @@ export function settingsPage(): string {
     settingNames(scope)
       .map((name) => {
         const { flag, help, kind } = settingOf(name);
-        const range = /^(a whole number|a span)/.test(kind.takes) ? `; ${kind.takes}` : '';
+        const range = /^(a whole number|a duration|a size)/.test(kind.takes)
+          ? `; ${kind.takes}`
+          : '';
         return `| \`${flag}\` | \`${variableOf(name)}\` | \`${name}\` | ${help}${range} |`;
       })
       .join('\n');

@@ -1,4 +1,4 @@
-/** A plan in TypeScript does not compile when a step does not fit its skill. */
+/** A TypeScript plan does not compile if a step does not match the types of its skill. */
 import { path, plan } from '../../plan.ts';
 
 type Price = (
@@ -32,13 +32,13 @@ export const order = plan('order', {
 
 export const wrong = plan('wrong', {
   steps: ({ step }) => {
-    // @ts-expect-error: a number is no text
+    // @ts-expect-error: item must be a string
     const tea = step<Price>('tea', './price', { item: 7 });
-    // @ts-expect-error: a price has no currency
+    // @ts-expect-error: the output has no currency field
     const { currency } = tea;
-    // @ts-expect-error: an order has an amount
+    // @ts-expect-error: amount is required
     step<Order>('buy', './order', { shop: 'corner' });
-    // @ts-expect-error: the price is a number, and a shop is a text
+    // @ts-expect-error: price is a number, but shop must be a string
     return step<Order>('again', './order', { shop: tea.price, amount: currency });
   },
 });

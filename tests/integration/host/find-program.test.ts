@@ -17,7 +17,7 @@ it('finds a program on PATH', async () => {
 });
 
 it.runIf(hasDebianTools)(
-  'unpacks a Debian package into the cache, twice at once, and finds it again',
+  'unpacks a Debian package into the cache, also concurrently, and reuses it',
   FULL,
   async () => {
     const wanted = { program: 'hello', debianPackage: 'hello', cacheDir };
@@ -30,7 +30,7 @@ it.runIf(hasDebianTools)(
   },
 );
 
-it('says which command installs a program that it cannot get', FULL, async () => {
+it('names the install command for a program that it cannot download', FULL, async () => {
   const wanted = { program: 'no-such-program', debianPackage: 'no-such-package', cacheDir };
   const found = await findProgram(wanted);
   expect(found).toMatchObject({ ok: false, error: { code: 'PROGRAM_MISSING' } });

@@ -28,24 +28,24 @@ const ask = (path: string) =>
     signal: new AbortController().signal,
   });
 
-/** As a stopped process does, and one without a processor. */
+/** Blocks this process, as SIGSTOP or CPU starvation would. */
 const standStill = (ms: number) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 
-describe('a request whose time passes while this process stands still', () => {
-  it('still gets its answer', async () => {
+describe('a request whose timeout expires while this process is paused', () => {
+  it('still receives its response', async () => {
     const reply = ask('/answers');
     standStill(700);
     expect(await reply).toMatchObject({ kind: 'answered', body: 'here' });
   });
 
-  it('blames no service for its silence', async () => {
+  it('reports the pause instead of blaming the service', async () => {
     const reply = ask('/silent');
     standStill(700);
-    const reason = expect.stringMatching(/^this node stood still for \d+ ms/);
+    const reason = expect.stringMatching(/^this node was paused for \d+ ms/);
     expect(await reply).toMatchObject({ kind: 'failed', reason });
   });
 
-  it('is a timeout otherwise', async () => {
+  it('times out normally if there was no pause', async () => {
     expect(await ask('/silent')).toMatchObject({ kind: 'timeout' });
   });
 });

@@ -1,8 +1,8 @@
-/** What the conformance suite of processes does not ask of every body: groups. */
+/** Process groups, which the conformance suite does not require of every implementation. */
 import { expect, it } from 'vitest';
 import { realProcesses } from '../../../host/index.ts';
 
-it('a killed process is over, though one that it has started left its group and has its pipe', async () => {
+it('reports the exit of a killed process even if a descendant left its group and holds its pipe', async () => {
   const child = `require('node:fs').writeSync(3, 'up'); setInterval(() => {}, 1e6)`;
   const parent = `require('node:child_process').spawn(process.execPath, ['-e', ${JSON.stringify(child)}],
     { detached: true, stdio: ['ignore', 'ignore', 'inherit', 3] });

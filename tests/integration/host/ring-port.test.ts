@@ -12,13 +12,13 @@ function twoPorts() {
 }
 
 describe('a ring port', () => {
-  it('keeps the order of small and large frames, and of those that find the ring full', async () => {
+  it('keeps small and large frames in order, also when the ring is full', async () => {
     const { here, there } = twoPorts();
     const got: [number, number][] = [];
     const sizes = Array.from({ length: 400 }, (_, i) =>
       i % 9 === 0 ? 600_000 : (i * 7_919) % 60_000,
     );
-    // One memory for all, as a link has it. The port takes copies: what happens to the bytes later is nobody's concern.
+    // Reuse one buffer, as a link does. The port must copy each frame.
     const memory = Buffer.alloc(1_000_000);
     for (const [index, size] of sizes.entries()) {
       const frame = memory.subarray(0, 4 + size);
@@ -30,13 +30,13 @@ describe('a ring port', () => {
     there.onFrame((frame) =>
       got.push([new DataView(frame.buffer, frame.byteOffset).getUint32(0), frame.byteLength - 4]),
     );
-    await until('all frames have come', () => got.length === sizes.length);
+    await until('all frames have arrived', () => got.length === sizes.length);
     expect(got).toEqual(sizes.map((size, index) => [index, size]));
     expect(here.backlogBytes()).toBe(0);
     here.close();
   });
 
-  it('answers both ways, and tells the other side of its end after what was posted', async () => {
+  it('carries frames both ways, and reports a close after the frames that preceded it', async () => {
     const { here, there } = twoPorts();
     const events: string[] = [];
     here.onFrame((frame) => events.push(`here ${frame[0]}`));
@@ -46,15 +46,15 @@ describe('a ring port', () => {
     });
     there.onClose(() => events.push('there closed'));
     here.post(Uint8Array.of(1));
-    await until('the answer has come', () => events.includes('here 2'));
+    await until('the reply has arrived', () => events.includes('here 2'));
     here.post(Uint8Array.of(5));
     here.close();
-    await until('the end is known', () => events.includes('there closed'));
+    await until('the close is reported', () => events.includes('there closed'));
     expect(events).toEqual(['there 1', 'here 2', 'there 5', 'there closed']);
     here.post(Uint8Array.of(9));
   });
 
-  it('has every whole frame, none torn, when the other side is killed in the middle of writing', async () => {
+  it('delivers only complete frames when the writer is killed midway', async () => {
     for (let round = 0; round < 5; round++) {
       const { port1, port2 } = new MessageChannel();
       const [here, there] = ringEnds(port1, port2);
@@ -70,14 +70,14 @@ describe('a ring port', () => {
         closed = true;
       });
       const worker = startWriter(there);
-      await until('frames come', () => frames > 1_000 * round);
+      await until('frames arrive', () => frames > 1_000 * round);
       await worker.terminate();
-      await until('the end is known', () => closed);
+      await until('the close is reported', () => closed);
     }
   });
 });
 
-/** Writes numbered frames of many sizes, as fast as there is room, until it is ended. */
+/** Starts a worker that writes numbered frames of varying sizes as fast as it can. */
 function startWriter(end: RingEnd): Worker {
   const ringModule = new URL('../../../host/ring-port.ts', import.meta.url).href;
   const source = `

@@ -1,4 +1,4 @@
-/** What a collector gets of a node, where OTEL_EXPORTER_OTLP_ENDPOINT names one. */
+/** What a collector at OTEL_EXPORTER_OTLP_ENDPOINT receives from a node. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -22,7 +22,7 @@ const start = async (): Promise<SkeinNode> => {
 };
 const greet = (input: object) =>
   node.execute({ target: { kind: 'skill', skill: 'hello' }, input: input as never });
-/** Of a trace, sorted; undefined: not there yet. */
+/** Returns the sorted span IDs of a trace, or undefined if none has arrived. */
 const received = (id: string) => {
   const ids = receiver.spans.filter(({ traceId }) => traceId === id).map(({ spanId }) => spanId);
   return ids.length > 0 ? ids.sort() : undefined;
@@ -31,7 +31,7 @@ const received = (id: string) => {
 beforeAll(async () => {
   receiver = await startOtlpReceiver();
   process.env.OTEL_EXPORTER_OTLP_ENDPOINT = receiver.url;
-  // Retries of its own would only make the test longer.
+  // A short timeout cuts off the exporter's own retries, which would only slow the test.
   process.env.OTEL_EXPORTER_OTLP_TIMEOUT = '500';
   process.env.OTEL_METRIC_EXPORT_INTERVAL = '200';
   node = await start();
@@ -42,23 +42,23 @@ afterAll(async () => {
   rmSync(dataDir, { recursive: true, force: true });
 });
 
-it('gets each span of a trace once, with its parent, and the metrics', async () => {
+it('exports each span of a trace once, as well as metrics and logs', async () => {
   const { correlationId } = await greet({ name: 'you' });
-  await until('the trace has come', () => received(correlationId));
+  await until('the trace has arrived', () => received(correlationId));
   const known = await node.trace(correlationId);
   expect(received(correlationId)).toEqual(known.map(({ spanId }) => spanId).sort());
   const run = receiver.spans.find(({ name }) => name === 'run');
   expect(run).toMatchObject({ parentSpanId: '', isError: false, node: node.id });
   expect(run?.endMs).toBeGreaterThan(run?.startMs ?? 0);
-  await until('metrics have come', () => receiver.metrics.has('skein_calls_total'));
-  await until('log lines have come', () => receiver.logs.includes('greeting someone'));
+  await until('metrics have arrived', () => receiver.metrics.has('skein_calls_total'));
+  await until('log lines have arrived', () => receiver.logs.includes('greeting someone'));
   expect(receiver.logs.filter((line) => line === 'greeting someone')).toHaveLength(1);
 });
 
-it('gets them once after an outage of its own, and after a restart of the node', async () => {
+it('exports stored traces once after a collector outage and a node restart', async () => {
   receiver.status = 503;
   const missed = [await greet({ name: 'you' }), await greet({ name: '' })];
-  await until('the collector has refused some', () => receiver.refused() > 0);
+  await until('the collector has rejected a request', () => receiver.refused() > 0);
   await node.close();
   expect(missed.map(({ correlationId }) => received(correlationId))).toEqual([
     undefined,
@@ -67,7 +67,7 @@ it('gets them once after an outage of its own, and after a restart of the node',
   receiver.status = 200;
   node = await start();
   for (const { correlationId, ok } of missed) {
-    await until('the trace has come', () => received(correlationId));
+    await until('the trace has arrived', () => received(correlationId));
     const known = await node.trace(correlationId);
     expect(received(correlationId)).toEqual(known.map(({ spanId }) => spanId).sort());
     const run = receiver.spans.find(
@@ -78,7 +78,7 @@ it('gets them once after an outage of its own, and after a restart of the node',
 });
 
 it(
-  'gets them from the command too, which loads packages in another way',
+  'exports traces from the bundled command',
   FULL,
   async () => {
     const data = commandData();
@@ -88,7 +88,7 @@ it(
       data.path,
     );
     const { correlationId } = JSON.parse(stdout);
-    await until('the trace has come', () => received(correlationId));
+    await until('the trace has arrived', () => received(correlationId));
     up.kill('SIGINT');
     await ended;
     data.remove();

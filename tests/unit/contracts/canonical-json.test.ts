@@ -6,7 +6,7 @@ import { canonicalJson, checkedCanonicalJson, type Json } from '../../../contrac
 const json = fc.jsonValue({ noUnicodeString: false, maxDepth: 5 });
 
 describe('canonical JSON', () => {
-  test('is what the canonicalize package writes, for any JSON value', () => {
+  test('matches the canonicalize package for any JSON value', () => {
     fc.assert(
       fc.property(json, (value) => {
         expect(checkedCanonicalJson(value, 'v')).toEqual({ ok: true, value: canonicalize(value) });
@@ -15,14 +15,14 @@ describe('canonical JSON', () => {
     );
   });
 
-  test('is the same of data that is JSON for sure, however deep it is', () => {
+  test('is the same on the unchecked path, at any depth', () => {
     fc.assert(fc.property(json, (value) => canonicalJson(value) === canonicalize(value)));
     const deep = Array.from({ length: 2_000 }).reduce<Json>((inner) => ({ b: inner, a: 1 }), 0);
     expect(canonicalJson(deep)).toBe(canonicalize(deep));
     expect(canonicalJson({ b: '\ud800', a: undefined })).toBe('{"b":"\\ud800"}');
   });
 
-  test('reads back as the value that was written, but for the sign of zero', () => {
+  test('round-trips every value except for the sign of zero', () => {
     const unsigned = (_key: string, value: unknown) => (Object.is(value, -0) ? 0 : value);
     fc.assert(
       fc.property(json, (value) => {
@@ -76,18 +76,18 @@ describe('canonical JSON', () => {
         },
       },
     ],
-  ])('refuses %s', (_what, value) => {
+  ])('rejects %s', (_what, value) => {
     expect(checkedCanonicalJson(value, 'v')).toMatchObject({ error: { code: 'ARGUMENT_INVALID' } });
   });
 
-  test('takes nesting of 512 and refuses more', () => {
+  test('accepts 512 levels of nesting and rejects more', () => {
     const nested = (depth: number): unknown => (depth === 0 ? 1 : [nested(depth - 1)]);
     expect(checkedCanonicalJson(nested(512), 'v').ok).toBe(true);
     expect(checkedCanonicalJson(nested(513), 'v').ok).toBe(false);
   });
 });
 
-test('canonical text is what the reference implementation gives, for any data', () => {
+test('canonical JSON matches the reference implementation for Unicode and numeric keys', () => {
   const key = fc.oneof(
     fc.string({ unit: 'grapheme' }),
     fc.nat().map(String),
@@ -115,7 +115,7 @@ test('canonical text is what the reference implementation gives, for any data', 
   );
 });
 
-test('keys are ordered by their code units, numbers among them', () => {
+test('keys, including numeric ones, are sorted by code unit', () => {
   expect(canonicalJson({ b: 1, 10: 2, 9: 3, a: { d: 4, c: 5 } })).toBe(
     '{"10":2,"9":3,"a":{"c":5,"d":4},"b":1}',
   );

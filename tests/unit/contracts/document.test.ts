@@ -3,7 +3,7 @@ import { readDocument } from '../../../contracts/schemas.ts';
 
 const any = (value: unknown) => ({ ok: true, value }) as const;
 
-it('a document nested so deep that the parser would stall is refused before it is parsed', () => {
+it('nesting that would stall the parser is rejected before parsing', () => {
   for (const text of ['['.repeat(1_000_000), '{"a":'.repeat(200_000)])
     expect(readDocument(text, any)).toMatchObject({
       ok: false,
@@ -11,26 +11,26 @@ it('a document nested so deep that the parser would stall is refused before it i
     });
 });
 
-it('brackets that are closed again do not count as depth', () => {
+it('closed brackets do not count towards the depth', () => {
   const text = `[${'[],'.repeat(2_000)}[]]`;
   expect(readDocument(text, any)).toMatchObject({ ok: true });
 });
 
-it('a key that comes twice is refused at its line, however it is written', () => {
+it('a duplicate key is rejected with its line, however it is spelled', () => {
   for (const text of ['a: 1\nb: 2\na: 3', '{"a":1,\n"b":2,\n"\\u0061":3}', 'b:\n  x: 1\n  "x": 2'])
     expect(readDocument(text, any)).toMatchObject({
       ok: false,
-      error: { line: 3, expected: 'keys that are unique' },
+      error: { line: 3, expected: 'unique keys' },
     });
   expect(readDocument('a: { x: 1 }\nb: { x: 1 }', any)).toMatchObject({ ok: true });
 });
 
-it('a hundred thousand keys are read in time that grows with their number, not its square', () => {
+it('100,000 keys are parsed in linear time', () => {
   const text = `{${Array.from({ length: 100_000 }, (_, at) => `"k${at}":${at}`).join()}}`;
   expect(readDocument(text, any)).toMatchObject({ ok: true });
 });
 
-it('no more than a hundred aliases are resolved', () => {
+it('at most 100 aliases are resolved', () => {
   const of = (count: number) => `a: &a x\nb:\n${'  - *a\n'.repeat(count)}`;
   expect(readDocument(of(99), any)).toMatchObject({ ok: true });
   expect(readDocument(of(101), any)).toMatchObject({

@@ -11,7 +11,7 @@ const facts = {
   elapsedMs: 1.5,
 };
 
-it('takes a success and a failure of every kind that an outcome can be', () => {
+it('accepts a success, and a failure with any error code', () => {
   expect(check({ ok: true, value: null, ...facts }).ok).toBe(true);
   const error = skeinError('OVERLOADED', { reason: 'x' });
   expect(check({ ok: false, error, step: 'one', ...facts }).ok).toBe(true);
@@ -30,6 +30,6 @@ it.each([
   { ok: true, value: 1, ...facts, usage: { ...NO_USAGE, cpuMs: -1 } },
   { ok: true, value: 1, ...facts, surprise: 1 },
   null,
-])('refuses %j', (value) => {
+])('rejects %j', (value) => {
   expect(check(value).ok).toBe(false);
 });

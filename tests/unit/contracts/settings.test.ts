@@ -53,7 +53,7 @@ const ALL: Required<Settings> = {
 const names = settingNames('rules', 'node', 'cluster', 'start');
 
 describe('a setting', () => {
-  it.each(names)('%s is read as it was written for another process', (name) => {
+  it.each(names)('%s round-trips through the command line of a child process', (name) => {
     const { kind } = settingOf(name);
     const texts = kind.write(ALL[name]);
     if (typeof ALL[name] === 'boolean') return expect(texts).toEqual([]);
@@ -62,7 +62,7 @@ describe('a setting', () => {
     expect(together).toEqual(ALL[name]);
   });
 
-  it('has a flag and a variable of its own', () => {
+  it('has a unique flag and variable', () => {
     for (const nameOf of [flagOf, variableOf])
       expect(new Set(names.map(nameOf)).size).toBe(names.length);
     expect(names.map(variableOf)).toContain('SKEIN_NATS_URL');
@@ -70,7 +70,7 @@ describe('a setting', () => {
 });
 
 describe('the command line of a node', () => {
-  it('shows no secret to other users', () => {
+  it('passes secrets in the environment, where other users cannot see them', () => {
     const { args, env } = commandLineOf(ALL);
     expect(args.join(' ')).not.toMatch(/hidden|invitation/);
     expect(env).toEqual({ SKEIN_NATS_URL: ALL.nats, SKEIN_JOIN: ALL.join, SKEIN_STORE: ALL.store });
@@ -79,7 +79,7 @@ describe('the command line of a node', () => {
     expect(args.join(' ')).toContain('--control-lease 1h');
   });
 
-  it('leaves out what nobody said', () => {
+  it('omits settings that are unset or false', () => {
     expect(commandLineOf({ requireSigned: false, threads: undefined })).toEqual({
       args: [],
       env: {},
@@ -100,18 +100,18 @@ const refused: readonly (readonly [SettingName, string])[] = [
   ['sandboxLevel', 'Strict'],
   ['policy', ''],
 ];
-it.each(refused)('%s refuses "%s"', (name, text) => {
+it.each(refused)('%s rejects "%s"', (name, text) => {
   expect(settingOf(name).kind.read(text)).toBeUndefined();
 });
 
-it('an address in a file that is refused is shown without its password', () => {
+it('a rejected URL in a file is shown without its password', () => {
   const checked = checker({ type: 'object', properties: schemasOf('rules') } as never)({
     store: 'nast://ada:hun/ter2@host/b',
   });
   expect(checked).toMatchObject({ mismatch: { found: '"nast://…@host/b"' } });
 });
 
-it('a store in a file that is no address is not taken for no store', () => {
+it('a malformed store URL in a file is kept for rejection instead of ignored', () => {
   const store = 'nats://ada:100%@host:4222/large';
   expect(settingOf('store').kind.read(store)).toBeUndefined();
   expect(settingsIn({ store }, '/etc', 'rules')).toEqual({ store });

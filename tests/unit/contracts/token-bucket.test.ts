@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { TokenBucket } from '../../../contracts/index.ts';
 
-it('keeps a rate over time, and lets a burst through', () => {
+it('allows a burst and then enforces the rate', () => {
   const bucket = new TokenBucket({ perSecond: 10, burst: 5 }, 0);
   const takenAt = (ms: number): number =>
     Array.from({ length: 20 }, () => bucket.take(ms)).filter(Boolean).length;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { limitConcurrency, RequestCoalescer } from '../../../contracts/index.ts';
 
-it('lets so many go on at once, the others in the order in which they came, whatever becomes of those before', async () => {
+it('limits concurrency and starts waiting tasks in order, even after a failure', async () => {
   const inTurn = limitConcurrency(2);
   const begun: number[] = [];
   const ends: PromiseWithResolvers<void>[] = [];
@@ -25,7 +25,7 @@ it('lets so many go on at once, the others in the order in which they came, what
   expect(await Promise.all(all)).toEqual([undefined, 'it failed', undefined, undefined]);
 });
 
-it('gives those who ask the same together one answer, never older than their question', async () => {
+it('coalesces concurrent requests without returning a stale result', async () => {
   const ready: (() => void)[] = [];
   const immediate = (go: () => void): void => void ready.push(go);
   const answers = new RequestCoalescer({ immediate } as never);
@@ -47,7 +47,7 @@ it('gives those who ask the same together one answer, never older than their que
   const [first, second] = [ask(), ask()];
   await goOn(ready);
   expect(open).toHaveLength(1);
-  // It changes while it is read: whoever asks now is told of that.
+  // The value changes during a read, so new requests must not join that read.
   version = 1;
   const [third, fourth] = [ask(), ask()];
   await goOn(open);

@@ -1,4 +1,7 @@
-/** A fault that cuts a node off from what the nodes share: its watchers are told nothing meanwhile, and afterwards all that holds. */
+/**
+ * While a fault cuts a node off from the shared state, its watchers receive nothing. Afterwards
+ * they get the current entries.
+ */
 import { expect, it } from 'vitest';
 import {
   SimulatedLife,
@@ -11,7 +14,7 @@ import { breakableState } from '../../../host/index.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
 import { runOn } from '../../support/virtual-run.ts';
 
-it('tells watchers all anew once the cut is over, however much they missed', async () => {
+it('resynchronizes watchers after a cut, however many changes they missed', async () => {
   const time = simulatedTime(0);
   const shared = simulatedState(time, seededRandom(1));
   const other = shared.join('other', new SimulatedLife());

@@ -10,7 +10,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(parent, { recursive: true, force: true }));
 
-it('removes what processes that are gone have left, and nothing else', async () => {
+it('removes only the folders of processes that have exited', async () => {
   const names = ['skein-link-7-abcdef', 'skein-link-8-abcdef', 'skein-link-9-abcdef'];
   for (const name of [...names, 'skein-link-x-abcdef', 'somebody-else', 'skein-link-7-'])
     mkdirSync(join(parent, name));
@@ -30,7 +30,7 @@ it('removes what processes that are gone have left, and nothing else', async () 
   ]);
 });
 
-it('leaves what is not its user’s own: a link, and as root the folder of another user', async () => {
+it('leaves symbolic links and, as root, the folders of other users', async () => {
   const outside = join(parent, 'outside');
   mkdirSync(join(outside, 'kept'), { recursive: true });
   symlinkSync(outside, join(parent, 'skein-link-7-abcdef'));
@@ -44,7 +44,7 @@ it('leaves what is not its user’s own: a link, and as root the folder of anoth
   expect(readdirSync(outside)).toEqual(['kept']);
 });
 
-it('knows whether a process is there', () => {
+it('detects whether a process is running', () => {
   expect(isProcessAlive(process.pid)).toBe(true);
   expect(isProcessAlive(1)).toBe(true);
   expect(isProcessAlive(2 ** 30)).toBe(false);

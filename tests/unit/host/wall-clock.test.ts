@@ -1,8 +1,8 @@
-/** The wall clock of a process that lives for months: somebody sets that of its machine, or the machine sleeps. */
+/** In a process that runs for months, the system clock gets set or the machine sleeps. */
 import { expect, it } from 'vitest';
 import { wallClock } from '../../../host/clock.ts';
 
-it('is right after the clock of the machine was set, and goes on evenly otherwise', () => {
+it('follows a change of the system clock and otherwise advances smoothly', () => {
   let [elapsedMs, dateMs] = [0.25, 1_000];
   const clock = wallClock({ timeOrigin: 1_000.5, now: () => elapsedMs }, () => dateMs);
   expect(clock()).toBe(1_000.75);

@@ -13,14 +13,14 @@ const echo = defineActor({
 });
 
 describe('addresses', () => {
-  it('of actors without a name of their own find them, as long as they live', async () => {
+  it('resolve to unnamed actors while they are alive', async () => {
     const { system, time } = testSystem();
     const parent = system.spawn(echo, undefined);
     expect(parent.name).toMatch(/^\$\d+$/);
     const asked = system.ask(parent, 'child', undefined);
     await time.settle();
     const answer = await asked;
-    if (answer.kind !== 'answered') throw new Error('it has a child');
+    if (answer.kind !== 'answered') throw new Error('expected the address of a child');
     for (const address of [parent.address, answer.value]) {
       const ref = system.refAt(address);
       if (!ref.ok) throw new Error(ref.error.message);
@@ -39,7 +39,7 @@ describe('addresses', () => {
     });
   });
 
-  it('cannot be chosen to look like a generated one', () => {
+  it('cannot imitate a generated name', () => {
     const { system } = testSystem();
     expect(() => system.spawn(echo, undefined, { name: '$7' })).toThrow(/name/);
     for (const bad of ['$', '$x', '$-1', '$1$'])
@@ -48,7 +48,7 @@ describe('addresses', () => {
 });
 
 describe('an ask that is forwarded to a third thread', () => {
-  it('is answered through the one in the middle, also when the deadline passes', async () => {
+  it('is answered through the forwarding thread, and times out there too', async () => {
     const { main, other, time } = twoThreads();
     const third = testSystem(time, 't2');
     join(other.system, third.system);
@@ -86,7 +86,7 @@ describe('an ask that is forwarded to a third thread', () => {
   });
 });
 
-it('a message from another thread finds an actor by the ref that was sent there', async () => {
+it('a ref to an unnamed actor works on the thread that it was sent to', async () => {
   const { main, other, time } = twoThreads();
   const caller = other.system.spawn(
     defineActor({

@@ -20,7 +20,7 @@ const fragile = defineActor({
   mailbox: { capacity: 2 },
 });
 
-it('a system counts actors, failures by kind, full mailboxes and dead letters', async () => {
+it('a system counts actors, failures by cause, mailbox overflows and dead letters', async () => {
   const { system, time } = testSystem();
   const before = system.counts();
   expect(before).toMatchObject({ failures: {}, mailboxOverflows: 0, deadLetters: 0 });

@@ -30,7 +30,7 @@ const step = fc.oneof(
 );
 
 describe('deadlines', () => {
-  it('fire once each, never early, at most a bucket late, and never once cancelled', async () => {
+  it('fire once, never early and at most one bucket late, unless cancelled', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(step, { maxLength: 60 }), async (steps) => {
         const time = simulatedTime();
@@ -67,7 +67,7 @@ describe('deadlines', () => {
     );
   });
 
-  it('set one timer for thousands, not one each', async () => {
+  it('share one timer among thousands', async () => {
     const time = simulatedTime();
     const deadlines = new Deadlines(time.clock, time.timers);
     const all = Array.from({ length: 5_000 }, () => new Recorded(5_000, time.clock.monotonicMs));

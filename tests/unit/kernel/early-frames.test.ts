@@ -3,7 +3,7 @@ import type { FramePort, ThreadName } from '../../../contracts/index.ts';
 import { ActorRef, ActorSystem, defineActor } from '../../../kernel/index.ts';
 import { testSystem } from '../../support/systems.ts';
 
-/** A port of which `early` has come before anybody listens: it is handed over in the call that begins to listen. */
+/** A port that delivers the `early` frames synchronously, as soon as a listener is attached. */
 function port(early: readonly Uint8Array[], post: (frame: Uint8Array) => void): FramePort {
   return {
     post,
@@ -16,7 +16,7 @@ function port(early: readonly Uint8Array[], post: (frame: Uint8Array) => void): 
   };
 }
 
-it('takes and answers what a peer has sent before the link is made', async () => {
+it('handles and answers frames that arrived before the link was created', async () => {
   const world = testSystem();
   const { system: near, time } = world;
   const node = near.node;

@@ -45,19 +45,19 @@ describe('the lifecycle table', () => {
     'ended',
   ];
 
-  it('names a known state for each event it permits, and refuses every other', () => {
+  it('maps each permitted event to a known state and throws for the others', () => {
     for (const state of states) {
       for (const event of events) {
         if (permits(state, event)) expect(states).toContain(transition(state, event));
         else
           expect(() => transition(state, event)).toThrow(
-            `an actor that is ${state} cannot meet the event ${event}`,
+            `the event ${event} is not valid for an actor that is ${state}`,
           );
       }
     }
   });
 
-  it('lets every state but the last reach the end', () => {
+  it('lets every state reach stopped', () => {
     const reaches = (from: LifecycleState, seen = new Set<string>()): boolean => {
       if (from === 'stopped') return true;
       if (seen.has(from)) return false;
@@ -69,7 +69,7 @@ describe('the lifecycle table', () => {
 });
 
 describe('a full mailbox', () => {
-  it('refuses by default and tells sender and dead letters', async () => {
+  it('rejects the message, reports that to the sender and records a dead letter', async () => {
     const { system, time } = testSystem();
     const ran: number[] = [];
     const { actor, open } = gated('refuse', ran);
@@ -99,7 +99,7 @@ describe('a full mailbox', () => {
     expect(ran).toEqual([3, 4]);
   });
 
-  it('holds back a blocked sender until there is room, and loses nothing', async () => {
+  it('blocks the sender until there is space under block-sender, and loses nothing', async () => {
     const { system, time } = testSystem();
     const ran: number[] = [];
     const { actor, open } = gated('block-sender', ran);
@@ -126,7 +126,7 @@ describe('a full mailbox', () => {
     expect(ran).toEqual([1, 2, 3, 4, 5]);
   });
 
-  it('cannot hold up a stop', async () => {
+  it('cannot delay a stop', async () => {
     const { system, time } = testSystem();
     const ended: string[] = [];
     const busy = defineActor({
@@ -151,7 +151,7 @@ describe('a full mailbox', () => {
 });
 
 describe('dispatch', () => {
-  it('gives others their turn beside an actor that never runs out of messages', async () => {
+  it('is fair to other actors while one never runs out of messages', async () => {
     const { system, time } = testSystem();
     let spins = 0;
     const spinner = defineActor({
@@ -175,7 +175,7 @@ describe('dispatch', () => {
 });
 
 describe('death watch and dead letters', () => {
-  it('tells of an end once, and at once of an actor that never was', async () => {
+  it('reports a termination once, and a nonexistent actor immediately', async () => {
     const { system, time } = testSystem();
     const ends: string[] = [];
     const mortal = defineActor({
@@ -206,7 +206,7 @@ describe('death watch and dead letters', () => {
     expect(ends).toEqual(['nobody failed', 'mortal normal']);
   });
 
-  it('keeps dead letters that can be sent again once somebody lives there', async () => {
+  it('can resend a dead letter once an actor exists at its address', async () => {
     const { system, time } = testSystem();
     const got: string[] = [];
     const late = defineActor({
@@ -230,7 +230,7 @@ describe('death watch and dead letters', () => {
     expect(system.deadLetters.list()).toEqual([]);
   });
 
-  it('does not give a message for an earlier incarnation to a later one', async () => {
+  it('does not deliver a message for an earlier incarnation to a later one', async () => {
     const { system, time } = testSystem();
     const mortal = defineActor({
       kind: 'mortal',
@@ -251,7 +251,7 @@ describe('death watch and dead letters', () => {
 });
 
 describe('passivation', () => {
-  it('gives up the state of an idle actor and wakes it with its snapshot', async () => {
+  it('releases the state of an idle actor and reactivates it with its snapshot', async () => {
     const { system, time } = testSystem();
     const starts: unknown[] = [];
     const sleeper = defineActor({
@@ -275,7 +275,7 @@ describe('passivation', () => {
 });
 
 describe('shutdown', () => {
-  it('ends the youngest first, works off mailboxes, and leaves nothing', async () => {
+  it('stops the youngest actor first, drains mailboxes, and leaves no actors or timers', async () => {
     const { system, time } = testSystem();
     const log: string[] = [];
     const worker = defineActor({
@@ -310,7 +310,7 @@ describe('shutdown', () => {
     expect(time.pendingTimers()).toBe(0);
   });
 
-  it('sends what is left to the dead letters when the time is up', async () => {
+  it('turns the remaining messages into dead letters when the drain times out', async () => {
     const { system, time } = testSystem();
     const stuck = defineActor({
       kind: 'stuck',
@@ -331,7 +331,7 @@ describe('shutdown', () => {
 });
 
 describe('a link between two threads', () => {
-  it('ends asks as unknown when the thread is lost, and finds its actors again after it is back', async () => {
+  it('ends asks as unknown when the thread is lost, and works again after it restarts', async () => {
     const { main, other, time } = twoThreads();
     const remote = defineActor({
       kind: 'remote',

@@ -22,7 +22,7 @@ const counter = defineActor({
 });
 
 describe('tell and ask', () => {
-  it('runs messages in the order they were sent and answers an ask with the handler’s value', async () => {
+  it('processes messages in order and replies with the handler’s return value', async () => {
     const { system, time } = testSystem();
     const ref = system.spawn(counter, { start: 1 });
     system.tell(ref, 'add', 2);
@@ -42,7 +42,7 @@ describe('tell and ask', () => {
     expect(await second).toEqual({ kind: 'answered', value: 10 });
   });
 
-  it('answers unknown when the handler throws, since part of the work may have happened', async () => {
+  it('returns unknown when the handler throws, since part of the work may have happened', async () => {
     const { system, time } = testSystem();
     const ref = system.spawn(counter, { start: 0 });
     const result = system.ask(ref, 'fail', undefined);
@@ -50,7 +50,7 @@ describe('tell and ask', () => {
     expect(await result).toMatchObject({ kind: 'unknown', error: { code: 'ACTOR_FAILED' } });
   });
 
-  it('answers not-delivered when nobody lives at the address', async () => {
+  it('returns not-delivered when no actor exists at the address', async () => {
     const { system, time } = testSystem();
     const nobody = system.refAt('skein://n-test/main/root/nobody');
     if (!nobody.ok) throw new Error('address');
@@ -62,7 +62,7 @@ describe('tell and ask', () => {
     });
   });
 
-  it('answers unknown when no answer came before the deadline', async () => {
+  it('returns unknown when the ask times out', async () => {
     const { system, time } = testSystem();
     const never = defineActor({
       kind: 'never',
@@ -74,7 +74,7 @@ describe('tell and ask', () => {
     expect(await result).toMatchObject({ kind: 'unknown', error: { code: 'ASK_TIMEOUT' } });
   });
 
-  it('drops work whose deadline passed in the mailbox, and does not run it', async () => {
+  it('drops a message whose deadline passed in the mailbox', async () => {
     const { system, time } = testSystem();
     const ran: string[] = [];
     let release = (): void => undefined;
@@ -103,7 +103,7 @@ describe('tell and ask', () => {
     expect(ran).toEqual(['in time']);
   });
 
-  it('lets a nested ask wait no longer than the message it belongs to', async () => {
+  it('caps a nested ask at the deadline of the message being handled', async () => {
     const { system, time } = testSystem();
     const never = defineActor({
       kind: 'never',
@@ -130,7 +130,7 @@ describe('tell and ask', () => {
     expect(seen[0]?.waitedMs).toBeLessThanOrEqual(510);
   });
 
-  it('hands an ask on with forward, and the other actor answers the asker', async () => {
+  it('forwards an ask to another actor, which replies to the caller', async () => {
     const { system, time } = testSystem();
     const router = defineActor({
       kind: 'router',
@@ -142,7 +142,7 @@ describe('tell and ask', () => {
     expect(await result).toEqual({ kind: 'answered', value: 7 });
   });
 
-  it('ends the turn at once with replyLater, and answers when the promise settles', async () => {
+  it('ends the turn immediately with replyLater, and replies when the promise resolves', async () => {
     const { system, time } = testSystem();
     let open = (_value: string): void => undefined;
     const gate = new Promise<string>((resolve) => {
@@ -200,7 +200,7 @@ describe('behaviour and stash', () => {
     },
   });
 
-  it('puts stashed messages back in their order, in front of later ones, with their asks open', async () => {
+  it('unstashes messages in order, ahead of later ones, with their asks still pending', async () => {
     const { system, time } = testSystem();
     const ref = system.spawn(door, undefined);
     const ann = system.ask(ref, 'enter', 'ann');
@@ -213,7 +213,7 @@ describe('behaviour and stash', () => {
     expect(await ann).toEqual({ kind: 'answered', value: 1 });
   });
 
-  it('refuses what the behaviour does not handle, and names the behaviour', async () => {
+  it('rejects a message that the behaviour does not handle, and names the behaviour', async () => {
     const { system, time } = testSystem();
     const ref = system.spawn(door, undefined);
     system.tell(ref, 'open');
@@ -225,7 +225,7 @@ describe('behaviour and stash', () => {
     });
   });
 
-  it('gives a message back when the stash is full', async () => {
+  it('rejects a message when the stash is full', async () => {
     const { system, time } = testSystem();
     const ref = system.spawn(door, undefined);
     for (let i = 0; i < 101; i++) system.tell(ref, 'enter', `guest ${i}`);
@@ -235,7 +235,7 @@ describe('behaviour and stash', () => {
 });
 
 describe('timers', () => {
-  it('delivers a named timer as a message, once, and a replaced one not at all', async () => {
+  it('delivers a named timer once as a message, and never a replaced one', async () => {
     const { system, time } = testSystem();
     const seen: string[] = [];
     const alarm = defineActor({

@@ -20,7 +20,7 @@ function twoNodes(faults: BusFaults = NO_FAULTS, whileAway: WhileAway = 'park') 
   const time = simulatedTime();
   const random = seededRandom('nodes');
   const wire = lossyBus(time, random.fork('bus'), faults);
-  /** Who was taken off the list of members. */
+  /** The nodes that were removed from the member list. */
   const gone = new Set<string>();
   const begin = (node: string, life = 0) => {
     const { log, lines } = recordingLog();
@@ -76,15 +76,15 @@ async function settled<T>(
   return asked;
 }
 
-/** The ref as another node knows it: by its address. */
+/** Returns the ref that another node gets from the actor's address. */
 function far(system: ActorSystem, ref: ActorRef): ActorRef {
   const found = system.refAt(ref.address);
   if (!found.ok) throw new Error(found.error.message);
   return found.value;
 }
 
-describe('actors of different nodes', () => {
-  it('are told and asked by address, in order, whatever the bus does', async () => {
+describe('actors on different nodes', () => {
+  it('receive messages in order despite packet loss, duplication and delay', async () => {
     const { time, alpha, beta } = twoNodes({ loss: 0.2, repeat: 0.2, delayMsMax: 20 });
     const target = far(alpha.system, beta.system.spawn(echo, undefined, { name: 'echo' }));
     const said = Array.from({ length: 500 }, (_, id) => ({ id, text: `no. ${id}` }));
@@ -158,7 +158,7 @@ describe('actors of different nodes', () => {
     expect(await say('still there')).toEqual({ kind: 'answered', value: 'still there' });
   });
 
-  it('send up to a MiB in one message', async () => {
+  it('can send 1 MiB in one message', async () => {
     const { time, alpha, beta } = twoNodes({ ...NO_FAULTS, loss: 0.1 });
     const target = far(alpha.system, beta.system.spawn(echo, undefined, { name: 'echo' }));
     const text = 'x'.repeat(2 ** 20);
@@ -167,7 +167,7 @@ describe('actors of different nodes', () => {
     expect(await answer).toEqual({ kind: 'answered', value: text });
   });
 
-  it('tell failures apart: no such actor, a handler that throws, a stale incarnation', async () => {
+  it('distinguish a missing actor, a throwing handler and a stale incarnation', async () => {
     const { time, alpha, beta } = twoNodes();
     const local = beta.system.spawn(echo, undefined, { name: 'echo' });
     const nobody = alpha.system.refAt('skein://n-beta/main/root/nobody');
@@ -188,7 +188,7 @@ describe('actors of different nodes', () => {
     });
   });
 
-  it('forward asks over a third node, and the answer finds its way back', async () => {
+  it('forward an ask to a third node and relay the reply', async () => {
     const { time, alpha, beta, begin } = twoNodes();
     const gamma = begin('n-gamma');
     const middle = far(alpha.system, beta.system.spawn(echo, undefined, { name: 'echo' }));
@@ -197,7 +197,7 @@ describe('actors of different nodes', () => {
     expect(answer).toEqual({ kind: 'answered', value: 'forwarded' });
   });
 
-  it('watch each other, and hear of the end of an actor and of a whole peer', async () => {
+  it('are notified when a watched actor stops or its node is lost', async () => {
     const { time, alpha, beta, begin } = twoNodes();
     const ends: string[] = [];
     const watcher = defineActor({
@@ -228,7 +228,7 @@ describe('actors of different nodes', () => {
     expect(ends).toEqual(['one: normal', 'two: PEER_LOST']);
   });
 
-  it('end asks as unknown when the peer is lost, and refuse none that can still be sent', async () => {
+  it('end asks as unknown when a node is lost, and work again when it returns', async () => {
     const { time, alpha, beta } = twoNodes();
     const target = far(alpha.system, beta.system.spawn(echo, undefined, { name: 'echo' }));
     await settled(time, alpha.system.ask(target, 'say', 1));
@@ -243,7 +243,7 @@ describe('actors of different nodes', () => {
     });
   });
 
-  it('are refused messages beyond the bound while a peer does not keep up', async () => {
+  it('get OVERLOADED when the backlog to a slow node is full', async () => {
     const { time, alpha, beta } = twoNodes();
     const target = far(alpha.system, beta.system.spawn(echo, undefined, { name: 'echo' }));
     await settled(time, alpha.system.ask(target, 'say', 1));
@@ -258,7 +258,7 @@ describe('actors of different nodes', () => {
     );
   });
 
-  it('keep what is private from each other, by path and all below it', async () => {
+  it('cannot send to a private path or its descendants', async () => {
     const { time, wire, alpha } = twoNodes();
     const ports = { ...time, random: seededRandom('private') };
     const { log } = recordingLog();
@@ -288,7 +288,7 @@ describe('actors of different nodes', () => {
     expect(await settled(time, system.ask(within.value, 'say', 2))).toMatchObject({ value: 2 });
   });
 
-  it('let messages wait while the bus is away, or refuse them at once, as they were told', async () => {
+  it('buffer or reject messages during a bus outage, according to whileAway', async () => {
     const send = async (whileAway: WhileAway) => {
       const { time, alpha, beta } = twoNodes(NO_FAULTS, whileAway);
       const ref = beta.system.spawn(echo, undefined, { name: 'echo' });
@@ -318,7 +318,7 @@ describe('actors of different nodes', () => {
     });
   });
 
-  it('hear no more of a node that is taken off the list, though it never falls silent', async () => {
+  it('stop accepting messages from a removed member, even if it keeps sending', async () => {
     const { time, gone, alpha, beta } = twoNodes();
     const local = alpha.system.spawn(echo, undefined, { name: 'echo' });
     const target = far(beta.system, local);
@@ -336,11 +336,11 @@ describe('actors of different nodes', () => {
     expect(new Set(kinds.slice(5))).not.toContain('answered');
     const seen = await settled(time, alpha.system.ask(local, 'seen', undefined));
     expect(seen.kind === 'answered' && (seen.value as unknown[]).length).toBeLessThanOrEqual(6);
-    expect(JSON.stringify(alpha.lines)).toContain('is no member any more');
+    expect(JSON.stringify(alpha.lines)).toContain('is no longer a member');
     expect(alpha.sessions.status()).toEqual([]);
   });
 
-  it('settle no ask that another was asked, though its number is easy to guess', async () => {
+  it('reject a reply from a node that was not asked, although ask IDs are guessable', async () => {
     const { time, begin, alpha, beta } = twoNodes();
     const mallory = begin('n-mallory');
     const waits = defineActor({
@@ -361,10 +361,12 @@ describe('actors of different nodes', () => {
       link?.answer(number, { kind: 'answered', value: 'forged' });
     link?.flush();
     expect(await settled(time, asked)).toEqual({ kind: 'answered', value: 'so' });
-    expect(JSON.stringify(alpha.lines)).toContain('who answers was asked');
+    expect(JSON.stringify(alpha.lines)).toContain(
+      'a reply must come from the thread that was asked',
+    );
   });
 
-  it('may not have an answer sent to whom they could not reach themselves', async () => {
+  it('cannot forge a sender to have a reply sent to another actor', async () => {
     const { time, begin, alpha } = twoNodes();
     const mallory = begin('n-mallory');
     const heard: unknown[] = [];
@@ -400,7 +402,7 @@ describe('actors of different nodes', () => {
     expect(heard).toEqual([]);
   });
 
-  it('hear of the end of an actor from its own thread alone', async () => {
+  it('accept a termination signal only from the actor’s own thread', async () => {
     const { time, begin, alpha, beta } = twoNodes();
     const mallory = begin('n-mallory');
     const heard: string[] = [];
@@ -425,7 +427,7 @@ describe('actors of different nodes', () => {
     expect(heard).toEqual([target.address]);
   });
 
-  it('may not stop, restart or spawn on another node, whatever a frame says', async () => {
+  it('cannot stop an actor on another node with a forged signal', async () => {
     const { time, alpha, beta } = twoNodes();
     const local = beta.system.spawn(echo, undefined, { name: 'echo' });
     const target = far(alpha.system, local);

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { type ActorContext, defineActor } from '../../../kernel/index.ts';
 import { testSystem } from '../../../testing.ts';
 
-it('an actor that owes an answer is not idle, however long it takes, and is afterwards', async () => {
+it('an actor is not passivated until its deferred reply has been sent', async () => {
   const { system, time } = testSystem();
   const answer = Promise.withResolvers<string>();
   let passivated = 0;

@@ -14,7 +14,7 @@ seconds_bucket{outcome="ok",le="5"} 3
 seconds_bucket{outcome="ok",le="+Inf"} 3
 `;
 
-it('each line has the last trace that it was made of, a bucket one that fell into it', () => {
+it('attaches the latest trace to each counter, and a matching trace to each bucket', () => {
   const exemplars = new Exemplars();
   const at = (trace: string, value: number) => ({ trace, value, atMs: 1_500 });
   exemplars.note('runs_total', ['code', 'TIMEOUT'], at('a', 1));

@@ -1,4 +1,4 @@
-/** Log lines that are kept: written by every thread, found by what they are about. */
+/** Stored log lines: every thread writes them, and they can be searched. */
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -28,13 +28,13 @@ function node(name: string) {
   return { folder, shown, logOf, said, advance, clock };
 }
 
-it('keeps what skills say though only warnings are shown, of all threads in the order of time', async () => {
+it('stores the info lines of all threads in time order, although stderr shows only warnings', async () => {
   const { shown, logOf, said, advance, folder } = node('order');
   const [main, t1] = [logOf('main'), logOf('t1')];
   main.info('first');
   await advance(1_000);
   t1.info('second', { skill: 'hello', correlationId: 'c1' });
-  // Into another file.
+  // This starts a new file.
   await advance(600_000);
   main.warn('third', { run: 'run-1' });
   main.debug('nobody wants to know');
@@ -43,7 +43,7 @@ it('keeps what skills say though only warnings are shown, of all threads in the 
   expect(readdirSync(folder)).toHaveLength(2);
 });
 
-it('finds lines by run, request, skill, level and time, the newest first', async () => {
+it('filters lines by run, request, skill, level and time, and limits them to the newest', async () => {
   const { logOf, said, advance, clock } = node('filters');
   const log = logOf('t1');
   log.info('hello', { skill: 'hello', correlationId: 'c1' });

@@ -18,13 +18,13 @@ const span = (traceId: string, spanId: string, startMs = 0): SpanRecord => ({
 });
 
 describe('the span store', () => {
-  it('gives the spans of a trace by their start', () => {
+  it('returns the spans of a trace in start order', () => {
     const store = new SpanStore();
     store.add([span('a', '2', 20), span('b', '9'), span('a', '1', 10)]);
     expect(store.trace('a').map(({ spanId }) => spanId)).toEqual(['1', '2']);
   });
 
-  it('forgets the oldest trace and counts what a too long trace loses', () => {
+  it('evicts the oldest trace and counts the spans dropped from an oversized one', () => {
     const store = new SpanStore();
     for (let i = 0; i <= LIMITS.traces; i++) store.add([span(`trace ${i}`, '1')]);
     expect(store.trace('trace 0')).toEqual([]);
@@ -36,7 +36,7 @@ describe('the span store', () => {
 });
 
 describe('the spans of a thread', () => {
-  it('are kept of all that is done, and of messages for ten runs in a second', async () => {
+  it('are recorded for every call, with messages sampled for ten runs per second', async () => {
     const { clock, timers, advance } = simulatedTime();
     const spans: SpanRecord[] = [];
     const tracing = startTracing({
@@ -63,7 +63,7 @@ describe('the spans of a thread', () => {
 });
 
 describe('log lines', () => {
-  it('are one line each, with control characters shown as escapes, for a person and for a machine', () => {
+  it('stay on one line with control characters escaped, in both formats', () => {
     for (const format of ['plain', 'json'] as const) {
       const lines: string[] = [];
       const sink = { write: (line: string) => void lines.push(line) };
@@ -83,7 +83,7 @@ describe('log lines', () => {
     }
   });
 
-  it('show direction overrides and separators too', () => {
+  it('escape direction overrides and line separators', () => {
     expect(printable('a\u202eb\u2028c\u009bd')).toBe('a\\u202eb\\u2028c\\u009bd');
   });
 });

@@ -1,4 +1,4 @@
-/** What a person is shown of a trace, and where its time went. */
+/** The summary of a trace and the breakdown of its duration. */
 import { describe, expect, it } from 'vitest';
 import {
   criticalPath,
@@ -10,7 +10,7 @@ import {
   workIn,
 } from '../../../telemetry/index.ts';
 
-/** `a/b`: span b under span a. */
+/** The path `a/b` creates span b under span a. */
 function span(
   path: string,
   [startMs, endMs]: readonly [number, number],
@@ -41,7 +41,7 @@ const RUN = [
   span('run/ask start', [0, 100]),
   span('run/step get', [0, 90], step()),
   span('run/step get/attempt 1', [0, 90], attempt(1)),
-  // It is over long before what it has asked for.
+  // This span ends long before its children.
   span('run/step get/attempt 1/turn pool', [1, 2]),
   span('run/step get/attempt 1/turn pool/wait', [1, 41], {
     attributes: { 'skein.wait': 'for a free slot' },
@@ -58,7 +58,7 @@ const shown = (works: readonly Work[], indent = ''): readonly string[] =>
     ...shown(parts, `${indent}  `),
   ]);
 
-it('says of a call without details that it is under way, or that they are lost', () => {
+it('explains why a call has no child spans: unfinished, lost or dropped', () => {
   const open = { ...attempt(1), attributes: { 'skein.attempt': 1, 'skein.open': true } };
   const spansOf = (more: object) => [
     span('run', [0, 100]),
@@ -66,19 +66,19 @@ it('says of a call without details that it is under way, or that they are lost',
     span('run/step get/attempt 1', [0, 100], more),
   ];
   expect(timeIn(spansOf(open))).toEqual([
-    { what: 'in a call that is not over yet, in step get', ms: 100 },
+    { what: 'in a call that has not finished, in step get', ms: 100 },
   ]);
   expect(timeIn(spansOf(attempt(1)))).toEqual([
-    { what: 'in a call whose details are lost with its node, in step get', ms: 100 },
+    { what: 'in a call whose spans were lost with its node, in step get', ms: 100 },
   ]);
   const others = Array.from({ length: 5_000 }, (_, at) => span(`run/${at}`, [0, 0]));
   expect(timeIn([...spansOf(attempt(1)), ...others])).toEqual([
-    { what: 'in calls for whose details the trace has no room, in step get', ms: 100 },
+    { what: 'in calls whose spans exceeded the trace’s size limit, in step get', ms: 100 },
   ]);
 });
 
-describe('the work in a trace', () => {
-  it('is steps, what they waited for and whom they called, without the messages in between', () => {
+describe('the summary of a trace', () => {
+  it('shows steps, waits and host calls, but no actor messages', () => {
     expect(shown(workIn(RUN))).toEqual([
       'get (http_call) on t1',
       '  waited for a free slot',
@@ -86,7 +86,7 @@ describe('the work in a trace', () => {
     ]);
   });
 
-  it('has each attempt where there were several, and each error once', () => {
+  it('shows each of several attempts, and each error only once', () => {
     const error = 'answered with status 503';
     const works = workIn([
       span('run', [0, 100], { error }),
@@ -101,7 +101,7 @@ describe('the work in a trace', () => {
     ]);
   });
 
-  it('keeps of many calls those that failed and the longest', () => {
+  it('keeps the failed and the longest of many calls', () => {
     const calls = Array.from({ length: 50 }, (_, at) =>
       span(`run/step get/${at}`, [at, at + (at === 30 ? 40 : 1)], {
         ...attempt(1, at),
@@ -122,25 +122,27 @@ describe('the work in a trace', () => {
   });
 });
 
-describe('a trace of which a node has taken some along', () => {
+describe('a trace with spans that were lost with a node', () => {
   const lost = span('run/step get/attempt 1/gone/wait', [50, 60]);
 
-  it('is whole, and names the gap where it was', () => {
+  it('stays one tree, with a placeholder for the gap', () => {
     const whole = withGaps([...RUN, lost]);
     const known = new Set(whole.map(({ spanId }) => spanId));
     expect(whole.every(({ parentSpanId: id }) => id === null || known.has(id))).toBe(true);
-    expect(shown(workIn(whole)).at(-1)).toBe('  and more, under way or lost with its node');
+    expect(shown(workIn(whole)).at(-1)).toBe(
+      '  further spans still in progress, or lost with their node',
+    );
     expect(withGaps(RUN)).toEqual(RUN);
   });
 
-  it('is not said to be lost as long as the run goes on', () => {
+  it('does not report spans as lost while the run is active', () => {
     const [run, ...rest] = RUN;
     const open = { ...(run as SpanRecord), attributes: { 'skein.open': true } };
     expect(shown(workIn(withGaps([open, ...rest, lost]))).join()).not.toContain('lost');
   });
 });
 
-it('is found under however long a chain of messages', () => {
+it('summarizes a trace with a very long chain of messages', () => {
   const chain = Array.from({ length: 5_000 }, (_, at) => {
     const parentSpanId = at === 0 ? 'run' : String(at - 1);
     return { ...span('turn', [at / 100, at / 100 + 1]), spanId: String(at), parentSpanId };
@@ -149,7 +151,7 @@ it('is found under however long a chain of messages', () => {
   expect(timeIn([...RUN, ...chain])[0]?.ms).toBe(40);
 });
 
-it('does not take the time between a message and what followed much later for work of Skein', () => {
+it('does not count the gap between a message and a much later child as overhead', () => {
   const call = 'run/step get/attempt 1/turn pool/sandbox call http_call';
   const later = [
     span(`${call}/turn reach`, [50, 51]),
@@ -163,8 +165,8 @@ it('does not take the time between a message and what followed much later for wo
   );
 });
 
-describe('where the time of a run went', () => {
-  it('goes by what a step needed, not by what ended beside it a moment later', () => {
+describe('the critical path of a run', () => {
+  it('follows a step’s dependency, not a parallel step that ended slightly later', () => {
     const names = ['prices', 'nap', 'taxes', 'ship'] as const;
     const times = [
       [0, 42],
@@ -180,7 +182,7 @@ describe('where the time of a run went', () => {
     ]);
   });
 
-  it('is not taken for that of a step which was over, whatever its messages set off', () => {
+  it('ignores a finished step, even if its messages triggered later work', () => {
     const bill = 'run/step bill/attempt 1/turn pool';
     const others = [
       span('run/step bill', [0, 30], step()),
@@ -191,7 +193,7 @@ describe('where the time of a run went', () => {
     expect(timeIn([...RUN, ...others])).toEqual(timeIn(RUN));
   });
 
-  it('adds up to the whole', () => {
+  it('adds up to the duration of the run', () => {
     const times = timeIn(RUN);
     expect(times.slice(0, 2)).toEqual([
       { what: 'waiting for a free slot, in step get', ms: 40 },
@@ -200,14 +202,14 @@ describe('where the time of a run went', () => {
     expect(times.reduce((sum, { ms }) => sum + ms, 0)).toBe(100);
   });
 
-  it('names what failed first', () => {
+  it('identifies the first failure', () => {
     const late = span('run/late', [0, 50], { name: 'attempt 2', error: 'b' });
     const first = span('run/first', [0, 20], { name: 'attempt 1', error: 'a' });
     expect(firstFailure([span('run', [0, 50], { error: 'b' }), late, first])).toBe(first);
     expect(firstFailure(RUN)).toBeUndefined();
   });
 
-  it('is none that was mended, when the run failed of another', () => {
+  it('ignores a failure that a retry recovered from, if the run failed for another reason', () => {
     const tried = (at: number, error: string | null, call: number) =>
       span(`run/step get/attempt ${at}`, [at, at + 1], { ...attempt(at, call), error });
     const [mended, well, last] = [tried(1, 'a', 0), tried(2, null, 0), tried(3, 'b', 1)];
