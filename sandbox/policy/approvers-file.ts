@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import Type from 'typebox';
 import { checker, closed, failure, type Result, success } from '../../contracts/index.ts';
 import { readConfig } from '../../host/config-file.ts';
-import { fileStamp } from '../../host/index.ts';
+import { FileChanges, fileStamp } from '../../host/index.ts';
 import { parseKeyText } from '../../transport/index.ts';
 import type { ApprovalTerms, Approver } from './approval.ts';
 
@@ -60,16 +60,17 @@ const NO_APPROVERS: ApprovalTerms = {
 export function approvalTerms(folder: string | undefined): () => Promise<Result<ApprovalTerms>> {
   if (folder === undefined) return async () => success(NO_APPROVERS);
   const file = join(folder, APPROVERS_FILE);
-  let known: { readonly stamp: string; readonly terms: Result<ApprovalTerms> } | undefined;
-  return async () => {
-    const stamp = fileStamp(file);
-    if (stamp === undefined) return success(NO_APPROVERS);
-    if (known?.stamp !== stamp) known = { stamp, terms: await readApprovers(file) };
-    return known.terms;
+  const changes = new FileChanges(file);
+  let terms: Promise<Result<ApprovalTerms>> | undefined;
+  return () => {
+    if (changes.hasChanged()) terms = undefined;
+    terms ??= readApprovers(file);
+    return terms;
   };
 }
 
 async function readApprovers(file: string): Promise<Result<ApprovalTerms>> {
+  if (fileStamp(file) === undefined) return success(NO_APPROVERS);
   const read = await readConfig(file, check);
   if (!read.ok) return read;
   const { expiresAfterMs = EXPIRES_AFTER_MS, release } = read.value;
