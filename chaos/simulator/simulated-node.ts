@@ -119,7 +119,7 @@ provideModule(SKILL_ACTOR.url, { default: skillActor });
 provideModule(SANDBOX_KEEPER.url, { default: sandboxKeeper });
 provideModule(VERIFIER_WORKER.url, { default: verifierWorker });
 /** Must match the log message in `runs/failover/run-failover.ts`. */
-const FAILOVER_MESSAGE = 'goes on with runs of a node that is gone';
+const FAILOVER_MESSAGE = 'taking over runs of an unavailable node';
 
 /** Returns the labels of a node. */
 const labelsOf = (node: NodeId): Readonly<Record<string, string>> => ({

@@ -36,7 +36,7 @@ export function memoryFiles(given: Readonly<Record<string, string>>): MemoryFile
     if (!files.has(path) && !folders.has(path)) return missing(path);
     const target = posix.normalize(to);
     if (parsed.name === undefined || folders.has(target)) {
-      return refused(to.slice(0, 200), 'it is no regular file');
+      return refused(to.slice(0, 200), 'it is not a regular file');
     }
     if (!folders.has(parentOf(target))) return missing(to.slice(0, 200));
     if (target.startsWith(`${path}/`)) {
@@ -70,14 +70,15 @@ export function memoryFiles(given: Readonly<Record<string, string>>): MemoryFile
     const isFolder = folders.has(path);
     switch (request.op) {
       case 'read': {
-        if (isFolder) return refused(shown, 'it is no regular file');
+        if (isFolder) return refused(shown, 'it is not a regular file');
         if (!file) return missing(shown);
         if (file.length > LIMITS.fileBytes)
           return failure('FILE_TOO_LARGE', { limit: LIMITS.fileBytes, unit: 'bytes' });
         return fileText(file, request.encoding);
       }
       case 'write':
-        if (isFolder || parsed.name === undefined) return refused(shown, 'it is no regular file');
+        if (isFolder || parsed.name === undefined)
+          return refused(shown, 'it is not a regular file');
         makeFolders(parentOf(path));
         files.set(path, Buffer.from(request.data, request.encoding));
         return success(null);
@@ -93,7 +94,7 @@ export function memoryFiles(given: Readonly<Record<string, string>>): MemoryFile
         if (file) return success({ kind: 'file', bytes: file.length });
         return isFolder ? success({ kind: 'folder', bytes: 0 }) : missing(shown);
       case 'remove':
-        if (parsed.name === undefined) return refused(shown, 'it is not named by its last part');
+        if (parsed.name === undefined) return refused(shown, 'the path must end in a name');
         if (within(path).length > 0) return refused(shown, 'the folder is not empty');
         return files.delete(path) || folders.delete(path) ? success(null) : missing(shown);
       case 'rename':

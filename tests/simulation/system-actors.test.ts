@@ -97,7 +97,7 @@ it(
 
 it.each([
   ['{ fault: kill-actor, actor: gosip }', /\/faults\/0\/actor.*gosip.*one of kv, /],
-  ['{ fault: crash-node, actor: gossip }', /only kill-actor takes an actor/],
+  ['{ fault: crash-node, actor: gossip }', /only kill-actor takes one/],
 ])('a profile with %s is refused', (line, message) => {
   const read = readFaultPlan(`version: 1\ntitle: t\nfaults:\n  - ${line}\n`, 'plan.yaml');
   expect(read).toMatchObject({

@@ -60,7 +60,7 @@ export async function startSkeinUp(data: string, more: readonly string[]): Promi
   up.stdout?.on('data', (chunk) => {
     output += chunk;
   });
-  await until('skein up is ready', () => /Ctrl-C (ends|to stop)/.test(output), 150_000);
+  await until('skein up is ready', () => /Ctrl-C to stop/.test(output), 150_000);
   return { up, ended };
 }
 

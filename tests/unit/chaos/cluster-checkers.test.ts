@@ -264,7 +264,7 @@ describe('the membership and ownership checkers', () => {
 });
 
 describe('the membership and ownership coverage marks', () => {
-  const LOST: Fact = { kind: 'lease lost', copy: A, reason: 'it was not renewed in time' };
+  const LOST: Fact = { kind: 'lease lost', copy: A, reason: 'the lease was not renewed in time' };
   const marksOf = (history: readonly Fact[]): ReadonlySet<ClusterSometimes> => {
     const marks = new ClusterMarks();
     for (const [, fact] of TWO) marks.observe(fact);

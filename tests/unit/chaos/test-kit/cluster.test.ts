@@ -152,7 +152,7 @@ describe('a test cluster', () => {
     ['a fraction above one', { faults: { lose: 1.5 } }],
     ['a minimum delay above the maximum', { faults: { delay: { minMs: 2, maxMs: 1 } } }],
   ])('refuses %s', (_, options) => {
-    expect(() => testCluster(options)).toThrow(/^argument (nodes|lose|delay): found /);
+    expect(() => testCluster(options)).toThrow(/^invalid argument (nodes|lose|delay): found /);
   });
 
   it('lists the existing nodes when given an unknown name', () => {
