@@ -56,7 +56,7 @@ export const ServiceFaultSchema = Type.Object(
 export type ServiceFault = Static<typeof ServiceFaultSchema>;
 
 /** All faults that are active on one node. */
-export const StandingFaultsSchema = Type.Object(
+export const ActiveFaultsSchema = Type.Object(
   {
     links: Type.Array(ToxicSchema, { maxItems: 1_000 }),
     services: Type.Array(ServiceFaultSchema, { maxItems: 100 }),
@@ -95,7 +95,7 @@ export const StandingFaultsSchema = Type.Object(
   closed,
 );
 /** All faults that are active on one node. */
-export type StandingFaults = Static<typeof StandingFaultsSchema>;
+export type ActiveFaults = Static<typeof ActiveFaultsSchema>;
 
 /** A one-off fault: kills a thread, a sandbox host or a system actor. */
 export const KillFaultSchema = Type.Union([
@@ -110,7 +110,7 @@ export const KillFaultSchema = Type.Union([
   Type.Object({ kind: Type.Literal('kill-actor'), actor: name }, closed),
 ]);
 /** A one-off fault on a node. */
-export type Blow = Static<typeof KillFaultSchema>;
+export type KillFault = Static<typeof KillFaultSchema>;
 
 /** How often faults took effect, by effect, such as `packets lost` or `flushes delayed`. */
 export type FaultHits = Readonly<Record<string, number>>;

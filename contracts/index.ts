@@ -11,7 +11,7 @@ export { KeyedMutex, limitConcurrency, RequestCoalescer } from './concurrency.ts
 export type { EffectsFile, LlmModel, NotifyChannel } from './effects-file.ts';
 export { ERROR_TABLE, type ErrorCode, type ErrorDetails } from './error-table.ts';
 export { errorOf, failure, reasonOf, SkeinException, skeinError, valueIn } from './errors.ts';
-export type { Blow, FaultHits, ServiceFault, StandingFaults, Toxic } from './faults.ts';
+export type { ActiveFaults, FaultHits, KillFault, ServiceFault, Toxic } from './faults.ts';
 export {
   type CorrelationId,
   DEFAULT_TENANT,
@@ -82,7 +82,7 @@ export {
   type Usage,
   whyFailed,
 } from './outcome.ts';
-export { heldBytes, type PlainCopy, plainCopy } from './plain.ts';
+export { estimateBytes, type PlainCopy, plainCopy } from './plain.ts';
 export type { Budget, Plan, Retry, Step, StepPlace, Verify } from './plan.ts';
 export type {
   ByteStream,
@@ -114,6 +114,7 @@ export {
   type Kind,
   LABEL,
   type LogLevel,
+  type SandboxLevelSetting,
   type Scope,
   type SettingName,
   type Settings,
@@ -125,7 +126,6 @@ export {
   shownStore,
   timeSpan,
   variableOf,
-  type WantedLevel,
   wholeNumber,
 } from './settings.ts';
 export {

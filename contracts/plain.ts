@@ -40,7 +40,7 @@ const BYTES_PER_VALUE = 100;
  * Estimates the memory that a value occupies, from the number of its parts and the length of its
  * strings.
  */
-export function heldBytes(value: unknown): number {
+export function estimateBytes(value: unknown): number {
   const left = [value];
   let bytes = 0;
   while (left.length > 0) {

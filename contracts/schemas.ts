@@ -8,7 +8,7 @@ export { CeilingSchema, commonGrants, GrantSchema, grantsFrom, smaller } from '.
 export { checkManifest, invalidJson } from './check-manifest.ts';
 export { readDocument } from './document.ts';
 export { EffectsFileSchema } from './effects-file.ts';
-export { KillFaultSchema, StandingFaultsSchema } from './faults.ts';
+export { ActiveFaultsSchema, KillFaultSchema } from './faults.ts';
 export { type MemoryVerb, memoryRequestProblem } from './memory.ts';
 export { ErrorSchema, OutcomeSchema, UsageSchema } from './outcome-schema.ts';
 export { BudgetSchema, PEER_NAME, PlanSchema, RetrySchema, StepSchema } from './plan.ts';

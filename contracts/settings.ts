@@ -16,7 +16,7 @@ export type LogLevel = (typeof LOG_LEVELS)[number];
  */
 export const SANDBOX_LEVELS = ['process', 'best', 'strict'] as const;
 /** The requested level of operating-system isolation around skills. */
-export type WantedLevel = (typeof SANDBOX_LEVELS)[number];
+export type SandboxLevelSetting = (typeof SANDBOX_LEVELS)[number];
 
 /** The type of a setting's value: how it is parsed, formatted and validated. */
 export interface Kind<T> {

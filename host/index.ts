@@ -17,10 +17,10 @@ export {
   describeActiveFaults,
   faultHit,
   faultHits,
+  injectKill,
   NO_FAULTS,
   onFaults,
   setActiveFaults,
-  strike,
 } from './faults/active.ts';
 export { injectFullDisk, injectSlowDisk } from './faults/disk.ts';
 export {

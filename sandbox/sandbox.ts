@@ -10,9 +10,9 @@ import {
   type Processes,
   type ResourceContract,
   type Result,
+  type SandboxLevelSetting,
   success,
   type TenantId,
-  type WantedLevel,
   within,
 } from '../contracts/index.ts';
 import { DEFAULT_RESOURCES } from '../contracts/schemas.ts';
@@ -47,7 +47,7 @@ export interface SandboxOptions {
   /** The timeout for a process to become ready. Defaults to 60,000. */
   readonly startMs?: number;
   /** The requested level of operating system confinement. Defaults to `best`. */
-  readonly level?: WantedLevel;
+  readonly level?: SandboxLevelSetting;
   /** Defaults to the installed tools. */
   readonly tools?: LaunchTools;
   /** The host's entry point. Defaults to this installation's `host-main`. */

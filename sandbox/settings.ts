@@ -1,6 +1,6 @@
 /** The operator's sandbox settings for a node. */
 
-import type { SkillManifest, WantedLevel } from '../contracts/index.ts';
+import type { SandboxLevelSetting, SkillManifest } from '../contracts/index.ts';
 
 /**
  * How a host runs. `jitless` disables V8's compilers, for the least trusted skills. `plain` is
@@ -11,7 +11,7 @@ export type Tier = 'jit' | 'jitless' | 'plain';
 /** How strictly skills are confined. */
 export interface SandboxSettings {
   /** Defaults to `best`, the strongest confinement that the machine supports. */
-  readonly level?: WantedLevel;
+  readonly level?: SandboxLevelSetting;
   /** Names of the skills whose hosts run with `--jitless`; `*` means all. Default: none. */
   readonly jitless?: readonly string[];
 }

@@ -18,9 +18,9 @@ export {
   labelOf,
   type PathSegment,
   runIn,
-  timeIn,
-  type Work,
+  type SummaryRow,
+  summarizeTrace,
+  timeBreakdown,
   withGaps,
-  workIn,
 } from './trace-summary.ts';
 export { NO_TRACING, startTracing, type Tracing, type TracingOptions } from './tracing.ts';

@@ -9,7 +9,7 @@ import type { SpanRecord } from './span-record.ts';
 export const HOST_CALL = 'host call ';
 
 /** One row of a trace summary: something that the run did or waited for. */
-export interface Work {
+export interface SummaryRow {
   readonly label: string;
   /** The thread that it ran on, or undefined if that is not informative. */
   readonly thread: string | undefined;
@@ -17,7 +17,7 @@ export interface Work {
   readonly endMs: number;
   readonly isOpen: boolean;
   readonly error: string | null;
-  readonly parts: readonly Work[];
+  readonly parts: readonly SummaryRow[];
 }
 
 type Children = ReadonlyMap<string | null, readonly SpanRecord[]>;
@@ -81,9 +81,9 @@ export const runIn = (spans: readonly SpanRecord[]): SpanRecord | undefined =>
   spans.find(({ name }) => name === 'run');
 
 /** Returns the top-level rows of the trace's summary. */
-export function workIn(spans: readonly SpanRecord[]): readonly Work[] {
+export function summarizeTrace(spans: readonly SpanRecord[]): readonly SummaryRow[] {
   const children = childrenIn(spans);
-  return shortened((children.get(null) ?? []).flatMap((span) => worksOf(span, children)));
+  return shortened((children.get(null) ?? []).flatMap((span) => rowsOf(span, children)));
 }
 
 /**
@@ -92,10 +92,10 @@ export function workIn(spans: readonly SpanRecord[]): readonly Work[] {
 const isMessageOfRun = ({ name }: SpanRecord, parent: SpanRecord): boolean =>
   parent.name === 'run' && /^(ask|turn|mailbox|thread hop)/.test(name);
 
-function worksOf(span: SpanRecord, children: Children): readonly Work[] {
+function rowsOf(span: SpanRecord, children: Children): readonly SummaryRow[] {
   const parts = (children.get(span.spanId) ?? [])
     .filter((child) => !isMessageOfRun(child, span))
-    .flatMap((child) => worksOf(child, children));
+    .flatMap((child) => rowsOf(child, children));
   const label = labelOf(span);
   if (label === undefined) return parts;
   const { startMs, endMs, error, attributes, thread } = span;
@@ -131,11 +131,12 @@ export function labelOf({ name, attributes }: SpanRecord): string | undefined {
   return call.startsWith('http.') && detail ? String(detail) : `${call} ${detail ?? ''}`.trim();
 }
 
-const lengthOf = ({ startMs, endMs }: Pick<Work, 'startMs' | 'endMs'>): number => endMs - startMs;
+const lengthOf = ({ startMs, endMs }: Pick<SummaryRow, 'startMs' | 'endMs'>): number =>
+  endMs - startMs;
 
-function shortened(parts: readonly Work[]): readonly Work[] {
+function shortened(parts: readonly SummaryRow[]): readonly SummaryRow[] {
   if (parts.length <= PARTS_SHOWN) return parts;
-  const isBad = ({ error }: Work): number => (error === null ? 0 : 1);
+  const isBad = ({ error }: SummaryRow): number => (error === null ? 0 : 1);
   const chosen = new Set(
     parts
       .toSorted((a, b) => isBad(b) - isBad(a) || lengthOf(b) - lengthOf(a))
@@ -143,7 +144,7 @@ function shortened(parts: readonly Work[]): readonly Work[] {
   );
   const rest = parts.filter((part) => !chosen.has(part));
   const failed = rest.filter((part) => part.error !== null).length;
-  const more: Work = {
+  const more: SummaryRow = {
     thread: undefined,
     isOpen: false,
     error: null,
@@ -167,7 +168,7 @@ export interface PathSegment {
 }
 
 /** Breaks the duration of a run down by activity, longest first. The parts add up to the whole. */
-export function timeIn(
+export function timeBreakdown(
   spans: readonly SpanRecord[],
 ): readonly { readonly what: string; readonly ms: number }[] {
   const spent = new Map<string, number>();

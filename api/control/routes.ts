@@ -20,10 +20,10 @@ import {
   type TenantId,
 } from '../../contracts/index.ts';
 import {
+  ActiveFaultsSchema,
   CeilingSchema,
   KillFaultSchema,
   PlanSchema,
-  StandingFaultsSchema,
 } from '../../contracts/schemas.ts';
 import type { ExecuteRequest, ForkRun, RetryRun, RunEvent } from '../../runs/index.ts';
 import type { Query, SkeinNode } from '../../runtime/index.ts';
@@ -152,7 +152,7 @@ const Profile = closed({
 });
 const Faults = closed({
   by: text(HALT_TEXT_MAX),
-  faults: StandingFaultsSchema,
+  faults: ActiveFaultsSchema,
   experiment: Type.Optional(text(64)),
   isOver: Type.Optional(Type.Boolean()),
   sequence: Type.Optional(Type.Integer({ minimum: 0 })),

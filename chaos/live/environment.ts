@@ -4,16 +4,16 @@
  * itself.
  */
 import {
-  type Blow,
+  type ActiveFaults,
   type Clock,
   type FaultHits,
+  type KillFault,
   MAIN_THREAD,
   type NodeId,
   type Random,
   type Result,
   type ServiceFault,
   type SkeinError,
-  type StandingFaults,
   sleep,
   type ThreadName,
   type Timers,
@@ -85,7 +85,7 @@ interface NodeFaults {
   readonly cuts: Set<object>;
   /** Allocations in mebibytes. Equal sizes count once. */
   readonly filled: Set<number>;
-  blows: Blow[];
+  blows: KillFault[];
 }
 
 /** Returns the name that plans use for the node at an index: `n-1` for 0. */
@@ -288,7 +288,7 @@ export class LiveEnvironment implements FaultEnvironment {
     return this.#parts.clock.monotonicMs();
   }
 
-  #activeFaultsOf(id: NodeId): StandingFaults {
+  #activeFaultsOf(id: NodeId): ActiveFaults {
     const { services, hung, clock, disk, cuts, filled } = this.#of(id);
     const real = (planned: string | undefined): string | undefined =>
       planned === undefined ? undefined : this.#nodes.get(planned as NodeId)?.id;

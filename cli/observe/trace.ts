@@ -10,7 +10,7 @@ import {
 } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
-import { firstFailure, runIn, timeIn } from '../../telemetry/trace-summary.ts';
+import { firstFailure, runIn, timeBreakdown } from '../../telemetry/trace-summary.ts';
 import { askJournals, warnOfMissingNodes } from '../shared/ask-node.ts';
 import { readStdin } from '../shared/input.ts';
 import {
@@ -107,7 +107,7 @@ function explanation(spans: readonly SpanRecord[]): readonly string[] {
   const state = run.attributes['skein.stopped']
     ? 'is interrupted, and will resume when its node restarts'
     : `${isOpen ? 'has been running for' : end} ${formatDuration(took)}`;
-  const causes = timeIn(spans)
+  const causes = timeBreakdown(spans)
     .map(({ what, ms }) => ({ what, ms, percent: Math.round((100 * ms) / Math.max(took, 0.001)) }))
     .filter(({ percent }) => percent >= MIN_PERCENT)
     .slice(0, CAUSES_MAX)

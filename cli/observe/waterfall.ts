@@ -2,7 +2,7 @@
 import stringWidth from 'fast-string-width';
 import { printable } from '../../contracts/index.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
-import { childrenIn, type Work, workIn } from '../../telemetry/trace-summary.ts';
+import { childrenIn, type SummaryRow, summarizeTrace } from '../../telemetry/trace-summary.ts';
 import { dim, formatDuration, red, wrap } from '../shared/output.ts';
 import { type Row, table, truncate } from '../shared/table.ts';
 
@@ -49,7 +49,7 @@ function timeCells({ startMs, endMs }: Times, whole: Times, suffix = ''): readon
 /** Draws a run's steps with their calls, waits and failures, in 80 columns. */
 export function workLines(spans: readonly SpanRecord[]): readonly string[] {
   const whole = wholeOf(spans);
-  const draw = (work: Work, depth: number, before?: Work): readonly Row[] => {
+  const draw = (work: SummaryRow, depth: number, before?: SummaryRow): readonly Row[] => {
     const { error, isOpen, thread } = work;
     const isInLabel = error !== null && work.label.includes(error);
     const place = thread === undefined || thread.endsWith('main') ? '' : ` on ${thread}`;
@@ -69,7 +69,7 @@ export function workLines(spans: readonly SpanRecord[]): readonly string[] {
       ...drawAll(work.parts, depth + 2),
     ];
   };
-  const drawAll = (works: readonly Work[], depth: number): readonly Row[] =>
+  const drawAll = (works: readonly SummaryRow[], depth: number): readonly Row[] =>
     works.flatMap((work, at) =>
       draw(
         work,
@@ -77,7 +77,7 @@ export function workLines(spans: readonly SpanRecord[]): readonly string[] {
         works.slice(0, at).findLast((each) => each.error !== null),
       ),
     );
-  return table(drawAll(workIn(spans), 0), {
+  return table(drawAll(summarizeTrace(spans), 0), {
     gap: 1,
     right: [1],
     widths: [LABEL_COLUMNS, TIME_COLUMNS],

@@ -5,12 +5,12 @@
  */
 import { BroadcastChannel, receiveMessageOnPort } from 'node:worker_threads';
 import {
-  type Blow,
+  type ActiveFaults,
   type FaultHits,
+  type KillFault,
   MAIN_THREAD,
   type Processes,
   type ProcessHandle,
-  type StandingFaults,
 } from '../../contracts/index.ts';
 import { realClock } from '../clock.ts';
 
@@ -18,10 +18,10 @@ import { realClock } from '../clock.ts';
  * A kill that the target thread carries out itself. System actors are killed through their
  * supervision tree instead.
  */
-type ThreadKill = Extract<Blow, { readonly thread: string }>;
+type ThreadKill = Extract<KillFault, { readonly thread: string }>;
 
 type FaultMessage =
-  | { readonly kind: 'stand'; readonly faults: StandingFaults; readonly forMs: number }
+  | { readonly kind: 'stand'; readonly faults: ActiveFaults; readonly forMs: number }
   | { readonly kind: 'blow'; readonly blow: ThreadKill; readonly chance: number }
   /** A thread's fault counts since its last report. */
   | { readonly kind: 'hits'; readonly hits: FaultHits };
@@ -34,7 +34,7 @@ const HITS_MS = 500;
 const MIB = 1_048_576;
 
 /** The fault state of a healthy node. */
-export const NO_FAULTS: StandingFaults = {
+export const NO_FAULTS: ActiveFaults = {
   links: [],
   services: [],
   clock: { skewMs: 0, rate: 1 },
@@ -61,7 +61,7 @@ const ballast: Buffer<ArrayBuffer>[] = [];
 const sandboxes = new Set<ProcessHandle>();
 
 /** Returns the faults that are active in this process. */
-export const activeFaults = (): StandingFaults => active;
+export const activeFaults = (): ActiveFaults => active;
 
 /** Lists the parts of the node that have active faults, in human-readable words. */
 export function describeActiveFaults(): readonly string[] {
@@ -115,7 +115,7 @@ export function listenForFaults(name: string = MAIN_THREAD): void {
 }
 
 /** Replaces the active faults of the whole process for `forMs`. Call it on the main thread. */
-export function setActiveFaults(faults: StandingFaults, forMs: number): void {
+export function setActiveFaults(faults: ActiveFaults, forMs: number): void {
   broadcast({ kind: 'stand', faults, forMs });
 }
 
@@ -123,7 +123,7 @@ export function setActiveFaults(faults: StandingFaults, forMs: number): void {
  * Kills a thread or a sandbox host. `chance`, from 0 to 1, selects among several hosts. Call it on
  * the main thread.
  */
-export function strike(blow: ThreadKill, chance: number): void {
+export function injectKill(blow: ThreadKill, chance: number): void {
   if (blow.kind === 'kill-thread') faultHit('threads killed');
   broadcast({ kind: 'blow', blow, chance });
 }
@@ -154,7 +154,7 @@ function receive(message: FaultMessage): void {
   }
 }
 
-function activate(faults: StandingFaults, forMs: number): void {
+function activate(faults: ActiveFaults, forMs: number): void {
   const { skewMs, rate } = faults.clock;
   if (rate !== active.clock.rate) realClock.setRate(rate);
   // Correct the accumulated drift, as NTP would.

@@ -5,8 +5,8 @@
 import {
   type Clock,
   DEFAULT_TENANT,
+  estimateBytes,
   failure,
-  heldBytes,
   LIMITS,
   type NodeId,
   type Result,
@@ -67,7 +67,7 @@ export class RunGate {
         "the cluster has no space for another run's event history; wait for runs to finish, or cancel some";
       return skeinError('JOURNAL_UNAVAILABLE', { reason });
     }
-    const bytes = heldBytes(given);
+    const bytes = estimateBytes(given);
     const heldBy = (isOne: (of: string) => boolean): number =>
       [...this.#held.values()].reduce(
         (sum, held) => sum + (isOne(held.tenant) ? held.bytes : 0),

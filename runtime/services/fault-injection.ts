@@ -7,16 +7,16 @@
 import fs from 'node:fs';
 import { join } from 'node:path';
 import {
-  type Blow,
+  type ActiveFaults,
   canonicalJson,
   DEFAULT_TENANT,
   type FaultHits,
   failure,
   type Journal,
   type Json,
+  type KillFault,
   type NodeId,
   type Result,
-  type StandingFaults,
   success,
 } from '../../contracts/index.ts';
 import {
@@ -24,9 +24,9 @@ import {
   describeActiveFaults,
   faultHit,
   faultHits,
+  injectKill,
   NO_FAULTS,
   setActiveFaults,
-  strike,
 } from '../../host/index.ts';
 import type { ActorSystem, AskResult } from '../../kernel/index.ts';
 import type { PolicyRefs } from '../../sandbox/index.ts';
@@ -61,9 +61,9 @@ export interface FaultRequest {
    * afterwards.
    */
   readonly announces?: string;
-  readonly faults: StandingFaults;
+  readonly faults: ActiveFaults;
   /** One-time faults to apply now. */
-  readonly blows?: readonly Blow[];
+  readonly blows?: readonly KillFault[];
 }
 
 /** The scope of an experiment. */
@@ -137,7 +137,7 @@ export class NodeFaults {
     if (announces !== undefined) await this.#record('faults.struck', { by, what: announces });
     for (const blow of aimed.value) {
       void this.#record('faults.struck', { by, ...blow });
-      if (blow.kind !== 'kill-actor') strike(blow, this.#system.random.next());
+      if (blow.kind !== 'kill-actor') injectKill(blow, this.#system.random.next());
       else if (treeOf(this.#system).kill(blow.actor)) faultHit('system actors killed');
     }
     return success(faultHits());
@@ -172,8 +172,8 @@ export class NodeFaults {
    * Picks an actor for each `kill-actor` fault that names none. Fails if one names an unknown
    * actor.
    */
-  #chooseTargets(blows: readonly Blow[]): Result<readonly Required<Blow>[]> {
-    const aimed: Required<Blow>[] = [];
+  #chooseTargets(blows: readonly KillFault[]): Result<readonly Required<KillFault>[]> {
+    const aimed: Required<KillFault>[] = [];
     for (const blow of blows) {
       if (blow.kind !== 'kill-actor') {
         aimed.push(blow);
@@ -219,7 +219,7 @@ export class NodeFaults {
     return judged;
   }
 
-  #apply(faults: StandingFaults, by: string): void {
+  #apply(faults: ActiveFaults, by: string): void {
     const hasChanged = fingerprintOf(faults) !== fingerprintOf(activeFaults());
     if (hasChanged) void this.#record('faults.changed', { by, faults: broken(faults) });
     // A frozen main thread cannot receive renewals, so the lease covers the freeze.
@@ -254,16 +254,16 @@ export class NodeFaults {
 }
 
 /** Ignores the remaining time of a frozen thread, which shrinks with every renewal. */
-const fingerprintOf = (faults: StandingFaults): string =>
+const fingerprintOf = (faults: ActiveFaults): string =>
   canonicalJson({ ...faults, hung: faults.hung.map(({ thread }) => thread) });
 
-const isNone = (faults: StandingFaults): boolean => broken(faults) === 'none';
+const isNone = (faults: ActiveFaults): boolean => broken(faults) === 'none';
 
 /** Returns only the faults that are active. */
-function broken(faults: StandingFaults): Json {
+function broken(faults: ActiveFaults): Json {
   const left = Object.entries(faults).filter(
     ([name, value]) =>
-      canonicalJson(value) !== canonicalJson(NO_FAULTS[name as keyof StandingFaults]),
+      canonicalJson(value) !== canonicalJson(NO_FAULTS[name as keyof ActiveFaults]),
   );
   return left.length === 0 ? 'none' : (Object.fromEntries(left) as Json);
 }

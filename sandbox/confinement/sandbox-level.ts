@@ -2,7 +2,7 @@
  * Reports which sandbox layers are active on this machine, with the command that enables each
  * missing one. Operating system facts come from a host process's inspection of itself.
  */
-import { failure, type Result, type WantedLevel } from '../../contracts/index.ts';
+import { failure, type Result, type SandboxLevelSetting } from '../../contracts/index.ts';
 import type { ReadyFrame } from '../protocol/frames.ts';
 import type { Confinement } from './confinement.ts';
 import type { LaunchTools } from './launch-tools.ts';
@@ -16,7 +16,7 @@ export interface MissingLayer {
 
 /** The defences in force around every skill, for `skein status`. */
 export interface SandboxLevel {
-  readonly wanted: WantedLevel;
+  readonly wanted: SandboxLevelSetting;
   readonly isolatedVm: string;
   readonly node: string;
   /** Node's permission model: no network, no processes, no files, no addons once loaded. */
@@ -41,7 +41,7 @@ export interface SandboxLevel {
 }
 
 export interface LaunchOutcome {
-  readonly wanted: WantedLevel;
+  readonly wanted: SandboxLevelSetting;
   readonly tools: LaunchTools;
   readonly confinement: Confinement;
   readonly memoryCgroup: 'v1' | 'v2' | 'none';

@@ -8,8 +8,8 @@ import {
   type Ports,
   type Processes,
   type Result,
+  type SandboxLevelSetting,
   success,
-  type WantedLevel,
 } from '../../contracts/index.ts';
 import { type Confinement, confinementsOf, NO_CONFINEMENT } from '../confinement/confinement.ts';
 import { launchSpec, plainSpec } from '../confinement/launch.ts';
@@ -27,7 +27,7 @@ export interface HostStarterOptions {
   readonly ports: Pick<Ports, 'clock' | 'timers'>;
   readonly processes: Processes;
   readonly startMs?: number;
-  readonly level?: WantedLevel;
+  readonly level?: SandboxLevelSetting;
   readonly tools?: LaunchTools;
   readonly hostMain?: string;
   /** The kill switch check. By default, everything may run. */
@@ -48,7 +48,7 @@ export class HostStarter {
   readonly living = new Set<HostProcess>();
   readonly #options: HostStarterOptions;
   readonly #tools: LaunchTools;
-  readonly #wanted: WantedLevel;
+  readonly #wanted: SandboxLevelSetting;
   #confinement: Confinement = NO_CONFINEMENT;
   #cgroups: MemoryCgroups | undefined;
 

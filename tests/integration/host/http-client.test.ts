@@ -29,18 +29,18 @@ const ask = (path: string) =>
   });
 
 /** Blocks this process, as SIGSTOP or CPU starvation would. */
-const standStill = (ms: number) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+const pause = (ms: number) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 
 describe('a request whose timeout expires while this process is paused', () => {
   it('still receives its response', async () => {
     const reply = ask('/answers');
-    standStill(700);
+    pause(700);
     expect(await reply).toMatchObject({ kind: 'answered', body: 'here' });
   });
 
   it('reports the pause instead of blaming the service', async () => {
     const reply = ask('/silent');
-    standStill(700);
+    pause(700);
     const reason = expect.stringMatching(/^this node was paused for \d+ ms/);
     expect(await reply).toMatchObject({ kind: 'failed', reason });
   });

@@ -10,7 +10,7 @@ import { makeAuthority } from '../../../cli/gateway/certificates.ts';
 import { type RunEventView, SkeinClient } from '../../../client.ts';
 import { type Json, type TenantId, valueIn } from '../../../contracts/index.ts';
 import type { RunEvent } from '../../../runs/history/events.ts';
-import { workIn } from '../../../telemetry/trace-summary.ts';
+import { summarizeTrace } from '../../../telemetry/trace-summary.ts';
 import { peerKeyOf } from '../../../transport/index.ts';
 import { startTestNats } from '../../support/nats.ts';
 import { refusingHost } from '../../support/own-addresses.ts';
@@ -405,7 +405,9 @@ describe('a run that was forwarded', FULL, () => {
     const parents = there.filter(({ name }) => name === 'run').map((span) => span.parentSpanId);
     const attempts = here.filter(({ name }) => name === 'attempt 1').map((span) => span.spanId);
     expect([parents.sort(), attempts.length]).toEqual([attempts.sort(), 2]);
-    expect(workIn(there).filter(({ label }) => label === 'call (double@1.0.0)')).toHaveLength(2);
+    expect(
+      summarizeTrace(there).filter(({ label }) => label === 'call (double@1.0.0)'),
+    ).toHaveLength(2);
 
     const { predicate } = verifyReceipt(
       valueIn(await home.node.query({ kind: 'receipt', run: runId })),

@@ -4,8 +4,8 @@ import { seededRandom, simulatedTime } from '../../../chaos/environment/index.ts
 import { Experiment, type LiveNode, type RunEnd, readFaultPlan } from '../../../chaos/index.ts';
 import { chartOf, markdownOf } from '../../../chaos/live/report.ts';
 import {
+  type ActiveFaults,
   type NodeId,
-  type StandingFaults,
   success,
   type ThreadName,
 } from '../../../contracts/index.ts';
@@ -31,7 +31,7 @@ async function experimentIn({ plan = PLAN, run, isWell, found }: Scenario) {
   const time = simulatedTime();
   const beganMs = time.clock.monotonicMs();
   const nowMs = () => time.clock.monotonicMs() - beganMs;
-  const told = new Map<string, { readonly atMs: number; readonly faults: StandingFaults }[]>();
+  const told = new Map<string, { readonly atMs: number; readonly faults: ActiveFaults }[]>();
   const node = (name: string): LiveNode => ({
     name,
     id: `n-${name}` as NodeId,

@@ -23,8 +23,8 @@ it('resynchronizes watchers after a cut, however many changes they missed', asyn
   let changed = (): void => undefined;
   const broken = breakableState(own, {
     isCut: () => isCut,
-    onChange: (hear) => {
-      changed = hear;
+    onChange: (listener) => {
+      changed = listener;
       return () => undefined;
     },
     hit: () => undefined,
@@ -34,12 +34,14 @@ it('resynchronizes watchers after a cut, however many changes they missed', asyn
     isCut = isNow;
     changed();
   };
-  const told: StateChange[] = [];
+  const changes: StateChange[] = [];
   const seen = (): readonly string[] =>
-    told.splice(0).map((each) => (each.kind === 'entry' ? `${each.key}=${each.value}` : each.kind));
+    changes
+      .splice(0)
+      .map((each) => (each.kind === 'entry' ? `${each.key}=${each.value}` : each.kind));
   const run = <T>(promise: Promise<T>) => runOn(time, promise);
   valueIn(await run(other.put('a', 1)));
-  const end = valueIn(broken.watch('', (change) => told.push(change)));
+  const end = valueIn(broken.watch('', (change) => changes.push(change)));
   await time.advance(10);
   expect(seen()).toEqual(['begin', 'a=1', 'caught-up']);
 

@@ -33,11 +33,11 @@ it('handles and answers frames that arrived before the link was created', async 
     near.thread,
     port([], (frame) => frames.push(new Uint8Array(frame))),
   );
-  const heard: number[] = [];
+  const received: number[] = [];
   const echo = defineActor({
     kind: 'echo',
     initial: () => undefined,
-    receive: { say: (_state, value: number) => heard.push(value) },
+    receive: { say: (_state, value: number) => received.push(value) },
   });
   near.spawn(echo, undefined, { name: 'echo' });
   const ref = new ActorRef(node, near.thread, 'root/echo', 0);
@@ -52,6 +52,6 @@ it('handles and answers frames that arrived before the link was created', async 
     port(frames, (frame) => answers.push(new Uint8Array(frame))),
   );
   await time.settle();
-  expect(heard).toEqual([1, 2]);
+  expect(received).toEqual([1, 2]);
   expect(answers.length).toBeGreaterThan(0);
 });

@@ -21,15 +21,15 @@ function twoNodes(faults: BusFaults = NO_FAULTS, whileAway: WhileAway = 'park') 
   const random = seededRandom('nodes');
   const wire = lossyBus(time, random.fork('bus'), faults);
   /** The nodes that were removed from the member list. */
-  const gone = new Set<string>();
-  const begin = (node: string, life = 0) => {
+  const removed = new Set<string>();
+  const begin = (node: string, incarnation = 0) => {
     const { log, lines } = recordingLog();
     const ports = {
       clock: time.clock,
       timers: time.timers,
-      random: random.fork(`${node}/${life}`),
+      random: random.fork(`${node}/${incarnation}`),
     };
-    const system = new ActorSystem({ node: node as NodeId, epoch: life, ports, log });
+    const system = new ActorSystem({ node: node as NodeId, epoch: incarnation, ports, log });
     const bus = wire.join();
     const sessions = joinBus(system, {
       cluster: 'test',
@@ -38,14 +38,14 @@ function twoNodes(faults: BusFaults = NO_FAULTS, whileAway: WhileAway = 'park') 
         ...simulatedIdentity(system.node),
         book: {
           accepts: (of, key) =>
-            !gone.has(of) && simulatedIdentity(system.node).book.accepts(of, key),
+            !removed.has(of) && simulatedIdentity(system.node).book.accepts(of, key),
         },
       },
       whileAway,
     });
     return { system, bus, sessions, lines };
   };
-  return { time, wire, gone, begin, alpha: begin('n-alpha'), beta: begin('n-beta') };
+  return { time, wire, gone: removed, begin, alpha: begin('n-alpha'), beta: begin('n-beta') };
 }
 
 const SOME_MS = 500;
@@ -77,7 +77,7 @@ async function settled<T>(
 }
 
 /** Returns the ref that another node gets from the actor's address. */
-function far(system: ActorSystem, ref: ActorRef): ActorRef {
+function remoteRef(system: ActorSystem, ref: ActorRef): ActorRef {
   const found = system.refAt(ref.address);
   if (!found.ok) throw new Error(found.error.message);
   return found.value;
@@ -86,21 +86,21 @@ function far(system: ActorSystem, ref: ActorRef): ActorRef {
 describe('actors on different nodes', () => {
   it('receive messages in order despite packet loss, duplication and delay', async () => {
     const { time, alpha, beta } = twoNodes({ loss: 0.2, repeat: 0.2, delayMsMax: 20 });
-    const target = far(alpha.system, beta.system.spawn(echo, undefined, { name: 'echo' }));
-    const said = Array.from({ length: 500 }, (_, id) => ({ id, text: `no. ${id}` }));
-    for (const each of said) {
+    const target = remoteRef(alpha.system, beta.system.spawn(echo, undefined, { name: 'echo' }));
+    const sent = Array.from({ length: 500 }, (_, id) => ({ id, text: `no. ${id}` }));
+    for (const each of sent) {
       alpha.system.tell(target, 'say', each);
       if (each.id % 50 === 0) await time.advance(5);
     }
     await time.advance(5_000);
     const answer = alpha.system.ask(target, 'seen', undefined, { timeoutMs: 20_000 });
     await time.advance(10_000);
-    expect(await answer).toEqual({ kind: 'answered', value: said });
+    expect(await answer).toEqual({ kind: 'answered', value: sent });
   });
 
   it('exchange plain values, bytes and refs, and nothing else', async () => {
     const { time, alpha, beta } = twoNodes();
-    const target = far(alpha.system, beta.system.spawn(echo, undefined, { name: 'echo' }));
+    const target = remoteRef(alpha.system, beta.system.spawn(echo, undefined, { name: 'echo' }));
     const here = alpha.system.spawn(echo, undefined, { name: 'here' });
     const say = (what: unknown) => settled(time, alpha.system.ask(target, 'say', what));
     for (const value of [
@@ -160,7 +160,7 @@ describe('actors on different nodes', () => {
 
   it('can send 1 MiB in one message', async () => {
     const { time, alpha, beta } = twoNodes({ ...NO_FAULTS, loss: 0.1 });
-    const target = far(alpha.system, beta.system.spawn(echo, undefined, { name: 'echo' }));
+    const target = remoteRef(alpha.system, beta.system.spawn(echo, undefined, { name: 'echo' }));
     const text = 'x'.repeat(2 ** 20);
     const answer = alpha.system.ask(target, 'say', text);
     await time.advance(4_000);
@@ -181,7 +181,7 @@ describe('actors on different nodes', () => {
       kind: 'not-delivered',
       error: { code: 'STALE_INCARNATION' },
     });
-    const target = far(alpha.system, local);
+    const target = remoteRef(alpha.system, local);
     expect(await settled(time, alpha.system.ask(target, 'fail', undefined))).toMatchObject({
       kind: 'unknown',
       error: { code: 'ACTOR_FAILED' },
@@ -191,7 +191,7 @@ describe('actors on different nodes', () => {
   it('forward an ask to a third node and relay the reply', async () => {
     const { time, alpha, beta, begin } = twoNodes();
     const gamma = begin('n-gamma');
-    const middle = far(alpha.system, beta.system.spawn(echo, undefined, { name: 'echo' }));
+    const middle = remoteRef(alpha.system, beta.system.spawn(echo, undefined, { name: 'echo' }));
     const last = gamma.system.spawn(echo, undefined, { name: 'echo' });
     const answer = await settled(time, alpha.system.ask(middle, 'forward', last));
     expect(answer).toEqual({ kind: 'answered', value: 'forwarded' });
@@ -222,7 +222,7 @@ describe('actors on different nodes', () => {
     expect(ends).toEqual(['one: normal']);
     beta.bus.cut();
     const reborn = begin('n-beta', 1);
-    const target = far(reborn.system, own);
+    const target = remoteRef(reborn.system, own);
     reborn.system.tell(target, 'watch', own);
     await time.advance(2_000);
     expect(ends).toEqual(['one: normal', 'two: PEER_LOST']);
@@ -230,7 +230,7 @@ describe('actors on different nodes', () => {
 
   it('end asks as unknown when a node is lost, and work again when it returns', async () => {
     const { time, alpha, beta } = twoNodes();
-    const target = far(alpha.system, beta.system.spawn(echo, undefined, { name: 'echo' }));
+    const target = remoteRef(alpha.system, beta.system.spawn(echo, undefined, { name: 'echo' }));
     await settled(time, alpha.system.ask(target, 'say', 1));
     beta.bus.cut();
     const asked = alpha.system.ask(target, 'say', 2, { timeoutMs: 10 * LIMITS.peerSilentMs });
@@ -245,7 +245,7 @@ describe('actors on different nodes', () => {
 
   it('get OVERLOADED when the backlog to a slow node is full', async () => {
     const { time, alpha, beta } = twoNodes();
-    const target = far(alpha.system, beta.system.spawn(echo, undefined, { name: 'echo' }));
+    const target = remoteRef(alpha.system, beta.system.spawn(echo, undefined, { name: 'echo' }));
     await settled(time, alpha.system.ask(target, 'say', 1));
     beta.bus.cut();
     const text = 'x'.repeat(2 ** 16);
@@ -292,7 +292,7 @@ describe('actors on different nodes', () => {
     const send = async (whileAway: WhileAway) => {
       const { time, alpha, beta } = twoNodes(NO_FAULTS, whileAway);
       const ref = beta.system.spawn(echo, undefined, { name: 'echo' });
-      const target = far(alpha.system, ref);
+      const target = remoteRef(alpha.system, ref);
       await settled(time, alpha.system.ask(target, 'say', 'before'));
       alpha.bus.cut();
       const asked = alpha.system.ask(target, 'say', 'meanwhile');
@@ -319,13 +319,13 @@ describe('actors on different nodes', () => {
   });
 
   it('stop accepting messages from a removed member, even if it keeps sending', async () => {
-    const { time, gone, alpha, beta } = twoNodes();
+    const { time, gone: removed, alpha, beta } = twoNodes();
     const local = alpha.system.spawn(echo, undefined, { name: 'echo' });
-    const target = far(beta.system, local);
+    const target = remoteRef(beta.system, local);
     expect(await settled(time, beta.system.ask(target, 'say', 'before'))).toMatchObject({
       kind: 'answered',
     });
-    gone.add(beta.system.node);
+    removed.add(beta.system.node);
     const answers = [];
     for (let at = 0; at < 10; at++) {
       answers.push(beta.system.ask(target, 'say', at, { timeoutMs: 3_000 }));
@@ -350,7 +350,7 @@ describe('actors on different nodes', () => {
         what: async () => new Promise<string>((done) => time.timers.after(300, () => done('so'))),
       },
     });
-    const target = far(alpha.system, beta.system.spawn(waits, undefined, { name: 'waits' }));
+    const target = remoteRef(alpha.system, beta.system.spawn(waits, undefined, { name: 'waits' }));
     const asked = alpha.system.ask(target, 'what', undefined, { timeoutMs: 5_000 });
     await time.advance(100);
     const link = mallory.system.remote.nodes.linkTo({
@@ -369,11 +369,11 @@ describe('actors on different nodes', () => {
   it('cannot forge a sender to have a reply sent to another actor', async () => {
     const { time, begin, alpha } = twoNodes();
     const mallory = begin('n-mallory');
-    const heard: unknown[] = [];
+    const received: unknown[] = [];
     const hears = defineActor({
       kind: 'hears',
       initial: () => null,
-      receive: { reply: (_state, what: unknown) => void heard.push(what) },
+      receive: { reply: (_state, what: unknown) => void received.push(what) },
     });
     const replies = defineActor({
       kind: 'replies',
@@ -385,7 +385,10 @@ describe('actors on different nodes', () => {
       },
     });
     const victim = alpha.system.spawn(hears, undefined, { name: 'victim' });
-    const target = far(mallory.system, alpha.system.spawn(replies, undefined, { name: 'replies' }));
+    const target = remoteRef(
+      mallory.system,
+      alpha.system.spawn(replies, undefined, { name: 'replies' }),
+    );
     const link = mallory.system.remote.nodes.linkTo(target);
     link?.user({
       target,
@@ -399,38 +402,38 @@ describe('actors on different nodes', () => {
     });
     link?.flush();
     await time.advance(SOME_MS);
-    expect(heard).toEqual([]);
+    expect(received).toEqual([]);
   });
 
   it('accept a termination signal only from the actor’s own thread', async () => {
     const { time, begin, alpha, beta } = twoNodes();
     const mallory = begin('n-mallory');
-    const heard: string[] = [];
+    const received: string[] = [];
     const watcher = defineActor({
       kind: 'watcher',
       initial: (of: ActorRef, ctx: ActorContext) => void ctx.watch(of),
       receive: {},
-      signals: { terminated: (_state, { ref }) => void heard.push(ref.address) },
+      signals: { terminated: (_state, { ref }) => void received.push(ref.address) },
     });
     const target = beta.system.spawn(echo, undefined, { name: 'echo' });
     const ref = alpha.system.spawn(watcher, target, { name: 'watcher' });
     await time.advance(100);
-    mallory.system.signal(far(mallory.system, ref), {
+    mallory.system.signal(remoteRef(mallory.system, ref), {
       kind: 'terminated',
       ref: target,
       reason: { kind: 'normal' },
     });
     await time.advance(SOME_MS);
-    expect(heard).toEqual([]);
+    expect(received).toEqual([]);
     beta.system.tell(target, 'stop');
     await time.advance(SOME_MS);
-    expect(heard).toEqual([target.address]);
+    expect(received).toEqual([target.address]);
   });
 
   it('cannot stop an actor on another node with a forged signal', async () => {
     const { time, alpha, beta } = twoNodes();
     const local = beta.system.spawn(echo, undefined, { name: 'echo' });
-    const target = far(alpha.system, local);
+    const target = remoteRef(alpha.system, local);
     await settled(time, alpha.system.ask(target, 'say', 1));
     const link = alpha.system.remote.nodes.linkTo(target);
     link?.other({

@@ -23,13 +23,13 @@ function node(name: string) {
       sink,
       bindings: { node: 'n-1', thread },
     });
-  const said = async (filter: object = {}) =>
+  const messages = async (filter: object = {}) =>
     (await readLogs(folder, { limit: 100, ...filter })).map(({ message }) => message);
-  return { folder, shown, logOf, said, advance, clock };
+  return { folder, shown, logOf, said: messages, advance, clock };
 }
 
 it('stores the info lines of all threads in time order, although stderr shows only warnings', async () => {
-  const { shown, logOf, said, advance, folder } = node('order');
+  const { shown, logOf, said: messages, advance, folder } = node('order');
   const [main, t1] = [logOf('main'), logOf('t1')];
   main.info('first');
   await advance(1_000);
@@ -39,24 +39,24 @@ it('stores the info lines of all threads in time order, although stderr shows on
   main.warn('third', { run: 'run-1' });
   main.debug('nobody wants to know');
   expect(shown.map((line) => JSON.parse(line).message)).toEqual(['third']);
-  expect(await said()).toEqual(['first', 'second', 'third']);
+  expect(await messages()).toEqual(['first', 'second', 'third']);
   expect(readdirSync(folder)).toHaveLength(2);
 });
 
 it('filters lines by run, request, skill, level and time, and limits them to the newest', async () => {
-  const { logOf, said, advance, clock } = node('filters');
+  const { logOf, said: messages, advance, clock } = node('filters');
   const log = logOf('t1');
   log.info('hello', { skill: 'hello', correlationId: 'c1' });
   log.warn('a run failed', { run: 'run-1', correlationId: 'c2' });
   await advance(60_000);
   const sinceMs = clock.wallMs();
   log.error('late', { run: 'run-1' });
-  expect(await said({ of: ['run-1', 'c2'] })).toEqual(['a run failed', 'late']);
-  expect(await said({ of: ['c1'] })).toEqual(['hello']);
-  expect(await said({ skill: 'hello' })).toEqual(['hello']);
-  expect(await said({ level: 'error' })).toEqual(['late']);
-  expect(await said({ sinceMs })).toEqual(['late']);
-  expect(await said({ untilMs: sinceMs })).toEqual(['hello', 'a run failed']);
-  expect(await said({ limit: 2 })).toEqual(['a run failed', 'late']);
+  expect(await messages({ of: ['run-1', 'c2'] })).toEqual(['a run failed', 'late']);
+  expect(await messages({ of: ['c1'] })).toEqual(['hello']);
+  expect(await messages({ skill: 'hello' })).toEqual(['hello']);
+  expect(await messages({ level: 'error' })).toEqual(['late']);
+  expect(await messages({ sinceMs })).toEqual(['late']);
+  expect(await messages({ untilMs: sinceMs })).toEqual(['hello', 'a run failed']);
+  expect(await messages({ limit: 2 })).toEqual(['a run failed', 'late']);
   expect(await readLogs(join(top, 'nowhere'), { limit: 1 })).toEqual([]);
 });

@@ -4,10 +4,10 @@ import {
   criticalPath,
   firstFailure,
   type SpanRecord,
-  timeIn,
-  type Work,
+  type SummaryRow,
+  summarizeTrace,
+  timeBreakdown,
   withGaps,
-  workIn,
 } from '../../../telemetry/index.ts';
 
 /** The path `a/b` creates span b under span a. */
@@ -52,7 +52,7 @@ const RUN = [
   }),
 ];
 
-const shown = (works: readonly Work[], indent = ''): readonly string[] =>
+const shown = (works: readonly SummaryRow[], indent = ''): readonly string[] =>
   works.flatMap(({ label, thread, error, parts }) => [
     `${indent}${label}${thread ? ` on ${thread}` : ''}${error ? `: ${error}` : ''}`,
     ...shown(parts, `${indent}  `),
@@ -65,21 +65,21 @@ it('explains why a call has no child spans: unfinished, lost or dropped', () => 
     span('run/step get', [0, 100], step()),
     span('run/step get/attempt 1', [0, 100], more),
   ];
-  expect(timeIn(spansOf(open))).toEqual([
+  expect(timeBreakdown(spansOf(open))).toEqual([
     { what: 'in a call that has not finished, in step get', ms: 100 },
   ]);
-  expect(timeIn(spansOf(attempt(1)))).toEqual([
+  expect(timeBreakdown(spansOf(attempt(1)))).toEqual([
     { what: 'in a call whose spans were lost with its node, in step get', ms: 100 },
   ]);
   const others = Array.from({ length: 5_000 }, (_, at) => span(`run/${at}`, [0, 0]));
-  expect(timeIn([...spansOf(attempt(1)), ...others])).toEqual([
+  expect(timeBreakdown([...spansOf(attempt(1)), ...others])).toEqual([
     { what: 'in calls whose spans exceeded the trace’s size limit, in step get', ms: 100 },
   ]);
 });
 
 describe('the summary of a trace', () => {
   it('shows steps, waits and host calls, but no actor messages', () => {
-    expect(shown(workIn(RUN))).toEqual([
+    expect(shown(summarizeTrace(RUN))).toEqual([
       'get (http_call) on t1',
       '  waited for a free slot',
       '  http://x/orders',
@@ -88,7 +88,7 @@ describe('the summary of a trace', () => {
 
   it('shows each of several attempts, and each error only once', () => {
     const error = 'answered with status 503';
-    const works = workIn([
+    const works = summarizeTrace([
       span('run', [0, 100], { error }),
       span('run/step get', [0, 90], { ...step(), error }),
       span('run/step get/attempt 1', [0, 40], { ...attempt(1), error }),
@@ -109,7 +109,7 @@ describe('the summary of a trace', () => {
         error: at === 20 ? 'gone' : null,
       }),
     );
-    const [get] = workIn([
+    const [get] = summarizeTrace([
       span('run', [0, 100]),
       span('run/step get', [0, 90], step(50)),
       ...calls,
@@ -129,7 +129,7 @@ describe('a trace with spans that were lost with a node', () => {
     const whole = withGaps([...RUN, lost]);
     const known = new Set(whole.map(({ spanId }) => spanId));
     expect(whole.every(({ parentSpanId: id }) => id === null || known.has(id))).toBe(true);
-    expect(shown(workIn(whole)).at(-1)).toBe(
+    expect(shown(summarizeTrace(whole)).at(-1)).toBe(
       '  further spans still in progress, or lost with their node',
     );
     expect(withGaps(RUN)).toEqual(RUN);
@@ -138,7 +138,7 @@ describe('a trace with spans that were lost with a node', () => {
   it('does not report spans as lost while the run is active', () => {
     const [run, ...rest] = RUN;
     const open = { ...(run as SpanRecord), attributes: { 'skein.open': true } };
-    expect(shown(workIn(withGaps([open, ...rest, lost]))).join()).not.toContain('lost');
+    expect(shown(summarizeTrace(withGaps([open, ...rest, lost]))).join()).not.toContain('lost');
   });
 });
 
@@ -147,8 +147,8 @@ it('summarizes a trace with a very long chain of messages', () => {
     const parentSpanId = at === 0 ? 'run' : String(at - 1);
     return { ...span('turn', [at / 100, at / 100 + 1]), spanId: String(at), parentSpanId };
   });
-  expect(shown(workIn([...RUN, ...chain]))).toHaveLength(3);
-  expect(timeIn([...RUN, ...chain])[0]?.ms).toBe(40);
+  expect(shown(summarizeTrace([...RUN, ...chain]))).toHaveLength(3);
+  expect(timeBreakdown([...RUN, ...chain])[0]?.ms).toBe(40);
 });
 
 it('does not count the gap between a message and a much later child as overhead', () => {
@@ -157,7 +157,7 @@ it('does not count the gap between a message and a much later child as overhead'
     span(`${call}/turn reach`, [50, 51]),
     span(`${call}/turn reach/turn over`, [88, 89]),
   ];
-  expect(timeIn([...RUN, ...later])).toEqual(
+  expect(timeBreakdown([...RUN, ...later])).toEqual(
     expect.arrayContaining([
       { what: 'waiting for a free slot, in step get', ms: 40 },
       { what: 'calling http://x/orders, in step get', ms: 40 },
@@ -190,11 +190,11 @@ describe('the critical path of a run', () => {
       span(bill, [1, 2]),
       span(`${bill}/ask room`, [2, 100]),
     ];
-    expect(timeIn([...RUN, ...others])).toEqual(timeIn(RUN));
+    expect(timeBreakdown([...RUN, ...others])).toEqual(timeBreakdown(RUN));
   });
 
   it('adds up to the duration of the run', () => {
-    const times = timeIn(RUN);
+    const times = timeBreakdown(RUN);
     expect(times.slice(0, 2)).toEqual([
       { what: 'waiting for a free slot, in step get', ms: 40 },
       { what: 'calling http://x/orders, in step get', ms: 40 },
@@ -212,8 +212,10 @@ describe('the critical path of a run', () => {
   it('ignores a failure that a retry recovered from, if the run failed for another reason', () => {
     const tried = (at: number, error: string | null, call: number) =>
       span(`run/step get/attempt ${at}`, [at, at + 1], { ...attempt(at, call), error });
-    const [mended, well, last] = [tried(1, 'a', 0), tried(2, null, 0), tried(3, 'b', 1)];
-    expect(firstFailure([span('run', [0, 50], { error: 'b' }), mended, well, last])).toBe(last);
-    expect(firstFailure([span('run', [0, 50]), mended, well])).toBe(mended);
+    const [recovered, succeeded, last] = [tried(1, 'a', 0), tried(2, null, 0), tried(3, 'b', 1)];
+    expect(firstFailure([span('run', [0, 50], { error: 'b' }), recovered, succeeded, last])).toBe(
+      last,
+    );
+    expect(firstFailure([span('run', [0, 50]), recovered, succeeded])).toBe(recovered);
   });
 });
