@@ -82,7 +82,7 @@ export {
   type Usage,
   whyFailed,
 } from './outcome.ts';
-export { estimateBytes, type PlainCopy, plainCopy } from './plain.ts';
+export { estimateBytes, type PlainCopy, plainCopy } from './plain-copy.ts';
 export type { Budget, Plan, Retry, Step, StepPlace, Verify } from './plan.ts';
 export type {
   ByteStream,

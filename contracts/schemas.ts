@@ -9,7 +9,7 @@ export { checkManifest, invalidJson } from './check-manifest.ts';
 export { readDocument } from './document.ts';
 export { EffectsFileSchema } from './effects-file.ts';
 export { ActiveFaultsSchema, KillFaultSchema } from './faults.ts';
-export { type MemoryVerb, memoryRequestProblem } from './memory.ts';
+export { type MemoryVerb, memoryRequestProblem } from './memory-requests.ts';
 export { ErrorSchema, OutcomeSchema, UsageSchema } from './outcome-schema.ts';
 export { BudgetSchema, PEER_NAME, PlanSchema, RetrySchema, StepSchema } from './plan.ts';
 export { type SchedulesFile, SchedulesFileSchema } from './schedules-file.ts';

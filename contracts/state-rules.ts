@@ -5,7 +5,7 @@
 import { failure } from './errors.ts';
 import { LIMITS } from './limits.ts';
 import { type Json, type Result, success } from './outcome.ts';
-import { plainCopy } from './plain.ts';
+import { plainCopy } from './plain-copy.ts';
 
 const PART = '[A-Za-z0-9_/=-]+';
 const KEY = new RegExp(`^${PART}(\\.${PART})*$`);

@@ -23,19 +23,19 @@ import { type Envelope, NO_DEADLINE } from './envelope.ts';
 import { type HandlerTable, handlerTables } from './handler-table.ts';
 import { permits } from './lifecycle.ts';
 import { Mailbox } from './mailbox.ts';
-import {
-  isExpired,
-  isRefusedRemote,
-  overflow,
-  refuseStopped,
-  refuseUnhandled,
-} from './refusals.ts';
 import { ACCEPTED, type SendResult } from './send.ts';
 import type { Signal, StopMode } from './signal.ts';
 import { Stash } from './stash.ts';
 import * as tracing from './tracing.ts';
 import { exitOf, isThenable } from './turn-result.ts';
 import { TurnScheduler } from './turn-scheduler.ts';
+import {
+  isExpired,
+  isRefusedRemote,
+  overflow,
+  refuseStopped,
+  refuseUnhandled,
+} from './undelivered.ts';
 
 const NORMAL: ExitReason = { kind: 'normal' };
 

@@ -23,7 +23,7 @@ import {
 } from '../transport/index.ts';
 import { ActorRef } from './actor-ref.ts';
 import type { ActorSystem } from './actor-system.ts';
-import { checkAnswer, readForeignSignal } from './foreign-signal.ts';
+import { checkAnswer, readForeignSignal } from './cross-node-signals.ts';
 
 /**
  * Returns a port to a remote thread immediately. The port closes with a reason if the thread does
