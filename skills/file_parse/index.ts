@@ -66,10 +66,7 @@ async function tableOf(text: string): Promise<Pick<Parsed, 'rows' | 'lacks'>> {
     // In a file with decimal commas, 1.234 is ambiguous: the dot may separate thousands.
     const isDoubtful = delimiter !== ',' && /(?:^|[;\t])-?\d[\d.]*,\d+(?:[;\t\r]|$)/m.test(text);
     const rows: { [column: string]: string | number }[] = parse(text, {
-      bom: true,
-      delimiter,
-      relax_column_count_less: true,
-      columns: namesOf,
+      ...{ bom: true, delimiter, relax_column_count_less: true, columns: namesOf },
     });
     const columns = Object.keys(rows.reduce((all, row) => Object.assign(all, row), {}));
     for (const column of columns) countIn(rows, column, isDoubtful);
@@ -191,8 +188,7 @@ const SCANNED_MAX = 10;
 async function pdf(bytes: Uint8Array, first = 1): Promise<Omit<Parsed, 'name' | 'kind'>> {
   const { extractText, getDocumentProxy } = await import('unpdf');
   const source = await getDocumentProxy(bytes, {
-    isOffscreenCanvasSupported: false,
-    isImageDecoderSupported: false,
+    ...{ isOffscreenCanvasSupported: false, isImageDecoderSupported: false },
   });
   const { text: written } = await extractText(source, { mergePages: false });
   const pages: string[] = [];
@@ -214,8 +210,7 @@ async function pdf(bytes: Uint8Array, first = 1): Promise<Omit<Parsed, 'name' | 
   const next = first + pages.length;
   const confidence = Math.round(sum(sure) / sure.length);
   return {
-    text: pages.join('\n\n'),
-    pages,
+    ...{ text: pages.join('\n\n'), pages },
     ...(sure.length > 0 ? { confidence, ...hardToRead(confidence) } : {}),
     ...(next <= written.length
       ? { lacks: `pages ${next} to ${written.length}: go on with { "page": ${next} }` }

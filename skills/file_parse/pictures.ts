@@ -33,8 +33,7 @@ const unpacked = (packed: string): Uint8Array =>
 
 export async function openReader(): Promise<Reader> {
   const { FS, TessBaseAPI } = await startTesseract({
-    print: () => {},
-    printErr: () => {},
+    ...{ print: () => {}, printErr: () => {} },
     instantiateWasm: (imports, done) => {
       const instance = new WebAssembly.Instance(new WebAssembly.Module(unpacked(program)), imports);
       done(instance);

@@ -58,12 +58,8 @@ export async function ask(
   };
   const post = async (message: object, more: object = {}) => {
     const response = await ctx.http.request({
-      url,
-      method: 'POST',
-      headers: { ...base, ...more },
-      failWhenUnwell: true,
-      body: JSON.stringify({ jsonrpc: '2.0', ...message }),
-      timeoutMs: 60_000,
+      ...{ url, method: 'POST', headers: { ...base, ...more }, failWhenUnwell: true },
+      ...{ body: JSON.stringify({ jsonrpc: '2.0', ...message }), timeoutMs: 60_000 },
     });
     if (response.status < 300) return response;
     // What is for people to look at says nothing here.

@@ -350,9 +350,7 @@ export async function fetch(
   const { signal, url, method, redirect } = request;
   signal?.throwIfAborted();
   const asked = runOf('fetch').ctx.http.request({
-    url,
-    method,
-    headers: request.headers.sent,
+    ...{ url, method, headers: request.headers.sent },
     ...(request.sent === null ? {} : { body: request.sent }),
     redirect: redirect === 'follow' ? 'follow' : 'manual',
     // Pass the signal's deadline on, so that the node does not continue an abandoned request.

@@ -41,9 +41,7 @@ const hrtime = (since: readonly [number, number] = [0, 0]): [number, number] => 
 
 /** Each write becomes one log entry. */
 const output = {
-  isTTY: false,
-  columns: 80,
-  fd: 1,
+  ...{ isTTY: false, columns: 80, fd: 1 },
   write: (text: unknown): boolean => {
     console.log(String(text).replace(/\n$/, ''));
     return true;
@@ -54,8 +52,7 @@ const output = {
 /** A stand-in for `process`, for packages that expect one. It reveals nothing about the host. */
 export const process = {
   env: { NODE_ENV: 'production' } as Record<string, string | undefined>,
-  stdout: output,
-  stderr: output,
+  ...{ stdout: output, stderr: output },
   argv: [] as string[],
   execArgv: [] as string[],
   platform: 'linux',

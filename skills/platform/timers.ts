@@ -132,10 +132,5 @@ export const clearImmediate = (immediate?: { readonly clear: () => void }): void
   immediate?.clear();
 
 export default {
-  setTimeout,
-  clearTimeout,
-  setInterval,
-  clearInterval,
-  setImmediate,
-  clearImmediate,
+  ...{ setTimeout, clearTimeout, setInterval, clearInterval, setImmediate, clearImmediate },
 };
