@@ -1,6 +1,7 @@
 /**
- * Does calls for other nodes: accepts or refuses what is offered, then runs it by this node's own copy of the skill and under this
- * node's own policy. A task that comes twice is done once.
+ * Executes calls for other nodes. It accepts or rejects each offer, then runs the task with this
+ * node's own copy of the skill and under this node's own policy. A task that arrives twice is
+ * executed once.
  */
 
 import { createHash } from 'node:crypto';
@@ -38,29 +39,32 @@ import {
   type Task,
 } from './task.ts';
 
-/** What a node knows of its own skills. */
+/** The skills that a node has installed. */
 export interface HeldSkills {
   readonly list: () => readonly SkillPackage[];
   readonly find: (wanted: string) => Result<SkillPackage>;
 }
 
-/** Where a node does what others give it. */
+/** The dependencies of the delegate actor. */
 export interface DelegateArgs {
   readonly pool: ActorRef;
   readonly skills: HeldSkills;
   readonly guards: DelegationGuards;
-  /** This node's ceiling over what others have done here. */
+  /** This node's resource limits for the calls of other nodes. */
   readonly policy: Ceiling | undefined;
-  /** False while the node drains. */
+  /** Returns false while the node is draining. */
   readonly takesWork: () => boolean;
-  /** Tasks for others at once; beyond it offers are refused. Default LIMITS.delegatedTasks. */
+  /**
+   * The maximum number of concurrent tasks for other nodes. Further offers are rejected. Default:
+   * `LIMITS.delegatedTasks`.
+   */
   readonly tasksMax?: number;
-  /** Told of every task that begins and ends. */
+  /** Called with the number of active tasks whenever one starts or ends. */
   readonly onActive: (active: number) => void;
 }
 
 interface DelegateState extends DelegateArgs {
-  /** Tasks that were accepted and have not come yet, with the time until which there is room for them. */
+  /** Accepted tasks that have not arrived yet, with the time at which each reservation expires. */
   readonly reserved: Map<string, number>;
   readonly answers: Map<string, Promise<string>>;
   readonly active: Set<Active>;
@@ -68,15 +72,18 @@ interface DelegateState extends DelegateArgs {
   refused: number;
 }
 
-/** One task under way. An object of this thread: no message of another node can name it. */
+/**
+ * A token for one running task. It is compared by identity, so no message from another node can
+ * refer to it.
+ */
 type Active = Readonly<Record<never, never>>;
 
 const RESERVED_MS = 5_000;
-/** Answers kept for a task that comes again. */
+/** The number of results cached for tasks that arrive again. */
 const ANSWERS_MAX = 64;
 const ASK_MS = 600_000;
 
-/** Does calls of other nodes on this one. */
+/** Executes the calls that other nodes delegate to this one. */
 export const delegateActor = defineActor({
   kind: 'delegate',
   // The state is what this node has promised to others. Without it a repeated task would run twice, and a drain would end early.
@@ -120,7 +127,7 @@ export const delegateActor = defineActor({
 
     card: ({ guards }, day: unknown, ctx): unknown => guards.load().cardFor(ctx.askedFrom, day),
 
-    /** The node that asks has caught another with a wrong answer. */
+    /** The sender has caught another node returning a wrong result. */
     warn: ({ guards }, node: unknown, { askedFrom }) => {
       if (askedFrom) guards.load().warned(askedFrom, node);
     },
@@ -139,17 +146,18 @@ function judgeOffer(state: DelegateState, offered: unknown, ctx: ActorContext): 
   const { node, clock } = ctx.system;
   const checked = checkOffer(offered);
   if (!checked.ok) return refuse(node, `${checked.mismatch.pointer}: ${checked.mismatch.found}`);
-  if (!state.takesWork()) return refuse(node, 'it drains');
+  if (!state.takesWork()) return refuse(node, 'the node is draining');
   const offer = checked.value as Offer;
   const held = heldOf(state, offer.skill);
-  if (!held) return refuse(node, `it does not hold ${offer.skill.name}@${offer.skill.version}`);
+  if (!held)
+    return refuse(node, `the node does not have ${offer.skill.name}@${offer.skill.version}`);
   const nowMs = clock.monotonicMs();
   for (const [task, untilMs] of state.reserved) {
     if (untilMs > nowMs) break;
     state.reserved.delete(task);
   }
   if (state.active.size + state.reserved.size >= (state.tasksMax ?? LIMITS.delegatedTasks))
-    return refuse(node, `it does ${state.active.size} tasks for others`);
+    return refuse(node, `the node is at capacity, with ${state.active.size} delegated tasks`);
   const tooMuch = ctx.askedFrom && state.guards.active()?.refusalTo(ctx.askedFrom);
   if (tooMuch) return refuse(node, tooMuch);
   state.reserved.delete(offer.task);
@@ -160,12 +168,13 @@ function judgeOffer(state: DelegateState, offered: unknown, ctx: ActorContext): 
 function perform(state: DelegateState, task: Task, ctx: ActorContext): Promise<string> {
   const failed = (why: Failure) =>
     Promise.resolve(answerOf(failedExecution(why, task.request, ''), task));
-  // Stored data is had of the node that asks, which keeps its own rules for it: not of this one, nor of a third.
+  // A task may use only the store and budget of the requesting node, which applies its own rules to
+  // them. It must not reach this node's or a third node's.
   if (task.kv.node !== ctx.askedFrom || (task.purse && task.purse.node !== ctx.askedFrom))
-    return failed(refuse(ctx.system.node, 'it names a store that is not its own'));
+    return failed(refuse(ctx.system.node, 'the task names a store or budget of another node'));
   const key = keyOf(task);
   const known = task.request.tape ? undefined : state.answers.get(key);
-  // Each signature takes an offer: those are what is limited.
+  // Every signature requires an offer, because offers are what is rate-limited.
   if (known && (state.reserved.delete(task.task) || !task.job)) return known;
   const began = begin(state, task, ctx);
   if (!began.ok) {
@@ -178,10 +187,10 @@ function perform(state: DelegateState, task: Task, ctx: ActorContext): Promise<s
 
 function begin(state: DelegateState, task: Task, ctx: ActorContext): Result<Promise<string>> {
   const { node } = ctx.system;
-  if (!state.reserved.delete(task.task)) return refuse(node, 'it has no room kept for this task');
-  if (!state.takesWork()) return refuse(node, 'it drains');
+  if (!state.reserved.delete(task.task)) return refuse(node, 'the task has no reservation');
+  if (!state.takesWork()) return refuse(node, 'the node is draining');
   const skill = heldOf(state, task.skill);
-  if (!skill) return refuse(node, 'it no longer holds the skill');
+  if (!skill) return refuse(node, 'the node no longer has the skill');
   const { request, tenant, kv, purse } = task;
   const ceilings = [...(state.policy ? [state.policy] : []), asked(request)];
   const contract = contractOf(skill.manifest, { grants: request.grants, ceilings });
@@ -200,12 +209,15 @@ function begin(state: DelegateState, task: Task, ctx: ActorContext): Result<Prom
   return success(execution);
 }
 
-/** As text. One that no message holds would look like one that nobody knows of: that is told instead. */
+/**
+ * Serializes an execution. One that is too large for a message would look like a lost call, so an
+ * error is sent instead.
+ */
 function answerOf(execution: Execution, { request, skill }: Task): string {
   const answer = JSON.stringify(forAnyVersion(execution));
   const sizeBytes = Buffer.byteLength(answer);
   if (sizeBytes <= TASK_BYTES_MAX) return answer;
-  const reason = `output and host calls take ${sizeBytes} bytes; from node to node it is ${TASK_BYTES_MAX} at most`;
+  const reason = `the output and effect log take ${sizeBytes} bytes, and the limit between nodes is ${TASK_BYTES_MAX}`;
   const failed = failure('DELEGATION_FAILED', { skill: skill.name, reason });
   const { usage, thread } = execution;
   return JSON.stringify({ ...failedExecution(failed, request, thread), usage });
@@ -219,9 +231,9 @@ function forAnyVersion(execution: Execution): Execution {
   return { ...execution, result: lost };
 }
 
-/** What the other node allows, as a ceiling: this node's own figures are never raised by it. */
+/** Turns the requested resources into limits, so that a request can never raise this node's own. */
 const asked = ({ resources }: Task['request']): Ceiling => ({
-  name: 'the node that asks',
+  name: 'the requesting node',
   resources,
 });
 
@@ -232,7 +244,10 @@ const heldOf = ({ skills }: DelegateState, wanted: SkillName): SkillPackage | un
     : undefined;
 };
 
-/** Of what is asked, not of its name alone: nobody gets the answer to what another node asked under the same name. */
+/**
+ * The cache key covers the whole request, so that no node gets the result of another node's task of
+ * the same name.
+ */
 const keyOf = ({ task, tenant, skill, request, kv }: Task): string =>
   createHash('sha256')
     .update(

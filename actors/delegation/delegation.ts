@@ -1,7 +1,7 @@
 /**
- * One call on its way to a node that does it: offered to one node after the other, given to the first that accepts, and to another
- * when that one is lost. The same task name goes along every time, so that what it does to the world outside can be told apart from
- * doing it twice.
+ * Delegates one call. It is offered to one node after another, sent to the first that accepts, and
+ * sent to the next if that node is lost. The task name stays the same throughout, so that external
+ * systems can deduplicate its side effects.
  */
 
 import { type Span, SpanStatusCode, trace } from '@opentelemetry/api';
@@ -37,18 +37,18 @@ import type { PeerSkills } from './peer-skills.ts';
 import { purseGate } from './purse-gate.ts';
 import { readExecution, skillNameOf, TASK_BYTES_MAX, type Task, taskMessage } from './task.ts';
 
-/** What became of calls that were given to other nodes. */
+/** Counts the calls that were delegated to other nodes. */
 export interface DelegationCounts {
   offered: number;
   accepted: number;
   refused: number;
-  /** With an outcome, good or bad. */
+  /** Calls that returned a result, whether success or failure. */
   completed: number;
-  /** Nodes that were lost, or silent, while they did a task. */
+  /** Tasks whose node was lost or stopped responding. */
   lost: number;
-  /** Tasks that no node did. */
+  /** Tasks that no node executed. */
   failed: number;
-  /** Answers of other nodes that this one has checked, and those that it did not take. */
+  /** Results of other nodes that were spot-checked, and results that were rejected. */
   checked: number;
   doubted: number;
 }
@@ -56,22 +56,27 @@ export interface DelegationCounts {
 export interface DelegationWorld {
   readonly system: ActorSystem;
   readonly kv: ActorRef;
-  /** A store that denies everything. */
+  /** Returns a store that denies every request. */
   readonly noKv: () => ActorRef;
   readonly peers: PeerSkills;
   readonly losses: Losses;
   readonly counts: Omit<DelegationCounts, 'checked'>;
-  /** Does it on this node. */
+  /** Executes the call on this node. */
   readonly here: () => Promise<Execution>;
   readonly guards: DelegationGuards;
 }
 
 const OFFER_MS = 2_000;
-/** On top of the limits: what the pool there adds to them, hops, queues. */
+/**
+ * Added to a call's limits to allow for the remote pool's own grace period, network hops and
+ * queueing.
+ */
 const GRACE_MS = 100_000;
-/** A verifier that takes longer is not waited for: this node does the call itself. */
+/**
+ * If a verifier takes longer than this beyond the CPU limit, this node re-executes the call itself.
+ */
 const VOTE_GRACE_MS = 5_000;
-/** What its own books and audits alone can find. */
+/** Only this node's own ledger and spot checks can produce these errors. */
 const OF_THIS_NODE = ['ANSWER_DOUBTED', 'ANSWER_REVOKED', 'FUNDS_SHORT'];
 const NODES_MAX = 8;
 
@@ -105,7 +110,7 @@ async function give(
   let lost: SkeinError | undefined;
   if (Buffer.byteLength(JSON.stringify(task.request)) > TASK_BYTES_MAX) {
     if (nodes.includes(system.node)) return world.here();
-    const reason = `its input is over ${TASK_BYTES_MAX} bytes, the most from node to node`;
+    const reason = `the input exceeds ${TASK_BYTES_MAX} bytes, the limit between nodes`;
     return failedExecution(
       failure('DELEGATION_FAILED', { skill: task.skill.name, reason }),
       invocation,
@@ -117,21 +122,22 @@ async function give(
     if (node === system.node) return world.here();
     if (++asked > NODES_MAX) continue;
     if (!(await peers.holds(node, task.skill))) {
-      why.push(`${node} does not hold it`);
+      why.push(`${node} does not have the skill`);
       continue;
     }
-    // Where one has lied another may: it is a call that is worth it.
+    // A call that has already drawn one wrong result may draw another, so the next is always
+    // checked.
     const closely = lost?.code === 'ANSWER_DOUBTED' ? { confidence: 1 } : {};
     const call = { ...invocation, ...closely };
     const guard = call.confidence ? guards.load() : guards.active();
     const job = guard ? await guard.open(node, call) : success(undefined);
     if (!job.ok) {
-      // What the books refuse for one node they refuse for all.
+      // Any other error, such as a lack of funds, applies to every node.
       if (job.error.code !== 'DELEGATION_REFUSED')
         return nodes.includes(system.node) ? world.here() : failedExecution(job, invocation, '');
       asked--;
       why.push(
-        `${node} is not asked: ${(job.error as SkeinError<'DELEGATION_REFUSED'>).details.reason}`,
+        `${node} was skipped: ${(job.error as SkeinError<'DELEGATION_REFUSED'>).details.reason}`,
       );
       continue;
     }
@@ -151,7 +157,7 @@ async function give(
   }
   counts.failed++;
   const reason = why.length > 0 ? why.slice(0, NODES_MAX).join('; ') : nobodyFits(invocation.place);
-  // That it may be done is worth more to know than who else did not take it.
+  // That the call may have been executed matters more than why other nodes rejected it.
   const failed: Result<never> = lost
     ? { ok: false, error: lost }
     : failure('DELEGATION_FAILED', { skill: task.skill.name, reason });
@@ -177,13 +183,13 @@ function taskOf(invocation: Invocation, kv: ActorRef): Task {
 
 function nobodyFits({ labels = {}, elsewhere = false }: StepPlace = {}): string {
   const wanted = Object.entries(labels).map(([name, value]) => `${name}=${value}`);
-  const others = elsewhere ? 'no other node' : 'no node';
+  const others = elsewhere ? 'no other available node' : 'no available node';
   return wanted.length > 0
-    ? `${others} that takes work has the labels ${wanted.join(', ')}`
-    : 'no other node takes work';
+    ? `${others} has the labels ${wanted.join(', ')}`
+    : 'no other node is available';
 }
 
-/** @returns why the node does not take it */
+/** Offers a task to a node. Returns an error if the node does not accept it. */
 async function offer(
   { task, skill, tenant }: Task,
   node: NodeId,
@@ -205,7 +211,7 @@ async function offer(
   const judged = answer.value as Result<null> | null;
   if (judged?.ok) return undefined;
   const { reason } = Object(judged?.error?.details);
-  const said = typeof reason === 'string' ? reason.slice(0, 300) : 'an answer that is none';
+  const said = typeof reason === 'string' ? reason.slice(0, 300) : 'the reply is malformed';
   return skeinError('DELEGATION_REFUSED', { node, reason: said });
 }
 
@@ -216,7 +222,10 @@ interface Giving {
   readonly parent: TraceContext | undefined;
 }
 
-/** What another node did, as far as this one takes it. `refused`: nothing was begun. Its job has ended either way. */
+/**
+ * Delegates a call to one node and returns the result if it is accepted. `refused` means that
+ * nothing started. The job is closed in every case.
+ */
 async function giveTo(
   node: NodeId,
   giving: Giving,
@@ -233,20 +242,20 @@ async function giveTo(
   const refusal = await offer(task, node, parent, world);
   if (refusal) return unpaid(refusal, { kind: 'refused', error: refusal });
   counts.accepted++;
-  // What it does there nobody here sees.
+  // The side effects on the other node cannot be observed, so they are announced now.
   const told = await announce(invocation.reach, system);
   if (!told.ok) return unpaid(told.error, answered(failedExecution(told, invocation, '')));
   const answer = await perform(task, node, parent, world);
   if (answer.kind !== 'answered') {
     counts.lost++;
     const { message: reason } = answer.error;
-    system.log.warn('a node was lost with a call that it did for this one', { ...facts, reason });
+    system.log.warn('node lost during a delegated call', { ...facts, reason });
     return unpaid(answer.error, answer);
   }
   const { execution: said, claim } = job ? Object(answer.value) : { execution: answer.value };
   const execution = checkedExecution(said, node, invocation);
   const { result } = execution;
-  // It no longer had room, or drains since it accepted.
+  // The node's reservation expired, or it has started draining since it accepted.
   if (!result.ok && result.error.code === 'DELEGATION_REFUSED')
     return unpaid(result.error, { kind: 'refused', error: result.error });
   if (!result.ok || !job) {
@@ -260,7 +269,7 @@ async function giveTo(
   counts[taken.ok ? 'completed' : 'doubted']++;
   if (taken.ok) return answered({ ...execution, ...taken.value });
   const { message: reason } = taken.error;
-  system.log.error('what a node did for this one is not taken', { ...facts, reason });
+  system.log.error('result of a delegated call rejected', { ...facts, reason });
   return work ? unknown(taken.error) : unpaid(taken.error, unknown(taken.error));
 }
 
@@ -272,7 +281,7 @@ function verifiersOf(
   const { system, peers } = world;
   const { skill, tenant } = given;
   const ask: Verifiers['ask'] = async (node, { tape, resources }) => {
-    // All that it needs is on the tape: it gets neither stored data nor a budget.
+    // The verifier replays from the effect log, so it gets neither stored data nor a budget.
     const task: Task = {
       task: job.id,
       skill,
@@ -329,8 +338,9 @@ const startSpan = (
     );
 
 /**
- * What another node says that it did: of the right shape, with the hash that its output really has, and of the run that was asked for: who could choose the seed
- * could choose the outcome, and a verification that replays its tape would agree.
+ * Validates an execution from another node: its shape, its output hash, and its seed and start
+ * time. A node that could choose the seed could choose the outcome, and a replay of its effect log
+ * would agree.
  */
 function checkedExecution(answer: unknown, node: NodeId, invocation: Invocation): Execution {
   const refuse = (reason: string) =>
@@ -341,17 +351,21 @@ function checkedExecution(answer: unknown, node: NodeId, invocation: Invocation)
     );
   const execution = readExecution(answer);
   if (typeof execution === 'string')
-    return refuse(`${node} answered with no execution (${execution})`);
+    return refuse(`${node} returned a malformed execution (${execution})`);
   const { result, outputHash } = execution;
   if (result.ok && outputHash !== hashOf(result.value))
-    return refuse(`${node} answered with an output that has another hash than it says`);
+    return refuse(`${node} returned an output that does not match its hash`);
   if (!result.ok && OF_THIS_NODE.includes(result.error.code))
-    return refuse(`${node} answered with ${result.error.code}, which is not for it to say`);
+    return refuse(
+      `${node} returned ${result.error.code}, which only the requesting node may report`,
+    );
   const { seed, startWallMs } = invocation.tape ?? invocation;
   if (
     execution.tape.seed !== seed ||
     Math.floor(execution.tape.startWallMs) !== Math.floor(startWallMs)
   )
-    return refuse(`${node} answered with a run of another seed or time than it was asked for`);
+    return refuse(
+      `${node} returned an execution with a different seed or start time than requested`,
+    );
   return { ...execution, thread: `${node}/${execution.thread}` };
 }

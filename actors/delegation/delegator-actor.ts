@@ -1,6 +1,6 @@
 /**
- * Stands before the pool of skill actors and speaks its protocol: a call runs here, or is delegated to another node because this one
- * lacks the skill, has more to do than it can, or was told to.
+ * Sits in front of the skill pool and speaks its protocol. A call runs locally, or is delegated to
+ * another node if this one lacks the skill, is at capacity, or the step's `place` says so.
  */
 
 import type { MemberReport } from '../../cluster/index.ts';
@@ -29,12 +29,15 @@ import { nodesFor, nodesForReplica } from './place.ts';
 export interface DelegatorArgs {
   readonly pool: ActorRef;
   readonly kv: ActorRef;
-  /** Everybody who is not gone, as this node sees it, itself included. */
+  /** Returns the live members as this node sees them, including itself. */
   readonly members: () => readonly MemberReport[];
-  /** Calls that this node does at once. */
+  /** The number of calls that this node executes concurrently. */
   readonly capacity: number;
   readonly guards: DelegationGuards;
-  /** Signs the lot that chooses the nodes for replicas, so that no other node can predict it. */
+  /**
+   * Signs the seed that chooses the nodes for replicas, so that no other node can predict the
+   * choice.
+   */
   readonly key: NodeKey;
   /** The operator of a node, or undefined when the node is not on a member list. */
   readonly operatorOf: (node: NodeId) => string | undefined;
@@ -44,9 +47,12 @@ interface DelegatorState extends DelegatorArgs {
   readonly losses: Losses;
   readonly peers: PeerSkills;
   readonly counts: Omit<DelegationCounts, 'checked'>;
-  /** Calls under way here, each an object of this thread: no message of another node can name one. */
+  /**
+   * Tokens for the calls running locally. They are compared by identity, so no message from another
+   * node can refer to one.
+   */
   readonly activeHere: Set<object>;
-  /** By space of the key-value store. */
+  /** The key-value proxies, by key space. */
   readonly gates: Map<string, ActorRef>;
   firstCallMs?: number;
 }
@@ -55,7 +61,7 @@ const ASK_MS = 600_000;
 const HEARING_MS = 3_000;
 const NO_SPACE = '';
 
-/** Gives calls to other nodes. */
+/** Routes each call to the local pool or to another node. */
 export const delegatorActor = defineActor({
   kind: 'delegator',
   initial: (args: DelegatorArgs, ctx: ActorContext): DelegatorState => ({
@@ -98,7 +104,7 @@ export const delegatorActor = defineActor({
       );
     },
 
-    /** What other nodes do for the run ends with the time that it gave them. */
+    /** Only local calls are aborted. Delegated calls end at the deadline that they were given. */
     giveUp: (state, run: string, ctx) =>
       void ctx.tell(state.pool as RefOf<typeof skillPoolActor>, 'giveUp', run),
 
@@ -106,14 +112,14 @@ export const delegatorActor = defineActor({
       state.activeHere.delete(active);
     },
 
-    /** A skill that no package here has, from whoever holds it. */
+    /** Looks on other nodes for a skill that this node lacks. */
     find: (state, wanted: string, ctx) => ctx.replyLater(state.peers.find(wanted)),
 
-    /** Membership has given a node up: nobody waits for it any longer. */
+    /** Membership has removed a node, so its calls are no longer awaited. */
     memberGone: (state, node: NodeId) => {
       state.peers.forget(node);
       state.guards.active()?.forget(node);
-      state.losses.lost(node, 'as the members say it is dead, has left, or lives another life');
+      state.losses.lost(node, 'the node has died, left or restarted');
     },
 
     counts: ({ counts, guards }): DelegationCounts & { readonly wrong: readonly Distrust[] } => ({
@@ -124,7 +130,10 @@ export const delegatorActor = defineActor({
   mailbox: { capacity: LIMITS.waitingCalls },
 });
 
-/** A node goes on with its runs before it has heard all the others. */
+/**
+ * Waits briefly for an eligible node, because a node resumes its runs before it has discovered all
+ * members.
+ */
 async function nodesSoon(
   state: DelegatorState,
   invocation: Invocation,
@@ -158,7 +167,11 @@ function nodesOf(state: DelegatorState, invocation: Invocation, self: NodeId): r
   return nodesForReplica(nodes, { self, canRunHere, worker, replica, lot, operatorOf });
 }
 
-/** The space of one skill and tenant, for other nodes. It has one gate, so that they know it again; too many share one that denies. */
+/**
+ * Returns the proxy through which other nodes reach the key space of one skill and tenant. Each
+ * space keeps its proxy, so that its address is stable. Beyond the limit, all spaces share one
+ * proxy that denies everything.
+ */
 function gateTo(state: DelegatorState, space: string, { system }: ActorContext): ActorRef {
   const isFull = state.gates.size >= LIMITS.delegatedSkills;
   const known = state.gates.get(isFull && !state.gates.has(space) ? NO_SPACE : space);

@@ -1,6 +1,7 @@
 /**
- * What other nodes reach of this node's key-value store while they do calls for it: the space of one skill and tenant, nothing else.
- * The store's own actor takes no messages from other nodes.
+ * The proxy through which other nodes reach this node's key-value store while they execute its
+ * calls. It exposes only the key space of one skill and tenant. The store's own actor accepts no
+ * messages from other nodes.
  */
 import { failure } from '../../contracts/index.ts';
 import { type ActorContext, type ActorRef, defineActor } from '../../kernel/index.ts';
@@ -17,7 +18,10 @@ interface SpaceRequest {
 const passOn = (type: 'get' | 'put' | 'list' | 'delete') => {
   return ({ kv, space }: GateArgs, request: SpaceRequest | null, ctx: ActorContext) => {
     if (request?.space === space) return ctx.forward(kv, type, request);
-    return failure('CAPABILITY_DENIED', { capability: 'kv', reason: 'it is the space of another' });
+    return failure('CAPABILITY_DENIED', {
+      capability: 'kv',
+      reason: 'the key space belongs to another skill or tenant',
+    });
   };
 };
 

@@ -1,11 +1,13 @@
-/** Ends the wait for nodes that membership has given up, long before their asks would time out. */
+/** Fails requests to a node as soon as membership removes it, long before they would time out. */
 import { type NodeId, skeinError } from '../../contracts/index.ts';
 import { type AskResult, unknown } from '../../kernel/index.ts';
 
 export class Losses {
   readonly #waiting = new Map<NodeId, Set<(reason: string) => void>>();
 
-  /** The answer, or UNKNOWN with PEER_LOST as soon as the node is declared dead. */
+  /**
+   * Returns the reply, or an unknown outcome with PEER_LOST as soon as the node is declared dead.
+   */
   async unlessLost<T>(node: NodeId, answer: Promise<AskResult<T>>): Promise<AskResult<T>> {
     const { promise: lost, resolve } = Promise.withResolvers<AskResult<T>>();
     const lose = (reason: string): void =>

@@ -1,4 +1,6 @@
-/** Which skills the other nodes hold: asked for once, and again when a node's digest of them changes. */
+/**
+ * Caches which skills the other nodes have. A node is asked again when its skills digest changes.
+ */
 import { satisfies, validRange } from 'semver';
 import type { MemberReport } from '../../cluster/index.ts';
 import {
@@ -18,7 +20,7 @@ interface Known {
 }
 
 const ASK_MS = 2_000;
-/** Nodes that are asked for a skill which this one lacks. */
+/** The maximum number of nodes that are asked for a skill that this node lacks. */
 const ASKED_MAX = 16;
 
 export class PeerSkills {
@@ -39,8 +41,8 @@ export class PeerSkills {
   }
 
   /**
-   * A skill that this node lacks and another holds: without its source, since it is done there. Failure: SKILL_NOT_FOUND, as the
-   * first node that was asked says it.
+   * Finds a skill on another node. The package has no source, because it is executed there. Fails
+   * with SKILL_NOT_FOUND.
    */
   async find(wanted: string): Promise<Result<SkillPackage>> {
     const { node: self } = this.#system;
@@ -61,7 +63,7 @@ export class PeerSkills {
     return failure('SKILL_NOT_FOUND', { skill: wanted });
   }
 
-  /** What was known of nodes that are gone is forgotten. */
+  /** Drops the cache entry of a node that is gone. */
   forget(node: NodeId): void {
     this.#known.delete(node);
   }
@@ -79,7 +81,10 @@ export class PeerSkills {
   }
 }
 
-/** No node passes one skill off as another. `wanted`: `name`, `name@1.2.3` or `name@^1.2`. */
+/**
+ * Keeps a node from substituting one skill for another. `wanted` is `name`, `name@1.2.3` or
+ * `name@^1.2`.
+ */
 function isWanted({ name, version }: SkillPackage['manifest'], wanted: string): boolean {
   const at = wanted.lastIndexOf('@');
   if (at <= 0) return name === wanted;

@@ -1,4 +1,4 @@
-/** Which nodes are asked to do a call, in which order. Pure. */
+/** Chooses the nodes to which a call is offered, and their order. This module is pure. */
 import { hash } from 'node:crypto';
 import { isGone, type MemberReport, place, weightUnderLoad } from '../../cluster/index.ts';
 import type { NodeId, StepPlace } from '../../contracts/index.ts';
@@ -6,23 +6,23 @@ import { CONTESTED, OWN_OPERATOR } from '../../transport/index.ts';
 
 export interface CallSite {
   readonly self: NodeId;
-  /** This node as the others see it is among them. */
+  /** The members, including this node. */
   readonly members: readonly MemberReport[];
-  /** Spreads calls over nodes that are equally fit. */
+  /** The task name, which spreads calls over equally eligible nodes. */
   readonly task: string;
-  /** Where the step wants to be done; undefined: wherever. */
+  /** The step's placement constraints, if it has any. */
   readonly place: StepPlace | undefined;
   readonly canRunHere: boolean;
-  /** As much is under way here as this node does at once. */
+  /** This node is at capacity. */
   readonly isBusyHere: boolean;
-  /** Nodes that should not do it while another can. */
+  /** Nodes to avoid if another is available. */
   readonly avoid: readonly NodeId[];
 }
 
-/** Nodes that are fuller do not get work only because it is full here. */
+/** A node with at least this load is not offered work just because this node is busy. */
 const BUSY_LOAD = 0.75;
 
-/** Best first; this node among them where it may do the call. Empty when nobody fits. */
+/** Returns the eligible nodes, best first, including this one if it may run the call. */
 export function nodesFor(site: CallSite): readonly NodeId[] {
   const { self, members, canRunHere, isBusyHere, avoid } = site;
   const { labels = {}, elsewhere = false } = site.place ?? {};
@@ -45,15 +45,18 @@ export const hasLabels = ({ facts }: MemberReport, { labels = {} }: StepPlace = 
   Object.entries(labels).every(([name, value]) => facts.labels[name] === value);
 
 export interface ReplicaSite extends Pick<CallSite, 'self' | 'canRunHere'> {
-  /** Who made the first execution. */
+  /** The node that made the original execution. */
   readonly worker: NodeId;
   readonly replica: number;
-  /** The same for all replicas of a call, and known to this node alone. */
+  /** A random seed that is the same for all replicas of a call, and known only to this node. */
   readonly lot: string;
   readonly operatorOf: (node: NodeId) => string | undefined;
 }
 
-/** Of the nodes that fit, those that may make a replica: each other operator has one voice at most, and that of the worker has had it. */
+/**
+ * Returns the eligible nodes that may run a replica. Each other operator gets at most one vote, and
+ * the worker's operator has already had it.
+ */
 export function nodesForReplica(nodes: readonly NodeId[], site: ReplicaSite): readonly NodeId[] {
   const { self, worker, replica, lot, canRunHere } = site;
   const operatorOf = (node: NodeId) => (node === self ? OWN_OPERATOR : site.operatorOf(node));
@@ -69,7 +72,7 @@ export function nodesForReplica(nodes: readonly NodeId[], site: ReplicaSite): re
   return [...new Set([...drawn, ...own, ...(canRunHere ? [self] : [])])];
 }
 
-/** By rendezvous hashing under load; who is suspected of being dead comes last. */
+/** Ranks nodes by rendezvous hashing, weighted by load. Suspected nodes come last. */
 function ranked(members: readonly MemberReport[], task: string): readonly NodeId[] {
   const of = (status: MemberReport['status']) =>
     place(

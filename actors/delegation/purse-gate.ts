@@ -1,5 +1,6 @@
 /**
- * What another node reaches of the budget of a run while it does one call for it: it may take what there is, and give back what it took, nothing else.
+ * The proxy through which another node reaches a run's budget while it executes one call. It can
+ * only reserve budget and release what it reserved.
  */
 import Type from 'typebox';
 import { fits, type Result } from '../../contracts/index.ts';
@@ -9,7 +10,7 @@ import type { Cost, Granted, RunRef } from '../run-protocol.ts';
 interface GateState {
   readonly run: ActorRef;
   readonly call: string;
-  /** It has taken that, and not given it back. */
+  /** The amounts that are reserved and not yet released. */
   readonly open: Map<string, number>;
 }
 
@@ -33,7 +34,7 @@ export const purseGate = defineActor({
     open: new Map(),
   }),
   receive: {
-    /** The call is over. */
+    /** Sent when the call has finished. */
     close: (_state, _none: undefined, ctx) => ctx.stop(),
     spend: ({ run, call, open }, asked: { readonly wanted: Cost }, ctx: ActorContext) => {
       const wanted = isCost(asked?.wanted) ? asked.wanted : {};

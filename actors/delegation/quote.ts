@@ -1,24 +1,36 @@
-/** What a call will take when another node does it: how often it is checked, by whom, and what it may cost. Pure. */
+/**
+ * Computes the terms of a delegated call: how often it is spot-checked, by whom, and what it may
+ * cost. This module is pure.
+ */
 import { LIMITS, type Price, type Terms } from '../../contracts/index.ts';
 import { isHeldHere } from '../../contracts/schemas.ts';
 import type { Invocation } from '../execution.ts';
 import { hasSideEffects, isOnce } from '../side-effects.ts';
 
-/** Known before the call is made. */
+/** The terms of a delegated call, which are known before it is made. */
 export interface Quote {
-  /** The chance that a wrong answer is caught before it is used. */
+  /** The probability that a wrong result is detected before it is used. */
   readonly confidence: number;
-  /** Of the answers of a node that has passed its probation, how many are checked. */
+  /** The share of results that are spot-checked once a node has passed its probation. */
   readonly auditRatio: number;
-  /** Who all have to agree, each of another operator. 0: the node that asks does the call again itself. */
+  /**
+   * The number of verifiers, each from a different operator, that must all agree. With 0, the
+   * requesting node re-executes the call itself.
+   */
   readonly verifiers: number;
   readonly price: Price;
-  /** Units: the most that the worker gets, as each verifier does, and what is held for all of them. */
+  /**
+   * In ledger units: the most that the worker or any one verifier is paid, and the total that is
+   * held for all of them.
+   */
   readonly most: string;
   readonly held: string;
 }
 
-/** The higher confidence counts, of that which the step asks for and that which the operator has for the risk of its skill. */
+/**
+ * Returns the terms for a call. Its confidence is the higher of the step's and the operator's
+ * setting for the skill's risk.
+ */
 export function quoteOf(
   {
     skill,
@@ -39,8 +51,10 @@ export function quoteOf(
 }
 
 /**
- * A wrong answer is caught when it is checked and one verifier is honest: confidence = auditRatio * (1 - liarRatio ^ verifiers). With a tenth of
- * liars 0.05 takes one verifier for 5.6 % of the calls, and 0.999 three for all. What no number of them reaches the node does itself.
+ * A wrong result is detected if it is checked and one verifier is honest: confidence = auditRatio *
+ * (1 - liarRatio ^ verifiers). If a tenth of the nodes lie, 0.05 takes one verifier for 5.6 % of
+ * the calls, and 0.999 takes three for all. If no number of verifiers is enough, the node does the
+ * check itself.
  */
 function checksFor(confidence: number, { verifiers: who, liarRatio = 0.1 }: Terms) {
   const verifiersMax = who === 'others' && confidence > 0 ? LIMITS.verifyReplicas - 1 : 0;
@@ -51,10 +65,12 @@ function checksFor(confidence: number, { verifiers: who, liarRatio = 0.1 }: Term
   return { verifiers: 0, auditRatio: confidence };
 }
 
-/** Whole units, rounded up once for each call: 3 ms at 500 a second cost 2. */
+/**
+ * Returns a call's cost in whole units, rounded up once per call: 3 ms at 500 per second cost 2.
+ */
 export const costOf = ({ call = 0, cpuSecond = 0 }: Price, cpuMs: number): bigint =>
   BigInt(call) + (BigInt(cpuSecond) * BigInt(Math.ceil(cpuMs)) + 999n) / 1_000n;
 
-/** What terms say of a skill by its name, else of all. */
+/** Returns the setting for a skill by name, or else the one for `*`. */
 export const forSkill = <T>(said: Readonly<Record<string, T>> | undefined, name: string) =>
   said?.[Object.hasOwn(said, name) ? name : '*'];

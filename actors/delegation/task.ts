@@ -1,7 +1,8 @@
 /**
- * What nodes say to each other about a step that one does for another: an offer that is accepted or refused, then the task itself and
- * its execution. Skills go by name, version and content hash: each node runs its own copy, under its own policy. What comes from a
- * skill or goes to one travels as JSON text: its depth and its keys are nobody's affair on the way.
+ * The delegation protocol: an offer that is accepted or rejected, then the task and its execution.
+ * A skill is identified by name, version and content hash, and each node runs its own copy under
+ * its own policy. Inputs and outputs travel as JSON text, so the transport never interprets their
+ * depth or keys.
  */
 
 import Type, { type Static } from 'typebox';
@@ -33,7 +34,7 @@ export interface SkillName {
 }
 
 export interface Offer {
-  /** The same for every attempt to have one call done, wherever: `run/step/index`. */
+  /** The name of the call, `run/step/index`. It is the same for every attempt on any node. */
   readonly task: string;
   readonly skill: SkillName;
   readonly tenant: TenantId;
@@ -41,15 +42,18 @@ export interface Offer {
 
 export interface Task extends Offer {
   readonly request: ExecutionRequest;
-  /** With it the answer is `{ execution, claim }`. */
+  /** If set, the reply is `{ execution, claim }`. */
   readonly job?: JobTerms;
-  /** Of the run that it is done for, where that has a budget for what it spends. */
+  /** The proxy for the run's budget, if the budget limits the call's host calls. */
   readonly purse?: ActorRef;
-  /** The key-value store of the node that asks: a skill finds the same keys wherever it runs. */
+  /**
+   * The key-value store of the requesting node, so that a skill sees the same keys wherever it
+   * runs.
+   */
   readonly kv: ActorRef;
 }
 
-/** What a node tells of a skill to one that lacks it. */
+/** The description of a skill that a node sends to one that lacks it. */
 export type SkillCard = Pick<SkillPackage, 'manifest' | 'contentHash'>;
 
 export const skillNameOf = ({ manifest, contentHash }: SkillCard): SkillName => ({
@@ -61,7 +65,10 @@ export const skillNameOf = ({ manifest, contentHash }: SkillCard): SkillName => 
 export const skillKey = ({ name, version, contentHash }: SkillName): string =>
   `${name}@${version} ${contentHash}`;
 
-/** Of JSON, for a task or an execution; a message holds a header beside it. */
+/**
+ * The maximum JSON size of a task or an execution. The rest of a message is reserved for its
+ * header.
+ */
 export const TASK_BYTES_MAX = LIMITS.peerMessageBytes - 12 * 1024;
 
 const text = (maxLength: number) => Type.String({ minLength: 1, maxLength });
@@ -76,7 +83,7 @@ const JobSchema = Type.Object(
     id: Type.String({ pattern: '^job-[0-9a-f]{24}$' }),
     role: Type.Enum(['work', 'vote']),
     price: PriceSchema,
-    /** More processor time is not paid for. */
+    /** CPU time beyond this is not paid for. */
     paidCpuMs: figure,
   },
   closed,
@@ -127,7 +134,7 @@ const RequestSchema = Type.Object(
 );
 
 const { input, grants, resources } = RequestSchema.properties;
-/** Of a `Question` in a file. */
+/** The schema of a `Question` in a file. */
 export const QuestionSchema = Type.Object(
   { package: hash, input, grants, resources, tape: TapeSchema },
   closed,
@@ -169,7 +176,7 @@ const checkExecution = checker(
   ),
 );
 
-/** A task as it goes to another node. */
+/** A task as it is sent to another node. */
 export interface TaskMessage extends Offer {
   readonly request: string;
   readonly kv: ActorRef;
@@ -178,11 +185,11 @@ export interface TaskMessage extends Offer {
 
 export const taskMessage = (task: Task): TaskMessage => ({
   ...task,
-  // Why something is not granted is told where it was decided.
+  // The reasons for withheld capabilities stay on the node that decided them.
   request: JSON.stringify({ ...task.request, withheld: undefined }),
 });
 
-/** What came as a task from another node; what is wrong with it when it is none. */
+/** Validates a task from another node. Returns a description of the problem if it is invalid. */
 export function readTask(came: unknown): Task | string {
   const message = checkMessage(came);
   if (!message.ok) return wrong(message.mismatch);
@@ -194,7 +201,10 @@ export function readTask(came: unknown): Task | string {
   return { ...message.value, request, kv } as unknown as Task;
 }
 
-/** What came as the text of an execution; what is wrong with it when it is none. */
+/**
+ * Parses and validates an execution from another node. Returns a description of the problem if it
+ * is invalid.
+ */
 export const readExecution = (came: unknown): Execution | string =>
   typeof came === 'string'
     ? (read(came, checkExecution) as Execution | string)

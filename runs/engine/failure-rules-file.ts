@@ -80,13 +80,15 @@ export function failureRules(
   findGroupDir: () => string | undefined,
   log: Log,
 ): () => readonly FailureRule[] {
-  let known: { readonly stamp: string; readonly rules: readonly FailureRule[] } | undefined;
+  let watched: { readonly groupDir: string | undefined; readonly files: FileChanges } | undefined;
+  let known: readonly FailureRule[] | undefined;
   return () => {
     const groupDir = findGroupDir();
-    const stamp = [dataDir, groupDir ?? dataDir]
-      .map((folder) => fileStamp(join(folder, FAILURE_RULES_FILE)))
-      .join();
-    if (known?.stamp === stamp) return known.rules;
+    if (!watched || watched.groupDir !== groupDir) {
+      const files = [dataDir, groupDir ?? dataDir].map((dir) => join(dir, FAILURE_RULES_FILE));
+      watched = { groupDir, files: new FileChanges(...files) };
+    }
+    if (!watched.files.hasChanged() && known) return known;
     const { file, rules, problem } = rulesInForce(dataDir, groupDir);
     if (problem)
       log.error('failure rules are invalid; keeping the previous rules', {
@@ -94,7 +96,7 @@ export function failureRules(
       });
     else if (known || rules.length > 0)
       log.info('failure rules loaded', { file, rules: rules.length });
-    known = { stamp, rules };
+    known = rules;
     return rules;
   };
 }

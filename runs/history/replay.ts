@@ -2,13 +2,16 @@
  * Replays the calls of a recorded run in a sandbox, each from its effect log. Nothing external is
  * contacted, and deterministic code gives the same result.
  */
+
 import { contractOf, resourcesOf } from '../../actors/index.ts';
 import {
   canonicalJson,
   failure,
   type Json,
   type Result,
+  type SkeinError,
   type SkillPackage,
+  skeinError,
 } from '../../contracts/index.ts';
 import { grantsPolicy, type RunQueue, type Sandbox } from '../../sandbox/index.ts';
 import { seedOf } from '../engine/attempt.ts';
@@ -102,7 +105,7 @@ export class Replay {
       resources: { ...resources, cpuMs: resources.cpuMs * CPU_ALLOWANCE_FACTOR },
       tape: { seed, startWallMs, effects },
     });
-    const isSame = textOf(now) === textOf(result);
+    const isSame = isSameResult(now, result);
     return { now, verdict: isSame ? 'same' : isCut ? 'cut off' : 'different' };
   }
 
@@ -142,8 +145,30 @@ export function whyNotReplayable(
   return input.ok ? undefined : input;
 }
 
-const textOf = (result: Result<Json>): string =>
-  result.ok ? canonicalJson(result.value) : `${result.error.code} ${result.error.message}`;
+/**
+ * A failure's message is rendered again from its details, because the template may have been
+ * reworded since the run was recorded.
+ */
+function isSameResult(now: Result<Json>, recorded: Result<Json>): boolean {
+  if (now.ok) return recorded.ok && canonicalJson(now.value) === canonicalJson(recorded.value);
+  if (recorded.ok || recorded.error.code !== now.error.code) return false;
+  if (recorded.error.message === now.error.message) return true;
+  try {
+    return currentMessageOf(recorded.error) === currentMessageOf(now.error);
+  } catch {
+    // A recording is a file, and its details may not fit the template.
+    return false;
+  }
+}
+
+/** Leaves out the hint that the sandbox appends to a ReferenceError, which may be reworded too. */
+function currentMessageOf(error: SkeinError): string {
+  if (error.code !== 'SKILL_THREW') return skeinError(error.code, error.details).message;
+  const { details } = error as SkeinError<'SKILL_THREW'>;
+  if (details.name !== 'ReferenceError') return skeinError('SKILL_THREW', details).message;
+  const message = details.message.replace(/^(\w+ is not defined): .*/s, '$1');
+  return skeinError('SKILL_THREW', { ...details, message }).message;
+}
 
 /**
  * Builds a file for a skill's `tapes` folder, which `skein skills test` replays. `result` is the
