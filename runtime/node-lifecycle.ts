@@ -26,7 +26,7 @@ export class NodeLifecycle {
   /** Starts everything that the first run needs, or returns why the node cannot work. */
   async start(node: Pick<SkeinNode, 'execute' | 'query'>, phase: OnPhase): Promise<Result<void>> {
     const parts = this.#parts;
-    const { place, services } = parts;
+    const { membership: place, services } = parts;
     const { options, ports, main } = parts.base;
     const linked = await main.linked();
     if (!linked.ok) return linked;
@@ -64,7 +64,7 @@ export class NodeLifecycle {
 
   async stop(): Promise<void> {
     const parts = this.#parts;
-    const { place } = parts;
+    const { membership: place } = parts;
     const { ports, main } = parts.base;
     const { skills, metrics, cluster, stores, values } = parts.base.opened;
     const { rules, halts, effects } = parts.services;
@@ -109,7 +109,7 @@ export class NodeLifecycle {
     });
     if (!virtual.ok) return virtual;
     parts.virtual = virtual.value;
-    parts.gate.onDrain(() => virtual.value.actors.yieldAll());
+    parts.admission.onDrain(() => virtual.value.actors.yieldAll());
     return virtual;
   }
 
@@ -120,7 +120,7 @@ export class NodeLifecycle {
       pool,
       keepers,
       effects: effects.poolArgs.effects,
-      place: parts.place,
+      place: parts.membership,
       runs: parts.runs,
       virtual: actors,
       onWhole: () => {
@@ -132,7 +132,7 @@ export class NodeLifecycle {
 
   /** The node becomes a member only after it has read the cluster's halt orders, so that it gets no work before. */
   #enter(phase: OnPhase): void {
-    const { place } = this.#parts;
+    const { membership: place } = this.#parts;
     const { cluster, skills, stores } = this.#parts.base.opened;
     if (!place || !cluster) return;
     this.#parts.advertise();
@@ -151,7 +151,7 @@ export class NodeLifecycle {
       pool,
       log: opened.log,
       virtual: virtual.actors,
-      isAlone: parts.place === undefined,
+      isAlone: parts.membership === undefined,
       terms: termsOfActors(effects.tenants, options, () => rules.hasFile),
     });
     parts.actors = actors;

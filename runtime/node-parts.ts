@@ -54,10 +54,10 @@ export class NodeParts {
   readonly durability: 'memory' | 'fsynced';
   readonly services: NodeServices;
   readonly faults: NodeFaults;
-  readonly gate: RunGate;
+  readonly admission: RunGate;
   readonly features: FeatureHost;
   /** Undefined for a node that is in no cluster, as are `clusterRuns` and `failover`. */
-  readonly place: NodeCluster | undefined;
+  readonly membership: NodeCluster | undefined;
   readonly index: RunIndex;
   readonly trace: Trace;
   readonly traces: StoredTraces;
@@ -105,14 +105,14 @@ export class NodeParts {
     });
     const { rules } = this.services;
     this.faults = new NodeFaults(dataDir, system, journal, rules.refs);
-    this.gate = new RunGate({
+    this.admission = new RunGate({
       node: system.node,
       clock,
       timers,
       onWork: () => this.advertise(),
       hasRoom: () => this.failover?.hasRoom() ?? true,
     });
-    this.place = opened.cluster && this.#openMembership(opened.cluster);
+    this.membership = opened.cluster && this.#openMembership(opened.cluster);
     const file = dataDir === 'memory' ? undefined : join(dataDir, RUNS_FILE);
     this.index = new RunIndex(journal, timers, file);
     this.#contents = new Contents(journal, clock);
@@ -129,7 +129,7 @@ export class NodeParts {
       registry: opened.skills.registry,
       policy: options.policy,
       hasPolicyFile: () => rules.hasFile,
-      findElsewhere: this.place?.delegation.find,
+      findElsewhere: this.membership?.delegation.find,
       peers: () => this.features.configured('remoteSteps'),
     };
     this.runs = this.#openRuns();
@@ -143,12 +143,12 @@ export class NodeParts {
     this.failover = opened.cluster && this.#openFailover(opened.cluster);
   }
 
-  readonly members = (): readonly MemberReport[] => this.place?.members() ?? [];
+  readonly members = (): readonly MemberReport[] => this.membership?.members() ?? [];
 
   /** Tells the other nodes whether this one takes work. */
   advertise(): void {
-    const takesWork = this.gate.work === 'ready' && !this.services.halts.whole();
-    this.place?.describe(takesWork ? 'ready' : 'draining');
+    const takesWork = this.admission.work === 'ready' && !this.services.halts.whole();
+    this.membership?.describe(takesWork ? 'ready' : 'draining');
   }
 
   /** Answers a query from this node's own data. */
@@ -167,7 +167,7 @@ export class NodeParts {
       simulated: { ...this.#prepare, journal, rules, runs: this.index, options },
       features: this.features,
       awaitsNats: (run: RunId) =>
-        this.place?.isConnected() === false && this.failover?.shared()?.isBehind(run) === true,
+        this.membership?.isConnected() === false && this.failover?.shared()?.isBehind(run) === true,
     });
   };
 
@@ -193,13 +193,13 @@ export class NodeParts {
       },
       key: opened.secret.key,
       operatorOf: cluster.operatorOf,
-      activeRuns: () => this.gate.active,
+      activeRuns: () => this.admission.active,
       onChange: () => {
         this.virtual?.actors.reconsider();
         this.failover?.reconsider();
       },
     });
-    this.gate.onDrain(membership.delegation.idle);
+    this.admission.onDrain(membership.delegation.idle);
     return membership;
   }
 
@@ -217,7 +217,7 @@ export class NodeParts {
       registry: opened.skills.registry,
       metrics: opened.metrics,
       cluster: opened.cluster,
-      membership: this.place,
+      membership: this.membership,
       pool,
       runIndex: this.index,
       runControl: this.#localControl,
@@ -241,7 +241,7 @@ export class NodeParts {
     const { options, ports, opened } = this.base;
     const { system, names } = this.base.main;
     const { halts, rules, effects, keepers } = this.services;
-    const pool = this.place?.delegation.delegator ?? this.services.pool;
+    const pool = this.membership?.delegation.delegator ?? this.services.pool;
     return new NodeRuns({
       ...this.#prepare,
       system,
@@ -253,7 +253,7 @@ export class NodeParts {
       journal: opened.stores.journal,
       contents: this.#contents,
       index: this.index,
-      gate: this.gate,
+      gate: this.admission,
       traces: this.traces,
       halted: halts.judge,
       counter: opened.metrics && countRuns(opened.metrics, ports.clock),
@@ -292,7 +292,7 @@ export class NodeParts {
       control: this.#localControl,
       query: this.answer,
       approvals: this.services.rules.approvals,
-      keepsRuns: () => this.gate.work === 'ready',
+      keepsRuns: () => this.admission.work === 'ready',
       isOwn: (node: NodeId) => cluster.operatorOf(node) === OWN_OPERATOR,
     });
   }
@@ -340,10 +340,11 @@ export class NodeParts {
       unfinished: () => listOf(this.index.unfinished()),
       control: () => this.control,
       openState: () => cluster.openState('runs', system.log),
-      takesWork: () => this.gate.work === 'ready' && !this.stopping.signal.aborted,
+      takesWork: () => this.admission.work === 'ready' && !this.stopping.signal.aborted,
       // A node already declared dead is not probed: that would delay failover of its runs.
       answers: async (node) =>
-        !this.place?.dead().includes(node) && ((await this.clusterRuns?.answers(node)) ?? false),
+        !this.membership?.dead().includes(node) &&
+        ((await this.clusterRuns?.answers(node)) ?? false),
     });
   }
 }

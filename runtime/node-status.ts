@@ -14,7 +14,13 @@ import type { NodeStatus } from './skein-node.ts';
 /** While actors are down, the status waits only this long for the others: it is needed most then. */
 const DOWN_ANSWER_MS = 250;
 
-export function readinessOf({ base, services, gate, place, retention }: NodeParts): Readiness {
+export function readinessOf({
+  base,
+  services,
+  admission: gate,
+  membership: place,
+  retention,
+}: NodeParts): Readiness {
   const { system, tree, names } = base.main;
   const { haltedBy, channel } = services.halts.status();
   const report = tree.report();
@@ -61,7 +67,7 @@ export function sandboxStatuses(
 }
 
 export async function statusOf(parts: NodeParts): Promise<NodeStatus> {
-  const { base, services, gate } = parts;
+  const { base, services, admission: gate } = parts;
   const { system, tree, group, names, supervisor } = base.main;
   const isAnyDown = actorsDown(tree.report(), names, system.remote.threads).length > 0;
   const timeoutMs = isAnyDown ? DOWN_ANSWER_MS : undefined;
@@ -69,7 +75,7 @@ export async function statusOf(parts: NodeParts): Promise<NodeStatus> {
     sandboxStatuses(parts, timeoutMs),
     poolCounts(system, services.pool, timeoutMs),
     supervisorReportOf(system, supervisor),
-    parts.place?.status(),
+    parts.membership?.status(),
   ]);
   return {
     node: system.node,
@@ -96,7 +102,7 @@ export async function statusOf(parts: NodeParts): Promise<NodeStatus> {
 }
 
 export function factsOf(parts: NodeParts): NodeFacts {
-  const { active, work } = parts.gate;
+  const { active, work } = parts.admission;
   const { troubles, degraded = [] } = readinessOf(parts);
   return {
     work,

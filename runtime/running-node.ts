@@ -165,7 +165,7 @@ export class RunningNode implements SkeinNode {
   readonly backUp: SkeinNode['backUp'] = (folder) => this.#parts.features.load('backUp')(folder);
 
   readonly activity: SkeinNode['activity'] = () => {
-    const { base, services, gate, faults } = this.#parts;
+    const { base, services, admission: gate, faults } = this.#parts;
     return activityOf({
       system: this.system,
       pool: services.pool,
@@ -186,13 +186,13 @@ export class RunningNode implements SkeinNode {
   readonly drain: SkeinNode['drain'] = (options) => {
     const unknown = unknownOption('drain', DRAIN_OPTIONS, options);
     if (unknown) return Promise.resolve(unknown);
-    const drained = this.#parts.gate.drain(options.timeoutMs);
+    const drained = this.#parts.admission.drain(options.timeoutMs);
     this.#parts.runs.rest();
     return drained;
   };
-  readonly onDrain: SkeinNode['onDrain'] = (handOver) => this.#parts.gate.onDrain(handOver);
+  readonly onDrain: SkeinNode['onDrain'] = (handOver) => this.#parts.admission.onDrain(handOver);
   readonly resume: SkeinNode['resume'] = () => {
-    this.#parts.gate.resume();
+    this.#parts.admission.resume();
     this.#parts.runs.wake();
   };
   readonly invite: SkeinNode['invite'] = (name) =>
@@ -224,7 +224,7 @@ export class RunningNode implements SkeinNode {
       node: this,
       dataDir: this.#options.dataDir,
       stores,
-      place: parts.place,
+      place: parts.membership,
       index: parts.index,
       rules: parts.services.rules,
       pool: parts.services.pool,
