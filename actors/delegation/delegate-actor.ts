@@ -114,13 +114,13 @@ export const delegateActor = defineActor({
       return answer;
     },
 
-    perform: (state, came: unknown, ctx) => {
-      const task = readTask(came);
+    perform: (state, received: unknown, ctx) => {
+      const task = readTask(received);
       if (typeof task === 'string') return ctx.replyLater(Promise.reject(new Error(task)));
-      const { askedFrom: keeper } = ctx;
+      const { askedFrom: caller } = ctx;
       const answer = perform(state, task, ctx).then((execution) => {
-        if (!task.job || !keeper) return execution;
-        return { execution, claim: state.guards.load().sign(keeper, task, JSON.parse(execution)) };
+        if (!task.job || !caller) return execution;
+        return { execution, claim: state.guards.load().sign(caller, task, JSON.parse(execution)) };
       });
       return ctx.replyLater(answer);
     },
@@ -192,7 +192,7 @@ function begin(state: DelegateState, task: Task, ctx: ActorContext): Result<Prom
   const skill = heldOf(state, task.skill);
   if (!skill) return refuse(node, 'the node no longer has the skill');
   const { request, tenant, kv, purse } = task;
-  const ceilings = [...(state.policy ? [state.policy] : []), asked(request)];
+  const ceilings = [...(state.policy ? [state.policy] : []), limitsOf(request)];
   const contract = contractOf(skill.manifest, { grants: request.grants, ceilings });
   if (!contract.ok) return contract;
   const spends = purse ? { purse: { run: purse, call: task.task } } : {};
@@ -232,7 +232,7 @@ function forAnyVersion(execution: Execution): Execution {
 }
 
 /** Turns the requested resources into limits, so that a request can never raise this node's own. */
-const asked = ({ resources }: Task['request']): Ceiling => ({
+const limitsOf = ({ resources }: Task['request']): Ceiling => ({
   name: 'the requesting node',
   resources,
 });

@@ -32,9 +32,9 @@ import { type Execution, failedExecution, hashOf, type Invocation } from '../exe
 import { isOnce } from '../side-effects.ts';
 import { delegateOf } from './delegate-ref.ts';
 import type { DelegationGuards, GuardedJob, Verifiers } from './guard.ts';
-import type { Losses } from './losses.ts';
+import type { NodeLossWatcher } from './losses.ts';
 import type { PeerSkills } from './peer-skills.ts';
-import { purseGate } from './purse-gate.ts';
+import { budgetProxy } from './purse-gate.ts';
 import { readExecution, skillNameOf, TASK_BYTES_MAX, type Task, taskMessage } from './task.ts';
 
 /** Counts the calls that were delegated to other nodes. */
@@ -53,13 +53,13 @@ export interface DelegationCounts {
   doubted: number;
 }
 
-export interface DelegationWorld {
+export interface DelegationContext {
   readonly system: ActorSystem;
   readonly kv: ActorRef;
   /** Returns a store that denies every request. */
   readonly noKv: () => ActorRef;
   readonly peers: PeerSkills;
-  readonly losses: Losses;
+  readonly losses: NodeLossWatcher;
   readonly counts: Omit<DelegationCounts, 'checked'>;
   /** Executes the call on this node. */
   readonly here: () => Promise<Execution>;
@@ -77,39 +77,39 @@ const GRACE_MS = 100_000;
  */
 const VOTE_GRACE_MS = 5_000;
 /** Only this node's own ledger and spot checks can produce these errors. */
-const OF_THIS_NODE = ['ANSWER_DOUBTED', 'ANSWER_REVOKED', 'FUNDS_SHORT'];
+const LOCAL_ONLY_CODES = ['ANSWER_DOUBTED', 'ANSWER_REVOKED', 'FUNDS_SHORT'];
 const NODES_MAX = 8;
 
 export async function delegate(
   invocation: Invocation,
   nodes: readonly NodeId[],
   parent: TraceContext | undefined,
-  world: DelegationWorld,
+  context: DelegationContext,
 ): Promise<Execution> {
-  const { system } = world;
+  const { system } = context;
   const { purse } = invocation;
-  if (!purse) return give(taskOf(invocation, world.kv), invocation, nodes, parent, world);
-  const gate = treeOf(system).spawn('gates', purseGate, purse);
-  const task = { ...taskOf(invocation, world.kv), purse: gate };
+  if (!purse) return tryNodes(taskOf(invocation, context.kv), invocation, nodes, parent, context);
+  const gate = treeOf(system).spawn('gates', budgetProxy, purse);
+  const task = { ...taskOf(invocation, context.kv), purse: gate };
   try {
-    return await give(task, invocation, nodes, parent, world);
+    return await tryNodes(task, invocation, nodes, parent, context);
   } finally {
     system.tell(gate, 'close', undefined);
   }
 }
 
-async function give(
+async function tryNodes(
   task: Task,
   invocation: Invocation,
   nodes: readonly NodeId[],
   parent: TraceContext | undefined,
-  world: DelegationWorld,
+  context: DelegationContext,
 ): Promise<Execution> {
-  const { system, counts, peers, guards } = world;
+  const { system, counts, peers, guards } = context;
   const why: string[] = [];
   let lost: SkeinError | undefined;
   if (Buffer.byteLength(JSON.stringify(task.request)) > TASK_BYTES_MAX) {
-    if (nodes.includes(system.node)) return world.here();
+    if (nodes.includes(system.node)) return context.here();
     const reason = `the input exceeds ${TASK_BYTES_MAX} bytes, the limit between nodes`;
     return failedExecution(
       failure('DELEGATION_FAILED', { skill: task.skill.name, reason }),
@@ -119,7 +119,7 @@ async function give(
   }
   let asked = 0;
   for (const node of nodes) {
-    if (node === system.node) return world.here();
+    if (node === system.node) return context.here();
     if (++asked > NODES_MAX) continue;
     if (!(await peers.holds(node, task.skill))) {
       why.push(`${node} does not have the skill`);
@@ -134,14 +134,14 @@ async function give(
     if (!job.ok) {
       // Any other error, such as a lack of funds, applies to every node.
       if (job.error.code !== 'DELEGATION_REFUSED')
-        return nodes.includes(system.node) ? world.here() : failedExecution(job, invocation, '');
+        return nodes.includes(system.node) ? context.here() : failedExecution(job, invocation, '');
       asked--;
       why.push(
         `${node} was skipped: ${(job.error as SkeinError<'DELEGATION_REFUSED'>).details.reason}`,
       );
       continue;
     }
-    const answer = await giveTo(node, { task, invocation, job: job.value, parent }, world);
+    const answer = await delegateTo(node, { task, invocation, job: job.value, parent }, context);
     if (answer.kind === 'answered') return answer.value;
     if (answer.kind === 'refused') {
       counts.refused++;
@@ -156,7 +156,8 @@ async function give(
     }
   }
   counts.failed++;
-  const reason = why.length > 0 ? why.slice(0, NODES_MAX).join('; ') : nobodyFits(invocation.place);
+  const reason =
+    why.length > 0 ? why.slice(0, NODES_MAX).join('; ') : noEligibleNode(invocation.place);
   // That the call may have been executed matters more than why other nodes rejected it.
   const failed: Result<never> = lost
     ? { ok: false, error: lost }
@@ -181,7 +182,7 @@ function taskOf(invocation: Invocation, kv: ActorRef): Task {
   return { task, skill: skillNameOf(skill), tenant, request, kv };
 }
 
-function nobodyFits({ labels = {}, elsewhere = false }: StepPlace = {}): string {
+function noEligibleNode({ labels = {}, elsewhere = false }: StepPlace = {}): string {
   const wanted = Object.entries(labels).map(([name, value]) => `${name}=${value}`);
   const others = elsewhere ? 'no other available node' : 'no available node';
   return wanted.length > 0
@@ -194,7 +195,7 @@ async function offer(
   { task, skill, tenant }: Task,
   node: NodeId,
   parent: TraceContext | undefined,
-  { system, counts, losses }: DelegationWorld,
+  { system, counts, losses }: DelegationContext,
 ): Promise<SkeinError | undefined> {
   counts.offered++;
   const asked = system.ask(
@@ -211,11 +212,11 @@ async function offer(
   const judged = answer.value as Result<null> | null;
   if (judged?.ok) return undefined;
   const { reason } = Object(judged?.error?.details);
-  const said = typeof reason === 'string' ? reason.slice(0, 300) : 'the reply is malformed';
-  return skeinError('DELEGATION_REFUSED', { node, reason: said });
+  const reported = typeof reason === 'string' ? reason.slice(0, 300) : 'the reply is malformed';
+  return skeinError('DELEGATION_REFUSED', { node, reason: reported });
 }
 
-interface Giving {
+interface Delegation {
   readonly task: Task;
   readonly invocation: Invocation;
   readonly job: GuardedJob | undefined;
@@ -226,34 +227,35 @@ interface Giving {
  * Delegates a call to one node and returns the result if it is accepted. `refused` means that
  * nothing started. The job is closed in every case.
  */
-async function giveTo(
+async function delegateTo(
   node: NodeId,
-  giving: Giving,
-  world: DelegationWorld,
+  delegation: Delegation,
+  context: DelegationContext,
 ): Promise<AskResult<Execution> | { readonly kind: 'refused'; readonly error: SkeinError }> {
-  const { counts, system } = world;
-  const { invocation, job, parent } = giving;
-  const task = job ? { ...giving.task, job: job.termsFor('work') } : giving.task;
+  const { counts, system } = context;
+  const { invocation, job, parent } = delegation;
+  const task = job ? { ...delegation.task, job: job.termsFor('work') } : delegation.task;
   const facts = { peer: node, skill: task.skill.name, task: task.task };
   const unpaid = async <const T>({ code }: SkeinError, answer: T): Promise<T> => {
     await job?.release(Object.hasOwn(ERROR_TABLE, code) ? code : 'it has failed');
     return answer;
   };
-  const refusal = await offer(task, node, parent, world);
+  const refusal = await offer(task, node, parent, context);
   if (refusal) return unpaid(refusal, { kind: 'refused', error: refusal });
   counts.accepted++;
   // The side effects on the other node cannot be observed, so they are announced now.
-  const told = await announce(invocation.reach, system);
-  if (!told.ok) return unpaid(told.error, answered(failedExecution(told, invocation, '')));
-  const answer = await perform(task, node, parent, world);
+  const announced = await announce(invocation.reach, system);
+  if (!announced.ok)
+    return unpaid(announced.error, answered(failedExecution(announced, invocation, '')));
+  const answer = await perform(task, node, parent, context);
   if (answer.kind !== 'answered') {
     counts.lost++;
     const { message: reason } = answer.error;
     system.log.warn('node lost during a delegated call', { ...facts, reason });
     return unpaid(answer.error, answer);
   }
-  const { execution: said, claim } = job ? Object(answer.value) : { execution: answer.value };
-  const execution = checkedExecution(said, node, invocation);
+  const { execution: reported, claim } = job ? Object(answer.value) : { execution: answer.value };
+  const execution = checkedExecution(reported, node, invocation);
   const { result } = execution;
   // The node's reservation expired, or it has started draining since it accepted.
   if (!result.ok && result.error.code === 'DELEGATION_REFUSED')
@@ -264,7 +266,7 @@ async function giveTo(
   }
   const work = job.verify(node, task, execution, claim);
   const taken = work
-    ? await job.judge(work, verifiersOf(job, giving, world))
+    ? await job.judge(work, verifiersOf(job, delegation, context))
     : failure('ANSWER_DOUBTED', { node, skill: task.skill.name, found: 'unsigned' });
   counts[taken.ok ? 'completed' : 'doubted']++;
   if (taken.ok) return answered({ ...execution, ...taken.value });
@@ -275,10 +277,10 @@ async function giveTo(
 
 function verifiersOf(
   job: GuardedJob,
-  { task: given, parent }: Giving,
-  world: DelegationWorld,
+  { task: given, parent }: Delegation,
+  context: DelegationContext,
 ): Verifiers {
-  const { system, peers } = world;
+  const { system, peers } = context;
   const { skill, tenant } = given;
   const ask: Verifiers['ask'] = async (node, { tape, resources }) => {
     // The verifier replays from the effect log, so it gets neither stored data nor a budget.
@@ -286,17 +288,17 @@ function verifiersOf(
       task: job.id,
       skill,
       tenant,
-      kv: world.noKv(),
+      kv: context.noKv(),
       job: job.termsFor('vote'),
       request: { ...given.request, tape },
     };
     const isTooLarge = Buffer.byteLength(JSON.stringify(task.request)) > TASK_BYTES_MAX;
-    if (isTooLarge || (await offer(task, node, parent, world))) return undefined;
-    const asked = perform(task, node, parent, world);
+    if (isTooLarge || (await offer(task, node, parent, context))) return undefined;
+    const asked = perform(task, node, parent, context);
     const answer = await within(system.timers, resources.cpuMs + VOTE_GRACE_MS, asked);
     if (answer === 'late' || answer.kind !== 'answered') return undefined;
-    const { execution: said, claim } = Object(answer.value);
-    const execution = checkedExecution(said, node, job.invocation);
+    const { execution: reported, claim } = Object(answer.value);
+    const execution = checkedExecution(reported, node, job.invocation);
     return execution.result.ok ? job.verify(node, task, execution, claim) : undefined;
   };
   return { ask, holdsSkill: (node) => peers.holds(node, skill), trace: parent };
@@ -306,7 +308,7 @@ async function perform(
   task: Task,
   node: NodeId,
   parent: TraceContext | undefined,
-  { system, losses }: DelegationWorld,
+  { system, losses }: DelegationContext,
 ): Promise<AskResult<unknown>> {
   const span = parent ? startSpan(task, node, parent, system) : undefined;
   const { cpuMs, wallMs } = task.request.resources;
@@ -355,7 +357,7 @@ function checkedExecution(answer: unknown, node: NodeId, invocation: Invocation)
   const { result, outputHash } = execution;
   if (result.ok && outputHash !== hashOf(result.value))
     return refuse(`${node} returned an output that does not match its hash`);
-  if (!result.ok && OF_THIS_NODE.includes(result.error.code))
+  if (!result.ok && LOCAL_ONLY_CODES.includes(result.error.code))
     return refuse(
       `${node} returned ${result.error.code}, which only the requesting node may report`,
     );

@@ -21,8 +21,8 @@ import { type Execution, executionOf, type Invocation } from '../execution.ts';
 import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
 import { type DelegationCounts, delegate } from './delegation.ts';
 import type { DelegationGuards, Distrust } from './guard.ts';
-import { kvGate } from './kv-gate.ts';
-import { Losses } from './losses.ts';
+import { kvProxy } from './kv-gate.ts';
+import { NodeLossWatcher } from './losses.ts';
 import { PeerSkills } from './peer-skills.ts';
 import { nodesFor, nodesForReplica } from './place.ts';
 
@@ -44,7 +44,7 @@ export interface DelegatorArgs {
 }
 
 interface DelegatorState extends DelegatorArgs {
-  readonly losses: Losses;
+  readonly losses: NodeLossWatcher;
   readonly peers: PeerSkills;
   readonly counts: Omit<DelegationCounts, 'checked'>;
   /**
@@ -58,7 +58,7 @@ interface DelegatorState extends DelegatorArgs {
 }
 
 const ASK_MS = 600_000;
-const HEARING_MS = 3_000;
+const DISCOVERY_MS = 3_000;
 const NO_SPACE = '';
 
 /** Routes each call to the local pool or to another node. */
@@ -68,7 +68,7 @@ export const delegatorActor = defineActor({
     ...args,
     // Calls in flight continue through a restart. They must still learn of lost nodes, and keep their gates.
     ...keptAcrossRestarts(ctx, () => ({
-      losses: new Losses(),
+      losses: new NodeLossWatcher(),
       counts: { offered: 0, accepted: 0, refused: 0, completed: 0, lost: 0, failed: 0, doubted: 0 },
       activeHere: new Set<object>(),
       gates: new Map<string, ActorRef>(),
@@ -91,16 +91,16 @@ export const delegatorActor = defineActor({
       };
       const nodes = nodesOf(state, invocation, system.node);
       if (nodes[0] === system.node) return ctx.replyLater(here());
-      const kv = gateTo(
+      const kv = kvProxyFor(
         state,
         keyValueSpace(invocation.tenant, invocation.skill.manifest.name),
         ctx,
       );
-      const noKv = () => gateTo(state, NO_SPACE, ctx);
-      const world = { system, kv, noKv, peers, losses, counts, here, guards };
-      const give = (to: readonly NodeId[]) => delegate(invocation, to, trace, world);
+      const noKv = () => kvProxyFor(state, NO_SPACE, ctx);
+      const context = { system, kv, noKv, peers, losses, counts, here, guards };
+      const give = (to: readonly NodeId[]) => delegate(invocation, to, trace, context);
       return ctx.replyLater(
-        nodes.length > 0 ? give(nodes) : nodesSoon(state, invocation, system).then(give),
+        nodes.length > 0 ? give(nodes) : awaitEligibleNodes(state, invocation, system).then(give),
       );
     },
 
@@ -134,13 +134,13 @@ export const delegatorActor = defineActor({
  * Waits briefly for an eligible node, because a node resumes its runs before it has discovered all
  * members.
  */
-async function nodesSoon(
+async function awaitEligibleNodes(
   state: DelegatorState,
   invocation: Invocation,
   { node, clock, timers }: ActorSystem,
 ) {
   let nodes: readonly NodeId[] = [];
-  while (nodes.length === 0 && clock.monotonicMs() < (state.firstCallMs ?? 0) + HEARING_MS) {
+  while (nodes.length === 0 && clock.monotonicMs() < (state.firstCallMs ?? 0) + DISCOVERY_MS) {
     await sleep(timers, 100);
     nodes = nodesOf(state, invocation, node);
   }
@@ -172,11 +172,11 @@ function nodesOf(state: DelegatorState, invocation: Invocation, self: NodeId): r
  * space keeps its proxy, so that its address is stable. Beyond the limit, all spaces share one
  * proxy that denies everything.
  */
-function gateTo(state: DelegatorState, space: string, { system }: ActorContext): ActorRef {
+function kvProxyFor(state: DelegatorState, space: string, { system }: ActorContext): ActorRef {
   const isFull = state.gates.size >= LIMITS.delegatedSkills;
   const known = state.gates.get(isFull && !state.gates.has(space) ? NO_SPACE : space);
   if (known) return known;
-  const gate = treeOf(system).spawn('gates', kvGate, {
+  const gate = treeOf(system).spawn('gates', kvProxy, {
     kv: state.kv,
     space: isFull ? NO_SPACE : space,
   });

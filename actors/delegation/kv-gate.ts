@@ -6,7 +6,7 @@
 import { failure } from '../../contracts/index.ts';
 import { type ActorContext, type ActorRef, defineActor } from '../../kernel/index.ts';
 
-interface GateArgs {
+interface ProxyArgs {
   readonly kv: ActorRef;
   readonly space: string;
 }
@@ -15,8 +15,8 @@ interface SpaceRequest {
   readonly space: string;
 }
 
-const passOn = (type: 'get' | 'put' | 'list' | 'delete') => {
-  return ({ kv, space }: GateArgs, request: SpaceRequest | null, ctx: ActorContext) => {
+const forward = (type: 'get' | 'put' | 'list' | 'delete') => {
+  return ({ kv, space }: ProxyArgs, request: SpaceRequest | null, ctx: ActorContext) => {
     if (request?.space === space) return ctx.forward(kv, type, request);
     return failure('CAPABILITY_DENIED', {
       capability: 'kv',
@@ -25,13 +25,13 @@ const passOn = (type: 'get' | 'put' | 'list' | 'delete') => {
   };
 };
 
-export const kvGate = defineActor({
+export const kvProxy = defineActor({
   kind: 'kv-gate',
-  initial: (args: GateArgs) => args,
+  initial: (args: ProxyArgs) => args,
   receive: {
-    get: passOn('get'),
-    put: passOn('put'),
-    list: passOn('list'),
-    delete: passOn('delete'),
+    get: forward('get'),
+    put: forward('put'),
+    list: forward('list'),
+    delete: forward('delete'),
   },
 });

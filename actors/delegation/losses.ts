@@ -2,7 +2,7 @@
 import { type NodeId, skeinError } from '../../contracts/index.ts';
 import { type AskResult, unknown } from '../../kernel/index.ts';
 
-export class Losses {
+export class NodeLossWatcher {
   readonly #waiting = new Map<NodeId, Set<(reason: string) => void>>();
 
   /**

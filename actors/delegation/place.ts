@@ -36,9 +36,9 @@ export function nodesFor(site: CallSite): readonly NodeId[] {
     fit.filter(({ node, facts }) => node !== self && facts.state === 'ready'),
     site.task,
   );
-  if (!isFitHere) return lastOnes(others, avoid);
+  if (!isFitHere) return moveToEnd(others, avoid);
   const free = others.filter((node) => loadOf(members, node) < BUSY_LOAD);
-  return [...lastOnes(free, avoid), self];
+  return [...moveToEnd(free, avoid), self];
 }
 
 export const hasLabels = ({ facts }: MemberReport, { labels = {} }: StepPlace = {}): boolean =>
@@ -88,7 +88,7 @@ function ranked(members: readonly MemberReport[], task: string): readonly NodeId
   return [...of('alive'), ...of('suspect')];
 }
 
-const lastOnes = (nodes: readonly NodeId[], last: readonly NodeId[]): readonly NodeId[] => [
+const moveToEnd = (nodes: readonly NodeId[], last: readonly NodeId[]): readonly NodeId[] => [
   ...nodes.filter((node) => !last.includes(node)),
   ...nodes.filter((node) => last.includes(node)),
 ];

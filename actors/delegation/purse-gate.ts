@@ -7,7 +7,7 @@ import { fits, type Result } from '../../contracts/index.ts';
 import { type ActorContext, type ActorRef, defineActor } from '../../kernel/index.ts';
 import type { Cost, Granted, RunRef } from '../run-protocol.ts';
 
-interface GateState {
+interface ProxyState {
   readonly run: ActorRef;
   readonly call: string;
   /** The amounts that are reserved and not yet released. */
@@ -26,9 +26,9 @@ const isCost = fits(
   ),
 );
 
-export const purseGate = defineActor({
+export const budgetProxy = defineActor({
   kind: 'purse-gate',
-  initial: ({ run, call }: Pick<GateState, 'run' | 'call'>): GateState => ({
+  initial: ({ run, call }: Pick<ProxyState, 'run' | 'call'>): ProxyState => ({
     run,
     call,
     open: new Map(),

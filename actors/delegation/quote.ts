@@ -72,5 +72,5 @@ export const costOf = ({ call = 0, cpuSecond = 0 }: Price, cpuMs: number): bigin
   BigInt(call) + (BigInt(cpuSecond) * BigInt(Math.ceil(cpuMs)) + 999n) / 1_000n;
 
 /** Returns the setting for a skill by name, or else the one for `*`. */
-export const forSkill = <T>(said: Readonly<Record<string, T>> | undefined, name: string) =>
-  said?.[Object.hasOwn(said, name) ? name : '*'];
+export const forSkill = <T>(settings: Readonly<Record<string, T>> | undefined, name: string) =>
+  settings?.[Object.hasOwn(settings, name) ? name : '*'];

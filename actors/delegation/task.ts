@@ -72,7 +72,7 @@ export const skillKey = ({ name, version, contentHash }: SkillName): string =>
 export const TASK_BYTES_MAX = LIMITS.peerMessageBytes - 12 * 1024;
 
 const text = (maxLength: number) => Type.String({ minLength: 1, maxLength });
-const figure = Type.Number({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER });
+const amount = Type.Number({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER });
 const hash = Type.String({ pattern: '^[0-9a-f]{64}$' });
 const skill = Type.Object({ name: text(64), version: text(64), contentHash: hash }, closed);
 const tenant = Type.String({ pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$' });
@@ -84,7 +84,7 @@ const JobSchema = Type.Object(
     role: Type.Enum(['work', 'vote']),
     price: PriceSchema,
     /** CPU time beyond this is not paid for. */
-    paidCpuMs: figure,
+    paidCpuMs: amount,
   },
   closed,
 );
@@ -93,11 +93,11 @@ export type JobTerms = Static<typeof JobSchema>;
 const TapeSchema = Type.Object(
   {
     seed: text(400),
-    startWallMs: figure,
+    startWallMs: amount,
     effects: Type.Array(
       Type.Object(
         {
-          seq: figure,
+          seq: amount,
           name: text(100),
           args: Type.Array(Type.Unknown()),
           answer: Type.Optional(
@@ -106,7 +106,7 @@ const TapeSchema = Type.Object(
               Type.Object({ ok: Type.Literal(false), error: ErrorSchema }, closed),
             ]),
           ),
-          atMs: Type.Optional(figure),
+          atMs: Type.Optional(amount),
         },
         closed,
       ),
@@ -120,13 +120,13 @@ const RequestSchema = Type.Object(
     input: Type.Unknown(),
     grants: GrantSchema,
     resources: Type.Object(
-      Object.fromEntries(Object.keys(DEFAULT_RESOURCES).map((name) => [name, figure])),
+      Object.fromEntries(Object.keys(DEFAULT_RESOURCES).map((name) => [name, amount])),
       closed,
     ),
     seed: text(400),
-    startWallMs: figure,
+    startWallMs: amount,
     attempt: Type.Integer({ minimum: 1, maximum: 1_000 }),
-    timeLeftMs: Type.Optional(figure),
+    timeLeftMs: Type.Optional(amount),
     task: Type.Optional(text(300)),
     tape: Type.Optional(TapeSchema),
   },
@@ -190,8 +190,8 @@ export const taskMessage = (task: Task): TaskMessage => ({
 });
 
 /** Validates a task from another node. Returns a description of the problem if it is invalid. */
-export function readTask(came: unknown): Task | string {
-  const message = checkMessage(came);
+export function readTask(received: unknown): Task | string {
+  const message = checkMessage(received);
   if (!message.ok) return wrong(message.mismatch);
   const request = read(message.value.request, checkRequest);
   if (typeof request === 'string') return request;
@@ -205,16 +205,16 @@ export function readTask(came: unknown): Task | string {
  * Parses and validates an execution from another node. Returns a description of the problem if it
  * is invalid.
  */
-export const readExecution = (came: unknown): Execution | string =>
-  typeof came === 'string'
-    ? (read(came, checkExecution) as Execution | string)
+export const readExecution = (received: unknown): Execution | string =>
+  typeof received === 'string'
+    ? (read(received, checkExecution) as Execution | string)
     : '/: expected JSON text';
 
 function read<T>(text: string, check: (value: unknown) => Checked<T>): T | string {
   try {
     const value: unknown = JSON.parse(text);
-    const unsound = invalidJson(value);
-    if (unsound) return wrong(unsound);
+    const invalid = invalidJson(value);
+    if (invalid) return wrong(invalid);
     const checked = check(value);
     return checked.ok ? checked.value : wrong(checked.mismatch);
   } catch {
