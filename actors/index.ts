@@ -17,7 +17,7 @@ export type {
   SpotCheckResult,
   Verifiers,
 } from './delegation/guard.ts';
-export { hasLabels } from './delegation/place.ts';
+export { hasLabels } from './delegation/placement.ts';
 export { costOf, forSkill, type Quote, quoteOf } from './delegation/quote.ts';
 export type { JobTerms, SkillName, Task } from './delegation/task.ts';
 export { QuestionSchema } from './delegation/task.ts';

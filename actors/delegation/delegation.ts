@@ -30,11 +30,11 @@ import { treeOf } from '../../supervisor/index.ts';
 import { announce } from '../effects/announce.ts';
 import { type Execution, failedExecution, hashOf, type Invocation } from '../execution.ts';
 import { isOnce } from '../side-effects.ts';
+import { budgetProxy } from './budget-proxy.ts';
 import { delegateOf } from './delegate-ref.ts';
 import type { DelegationGuards, GuardedJob, Verifiers } from './guard.ts';
-import type { NodeLossWatcher } from './losses.ts';
+import type { NodeLossWatcher } from './node-loss-watcher.ts';
 import type { PeerSkills } from './peer-skills.ts';
-import { budgetProxy } from './purse-gate.ts';
 import { readExecution, skillNameOf, TASK_BYTES_MAX, type Task, taskMessage } from './task.ts';
 
 /** Counts the calls that were delegated to other nodes. */

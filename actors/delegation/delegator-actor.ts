@@ -21,10 +21,10 @@ import { type Execution, executionOf, type Invocation } from '../execution.ts';
 import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
 import { type DelegationCounts, delegate } from './delegation.ts';
 import type { DelegationGuards, Distrust } from './guard.ts';
-import { kvProxy } from './kv-gate.ts';
-import { NodeLossWatcher } from './losses.ts';
+import { kvProxy } from './kv-proxy.ts';
+import { NodeLossWatcher } from './node-loss-watcher.ts';
 import { PeerSkills } from './peer-skills.ts';
-import { nodesFor, nodesForReplica } from './place.ts';
+import { nodesFor, nodesForReplica } from './placement.ts';
 
 export interface DelegatorArgs {
   readonly pool: ActorRef;

@@ -16,7 +16,7 @@ const BUGS: readonly Omit<Mutant, 'profile'>[] = [
   },
   {
     name: 'delegation: a node that is lost is waited for',
-    file: 'actors/delegation/losses.ts',
+    file: 'actors/delegation/node-loss-watcher.ts',
     from: 'for (const lose of [...(this.#waiting.get(node) ?? [])]) lose(reason);',
     to: 'void reason;\n    this.#waiting.delete(node);',
   },

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type CallSite, nodesFor } from '../../../actors/delegation/place.ts';
+import { type CallSite, nodesFor } from '../../../actors/delegation/placement.ts';
 import { verifierActor } from '../../../actors/index.ts';
 import type { SimulatedSkill } from '../../../chaos/environment/index.ts';
 import type { MemberReport } from '../../../cluster/index.ts';

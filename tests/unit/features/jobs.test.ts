@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { nodesForReplica } from '../../../actors/delegation/place.ts';
+import { nodesForReplica } from '../../../actors/delegation/placement.ts';
 import { type Invocation, quoteOf } from '../../../actors/index.ts';
 import type { SimulatedSkill } from '../../../chaos/environment/index.ts';
 import { failure, type NodeId, success, type Terms, valueIn } from '../../../contracts/index.ts';
