@@ -77,7 +77,9 @@ export async function runExperiment(options: ExperimentOptions): Promise<{
   const experiment = new Experiment(
     { ...prepared, rate: load.rate },
     {
-      ...realPorts,
+      clock,
+      timers,
+      random: realPorts.random,
       nodes,
       natsPid,
       by,

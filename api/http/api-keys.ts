@@ -15,7 +15,7 @@ import {
   success,
   type TenantId,
 } from '../../contracts/index.ts';
-import { fileStamp, makeFolder } from '../../host/index.ts';
+import { ConfigReloader, makeFolder } from '../../host/index.ts';
 import { writeFileDurably } from '../../store/index.ts';
 
 export const API_KEYS_FILE = 'api-keys.json';
@@ -54,11 +54,26 @@ export interface Caller extends Pick<ApiKey, 'id' | 'name' | 'role'> {
   readonly tenant: TenantId;
 }
 
+/** A missing file holds no keys. Fails with CONFIG_INVALID. */
+function readKeys(file: string): Result<readonly ApiKey[]> {
+  try {
+    const checked = check(JSON.parse(readFileSync(file, 'utf8')));
+    return checked.ok
+      ? success(checked.value.keys)
+      : failure('CONFIG_INVALID', { file, ...checked.mismatch });
+  } catch (thrown) {
+    if ((thrown as NodeJS.ErrnoException).code === 'ENOENT') return success([]);
+    const expected = 'the JSON that `skein keys` writes';
+    return failure('CONFIG_INVALID', { file, found: reasonOf(thrown), expected });
+  }
+}
+
 /** Creates, revokes and verifies the API keys of a data directory. */
 export class ApiKeys {
   readonly #file: string;
   readonly #ports: Pick<Ports, 'clock' | 'random'>;
-  #read: { readonly stamp: string; readonly keys: readonly ApiKey[] } | undefined;
+  readonly #reloader: ConfigReloader<readonly ApiKey[]>;
+  #lastValid: readonly ApiKey[] | undefined;
   #checkedMs = Number.NEGATIVE_INFINITY;
   readonly #onBroken: (error: SkeinError) => void;
   #lastReported = '';
@@ -72,26 +87,20 @@ export class ApiKeys {
     this.#onBroken = onBroken;
     this.#file = join(dataDir, API_KEYS_FILE);
     this.#ports = ports;
+    // `list` must fail for an invalid file, or `create` would overwrite it. Only `callerOf` falls back.
+    this.#reloader = new ConfigReloader({ files: [this.#file], read: () => readKeys(this.#file) });
   }
 
   /** Returns the keys, at most RECHECK_MS out of date. Fails with CONFIG_INVALID. */
   list(): Result<readonly ApiKey[]> {
-    const file = this.#file;
     const nowMs = this.#ports.clock.monotonicMs();
-    if (this.#read && nowMs - this.#checkedMs < RECHECK_MS) return success(this.#read.keys);
+    const isRecent = nowMs - this.#checkedMs < RECHECK_MS;
+    // Without a valid key the file is always checked, so that the first key works immediately.
+    if (isRecent && this.#lastValid?.length) return success(this.#lastValid);
     this.#checkedMs = nowMs;
-    try {
-      const stamp = fileStamp(file);
-      if (stamp === undefined) return success([]);
-      if (this.#read?.stamp === stamp) return success(this.#read.keys);
-      const checked = check(JSON.parse(readFileSync(file, 'utf8')));
-      if (!checked.ok) return failure('CONFIG_INVALID', { file, ...checked.mismatch });
-      this.#read = { stamp, keys: checked.value.keys };
-      return success(checked.value.keys);
-    } catch (thrown) {
-      const expected = 'the JSON that `skein keys` writes';
-      return failure('CONFIG_INVALID', { file, found: reasonOf(thrown), expected });
-    }
+    const keys = this.#reloader.current();
+    if (keys.ok) this.#lastValid = keys.value;
+    return keys;
   }
 
   /**
@@ -137,7 +146,7 @@ export class ApiKeys {
     const keys = id === undefined ? success([]) : this.list();
     if (!keys.ok && keys.error.message !== this.#lastReported) this.#onBroken(keys.error);
     this.#lastReported = keys.ok ? '' : keys.error.message;
-    const known = keys.ok ? keys.value : (this.#read?.keys ?? []);
+    const known = keys.ok ? keys.value : (this.#lastValid ?? []);
     const found = known.find((each) => each.id === id);
     if (!found) return undefined;
     const isSame = timingSafeEqual(hash('sha256', key, 'buffer'), Buffer.from(found.hash, 'hex'));

@@ -214,6 +214,8 @@ export function createRouter(options: RouterOptions): RequestListener {
   });
   // These steps come first because the adapter rejects an odd host or target with a bare 400.
   return (request, response) => {
+    // The limits, the adapter and a stream pipeline together exceed the default of 10 `close` listeners.
+    response.setMaxListeners(20);
     try {
       const foreign = checkHostAndOrigin(request.headers, auth);
       if (foreign) return void reject(response, foreign);

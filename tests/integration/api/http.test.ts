@@ -353,7 +353,9 @@ it('gives each tenant its own skill actors, under its own limits', async () => {
   expect((await ask('/v1/actors')).answer).toEqual({ actors: [{ skill: 'basket', key: 'b/1' }] });
   const file = join(dataDir, 'tenants.yaml');
   writeFileSync(file, 'tenants: { ada: { skills: [hello] } }');
-  await expect(own?.ask('basket', 'b/1', 'list')).rejects.toThrow('tenant ada does not list it');
+  await expect(own?.ask('basket', 'b/1', 'list')).rejects.toThrow(
+    'tenant ada does not list this skill',
+  );
   writeFileSync(file, 'tenants: { ada: { runsPerSecond: 0.001 } }');
   expect(await own?.ask('basket', 'b/1', 'list')).toEqual({ egg: 2 });
   await expect(own?.ask('basket', 'b/1', 'list')).rejects.toThrow('QUOTA_EXCEEDED');
