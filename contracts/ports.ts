@@ -5,6 +5,9 @@
  */
 
 import type { Result } from './outcome.ts';
+import type { Random } from './random.ts';
+
+export type { Random };
 
 /**
  * `wallMs` is for timestamps, in fractional milliseconds since the Unix epoch. `monotonicMs`
@@ -29,17 +32,6 @@ export interface Timers {
   readonly after: (delayMs: number, fire: () => void) => TimerHandle;
   /** Calls `fire` after pending I/O. Long-running work uses this to yield to the event loop. */
   readonly immediate: (fire: () => void) => void;
-}
-
-/**
- * A source of randomness that can be forked by name. Drawing from one fork does not affect the
- * others.
- */
-export interface Random {
-  /** Returns a number that is uniformly distributed in [0, 1). */
-  readonly next: () => number;
-  readonly bytes: (count: number) => Uint8Array;
-  readonly fork: (name: string) => Random;
 }
 
 /** An ordered, bidirectional channel of frames. */

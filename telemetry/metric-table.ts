@@ -19,6 +19,7 @@ const metric =
 const [counter, histogram] = [metric('counter'), metric('histogram')];
 const [total, gauge] = [metric('total'), metric('gauge')];
 
+/** The type, help text and labels of every metric, by name. */
 export const METRICS = {
   skein_ready: gauge('Whether the node is ready to accept work (1) or not (0).'),
   skein_degraded: gauge(
@@ -100,4 +101,5 @@ export const METRICS = {
   ),
 } as const satisfies Readonly<Record<string, Metric>>;
 
+/** The name of one of a node's metrics. */
 export type MetricName = keyof typeof METRICS;
