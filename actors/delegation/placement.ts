@@ -41,6 +41,7 @@ export function nodesFor(site: CallSite): readonly NodeId[] {
   return [...moveToEnd(free, avoid), self];
 }
 
+/** Returns whether a member has every label that a step's `place` requires. */
 export const hasLabels = ({ facts }: MemberReport, { labels = {} }: StepPlace = {}): boolean =>
   Object.entries(labels).every(([name, value]) => facts.labels[name] === value);
 

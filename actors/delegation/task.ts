@@ -27,6 +27,7 @@ import {
 import { ActorRef } from '../../kernel/index.ts';
 import type { Execution, ExecutionRequest } from '../execution.ts';
 
+/** Identifies one exact version of a skill across nodes. */
 export interface SkillName {
   readonly name: string;
   readonly version: string;
@@ -40,6 +41,7 @@ export interface Offer {
   readonly tenant: TenantId;
 }
 
+/** A call that one node executes for another. */
 export interface Task extends Offer {
   readonly request: ExecutionRequest;
   /** If set, the reply is `{ execution, claim }`. */
@@ -88,6 +90,7 @@ const JobSchema = Type.Object(
   },
   closed,
 );
+/** The role and the price that a node is offered for a signed, paid task. */
 export type JobTerms = Static<typeof JobSchema>;
 
 const TapeSchema = Type.Object(

@@ -14,10 +14,11 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { readConfigSync } from '../../host/config-file.ts';
-import { fileStamp } from '../../host/index.ts';
+import { FileChanges, readConfigSync } from '../../host/index.ts';
 import { writeFileDurably } from '../../store/index.ts';
 import { type FailureRule, FailureRulesSchema, problemInRules } from './failure-rules.ts';
 
+/** The name of the rules file in a data directory. */
 export const FAILURE_RULES_FILE = 'failure-rules.yaml';
 /** A copy of the last valid rules, which is shared by all nodes and survives restarts. */
 const LAST_VALID_FILE = 'failure-rules.sound.yaml';
