@@ -13,7 +13,7 @@ const MODULE_MS = 30_000;
 const LOADER_SCRIPT = `import(process.argv[1]).then(
   (module) => ({ plan: module.default ?? null }),
   (thrown) => ({ thrown: String(thrown?.message ?? thrown) }),
-).then((said) => process.stdout.write('\\n' + JSON.stringify(said)));`;
+).then((reply) => process.stdout.write('\\n' + JSON.stringify(reply)));`;
 
 export const isModule = (file: string): boolean => /\.[cm]?[jt]s$/.test(file);
 

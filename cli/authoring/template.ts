@@ -18,6 +18,8 @@ import { makeFolder } from '../../host/index.ts';
 import { skillTypes, TYPES_FILE } from './skill-types.ts';
 import { entryPointTypes } from './type-check.ts';
 
+const ENTRY_FILE = 'index.ts';
+
 export interface SkillFolder {
   readonly folder: string;
   readonly name: string;
@@ -79,7 +81,7 @@ function filesOf(manifest: SkillManifest, folder: string): Readonly<Record<strin
   const handler = name.replace(/[-_]+(.?)/g, (_, next: string) => next.toUpperCase());
   return {
     'skill.json': `${JSON.stringify(manifest, null, 2)}\n`,
-    'index.ts': `import type { Handler } from './${TYPES_FILE}';
+    [ENTRY_FILE]: `import type { Handler } from './${TYPES_FILE}';
 
 const ${handler}Skill: Handler = async ({ name }, ctx) => {
   ctx.log.info('greeting', { name });
@@ -91,7 +93,7 @@ export default ${handler}Skill;
     'index.test.ts': `import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { testSkill } from 'skein/testing';
-import skill from './index.ts';
+import skill from './${ENTRY_FILE}';
 import manifest from './skill.json' with { type: 'json' };
 
 test('greets by name, and logs it', async () => {

@@ -5,18 +5,41 @@
 
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { faultProfiles, type PreparedExperiment, prepareExperiment, reportName, runExperiment, stopFaults } from '../../api/experiments/index.ts';
-import { describeEvent, type LiveNode, liveSchedule, plannedId, targetIn } from '../../chaos/index.ts';
+import {
+  faultProfiles,
+  type PreparedExperiment,
+  prepareExperiment,
+  reportName,
+  runExperiment,
+  stopFaults,
+} from '../../api/experiments/index.ts';
+import {
+  describeEvent,
+  type LiveNode,
+  liveSchedule,
+  plannedId,
+  targetIn,
+} from '../../chaos/index.ts';
 import { failure, type Result, success } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { nodeDirsIn } from '../../runtime/index.ts';
-import { bold, type GlobalOptions, green, printJson, printLine, printNote, red, reportError, wrap } from '../shared/output.ts';
-import { onStopSignal } from '../shared/stop-signals.ts';
-import { userName } from '../shared/user-name.ts';
-import { phaseStatistics, showReport } from './reports.ts';
 import { askUser } from '../shared/confirm.ts';
 import { readInput } from '../shared/input.ts';
+import {
+  bold,
+  type GlobalOptions,
+  green,
+  printJson,
+  printLine,
+  printNote,
+  red,
+  reportError,
+  wrap,
+} from '../shared/output.ts';
+import { onStopSignal } from '../shared/stop-signals.ts';
 import { printTable, timedLine } from '../shared/table.ts';
+import { userName } from '../shared/user-name.ts';
+import { phaseStatistics, showReport } from './reports.ts';
 
 export interface ChaosOptions extends GlobalOptions {
   readonly seed?: number;

@@ -8,7 +8,7 @@ import type { DrainOptions, RedeployOptions } from './drain-redeploy.ts';
 import type { NodeCommandOptions } from './node.ts';
 import type { NukeOptions } from './nuke.ts';
 import type { StatusOptions } from './status.ts';
-import type { UpOptions } from './up.ts';
+import type { UpOptions } from './up-options.ts';
 
 export function addClusterCommands(program: CliCommand): void {
   const up = program

@@ -114,10 +114,10 @@ export interface GroupHalts {
 /** Lists the halt orders active on any node of a group, without duplicates. */
 export async function groupOrderLines(client: ControlClient): Promise<readonly string[]> {
   const answer = await client.get<GroupHalts | HaltStatus>('/v1/halts');
-  const text = answer.ok ? answer.value : { nodes: [] };
+  const halts = answer.ok ? answer.value : { nodes: [] };
   // Without a supervisor, a single node responds with its own status.
   const standing =
-    'nodes' in text ? text.nodes.flatMap(({ halts }) => halts?.standing ?? []) : text.standing;
+    'nodes' in halts ? halts.nodes.flatMap((node) => node.halts?.standing ?? []) : halts.standing;
   return [...new Map(standing.map((order) => [order.id, orderLine(order)])).values()];
 }
 

@@ -122,12 +122,15 @@ const otherRelease = ({ release }: GroupStatus): readonly string[] =>
     ? [`  the supervisor runs version ${release.version}, but this command is ${VERSION}`]
     : [];
 
+/** Nodes of earlier releases use the first wording. */
+const HALTED = /^(it|the node) is halted/;
+
 type Node = GroupStatus['nodes'][number];
 
 /** Returns the state to display. A node that responds but accepts no work is not shown as ready. */
 export function stateOf({ state, facts }: Node): string {
   if (state !== 'ready' || !facts || facts.troubles.length === 0) return state;
-  return facts.troubles.some((each) => each.startsWith('it is halted')) ? 'halted' : 'unhealthy';
+  return facts.troubles.some((each) => HALTED.test(each)) ? 'halted' : 'unhealthy';
 }
 
 /** Lists problems, with one line for all nodes that share one. */

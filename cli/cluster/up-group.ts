@@ -2,22 +2,52 @@
 
 import { join, resolve } from 'node:path';
 import { ControlClient, startGroupServer } from '../../api/index.ts';
-import { ERROR_TABLE, failure, type Result, type Settings, sleep, success } from '../../contracts/index.ts';
+import {
+  ERROR_TABLE,
+  failure,
+  type Result,
+  type Settings,
+  sleep,
+  success,
+} from '../../contracts/index.ts';
 import { NODE_FEATURES } from '../../features.ts';
-import { endNoted, isProcessAlive, notedIn, realPorts, SUPERVISOR_FILE, signalProcess } from '../../host/index.ts';
+import {
+  endNoted,
+  isProcessAlive,
+  notedIn,
+  realPorts,
+  SUPERVISOR_FILE,
+  signalProcess,
+} from '../../host/index.ts';
 import { VERSION } from '../../host/package-file.ts';
-import { equalNodes, GroupOperator, type GroupStatus, type RunningGroup, readClusterFile, type StartGroupOptions, startGroupWith } from '../../ops/index.ts';
+import {
+  equalNodes,
+  GroupOperator,
+  type GroupStatus,
+  type RunningGroup,
+  readClusterFile,
+  type StartGroupOptions,
+  startGroupWith,
+} from '../../ops/index.ts';
 import type { GroupEvent } from '../../supervisor/index.ts';
 import { startGatewayProcess } from '../gateway/gateway-process.ts';
 import { settingsAmong } from '../shared/flags.ts';
 import { TERM_DRAIN_MS } from '../shared/local-node.ts';
-import { bold, formatDuration, printJson, printLine, printNote, red, reportError } from '../shared/output.ts';
+import {
+  bold,
+  formatDuration,
+  printJson,
+  printLine,
+  printNote,
+  red,
+  reportError,
+} from '../shared/output.ts';
 import { asJson } from '../shared/report.ts';
 import { onStopSignal } from '../shared/stop-signals.ts';
-import { Timeline } from '../shared/timeline.ts';
-import type { UpOptions } from './up.ts';
 import { printTable } from '../shared/table.ts';
+import { Timeline } from '../shared/timeline.ts';
 import { startFeatureMonitors } from './feature-monitors.ts';
+import type { UpOptions } from './up-options.ts';
 
 type GroupPlan = Pick<StartGroupOptions, 'settings' | 'nodes' | 'file'>;
 

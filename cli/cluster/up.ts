@@ -16,19 +16,13 @@ import { type LastStart, persistentSettingsOf, readLastStart } from '../../runti
 import { startGatewayProcess } from '../gateway/gateway-process.ts';
 import { settingsAmong } from '../shared/flags.ts';
 import { startLocalNode } from '../shared/local-node.ts';
-import {
-  type GlobalOptions,
-  green,
-  printJson,
-  printLine,
-  printNote,
-  reportError,
-} from '../shared/output.ts';
+import { green, printJson, printLine, printNote, reportError } from '../shared/output.ts';
 import { asJson } from '../shared/report.ts';
 import { groupFlags } from '../shared/temporary-node.ts';
 import { Timeline } from '../shared/timeline.ts';
 import { startFeatureMonitors } from './feature-monitors.ts';
 import { upGroupCommand } from './up-group.ts';
+import type { UpOptions } from './up-options.ts';
 
 /**
  * Rejects `--nodes` for a group defined by a file, because new nodes would have none of its runs,
@@ -71,17 +65,6 @@ function keptRules(options: UpOptions, last: LastStart | undefined): Settings {
       `Keeping ${flagOf(name as SettingName)}${value === true ? '' : ` ${shownStore(`${value}`)}`} from the last start. Use --reset-rules to drop it.`,
     );
   return Object.fromEntries(kept);
-}
-
-export interface UpOptions extends GlobalOptions, Settings {
-  /** The size of the group. */
-  readonly nodes?: number;
-  readonly file?: string;
-  /** Adopts the nodes of a running supervisor. */
-  readonly takeOver?: boolean;
-  /** Drops the rules of the last start. */
-  readonly resetRules?: boolean;
-  readonly httpPort?: number;
 }
 
 export async function upCommand(given: UpOptions): Promise<number> {

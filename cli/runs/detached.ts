@@ -52,12 +52,12 @@ const FATAL: ReadonlySet<string> = new Set([
  */
 export async function startDetached(request: ControlRun, options: RunOptions): Promise<number> {
   const client = clientOf(options.data);
-  const begun = await startRun(request, client);
-  if (!begun.ok) return reportError(begun.error, options.json);
-  const { runId } = begun.value;
+  const started = await startRun(request, client);
+  if (!started.ok) return reportError(started.error, options.json);
+  const { runId } = started.value;
   const kept = await client.get<Durability>(`/v1/runs/${runId}/durability`);
   const durability = kept.ok ? kept.value : null;
-  if (options.json) printJson({ ...begun.value, durability });
+  if (options.json) printJson({ ...started.value, durability });
   else printLine(runId);
   if (options.json || options.quiet) return 0;
   if (durability) printNote(DURABILITY_NOTES[durability]);
@@ -87,7 +87,7 @@ export async function startEach(
   const inFlight: (readonly [number, Promise<Result<StartedRun>>])[] = [];
   const settleOldest = async (): Promise<void> => {
     const [[line, result] = []] = [inFlight.shift()];
-    if (line !== undefined && result) reporter.tell(line, await result);
+    if (line !== undefined && result) reporter.report(line, await result);
   };
   const stopped = new AbortController();
   onStopSignal((signal, isAgain) => {
@@ -114,10 +114,10 @@ export async function startEach(
   }
   while (inFlight.length > 0) await settleOldest();
   if (stopped.signal.aborted) rest = `; interrupted, lines after ${line} were skipped`;
-  const { begun, refused } = reporter;
+  const { started, rejected } = reporter;
   if (!quiet || rest)
-    printNote(`${startedCount(begun)}${refused > 0 ? `, ${refused} rejected` : ''}${rest}`);
-  return stopped.signal.aborted ? Number(stopped.signal.reason) : refused > 0 ? 1 : 0;
+    printNote(`${startedCount(started)}${rejected > 0 ? `, ${rejected} rejected` : ''}${rest}`);
+  return stopped.signal.aborted ? Number(stopped.signal.reason) : rejected > 0 ? 1 : 0;
 }
 
 const startedCount = (runs: number): string =>
@@ -125,8 +125,8 @@ const startedCount = (runs: number): string =>
 
 /** Prints and counts the result of each line. */
 class BatchReporter {
-  begun = 0;
-  refused = 0;
+  started = 0;
+  rejected = 0;
   hasFatalError = false;
   readonly #options: RunOptions;
   #reportedMs = realPorts.clock.monotonicMs();
@@ -135,15 +135,15 @@ class BatchReporter {
     this.#options = options;
   }
 
-  tell(line: number, result: Result<StartedRun>): void {
+  report(line: number, result: Result<StartedRun>): void {
     const { json, quiet } = this.#options;
     if (result.ok) {
-      this.begun++;
+      this.started++;
       if (json) printJson(result.value);
       else printLine(result.value.runId);
     } else {
       const { error } = result;
-      this.refused++;
+      this.rejected++;
       if (!this.hasFatalError)
         reportError({ ...error, message: `line ${line}: ${error.message}` }, json);
       this.hasFatalError ||= FATAL.has(error.code);
@@ -151,7 +151,7 @@ class BatchReporter {
     const nowMs = realPorts.clock.monotonicMs();
     if (quiet || nowMs - this.#reportedMs < PROGRESS_MS) return;
     this.#reportedMs = nowMs;
-    printNote(startedCount(this.begun));
+    printNote(startedCount(this.started));
   }
 }
 
@@ -183,18 +183,18 @@ async function startRun(request: ControlRun, client: ControlClient): Promise<Res
   const { clock, timers } = realPorts;
   for (const untilMs = clock.monotonicMs() + RETRY_FOR_MS; ; ) {
     const left = new AbortController();
-    let begun: StartedRun | undefined;
+    let started: StartedRun | undefined;
     const answer = await client.run(
       request,
       (event) => {
         if (event.type !== 'run.started') return;
         const { runId, correlationId } = event;
-        begun = { runId, correlationId };
+        started = { runId, correlationId };
         left.abort();
       },
       left.signal,
     );
-    if (begun) return success(begun);
+    if (started) return success(started);
     const { error } = answer.ok ? (answer.value.outcome as { readonly error: SkeinError }) : answer;
     if (!BUSY.has(error.code) || clock.monotonicMs() > untilMs) return { ok: false, error };
     await sleep(timers, RETRY_MS);

@@ -100,8 +100,12 @@ export async function replayRunCommand(run: string, options: ReplayRunOptions): 
   if (folder === undefined && (keep || inspect)) {
     const argument = keep ? '--keep' : '--inspect';
     const expected = '--with FOLDER as well, to name the skill';
-    const alone = failure('ARGUMENT_INVALID', { argument, found: 'alone', expected });
-    return reportError(alone.error, json);
+    const invalid = failure('ARGUMENT_INVALID', {
+      argument,
+      found: 'the flag without --with',
+      expected,
+    });
+    return reportError(invalid.error, json);
   }
   const replacement =
     folder === undefined ? success(undefined) : await replacementSkill(recording.value, folder);

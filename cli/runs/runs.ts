@@ -371,7 +371,7 @@ export async function followCommand(
   const onEvent =
     json || quiet ? () => undefined : progressPrinter(() => clock.monotonicMs(), printNote);
   const client = clientOf(data);
-  const follow = (hear: typeof onEvent) => client.follow(id, hear);
+  const follow = (forward: typeof onEvent) => client.follow(id, forward);
   const answer = await followAcrossRestarts(client, follow, noteOnInterrupt(onEvent));
   return answer.ok ? showAnswer(answer.value, options) : reportError(answer.error, json);
 }

@@ -43,12 +43,12 @@ function rowsOf({ name, isPaused, nextAtMs, last, skipped, error }: ScheduleView
 }
 
 export async function scheduleActionCommand(
-  wish: 'run' | 'pause' | 'resume',
+  action: 'run' | 'pause' | 'resume',
   name: string,
   { data, json }: GlobalOptions,
 ): Promise<number> {
   const path = `/v1/schedules/${encodeURIComponent(name)}`;
-  const view = await clientOf(data).post<ScheduleView>(path, { wish, by: userName() });
+  const view = await clientOf(data).post<ScheduleView>(path, { wish: action, by: userName() });
   if (!view.ok) return reportError(view.error, json);
   if (json) printJson(view.value);
   else printTable(rowsOf(view.value));

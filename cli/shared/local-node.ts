@@ -81,8 +81,8 @@ export async function startLocalNode(options: LocalNodeOptions): Promise<Result<
     onPhase = noteMigration,
     resumesRuns,
   } = options;
-  const told = await nodeOptionsOf(settings);
-  if (!told.ok) return told;
+  const configured = await nodeOptionsOf(settings);
+  if (!configured.ok) return configured;
   if (dataDir !== 'memory') {
     const running = await new ControlClient(dataDir).get<NodeStatus>('/v1/status');
     if (running.ok) return failure('NODE_RUNNING', { dataDir, pid: running.value.pid });
@@ -90,7 +90,7 @@ export async function startLocalNode(options: LocalNodeOptions): Promise<Result<
   const cluster = isMember ? membershipOf(settings) : undefined;
   const removeHandler = onStopSignal(stop, options.isSupervised ? ['SIGTERM'] : undefined);
   const started = await startNodeWith(NODE_FEATURES, {
-    ...told.value,
+    ...configured.value,
     dataDir,
     cluster,
     log,

@@ -304,8 +304,8 @@ class Drill {
 
   #readLoad(): ExperimentReport | string {
     try {
-      const said = JSON.parse(readFileSync(join(this.#folder, 'load.json'), 'utf8'));
-      return 'error' in said ? String(said.error.message) : (said as ExperimentReport);
+      const parsed = JSON.parse(readFileSync(join(this.#folder, 'load.json'), 'utf8'));
+      return 'error' in parsed ? String(parsed.error.message) : (parsed as ExperimentReport);
     } catch (thrown) {
       return this.#load?.stderr() || reasonOf(thrown);
     }
@@ -371,7 +371,7 @@ class BackgroundCommand {
     this.#handle = handle;
     handle.onStderr((bytes) => {
       this.#stderr = `${this.#stderr}${Buffer.from(bytes)}`.slice(-STDERR_MAX);
-      for (const hear of this.#listeners) hear();
+      for (const listener of this.#listeners) listener();
     });
     this.#exited = new Promise((exited) => handle.onExit(() => exited()));
   }
@@ -385,12 +385,12 @@ class BackgroundCommand {
    * @returns false if the command exits first
    */
   async waitForOutput(what: RegExp): Promise<boolean> {
-    const { promise: heard, resolve } = Promise.withResolvers<boolean>();
-    const hear = () => what.test(this.#stderr) && resolve(true);
-    this.#listeners.add(hear);
-    const isHeard = await Promise.race([heard, this.#exited.then(() => false)]);
-    this.#listeners.delete(hear);
-    return isHeard;
+    const { promise: matched, resolve } = Promise.withResolvers<boolean>();
+    const listener = () => what.test(this.#stderr) && resolve(true);
+    this.#listeners.add(listener);
+    const isMatched = await Promise.race([matched, this.#exited.then(() => false)]);
+    this.#listeners.delete(listener);
+    return isMatched;
   }
 
   /** Stops the command with SIGINT. */

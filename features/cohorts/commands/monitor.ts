@@ -1,7 +1,7 @@
 /** The monitor that `skein up` runs to measure the open cohort and to open the next. */
 import { ControlClient } from '../../../api/control/client.ts';
 import { printNote } from '../../../cli/shared/output.ts';
-import { type TimerHandle } from '../../../contracts/index.ts';
+import type { TimerHandle } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
 import type { Ends, GroupStatus } from '../../../ops/index.ts';
 import type { NodeStatus } from '../../../runtime/index.ts';

@@ -2,10 +2,18 @@
 
 import { resolve } from 'node:path';
 import { askNode } from '../../../cli/shared/ask-node.ts';
-import { type GlobalOptions, green, printJson, printLine, printNote, red, reportError } from '../../../cli/shared/output.ts';
+import { readJson, writeNewJson } from '../../../cli/shared/files.ts';
+import {
+  type GlobalOptions,
+  green,
+  printJson,
+  printLine,
+  printNote,
+  red,
+  reportError,
+} from '../../../cli/shared/output.ts';
 import { failure, success } from '../../../contracts/index.ts';
 import type { Receipt } from '../../../runtime/index.ts';
-import { readJson, writeNewJson } from '../../../cli/shared/files.ts';
 
 export interface ReceiptOptions extends GlobalOptions {
   readonly step?: string;

@@ -45,7 +45,7 @@ const inUse = (): string => `${execFileSync(process.execPath, [join(into, 'bin/s
 let next: string;
 beforeAll(() => {
   const first = release('1.9.0');
-  expect(installer(first)).toMatch(/^1 .*takes --key/s);
+  expect(installer(first)).toMatch(/^1 .*needs --key/s);
   expect(installer(first, `--key=${KEY}`)).toMatch(/^0 installed.*NOT RUN/s);
   next = release('1.10.0');
 });
@@ -73,13 +73,17 @@ it.each<[string, () => string, RegExp]>([
   ['modified checksums', changed('SHA256SUMS', longer), /SUMS has been changed/],
   ['a missing file', changed('status.md', () => undefined), /status.md is missing/],
   ['a modified statement', changed('release.json', withOtherVersion), /json has been changed/],
-  ['an invalid statement', changed('release.json', () => 'null'), /no signed statement/],
-  ['a release signed with another key', () => release('2.0.0', { key: theirs }), /another key/],
+  ['an invalid statement', changed('release.json', () => 'null'), /not a signed statement/],
+  [
+    'a release signed with another key',
+    () => release('2.0.0', { key: theirs }),
+    /not signed with the key/,
+  ],
   ['an older release', () => release('1.8.9'), /older than 1.9.0/],
   [
     'a different release with the same version',
     () => release('1.9.0', { says: 'mine' }),
-    /another release/,
+    /a different release with version/,
   ],
 ])('rejects %s and changes nothing', (_, make, why) => {
   const output = installer(make());
@@ -90,7 +94,7 @@ it.each<[string, () => string, RegExp]>([
 
 it('does not accept another key through --key', () => {
   const output = installer(release('2.0.0', { key: theirs }), `--key=${keyText(theirs.publicKey)}`);
-  expect(output).toMatch(/^1 .*takes releases of another key/s);
+  expect(output).toMatch(/^1 .*trusts a different key/s);
 });
 
 it('skein self verify applies the same checks', async () => {
@@ -103,7 +107,7 @@ it('skein self verify applies the same checks', async () => {
 it('installs a release next to the previous one without running its scripts, and detects later changes', () => {
   const holder = join(into, 'changed-by.pid');
   fs.symlinkSync(`${process.pid}`, holder);
-  expect(installer(next)).toMatch(/^2 .*installs or upgrades/s);
+  expect(installer(next)).toMatch(/^2 .*already installing or upgrading/s);
   fs.rmSync(holder);
   // A killed installer leaves these behind.
   fs.symlinkSync('99999999', holder);
@@ -117,7 +121,7 @@ it('installs a release next to the previous one without running its scripts, and
   expect(installer('--check')).toMatch(/^0 good/);
   for (const name of ['bin/node', 'node_modules', 'releases/node_modules']) {
     fs.writeFileSync(join(into, name), '');
-    expect(installer('--check')).toContain(`${name} does not belong`);
+    expect(installer('--check')).toContain(`${name} is not part of the installation`);
     fs.rmSync(join(into, name));
   }
   fs.mkdirSync(join(into, 'current/node_modules/pino'), { recursive: true });
@@ -125,9 +129,11 @@ it('installs a release next to the previous one without running its scripts, and
   fs.appendFileSync(join(into, 'current/bin/skein.js'), ';');
   fs.rmSync(join(into, 'current/package.json'));
   expect(installer('--check')).toMatch(
-    /^1 .*skein.js has been changed, package.json is missing, node_modules\/pino does not belong/,
+    /^1 .*skein.js has been changed, package.json is missing, node_modules\/pino is not part of the release/,
   );
-  expect(installer('--check', `--key=${keyText(theirs.publicKey)}`)).toMatch(/^1 .*another key/);
+  expect(installer('--check', `--key=${keyText(theirs.publicKey)}`)).toMatch(
+    /^1 .*not signed with the key/,
+  );
   fs.rmSync(join(into, 'bin/skein'));
   fs.writeFileSync(join(into, 'bin/skein'), 'echo mine');
   expect(installer('--check')).toMatch(/^1 .*bin\/skein has been changed/);

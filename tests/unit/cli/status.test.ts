@@ -41,13 +41,13 @@ const linesOf = (nodes: readonly object[], more: object = {}): readonly string[]
   } as unknown as Shown).map((line) => stripVTControlCharacters(line));
 
 it('does not count halted, unhealthy or unresponsive nodes as ready, and groups their reasons', () => {
-  const halted = { facts: { ...facts, troubles: ['it is halted: a leak'] } };
+  const halted = { facts: { ...facts, troubles: ['the node is halted by order h-1'] } };
   const silent = skeinError('NODE_UNRESPONSIVE', { endpoint: 'd', waitedMs: 3_000 });
   const lines = linesOf(
     [
       node('n1', halted),
       node('n2', halted),
-      node('n3', { facts: { ...facts, troubles: ['its journal takes no events'] } }),
+      node('n3', { facts: { ...facts, troubles: ['the journal is not writable'] } }),
       node('n4', { state: 'unresponsive', heardMsAgo: 12_000, error: silent }),
       node('n5', {}),
     ],
@@ -59,7 +59,7 @@ it('does not count halted, unhealthy or unresponsive nodes as ready, and groups 
   expect(rowOf('n1')).toMatch(/ halted /);
   expect(rowOf('n3')).toMatch(/ unhealthy /);
   expect(rowOf('n4')).toMatch(/ unresponsive +12\.0 s /);
-  expect(lines).toContain('  n1, n2: it is halted: a leak');
+  expect(lines).toContain('  n1, n2: the node is halted by order h-1');
   expect(lines.at(-2)).toMatch(/^ {2}n4: /);
   expect(lines.at(-1)).toContain('also in the cluster: n-far');
 });

@@ -260,6 +260,8 @@ export const actor: Actor = { initial: () => ({ n: 0 }), receive: { add: (state,
     expect(packed.types).toEqual({ kind: 'checked' });
     expect((await refusal(actor('state.m += by'), more)).message).toMatch(/'m' does not exist/);
     expect((await refusal(actor("by > 0 ? 'many' : 'none'"), more)).message).toMatch(/number/);
-    expect((await refusal('export const a = 1;\n', more)).message).toMatch(/no export `actor`/);
+    expect((await refusal('export const a = 1;\n', more)).message).toMatch(
+      /does not export `actor`/,
+    );
   });
 });
