@@ -14,7 +14,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { readConfigSync } from '../../host/config-file.ts';
-import { FileChanges, readConfigSync } from '../../host/index.ts';
+import { FileChanges } from '../../host/index.ts';
 import { writeFileDurably } from '../../store/index.ts';
 import { type FailureRule, FailureRulesSchema, problemInRules } from './failure-rules.ts';
 
