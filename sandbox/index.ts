@@ -19,7 +19,6 @@ export {
   effectiveGrants,
   type HostEffects,
   refuseCall,
-  serveCall,
 } from './capabilities/dispatch.ts';
 export { keyValueSpace } from './capabilities/kv.ts';
 export type { SandboxLevel } from './confinement/sandbox-level.ts';

@@ -8,6 +8,7 @@ import type { JournalReader } from '../../store/index.ts';
 import type { DecisionRecord } from './audit-window.ts';
 import type { PolicyRequest } from './policy-request.ts';
 
+/** Selects records from the audit log. */
 export interface AuditFilter {
   /** The inclusive start, in milliseconds since the Unix epoch. */
   readonly sinceMs?: number;

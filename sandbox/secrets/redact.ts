@@ -20,6 +20,7 @@ interface Form {
   readonly pattern: () => RegExp;
 }
 
+/** Returns a function that replaces each of the secret values, in any known encoding, with `[secret]`. */
 export function redactor(values: readonly string[]): Redact {
   const forms = values.flatMap(formsOf).sort((a, b) => b.length - a.length);
   return (text) => {

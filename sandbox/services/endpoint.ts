@@ -18,6 +18,7 @@ import { redactor } from '../secrets/redact.ts';
 import { filledHeaders } from '../secrets/secret-headers.ts';
 import type { Secrets } from '../secrets/secret-store.ts';
 
+/** The dependencies of a client for an operator-configured service. */
 export interface ServiceParts {
   readonly http: HttpClient;
   readonly secrets: Secrets;

@@ -74,6 +74,7 @@ const EXECUTES_TEXT: readonly Rule[] = [
       'cli/authoring/testing/resolve-hooks.ts':
         'resolves `skein/testing` in an author’s own test process; no node loads it',
       'contracts/check.ts': 'loads typebox lazily, by a fixed name',
+      'features.ts': 'loads the modules of Skein’s own features, from a constant list',
       'host/package-file.ts': 'locates the enclosing package and loads nothing',
       'host/task-pool.ts': 'loads piscina lazily, by a fixed name',
       'skills/packages/bundle.ts':
@@ -159,7 +160,7 @@ const STAGES: readonly Rule[] = [
     what: 'an actor module is spawned on a thread',
     pattern: /\.spawnOn\(|\bmodule: [A-Z]{2}/,
     allowed: {
-      'actors/skill/skill-pool-actor.ts': 'SKILL_ACTOR, a constant',
+      'actors/skill/slot-assignment.ts': 'SKILL_ACTOR, a constant',
       'runtime/node-parts.ts': 'VERIFIER_WORKER, a constant',
       'runtime/services/sandbox-managers.ts': 'SANDBOX_KEEPER, a constant',
       'supervisor/supervisor.ts': 'the module of a child spec, which is one of the above',

@@ -77,7 +77,9 @@ describe('the output', () => {
   test('is refused with the location and type of the invalid value', async () => {
     const report = await world.attack(handlerOf('return { items: [{ at: new Date(0) }] };'));
     expect(report.result).toMatchObject({
-      error: { message: 'output of attack: /items/0/at: found a Date, expected plain JSON data' },
+      error: {
+        message: 'invalid output from attack: /items/0/at: found a Date, expected plain JSON data',
+      },
     });
   });
 
