@@ -1,6 +1,6 @@
 /**
  * `skein/client`: a typed client for the HTTP API. It needs only `fetch`, so it runs in Node.js,
- * browsers and edge runtimes. See docs/http.md.
+ * browsers and edge runtimes. See docs/reference/http.md.
  */
 
 import { createParser, type EventSourceMessage } from 'eventsource-parser';
@@ -62,7 +62,7 @@ export interface RunEventView {
 
 /** An error response from the HTTP API, or the error of a failed run. */
 export class SkeinHttpError extends Error {
-  /** A stable error code; see docs/errors.md. */
+  /** A stable error code; see docs/reference/errors.md. */
   readonly code: string;
   readonly status: number;
   /** Whether a retry can succeed. */

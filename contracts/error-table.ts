@@ -58,7 +58,7 @@ export const ERROR_TABLE = {
   ),
   PLAN_INVALID: badInput<Mismatch>(
     mismatch,
-    'Correct the plan at the location in the message. docs/plans.md describes every field.',
+    'Correct the plan at the location in the message. docs/reference/plans.md describes every field.',
   ),
   RECORDING_INVALID: badInput<Mismatch>(
     mismatch,
@@ -79,7 +79,7 @@ export const ERROR_TABLE = {
   ),
   FAULT_PLAN_INVALID: badInput<Mismatch>(
     mismatch,
-    'Correct the fault profile at the location in the message. docs/simulation.md describes every field.',
+    'Correct the fault profile at the location in the message. docs/internals/simulation.md describes every field.',
   ),
   CONFIG_INVALID: badInput<Mismatch>(
     mismatch,
@@ -367,7 +367,7 @@ export const ERROR_TABLE = {
     'final',
   )<{ reason: string }>(
     (d) => `the sandbox cannot isolate skills on this machine: ${d.reason}`,
-    'Use a supported version of Node.js and an intact installation of Skein (docs/install.md). `skein doctor` reports what is missing.',
+    'Use a supported version of Node.js and an intact installation of Skein (docs/guides/install.md). `skein doctor` reports what is missing.',
   ),
   SANDBOX_LEVEL_UNREACHED: row(
     'sandbox',
@@ -400,7 +400,7 @@ export const ERROR_TABLE = {
   ),
   TAPE_MISSING: skillError<{ skill: string; reason: string }>(
     (d) => `a call of ${d.skill} cannot be replayed: ${d.reason}`,
-    'docs/replay.md describes what the event history stores for replay.',
+    'docs/guides/replay.md describes what the event history stores for replay.',
   ),
 
   CAPABILITY_DENIED: denied<{ capability: string; reason: string }>(

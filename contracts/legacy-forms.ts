@@ -1,6 +1,6 @@
 /**
  * The compatibility layer, which translates the option forms of the first release to `settings`.
- * Entry points call it once, so other code sees only the current form. docs/compatibility.md lists
+ * Entry points call it once, so other code sees only the current form. docs/reference/compatibility.md lists
  * the forms.
  */
 import { resolve } from 'node:path';

@@ -22,7 +22,7 @@ export const POLICY_ERRORS = {
     'final',
   )<{ supervisor: string; node: string; type: string; reason: string }>(
     (d) => `supervisor ${d.supervisor} refused ${d.type} from node ${d.node}: ${d.reason}`,
-    'Send the message from the supervisor’s own node, or list the module in the supervisor’s `remoteModules` (docs/security.md).',
+    'Send the message from the supervisor’s own node, or list the module in the supervisor’s `remoteModules` (docs/internals/security.md).',
   ),
   DECISION_NOT_FOUND: missing<{ decision: string }>(
     (d) => `decision ${d.decision} was not found in this node’s audit log`,

@@ -1,4 +1,4 @@
-/** `node scripts/baseline.ts RELEASE CHECKOUT` writes a release's baseline from an installed checkout of it. See docs/compatibility.md. */
+/** `node scripts/baseline.ts RELEASE CHECKOUT` writes a release's baseline from an installed checkout of it. See docs/reference/compatibility.md. */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { registerHooks } from 'node:module';

@@ -7,7 +7,7 @@
  *     --only=A,B   Skein and these baselines alone
  *     --record     keeps the figures in bench/recorded.json
  *     --gate       fails when a ratio fell under 0.7 of the recorded one
- *     --report     writes docs/benchmarks.md from these figures and, where nothing was measured now, the recorded ones; alone,
+ *     --report     writes docs/internals/benchmarks.md from these figures and, where nothing was measured now, the recorded ones; alone,
  *                  without a suite, from the record
  */
 import { spawn, spawnSync } from 'node:child_process';

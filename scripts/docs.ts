@@ -12,8 +12,8 @@ import {
 import { root } from './run.ts';
 
 const read = (file: string): string => readFileSync(join(root, file), 'utf8');
-writeFileSync(join(root, 'docs/errors.md'), errorsPage());
-writeFileSync(join(root, 'docs/faults.md'), faultsPage());
-writeFileSync(join(root, 'docs/metrics.md'), metricsPage());
-writeFileSync(join(root, 'docs/settings.md'), settingsPage());
+writeFileSync(join(root, 'docs/reference/errors.md'), errorsPage());
+writeFileSync(join(root, 'docs/reference/faults.md'), faultsPage());
+writeFileSync(join(root, 'docs/reference/metrics.md'), metricsPage());
+writeFileSync(join(root, 'docs/reference/settings.md'), settingsPage());
 for (const page of PAGES_WITH_FILES) writeFileSync(join(root, page), withFiles(read(page), read));

@@ -104,10 +104,10 @@ ${tables.join('\n\n')}
 
 /** Pages that show files as they are: between `<!-- file PATH -->` and `<!-- /file -->`. */
 export const PAGES_WITH_FILES = [
-  'docs/agents.md',
+  'docs/guides/agents.md',
   'README.md',
-  'docs/accounts.md',
-  'docs/recipes.md',
+  'docs/reference/accounts.md',
+  'docs/guides/recipes.md',
 ] as const;
 
 export const withFiles = (page: string, read: (file: string) => string): string =>

@@ -43,7 +43,7 @@ export const build = (checkout: string, commit: string, test?: (clone: string) =
       ['install.mjs', read('bin/install.mjs')],
       ['sbom.cdx.json', Buffer.from(billOfMaterials(JSON.parse(lock.toString()), bundled))],
       ['benchmarks.json', read('bench/recorded.json')],
-      ['benchmarks.md', read('docs/benchmarks.md')],
+      ['benchmarks.md', read('docs/internals/benchmarks.md')],
       ['status.md', read('docs/status.md')],
     ]);
     test?.(clone);

@@ -57,7 +57,7 @@ const ExperimentRequestSchema = Type.Object(
         additionalProperties: { type: 'number' },
         maxProperties: 20,
         examples: [{ status: 429 }],
-        description: 'The parameters of a single fault; see docs/faults.md.',
+        description: 'The parameters of a single fault; see docs/reference/faults.md.',
       }),
     ),
   },

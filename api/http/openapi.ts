@@ -7,7 +7,7 @@ const PROBLEM = Type.Object({
   type: Type.String({ format: 'uri' }),
   title: Type.String(),
   status: Type.Integer(),
-  code: Type.String({ description: 'An error code from docs/errors.md.' }),
+  code: Type.String({ description: 'An error code from docs/reference/errors.md.' }),
   detail: Type.String(),
   retryable: Type.Boolean({ description: 'Whether a retry can succeed.' }),
 });

@@ -33,7 +33,9 @@ const summary = {
   id: Type.String({ pattern: '^run-[0-9a-f]{16}$', examples: ['run-0123456789abcdef'] }),
   plan: text,
   state: RunStateSchema,
-  code: orNull(Type.String({ description: 'The error code of a failed run; see docs/errors.md.' })),
+  code: orNull(
+    Type.String({ description: 'The error code of a failed run; see docs/reference/errors.md.' }),
+  ),
   correlationId: Type.String({ description: "Identifies the run's trace and log lines." }),
   startedAt: time,
   changedAt: time,

@@ -1,4 +1,4 @@
-/** Writes `docs/benchmarks.md` and its pictures from lines: the commit, the machine's shape, every figure and its goal. */
+/** Writes `docs/internals/benchmarks.md` and its pictures from lines: the commit, the machine's shape, every figure and its goal. */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import os from 'node:os';

@@ -82,7 +82,9 @@ export async function importCommand(
       `  npx skein run ${place.startsWith('.') ? place : `./${place}`} --yes --input '{…}'`,
     );
     printLine(`  npx skein skills add ${relative('.', folder)}/*    # for plans and agents`);
-    printLine('Grant them `http` in a plan, or in policy.cedar for agents. See docs/skills.md.');
+    printLine(
+      'Grant them `http` in a plan, or in policy.cedar for agents. See docs/reference/skills.md.',
+    );
   }
   return 0;
 }

@@ -206,7 +206,7 @@ export async function explainCommand(
   const code = codes.find((each) => each === wanted.toUpperCase());
   if (!code) {
     const meant = nearest(wanted.toUpperCase(), codes);
-    const expected = meant ?? 'an error code listed in docs/errors.md';
+    const expected = meant ?? 'an error code listed in docs/reference/errors.md';
     const details = { argument: 'code', found: wanted, expected };
     return reportError(failure('ARGUMENT_INVALID', details).error, json);
   }

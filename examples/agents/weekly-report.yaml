@@ -1,4 +1,4 @@
-# Writes the report of a week from a table, and mails it. A schedule does it every Monday: see docs/runs.md.
+# Writes the report of a week from a table, and mails it. A schedule does it every Monday: see docs/reference/runs.md.
 #   npx skein run examples/agents/weekly-report.yaml examples/agents/figures/*.csv --effects examples/agents/effects.yaml
 plan: weekly report
 grants: { llm: { models: [small] }, notify: { channels: [team] } }

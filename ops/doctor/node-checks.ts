@@ -28,7 +28,7 @@ export const sandboxCheck: Check = {
     if (!sandbox.ok)
       return fail(
         `no host process starts: ${sandbox.error.message}`,
-        'Fix the error above. A host needs a supported Node, an intact install of Skein and permission to start processes: see docs/install.md.',
+        'Fix the error above. A host needs a supported Node, an intact install of Skein and permission to start processes: see docs/guides/install.md.',
       );
     await sandbox.value.close();
     if (!status) return judgeLevel(sandbox.value.level);
@@ -44,7 +44,7 @@ function judgeLevel(level: SandboxLevel): Finding {
   if (!permissions)
     return fail(
       'host processes run without Node’s permission model',
-      'Use a supported Node: see docs/install.md.',
+      'Use a supported Node: see docs/guides/install.md.',
     );
   const reached = `sandboxes of isolated-vm ${isolatedVm} in ${enclosureOf(level)}`;
   const [first] = missing;

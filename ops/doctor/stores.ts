@@ -49,7 +49,7 @@ export const storesCheck: Check = {
     if (conflictFiles.length > 0)
       return warn(
         `${found}; the migration left conflicting data unused`,
-        `Review ${conflictFiles.join(', ')}, then delete the file. docs/upgrading.md explains it.`,
+        `Review ${conflictFiles.join(', ')}, then delete the file. docs/guides/upgrading.md explains it.`,
       );
     return ok(found);
   },

@@ -1,4 +1,4 @@
-/** What a migration from one data format to the next consists of. docs/upgrading.md explains how to add one. */
+/** What a migration from one data format to the next consists of. docs/guides/upgrading.md explains how to add one. */
 import type { NodeId, Ports, RecordedEvent, Result } from '../../contracts/index.ts';
 import type { JournalReader } from '../../store/index.ts';
 import type { Nats } from '../../transport/index.ts';

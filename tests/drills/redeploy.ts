@@ -63,7 +63,7 @@ async function replaceSupervisor(): Promise<{ code: number | null; stderr: strin
   group = await start();
   return { code: 0, stderr: '' };
 }
-/** To another release and back, as `docs/operating.md` says it. */
+/** To another release and back, as `docs/guides/cluster-operator.md` says it. */
 async function replaceRelease(): Promise<{ code: number | null; stderr: string }> {
   const next = mkdtempSync(join(tmpdir(), 'skein-next-'));
   for (const part of [...LAYERS, ...ENTRY_POINTS, 'bin', 'package.json'])

@@ -11,7 +11,7 @@ import { until } from '../support/until.ts';
 import { withNats } from '../support/with-nats.ts';
 
 const data = dataDir();
-const written = readFileSync(join(root, 'docs/break-a-skill.md'), 'utf8');
+const written = readFileSync(join(root, 'docs/tutorials/chaos-test-a-skill.md'), 'utf8');
 const over = new AbortController();
 afterAll(async () => {
   await shell('npx skein drain n1 > /dev/null; kill -INT $(cat .skein/supervisor.pid)').catch(

@@ -171,7 +171,7 @@ const FORGERIES: Readonly<Record<string, readonly Forgery[]>> = {
   ],
 };
 
-const page = readFileSync(new URL('../../docs/wire.md', import.meta.url), 'utf8');
+const page = readFileSync(new URL('../../docs/internals/wire.md', import.meta.url), 'utf8');
 const [, table = ''] = page.split('## Who may send what');
 const rows = [...table.matchAll(/^\| ([a-z][^|]*?) +\| ([^|]+?) +\| ([^|]+?) +\|$/gm)]
   .map(([, name = '']) => name)

@@ -20,7 +20,7 @@ export async function cohortStatusCommand({ data, json }: GlobalOptions): Promis
   if (!read.ok) return reportError(read.error, json);
   if (!read.value) {
     const reason =
-      'the file does not exist; create it in the data directory that issues invitations (see docs/admission.md)';
+      'the file does not exist; create it in the data directory that issues invitations (see docs/reference/cohorts.md)';
     return reportError(
       failure('FILE_UNREADABLE', { file: join(data, COHORTS_FILE), reason }).error,
       json,

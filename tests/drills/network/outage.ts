@@ -157,7 +157,7 @@ export async function outage(context: OutageContext): Promise<void> {
 
 const loadOf = (machine: Machine): Promise<LoadReport> => machine.say({ do: 'load-report' });
 
-/** Links whose loss a node has logged: their unacknowledged tells are lost with a word, as docs/semantics.md says. */
+/** Links whose loss a node has logged: their unacknowledged tells are lost with a word, as docs/internals/semantics.md says. */
 function linksLost(machines: readonly Machine[]): number {
   return machines
     .flatMap(({ warnings }) => warnings)

@@ -31,7 +31,7 @@ it('a TypeScript plan loads like any other, and errors that its module throws ar
       target: { folder, plan: { plan: 'greet', steps, output: '${steps.hello.greeting}' } },
     },
   });
-  const page = readFileSync(join(root, 'docs/plans.md'), 'utf8');
+  const page = readFileSync(join(root, 'docs/reference/plans.md'), 'utf8');
   const [, shown = ''] = /^```ts\n(\/\/ order\.ts.*?)^```$/ms.exec(page) ?? [];
   expect(await requestOf(file('order.ts', shown), [], undefined, folder)).toMatchObject({
     value: {

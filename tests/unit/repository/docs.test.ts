@@ -19,11 +19,11 @@ const root = fileURLToPath(new URL('../../../', import.meta.url));
 const read = (file: string) => readFileSync(`${root}${file}`, 'utf8');
 
 describe('documents', () => {
-  it('has docs/errors.md in step with the table; npm run docs mends it', () => {
-    expect(read('docs/errors.md')).toBe(errorsPage());
-    expect(read('docs/faults.md')).toBe(faultsPage());
-    expect(read('docs/metrics.md')).toBe(metricsPage());
-    expect(read('docs/settings.md')).toBe(settingsPage());
+  it('has docs/reference/errors.md in step with the table; npm run docs mends it', () => {
+    expect(read('docs/reference/errors.md')).toBe(errorsPage());
+    expect(read('docs/reference/faults.md')).toBe(faultsPage());
+    expect(read('docs/reference/metrics.md')).toBe(metricsPage());
+    expect(read('docs/reference/settings.md')).toBe(settingsPage());
   });
 
   it.each(PAGES_WITH_FILES)('shows files in %s as they are run', (page) => {
@@ -46,13 +46,15 @@ describe('documents', () => {
     expect(broken).toEqual([]);
   });
 
-  it('names for each rule of docs/rules.md a test, and only settings that a command has', async () => {
+  it('names for each rule of docs/reference/trust-and-consent.md a test, and only settings that a command has', async () => {
     const flagsOf = (command: Command): readonly string[] => [
       ...command.options.map(({ long = '' }) => long),
       ...command.commands.flatMap(flagsOf),
     ];
     const known = flagsOf(await buildProgram());
-    const rules = Array.from(read('docs/rules.md').matchAll(/^\| [A-Z`[].* \| (.*) \|$/gm));
+    const rules = Array.from(
+      read('docs/reference/trust-and-consent.md').matchAll(/^\| [A-Z`[].* \| (.*) \|$/gm),
+    );
     expect(rules.length).toBeGreaterThan(25);
     for (const [rule, held = ''] of rules) {
       expect(held, rule).toMatch(/\(\.\.\/tests\/.*\.test\.ts\)/);
@@ -60,17 +62,17 @@ describe('documents', () => {
     }
   });
 
-  it('names in docs/wire.md the versions of the wire that are spoken', () => {
+  it('names in docs/internals/wire.md the versions of the wire that are spoken', () => {
     const [min, max] = WIRE_VERSIONS;
     const spoken =
       min === max ? `version ${max} is spoken.` : `the versions ${min} and ${max} are spoken.`;
-    expect(read('docs/wire.md').replace(/\s+/g, ' ')).toContain(
+    expect(read('docs/internals/wire.md').replace(/\s+/g, ' ')).toContain(
       `The version of the packet is ${PACKET_VERSION}; of what is in it, ${spoken}`,
     );
   });
 
-  it('names in docs/architecture.md and docs/cluster.md only files that exist', () => {
-    const named = ['docs/architecture.md', 'docs/cluster.md'].flatMap((page) =>
+  it('names in docs/internals/architecture.md and docs/internals/cluster.md only files that exist', () => {
+    const named = ['docs/internals/architecture.md', 'docs/internals/cluster.md'].flatMap((page) =>
       Array.from(
         read(page).matchAll(/`([\w-]+(?:\/[\w-]+)+(?:\.ts|\/))`/g),
         (match) => match[1] ?? '',
@@ -84,30 +86,30 @@ describe('documents', () => {
     const pages = [
       'README.md',
       'CONTRIBUTING.md',
-      'docs/architecture.md',
-      'docs/cluster.md',
-      'docs/settings.md',
-      'docs/semantics.md',
+      'docs/internals/architecture.md',
+      'docs/internals/cluster.md',
+      'docs/reference/settings.md',
+      'docs/internals/semantics.md',
       'docs/status.md',
-      'docs/plans.md',
-      'docs/skills.md',
-      'docs/capabilities.md',
-      'docs/testing.md',
-      'docs/simulation.md',
-      'docs/operating.md',
-      'docs/doctor.md',
-      'docs/halt.md',
-      'docs/network.md',
-      'docs/security.md',
-      'docs/virtual-actors.md',
-      'docs/wire.md',
-      'docs/accounts.md',
-      'docs/audits.md',
-      'docs/promotion.md',
-      'docs/federation.md',
-      'docs/admission.md',
-      'docs/rules.md',
-      'docs/releases.md',
+      'docs/reference/plans.md',
+      'docs/reference/skills.md',
+      'docs/reference/capabilities.md',
+      'docs/guides/testing.md',
+      'docs/internals/simulation.md',
+      'docs/guides/cluster-operator.md',
+      'docs/guides/troubleshooting.md',
+      'docs/guides/kill-switch.md',
+      'docs/internals/network.md',
+      'docs/internals/security.md',
+      'docs/reference/virtual-actors.md',
+      'docs/internals/wire.md',
+      'docs/reference/accounts.md',
+      'docs/reference/spot-checks.md',
+      'docs/reference/promotion.md',
+      'docs/reference/federation.md',
+      'docs/reference/cohorts.md',
+      'docs/reference/trust-and-consent.md',
+      'docs/guides/releases.md',
     ];
     const broken = pages.flatMap((page) => {
       const links = Array.from(

@@ -91,7 +91,7 @@ it('a failure rule matches by code, status and skill, and the first match applie
 });
 
 it('the rules shown in the docs are valid', () => {
-  const page = readFileSync(join(root, 'docs/runs.md'), 'utf8');
+  const page = readFileSync(join(root, 'docs/reference/runs.md'), 'utf8');
   const [, text = ''] = /^```yaml\n(rules:\n.*?)^```$/ms.exec(page) ?? [];
   const read = readDocument(text, checker(FailureRulesSchema));
   expect(read).toMatchObject({ ok: true, value: { rules: { length: 3 } } });

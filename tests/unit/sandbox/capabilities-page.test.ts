@@ -9,7 +9,7 @@ import { CALLS, type CapabilityName } from '../../../sandbox/capabilities/call-t
 import { ACTIONS } from '../../../sandbox/policy/actions.ts';
 
 const page = readFileSync(
-  fileURLToPath(new URL('../../../docs/capabilities.md', import.meta.url)),
+  fileURLToPath(new URL('../../../docs/reference/capabilities.md', import.meta.url)),
   'utf8',
 );
 const rows = page.split('\n').filter((line) => /^\| `\w+` \|/.test(line));

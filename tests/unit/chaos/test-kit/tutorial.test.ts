@@ -1,5 +1,5 @@
 /**
- * Runs the code in docs/testing.md that is not from example 05, and checks that the page shows no
+ * Runs the code in docs/guides/testing.md that is not from example 05, and checks that the page shows no
  * other code.
  */
 import { readFileSync } from 'node:fs';
@@ -71,7 +71,7 @@ it('the page shows only code that is executed', () => {
   const run =
     read('examples/05-find-a-race.ts') + read('tests/unit/chaos/test-kit/tutorial.test.ts');
   const blocks = Array.from(
-    read('docs/testing.md').matchAll(/```ts\n([\s\S]*?)```/g),
+    read('docs/guides/testing.md').matchAll(/```ts\n([\s\S]*?)```/g),
     ([, block = '']) => block,
   );
   expect(blocks.length).toBeGreaterThan(8);
