@@ -1,6 +1,8 @@
 /**
- * A copy of a data directory that is in use. It is a data directory itself: what was under way goes on from there, as it does after a loss of power.
- * Each database is copied as of one moment, the nodes of a group before what they share; everything else is written whole or not at all.
+ * Backs up a data directory while it is in use. The backup is itself a data directory, and work in
+ * progress resumes from it as after a power failure. Each database is a point-in-time snapshot, and
+ * the nodes of a group are copied before their shared data. All other files are written atomically,
+ * so a plain copy is safe.
  */
 
 import { constants, existsSync } from 'node:fs';
@@ -12,18 +14,21 @@ import type { BackedUp } from '../runtime/index.ts';
 import { refuseNewerData } from '../runtime/index.ts';
 import { copyDatabase } from '../store/index.ts';
 
-/** One node of a group: whoever may read its databases copies them. */
+/** One node of a group. The process that can read its databases makes the copy. */
 export interface NodeBackup {
   readonly name: string;
   readonly backUp: (folder: string) => Promise<Result<BackedUp>>;
 }
 
-/** What is made anew, speaks of processes, or stands beside a database. */
+/** Excludes derived files, process state and the side files of databases. */
 const LEFT_OUT =
   /^(nodes|logs|reports|migration\.lock|(runs|accounts)\.db.*|.*\.pid|.*\.partial|.*\.new|.*\.db-(wal|shm|journal|head))$/;
 const DATABASE = /\.db$/;
 
-/** `folder` must not be there, and is not when it fails. Failures: FILE_UNWRITABLE, and those of the nodes. */
+/**
+ * `folder` must not exist, and is removed on failure. Fails with FILE_UNWRITABLE, or as a node's
+ * backup does.
+ */
 export async function backUp(
   dataDir: string,
   folder: string,
@@ -33,9 +38,9 @@ export async function backUp(
   const accepted = refuseNewerData(dataDir);
   if (!accepted.ok) return accepted;
   if (!relative(dataDir, folder).startsWith('..'))
-    return unwritable(folder, 'it is inside the folder that is to be copied');
+    return unwritable(folder, 'the target is inside the data directory');
   try {
-    if (!makeFolder(folder)) return unwritable(folder, 'it is there already');
+    if (!makeFolder(folder)) return unwritable(folder, 'the target already exists');
   } catch (thrown) {
     return unwritable(folder, reasonOf(thrown));
   }
@@ -63,7 +68,7 @@ async function copyAll(
   }
 }
 
-/** Of a group that does not run. */
+/** Returns the backup functions for the nodes of a stopped group. */
 export async function stoppedNodes(dataDir: string): Promise<readonly NodeBackup[]> {
   const names = await readdir(join(dataDir, 'nodes')).catch(() => []);
   return names.map((name) => ({
@@ -84,7 +89,8 @@ async function copyFolder(from: string, to: string, leftOut?: RegExp): Promise<B
     if (leftOut?.test(entry.name)) continue;
     if (entry.isFile()) parts.push(await copyOne(source, target));
     if (!entry.isDirectory()) continue;
-    // What a server has not written yet is what a loss of power would take.
+    // The server is paused during the copy. Only data that a power failure would also lose is
+    // missing.
     const server = pidIn(join(source, 'nats-server.pid'));
     parts.push(await whilePaused(server, 'nats-server', () => copyFolder(source, target)));
   }
@@ -103,7 +109,7 @@ async function copyOne(from: string, to: string): Promise<BackedUp> {
     else await copyFile(from, to, flags);
     return { files: 1, bytes: (await stat(to)).size };
   } catch (thrown) {
-    // Files of runs come and go.
+    // Workspace files of runs can be deleted during the backup.
     if (!existsSync(from)) return { files: 0, bytes: 0 };
     throw thrown;
   }

@@ -1,4 +1,4 @@
-/** What a command of the operator did, kept beside the data: once for a person (md) and once for a machine (json). */
+/** Writes a report of an operator's command to the data directory, as Markdown and as JSON. */
 
 import { readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -6,34 +6,35 @@ import { failure, type Json, LIMITS, type Result, reasonOf, success } from '../c
 import { makeFolder } from '../host/index.ts';
 import { refuseNewerData } from '../runtime/index.ts';
 
-/** What a command of the operator did, and how long each part took. */
+/** What an operator's command did, and how long each phase took. */
 export interface OperatorReport {
-  /** As it was typed: `up`. */
+  /** The name of the command, such as `up`. */
   readonly command: string;
-  /** Unix epoch. */
+  /** Milliseconds since the Unix epoch. */
   readonly startedAtMs: number;
   readonly elapsedMs: number;
   readonly outcome: 'done' | 'failed';
   readonly phases: readonly {
     readonly name: string;
-    /** From the start of the command. */
+    /** Measured from the start of the command. */
     readonly elapsedMs: number;
     readonly ok: boolean;
     readonly detail?: string;
   }[];
-  /** What this command alone has to say. */
+  /** Details specific to the command. */
   readonly facts: Json;
 }
 
-/** The files of a report. */
+/** The paths of a report's files. */
 export interface ReportFiles {
   readonly md: string;
   readonly json: string;
 }
 
 /**
- * Writes `<dataDir>/reports/<command>-<time>.{md,json}`, each whole or not at all, with the same facts; of older reports the newest
- * LIMITS.operatorReports stay. Failures: DATA_TOO_NEW, FILE_UNWRITABLE.
+ * Writes the same report to `<dataDir>/reports/<command>-<time>.{md,json}`, each file atomically,
+ * and keeps the newest `LIMITS.operatorReports` reports. Fails with DATA_TOO_NEW or
+ * FILE_UNWRITABLE.
  */
 export async function writeOperatorReport(
   dataDir: string,
@@ -88,15 +89,15 @@ export function markdownOf({
   return [
     `# skein ${command}: ${outcome}`,
     '',
-    `Began ${new Date(startedAtMs).toISOString()}, took ${Math.round(elapsedMs)} ms.`,
+    `Started ${new Date(startedAtMs).toISOString()}, took ${Math.round(elapsedMs)} ms.`,
     '',
-    '| ms | phase | end | detail |',
+    '| ms | phase | result | detail |',
     '| --: | --- | --- | --- |',
     ...rows,
     '',
     '## Facts',
     '',
-    // Indented, so that nothing in the facts can end the block.
+    // An indented block cannot be closed by anything in the data, unlike a fenced one.
     ...(JSON.stringify(facts, null, 2) ?? 'null').split('\n').map((line) => `    ${line}`),
     '',
   ].join('\n');

@@ -1,11 +1,14 @@
-/** What a node has asked others to pay, to hold their books against. Any member can name a price, so only so many are kept, for so long. */
+/**
+ * Records what this node has billed other nodes, for reconciliation with their ledgers. Any member
+ * can name a price, so the number of bills and their retention are limited.
+ */
 import { type Clock, type Journal, type Result, success } from '../../contracts/index.ts';
 import type { Claim } from './ledger/claims.ts';
 
-/** What a node has asked to be paid for a job. */
+/** The amount that a node has billed for a job. */
 export type Bill = Pick<Claim, 'keeper' | 'job' | 'node' | 'cost' | 'atMs'>;
 
-/** For so many days bills are kept. */
+/** The retention of bills, in days. */
 export const BILL_DAYS = 45;
 const BILLS_A_DAY = 100_000;
 const DAY_MS = 86_400_000;
@@ -24,7 +27,7 @@ export class Bills {
     const stream = this.#streamOf(0);
     if (stream !== this.#today.stream) {
       this.#today = { stream, count: 0 };
-      // It may have done nothing for a year.
+      // Deletes a year of expired streams, because the node may have been idle for that long.
       void this.#journal.forget(
         Array.from({ length: 365 }, (_, at) => this.#streamOf(BILL_DAYS + at)),
       );
@@ -37,7 +40,10 @@ export class Bills {
     if (kept.ok) today.count = kept.value.lastStreamSequence;
   }
 
-  /** Of one day, a page after so many. Failures: those of the journal. */
+  /**
+   * Returns a page of one day's bills, starting after sequence number `after`. Fails as the journal
+   * does.
+   */
   async page(of: {
     readonly daysAgo: number;
     readonly after: number;

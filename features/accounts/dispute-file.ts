@@ -1,4 +1,7 @@
-/** A dispute as a file, by which a stranger judges it again. It takes nobody's word but that of the accused, who has signed question and answer. */
+/**
+ * Exports a dispute as a file from which a third party can verify it. The file relies only on the
+ * accused node's signature over the call and its result.
+ */
 
 import Type from 'typebox';
 import type { Question } from '../../actors/index.ts';
@@ -25,7 +28,7 @@ import { type Claim, ClaimSchema, isGenuine } from './ledger/claims.ts';
 import type { Dispute } from './ledger/tables.ts';
 import { findOut } from './spot-checks.ts';
 
-/** What `skein dispute ID` writes. */
+/** The evidence file that `skein dispute ID` writes. */
 export interface DisputeFile extends Pick<SkillPackage, 'manifest' | 'source'> {
   readonly format: typeof FORMAT;
   readonly claim: Claim;
@@ -33,7 +36,7 @@ export interface DisputeFile extends Pick<SkillPackage, 'manifest' | 'source'> {
   readonly answer: Json;
 }
 
-/** Whether the accused was wrong, and what the call gives here. */
+/** The verdict on the accused node's result, and the result of executing the call locally. */
 export interface Ruling {
   readonly verdict: 'wrong' | 'right' | 'unproven';
   readonly here: Result<Json> | undefined;
@@ -51,7 +54,10 @@ const check = checker(
   }),
 );
 
-/** Among the values of runs, evidence would be forgotten with a run that has the same value. Earlier releases kept it there. */
+/**
+ * Evidence has its own streams. Among the values of runs, where earlier releases stored it, it
+ * would expire with any run that has the same value.
+ */
 const APART = 'evidence.apart';
 const apart = (journal: Journal): Journal => ({
   ...journal,
@@ -59,7 +65,7 @@ const apart = (journal: Journal): Journal => ({
   read: (stream, range) => journal.read(`evidence/${stream}`, range),
 });
 
-/** Of a call that was told a secret nothing is kept. */
+/** Stores the evidence for a dispute, unless a secret was revealed to the call. */
 export async function keepEvidence(
   id: string,
   { question, value: answer, skill: { manifest, source } }: Evidence,
@@ -69,7 +75,7 @@ export async function keepEvidence(
   const isSecret =
     manifest.capabilities?.secret?.reveal && question.tape.effects.some(revealsSecret);
   if (isSecret) return;
-  // The package by itself: many disputes have the same one.
+  // The package is stored separately, because many disputes share one.
   const parts = [
     { manifest, source },
     { question, answer },
@@ -88,7 +94,8 @@ export async function disputeFileOf(
 ): Promise<Result<DisputeFile>> {
   const kept = await journal.read(`dispute/${id}`);
   if (!kept.ok) return kept;
-  const reason = 'the call was told a secret, or the node ended before it had kept the evidence';
+  const reason =
+    'a secret was revealed to the call, or the node stopped before it had stored the evidence';
   if (kept.value.length === 0) return failure('TAPE_MISSING', { skill, reason });
   const file = { format: FORMAT, claim };
   for (const { type, body } of kept.value) {
@@ -99,28 +106,35 @@ export async function disputeFileOf(
   return success(file as DisputeFile);
 }
 
-/** @returns what is wrong with it, unless the accused has signed for all that is in it */
+/**
+ * Returns the file if the accused node's signature covers all of it, and otherwise a description of
+ * the problem.
+ */
 export function readDispute(given: unknown): DisputeFile | string {
-  if (invalidJson(given) || !check(given).ok) return 'it is no file that `skein dispute` writes';
+  if (invalidJson(given) || !check(given).ok) return 'the file was not written by `skein dispute`';
   const file = given as DisputeFile;
   const { claim, question, answer, manifest, source } = file;
   const isSigned = isGenuine(claim) && nodeIdOf(Buffer.from(claim.key, 'base64url')) === claim.node;
   if (!isSigned) return `${claim.node} did not sign the claim`;
-  if (claim.limitTouched) return `${claim.node} has said that it met a limit`;
-  if (hashOf(question) !== claim.question) return `${claim.node} was asked something else`;
-  if (hashOf(answer) !== claim.result) return `${claim.node} answered something else`;
-  if (packageOf(manifest, source).contentHash !== question.package) return 'the skill is another';
-  // Whoever wrote the file may have made up the accused too.
+  if (claim.limitTouched) return `${claim.node} reported that the call hit a resource limit`;
+  if (hashOf(question) !== claim.question) return `${claim.node} signed for a different call`;
+  if (hashOf(answer) !== claim.result) return `${claim.node} signed for a different result`;
+  if (packageOf(manifest, source).contentHash !== question.package)
+    return 'the skill is not the one that was called';
+  // The author of the file may have invented the accused node too, so the manifest is untrusted.
   if (!checkManifest(manifest).ok || manifest.sandbox === false)
-    return 'its skill does not run in the sandbox';
+    return 'the skill does not run in the sandbox';
   const most: Readonly<Record<string, number>> = { ...resourcesOf(manifest) };
   const isWithin = Object.entries(question.resources).every(
     ([name, has]) => has <= (most[name] ?? 0),
   );
-  return isWithin ? file : 'the call has higher limits than its skill';
+  return isWithin ? file : 'the call has higher resource limits than its skill';
 }
 
-/** Does the call again, as the audit did. Nothing outside is asked. */
+/**
+ * Re-executes the call from its effect log, as the spot check did. No external service is
+ * contacted.
+ */
 export async function ruleOn(
   { claim, question, manifest, source }: DisputeFile,
   sandbox: Pick<Sandbox, 'queue'>,

@@ -1,6 +1,8 @@
 /**
- * A job is a call that another node does on terms: it signs what it answers, and may be paid. This is both sides of that: who is admitted, what is
- * held and paid in the books of the node that asks, and what the worker signs. Whether an answer is right is left to `audits.ts`.
+ * A job is a call that another node executes under the delegation terms: the worker signs its
+ * result and may be paid. This module covers both sides: admission, holds and payments in the
+ * requester's ledger, and the worker's signature. `spot-checks.ts` decides whether a result is
+ * correct.
  */
 
 import { hash } from 'node:crypto';
@@ -40,18 +42,21 @@ import { disputeIdOf, type Entry } from './ledger/postings.ts';
 import type { Dispute } from './ledger/tables.ts';
 import { RateLimits } from './rate-limits.ts';
 
-/** What a node deals with others by. */
+/** The dependencies of `Jobs`. */
 export interface JobParts extends Identity {
   readonly system: ActorSystem;
   readonly terms: Terms;
   readonly ledger: Ledger;
-  /** Undefined: the node is on no list of members. */
+  /** Returns undefined for a node that is on no member list. */
   readonly operatorOf: (node: NodeId) => string | undefined;
   readonly fingerprint: (salt: string) => Omit<Card, 'key'>;
   readonly onRefused: (node: string, reason: string) => void;
-  /** This node has asked to be paid. */
+  /** Called when this node bills another for a job. */
   readonly onBilled: (claim: Claim) => void;
-  /** Settles when it is kept, and what followed from a late answer is taken back. */
+  /**
+   * Resolves once the evidence is stored and, for a late dispute, the consequences of the wrong
+   * result are revoked.
+   */
   readonly onDispute: (dispute: Dispute, evidence: Evidence) => Promise<void>;
 }
 
@@ -65,7 +70,7 @@ export interface SignedAnswer extends SignedResult {
   readonly claim: Claim;
 }
 
-/** What it takes to judge an answer again. */
+/** The data needed to verify a result again. */
 export type Evidence = SignedAnswer & Pick<Invocation, 'skill'>;
 
 const word = Type.String({ maxLength: 64 });
@@ -74,24 +79,27 @@ const CardSchema = Type.Object({
   device: Type.Optional(word),
   network: Type.Optional(word),
 });
-/** What a node says of itself to one that would give it jobs. */
+/** The identity that a worker presents to a node that would delegate jobs to it. */
 type Card = Static<typeof CardSchema>;
 const [isCard, isClaim] = [fits(CardSchema), fits(ClaimSchema)];
 
 const CARD_MS = 2_000;
 const AGAIN_MS = 1_000;
 const DAY_MS = 86_400_000;
-/** Longer than a call and its audit may take. */
+/** Exceeds the longest time that a call and its spot check can take. */
 const HOLD_MS = 3_600_000;
 
-/** The dealings of one node with the others. */
+/** Manages the jobs that this node delegates to others and executes for others. */
 export class Jobs {
   readonly parts: JobParts;
   readonly #giving: RateLimits<'key' | 'operator' | 'device' | 'network'>;
   readonly #taking: RateLimits<'key' | 'operator'>;
   readonly #cards = new Map<NodeId, Card & { readonly stamp: string }>();
   readonly #owed: Order[] = [];
-  /** By node and package: who writes a skill that differs between machines makes nobody a liar in the skills of others. */
+  /**
+   * Keyed by node and package, so that a nondeterministic skill cannot get a node barred from other
+   * skills.
+   */
   #barred = new Map<string, Distrust>();
 
   constructor(parts: JobParts) {
@@ -101,14 +109,14 @@ export class Jobs {
     this.#taking = new RateLimits(terms.takePerMinute ?? {}, system.clock);
   }
 
-  // --- the node that asks
+  // --- the requesting node
 
-  /** They get no calls of that skill while a dispute about it stands. */
+  /** The nodes that receive no calls of a skill while a dispute about it is active. */
   get barred(): readonly Distrust[] {
     return [...this.#barred.values()];
   }
 
-  /** Learns from the books who is barred. @returns the disputes that stand */
+  /** Reloads the barred nodes from the ledger, and returns the active disputes. */
   async recall(): Promise<Result<readonly Dispute[]>> {
     const all = await this.parts.ledger.read(({ tables }) => tables.all('dispute'));
     if (!all.ok) return all;
@@ -130,7 +138,10 @@ export class Jobs {
     this.#cards.delete(node);
   }
 
-  /** Holds what the call may cost. Undefined: it is neither checked nor paid. Failures: DELEGATION_REFUSED, FUNDS_SHORT, and those of the journal. */
+  /**
+   * Places a hold for the maximum cost of the call. Returns undefined if the call is neither
+   * checked nor paid. Fails with DELEGATION_REFUSED or FUNDS_SHORT, or as the journal does.
+   */
   async open(node: NodeId, invocation: Invocation): Promise<Result<Job | undefined>> {
     const { terms, system } = this.parts;
     const { skill, tenant, task = '' } = invocation;
@@ -154,10 +165,13 @@ export class Jobs {
     return held.ok ? success(job) : held;
   }
 
-  /** Why a node gets no call now, as a worker or as a verifier. That is on the record. */
+  /**
+   * Returns the reason why a node may not act as worker or verifier now, and records it in the
+   * audit log.
+   */
   async refusalOf(node: NodeId, skill: Pick<SkillName, 'contentHash'>, isJob = true) {
     const reason = this.isBarred(node, skill)
-      ? 'it answered this skill wrongly before'
+      ? 'the node has returned a wrong result for this skill'
       : await this.#admit(node, isJob);
     if (reason) this.parts.onRefused(node, reason);
     return reason;
@@ -168,7 +182,7 @@ export class Jobs {
     const { stake = 0, givePerMinute } = terms;
     if (!isJob && stake === 0 && !givePerMinute) return undefined;
     const operator = operatorOf(node);
-    if (operator === undefined) return 'it is no member';
+    if (operator === undefined) return 'the node is not a member';
     const card = await this.#cardOf(node, operator);
     if (typeof card === 'string') return card;
     if (operator === OWN_OPERATOR) return undefined;
@@ -176,29 +190,35 @@ export class Jobs {
       const has = await ledger.read((books) => books.balanceOf(`stake:${node}`));
       if (!has.ok) return has.error.message;
       if (has.value < stake)
-        return `stake:${node} has ${has.value}, and the terms ask for ${stake}`;
+        return `stake:${node} holds ${has.value}, but the terms require ${stake}`;
     }
     return this.#giving.take({ ...card, operator });
   }
 
-  /** Asked for each day: the salt is another one then. @returns why there is none */
+  /**
+   * Returns the node's card, or the reason why it has none. The card is fetched daily, because its
+   * salt changes daily.
+   */
   async #cardOf(node: NodeId, operator: string): Promise<Card | string> {
     const { system, book, ledger } = this.parts;
     const day = Math.floor(system.clock.wallMs() / DAY_MS);
     const [known, stamp] = [this.#cards.get(node), `${day} ${operator}`];
     if (known?.stamp === stamp) return known;
     const asked = await system.ask(delegateOf(system, node), 'card', day, { timeoutMs: CARD_MS });
-    if (asked.kind !== 'answered') return `it does not show its key (${asked.error.code})`;
+    if (asked.kind !== 'answered') return `the node did not present its key (${asked.error.code})`;
     const card: unknown = asked.value;
     const key = isCard(card) && parseKeyText(card.key);
-    if (!key || !book.accepts(node, key)) return 'it shows a key that is not its own';
+    if (!key || !book.accepts(node, key)) return 'the node presented a key that is not its own';
     const enrolled = await ledger.book({ kind: 'enrol', node, key: card.key, operator });
     if (!enrolled.ok) return enrolled.error.message;
     this.#cards.set(node, { key: card.key, device: card.device, network: card.network, stamp });
     return card;
   }
 
-  /** Undefined: the node has not signed for this very answer to this very task, at the price that was offered. */
+  /**
+   * Returns undefined unless the node signed exactly this result of this task, at the offered
+   * price.
+   */
   signed(node: NodeId, task: Task, execution: Execution, claim: unknown): SignedAnswer | undefined {
     const { book, system, onRefused } = this.parts;
     if (task.job && execution.result.ok && isClaim(claim)) {
@@ -210,13 +230,14 @@ export class Jobs {
       if (isOwn && isInTime && hashOf(said) === hashOf(due))
         return { claim, question, value: execution.result.value };
     }
-    onRefused(node, 'it has not signed what it answered');
+    onRefused(node, 'the node did not sign its result');
     return undefined;
   }
 
   /**
-   * Pays who was right, and gives the rest back. `known`: what this node got itself. All is ordered before the first wait, so it is written together,
-   * and before whatever is ordered after this call.
+   * Pays the nodes that were correct and releases the rest of the hold. `known` is this node's own
+   * result. All orders are submitted before the first await, so they are written together and ahead
+   * of any later order.
    */
   async close(job: Job, [work, ...votes]: readonly SignedAnswer[], known?: string): Promise<void> {
     const { terms, operatorOf } = this.parts;
@@ -230,20 +251,20 @@ export class Jobs {
       this.forget(gone as NodeId);
       void this.#book(job, gone, { kind: 'retire', node: gone });
     }
-    if ((known ?? result) !== result) return this.release(job, 'the answer was wrong', known);
+    if ((known ?? result) !== result) return this.release(job, 'the result was wrong', known);
     const { feeBasisPoints } = terms;
     const order = { kind: 'settle', claim: work.claim, known, feeBasisPoints } as const;
     const paid = await this.#book(job, node, order);
     if (!paid.ok) await this.release(job, paid.error.message.slice(0, 300));
   }
 
-  /** The worker is not paid. */
+  /** Releases the hold without paying the worker. */
   async release(job: Job | undefined, note: string, known?: string): Promise<void> {
     const { node } = this.parts.system;
     if (job) await this.#book(job, node, { kind: 'release', job: job.id, note, known });
   }
 
-  /** Bars the node and charges it, once. */
+  /** Bars the node and charges it, at most once per job. */
   async convict(job: Job, answer: SignedAnswer, found: Pick<Dispute, 'known' | 'isLate'>) {
     const { terms, system, onDispute } = this.parts;
     const { skill, seed, task = seed } = job.invocation;
@@ -257,12 +278,12 @@ export class Jobs {
     const [id, atMs] = [disputeIdOf(claim), system.clock.wallMs()];
     const told = { peer: claim.node, dispute: id, skill: about.skill, task };
     const unbooked = booked.ok ? {} : { notBooked: booked.error.message };
-    system.log.error('a node has signed a wrong answer', { ...told, ...unbooked });
+    system.log.error('node signed a wrong result', { ...told, ...unbooked });
     const charged = (booked.ok && booked.value?.moves) || [];
     await onDispute({ ...facts, id, atMs, charged, isDismissed: false }, { ...answer, skill });
   }
 
-  /** A job that costs nothing is in no books. */
+  /** Posts an order for a job. Free jobs are not recorded in the ledger. */
   async #book({ quote }: Job, node: string, order: Order): Promise<Result<unknown>> {
     if (quote.held === '0') return success(null);
     const { ledger, onRefused } = this.parts;
@@ -271,7 +292,10 @@ export class Jobs {
     return booked;
   }
 
-  /** What was done is booked when the journal takes something again, in its order. No new job is held meanwhile, so there is only so much of it. */
+  /**
+   * Posts an order for finished work. If the journal is unavailable, orders are queued and retried
+   * in sequence. No new hold succeeds meanwhile, which bounds the queue.
+   */
   async #owe(order: Order): Promise<Result<Entry | null>> {
     const { ledger, system } = this.parts;
     const booked = this.#owed.length === 0 ? await ledger.book(order) : undefined;
@@ -283,26 +307,31 @@ export class Jobs {
     return success(null);
   }
 
-  // --- the node that works
+  // --- the worker node
 
-  /** Each node that asks gets other hashes, so no two of them can tell that they know the same machine. */
+  /**
+   * The hashes are salted per requester, so two requesters cannot tell that they use the same
+   * machine.
+   */
   cardFor(asker: NodeId | undefined, day: unknown): Card {
     const { key, terms, fingerprint } = this.parts;
     const salt = hash('sha256', `${asker} ${typeof day === 'number' ? day : 0}`);
     return { key: keyText(key.publicKey), ...(terms.shareDevice ? fingerprint(salt) : {}) };
   }
 
-  /** Why no more is taken from a node for now. That is on the record. */
+  /**
+   * Returns the reason why calls from a node are rate limited now, and records it in the audit log.
+   */
   refusalTo(asker: NodeId): string | undefined {
     const { terms, operatorOf, onRefused } = this.parts;
     const operator = terms.takePerMinute && (operatorOf(asker) ?? asker);
     if (!operator || operator === OWN_OPERATOR) return undefined;
     const reason = this.#taking.take({ key: asker, operator });
-    if (reason) onRefused(asker, `it asks for too much: ${reason}`);
+    if (reason) onRefused(asker, `the node exceeded a rate limit: ${reason}`);
     return reason;
   }
 
-  /** Of a call that gave a value. */
+  /** Signs a claim for a call that succeeded. Returns null for any other call. */
   sign(keeper: NodeId, task: Task, execution: Execution): Claim | null {
     const { system, key, onBilled } = this.parts;
     if (!task.job || !execution.result.ok) return null;
@@ -313,7 +342,7 @@ export class Jobs {
   }
 }
 
-/** What a worker or a verifier is told of a job. */
+/** Returns the terms of a job as they are sent to a worker or verifier. */
 export const termsOf = ({ id, quote, invocation }: Job, role: JobTerms['role']): JobTerms => ({
   id,
   role,

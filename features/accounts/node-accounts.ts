@@ -1,4 +1,7 @@
-/** The books of a node, in which it pays for the calls that it gives away, and what its operator may ask of them. */
+/**
+ * The ledger in which a node pays for the calls that it delegates, and the operator's queries on
+ * it.
+ */
 
 import { join } from 'node:path';
 import {
@@ -22,11 +25,11 @@ import type { Dispute } from './ledger/tables.ts';
 import { Refusals } from './refusals.ts';
 import { revokePromotion } from './revoke-promotion.ts';
 
-/** One account in the books of one node. */
+/** The balance of one account in a node's ledger. */
 export interface Balance {
   readonly account: string;
   readonly balance: string;
-  /** Of the node whose account it is, while that is a member. */
+  /** The operator of the node that owns the account, while that node is a member. */
   readonly operator?: string | undefined;
 }
 
@@ -37,14 +40,14 @@ export type AccountParts = Pick<
 
 const SWEEP_MS = 60_000;
 
-/** Methods fail as the journal does. */
+/** The accounts of a node. Methods fail as the journal does. */
 export class NodeAccounts {
   readonly ledger: Ledger;
   readonly bills: Bills;
   readonly jobs: Jobs;
   readonly #parts: AccountParts;
   readonly #refusals: Refusals;
-  /** Late disputes whose runs may not know it yet. */
+  /** Late disputes whose runs may not have been revoked yet. */
   readonly #unrevoked = new Map<string, Dispute>();
   #sweeper: TimerHandle | undefined;
   #isClosed = false;
@@ -72,30 +75,33 @@ export class NodeAccounts {
     });
   }
 
-  /** Before the first call is given away. A node whose books cannot be read does all else. */
+  /**
+   * Must be called before the first call is delegated. If the ledger is unreadable, the rest of the
+   * node still works.
+   */
   async open(): Promise<void> {
     const { prices, fines } = this.jobs.parts.terms;
     for (const skill of Object.keys({ ...prices, ...fines }).filter((name) => name !== '*')) {
       const found = this.#parts.registry.find(skill);
       if (!found.ok)
-        this.#parts.node.system.log.warn('the terms name a skill that this node lacks', {
+        this.#parts.node.system.log.warn('delegation terms name an unknown skill', {
           reason: found.error.message,
         });
     }
     const first = await this.ledger.entries(0, 1);
     if (first.ok && first.value.length === 0) return;
-    // Nobody waits for what an earlier life has given away.
+    // Calls that an earlier incarnation delegated have no caller any more.
     await this.ledger.releaseDue(Number.POSITIVE_INFINITY);
     const standing = await this.jobs.recall();
     if (!standing.ok)
-      return this.#parts.node.system.log.error('the books cannot be read', {
+      return this.#parts.node.system.log.error('ledger is unreadable', {
         error: standing.error,
       });
     for (const dispute of standing.value)
       if (dispute.isLate) this.#unrevoked.set(dispute.id, dispute);
   }
 
-  /** Makes up for what a crash or a full disk has left undone, now and from now on. */
+  /** Periodically completes the work that a crash or a full disk interrupted. */
   async sweep(): Promise<void> {
     const { clock, timers } = this.#parts.node.system;
     if (this.#parts.options.resumesRuns === false) return;
@@ -120,7 +126,8 @@ export class NodeAccounts {
       const all = new Map(
         tables.all('account').map(([account, { balance }]) => [account, balance]),
       );
-      // So that the operator sees who lacks a stake, and under which name it is deposited.
+      // Lists empty stake accounts, so that the operator sees which nodes lack a stake and where to
+      // deposit it.
       for (const [node, { operator }] of this.jobs.parts.terms.stake ? tables.all('party') : [])
         if (operator !== OWN_OPERATOR && !all.has(`stake:${node}`)) all.set(`stake:${node}`, '0');
       return [...all].map(([account, balance]) => ({
@@ -131,7 +138,7 @@ export class NodeAccounts {
     });
   }
 
-  /** Books what the operator orders. Answers as `Ledger.book`. */
+  /** Posts an operator's order, with the results of `Ledger.book`. */
   async order(order: Parameters<Ledger['book']>[0]): Promise<Result<Entry | null>> {
     const booked = await this.ledger.book(order);
     if (!booked.ok) this.#refusals.count(this.#parts.node.system.node, booked.error.message);
@@ -142,7 +149,7 @@ export class NodeAccounts {
     return booked;
   }
 
-  /** The entry of the transfer with that ID, if there is one. */
+  /** Returns the entry of the transfer with this ID, if there is one. */
   async transferred(id: string): Promise<Result<readonly Entry[]>> {
     const found = await this.ledger.read(({ tables }) => tables.get('booked', `transfer ${id}`));
     if (!found.ok) return found;
@@ -157,7 +164,7 @@ export class NodeAccounts {
     return this.ledger.read(({ tables }) => tables.all('dispute').map(([, dispute]) => dispute));
   }
 
-  /** The steps of a run that have used a wrong answer. */
+  /** Returns the steps of a run that used a wrong result. */
   async wrongStepsOf(run: string): Promise<Result<readonly string[]>> {
     const all = this.jobs.barred.length > 0 ? await this.disputes() : success([]);
     if (!all.ok) return all;
@@ -167,7 +174,7 @@ export class NodeAccounts {
     return success(used.flatMap(({ task }) => task.split('/')[1] ?? []));
   }
 
-  /** Failures: DISPUTE_NOT_FOUND, TAPE_MISSING. */
+  /** Fails with DISPUTE_NOT_FOUND or TAPE_MISSING. */
   async disputeFile(id: string): Promise<Result<DisputeFile>> {
     const found = await this.ledger.read(({ tables }) => tables.get('dispute', id));
     if (!found.ok) return found;
@@ -177,7 +184,10 @@ export class NodeAccounts {
 
   async #disputed(dispute: Dispute, evidence: Evidence): Promise<void> {
     const { journal, node } = this.#parts;
-    this.#refusals.count(dispute.claim.node, `it answered ${dispute.skill} wrongly`);
+    this.#refusals.count(
+      dispute.claim.node,
+      `the node returned a wrong result for ${dispute.skill}`,
+    );
     await keepEvidence(dispute.id, evidence, journal, node.system.clock);
     if (dispute.isLate) await this.#revoke(dispute);
   }
@@ -192,7 +202,7 @@ export class NodeAccounts {
     this.#unrevoked.set(dispute.id, dispute);
     const facts = { dispute: dispute.id, reason: revoked.error.message };
     this.#parts.node.system.log.error(
-      'what followed from a wrong answer is not taken back yet',
+      'revoking the consequences of a wrong result failed; will retry',
       facts,
     );
   }

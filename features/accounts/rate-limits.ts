@@ -1,7 +1,10 @@
-/** Calls a minute, counted under several names at once: who makes more keys still has one operator. */
+/**
+ * Per-minute rate limits that count a call under several names at once, so that an operator cannot
+ * evade its limit by creating more keys.
+ */
 import { type Clock, keepNewest, TokenBucket } from '../../contracts/index.ts';
 
-/** Of each kind of thing that is remembered about other nodes. */
+/** The maximum size of each cache of data about other nodes. */
 export const KEPT_MAX = 10_000;
 
 export class RateLimits<By extends string> {
@@ -14,18 +17,18 @@ export class RateLimits<By extends string> {
     this.#clock = clock;
   }
 
-  /** Counts a call under all names or under none. @returns why not */
+  /** Counts a call under all names or none. Returns the reason if the call is rejected. */
   take(names: Partial<Record<By, string>>): string | undefined {
     const nowMs = this.#clock.monotonicMs();
     const buckets: TokenBucket[] = [];
     for (const [by, burst] of this.#perMinute) {
       if (names[by] === undefined)
-        return `it does not tell its ${by}: that takes shareDevice there`;
+        return `the node does not report its ${by}; set shareDevice in its terms`;
       const name = `${by} ${names[by]}`;
       const limit = { perSecond: burst / 60, burst };
       const bucket = this.#buckets.get(name) ?? new TokenBucket(limit, nowMs);
       keepNewest(this.#buckets, name, bucket, KEPT_MAX);
-      if (!bucket.has(nowMs)) return `the limit for one ${by} is ${burst} calls a minute`;
+      if (!bucket.has(nowMs)) return `the limit is ${burst} calls per minute per ${by}`;
       buckets.push(bucket);
     }
     for (const bucket of buckets) bucket.take(nowMs);

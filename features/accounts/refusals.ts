@@ -1,9 +1,12 @@
-/** Puts every refusal into the audit log, and lets no flood fill it: the first of a kind is written at once, its repeats as one count. */
+/**
+ * Records every refusal in the audit log without letting a flood fill it. The first of a kind is
+ * written at once, and its repeats as one count.
+ */
 import type { TimerHandle, Timers } from '../../contracts/index.ts';
 import type { AuditEvent } from '../../runtime/index.ts';
 
 const WINDOW_MS = 10_000;
-/** In one window; the rest is counted together. */
+/** The maximum of distinct refusals per window. Further ones share one count. */
 const KINDS_MAX = 100;
 
 export class Refusals {
@@ -27,7 +30,7 @@ export class Refusals {
     this.#timer ??= this.#timers.after(WINDOW_MS, () => this.close());
   }
 
-  /** Ends the window. */
+  /** Ends the window and writes the counts of repeats. */
   close(): void {
     this.#timer?.cancel();
     this.#timer = undefined;

@@ -3,7 +3,10 @@ import type { SkeinNode } from '../../runtime/index.ts';
 import type { SkillRegistry } from '../../skills/index.ts';
 import type { Dispute } from './ledger/tables.ts';
 
-/** Goes back one generation when the one in use was chosen by a run that has turned out to have a wrong answer. */
+/**
+ * Rolls a skill back by one generation if the current one was promoted on the evidence of a run
+ * that used a wrong result.
+ */
 export function revokePromotion(
   { id, skill, task }: Dispute,
   registry: SkillRegistry,
@@ -15,7 +18,7 @@ export function revokePromotion(
   const [before, last] = [lineage.value.at(-2), lineage.value.at(-1)];
   if (!before || !last || !Object.hasOwn(last.said.receipts, run)) return success(undefined);
   const { version, contentHash } = before.said;
-  const why = `${id} contradicts a receipt that ${last.said.version} was chosen by`;
+  const why = `${id} contradicts a run receipt on which the promotion of ${last.said.version} was based`;
   const back = { name, version, contentHash, parent: last.hash, by: 'an audit', why, receipts: {} };
   const promoted = node.promote(back);
   return promoted.ok ? success(undefined) : promoted;

@@ -1,6 +1,8 @@
 /**
- * Whether other nodes answer rightly: some of their calls are done again from what they say they were told, and compared. All chance is drawn when the
- * signed answer is there. Verifiers can spare this node the work, and cannot accuse anybody: where one objects or is silent it does the call itself.
+ * Spot-checks the results of other nodes by re-executing a sample of their calls from the effect
+ * logs that they report. Sampling happens only after the signed result has arrived. Verifiers can
+ * save this node the work but cannot convict a node: if one objects or does not reply, this node
+ * re-executes the call itself.
  */
 
 import type { Question, SpotCheckResult, skillPoolActor, Verifiers } from '../../actors/index.ts';
@@ -29,31 +31,34 @@ import { CONTESTED } from '../../transport/index.ts';
 import type { Job, Jobs, SignedAnswer } from './jobs.ts';
 import { KEPT_MAX } from './rate-limits.ts';
 
-/** An answer that was used though this node has not done its call; the worker's is the first, then those of its verifiers. */
+/**
+ * A result that was used without local re-execution. `answers` holds the worker's first, then the
+ * verifiers'.
+ */
 interface Taken {
   readonly job: Job;
   readonly answers: readonly [SignedAnswer, ...SignedAnswer[]];
   readonly length: number;
 }
 
-/** So many answers are all checked of a node that was caught, here or elsewhere. */
+/** After a node is caught, here or elsewhere, this many of its next results are all checked. */
 const SUSPECT_CALLS = 100;
-/** Of one operator. A warning accuses nobody, but makes work. */
+/** The rate limit for warnings per operator. A warning convicts no node, but it causes work. */
 const WARNINGS = { burst: 10, perSecond: 10 / 3_600 };
-/** What is kept to look back on: answers, and characters of their JSON. */
+/** Limits the results retained for later rechecks, by count and by characters of JSON. */
 const TAKEN = { count: 10_000, length: 16 * 1024 * 1024 };
 
-/** A look back that comes to nothing, in a halt or under load, is tried again. */
+/** A recheck that is inconclusive, during a halt or under load, is retried with backoff. */
 const AGAIN = { times: 5, firstMs: 60_000 };
 
-/** What one node knows of the honesty of the others. */
+/** Decides which results of other nodes to check, and tracks which nodes are suspect. */
 export class Audits {
   readonly jobs: Jobs;
-  /** Answers that were checked, at once or later. */
+  /** The number of results checked, immediately or later. */
   checked = 0;
   readonly #pool: RefOf<typeof skillPoolActor>;
   readonly #members: () => readonly MemberReport[];
-  /** By node and package; only what this node has done itself counts. */
+  /** Keyed by node and package. Only results that this node re-executed count. */
   readonly #rightInARow = new Map<string, number>();
   readonly #suspectFor = new Map<string, number>();
   readonly #warnings = new Map<string, TokenBucket>();
@@ -67,7 +72,7 @@ export class Audits {
     this.#members = members;
   }
 
-  /** Takes the answer or not, and ends its job. Failure: ANSWER_DOUBTED. */
+  /** Accepts or rejects a result and closes its job. Fails with ANSWER_DOUBTED. */
   async judge(
     job: Job,
     work: SignedAnswer,
@@ -76,7 +81,8 @@ export class Audits {
     const { system, terms } = this.jobs.parts;
     const { auditRatio, confidence } = job.quote;
     const { claim } = work;
-    // Who says that it met a limit is never accused, so it is never believed either.
+    // A node that reports hitting a limit is never convicted, so its result is never accepted
+    // unchecked either.
     const isDoubtful = (answer: SignedAnswer) =>
       confidence > 0 && (answer.claim.limitTouched || this.#isOnProbation(answer));
     const isDue = isDoubtful(work) || system.random.next() < auditRatio;
@@ -94,7 +100,7 @@ export class Audits {
     for (const each of answers) this.#count(each, each.claim.result === known);
     const isRight = known === claim.result;
     if (isRight || wrong.includes(work)) await this.jobs.close(job, answers, known);
-    else await this.jobs.release(job, 'the answer could not be compared', known);
+    else await this.jobs.release(job, 'the result could not be verified', known);
     for (const each of wrong) await this.#convict(job, each, { known, isLate: false });
     if (isRight) return success({ isAudited: true, ...agreeing(answers) });
     this.#suspect(claim.node);
@@ -103,7 +109,7 @@ export class Audits {
     return failure('ANSWER_DOUBTED', { node: claim.node, skill, found });
   }
 
-  /** Another node says that it has caught this one. */
+  /** Handles a warning that node `by` has caught `node` returning a wrong result. */
   warned(by: NodeId, node: unknown): void {
     const { system, operatorOf } = this.jobs.parts;
     const [operator, nowMs] = [operatorOf(by), system.clock.monotonicMs()];
@@ -113,7 +119,7 @@ export class Audits {
     if (!this.#suspectFor.get(node) && bucket.take(nowMs)) this.#suspect(node);
   }
 
-  /** It lives another life, and has to show itself anew. */
+  /** Puts a restarted node back on probation. */
   forget(node: NodeId): void {
     this.jobs.forget(node);
     for (const key of this.#rightInARow.keys())
@@ -157,7 +163,10 @@ export class Audits {
     if (this.#taken.delete(taken)) this.#takenLength -= taken.length;
   }
 
-  /** Each operator has the same chance, however many nodes it has. None are asked where there are too few. */
+  /**
+   * Collects votes from random verifiers. Every operator is equally likely, however many nodes it
+   * has. If there are too few operators, no verifier is asked.
+   */
   async #votesOn(job: Job, { claim, question }: SignedAnswer, verifiers: Verifiers<SignedAnswer>) {
     const { system, operatorOf } = this.jobs.parts;
     const { quote, invocation } = job;
@@ -185,7 +194,7 @@ export class Audits {
   async #doAgain({ invocation }: Job, answers: Taken['answers'], trace?: TraceContext) {
     const { system } = this.jobs.parts;
     const { skill, tenant, seed, startWallMs, attempt, task = seed } = invocation;
-    // Not under the name of its run, whose end would end it.
+    // The task is not named after its run, because the end of the run would cancel it.
     const call = { skill, tenant, seed, startWallMs, attempt, task: `audit-${task}` };
     const options = { timeoutMs: ATTEMPT_MS, ...(trace ? { trace } : {}) };
     const results = answers.map(({ claim }) => claim.result);
@@ -214,7 +223,7 @@ export class Audits {
     await this.jobs.convict(job, answer, { known, isLate });
   }
 
-  /** What was taken on its word is done again, the newest first and one at a time. */
+  /** Marks a node as suspect and rechecks its unchecked results, newest first and one at a time. */
   #suspect(node: string): void {
     keepNewest(this.#suspectFor, node, SUSPECT_CALLS, KEPT_MAX);
     const isOnItsWord = ({ answers }: Taken) => answers.some(({ claim }) => claim.node === node);
@@ -235,7 +244,7 @@ export class Audits {
       if (tries < AGAIN.times)
         timers.after(AGAIN.firstMs * 2 ** tries, () => this.#lookBack(taken, tries + 1));
       else
-        log.error('an answer of a suspect was used, and cannot be checked', {
+        log.error('result of a suspect node was used and cannot be rechecked', {
           task: job.invocation.task,
         });
     });
@@ -251,9 +260,12 @@ function agreeing([work, ...votes]: Taken['answers']): SpotCheckResult {
 
 type Made = Pick<Execution, 'result' | 'outputHash' | 'limitTouched'>;
 
-/** A check that says nothing is made again. */
+/** An inconclusive execution is retried, up to this many attempts in total. */
 const TRIES_MAX = 4;
-/** What a skill fails of by itself. A halt, a policy or a limit of this node says nothing of another. */
+/**
+ * Failures that the skill itself causes. A halt, policy or limit on this node is no evidence about
+ * another node.
+ */
 const OF_THE_SKILL = [
   'SKILL_THREW',
   'TAPE_DIVERGED',
@@ -262,8 +274,8 @@ const OF_THE_SKILL = [
 ];
 
 /**
- * Does a call again, and says what it gives and which of the results are wrong for sure. To accuse somebody takes two executions that agree, and none
- * that does not.
+ * Re-executes a call, and returns its outcome and the results that are certainly wrong. A
+ * conviction needs two executions that agree and none that disagrees.
  */
 export async function findOut(
   { package: _, ...asked }: Question,
@@ -288,7 +300,7 @@ export async function findOut(
     const known = outcomeOf(own);
     if (results.every((result) => result === known)) return { known, wrong: [] };
     if (before === known) {
-      // Whether a skill may log is on no tape, and another operator may forbid it.
+      // The effect log does not record whether the skill may log, and another operator may deny it.
       const mute = outcomeOf(await execute({ ...patient, grants: { ...grants, log: false } }));
       const wrong = results.filter((each) => each !== known && each !== mute);
       return { known: results[0] === mute ? mute : known, wrong };

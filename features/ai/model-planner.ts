@@ -1,6 +1,7 @@
 /**
- * A planner by a language model. What it writes is checked like any plan, and it is told what is wrong, twice at most; nothing of it is run, and it gives itself
- * nothing: grants are for people to write.
+ * Asks a language model to write a plan. The plan is validated like any other, and the model gets
+ * at most two chances to repair it. Nothing is executed, and grants in the plan are dropped,
+ * because only users may write grants.
  */
 import {
   failure,
@@ -13,7 +14,7 @@ import {
 import type { Goal } from '../../runs/index.ts';
 import { analysePlan, readPlan } from '../../runs/index.ts';
 
-/** Who is asked: gives the text of one answer. */
+/** Sends messages to a model and returns the text of its reply. */
 export type AskModel = (
   messages: readonly { readonly role: 'system' | 'user' | 'assistant'; readonly content: string }[],
 ) => Promise<Result<string>>;
@@ -38,7 +39,7 @@ output: \${steps.short.summary}
 forEach: { items: "\${steps.ID}" } runs a step once for each item, as \${item}. Files that the person names are in \${input.files}: with
 forEach: { items: "\${input.files}", encoding: base64 } and input: \${item} a step of file_parse reads each. Use no skill that is not in the list.`;
 
-/** Failures: those of `ask`, and PLAN_INVALID and others that a plan is refused with, for its last try. */
+/** Fails as `ask` does, or with the last attempt's validation error, such as PLAN_INVALID. */
 export async function planByModel(
   { goal, input }: Goal,
   skills: readonly SkillPackage[],
@@ -78,6 +79,6 @@ function checked(
       const wrong = { found: skill, expected: `one of ${[...known.keys()].join(', ')}` };
       return failure('PLAN_INVALID', { pointer: `/steps/${at}/skill`, ...wrong });
     }
-  // Whoever runs it gives the rest of its input.
+  // The caller that runs the plan supplies the rest of its input.
   return analysePlan(plan, input, known) ?? success(plan);
 }

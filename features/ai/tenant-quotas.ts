@@ -1,4 +1,7 @@
-/** What tenants may spend on language models in a day: taken before a model is asked and settled after, by all nodes of a cluster together. */
+/**
+ * Enforces tenants' daily quotas for language models across a cluster. The maximum cost is reserved
+ * before a call and settled after it.
+ */
 
 import {
   actualCostOf,
@@ -31,12 +34,15 @@ export interface PurseParts {
 
 const SPACE = 'skein/spent';
 const KEPT_MS = 2 * 86_400_000;
-/** Other nodes write it, too. */
+/** Other nodes update the same key, so writes can conflict. */
 const TRIES_MAX = 100;
 const AGAIN_MS = 100;
 const NOTHING: ModelCost = { tokens: 0, cost: 0 };
 
-/** The same models, which ask first whether the tenant may. Failures of their own: QUOTA_EXCEEDED, and those of `tenants` and `values`. */
+/**
+ * Wraps `models` with a quota check. Calls additionally fail with QUOTA_EXCEEDED, or as `tenants`
+ * and `values` do.
+ */
 export function modelsWithin(models: Models, parts: PurseParts): Models {
   const purses = new Purses(parts);
   const within = async (
@@ -80,7 +86,7 @@ export function modelsWithin(models: Models, parts: PurseParts): Models {
   };
 }
 
-/** By tenant, without what is still on its way. Failures: those of `values`. */
+/** Returns a day's spending by tenant, excluding calls in progress. Fails as `values` does. */
 export async function spentOn(
   day: string,
   values: Pick<KeyValue, 'list'>,
@@ -96,7 +102,7 @@ export async function spentOn(
 
 interface Purse {
   readonly spent: ModelCost;
-  /** May come back. */
+  /** Reserved for calls in progress. The unused part is released. */
   readonly held: ModelCost;
 }
 const EMPTY: Purse = { spent: NOTHING, held: NOTHING };
@@ -117,7 +123,10 @@ class Purses {
     this.#parts = parts;
   }
 
-  /** Waits while others may give something back. @returns the day that it counts for. Failures: QUOTA_EXCEEDED, and those of `values`. */
+  /**
+   * Reserves `wanted`, waiting if other calls may still release enough. Returns the day that was
+   * charged. Fails with QUOTA_EXCEEDED, or as `values` does.
+   */
   async take(
     { tenant, timeoutMs }: Pick<Completion, 'tenant' | 'timeoutMs'>,
     wanted: ModelCost,
@@ -127,8 +136,8 @@ class Purses {
     const { clock, timers } = this.#parts;
     const untilMs = clock.monotonicMs() + timeoutMs;
     const short = ({ tokens, cost }: ModelCost) => {
-      if (tokens > tokensPerDay) return { quota: 'tokens a day', limit: tokensPerDay };
-      return cost > costPerDay ? { quota: 'a day for models', limit: costPerDay } : undefined;
+      if (tokens > tokensPerDay) return { quota: 'tokens per day', limit: tokensPerDay };
+      return cost > costPerDay ? { quota: 'per day in model cost', limit: costPerDay } : undefined;
     };
     for (;;) {
       const day = new Date(clock.wallMs()).toISOString().slice(0, 10);
@@ -147,7 +156,7 @@ class Purses {
     }
   }
 
-  /** Others write it, too. */
+  /** Updates a tenant's usage by compare-and-set, because other nodes write it too. */
   change(
     day: string,
     tenant: TenantId,

@@ -1,4 +1,6 @@
-/** The three kinds of store that an operator can name: a folder, an object store of JetStream, the files of an IPFS node. */
+/**
+ * The three blob store backends: a folder, a JetStream object store, and the files of an IPFS node.
+ */
 import { constants } from 'node:fs';
 import fs from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -7,21 +9,24 @@ import { type Log, valueIn } from '../../contracts/index.ts';
 import { dialNats, type Nats } from '../../transport/index.ts';
 import { askKubo } from './kubo.ts';
 
-/** Bytes under names. All of it throws what went wrong; nobody calls it again before the last call has settled. */
+/** Stores bytes by name. Methods throw on failure. The caller makes one call at a time. */
 export interface Backend {
   readonly put: (name: string, bytes: Uint8Array, signal: AbortSignal) => Promise<unknown>;
-  /** Undefined: there is none. Of one that has more than `maxBytes` it gives anything but the whole. */
+  /**
+   * Returns undefined if the object does not exist. For an object larger than `maxBytes`, returns
+   * something other than its full content.
+   */
   readonly get: (
     name: string,
     maxBytes: number,
     signal: AbortSignal,
   ) => Promise<Uint8Array | undefined>;
-  /** It need not be there. */
+  /** Succeeds even if the object does not exist. */
   readonly remove: (name: string, signal: AbortSignal) => Promise<unknown>;
   readonly close?: () => Promise<void>;
 }
 
-/** `address`: as the setting `store` has it. Nothing is opened before the first call. */
+/** `address` is the value of the `store` setting. Nothing is opened before the first call. */
 export function backendAt(address: string, log: Log): Backend {
   if (address.startsWith('ipfs+')) return ipfsFiles(new URL(address.slice('ipfs+'.length)));
   return address.includes('://') ? objectStore(address, log) : folder(address);
@@ -36,7 +41,7 @@ const unless =
     if ((thrown as NodeJS.ErrnoException).code !== code) throw thrown;
   };
 
-/** It is never made: where it is missing, a disk may not be mounted. */
+/** The root folder is never created, because its absence may mean that a disk is not mounted. */
 function folder(root: string): Backend {
   const fileOf = async (name: string): Promise<string> => {
     await fs.access(join(root, '/'));
@@ -51,7 +56,8 @@ function folder(root: string): Backend {
         above = join(above, part);
         await fs.mkdir(above).catch(unless('EEXIST'));
       }
-      // Nodes that put the same package at once write the same bytes: none takes away what another has written.
+      // The file is not truncated on open: nodes that store the same package concurrently write the
+      // same bytes, and must not erase each other's.
       await using opened = await fs.open(partial, O_WRONLY | O_CREAT | O_NOFOLLOW | O_NONBLOCK);
       try {
         await opened.writeFile(bytes);
@@ -68,7 +74,7 @@ function folder(root: string): Backend {
     get: async (name, maxBytes) => {
       const file = await fileOf(name);
       try {
-        // Whoever opens a pipe waits for its writer.
+        // Without O_NONBLOCK, opening a named pipe would block until it has a writer.
         await using opened = await fs.open(file, O_RDONLY | O_NONBLOCK);
         const stats = await opened.stat();
         return stats.isFile() && stats.size <= maxBytes ? await opened.readFile() : NOTHING;
@@ -83,7 +89,10 @@ function folder(root: string): Backend {
   };
 }
 
-/** The bucket is made where there is none. A call that fails or is given up takes the connection with it, and the next begins anew. */
+/**
+ * Creates the bucket if needed. A call that fails or is aborted closes the connection, and the next
+ * call reconnects.
+ */
 function objectStore(address: string, log: Log): Backend {
   const cut = address.lastIndexOf('/');
   const [url, bucket] = [address.slice(0, cut), address.slice(cut + 1)];
@@ -135,7 +144,7 @@ function objectStore(address: string, log: Log): Backend {
   };
 }
 
-/** Under a folder of its MFS, where its garbage collector leaves them alone. */
+/** Stores objects in a folder of the node's MFS, which protects them from garbage collection. */
 function ipfsFiles(api: URL): Backend {
   const arg = (name: string): string => `${api.pathname}/${name}`;
   const written = { create: 'true', parents: 'true', truncate: 'true', 'cid-version': '1' };

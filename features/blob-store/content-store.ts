@@ -1,6 +1,6 @@
 /**
- * The store that an operator has named for what is large. It is not trusted, and may be away: it is given nothing but ciphertext (AES-256-GCM), nothing
- * that it has changed is handed on, and no call waits long for it.
+ * The blob store for large values. The backend is untrusted and may be unavailable: it receives
+ * only ciphertext (AES-256-GCM), modified objects are rejected, and every call has a timeout.
  */
 
 import { createCipheriv, createDecipheriv, createHmac } from 'node:crypto';
@@ -18,23 +18,26 @@ import {
 import type { BlobStore, Content } from '../../store/index.ts';
 import { type Backend, backendAt } from './backends.ts';
 
-/** For a call, and for each MiB of it. */
+/** A call's timeout is `CALL_MS`, plus `MIB_MS` per MiB. */
 const CALL_MS = 5_000;
 const MIB_MS = 1_000;
 const TAG_BYTES = 16;
-/** Each key is for one content. */
+/** A fixed nonce is safe because each key encrypts only one content. */
 const NONCE = Buffer.alloc(12);
 
 const keyOf = ({ name, secret }: Content): Buffer =>
   createHmac('sha256', secret).update(`skein content 1 ${name}`).digest();
 
-/** Nothing rejects. Failure of all: STORE_UNAVAILABLE. */
+/** No method rejects, and each may fail with STORE_UNAVAILABLE. */
 export class ContentStore implements BlobStore {
-  /** Without its password. */
+  /** The address without its password. */
   readonly shown: string;
   readonly #backend: Backend;
   readonly #timers: Timers;
-  /** One call at a time: a disk that hangs would otherwise take all the threads that the journal needs too. */
+  /**
+   * Calls are serialised. Otherwise a hung disk would occupy all the I/O threads, which the journal
+   * needs too.
+   */
   readonly #inTurn = limitConcurrency(1);
   readonly #waiting = new Set<() => void>();
   #underWay: AbortController | undefined;
@@ -50,7 +53,7 @@ export class ContentStore implements BlobStore {
     this.#timers = timers;
   }
 
-  /** It has been read back when this succeeds. Failure: CONTENT_DAMAGED too. */
+  /** Succeeds only after the object has been read back. Also fails with CONTENT_DAMAGED. */
   async put(content: Content, bytes: Uint8Array): Promise<Result<void>> {
     const cipher = createCipheriv('aes-256-gcm', keyOf(content), NONCE);
     const sealed = Buffer.concat([cipher.update(bytes), cipher.final(), cipher.getAuthTag()]);
@@ -61,7 +64,7 @@ export class ContentStore implements BlobStore {
     return read.ok ? success(undefined) : read;
   }
 
-  /** Failure: CONTENT_DAMAGED too, when it is missing or not what was put. */
+  /** Also fails with CONTENT_DAMAGED if the object is missing or modified. */
   async get(content: Content, maxBytes: number): Promise<Result<Buffer>> {
     const { name } = content;
     const most = maxBytes + TAG_BYTES;
@@ -69,7 +72,7 @@ export class ContentStore implements BlobStore {
     if (!got.ok) return got;
     const damaged = (reason: string) =>
       failure('CONTENT_DAMAGED', { store: this.shown, name, reason });
-    if (got.value === undefined) return damaged('it is not there');
+    if (got.value === undefined) return damaged('the object is missing');
     try {
       const options = { authTagLength: TAG_BYTES };
       const decipher = createDecipheriv('aes-256-gcm', keyOf(content), NONCE, options);
@@ -77,7 +80,7 @@ export class ContentStore implements BlobStore {
       const body = got.value.subarray(0, -TAG_BYTES);
       return success(Buffer.concat([decipher.update(body), decipher.final()]));
     } catch {
-      return damaged('it has been changed');
+      return damaged('the object has been modified');
     }
   }
 
@@ -91,11 +94,14 @@ export class ContentStore implements BlobStore {
     await this.#backend.close?.();
   }
 
-  /** Its time counts from its turn on. When one is late, those that wait behind it are told so too. */
+  /**
+   * A call's timeout starts when it leaves the queue. When one call times out, the calls queued
+   * behind it fail too.
+   */
   #call<T>(bytes: number, run: (signal: AbortSignal) => Promise<T>): Promise<Result<T>> {
     const away = (reason: string) => failure('STORE_UNAVAILABLE', { store: this.shown, reason });
     const { promise, resolve } = Promise.withResolvers<Result<T>>();
-    const refuse = (): void => resolve(away('it does not answer'));
+    const refuse = (): void => resolve(away('the store does not respond'));
     const turn = async (): Promise<void> => {
       if (!this.#waiting.delete(refuse) || this.#isClosed) return refuse();
       const giving = new AbortController();

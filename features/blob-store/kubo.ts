@@ -1,19 +1,22 @@
-/** Asks an IPFS node over the RPC API of Kubo: https://docs.ipfs.tech/reference/kubo/rpc/ */
+/** A client for the RPC API of the IPFS node Kubo: https://docs.ipfs.tech/reference/kubo/rpc/ */
 
-/** One command. */
+/** One RPC command. */
 export interface KuboRequest {
-  /** `files/read`. */
+  /** For example `files/read`. */
   readonly command: string;
   readonly args: Readonly<Record<string, string>>;
   readonly file?: Uint8Array;
-  /** Of the answer: what comes beyond it is not read. */
+  /** Reading of the response stops once it exceeds this size. */
   readonly maxBytes: number;
   readonly signal: AbortSignal;
 }
 
 const ERROR_BYTES = 1_024;
 
-/** `api`: with user and password, where it takes them. @throws what Kubo said, or why it said nothing */
+/**
+ * `api` may include a user and password.
+ * @throws Kubo's error message, or the connection error
+ */
 export async function askKubo(api: URL, request: KuboRequest): Promise<Buffer> {
   const { command, args, file, maxBytes, signal } = request;
   const body = new FormData();
@@ -38,8 +41,9 @@ export async function askKubo(api: URL, request: KuboRequest): Promise<Buffer> {
   }
   const answer = Buffer.concat(chunks);
   if (response.ok) return answer;
-  // Whatever else answers there has nothing to say to a terminal.
-  const [, said = 'is that the RPC API of Kubo?'] =
+  // Only printable ASCII is quoted, so that another server at this address cannot send control
+  // characters to a terminal.
+  const [, said = "the server does not look like Kubo's RPC API"] =
     /"Message":"([ !#-~]{1,300})/.exec(`${answer}`) ?? [];
   throw new Error(`HTTP ${response.status}: ${said}`);
 }

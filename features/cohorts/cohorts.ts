@@ -1,6 +1,8 @@
 /**
- * A cluster that grows step by step: `cohorts.yaml` says how many nodes each step may have, and how well it has to have worked, for how long, before the
- * next is let in. `cohorts.json` is what has been seen of that. Deciding is pure; whoever gives invitations asks, and whoever runs the nodes watches.
+ * Grows a cluster in stages. `cohorts.yaml` sets the number of nodes in each stage, and the SLO
+ * that must be met, and for how long, before the next stage opens. `cohorts.json` records the
+ * progress. The decisions are pure functions, called by the process that issues invitations and by
+ * the one that runs the nodes.
  */
 
 import { existsSync, readFileSync } from 'node:fs';
@@ -22,7 +24,7 @@ import { type Ends, levelOf } from '../../ops/index.ts';
 import { writeFileDurably } from '../../store/index.ts';
 import type { MemberLine } from '../../transport/index.ts';
 
-/** In the data directory. */
+/** The name of the configuration file in the data directory. */
 export const COHORTS_FILE = 'cohorts.yaml';
 const SEEN_FILE = 'cohorts.json';
 
@@ -33,9 +35,9 @@ export const CohortsSchema = Type.Object(
       Type.Object(
         {
           name: Type.String({ pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,15}$' }),
-          /** In the whole cluster while it is open. */
+          /** The maximum size of the whole cluster while this cohort is open. */
           nodes,
-          /** Time counts while so many are alive; default: half of them. */
+          /** Time counts only while this many nodes are alive. The default is half of `nodes`. */
           aliveMin: Type.Optional(nodes),
         },
         closed,
@@ -50,7 +52,7 @@ export const CohortsSchema = Type.Object(
   },
   closed,
 );
-/** How a cluster may grow. */
+/** The configuration of a cluster's staged growth. */
 export type Cohorts = Static<typeof CohortsSchema>;
 const checkSchema = checker(CohortsSchema);
 
@@ -64,10 +66,14 @@ function checkCohorts(value: unknown): Checked<Cohorts> {
         mismatch: { pointer: `/cohorts/${at}/${field}`, found: `${found}`, expected },
       }) as const;
     if (all.findIndex((each) => each.name === name) < at)
-      return wrong('name', name, 'one of its own');
+      return wrong('name', name, 'a unique name');
     if (most <= (all[at - 1]?.nodes ?? 0))
-      return wrong('nodes', most, 'more than the cohort before: it counts the whole cluster');
-    if (aliveMin > most) return wrong('aliveMin', aliveMin, `at most its ${most} nodes`);
+      return wrong(
+        'nodes',
+        most,
+        'more nodes than the previous cohort, because the number covers the whole cluster',
+      );
+    if (aliveMin > most) return wrong('aliveMin', aliveMin, `at most the cohort's ${most} nodes`);
   }
   return checked;
 }
@@ -77,32 +83,32 @@ const WatchSchema = Type.Object({
   cohort: text,
   sinceMs: number,
   lookedMs: number,
-  /** In which somebody looked, and enough nodes were alive. */
+  /** The time during which the cluster was observed with enough nodes alive. */
   keptMs: number,
   runs: number,
   notWell: number,
   aliveMost: number,
-  /** How often the time began anew, since too many runs had not ended well. */
+  /** How often the observation restarted because too many runs failed. */
   misses: number,
 });
 const SeenSchema = Type.Object({
-  /** Cohorts that have kept their levels, in order. */
+  /** The cohorts that have met their SLO, in order. */
   kept: Type.Array(WatchSchema),
   watch: Type.Optional(WatchSchema),
-  /** By the keys of guests that have told them. */
+  /** The device and network of each joining node that reported them, by key. */
   places: Type.Record(text, Type.Object({ device: text, network: text })),
-  /** Invitations that were refused, by the rule. */
+  /** The number of refused invitations, by rule. */
   refused: Type.Record(text, number),
 });
-/** What has been seen of one cohort. */
+/** The observations of one cohort. */
 export type Watch = Static<typeof WatchSchema>;
-/** What has been seen of all. */
+/** The progress of all cohorts, as stored in `cohorts.json`. */
 export type Seen = Static<typeof SeenSchema>;
 const checkSeen = checker(SeenSchema);
-/** Before anything has been. */
+/** The progress before the first observation. */
 export const NOTHING_SEEN: Seen = { kept: [], places: {}, refused: {} };
 
-/** The cohort that is let in now, with what it has to show before the `next`. */
+/** Returns the cohort that is open now, with the conditions for opening the `next`. */
 export function openCohort(file: Cohorts, { kept }: Seen) {
   const { cohorts, keptFor, objective: percent = 99, runsMin = 100 } = file;
   const last = cohorts.findLastIndex(({ name }) => kept.some(({ cohort }) => cohort === name));
@@ -112,7 +118,10 @@ export function openCohort(file: Cohorts, { kept }: Seen) {
   return { name, nodes: most, aliveMin, keptForMs, percent, runsMin, next: cohorts[at + 1] };
 }
 
-/** Nodes that may be in the cluster: those that guests were let in with, whether they run or not, and all others on its lists. */
+/**
+ * Counts the nodes that may be in the cluster: the seats granted to joiners, whether in use or not,
+ * and all other nodes on the member lists.
+ */
 export function seatsTaken(own: readonly MemberLine[], all: readonly MemberLine[]): number {
   const seated = own.filter(({ seats }) => seats !== undefined);
   const names = new Set(seated.map(({ name }) => name));
@@ -123,16 +132,19 @@ export function seatsTaken(own: readonly MemberLine[], all: readonly MemberLine[
   return seats + new Set(others.map(({ key }) => key)).size;
 }
 
-/** Why somebody is not let in. */
+/** The reason why a joining node is refused. */
 export interface Refusal extends JoinRefusal {
   readonly rule: 'size' | 'device' | 'network' | 'untold';
 }
 
-/** Whether it is told where its guests are. */
+/** Returns whether joining nodes must report their device and network. */
 export const asksForDevice = ({ nodesPerDevice, nodesPerNetwork }: Cohorts): boolean =>
   (nodesPerDevice ?? nodesPerNetwork) !== undefined;
 
-/** Undefined: there is room. `own`: the list of who has invited; `all`: everybody by all lists. */
+/**
+ * Returns undefined if the applicant is admitted. `own` is the inviter's member list, and `all` is
+ * the union of all lists.
+ */
 export function judgeApplicant(
   { seats, place }: Applicant,
   { file, seen }: { readonly file: Cohorts; readonly seen: Seen },
@@ -141,15 +153,17 @@ export function judgeApplicant(
   if (seats === undefined || (asksForDevice(file) && !place))
     return {
       rule: 'untold',
-      reason: 'it is older than the cohorts of the cluster; ask for a new one',
+      reason: "the invitation predates the cluster's cohorts; ask for a new one",
     };
   const { name, nodes: most, next } = openCohort(file, seen);
   const left = Math.max(0, most - seatsTaken(own, all));
   if (seats > left) {
-    const then = next ? `cohort ${next.name} is not open yet` : 'that is the size of the cluster';
+    const then = next
+      ? `cohort ${next.name} is not open yet`
+      : 'the cluster has reached its final size';
     return {
       rule: 'size',
-      reason: `cohort ${name} has room for ${left} of its ${most} nodes, not for ${seats}; ${then}`,
+      reason: `cohort ${name} has capacity for ${left} more of its ${most} nodes, but ${seats} were requested; ${then}`,
     };
   }
   const limits = { device: file.nodesPerDevice, network: file.nodesPerNetwork };
@@ -159,16 +173,19 @@ export function judgeApplicant(
     if (count > (limits[rule] ?? count))
       return {
         rule,
-        reason: `one ${rule} may have ${limits[rule]} nodes, and this would have ${count}`,
+        reason: `the limit is ${limits[rule]} nodes per ${rule}, and this ${rule} would have ${count}`,
       };
   }
   return undefined;
 }
 
-/** Who looks more rarely has not seen what was between. */
+/** The observation interval. A gap of more than three intervals does not count as observed time. */
 export const LOOK_EVERY_MS = 10_000;
 
-/** What was seen, after one more look. `ends`: of runs since the watch began; `alive`: nodes now. */
+/**
+ * Returns the progress after one more observation. `ends` counts the runs since the cohort's
+ * observation began, and `alive` is the current number of nodes.
+ */
 export function afterLook(
   file: Cohorts,
   seen: Seen,
@@ -200,7 +217,7 @@ export function afterLook(
   return { ...seen, kept: [...seen.kept, watch], watch: next };
 }
 
-/** Undefined: the cluster has none. Failures: CONFIG_INVALID, FILE_UNREADABLE. */
+/** Returns undefined if no cohorts are configured. Fails with CONFIG_INVALID or FILE_UNREADABLE. */
 export function readCohorts(dataDir: string): Result<{ file: Cohorts; seen: Seen } | undefined> {
   if (!existsSync(join(dataDir, COHORTS_FILE))) return success(undefined);
   const said = readConfigSync(join(dataDir, COHORTS_FILE), checkCohorts);
@@ -214,8 +231,8 @@ export function readCohorts(dataDir: string): Result<{ file: Cohorts; seen: Seen
     return success({ file: said.value, seen: seen.value });
   } catch (thrown) {
     const damaged = {
-      found: 'no JSON',
-      expected: 'it from a backup, or none: then the first cohort is open',
+      found: 'invalid JSON',
+      expected: 'a copy restored from a backup, or no file, which reopens the first cohort',
     };
     return thrown instanceof SyntaxError
       ? failure('CONFIG_INVALID', { file, ...damaged })
@@ -223,7 +240,10 @@ export function readCohorts(dataDir: string): Result<{ file: Cohorts; seen: Seen
   }
 }
 
-/** One process writes it, right after it has read it. Failure: FILE_UNWRITABLE. */
+/**
+ * Saves the progress. Only one process writes it, right after reading it. Fails with
+ * FILE_UNWRITABLE.
+ */
 export function keepSeen(dataDir: string, seen: Seen): Result<void> {
   const file = join(dataDir, SEEN_FILE);
   try {
@@ -234,7 +254,10 @@ export function keepSeen(dataDir: string, seen: Seen): Result<void> {
   }
 }
 
-/** What was seen, once somebody was judged. Of guests that are on the list no more nothing is kept. */
+/**
+ * Returns the progress after an applicant was admitted or refused. Data about nodes that have left
+ * the member list is dropped.
+ */
 export function afterApplicant(
   seen: Seen,
   { key, place }: Applicant,

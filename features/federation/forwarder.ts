@@ -1,4 +1,7 @@
-/** The side of a cluster that gives work to its peers: what may leave, and what is believed of an answer. */
+/**
+ * The sending side of federation. It decides which work may leave for a peer cluster and which
+ * parts of a reply are trusted.
+ */
 
 import { hashOf } from '../../actors/index.ts';
 import {
@@ -42,19 +45,19 @@ export interface ForwarderParts extends LinePorts {
   readonly timers: Timers;
   readonly journal: Journal;
   readonly halted: HaltCheck;
-  /** Asks the policy, which is on the audit log from then on. Failure: POLICY_DENIED. */
+  /** Checks the policy and records the decision in the audit log. Fails with POLICY_DENIED. */
   readonly permit: (skill: string, forward: Forward) => Promise<Result<unknown>>;
 }
 
-/** Of the runs that failed last. */
+/** The number of most recently failed runs that are checked after a start. */
 const WITHDRAWN_MAX = 200;
 const PATIENCE = '1h';
-/** A peer that answers at once with nothing is not asked as fast as it can answer. */
+/** Limits the polling rate for a peer that replies at once without events. */
 const ASK_EVERY_MS = 100;
-/** After so long a peer is told once more that a run is cancelled; about five minutes in all. */
+/** The delays before each attempt to cancel a run at a peer, about five minutes in total. */
 const CANCEL_MS = [0, 1_000, 4_000, 15_000, 40_000, 240_000];
 
-/** Gives calls to other clusters. */
+/** Forwards calls to peer clusters. */
 export class Forwarder implements RemoteSteps {
   readonly #parts: ForwarderParts;
   readonly #federation: FederationNow;
@@ -63,24 +66,26 @@ export class Forwarder implements RemoteSteps {
   constructor(parts: ForwarderParts) {
     this.#parts = parts;
     this.#federation = watchFederation(parts.dataDir, ({ message: reason }) =>
-      parts.log.error('peers.yaml is broken; what was sound before holds', { reason }),
+      parts.log.error('peers.yaml is invalid; keeping the last valid version', { reason }),
     );
   }
 
-  /** Those whose rules count. Failures: those of `readFederation`. */
+  /** Returns the configured peer clusters. Fails as `readFederation` does. */
   readonly all = (): Result<readonly Peer[]> => {
     const federation = this.#federation();
     return federation.ok ? success(federation.value?.peers ?? []) : federation;
   };
 
-  /** Failures: FORWARD_BARRED, and those of `readFederation`. */
+  /** Fails with FORWARD_BARRED, or as `readFederation` does. */
   readonly find = (name: string): Result<{ federation: Federation; peer: Peer }> => {
     const read = this.#federation();
     if (!read.ok) return read;
     const { value: federation } = read;
     const peer = federation?.peers.find((each) => each.name === name);
     if (federation && peer?.url !== undefined) return success({ federation, peer });
-    const reason = peer ? 'it has no `url` in peers.yaml' : 'peers.yaml does not name it';
+    const reason = peer
+      ? 'the peer has no `url` in peers.yaml'
+      : 'the peer is not listed in peers.yaml';
     return failure('FORWARD_BARRED', { peer: name, reason });
   };
 
@@ -107,7 +112,8 @@ export class Forwarder implements RemoteSteps {
     const away = (reason: string) => success({ kind: 'away', reason, patienceMs } as const);
     if ('silence' in answer) {
       const facts = { peer: peer.name, reason: answer.silence.slice(0, 1_000).toWellFormed() };
-      // Whoever stands between may have said it: that ends no run that is known, and proves nothing.
+      // An unauthenticated error may come from an intermediary. It proves nothing, so it never
+      // fails a run that is known to have started.
       if (!answer.isFinal || after > 0) return away(facts.reason);
       return failure(answer.isUnsent ? 'FORWARD_REFUSED' : 'FORWARD_UNKNOWN', facts);
     }
@@ -119,7 +125,10 @@ export class Forwarder implements RemoteSteps {
     return heardIn(news.value, { forward, peer, plan });
   }
 
-  /** A run is over: what peers still do for it ends, if they can be told within some minutes. */
+  /**
+   * Cancels the work that peers still do for a finished run, if they can be reached within a few
+   * minutes.
+   */
   async withdraw(runId: RunId): Promise<void> {
     const peers = this.all();
     if (!peers.ok || peers.value.length === 0) return;
@@ -127,7 +136,10 @@ export class Forwarder implements RemoteSteps {
     await Promise.all(open.map((call) => this.#cancel(runId, call)));
   }
 
-  /** After a start: an earlier life of the node may not have reached them. */
+  /**
+   * Repeats the cancellations after a start, because an earlier incarnation may not have reached
+   * the peers.
+   */
   async withdrawAll(runs: Pick<RunIndex, 'search'>): Promise<void> {
     const peers = this.all();
     if (!peers.ok || peers.value.length === 0) return;
@@ -140,7 +152,7 @@ export class Forwarder implements RemoteSteps {
     this.#closed.abort();
   }
 
-  /** Of a run that is over. */
+  /** Returns the forwarded calls of a finished run that may still be running. */
   async #openCalls(runId: RunId) {
     const events = await readRun(this.#parts.journal, runId);
     const record = events.ok ? recordOf(events.value) : undefined;
@@ -159,27 +171,33 @@ export class Forwarder implements RemoteSteps {
       await this.#pause(waitMs);
       const found = this.find(peer);
       if (!found.ok || this.#closed.signal.aborted) return;
-      // Somebody may have let the run go on meanwhile.
+      // The run may have been resumed meanwhile.
       if (waitMs > 0 && (await this.#openCalls(run)).length === 0) return;
       const { federation, peer: asked } = found.value;
       const answer = await askPeer(federation, asked, { wish: 'cancel', task }, ports);
       if ('ok' in answer && answer.ok) return;
-      // No question that could begin it is on its way any more.
+      // By now no request that could start the run is still in flight.
       if ('code' in answer && answer.code === 'RUN_NOT_FOUND' && waitMs >= HOLD_MS) return;
     }
-    this.#parts.log.warn('a peer has not said that it ends its part of a run', { run, peer });
+    this.#parts.log.warn('peer cluster did not confirm the cancellation of a forwarded run', {
+      run,
+      peer,
+    });
   }
 
-  /** Asked before each question: what an operator forbids meanwhile counts. */
+  /**
+   * Runs before every request, so that an operator's new restrictions apply to calls in progress.
+   */
   async #refuse(forward: Forward, peer: Peer, plan: Plan): Promise<Failure | undefined> {
     const { tenant, ceilings, after, again } = forward;
     const barred = (reason: string) => failure('FORWARD_BARRED', { peer: peer.name, reason });
-    if (!serves(peer, tenant)) return barred(`its \`tenants\` in peers.yaml lack ${tenant}`);
+    if (!serves(peer, tenant))
+      return barred(`the peer's \`tenants\` in peers.yaml do not include ${tenant}`);
     for (const skill of new Set(skillsIn(plan).map(nameIn))) {
       if (peer.skills?.includes(skill) === false)
-        return barred(`its \`skills\` in peers.yaml lack ${skill}`);
+        return barred(`the peer's \`skills\` in peers.yaml do not include ${skill}`);
       const lacking = ceilings.find(({ skills }) => skills?.includes(skill) === false);
-      const reason = `${lacking?.name} does not list it`;
+      const reason = `${lacking?.name} does not list the skill`;
       if (lacking) return failure('CAPABILITY_DENIED', { capability: `skill ${skill}`, reason });
       const halt = this.#parts.halted({ tenant, skill });
       if (halt) return { ok: false, error: halt };
@@ -203,11 +221,14 @@ export class Forwarder implements RemoteSteps {
   }
 }
 
-/** Unless its one question was refused, here or there. */
+/** A call may have reached the peer unless its only request was refused, locally or by the peer. */
 const mayHaveLeft = ({ state, error, waitsFor }: Partial<CallRecord>): boolean =>
   state !== 'failed' || error?.code === 'FORWARD_UNKNOWN' || waitsFor !== undefined;
 
-/** A single call is a plan of one step. It is tried again there, so that services see the same idempotency key. */
+/**
+ * Wraps a single call in a one-step plan. The peer does the retries, so that services see the same
+ * idempotency key.
+ */
 function planOf({ call: { step, wanted } }: Forward): Plan {
   if (step.place?.plan) return step.place.plan as Plan;
   const { retry, timeoutMs } = step;
@@ -230,7 +251,7 @@ function heardIn(
   const news = { kind: 'news', run, events } as const;
   if (restsMs !== undefined && !outcome)
     return success({ ...news, restsMs: restsMs ?? Number.POSITIVE_INFINITY });
-  // It was cancelled from here, and is wanted again: the next question says so.
+  // This cluster cancelled the run and needs it again. The next request resumes it.
   if (!outcome || (!outcome.ok && outcome.isWithdrawn && events.length > 0)) return success(news);
   const { cpuMs, egressBytes, tokens, cost } = outcome.usage;
   const usage = { cpuMs, egressBytes, tokens, ...(cost > 0 ? { cost } : {}) };
@@ -241,11 +262,12 @@ function heardIn(
     return success({ ...news, end: { result: { ok: false, error }, usage } });
   }
   const { value, node, signature } = outcome;
-  if (!checkedCanonicalJson(value, 'value').ok) return unbelievable(peer, 'its value is no JSON');
+  if (!checkedCanonicalJson(value, 'value').ok)
+    return unbelievable(peer, 'the value is not valid JSON');
   const hashes = { plan: hashOf(plan), input: hashOf(forward.call.input), output: hashOf(value) };
   const claim = claimOf({ task: forward.task, run, node, ...hashes });
   if (!isSignedBy(Buffer.from(peer.key, 'base64url'), claim, Buffer.from(signature, 'base64url')))
-    return unbelievable(peer, 'it has not signed it for this input');
+    return unbelievable(peer, 'the signature does not cover this input');
   const signed = { name: peer.name, key: peer.key, run, node, plan: hashes.plan, signature };
   return success({ ...news, end: { result: success(value as Json), usage, signed } });
 }
@@ -257,20 +279,24 @@ interface Said {
 
 const said = ({ code, message }: Said): string => `${code}: ${message.toWellFormed()}`;
 
-/** Of the work itself, as they would be here. No other code of a peer becomes one of this run: some make a run halt, wait or try again. */
+/**
+ * The errors of the work itself, which keep their code. No other code from a peer is adopted,
+ * because some would make the local run halt, wait or retry.
+ */
 const OF_WORK =
   /^(SKILL_|EGRESS_|VERIFICATION_|(INPUT|PLAN|HOST_CALL)_INVALID$|HTTP_STATUS$|(CAPABILITY|POLICY|APPROVAL)_DENIED$|(BUDGET|HOST_CALLS|LOG|TURNS)_EXCEEDED$|EFFECT_UNKNOWN$|REFERENCE_UNRESOLVED$|CONDITION_FAILED$|SERVICE_FAILED$)/;
 
 function ofWork({ name: peer }: Peer, { code, message }: Said): SkeinError | undefined {
   if (!OF_WORK.test(code) || !Object.hasOwn(ERROR_TABLE, code)) return undefined;
-  const whose = code === 'CAPABILITY_DENIED' ? ', whose policy alone grants anything there' : '';
+  const whose =
+    code === 'CAPABILITY_DENIED' ? ", where only the peer's policy grants capabilities" : '';
   const told = `at peer ${peer}${whose}: ${message.toWellFormed()}`;
   return { code: code as ErrorCode, message: told, retryable: false, details: { peer } } as never;
 }
 
 function refusalOf(peer: Peer, answer: Said, after: number): SkeinError {
   if (answer.code === 'RUN_NOT_FOUND' && after > 0) {
-    const reason = 'it had begun the run, and has it no more';
+    const reason = 'the peer started the run but no longer has it';
     return skeinError('FORWARD_UNKNOWN', { peer: peer.name, reason });
   }
   const isOwn = answer.code.startsWith('FORWARD_');
@@ -280,4 +306,7 @@ function refusalOf(peer: Peer, answer: Said, after: number): SkeinError {
 }
 
 const unbelievable = ({ name: peer }: Peer, why: string): Failure =>
-  failure('FORWARD_UNKNOWN', { peer, reason: `its answer is not taken: ${why.toWellFormed()}` });
+  failure('FORWARD_UNKNOWN', {
+    peer,
+    reason: `the peer's reply was rejected: ${why.toWellFormed()}`,
+  });

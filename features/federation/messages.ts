@@ -1,6 +1,7 @@
 /**
- * All that peers say to each other. Who has work asks, and whoever does it keeps nothing but the run: each question may be asked any number of times,
- * of any node. Fields that a reader does not know are passed over, so that the two need not be of one release.
+ * The protocol between peer clusters. The sender polls, and the receiver keeps no state except the
+ * run, so any request can be repeated and sent to any node. Unknown fields are ignored, so the two
+ * clusters can run different releases.
  */
 import Type, { type Static } from 'typebox';
 import { canonicalJson, checker, type Json, type Random } from '../../contracts/index.ts';
@@ -8,17 +9,20 @@ import { BudgetSchema } from '../../contracts/schemas.ts';
 import { SealedValues } from '../../store/index.ts';
 import type { Envelope } from '../../transport/index.ts';
 
-/** Where the door takes questions. */
+/** The gateway's path for requests from peer clusters. */
 export const PEER_PATH = '/v1/peer';
-/** Where a NATS that both reach takes questions for the cluster with that key. */
+/**
+ * Returns the subject on which the cluster with this key receives requests through a shared NATS
+ * server.
+ */
 export const peerSubject = (key: string): string => `skein-peer.${key}`;
-/** Of a body: 16 MiB of input or output, as base64. */
+/** The maximum body size, enough for 16 MiB of input or output in base64. */
 export const PEER_BODY_BYTES = 24 * 1024 * 1024;
-/** Clusters that one piece of work may pass through. */
+/** The maximum number of clusters that a piece of work may pass through. */
 export const HOPS_MAX = 4;
-/** In one answer. */
+/** The maximum number of events in one reply. */
 export const EVENTS_MAX = 1_000;
-/** For so long a question is held while nothing happens: less than proxies wait. */
+/** How long a long poll is held without events. It is shorter than the usual proxy timeouts. */
 export const HOLD_MS = 10_000;
 
 const text = (maxLength: number) => Type.String({ maxLength });
@@ -26,7 +30,7 @@ const hex = (length: number) => Type.String({ pattern: `^[0-9a-f]{${length}}$` }
 const count = Type.Integer({ minimum: 0, maximum: 1e15 });
 const amount = Type.Number({ minimum: 0, maximum: 1e15 });
 const code = Type.String({ pattern: '^[A-Z_]{1,64}$' });
-/** `run/step/call` at home. */
+/** `run/step/call` in the sending cluster. */
 const task = text(200);
 
 const QuestionSchema = Type.Union([
@@ -35,29 +39,32 @@ const QuestionSchema = Type.Union([
   Type.Object({
     wish: Type.Literal('forward'),
     task,
-    /** Events that were heard. */
+    /** The number of events received so far. */
     after: count,
-    /** The last of them was a failure, and the run is to go on from there. */
+    /** The last event received was a failure, and the run is to resume from it. */
     again: Type.Boolean(),
-    /** What the run may spend, when it begins or goes on. */
+    /** The budget of the run when it starts or resumes. */
     budget: BudgetSchema,
     holdMs: Type.Integer({ minimum: 0, maximum: HOLD_MS }),
-    /** Until an event is heard. Without it no run is begun: one that was forgotten is not done twice. */
+    /**
+     * Sent until the first event is received. No run starts without it, so an expired run is not
+     * executed twice.
+     */
     work: Type.Optional(
       Type.Object({
         plan: Type.Object({}),
         input: Type.Unknown(),
         correlationId: hex(32),
         spanId: hex(16),
-        /** Keys of the clusters that it came through before the one that asks. */
+        /** The keys of the clusters that the work passed through before the sender. */
         via: Type.Array(Type.String({ pattern: '^[\\w-]{43}$' }), { maxItems: 100 }),
       }),
     ),
   }),
 ]);
-/** What a cluster is asked by a peer. */
+/** A request from a peer cluster. */
 export type PeerQuestion = Static<typeof QuestionSchema>;
-/** Whether it is a question. */
+/** Validates a request from a peer cluster. */
 export const checkQuestion = checker(QuestionSchema);
 
 const UsageSchema = Type.Object({ cpuMs: amount, egressBytes: count, tokens: count, cost: amount });
@@ -70,9 +77,9 @@ const EventSchema = Type.Object({
 });
 const NewsSchema = Type.Object({
   run: Type.String({ pattern: '^run-[0-9a-f]{16}$' }),
-  /** Those after `after`, in order. The last of a run comes with its outcome, and never without. */
+  /** The events after `after`, in order. The final event of a run always comes with its outcome. */
   events: Type.Array(EventSchema, { maxItems: EVENTS_MAX }),
-  /** Nobody works on it, for so long at the most; null: until somebody says so. */
+  /** The run is suspended for at most this long. Null means until it is resumed explicitly. */
   restsMs: Type.Optional(Type.Union([amount, Type.Null()])),
   outcome: Type.Optional(
     Type.Union([
@@ -81,7 +88,7 @@ const NewsSchema = Type.Object({
         usage: UsageSchema,
         value: Type.Unknown(),
         node: Type.String({ pattern: '^n-[a-z2-7]{16}$' }),
-        /** Of `claimOf`, by the key of the peer. */
+        /** The peer's signature over `claimOf`. */
         signature: Type.String({ pattern: '^[\\w-]{86}$' }),
       }),
       Type.Object({
@@ -89,13 +96,13 @@ const NewsSchema = Type.Object({
         usage: UsageSchema,
         code,
         message: text(4_000),
-        /** Who asks has cancelled it. */
+        /** The sender cancelled the run. */
         isWithdrawn: Type.Boolean(),
       }),
     ]),
   ),
 });
-/** What has become of work that was forwarded. */
+/** The progress of forwarded work. */
 export type PeerNews = Static<typeof NewsSchema>;
 export const checkNews = checker(NewsSchema);
 
@@ -103,16 +110,22 @@ const AnswerSchema = Type.Union([
   Type.Object({ ok: Type.Literal(true), value: Type.Unknown() }),
   Type.Object({ ok: Type.Literal(false), code, message: text(4_000), retryable: Type.Boolean() }),
 ]);
-/** What a question is answered with. */
+/** The reply to a request from a peer cluster. */
 export type PeerAnswer = Static<typeof AnswerSchema>;
 export const checkAnswer = checker(AnswerSchema);
 
-/** What a peer signs of a run that has succeeded; `plan`, `input` and `output` are hashes. `bin/verify-receipt.mjs` makes the same. */
+/**
+ * Returns the bytes that a peer signs for a successful run. `plan`, `input` and `output` are
+ * hashes. `bin/verify-receipt.mjs` builds the same bytes.
+ */
 export const claimOf = (
   said: Readonly<Record<'task' | 'run' | 'node' | 'plan' | 'input' | 'output', string>>,
 ): Uint8Array => Buffer.from(`skein peer answer 1\n${canonicalJson(said)}`);
 
-/** Writes and reads the bodies that belong to an envelope. What was not written for it reads as null. */
+/**
+ * Encrypts and decrypts the bodies of an envelope. A body encrypted for another envelope decrypts
+ * to null.
+ */
 export function bodiesOf({ secret }: Envelope, random: Random) {
   const values = new SealedValues({ secret, random, onForeign: () => undefined });
   type Way = 'question' | 'answer';

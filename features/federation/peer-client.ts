@@ -1,4 +1,7 @@
-/** Asks a peer one question, by HTTP or through a NATS. Nothing on the way is believed but what opens with the keys of the two. */
+/**
+ * Sends one request to a peer cluster, over HTTP or NATS. Only replies that decrypt with the two
+ * clusters' keys are trusted.
+ */
 import { existsSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { type Log, type Ports, reasonOf } from '../../contracts/index.ts';
@@ -15,22 +18,22 @@ import {
 } from './messages.ts';
 import type { Federation, Peer } from './peers-file.ts';
 
-/** What it takes to reach peers. */
+/** The dependencies needed to reach peer clusters. */
 export interface LinePorts extends Pick<Ports, 'clock' | 'random'> {
   readonly http: HttpClient;
   readonly log: Log;
 }
 
-/** No answer of the peer. */
+/** No authenticated reply arrived. `silence` gives the reason. */
 export interface Silence {
   readonly silence: string;
-  /** To ask again will not help, if whoever is at its address is believed. */
+  /** A retry will not help, according to the unauthenticated server at the peer's address. */
   readonly isFinal?: true;
-  /** The question has not left. */
+  /** The request was not sent. */
   readonly isUnsent?: true;
 }
 
-/** For the way there and back, and for a busy peer. */
+/** Allows for the round trip and for a busy peer. */
 const ANSWER_MS = 15_000;
 
 interface Letter {
@@ -44,7 +47,7 @@ interface Letter {
 }
 type Carried = { readonly status: number; readonly body: string } | Silence;
 
-/** Never rejects. */
+/** Sends a request and returns the reply, or the reason why there is none. Never rejects. */
 export async function askPeer(
   { key, folder }: Federation,
   peer: Peer,
@@ -53,8 +56,8 @@ export async function askPeer(
 ): Promise<PeerAnswer | Silence> {
   const { random, clock } = ports;
   const envelope = newEnvelope(key, peer.key, { random, atMs: clock.wallMs() });
-  if (!envelope) return unsent('its `key` in peers.yaml is none');
-  if (peer.url === undefined) return unsent('it has no `url` in peers.yaml');
+  if (!envelope) return unsent("the peer's `key` in peers.yaml is invalid");
+  if (peer.url === undefined) return unsent('the peer has no `url` in peers.yaml');
   const bodies = bodiesOf(envelope, random);
   const letter: Letter = {
     url: new URL(peer.url),
@@ -67,19 +70,21 @@ export async function askPeer(
   };
   if (letter.body.length > PEER_BODY_BYTES) return tooLarge(PEER_BODY_BYTES);
   if (letter.caFile !== undefined && !existsSync(letter.caFile))
-    return unsent(`its \`ca\` in peers.yaml, ${letter.caFile}, is not there`);
+    return unsent(`the peer's \`ca\` file in peers.yaml, ${letter.caFile}, does not exist`);
   const carry = letter.url.protocol.startsWith('http') ? byHttp : byNats;
   const carried = await carry(letter, ports).catch((thrown) => ({ silence: reasonOf(thrown) }));
   const at = withoutPassword(peer.url).replace(/\/$/, '');
   if ('silence' in carried) return { ...carried, silence: `${at}: ${carried.silence}` };
   if (carried.status !== 200) return refusedBy(at, carried);
   const answer = checkAnswer(bodies.open('answer', carried.body));
-  return answer.ok ? answer.value : { silence: `${at}: what answers there has not its key` };
+  return answer.ok
+    ? answer.value
+    : { silence: `${at}: the reply was not encrypted with the peer's key` };
 }
 
-/** Anybody on the way may have said it. */
+/** Describes an error status. It is unauthenticated, so any intermediary may have sent it. */
 function refusedBy(at: string, { status, body }: Exclude<Carried, Silence>): Silence {
-  const [, detail = `it answers with status ${status}`] =
+  const [, detail = `the server responded with status ${status}`] =
     /"detail":"([^"]{1,300})/.exec(body) ?? [];
   const isFinal = status >= 300 && status < 500 && status !== 408 && status !== 429;
   return { silence: `${at}: ${detail}`, ...(isFinal ? { isFinal } : {}) };
@@ -87,12 +92,12 @@ function refusedBy(at: string, { status, body }: Exclude<Carried, Silence>): Sil
 
 const unsent = (silence: string): Silence => ({ silence, isFinal: true, isUnsent: true });
 const tooLarge = (bytes: number): Silence =>
-  unsent(`a message that way has ${Math.floor((bytes * 3) / 4)} bytes at most`);
+  unsent(`the message exceeds this transport's limit of ${Math.floor((bytes * 3) / 4)} bytes`);
 
 async function byHttp(letter: Letter, { http }: LinePorts): Promise<Carried> {
   const { url, head, body, caFile, timeoutMs, left: signal } = letter;
   const [hostname, secure] = [url.hostname.replace(/^\[|\]$/g, ''), url.protocol === 'https:'];
-  let silence = 'it has no address';
+  let silence = 'the host name has no address';
   for (const address of await http.resolve(hostname)) {
     const reply = await http.send({
       address,
@@ -110,22 +115,27 @@ async function byHttp(letter: Letter, { http }: LinePorts): Promise<Carried> {
       ...(caFile === undefined ? {} : { ca: readFileSync(caFile, 'utf8') }),
     });
     if (reply.kind === 'answered') return reply;
-    if (reply.kind === 'too-large') return { silence: 'its answer is too large' };
-    if (reply.kind !== 'failed') return { silence: `no answer within ${timeoutMs / 1_000} s` };
+    if (reply.kind === 'too-large') return { silence: 'the response is too large' };
+    if (reply.kind !== 'failed') return { silence: `no response within ${timeoutMs / 1_000} s` };
     silence = WHY[reply.reason] ?? reply.reason;
     if (/CERT|SIGNATURE/.test(reply.reason))
-      return { silence: `its certificate is not trusted (${silence}); \`ca\` names who vouches` };
+      return {
+        silence: `the certificate is not trusted (${silence}); set \`ca\` in peers.yaml to its certificate authority`,
+      };
   }
   return { silence };
 }
 
 const WHY: Readonly<Record<string, string>> = {
-  ECONNREFUSED: 'nobody listens there',
-  ECONNRESET: 'the connection was cut',
-  EPROTO: 'it speaks no TLS',
+  ECONNREFUSED: 'connection refused',
+  ECONNRESET: 'connection reset',
+  EPROTO: 'the server does not use TLS',
 };
 
-/** A connection for each question, as by HTTP: nothing is kept open to a stranger's server. */
+/**
+ * Opens one connection per request, as over HTTP, so that none stays open to another operator's
+ * server.
+ */
 async function byNats(letter: Letter, { log }: LinePorts): Promise<Carried> {
   const { url, key, head, body, caFile, timeoutMs: timeout, left } = letter;
   const access = { url: url.href.replace(/\/$/, ''), ...(caFile === undefined ? {} : { caFile }) };
@@ -137,12 +147,16 @@ async function byNats(letter: Letter, { log }: LinePorts): Promise<Carried> {
   try {
     const [message, bytesMax] = [`${head} ${body}`, connection.info?.max_payload ?? 0];
     if (message.length > bytesMax) return tooLarge(bytesMax);
-    if (left.aborted) return { silence: 'given up' };
+    if (left.aborted) return { silence: 'the request was aborted' };
     const said = (await connection.request(peerSubject(key), message, { timeout })).string();
     return { status: Number(said.slice(0, 3)), body: said.slice(4) };
   } catch (thrown) {
     const reason = reasonOf(thrown);
-    return { silence: /no responders/.test(reason) ? 'nobody with its key listens there' : reason };
+    return {
+      silence: /no responders/.test(reason)
+        ? "no cluster with the peer's key is subscribed"
+        : reason,
+    };
   } finally {
     left.removeEventListener('abort', leave);
     await close();

@@ -1,4 +1,7 @@
-/** `peers.yaml` and `peer.key` in the data directory: which clusters this one works with, and by which key they know it. */
+/**
+ * Reads `peers.yaml`, which lists the peer clusters, and `peer.key`, which identifies this cluster
+ * to them.
+ */
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -19,9 +22,9 @@ import { ConfigReloader } from '../../host/index.ts';
 import { groupDirOf, inspectNodeKey } from '../../runtime/index.ts';
 import { type PeerKey, parseKeyText, peerKeyOf } from '../../transport/index.ts';
 
-/** In the data directory. */
+/** The name of the federation configuration in the data directory. */
 export const PEERS_FILE = 'peers.yaml';
-/** In the data directory. */
+/** The name of this cluster's federation key in the data directory. */
 export const PEER_KEY_FILE = 'peer.key';
 
 const names = (description: string) =>
@@ -32,13 +35,24 @@ const file = (description: string) => Type.Optional(Type.String({ minLength: 1, 
 
 const PeerSchema = Type.Object(
   {
-    key: Type.String({ pattern: '^[\\w-]{43}$', takes: 'the key that `skein peers` shows there' }),
-    url: address('https?|nats|tls', 'https://HOST:PORT of its door, or nats://HOST:PORT'),
-    ca: file('PEM: who vouches for the certificate at that address.'),
-    skills: names('That may go there; default: any.'),
-    tenants: names('Whose work may go there; default: default.'),
+    key: Type.String({
+      pattern: '^[\\w-]{43}$',
+      takes: 'the key that `skein peers` shows in the peer cluster',
+    }),
+    url: address('https?|nats|tls', "https://HOST:PORT of the peer's gateway, or nats://HOST:PORT"),
+    ca: file("A PEM file with the certificate authority for the peer's address."),
+    skills: names('The skills that may be forwarded to this peer. Default: all.'),
+    tenants: names(
+      'The tenants whose work may be forwarded to this peer. Default: the tenant "default".',
+    ),
     forward: Type.Optional(
-      Type.Object({ skills: names('Their steps.'), plans: names('Their runs.') }, closed),
+      Type.Object(
+        {
+          skills: names('Steps that use these skills are forwarded.'),
+          plans: names('Runs of these plans are forwarded.'),
+        },
+        closed,
+      ),
     ),
     patience: Type.Optional(Type.Unsafe<string>({ ...timeSpan.schema, takes: timeSpan.takes })),
   },
@@ -47,7 +61,7 @@ const PeerSchema = Type.Object(
 export const PeersSchema = Type.Object(
   {
     name: Type.String({ minLength: 1, maxLength: 64 }),
-    offers: names('Skills that peers may have run here; default: none.'),
+    offers: names('The skills that peer clusters may run here. Default: none.'),
     gateway: address('nats|tls', 'nats://HOST:PORT'),
     peers: Type.Optional(
       Type.Record(Type.String({ pattern: `^${PEER_NAME}$` }), PeerSchema, {
@@ -61,23 +75,23 @@ export const PeersSchema = Type.Object(
 const checkSchema = checker(PeersSchema);
 type PeersFile = Static<typeof PeersSchema>;
 
-/** Another cluster. */
+/** A peer cluster. */
 export interface Peer extends Static<typeof PeerSchema> {
   readonly name: string;
 }
 
-/** This cluster among others. */
+/** This cluster's federation identity and its peers. */
 export interface Federation extends Omit<PeersFile, 'peers'> {
   readonly key: PeerKey;
   readonly peers: readonly Peer[];
-  /** Where files that it names begin. */
+  /** The base folder for relative paths in the file. */
   readonly folder: string;
 }
 
-/** Whose runs those of a peer are here. */
+/** Returns the local tenant under which a peer cluster's runs execute. */
 export const tenantOf = ({ name }: Pick<Peer, 'name'>): string => `peer.${name}`;
 
-/** Failure: CONFIG_INVALID with the place. */
+/** Fails with CONFIG_INVALID, which gives the location of the problem. */
 export const parsePeers = (text: string, file: string, own: PeerKey): Result<PeersFile> =>
   configIn(text, file, checkPeers(own));
 
@@ -90,15 +104,19 @@ const checkPeers =
       const wrong = (field: string, found: string, expected: string) =>
         ({ ok: false, mismatch: { pointer: `/peers/${name}/${field}`, found, expected } }) as const;
       const expected = `the key that \`skein peers\` shows at ${name}`;
-      if (!parseKeyText(key)) return wrong('key', 'no key', expected);
+      if (!parseKeyText(key)) return wrong('key', 'an invalid key', expected);
       if (whose.has(key)) return wrong('key', `the key of ${whose.get(key)}`, expected);
-      if (url !== undefined && !URL.canParse(url)) return wrong('url', 'no address', 'a URL');
+      if (url !== undefined && !URL.canParse(url))
+        return wrong('url', 'an invalid address', 'a URL');
       whose.set(key, name);
     }
     return checked;
   };
 
-/** Undefined: it has no peers. Failures: FILE_UNREADABLE, CONFIG_INVALID, NODE_KEY_UNUSABLE. */
+/**
+ * Returns undefined if federation is not configured. Fails with FILE_UNREADABLE, CONFIG_INVALID or
+ * NODE_KEY_UNUSABLE.
+ */
 export function readFederation(folder: string): Result<Federation | undefined> {
   const file = join(folder, PEERS_FILE);
   if (!existsSync(file)) return success(undefined);
@@ -106,7 +124,7 @@ export function readFederation(folder: string): Result<Federation | undefined> {
   if (!secret.ok) return secret;
   if (!secret.value) {
     const reason =
-      'it is gone, and peers know this cluster by it: put a copy back, or let `skein peers init` make another';
+      'the key that identifies this cluster to its peers is missing; restore it from a backup, or create a new one with `skein peers init`';
     return failure('FILE_UNREADABLE', { file: join(folder, PEER_KEY_FILE), reason });
   }
   const key = peerKeyOf(secret.value.seed);
@@ -116,10 +134,13 @@ export function readFederation(folder: string): Result<Federation | undefined> {
   return success({ ...read.value, key, peers, folder });
 }
 
-/** As `readFederation` has it now. */
+/** Returns the current result of `readFederation`. */
 export type FederationNow = () => Result<Federation | undefined>;
 
-/** Of a node, or of its group. While the files are broken what was sound holds, and `onBroken` is told once. */
+/**
+ * Watches the files of a node or of its group. While they are invalid, the last valid version
+ * applies and `onBroken` is called once.
+ */
 export function watchFederation(
   dataDir: string,
   onBroken: (error: SkeinError) => void,

@@ -1,16 +1,19 @@
-/** Signed states of transparency logs (https://c2sp.org/tlog-checkpoint), and whether one has grown out of another. */
+/**
+ * Signs and reads checkpoints of transparency logs (https://c2sp.org/tlog-checkpoint), and verifies
+ * consistency proofs.
+ */
 import { merkleNode, sha256 } from '../../store/index.ts';
 
-/** A key that signs for a name. */
+/** A named signing key. */
 export interface NoteKey {
   readonly name: string;
   readonly publicKey: Uint8Array;
   readonly sign: (bytes: Uint8Array) => Uint8Array;
 }
 
-/** What a log says of itself: so many entries, and their root. */
+/** A log's signed size and Merkle root. */
 export interface Checkpoint {
-  /** What is signed. */
+  /** The signed text. */
   readonly text: string;
   readonly origin: string;
   readonly size: number;
@@ -26,11 +29,14 @@ const line = ({ name, publicKey }: NoteKey, kind: string, signature: Uint8Array)
   return `— ${name} ${Buffer.concat([keyId, signature]).toString('base64')}\n`;
 };
 
-/** By the log itself. */
+/** Adds the log's own signature. */
 export const signCheckpoint = (text: string, key: NoteKey): string =>
   `${text}\n${line(key, ED25519, key.sign(Buffer.from(text)))}`;
 
-/** By somebody who has seen nothing of that log that contradicts it (https://c2sp.org/tlog-cosignature). */
+/**
+ * Returns a witness's signature, which states that it has seen nothing that contradicts the
+ * checkpoint (https://c2sp.org/tlog-cosignature).
+ */
 export function cosign({ text }: Pick<Checkpoint, 'text'>, key: NoteKey, atMs: number): string {
   const seconds = Math.floor(atMs / 1_000);
   const time = Buffer.alloc(8);
@@ -39,7 +45,7 @@ export function cosign({ text }: Pick<Checkpoint, 'text'>, key: NoteKey, atMs: n
   return line(key, COSIGNED, Buffer.concat([time, key.sign(said)]));
 }
 
-/** Undefined: it is none, or `isSigned` does not know the signature of its log. */
+/** Returns undefined if the note is malformed or `isSigned` rejects the log's signature. */
 export function readCheckpoint(
   note: string,
   isSigned: (bytes: Uint8Array, signature: Uint8Array) => boolean,
@@ -54,7 +60,7 @@ export function readCheckpoint(
   return { text: `${text}\n`, origin, size, root: Buffer.from(root, 'base64'), signatures: others };
 }
 
-/** Whether a log of some size has grown out of an earlier state of it, by what stands between them (RFC 9162, 2.1.4.2). */
+/** Verifies a consistency proof: that `now` extends `before` (RFC 9162, 2.1.4.2). */
 export function hasGrownFrom(
   before: Pick<Checkpoint, 'size' | 'root'>,
   now: Pick<Checkpoint, 'size' | 'root'>,

@@ -1,4 +1,7 @@
-/** The receipt of a run: what it did, in hashes, signed by the node that did it. Whoever has the data can check it, and nobody learns the data from it. */
+/**
+ * Builds a run receipt: hashes of what a run did, signed by the node that executed it. Anyone who
+ * has the data can verify it, and the receipt does not reveal the data.
+ */
 
 import { hash } from 'node:crypto';
 import { join } from 'node:path';
@@ -35,9 +38,12 @@ export interface ReceiptParts {
 
 const IN_TOTO = 'application/vnd.in-toto+json' as const;
 const UNSEEN =
-  'no other node signs for the log of this one: the logs of both say why, if it is not that they are away';
+  "no other node cosigned this node's transparency log; either they are unreachable, or the nodes' logs give the reason";
 
-/** Of a run that is over and that this node has carried out. Failures: RUN_NOT_FOUND, RUN_CONFLICT, ARGUMENT_INVALID, and those of the journal and the log. */
+/**
+ * Returns the receipt of a finished run that this node executed. Fails with RUN_NOT_FOUND,
+ * RUN_CONFLICT or ARGUMENT_INVALID, or as the journal and the transparency log do.
+ */
 export async function receiptOf(
   { run, step }: ReceiptQuery,
   { journal, runs, dataDir, witnesses }: ReceiptParts,
@@ -47,7 +53,7 @@ export async function receiptOf(
   if (!recording.ok) return recording;
   const { runId, outcome, calls } = recording.value;
   if (!outcome)
-    return failure('RUN_CONFLICT', { runId, state: 'running', wish: 'give a receipt for' });
+    return failure('RUN_CONFLICT', { runId, state: 'running', wish: 'issue a receipt for' });
   const steps = [...new Set(calls.map((call) => call.step))];
   if (step !== undefined && !steps.includes(step))
     return failure('ARGUMENT_INVALID', {
@@ -83,7 +89,10 @@ export async function receiptOf(
   });
 }
 
-/** Of all that a node has signed for. Failures: FILE_UNREADABLE, FILE_UNWRITABLE. */
+/**
+ * Opens the transparency log of everything that the node has signed. Fails with FILE_UNREADABLE or
+ * FILE_UNWRITABLE.
+ */
 export const openLog = (dataDir: string, key: NodeKey): Result<TransparencyLog> =>
   TransparencyLog.open({
     folder: join(dataDir, 'receipts'),
@@ -97,14 +106,17 @@ const placeOf = ({ step, call }: { readonly step: string; readonly call: number 
 
 interface Made {
   readonly step: string | undefined;
-  /** Its name: who takes the proof away is found out. */
+  /** The name of the transparency log. Signing it makes a stripped inclusion proof detectable. */
   readonly log: string | undefined;
   readonly calls: readonly RecordedCall[];
   readonly verified: readonly Verified[];
   readonly made: ReadonlyMap<string, Doer>;
 }
 
-/** Who made a call; `audited`: the node of the run has made it again, and it was the same. */
+/**
+ * The node that executed a call. `audited` means that the run's owner node re-executed it with the
+ * same result.
+ */
 interface Doer {
   readonly by: string;
   readonly cpuMs: number;
@@ -119,17 +131,19 @@ interface Verified {
   readonly agreeing: number;
   readonly replicas: number;
   readonly by: readonly string[];
-  /** Two of them gave different values. */
+  /** At least two replicas returned different values. */
   readonly disagreed?: true;
 }
 
 const nameOf = ({ step, call, attempt }: Pick<RecordedCall, 'step' | 'call' | 'attempt'>) =>
   `${step}/${call}/${attempt}`;
 
-/** Which nodes did what of a run, which may have moved from one to the other. */
+/**
+ * Determines which node executed each part of a run. The run may have failed over between nodes.
+ */
 function doersIn(told: readonly RunEvent[]) {
   let home = '';
-  // A thread of another node is named behind its node.
+  // The name of a remote thread starts with its node ID.
   const nodeOf = (thread: string): string => {
     const [node = ''] = thread.split('/');
     return node.startsWith('n-') ? node : home;
@@ -194,7 +208,7 @@ function statementOf(
       attempts,
       usage,
       node: { id, publicKey: keyText(publicKey) },
-      // What it was allowed is its policy.
+      // The policy hash covers the terms that the run was granted.
       hashes: { plan: hashOf(plan), input: hashOf(input), policy: hashOf(terms), record },
       calls: calls.map((call) => ({ ...callOf(call, recording), ...made.get(nameOf(call)) })),
       verified,
@@ -204,7 +218,10 @@ function statementOf(
   };
 }
 
-/** All that `skein export` writes, but for what calls were given: that follows from the rest, or was in a file that may be another one day. */
+/**
+ * Returns what `skein export` writes, without the inputs of calls. Those follow from the rest, or
+ * came from files that may change.
+ */
 const withoutInputs = ({ calls, waited = [], ...rest }: RunRecording): object => ({
   ...rest,
   calls: calls.map(({ input: _, ...call }) => call),
@@ -222,7 +239,7 @@ function callOf(call: RecordedCall, { skills }: RunRecording): object {
     outcome: result.ok ? 'OK' : result.error.code,
     hashes: {
       package: contentHash,
-      // Of a file that has changed since nobody knows any more what was in it.
+      // The input is unknown if it came from a file that has changed since.
       ...(input.ok ? { input: hashOf(input.value) } : {}),
       ...(result.ok ? { output: hashOf(result.value) } : {}),
       ...(effects ? { tape: hashOf(effects) } : {}),
@@ -230,7 +247,10 @@ function callOf(call: RecordedCall, { skills }: RunRecording): object {
   };
 }
 
-/** The same statement has the same bytes, and its place in the log, whenever it is asked for. */
+/**
+ * Signing is deterministic, so a statement has the same bytes and log position whenever it is
+ * requested.
+ */
 function signed(statement: object, key: NodeKey): Receipt {
   const payload = Buffer.from(canonicalJson(statement));
   const sig = Buffer.from(key.sign(preAuthentication(IN_TOTO, payload))).toString('base64');

@@ -1,6 +1,7 @@
 /**
- * A transparency log of what a node has signed: a Merkle tree (RFC 6962) in files that any web server can hold (https://c2sp.org/tlog-tiles). Who has
- * seen one state of it can tell whether a later one has taken something back.
+ * A transparency log of what a node has signed: a Merkle tree (RFC 6962) stored as static files
+ * that any web server can serve (https://c2sp.org/tlog-tiles). Anyone who has seen one checkpoint
+ * can detect whether a later one removed or changed an entry.
  */
 
 import fs from 'node:fs';
@@ -12,7 +13,7 @@ import { type NoteKey, signCheckpoint } from './checkpoints.ts';
 
 export interface TransparencyLogOptions {
   readonly folder: string;
-  /** Its name is that of the log: `skein.dev/n-…`. */
+  /** The key's name is the log's name, `skein.dev/n-…`. */
   readonly key: NoteKey;
 }
 
@@ -24,24 +25,24 @@ interface Tile {
 }
 
 const HASH_BYTES = 32;
-/** Hashes of a tile; each level has the roots of the tiles below it. */
+/** The number of hashes per tile. Each level holds the roots of the tiles in the level below. */
 const WIDTH = 256;
 const LEAF = '\0';
-/** The largest power of two below a number. */
+/** Returns the largest power of two below `count`. */
 const splitOf = (count: number): number => 2 ** Math.floor(Math.log2(count - 1));
 
-/** The log of one node. Entries are hashes of what was signed, which tell nobody what it was. */
+/** One node's transparency log. Entries are hashes, which do not reveal what was signed. */
 export class TransparencyLog {
   readonly #options: TransparencyLogOptions;
   #size = 0;
-  /** That are not written yet. */
+  /** The tiles that are not written yet. */
   readonly #fresh = new Map<string, Tile>();
 
   private constructor(options: TransparencyLogOptions) {
     this.#options = options;
   }
 
-  /** Begins where the last checkpoint stands. Failures: FILE_UNREADABLE, FILE_UNWRITABLE. */
+  /** Opens the log at its last checkpoint. Fails with FILE_UNREADABLE or FILE_UNWRITABLE. */
   static open(options: TransparencyLogOptions): Result<TransparencyLog> {
     const log = new TransparencyLog(options);
     const file = join(options.folder, 'checkpoint');
@@ -55,7 +56,7 @@ export class TransparencyLog {
         : failure('FILE_UNREADABLE', {
             file,
             reason:
-              'it does not fit the tiles beside it; take the folder away, and a new log begins',
+              "the checkpoint does not match the log's tiles; move the folder away to start a new log",
           });
     } catch (thrown) {
       return failure('FILE_UNREADABLE', { file, reason: reasonOf(thrown) });
@@ -66,7 +67,7 @@ export class TransparencyLog {
     return this.#size;
   }
 
-  /** @returns the index of the first. Failure: FILE_UNWRITABLE. */
+  /** Appends entries and returns the index of the first. Fails with FILE_UNWRITABLE. */
   add(...entries: readonly Uint8Array[]): Result<number> {
     const { folder } = this.#options;
     const before = this.#size;
@@ -77,7 +78,8 @@ export class TransparencyLog {
         makeFolder(dirname(file));
         writeFileDurably(file, bytes);
       }
-      // From here on they are there, and of a tile that is whole nobody needs the parts.
+      // Writing the checkpoint commits the entries. After that, the partial files of a full tile
+      // are obsolete.
       if (this.#size > before) writeFileDurably(join(folder, 'checkpoint'), this.checkpoint());
       for (const { level, tile, width } of this.#fresh.values())
         if (width === WIDTH)
@@ -91,7 +93,10 @@ export class TransparencyLog {
     }
   }
 
-  /** That it is in the log, where it is entered unless it is there: https://c2sp.org/tlog-proof. Failures: FILE_UNREADABLE, FILE_UNWRITABLE. */
+  /**
+   * Returns an inclusion proof (https://c2sp.org/tlog-proof), and first appends the entry if it is
+   * missing. Fails with FILE_UNREADABLE or FILE_UNWRITABLE.
+   */
   prove(entry: Uint8Array): Result<string> {
     try {
       const known = this.find(entry);
@@ -113,7 +118,7 @@ export class TransparencyLog {
     }
   }
 
-  /** Where it is, if it is there. The last are looked at first. */
+  /** Returns the index of an entry, searching the newest tiles first. */
   find(entry: Uint8Array): number | undefined {
     const leaf = sha256(LEAF, entry);
     for (let tile = Math.ceil(this.#size / WIDTH) - 1; tile >= 0; tile--) {
@@ -125,20 +130,20 @@ export class TransparencyLog {
     return undefined;
   }
 
-  /** The signed state of the log: https://c2sp.org/tlog-checkpoint */
+  /** Returns the signed checkpoint: https://c2sp.org/tlog-checkpoint */
   checkpoint(): string {
     const { key } = this.#options;
     const root = this.#size === 0 ? sha256() : this.#range(0, this.#size);
     return signCheckpoint(`${key.name}\n${this.#size}\n${root.toString('base64')}\n`, key);
   }
 
-  /** Of an entry, in the log as it stands. */
+  /** Returns the inclusion proof of an entry against the current checkpoint. */
   proofOf(index: number): string {
     const path = this.#path(index, 0, this.#size).map((hash) => `${hash.toString('base64')}\n`);
     return `c2sp.org/tlog-proof@v1\nindex ${index}\n${path.join('')}\n${this.checkpoint()}`;
   }
 
-  /** What it takes to see that the log has grown out of its first `size` entries. */
+  /** Returns the consistency proof from the first `size` entries to the current log. */
   grownFrom(size: number): readonly Buffer[] {
     return size === 0 || size === this.#size ? [] : this.#between(size, 0, this.#size, true);
   }
@@ -152,7 +157,7 @@ export class TransparencyLog {
       : [...this.#between(start + size - middle, middle, end, false), this.#range(start, middle)];
   }
 
-  /** Adds to the last tile of a level, or begins the next. @returns the tile */
+  /** Appends to the last tile of a level, or starts a new one, and returns the tile. */
   #extend(level: string, at: number, part: Uint8Array): Buffer {
     const [tile, place] = [Math.floor(at / WIDTH), at % WIDTH];
     const before = place === 0 ? Buffer.alloc(0) : this.#read(level, tile, place);
@@ -166,7 +171,8 @@ export class TransparencyLog {
     if (fresh) return fresh.bytes;
     const file = this.#file(level, tile, width);
     if (fs.existsSync(file)) return fs.readFileSync(file);
-    // Its parts are gone as soon as it is whole: who was killed then, or copied meanwhile, has an older checkpoint.
+    // Partial files are deleted once a tile is full. A crash or a backup at that moment leaves an
+    // older checkpoint, so the full tile is cut to size.
     const whole = fs.readFileSync(this.#file(level, tile, WIDTH));
     let end = 0;
     for (let at = 0; at < width; at++)
@@ -182,13 +188,13 @@ export class TransparencyLog {
     return join(this.#options.folder, 'tile', level, ...above, name);
   }
 
-  /** The hashes of a tile, as far as the log goes. */
+  /** Returns the hashes of a tile, up to the size of the log. */
   #tile(level: number, tile: number): Buffer {
     const there = Math.floor(this.#size / WIDTH ** level) - tile * WIDTH;
     return this.#read(String(level), tile, Math.min(there, WIDTH));
   }
 
-  /** The root of the entries from `start` to `end`. */
+  /** Returns the Merkle root of the entries from `start` to `end`. */
   #range(start: number, end: number): Buffer {
     const count = end - start;
     const split = splitOf(count);
@@ -201,7 +207,7 @@ export class TransparencyLog {
     return rootOf(tile.slice(place, place + count / WIDTH ** level));
   }
 
-  /** What stands beside an entry on its way to the root, from below. */
+  /** Returns the sibling hashes from an entry up to the root. */
   #path(index: number, start: number, end: number): readonly Buffer[] {
     if (end - start === 1) return [];
     const middle = start + splitOf(end - start);

@@ -1,6 +1,7 @@
 /**
- * Nodes look at each other's logs of receipts. Each remembers the last state that it has seen of a log and signs a later one only if that has grown out of it:
- * a node that shows two people two logs finds nobody who signs for both.
+ * Nodes witness each other's transparency logs. A witness remembers the last checkpoint of each log
+ * and cosigns a later one only if it is consistent with that. A node that presents two different
+ * logs therefore finds no witness that signs both.
  */
 
 import fs from 'node:fs';
@@ -22,14 +23,14 @@ import {
 import { type Checkpoint, cosign, hasGrownFrom, readCheckpoint } from './checkpoints.ts';
 import type { TransparencyLog } from './transparency-log.ts';
 
-/** How a node signs for its log, and for those of others. */
+/** Returns the name under which a node signs its own log and cosigns others. */
 export const logNameOf = (node: string): string => `skein.dev/${node}`;
 
-/** That somebody has seen the log as it is in a proof. */
+/** A witness's signature on the checkpoint in a proof. */
 export interface Cosignature {
-  /** Of the witness. */
+  /** The witness's public key. */
   readonly publicKey: string;
-  /** As it stands under the checkpoint. */
+  /** The signature line that is appended to the checkpoint. */
   readonly line: string;
 }
 
@@ -43,12 +44,12 @@ export interface WitnessParts {
 
 type Answer =
   | { readonly kind: 'signed'; readonly by: Cosignature }
-  /** It remembers a log of this size: the proof has to begin there. */
+  /** The witness last saw the log at this size, so the consistency proof must start there. */
   | { readonly kind: 'seen'; readonly size: number }
   | { readonly kind: 'refused'; readonly reason: string };
 
 const ASK_MS = 2_000;
-/** Nodes that are asked: who shows two logs has to deceive all of them. */
+/** The number of witnesses asked. A node that forks its log must deceive all of them. */
 const ASKED = 3;
 const hash = Type.String({ maxLength: 44 });
 const isShown = checker(
@@ -60,19 +61,19 @@ const isShown = checker(
   }),
 );
 
-/** Has the others look at the log of this node, and looks at theirs. */
+/** Collects cosignatures for this node's log, and cosigns the logs of other nodes. */
 export class Witnesses {
   readonly #parts: WitnessParts;
-  /** What others are known to have seen. */
+  /** The log size that each witness is known to have seen. */
   readonly #shown = new Map<NodeId, number>();
-  /** The last state of each log that this node has signed for. */
+  /** The last checkpoint that this node cosigned for each log. */
   readonly #seen = new Map<string, string>();
 
   constructor(parts: WitnessParts) {
     this.#parts = parts;
   }
 
-  /** Of this node. */
+  /** This node's key. */
   get key(): NodeKey {
     return this.#parts.key;
   }
@@ -88,7 +89,7 @@ export class Witnesses {
     );
   }
 
-  /** Of those that answer soon. */
+  /** Returns the cosignatures of the witnesses that reply in time. */
   async sign(log: TransparencyLog): Promise<readonly Cosignature[]> {
     const signed = await Promise.all(
       this.#others()
@@ -113,7 +114,7 @@ export class Witnesses {
       if (asked.kind !== 'answered') return undefined;
       const answer = asked.value as Answer;
       if (answer.kind === 'refused')
-        system.log.error('another node does not sign for the log of receipts', {
+        system.log.error('witness refused to cosign the transparency log', {
           peer: node,
           reason: answer.reason,
         });
@@ -122,7 +123,7 @@ export class Witnesses {
       if (answer.kind === 'signed') return answer.by;
       if (answer.size > log.size) {
         system.log.error(
-          'another node has seen more of the log of receipts than there is: was an older copy of the data directory restored?',
+          'witness has seen a longer transparency log than exists; the data directory may have been restored from an older backup',
           { peer: node, seen: answer.size, there: log.size },
         );
         return undefined;
@@ -132,30 +133,35 @@ export class Witnesses {
     return undefined;
   }
 
-  /** Signs what has grown out of what it has seen. */
+  /** Cosigns a checkpoint if it is consistent with the last one seen. */
   look(request: unknown): Answer {
     const { system, key, members, clock } = this.#parts;
     const refused = (reason: string): Answer => ({ kind: 'refused', reason });
     const checked = isShown(request);
-    if (!checked.ok) return refused('this is no state of a log');
+    if (!checked.ok) return refused('the request is not a valid checkpoint request');
     const given = checked.value;
     const publicKey = parseKeyText(given.publicKey);
     const node = publicKey && nodeIdOf(publicKey);
-    if (!node || !members().some((each) => each.node === node)) return refused('it is no member');
+    if (!node || !members().some((each) => each.node === node))
+      return refused('the requesting node is not a member');
     const now = readCheckpoint(given.checkpoint, (bytes, signature) =>
       isSignedBy(publicKey, bytes, signature),
     );
-    if (now?.origin !== logNameOf(node)) return refused('its log is not signed by it');
+    if (now?.origin !== logNameOf(node))
+      return refused('the checkpoint is not signed by the requesting node');
     const seen = this.#lastOf(node);
     if (seen.size !== given.from) return { kind: 'seen', size: seen.size };
     const proof = given.proof.map((each) => Buffer.from(each, 'base64'));
     if (!hasGrownFrom(seen, now, proof)) {
-      system.log.error('a node shows a log of receipts that contradicts what it has shown before', {
-        peer: node,
-        before: seen.size,
-        now: now.size,
-      });
-      return refused(`what it has shown before, of ${seen.size} entries, is not in it`);
+      system.log.error(
+        'node presented a transparency log that contradicts its earlier checkpoint',
+        {
+          peer: node,
+          before: seen.size,
+          now: now.size,
+        },
+      );
+      return refused(`the log is inconsistent with its earlier checkpoint of ${seen.size} entries`);
     }
     this.#keep(node, given.checkpoint);
     const line = cosign(now, { ...key, name: logNameOf(key.id) }, clock.wallMs());

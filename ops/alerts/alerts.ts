@@ -1,6 +1,7 @@
 /**
- * Wakes people without Prometheus: every node looks at itself, and one of the cluster at what they have in common, and tells a channel of the operator's
- * what is wrong, together in one note, and when it is over.
+ * Built-in alerting that needs no Prometheus. Every node evaluates its own state, and one node also
+ * evaluates the cluster's. Alerts that fire or resolve together are sent to the operator's channel
+ * in one notification.
  */
 
 import { hash } from 'node:crypto';
@@ -29,38 +30,40 @@ import type { Notify } from '../../sandbox/index.ts';
 import type { DownNode } from '../../supervisor/index.ts';
 import { causesIn, DAYS, type Ends, FAST_BURN, type Level, levelOf } from './service-levels.ts';
 
-/** What alerts are judged by. */
+/** The observations from which alerts are derived. */
 export interface AlertFacts {
   readonly node: NodeId;
-  /** Why this node takes no work, but for a drain. */
+  /** The reasons why this node is not ready, other than a drain. */
   readonly troubles: readonly string[];
-  /** What it works without. */
+  /** Describes what the node is operating without. */
   readonly degraded?: string | undefined;
-  /** Its actors that are at something, those with the longest mailboxes first. */
+  /** The node's busy actors, longest mailbox first. */
   readonly busy: readonly BusyActor[];
-  /** Calls of skills that wait for a free slot. */
+  /** The number of skill calls waiting for a free slot. */
   readonly waitingCalls: number;
-  /** Packets of the last minute that were forged or damaged on their way. */
+  /** The number of forged or corrupted packets in the last minute. */
   readonly forgedPackets: number;
-  /** Skills that it does not run, since their processes died again and again. */
+  /** The skills that are quarantined because their host processes crashed repeatedly. */
   readonly quarantined: readonly string[];
-  /** Who answered which skill wrongly when this node asked. */
+  /** The nodes that returned wrong results to this node, with the skill. */
   readonly wrong: readonly Distrust[];
-  /** What is wrong with the rules about failures; another node of its group says the same. */
+  /** The problem in a rules file. The other nodes of the group see the same one. */
   readonly brokenRules?: string | undefined;
-  /** Of its group, as the supervisor says it: those that ought to run and do not. */
+  /** The nodes of the group that should be running but are not, according to the supervisor. */
   readonly down: readonly DownNode[];
-  /** Of the whole cluster; undefined: another node looks after that. */
+  /** Cluster-wide observations. Undefined if another node evaluates them. */
   readonly cluster?:
     | {
-        /** Members that are held to be dead, and how many are not. */
+        /**
+         * The members declared dead. `heard` is the number of other members, including this node.
+         */
         readonly dead: readonly NodeId[];
         readonly heard: number;
-        /** How runs ended in the last minute, the last five, and the last hour. */
+        /** The outcomes of runs in the last minute, five minutes and hour. */
         readonly ends: { readonly last: Ends; readonly short: Ends; readonly long: Ends };
-        /** For how long the first of the actions has waited that wait for people. */
+        /** The longest time that an approval request or paused run has been waiting. */
         readonly awaitedMs: number;
-        /** When something was last written down of each run that is under way. */
+        /** The age of the latest event of each running run. */
         readonly changedMsAgo: readonly number[];
       }
     | undefined;
@@ -70,66 +73,67 @@ const MINUTE_MS = 60_000;
 const HOUR_MS = 3_600_000;
 const SHORT_MS = 300_000;
 const OBJECTIVE = { percent: 99 };
-/** No call lasts as long. */
+/** Longer than any single call can take. */
 const STILL_MS = 900_000;
-/** For an actor to be at one message while others wait. */
+/** An actor counts as stuck after this long on one message while others are queued. */
 const STUCK_MS = 300_000;
-/** Fewer are a moment's wait. */
+/** Fewer waiting calls indicate only a brief burst. */
 const CALLS_MIN = 10;
-/** Fewer are a bad cable. */
+/** Fewer rejected packets may be ordinary network corruption. */
 const FORGED_MIN = 100;
-/** One run that fails at night wakes nobody. */
+/** A single failed run in a quiet period must not page the operator. */
 const FAILURES_MIN = 5;
 
-/** For why a node takes no work. */
+/** The runbook for each reason why a node is not ready. */
 const RUNBOOKS = [
   [NATS_UNREACHABLE, 'skein runbook nats-away'],
   [JOURNAL_UNWRITABLE, 'skein runbook full-disk'],
 ] as const;
 
-/** What is wrong now. */
+/** Returns the alerts whose conditions hold now. */
 export const alertsIn = (facts: AlertFacts): readonly Alert[] => [
   ...ownAlerts(facts),
   ...(facts.cluster ? clusterAlerts(facts, facts.cluster) : []),
 ];
 
-/** Of the node, and of its group. */
+/** Returns the alerts about the node and its group. */
 function ownAlerts(facts: AlertFacts): readonly Alert[] {
   const { node, troubles, busy, waitingCalls, forgedPackets, quarantined, down, wrong } = facts;
   const unready = troubles.map((trouble) => ({
-    // What stands behind the colon changes.
+    // The text after the colon varies, and an alert's name must be stable.
     name: `${node}: ${trouble.split(':', 1)}`,
-    summary: `${node} takes no work: ${trouble}`,
-    advice: `${RUNBOOKS.find(([of]) => trouble.startsWith(of))?.[1] ?? 'skein status'}, and skein doctor on its machine`,
+    summary: `${node} is not ready: ${trouble}`,
+    advice: `${RUNBOOKS.find(([of]) => trouble.startsWith(of))?.[1] ?? 'skein status'}, and skein doctor on the node's machine`,
   }));
   const full = {
-    name: `${node}: calls wait`,
-    summary: `${waitingCalls} calls of skills wait for a free slot on ${node}`,
-    advice: 'skein top says what holds the slots, and skein runbook runaway-skill the rest',
+    name: `${node}: calls are queued`,
+    summary: `${waitingCalls} skill calls are waiting for a free slot on ${node}`,
+    advice: 'skein top shows what occupies the slots; then follow skein runbook runaway-skill',
   };
   const forged = {
     name: `${node}: forged packets`,
-    summary: `${node} has refused ${forgedPackets} packets in a minute: nobody signed them who may, or they were changed on their way`,
+    summary: `${node} rejected ${forgedPackets} packets in the last minute: they were not signed by a member, or were modified in transit`,
     advice: 'skein runbook forged-packets',
   };
   const dying = quarantined.map((skill) => ({
     name: `${skill} is quarantined on ${node}`,
-    summary: `${node} does not run ${skill}: its sandbox processes died again and again`,
-    advice: 'skein status says until when, and skein logs --level error why they died',
+    summary: `${node} has quarantined ${skill} because its sandbox processes crashed repeatedly`,
+    advice:
+      'skein status shows when the quarantine ends, and skein logs --level error shows why the processes crashed',
   }));
   const lying = wrong.map(({ node: by, skill }) => ({
-    name: `${by} answers ${skill} wrongly`,
-    summary: `${by} answered ${skill} wrongly: done again on ${node}, it gives something else`,
-    advice: 'skein dispute; if it is not the skill, take the node off member-keys',
+    name: `${by} returns wrong results for ${skill}`,
+    summary: `${by} returned a wrong result for ${skill}: re-execution on ${node} gave a different result`,
+    advice: 'skein dispute; if the skill is deterministic, remove the node from member-keys',
   }));
   const broken = {
-    name: 'a file of rules is broken',
-    summary: `a file of rules is broken, and what was sound before holds: ${facts.brokenRules}`,
+    name: 'a rules file is invalid',
+    summary: `a rules file is invalid, and its last valid version still applies: ${facts.brokenRules}`,
     advice: 'skein validate',
   };
   const storeless = {
     name: `${node}: degraded`,
-    summary: `${node} works on, ${facts.degraded}`,
+    summary: `${node} is ${facts.degraded}`,
     advice: 'skein explain STORE_UNAVAILABLE',
   };
   const lacking = down.map(({ name, why, code }) => ({
@@ -157,42 +161,43 @@ function clusterAlerts(
   const { heard, ends, awaitedMs, changedMsAgo } = cluster;
   const dead = cluster.dead.filter((each) => !down.some(({ node: of }) => of === each));
   const alone = {
-    name: `${node} is cut off`,
-    summary: `${node} hears nothing of ${dead.join(', ')}: they are gone, or it is cut off`,
+    name: `${node} is isolated`,
+    summary: `${node} cannot reach ${dead.join(', ')}: either they are down, or ${node} is partitioned from them`,
     advice: 'skein runbook partition',
   };
-  // Whoever is in the smaller part has no say about the others.
+  // A node without a majority cannot tell whether the others are down or it is isolated.
   const gone =
     dead.length >= heard && dead.length > 0
       ? [alone]
       : dead.map((each) => ({
-          name: `${each} is gone`,
-          summary: `${each} is gone: the others go on with its runs`,
-          advice: 'skein runbook partition, or slow-consumer when it runs and stands still',
+          name: `${each} is unreachable`,
+          summary: `${each} is unreachable: its runs fail over to the other nodes`,
+          advice:
+            'skein runbook partition, or skein runbook slow-consumer if the process is running but unresponsive',
         }));
   const [last, short, long] = [ends.last, ends.short, ends.long].map((each) =>
     levelOf(each, OBJECTIVE),
   ) as [Level, Level, Level];
   const isBurning =
     short.burnRate > FAST_BURN && long.burnRate > FAST_BURN && short.notWell >= FAILURES_MIN;
-  // Where an hour went well it takes minutes until its average shows that now nothing does.
+  // After a healthy hour, the hourly average takes minutes to reveal a total outage.
   const isAcute = last.notWell >= FAILURES_MIN && 2 * last.notWell >= last.runs;
   const [[code = ''] = []] = causesIn(isAcute ? ends.last : ends.short);
   const { notWell, runs } = isAcute ? last : short;
   const failing = {
-    name: 'runs fail',
-    summary: `${notWell} of ${runs} runs failed in the last ${isAcute ? 'minute' : 'five minutes'}, most of ${code}${isAcute ? '' : `: at this rate what ${DAYS} days allow is used up in two days`}`,
+    name: 'runs are failing',
+    summary: `${notWell} of ${runs} runs failed in the last ${isAcute ? 'minute' : 'five minutes'}, mostly with ${code}${isAcute ? '' : `: at this burn rate the ${DAYS}-day error budget lasts two days`}`,
     advice: 'skein failures, and skein runbook bad-release if a skill has changed',
   };
   const awaited = {
-    name: 'people are awaited',
-    summary: 'an action or a paused run has waited for people for more than an hour',
+    name: 'operator action is overdue',
+    summary: 'an approval request or a paused run has been waiting for more than an hour',
     advice: 'skein approvals ls, and skein runs --state paused',
   };
   const still = changedMsAgo.filter((ms) => ms > STILL_MS).length;
   const standing = {
-    name: 'runs stand still',
-    summary: `${still} runs are under way, and nothing has happened in them for 15 minutes`,
+    name: 'runs are stalled',
+    summary: `${still} running runs have made no progress for 15 minutes`,
     advice: 'skein top, and skein runs --state running',
   };
   return [
@@ -209,25 +214,29 @@ function stuckAlert({ address, turn, waiting }: BusyActor): readonly Alert[] {
   return [
     {
       name: `${address} is stuck`,
-      summary: `${address} has been at one message, ${turn.type}, for ${minutes} minutes, and ${waiting} more wait`,
-      advice: 'skein top says whose answer it waits for; skein profile, what its thread does',
+      summary: `${address} has been processing one message, ${turn.type}, for ${minutes} minutes, with ${waiting} more queued`,
+      advice:
+        'skein top shows which reply the actor is waiting for, and skein profile shows what its thread is doing',
     },
   ];
 }
 
-/** What the facts are taken from. */
+/** The sources of the observations. */
 interface Surroundings {
   readonly node: Pick<SkeinNode, 'id' | 'approvals' | 'query' | 'activity' | 'status'>;
   readonly clock: Clock;
-  /** Undefined: a node by itself. */
+  /** Undefined on a standalone node. */
   readonly place: Membership | undefined;
   readonly dataDir: string;
 }
 
-/** They are late or come twice wherever packets are lost: no sign of anybody. */
+/**
+ * Late, duplicate and other-version packets occur in normal operation and do not indicate an
+ * attack.
+ */
 const INNOCENT: ReadonlySet<string> = new Set(['stale', 'replayed', 'version']);
 
-/** Counts what grows, in the last minute. */
+/** Returns a function that gives a counter's increase over the last minute. */
 function lastMinute({ monotonicMs }: Clock): (total: number) => number {
   const seen: { readonly atMs: number; readonly total: number }[] = [];
   return (total) => {
@@ -238,7 +247,10 @@ function lastMinute({ monotonicMs }: Clock): (total: number) => number {
   };
 }
 
-/** Looks at the node, and at its cluster when no other node does: the first by its name of those that are there. */
+/**
+ * Returns a function that observes the node. The live member with the lowest ID also observes the
+ * cluster.
+ */
 export function lookAround(parts: Surroundings): AlertsParts['look'] {
   const { node, clock, place, dataDir } = parts;
   const { id } = node;
@@ -295,7 +307,7 @@ export interface AlertsParts {
   readonly timers: Timers;
   readonly log: Log;
   readonly notify: Pick<Notify, 'send'>;
-  /** Who is told; undefined: nobody, and `list` says it all the same. */
+  /** The notification channel. Without one, alerts appear only in `list` and the log. */
   readonly channel: string | undefined;
   readonly look: (windows: {
     readonly lastMs: number;
@@ -306,16 +318,21 @@ export interface AlertsParts {
 
 const LOOK_EVERY_MS = 15_000;
 const WINDOWS = { lastMs: MINUTE_MS, shortMs: SHORT_MS, longMs: HOUR_MS };
-/** What is over before the second look wakes nobody, and what comes again before it is not over. */
+/**
+ * An alert fires after this many consecutive evaluations find its condition, and resolves after as
+ * many do not.
+ */
 const LOOKS = 2;
 
 interface Seen extends Omit<StandingAlert, 'isTold'> {
-  /** Looks in a row that saw it, or below 0 that did not. */
+  /**
+   * The number of consecutive evaluations that found the condition, or, if negative, that did not.
+   */
   looks: number;
   isTold: boolean;
 }
 
-/** The alerts of a node. */
+/** Evaluates a node's alerts periodically and sends the notifications. */
 export class Alerts {
   readonly #parts: AlertsParts;
   readonly #seen = new Map<string, Seen>();
@@ -327,7 +344,7 @@ export class Alerts {
     this.#later();
   }
 
-  /** What is wrong now, whether somebody has been told or not; oldest first. */
+  /** Returns the alerts whose conditions hold now, notified or not, oldest first. */
   readonly list = async (): Promise<readonly StandingAlert[]> => {
     const { clock, node } = this.#parts;
     const found = alertsIn({ ...(await this.#parts.look(WINDOWS)), down: this.#down });
@@ -339,11 +356,14 @@ export class Alerts {
       .toSorted((a, b) => a.sinceMs - b.sinceMs);
   };
 
-  /** Sends a note that says that it is none. Failures: SERVICE_UNKNOWN without a channel, and those of the channel. */
+  /**
+   * Sends a test notification. Fails with SERVICE_UNKNOWN if no channel is configured, or as the
+   * channel does.
+   */
   readonly test = (): Promise<Result<Json>> =>
-    this.#send('a test', 'Nothing is wrong: somebody has tried whether alerts arrive.', 'test');
+    this.#send('test alert', 'This is a test of alert delivery. No action is needed.', 'test');
 
-  /** From the supervisor of its group. */
+  /** Receives the list of down nodes from the group's supervisor. */
   readonly hear = (down: readonly DownNode[]): void => {
     this.#down = down;
   };
@@ -356,7 +376,7 @@ export class Alerts {
     this.#parts.timers.after(LOOK_EVERY_MS, () => {
       if (this.#isClosed) return;
       const looked = this.look().catch((thrown: unknown) => {
-        this.#parts.log.warn('nobody knows whether something is wrong', {
+        this.#parts.log.warn('alert evaluation failed', {
           reason: reasonOf(thrown),
         });
       });
@@ -381,20 +401,22 @@ export class Alerts {
     const over = all.filter(({ isTold, looks }) => isTold && looks <= -LOOKS);
     for (const { name, isTold, looks } of all) if (!isTold && looks < 0) this.#seen.delete(name);
     if (begun.length + over.length === 0) return;
-    for (const { summary: alert } of begun) log.warn('an alert', { alert });
-    for (const { name: alert } of over) log.warn('an alert is over', { alert });
-    const text = [...begun.map(textOf), ...over.map(({ name }) => `over: ${name}`)].join('\n\n');
+    for (const { summary: alert } of begun) log.warn('alert firing', { alert });
+    for (const { name: alert } of over) log.warn('alert resolved', { alert });
+    const text = [...begun.map(textOf), ...over.map(({ name }) => `resolved: ${name}`)].join(
+      '\n\n',
+    );
     const subject =
       begun.length > 0
         ? `${begun[0]?.summary}${more(begun.length)}`
-        : `over: ${over[0]?.name}${more(over.length)}`;
+        : `resolved: ${over[0]?.name}${more(over.length)}`;
     const id = hash(
       'sha256',
       JSON.stringify([begun, over].map((some) => some.map(({ name, sinceMs }) => [name, sinceMs]))),
     );
     const sent =
       channel === undefined ? { ok: true } : await this.#send(subject, text, id.slice(0, 32));
-    // Otherwise it is told with the next look.
+    // A failed notification is retried at the next evaluation.
     if (!sent.ok) return;
     for (const alert of begun) alert.isTold = true;
     for (const { name } of over) this.#seen.delete(name);
@@ -404,8 +426,7 @@ export class Alerts {
     const { notify, channel = '', log } = this.#parts;
     const note = { channel, subject: `Skein: ${subject}`.slice(0, 200), text, id: `alert-${id}` };
     const sent = await notify.send({ ...note, tenant: DEFAULT_TENANT, skill: 'skein' });
-    if (!sent.ok)
-      log.warn('an alert did not reach its channel', { channel, error: sent.error.message });
+    if (!sent.ok) log.warn('alert notification failed', { channel, error: sent.error.message });
     return sent;
   }
 }
@@ -413,4 +434,4 @@ export class Alerts {
 const more = (count: number): string => (count > 1 ? `, and ${count - 1} more` : '');
 
 const textOf = ({ summary, advice, sinceMs }: Seen): string =>
-  `${summary}\nsince ${new Date(sinceMs).toISOString()}\nlook at: ${advice}`;
+  `${summary}\nsince ${new Date(sinceMs).toISOString()}\nnext step: ${advice}`;

@@ -1,37 +1,39 @@
 /**
- * How well a cluster serves its users, and when somebody has to be woken: the share of runs that end well, against what was promised, and what else
- * does not wait until morning. Rules and a dashboard for Prometheus and Grafana are made from this.
+ * The service level objective (SLO) for the share of successful runs, and the Prometheus rules and
+ * Grafana dashboard that are generated from it.
  */
 import { stringify } from 'yaml';
 import { ERROR_TABLE, type ErrorCode } from '../../contracts/index.ts';
 import { METRICS, type MetricName } from '../../telemetry/index.ts';
 
-/** Runs that ended, by their outcome code or OK. */
+/** The number of finished runs, by error code or OK. */
 export type Ends = Readonly<Record<string, number>>;
 
-/** Whoever asked for the wrong thing, or changed their mind, was served well. */
+/** Deliberate outcomes do not count against the SLO. Neither does invalid input. */
 const AS_WISHED: ReadonlySet<string> = new Set(['RUN_CANCELLED', 'APPROVAL_DENIED', 'HALTED']);
 const isWell = (code: string): boolean =>
   code === 'OK' || AS_WISHED.has(code) || ERROR_TABLE[code as ErrorCode]?.category === 'input';
 
-/** What was promised. */
+/** A service level objective. */
 export interface Objective {
-  /** Of a hundred runs so many are to end well. */
+  /** The percentage of runs that must succeed. */
   readonly percent: number;
 }
-/** For how long a promise counts. */
+/** The SLO window, in days. */
 export const DAYS = 30;
 
 export interface Level {
   readonly runs: number;
   readonly notWell: number;
-  /** 0 to 1; of no runs all. */
+  /** The success ratio, from 0 to 1. It is 1 if there were no runs. */
   readonly well: number;
-  /** How fast the failures that are allowed are used up: with 1 they last exactly as long as they are to. */
+  /**
+   * The rate at which the error budget is consumed. At 1, the budget lasts exactly one SLO window.
+   */
   readonly burnRate: number;
 }
 
-/** How well runs ended, against what was promised. */
+/** Computes the success ratio and the burn rate against an objective. */
 export function levelOf(ends: Ends, { percent }: Objective): Level {
   const all = Object.entries(ends);
   const sum = (some: typeof all): number => some.reduce((total, [, count]) => total + count, 0);
@@ -40,13 +42,13 @@ export function levelOf(ends: Ends, { percent }: Objective): Level {
   return { runs, notWell, well: 1 - share, burnRate: share / (1 - percent / 100) };
 }
 
-/** Codes of runs that did not end well, most frequent first. */
+/** Returns the error codes that count against the SLO, most frequent first. */
 export const causesIn = (ends: Ends): readonly (readonly [code: string, count: number])[] =>
   Object.entries(ends)
     .filter(([code]) => !isWell(code))
     .sort(([, a], [, b]) => b - a);
 
-/** So many times as fast as it may: what 30 days allow is gone in two. */
+/** The burn rate at which a 30-day error budget lasts two days. */
 export const FAST_BURN = 14.4;
 
 interface Rule {
@@ -73,63 +75,63 @@ const alert = (
 const windows = ['5m', '30m', '1h', '6h'] as const;
 const shareOver = (window: string): string => `skein:runs_not_well:ratio_${window}`;
 
-/** What does not wait until morning, or until the end of the week, however runs end. */
+/** The alerts that do not depend on the SLO. */
 const ALERTS: readonly Rule[] = [
   alert(
     'SkeinNodeNotReady',
     'page',
     ['skein_ready == 0', '5m'],
     [
-      '{{ $labels.instance }} takes no work',
-      '/readyz at the same address and skein status say why.',
+      '{{ $labels.instance }} is not ready',
+      'GET /readyz on the same address, or skein status, shows the reason.',
     ],
   ),
   alert(
-    'SkeinJournalStands',
+    'SkeinJournalUnwritable',
     'page',
     ['skein_journal_writable == 0', '1m'],
     [
-      'The journal of {{ $labels.instance }} takes nothing',
-      'No new effect begins there. Is its disk full? skein doctor names the cause.',
+      'The journal of {{ $labels.instance }} is not writable',
+      'The node cannot start new effects. Its disk may be full. Run skein doctor to find the cause.',
     ],
   ),
   alert(
-    'SkeinStoreAway',
+    'SkeinBlobStoreUnavailable',
     'ticket',
     ['skein_degraded == 1', '10m'],
     [
-      '{{ $labels.instance }} works without its store',
-      'Large values stay in its journal, and older ones may not be read. skein status says why.',
+      '{{ $labels.instance }} cannot reach its blob store',
+      'New large values are kept in the journal, and older ones may be unreadable. skein status shows the reason.',
     ],
   ),
   alert(
-    'SkeinDiskFills',
+    'SkeinDiskFillingUp',
     'ticket',
     ['predict_linear(skein_disk_free_bytes[1h], 4 * 3600) < 0', '10m'],
     [
-      'The disk of {{ $labels.instance }} is full in four hours',
-      'Make room, or keep less: --keep-runs, --journal-size.',
+      'The disk of {{ $labels.instance }} is predicted to fill within four hours',
+      'Free disk space, or reduce retention with --keep-runs or --journal-size.',
     ],
   ),
   alert(
-    'SkeinCallsWait',
+    'SkeinSlotWaitHigh',
     'ticket',
     [
       'histogram_quantile(0.95, sum by (le) (rate(skein_slot_wait_seconds_bucket[10m]))) > 5',
       '10m',
     ],
     [
-      'Calls of skills wait for more than 5 s for a slot',
-      'More nodes, threads or --slots; skein traces --slow shows who waits.',
+      'The 95th percentile of the wait for a skill slot exceeds 5 s',
+      'Add nodes, threads or --slots. skein traces --slow shows which calls wait.',
     ],
   ),
   alert(
-    'SkeinNatsAway',
+    'SkeinNatsUnreachable',
     'page',
     ['skein_nats_connected == 0', '2m'],
     [
-      '{{ $labels.instance }} has no NATS',
-      'The nodes do not hear each other: look after nats-server.',
+      '{{ $labels.instance }} is disconnected from NATS',
+      'The nodes cannot communicate. Check nats-server.',
     ],
   ),
   alert(
@@ -138,7 +140,7 @@ const ALERTS: readonly Rule[] = [
     ['increase(skein_verifications_total{result="disputed"}[15m]) > 0'],
     [
       'Results of {{ $labels.skill }} are disputed',
-      'It does not give the same twice, or somebody lies: skein traces --errors --skill {{ $labels.skill }}.',
+      'The skill is nondeterministic, or a node returns wrong results. Run skein traces --errors --skill {{ $labels.skill }}.',
     ],
   ),
   alert(
@@ -146,41 +148,45 @@ const ALERTS: readonly Rule[] = [
     'ticket',
     ['skein_quarantined_skills > 0'],
     [
-      '{{ $labels.instance }} has put a skill in quarantine',
-      'Its hosts died again and again: skein logs --level error.',
+      '{{ $labels.instance }} has quarantined a skill',
+      "The skill's host processes crashed repeatedly. Run skein logs --level error.",
     ],
   ),
   alert(
-    'SkeinPeopleAreAwaited',
+    'SkeinApprovalsPending',
     'ticket',
     ['skein_approvals_waiting > 0', '1h'],
-    ['Actions have waited for people for an hour', 'skein approvals ls'],
+    ['Approval requests have been pending for an hour', 'List them with skein approvals ls.'],
   ),
 ];
 
-/** Rules for Prometheus. Two windows each, so that it neither cries at once nor goes on after the end: https://sre.google/workbook/alerting-on-slos/ */
+/**
+ * Generates the Prometheus rules. Each burn-rate alert uses two windows, so that it neither fires
+ * on a spike nor keeps firing after recovery: https://sre.google/workbook/alerting-on-slos/
+ */
 export function prometheusRules({ percent }: Objective): string {
   const well = ['OK', ...Object.keys(ERROR_TABLE).filter(isWell)].join('|');
   const allowed = Number((1 - percent / 100).toPrecision(6));
   const burns = (times: number, short: string, long: string): string =>
     [long, short].map((window) => `${shareOver(window)} > ${times} * ${allowed}`).join(' and ');
-  const why = 'skein traces --errors shows the runs, skein slo what most of them failed of.';
+  const why =
+    'skein traces --errors lists the failed runs, and skein slo shows the most common errors.';
   const recorded = windows.map((window) => ({
     record: shareOver(window),
     expr: `(sum(rate(skein_runs_total{code!~"${well}"}[${window}])) or vector(0)) / sum(rate(skein_runs_total[${window}]))`,
   }));
   const alerts = [
     alert(
-      'SkeinRunsFail',
+      'SkeinErrorBudgetFastBurn',
       'page',
       [burns(FAST_BURN, '5m', '1h')],
-      [`Runs fail so fast that what ${DAYS} days allow is gone in two`, why],
+      [`At the current burn rate, the ${DAYS}-day error budget lasts two days`, why],
     ),
     alert(
-      'SkeinRunsFailSlowly',
+      'SkeinErrorBudgetSlowBurn',
       'ticket',
       [burns(6, '30m', '6h')],
-      [`Runs fail so fast that what ${DAYS} days allow is gone in five`, why],
+      [`At the current burn rate, the ${DAYS}-day error budget lasts five days`, why],
     ),
     ...ALERTS,
   ];
@@ -198,7 +204,7 @@ export function prometheusRules({ percent }: Objective): string {
 const PANEL = { width: 8, height: 7, columns: 24 };
 const UNITS = { _seconds: 's', _bytes: 'bytes' } as const;
 
-/** A dashboard for Grafana: a panel for each metric, in the order of their table. */
+/** Generates a Grafana dashboard with one panel per metric, in the order of the metrics table. */
 export function grafanaDashboard(): string {
   const panels = Object.entries(METRICS).map(([name, { kind, help, labels }], at) => {
     const by = labels.length > 0 ? ` by (${labels.join(', ')})` : ' by (instance)';

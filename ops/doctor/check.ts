@@ -1,11 +1,11 @@
-/** What a check of the doctor is: one layer of what a node stands on, looked at by itself. */
+/** The types of `skein doctor`. Each check examines one layer that a node depends on. */
 import type { Log, Ports, Random } from '../../contracts/index.ts';
 import type { NodeStatus } from '../../runtime/index.ts';
 import type { JetStreamProbeResult } from '../../store/index.ts';
 import type { GroupNode } from '../../supervisor/index.ts';
 import type { Nats, NatsAccess, NatsServerInfo, SlowConsumerCount } from '../../transport/index.ts';
 
-/** From the ground up: the first that fails is where to begin. */
+/** The layers from the bottom up. The first one that fails is the one to fix first. */
 export const LAYERS = [
   'node version',
   'data directory',
@@ -29,9 +29,9 @@ export type Verdict = 'ok' | 'warn' | 'fail' | 'skipped';
 
 export interface Finding {
   readonly verdict: Verdict;
-  /** In a sentence. */
+  /** What the check found, in one sentence. */
   readonly found: string;
-  /** What to do, in a sentence; there for `warn` and `fail`. */
+  /** The next step, in one sentence. Present for `warn` and `fail`. */
   readonly advice?: string;
 }
 
@@ -40,29 +40,32 @@ export interface CheckReport extends Finding {
   readonly elapsedMs: number;
 }
 
-/** A node of a group that answers. */
+/** A node of a group that responded to a status request. */
 export interface AskedNode {
   readonly name: string;
   readonly status: NodeStatus;
 }
 
-/** What is examined, and what earlier checks have found out for later ones. */
+/** The target of the checks, and the results that earlier checks pass to later ones. */
 export interface Patient {
   readonly dataDir: string;
-  /** Undefined: there is no cluster to look at. */
+  /** Undefined if there is no cluster to check. */
   readonly access: NatsAccess | undefined;
   readonly cluster: string;
-  /** Of the node that runs on the data directory. */
+  /** The status of the node that runs on the data directory. */
   readonly status: NodeStatus | undefined;
-  /** Of the group that runs there. */
+  /** The nodes of the group that runs on the data directory. */
   readonly group: readonly GroupNode[] | undefined;
-  /** Whom the nats-server cut off that runs with it; null: none does. */
+  /**
+   * The slow consumers that the managed nats-server disconnected. Null if there is no managed
+   * server.
+   */
   readonly slowConsumers?: SlowConsumerCount | null;
-  /** What ran there did not close. */
+  /** The last node or group on the directory did not shut down cleanly. */
   readonly wasKilled: boolean;
-  /** Names of the nodes of a group that work on since their supervisor is gone. */
+  /** The names of the group's nodes that are still running without a supervisor. */
   readonly unsupervised?: readonly string[];
-  /** Its nodes that answer. */
+  /** The group's nodes that responded. */
   readonly asked: readonly AskedNode[] | undefined;
   readonly ports: Ports;
   readonly random: Random;
@@ -74,7 +77,7 @@ export interface Patient {
 
 export interface Check {
   readonly layer: Layer;
-  /** Skipped unless these are in order. */
+  /** The check is skipped unless these layers passed. */
   readonly needs: readonly Layer[];
   readonly look: (patient: Patient) => Promise<Finding>;
 }
@@ -93,4 +96,4 @@ export const fail = (found: string, advice: string): Finding => ({
 });
 
 export const NO_CLUSTER =
-  'no NATS to look at: a group’s own runs only with it; another is named with --nats';
+  "no NATS server to check: a group's own server runs only with the group; use --nats to name another";

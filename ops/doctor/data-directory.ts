@@ -1,4 +1,6 @@
-/** The data directory: there, this user's to write, with room, and its secrets kept from others. */
+/**
+ * Checks that the data directory exists, is writable, has free space and keeps its secrets private.
+ */
 import { constants } from 'node:fs';
 import { access, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -17,24 +19,31 @@ export const dataDirectoryCheck: Check = {
   look: async ({ dataDir }) => {
     const found = await stat(dataDir).catch((thrown: { readonly code?: string }) => thrown);
     if ('code' in found && found.code === 'ENOENT')
-      return warn(`${dataDir} does not exist`, '`skein up` makes it; or name another with --data.');
+      return warn(
+        `${dataDir} does not exist`,
+        'Run `skein up` to create it, or choose another directory with --data.',
+      );
     if (!('isDirectory' in found))
-      return fail(`${dataDir}: ${reasonOf(found)}`, 'See that this user can open it.');
-    if (!found.isDirectory()) return fail(`${dataDir} is no folder`, 'Name a folder with --data.');
+      return fail(
+        `${dataDir}: ${reasonOf(found)}`,
+        'Make sure that this user can open the directory.',
+      );
+    if (!found.isDirectory())
+      return fail(`${dataDir} is not a directory`, 'Pass a directory to --data.');
     try {
       await access(dataDir, constants.R_OK | constants.W_OK | constants.X_OK);
     } catch {
       return fail(
         `${dataDir} is not writable`,
-        'Give it to the user that runs the node (chown), or name another with --data.',
+        "Make the node's user its owner (chown), or choose another directory with --data.",
       );
     }
     for (const name of SECRETS) {
       const secret = await stat(join(dataDir, name)).catch(() => undefined);
       if (secret && (secret.mode & OTHERS) !== 0)
         return fail(
-          `others can read ${name}: its mode is ${(secret.mode & 0o777).toString(8)}`,
-          `Run chmod 600 ${join(dataDir, name)}. Whoever read it can speak for this node: if others did, begin with a new directory.`,
+          `${name} is readable by other users (mode ${(secret.mode & 0o777).toString(8)})`,
+          `Run chmod 600 ${join(dataDir, name)}. Anyone who read the file can impersonate this node; if that may have happened, start with a new data directory.`,
         );
     }
     const place = readStoredCluster(dataDir);
@@ -42,7 +51,7 @@ export const dataDirectoryCheck: Check = {
     const { bavail, bsize } = await statfs(dataDir);
     const freeBytes = bavail * bsize;
     const free = `${Math.floor(freeBytes / (1024 * 1024))} MiB free`;
-    const advice = 'Make room on the disk of the data directory.';
+    const advice = 'Free space on the disk that holds the data directory.';
     if (freeBytes < FREE_BYTES_MIN) return fail(`${dataDir} has ${free}`, advice);
     if (freeBytes < FREE_BYTES_WANTED) return warn(`${dataDir} has ${free}`, advice);
     return ok(`${dataDir}, ${free}`);

@@ -1,4 +1,7 @@
-/** Runs the checks from the ground up. A check whose ground is missing is skipped, so that the first failure is the one to mend. */
+/**
+ * Runs the checks from the bottom layer up. A check whose prerequisite failed is skipped, so the
+ * first failure is the one to fix.
+ */
 import type { Log, Ports } from '../../contracts/index.ts';
 import type { NodeStatus } from '../../runtime/index.ts';
 import type { GroupNode } from '../../supervisor/index.ts';
@@ -27,20 +30,23 @@ import { wireVersionCheck } from './wire-version.ts';
 
 export interface DoctorOptions {
   readonly dataDir: string;
-  /** Undefined: no cluster is looked at. */
+  /** Without it, the cluster checks are skipped. */
   readonly access?: NatsAccess;
   readonly cluster: string;
-  /** Of the node that runs on the data directory; undefined: none does. */
+  /** The status of the node that runs on the data directory, if there is one. */
   readonly status?: NodeStatus;
-  /** Of a group that runs there. */
+  /** The nodes of the group that runs on the data directory. */
   readonly group?: readonly GroupNode[];
-  /** Whom the nats-server cut off that runs with it; null: none does. */
+  /**
+   * The slow consumers that the managed nats-server disconnected. Null if there is no managed
+   * server.
+   */
   readonly slowConsumers?: SlowConsumerCount | null;
-  /** What ran there did not close; default false. */
+  /** The last node or group on the directory did not shut down cleanly. Defaults to false. */
   readonly wasKilled?: boolean;
-  /** Names of the nodes of a group that work on since their supervisor is gone. */
+  /** The names of the group's nodes that are still running without a supervisor. */
   readonly unsupervised?: readonly string[];
-  /** The nodes of the group that answer. */
+  /** The group's nodes that responded. */
   readonly asked?: readonly AskedNode[];
   readonly ports: Ports;
   readonly log: Log;
@@ -49,9 +55,9 @@ export interface DoctorOptions {
 
 export interface Diagnosis {
   readonly checks: readonly CheckReport[];
-  /** The lowest layer that fails; null: none does. */
+  /** The lowest failing layer, or null if none fails. */
   readonly failing: CheckReport | null;
-  /** 0: nothing fails; 3: the cluster cannot be reached; 1: something else fails. */
+  /** 0 if nothing fails, 3 if the cluster is unreachable, and 1 for any other failure. */
   readonly exitCode: 0 | 1 | 3;
 }
 
@@ -74,7 +80,7 @@ const CHECKS: readonly Check[] = [
   runningNodeCheck,
 ];
 
-/** Never rejects. */
+/** Runs all checks of `skein doctor`. Never rejects. */
 export async function examine(options: DoctorOptions): Promise<Diagnosis> {
   const { onCheck, access, status, group, asked, ports, wasKilled = false, ...rest } = options;
   const random = ports.random.fork('doctor');
@@ -103,13 +109,13 @@ async function findingOf(
 ): Promise<Finding> {
   const missing = needs.find((layer) => !sound.has(layer));
   if (missing !== undefined)
-    return skipped(patient.access ? `without ${missing} it cannot be looked at` : NO_CLUSTER);
+    return skipped(patient.access ? `requires the ${missing} check to pass` : NO_CLUSTER);
   try {
     return await look(patient);
   } catch (thrown) {
     return fail(
       `the check itself failed: ${thrown instanceof Error ? thrown.message : String(thrown)}`,
-      'Please report it.',
+      'This is a bug in Skein. Please report it.',
     );
   }
 }

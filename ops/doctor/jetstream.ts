@@ -1,4 +1,4 @@
-/** JetStream: on, and fit for the state that nodes share. */
+/** Checks that JetStream is enabled and supports the operations that shared state needs. */
 import { probeJetStream } from '../../store/index.ts';
 import { type Check, fail, ok, skipped } from './check.ts';
 
@@ -7,22 +7,22 @@ export const jetStreamCheck: Check = {
   needs: ['subjects'],
   look: async (patient) => {
     const { nats, info, cluster, random, ports } = patient;
-    if (!nats) return skipped('nothing to look at');
+    if (!nats) return skipped('nothing to check');
     if (info?.hasJetStream === false)
       return fail(
-        'JetStream is off',
-        'Switch it on in the server’s configuration: jetstream { store_dir: … }.',
+        'JetStream is disabled',
+        "Enable it in the server's configuration: jetstream { store_dir: … }.",
       );
     const tag = Buffer.from(random.bytes(6)).toString('hex');
     const probed = await probeJetStream({ nats, cluster, tag, clock: ports.clock });
     if (!probed.ok)
       return fail(
-        `JetStream does not do what it should: ${(probed.error.details as { reason: string }).reason}`,
-        'Look at the server’s log: the account may lack JetStream, room or the right to make streams.',
+        `the JetStream test failed: ${(probed.error.details as { reason: string }).reason}`,
+        "Check the server's log. The account may lack JetStream, storage space or permission to create streams.",
       );
     patient.probed = probed.value;
     return ok(
-      `made, compared-and-set and read a key, ${Math.round(probed.value.roundTripMs)} ms each`,
+      `create, compare-and-set and read of a key succeeded, ${Math.round(probed.value.roundTripMs)} ms each`,
     );
   },
 };

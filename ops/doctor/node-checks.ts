@@ -1,19 +1,13 @@
-/** What the running node says of itself; of the sandbox also without one, by starting a host. */
+/**
+ * Checks based on the running node's status. Without a node, the sandbox check starts a host
+ * process itself.
+ */
 import { ERROR_TABLE } from '../../contracts/index.ts';
 import { realProcesses } from '../../host/index.ts';
 import { DEGRADED } from '../../runtime/index.ts';
 import { type SandboxLevel, startSandbox } from '../../sandbox/index.ts';
 import { type GroupNode, partsOf } from '../../supervisor/index.ts';
-import {
-  type AskedNode,
-  type Check,
-  type Finding,
-  fail,
-  NO_CLUSTER,
-  ok,
-  skipped,
-  warn,
-} from './check.ts';
+import { type AskedNode, type Check, type Finding, fail, NO_CLUSTER, ok, skipped, warn } from './check.ts';
 
 const RECENT_MS = 10 * 60_000;
 
@@ -27,14 +21,14 @@ export const sandboxCheck: Check = {
     const sandbox = await startSandbox({ ports, processes: realProcesses, warmHosts: 0 });
     if (!sandbox.ok)
       return fail(
-        `no host process starts: ${sandbox.error.message}`,
+        `a sandbox host process failed to start: ${sandbox.error.message}`,
         'Fix the error above. A host needs a supported Node, an intact install of Skein and permission to start processes: see docs/guides/install.md.',
       );
     await sandbox.value.close();
     if (!status) return judgeLevel(sandbox.value.level);
     return fail(
       `${status.sandboxes.length} of ${status.threads.length} threads have a sandbox`,
-      'A host process starts from this shell. The node’s log says why its own do not.',
+      "A host process starts from this shell. Check the node's log for why the node's own hosts do not.",
     );
   },
 };
@@ -46,7 +40,7 @@ function judgeLevel(level: SandboxLevel): Finding {
       'host processes run without Node’s permission model',
       'Use a supported Node: see docs/guides/install.md.',
     );
-  const reached = `sandboxes of isolated-vm ${isolatedVm} in ${enclosureOf(level)}`;
+  const reached = `isolated-vm ${isolatedVm} sandboxes in ${enclosureOf(level)}`;
   const [first] = missing;
   const canConnect = level.node.startsWith('v24.') && !level.namespaces.includes('net');
   const network = canConnect
@@ -57,7 +51,7 @@ function judgeLevel(level: SandboxLevel): Finding {
       `${reached}, without ${missing.map(({ layer }) => layer).join(', ')}${network}`,
       `For ${first.layer}: ${first.how}`,
     );
-  return ok(`${reached}, every layer in force`);
+  return ok(`${reached}, all isolation layers active`);
 }
 
 const enclosureOf = ({ enclosure, namespaces }: SandboxLevel): string =>
@@ -69,16 +63,15 @@ export const slowConsumerCheck: Check = {
   look: async ({ access, status, slowConsumers, group = [], ports: { clock } }) => {
     if (!access) return skipped(NO_CLUSTER);
     const slow = slowConsumers ?? status?.cluster?.slowConsumers;
-    if (!slow)
-      return skipped('the server counts them: Skein does not run it (slow_consumers in /varz)');
-    if (slow.lastAtMs === null) return ok('none was cut off');
+    if (!slow) return skipped('Skein does not manage this server; see slow_consumers in its /varz');
+    if (slow.lastAtMs === null) return ok('no slow consumer was disconnected');
     const agoMs = clock.wallMs() - slow.lastAtMs;
     const [id, thread] = slow.last?.split('/') ?? [];
     const { name = id } = group.find(({ node }) => node === id) ?? {};
     const who = name === undefined ? '' : `(${name}, thread ${thread}) `;
-    const found = `${slow.count} slow consumers were cut off, the last ${who}${Math.round(agoMs / 1_000)} s ago`;
+    const found = `${slow.count} slow consumers were disconnected, the last ${who}${Math.round(agoMs / 1_000)} s ago`;
     const advice =
-      'Find the node whose thread is busy or whose way is narrow (its load in `skein status`); it lost what it had not read.';
+      'Use the load in `skein status` to find the node with a blocked thread or a slow network. It lost the messages that it had not read.';
     return agoMs < RECENT_MS ? fail(found, advice) : warn(found, advice);
   },
 };
@@ -90,47 +83,56 @@ export const runningNodeCheck: Check = {
     if (group) return judgeGroup(group, asked);
     if (unsupervised.length > 0)
       return fail(
-        `the supervisor of the group is gone; ${unsupervised.join(', ')} work on without it`,
-        'Start it again with `skein up`: it takes them over.',
+        `the group's supervisor is not running; ${unsupervised.join(', ')} are still running without it`,
+        'Run `skein up`. The new supervisor adopts the running nodes.',
       );
     if (wasKilled)
       return fail(
-        `none; what ran on ${dataDir} was killed, or its machine went down`,
-        'Start it again with `skein up`; `skein runs` shows what was lost with it.',
+        `no node is running; the last one on ${dataDir} was killed, or its machine went down`,
+        'Restart it with `skein up`. `skein runs` shows the interrupted runs.',
       );
-    if (!status) return skipped(`none runs on ${dataDir}`);
+    if (!status) return skipped(`no node is running on ${dataDir}`);
     const { node, pid, cluster, deadLetters, supervision } = status;
     if (cluster && !cluster.isConnected)
-      return fail(`${node} has lost its way to NATS`, 'See the layers above, from the server on.');
+      return fail(
+        `${node} is disconnected from NATS`,
+        'See the checks above, starting with "server".',
+      );
     const { troubles, degraded } = status.readiness;
     if (troubles.length > 0)
       return fail(
-        `${node} runs (process ${pid}) and is in trouble: ${troubles.join('; ')}`,
-        'Mend what it names; the node takes work again by itself.',
+        `${node} is running (process ${pid}) but unhealthy: ${troubles.join('; ')}`,
+        'Fix the problem. The node then becomes ready by itself.',
       );
     if (degraded !== undefined)
-      return warn(`${node} runs (process ${pid}), ${degraded}`, MEND_STORE);
+      return warn(`${node} is running (process ${pid}), ${degraded}`, MEND_STORE);
     const restarts = supervision?.totalRestarts ?? 0;
     if (restarts > 0 || deadLetters > 0)
       return warn(
-        `${node} runs (process ${pid}) after ${restarts} thread restarts, with ${deadLetters} dead letters`,
-        'Look at `skein status` and the node’s log for what failed.',
+        `${node} is running (process ${pid}), with ${restarts} thread restarts and ${deadLetters} dead letters`,
+        "Check `skein status` and the node's log for the cause.",
       );
-    return ok(`${node} runs (process ${pid}), ${status.threads.length} threads`);
+    return ok(`${node} is running (process ${pid}) with ${status.threads.length} threads`);
   },
 };
 
 const MEND_STORE = ERROR_TABLE.STORE_UNAVAILABLE.advice;
 
-/** Of the questions that one node puts to another; fewer answers are no bad luck. */
+/**
+ * The minimum share of one node's requests that another must answer. A lower share is not explained
+ * by random loss.
+ */
 const REACHED_SHARE = 0.3;
 
-/** Who does not reach whom, though others keep both in the cluster. */
+/**
+ * Lists the pairs of nodes that cannot reach each other, although other nodes keep both in the
+ * cluster.
+ */
 const apart = (nodes: readonly GroupNode[], asked: readonly AskedNode[]): readonly string[] =>
   asked.flatMap(({ name, status }) =>
     (status.cluster?.health ?? []).flatMap(({ node, score }) => {
       const other = nodes.find((each) => each.node === node && each.state === 'ready');
-      return other && score < REACHED_SHARE ? `${name} does not reach ${other.name}` : [];
+      return other && score < REACHED_SHARE ? `${name} cannot reach ${other.name}` : [];
     }),
   );
 
@@ -142,14 +144,14 @@ function judgeGroup(nodes: readonly GroupNode[], asked: readonly AskedNode[]): F
   const parts = partsOf(nodes);
   if (bad.length === 0 && parts.length > 1)
     return fail(
-      `the nodes run and do not hear each other: ${parts.join(' | ')}`,
-      'The network between them is parted, or their way to NATS: mend it. `skein runbook partition` says more.',
+      `the nodes are running but partitioned: ${parts.join(' | ')}`,
+      'Repair the network between the nodes, or their connection to NATS. See `skein runbook partition`.',
     );
   const pairs = apart(nodes, asked);
   if (bad.length === 0 && pairs.length > 0)
     return fail(
-      `${pairs.join(', ')}: others keep them together`,
-      'What they ask each other fails. Look at the network between the two; `skein runbook partition` says more.',
+      `${pairs.join(', ')}; other nodes still reach both`,
+      'Requests between these nodes fail. Check the network between them, and see `skein runbook partition`.',
     );
   const degraded = nodes.flatMap(({ name, facts }) =>
     (facts?.warnings ?? []).flatMap((each) =>
@@ -160,12 +162,12 @@ function judgeGroup(nodes: readonly GroupNode[], asked: readonly AskedNode[]): F
   const again = nodes.filter(({ restarts }) => restarts > 0);
   if (bad.length === 0 && again.length > 0)
     return warn(
-      `${nodes.length} nodes of a group are ready; started again since it began: ${again.map(({ name, restarts }) => `${name}, ${restarts} times`).join('; ')}`,
-      'The log of the group says why each of them ended.',
+      `${nodes.length} nodes of the group are ready; restarted since the group started: ${again.map(({ name, restarts }) => `${name}, ${restarts} times`).join('; ')}`,
+      "The group's log shows why each node exited.",
     );
-  if (bad.length === 0) return ok(`${nodes.length} nodes of a group are ready`);
+  if (bad.length === 0) return ok(`${nodes.length} nodes of the group are ready`);
   return fail(
     `${bad.length} of ${nodes.length} nodes are not ready. ${bad.join('; ')}`,
-    'Begin with the first that is named; its log says more.',
+    'Start with the first node listed, and check its log.',
   );
 }

@@ -1,4 +1,4 @@
-/** Whether the policy that is written is the policy that decides. */
+/** Checks that the policy file on disk is the policy in force. */
 
 import { join } from 'node:path';
 import { fileStamp } from '../../host/index.ts';
@@ -6,7 +6,7 @@ import type { PolicyStatus } from '../../runtime/index.ts';
 import { POLICY_FILE, readPolicyFile } from '../../sandbox/index.ts';
 import { type Check, type Finding, fail, ok } from './check.ts';
 
-const ADVICE = '`skein policy check FILE` shows every problem of it with its line.';
+const ADVICE = '`skein policy check FILE` lists every problem with its line number.';
 
 export const policyCheck: Check = {
   layer: 'policy',
@@ -21,7 +21,7 @@ export const policyCheck: Check = {
     if (fileStamp(file) === undefined) return ok(WITHOUT_FILE);
     const read = await readPolicyFile(file);
     return read.ok
-      ? ok(`${file} can be read`)
+      ? ok(`${file} is valid`)
       : fail(`a node would deny everything: ${read.error.message}`, ADVICE);
   },
 };
@@ -32,8 +32,8 @@ function inForce(
 ): Finding {
   if (decidedBy === 'denied') return fail(`${where}everything is denied: ${problem}`, ADVICE);
   if (problem !== null)
-    return fail(`${where}the policy from before is in force: ${problem}`, ADVICE);
+    return fail(`${where}the previous policy is still in force: ${problem}`, ADVICE);
   return ok(decidedBy === 'file' ? `${file}, ${policies} policies` : WITHOUT_FILE);
 }
 
-const WITHOUT_FILE = 'what each run is granted decides: there is no policy file';
+const WITHOUT_FILE = "there is no policy file, so each run's grants apply";

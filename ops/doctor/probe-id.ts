@@ -1,4 +1,7 @@
-/** A node ID for asking others, which no node has: an ID of a node is 16 characters long, this one is 18. */
+/**
+ * Returns a node ID for probes that cannot collide with a real one: real IDs have 16 characters
+ * after the prefix, and this one has 18.
+ */
 import type { NodeId, Random } from '../../contracts/index.ts';
 
 export const probeId = (random: Random): NodeId =>

@@ -1,4 +1,4 @@
-/** The programs a node needs: Node itself, with nothing switched off, and nats-server. */
+/** Checks the programs that a node needs: an unrestricted Node.js, and nats-server. */
 import { findProgram } from '../../host/index.ts';
 import { type Check, fail, ok, skipped, warn } from './check.ts';
 
@@ -21,7 +21,7 @@ export const nodeVersionCheck: Check = {
     if (denied.length > 0)
       return fail(
         `Node ${versions.node} runs under --permission without ${denied.join(', ')}`,
-        'Start it without --permission: sandboxes have their own, and need processes, threads and an addon.',
+        'Start Node without --permission. Sandboxes set their own permissions, and need child processes, worker threads and an addon.',
       );
     const flags = process.execArgv.filter((flag) => !flag.startsWith('--disable-warning'));
     return ok(`Node ${versions.node}${flags.length > 0 ? ` with ${flags.join(' ')}` : ''}`);
@@ -35,10 +35,10 @@ export const programCheck: Check = {
     const wanted = { program: 'nats-server', debianPackage: 'nats-server', isFetched: false };
     const found = await findProgram(wanted);
     if (found.ok) return ok(found.value);
-    if (access) return skipped('not on this machine; the cluster has its own');
+    if (access) return skipped('not installed; the cluster already has a server');
     return warn(
-      'nats-server is not on this machine: a cluster without --nats would fetch it first',
-      'Install it (apt-get install nats-server), or name one that runs with --nats.',
+      'nats-server is not installed; starting a cluster without --nats would download it first',
+      'Install it (apt-get install nats-server), or use a running server with --nats.',
     );
   },
 };

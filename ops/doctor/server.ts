@@ -1,4 +1,4 @@
-/** The way to NATS: does anybody answer, in the clear or not, does it let this node in, and does it take its packets? */
+/** Checks the connection to NATS: reachability, TLS, credentials and the payload limit. */
 
 import { readClusterJson } from '../../cluster/index.ts';
 import { type SkeinError, success } from '../../contracts/index.ts';
@@ -32,7 +32,10 @@ export const serverCheck: Check = {
     if (!access) return skipped(NO_CLUSTER);
     const shown = withoutPassword(access.url);
     if (!URL.canParse(access.url))
-      return fail(`${shown} is no URL`, 'Write it as nats://HOST:PORT or tls://HOST:PORT.');
+      return fail(
+        `${shown} is not a valid URL`,
+        'Write it as nats://HOST:PORT or tls://HOST:PORT.',
+      );
     const { hostname, port } = new URL(access.url);
     const host = hostname.replace(/^\[(.*)\]$/, '$1');
     const greeting = await readGreeting({ host, port: Number(port || DEFAULT_PORT) });
@@ -41,18 +44,18 @@ export const serverCheck: Check = {
       const place = readClusterJson(patient.dataDir);
       const isJoined = place.ok && place.value?.invitation && place.value.nats === access.url;
       return fail(
-        `no server answers at ${shown}: ${reason}`,
+        `no server responds at ${shown}: ${reason}`,
         isJoined
-          ? 'Start what invited this node: it runs that server, or knows who does. Another server in its place would part the cluster.'
-          : 'Start nats-server there, or correct the address in --nats; a firewall may be between.',
+          ? 'Start the node or group that invited this node; it runs that server or knows its address. Substituting another server would split the cluster.'
+          : 'Start nats-server at that address, or correct --nats. A firewall may be blocking the connection.',
       );
     }
     const { line } = greeting.value;
     const info = line === undefined ? undefined : natsInfoIn(line);
     if (!info)
       return fail(
-        `what listens at ${shown} does not speak as a NATS server does`,
-        'See whether nats-server hangs there; a node or group replaces its own within a minute. If --nats names it: it takes the port for clients, not for monitoring or routes.',
+        `the service at ${shown} did not respond as a NATS server`,
+        'Check whether nats-server is hung; a node or group replaces its own server within a minute. With --nats, use the client port, not the monitoring or route port.',
       );
     patient.info = info;
     return ok(`nats-server ${info.version} at ${shown}`);
@@ -64,25 +67,28 @@ export const tlsCheck: Check = {
   needs: ['server'],
   look: async (patient) => {
     const { access, info } = patient;
-    if (!access || !info) return skipped('nothing to look at');
+    if (!access || !info) return skipped('nothing to check');
     if (isTlsWanted(access) && !info.isTlsOffered)
       return fail(
-        'TLS is expected, and the server speaks without',
-        'Give the server a certificate (tls in its configuration), or leave out tls:// and --nats-ca.',
+        'TLS is required, but the server does not offer it',
+        'Configure a certificate on the server (the tls block), or remove tls:// and --nats-ca.',
       );
     if (!info.isTlsOffered) {
       const { hostname } = new URL(access.url);
       return LOOPBACK.includes(hostname)
-        ? ok('none, on this machine')
-        : warn('none: what nodes say can be read on the way', 'Give the server a certificate.');
+        ? ok('not used; the server is on this machine')
+        : warn(
+            'not used; traffic between nodes can be read in transit',
+            'Configure a certificate on the server.',
+          );
     }
     const dialled = await dial(patient);
     if (!dialled.ok && layerIn(dialled.error) === 'tls')
       return fail(
-        `no TLS with the server: ${reasonIn(dialled.error)}`,
-        'Name the authorities that vouch for it with --nats-ca, by the name that its certificate bears.',
+        `the TLS handshake failed: ${reasonIn(dialled.error)}`,
+        "Pass the server's certificate authority with --nats-ca, and connect with the host name in its certificate.",
       );
-    return ok('the server’s certificate is believed');
+    return ok("the server's certificate is trusted");
   },
 };
 
@@ -91,13 +97,13 @@ export const credentialsCheck: Check = {
   needs: ['server', 'tls'],
   look: async (patient) => {
     const { access, info } = patient;
-    if (!access || !info) return skipped('nothing to look at');
+    if (!access || !info) return skipped('nothing to check');
     const dialled = patient.nats ? success(patient.nats) : await dial(patient);
     if (!dialled.ok) return refused(patient, dialled.error);
-    if (info.isAuthRequired) return ok(`accepted: ${access.credsFile ?? 'the key of the node'}`);
+    if (info.isAuthRequired) return ok(`accepted: ${access.credsFile ?? 'the node key'}`);
     return warn(
-      'the server asks for none: whoever reaches its port may do anything',
-      'Switch authentication on in its configuration; a server that Skein starts has it.',
+      'the server requires no authentication, so any client that reaches its port has full access',
+      "Enable authentication in the server's configuration. Servers that Skein starts have it enabled.",
     );
   },
 };
@@ -105,9 +111,9 @@ export const credentialsCheck: Check = {
 function refused({ access }: Patient, error: SkeinError): Finding {
   const without = access?.credsFile === undefined && !access?.url.includes('@');
   const advice = without
-    ? 'A server that Skein started lets in the members of its cluster, and this node is none, or none any more: `skein invite` there lets it in. Another wants credentials: --nats-creds.'
-    : 'Take the credentials that the server knows: --nats-creds, or user and password in the URL.';
-  return fail(`the server does not let this node in: ${reasonIn(error)}`, advice);
+    ? 'A server started by Skein accepts only members of its cluster, and this node is not one. Run `skein invite` on a member to add it. For any other server, pass credentials with --nats-creds.'
+    : 'Use credentials that the server accepts: --nats-creds, or a user and password in the URL.';
+  return fail(`the server rejected this node: ${reasonIn(error)}`, advice);
 }
 
 export const payloadCheck: Check = {
@@ -115,10 +121,10 @@ export const payloadCheck: Check = {
   needs: ['credentials'],
   look: async ({ nats, info }) => {
     const bytes = nats?.connection.info?.max_payload ?? info?.maxPayloadBytes ?? 0;
-    if (bytes >= PAYLOAD_BYTES_MIN) return ok(`${bytes} bytes a message`);
+    if (bytes >= PAYLOAD_BYTES_MIN) return ok(`${bytes} bytes per message`);
     return fail(
-      `the server takes ${bytes} bytes a message, Skein sends up to ${PAYLOAD_BYTES_MIN}`,
-      'Raise max_payload in its configuration to 1MB.',
+      `the server accepts ${bytes} bytes per message, but Skein sends up to ${PAYLOAD_BYTES_MIN}`,
+      "Raise max_payload in the server's configuration to 1MB.",
     );
   },
 };

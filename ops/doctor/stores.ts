@@ -38,9 +38,9 @@ export const storesCheck: Check = {
       const opened = isStopped ? await openLikeNode(each, ports) : inspectNodeKey(each);
       if (!opened.ok) return failed(opened.error);
     }
-    if (whole + used === 0) return skipped('nothing was kept yet');
+    if (whole + used === 0) return skipped('no data is stored yet');
     const { summary, isPending, conflictFiles } = format.value;
-    const found = `${summary}; ${whole} databases are whole, ${used} are in use and were judged at their opening`;
+    const found = `${summary}; ${whole} databases are intact, ${used} are in use and were verified when opened`;
     if (isPending)
       return warn(
         found,

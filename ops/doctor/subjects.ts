@@ -1,4 +1,7 @@
-/** The cluster's subjects: may this node say and hear what nodes say to each other? Nobody else is spoken to. */
+/**
+ * Checks that this node may publish and subscribe on the cluster's subjects. No other node receives
+ * the probes.
+ */
 import { errors } from '@nats-io/transport-node';
 import { gossipSubject } from '../../cluster/index.ts';
 import type { ThreadName } from '../../contracts/index.ts';
@@ -12,10 +15,10 @@ export const subjectsCheck: Check = {
   layer: 'subjects',
   needs: ['credentials'],
   look: async ({ nats, cluster, random, access }) => {
-    if (!nats) return skipped('nothing to look at');
+    if (!nats) return skipped('nothing to check');
     const denied = watchDenials(nats);
     const nobody = probeId(random);
-    // A server of Skein's own lets each member hear what is for it alone.
+    // A server started by Skein lets each member subscribe only to its own subjects.
     const node = access?.keySeed ? nodeKeyOf(access.keySeed).id : nobody;
     const own = subjectOf(cluster, { node, thread: 'doctor' as ThreadName });
     const subjects = [own, gossipSubject(cluster, 'all')];
@@ -38,10 +41,10 @@ export const subjectsCheck: Check = {
         );
       if (unheard !== undefined)
         return fail(
-          `what was said on ${unheard.subject} was not answered in ${ANSWER_MS} ms`,
-          'See that the server is not overloaded, and that its permissions let answers to _INBOX.> pass.',
+          `a request on ${unheard.subject} got no reply within ${ANSWER_MS} ms`,
+          'Check that the server is not overloaded and that its permissions allow replies to _INBOX.>.',
         );
-      return ok(`skein.${cluster}.> said, heard and answered, gossip too`);
+      return ok(`publish, subscribe and reply work on skein.${cluster}.>, including gossip`);
     } finally {
       for (const subscription of subscriptions)
         if (!nats.connection.isClosed()) subscription.unsubscribe();
@@ -51,11 +54,11 @@ export const subjectsCheck: Check = {
 
 interface Unanswered {
   readonly subject: string;
-  /** The server's reason, where it gave one. */
+  /** The server's reason, if it gave one. */
   readonly denied: string | undefined;
 }
 
-/** Undefined: it was answered. */
+/** Returns undefined if the request got a reply. */
 async function unanswered({ connection }: Nats, subject: string): Promise<Unanswered | undefined> {
   try {
     await connection.request(subject, '', { timeout: ANSWER_MS });

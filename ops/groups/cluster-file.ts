@@ -1,4 +1,7 @@
-/** Reads `cluster.yaml`: the node groups that one machine runs, checked before anything is started. */
+/**
+ * Reads and validates `cluster.yaml`, which defines the node groups of one machine, before anything
+ * starts.
+ */
 
 import { dirname, resolve } from 'node:path';
 import { satisfies, validRange } from 'semver';
@@ -26,7 +29,7 @@ import type { WantedNode } from './group-options.ts';
 
 const NODE_FIELDS = settingFields('rules', 'node');
 
-/** The earlier form of some of a group's settings. */
+/** The legacy form of some group settings. */
 const LimitsSchema = Type.Object(
   {
     ...Object.fromEntries(
@@ -44,7 +47,7 @@ const GroupSchema = Type.Object(
   {
     name: Type.String({
       pattern: '^[a-z][a-z0-9-]{0,30}$',
-      description: 'Its nodes are NAME-1, NAME-2, …',
+      description: 'The name of the group. Its nodes are named NAME-1, NAME-2, …',
       examples: ['workers'],
     }),
     count: Type.Integer({ minimum: 1, maximum: LIMITS.groupNodes }),
@@ -52,7 +55,7 @@ const GroupSchema = Type.Object(
     limits: Type.Optional(Type.Unsafe<LegacyNodeFields['limits']>(LimitsSchema)),
     version: Type.Optional(
       Type.String({
-        description: 'Versions of Skein that the group is written for: ">=0.1 <0.3".',
+        description: 'The range of Skein versions that the group supports, such as ">=0.1 <0.3".',
       }),
     ),
   },
@@ -65,7 +68,8 @@ export const ClusterFileSchema = Type.Object(
     nats: Type.Optional(
       Type.String({
         pattern: '^(nats|tls)://[^\\s/]+/?$',
-        description: 'Default: one nats-server for all groups of the file.',
+        description:
+          'The URL of the NATS server. By default, Skein starts one nats-server for all groups in the file.',
         examples: ['nats://10.0.0.1:4222'],
       }),
     ),
@@ -76,14 +80,17 @@ export const ClusterFileSchema = Type.Object(
 type ClusterFile = Static<typeof ClusterFileSchema>;
 
 export interface ClusterPlan {
-  /** What the groups have together. */
+  /** The settings that all groups share. */
   readonly settings: Settings;
   readonly nodes: readonly WantedNode[];
 }
 
 const checkSchema = checker(ClusterFileSchema);
 
-/** `version`: of this build. Failures: FILE_UNREADABLE, CONFIG_INVALID with the line and the pointer, in this file or in a policy. */
+/**
+ * `version` is this build's version. Fails with FILE_UNREADABLE, or with CONFIG_INVALID, which
+ * gives the line and pointer in this file or in a policy file.
+ */
 export async function readClusterFile(file: string, version: string): Promise<Result<ClusterPlan>> {
   const folder = dirname(resolve(file));
   const document = await readConfig(file, (value) => {
@@ -104,7 +111,7 @@ export async function readClusterFile(file: string, version: string): Promise<Re
   return success({ settings: settingsOf(settings, 'cluster'), nodes });
 }
 
-/** What a group says goes before what the file says for all. */
+/** A group's settings override the file's top-level settings. */
 function nodesOf(
   group: ClusterFile['groups'][number],
   ofAll: Settings,
@@ -128,7 +135,7 @@ const ownSettingsOf = (group: ClusterFile['groups'][number], folder: string): Re
     folder,
   );
 
-/** `limits` and a key of the group give one setting two values. */
+/** Describes a setting that has different values in `limits` and in the group itself. */
 function conflictAt(pointer: string, { details }: SkeinError): Mismatch {
   const { argument, found, expected } = details as Mismatch & { readonly argument: string };
   const inFile = (text: string): string => text.replace('settings.', '');
@@ -139,20 +146,20 @@ function conflictAt(pointer: string, { details }: SkeinError): Mismatch {
   };
 }
 
-/** What the schema cannot say. */
+/** Checks the constraints that the schema cannot express. */
 function faultOf({ groups }: ClusterFile, version: string, folder: string): Mismatch | undefined {
   const names = groups.map(({ name }) => name);
   let count = 0;
   for (const [at, group] of groups.entries()) {
     const pointer = `/groups/${at}`;
     if (names.indexOf(group.name) !== at) {
-      const found = `a second group ${group.name}`;
-      return { pointer: `${pointer}/name`, found, expected: 'a name of its own' };
+      const found = `a second group named ${group.name}`;
+      return { pointer: `${pointer}/name`, found, expected: 'a unique name' };
     }
     count += group.count;
     if (count > LIMITS.groupNodes) {
       const expected = `at most ${LIMITS.groupNodes}`;
-      return { pointer: `${pointer}/count`, found: `${count} nodes in all`, expected };
+      return { pointer: `${pointer}/count`, found: `${count} nodes in total`, expected };
     }
     const own = ownSettingsOf(group, folder);
     if (!own.ok) return conflictAt(pointer, own.error);
@@ -165,7 +172,7 @@ function faultOf({ groups }: ClusterFile, version: string, folder: string): Mism
 function versionFault(range: string | undefined, version: string) {
   if (range === undefined) return undefined;
   if (validRange(range) === null)
-    return { found: preview(range), expected: 'a range of versions, as ">=0.1.0 <0.3.0"' };
+    return { found: preview(range), expected: 'a version range, such as ">=0.1.0 <0.3.0"' };
   return satisfies(version, range)
     ? undefined
     : { found: `this build, ${version}`, expected: `a version in ${range}` };

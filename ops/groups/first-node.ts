@@ -1,19 +1,25 @@
-/** A directory that one node had to itself becomes that of a group. */
+/** Converts the data directory of a single node into that of a group. */
 import fs from 'node:fs';
 import { join } from 'node:path';
 import { readClusterJson } from '../../cluster/index.ts';
 import { DATA_FORMAT, failure, type Result, reasonOf, success } from '../../contracts/index.ts';
 import { makeDataDir, readLastStart, writeMarker } from '../../runtime/index.ts';
 
-/** What is a node's own. Skills, rules, halts and signers stay where a group looks for them. */
+/**
+ * The files that belong to the node. Skills, rules, halt orders and signers stay in place, where
+ * the group expects them.
+ */
 const OF_NODE =
   /^((accounts|journal|kv|memories|runs|state)\.db(-\w+)?|node\.key|receipts|workspaces)$/;
 
 /**
- * Makes the node that had `dataDir` to itself the first of the group that is about to start there: its runs go on, and its key, its actors and
- * what its skills remember come along. Whoever was let into a cluster of others stays in it under the key that they know, and is left alone.
- * A start that broke off in here is made up for by the next. Success gives its name, undefined where there was none. Failures: CONFIG_INVALID,
- * FILE_UNREADABLE, FILE_UNWRITABLE.
+ * Makes the single node in `dataDir` the first node of the group that is about to start there. It
+ * keeps its runs, key, actors and skill data. A node that has joined another cluster is left
+ * unchanged, so that it stays a member under its known key.
+ *
+ * An interrupted conversion is completed by the next start. Returns the node's new name, or
+ * undefined if no node was converted. Fails with CONFIG_INVALID, FILE_UNREADABLE or
+ * FILE_UNWRITABLE.
  */
 export function makeFirstOfGroup(
   dataDir: string,
@@ -33,8 +39,8 @@ export function makeFirstOfGroup(
     if (fs.existsSync(join(folder, 'node.key'))) return success(undefined);
     makeDataDir(folder);
     writeMarker(folder, { format: DATA_FORMAT });
-    // Each database before its log: one without a log would pass for whole.
-    // The key moves last, because it marks the move as finished.
+    // Each database moves before its write-ahead log, because a database left behind without its
+    // log would look complete. The key moves last, because it marks the move as finished.
     const files = fs.readdirSync(dataDir).filter((file) => file !== 'node.key');
     for (const file of [...files.sort(), 'node.key']) {
       const target = join(folder, file);

@@ -1,4 +1,7 @@
-/** What an operator asks of a running group: how it is, to drain one of its nodes, to replace all. One rollout at a time. */
+/**
+ * The operations on a running group: status, draining a node and redeploying. Only one rollout runs
+ * at a time.
+ */
 
 import { failure, type Mismatch, type Result, success } from '../../contracts/index.ts';
 import { packageFile } from '../../host/index.ts';
@@ -26,36 +29,47 @@ import type { RunningGroup } from './start-group.ts';
 export interface GroupStatus {
   readonly cluster: string;
   readonly nats: string;
-  /** Null: the group does not run it. */
+  /** Null if the group does not manage the NATS server. */
   readonly isNatsAnswering: boolean | null;
-  /** Null: as above. */
+  /** Null if the group does not manage the NATS server. */
   readonly slowConsumers: SlowConsumerCount | null;
   readonly dataDir: string;
-  /** Of the supervisor. */
+  /** The supervisor's process ID. */
   readonly pid: number;
-  /** Of the supervisor, and of each node that it starts. Undefined: the nodes answer without one. */
+  /**
+   * The release of the supervisor and of the nodes that it starts. Undefined if the nodes run
+   * without a supervisor.
+   */
   readonly release?: { readonly version: string; readonly folder: string };
   readonly uptimeMs: number;
   readonly isRedeploying: boolean;
   readonly nodes: readonly GroupNode[];
-  /** Who hears whom, by name; more than one: the network between them is parted. */
+  /**
+   * The sets of nodes that can reach each other, by name. More than one set means a network
+   * partition.
+   */
   readonly parts: readonly string[];
 }
 
 /** Which nodes are replaced, and with which settings. */
 export interface RedeployRequest {
-  /** Of this group alone. */
+  /** Replaces only the nodes of this group. */
   readonly group?: string;
-  /** This one alone. */
+  /** Replaces only this node. */
   readonly node?: string;
-  /** New settings, for the nodes that there are; default: those that they have. */
+  /**
+   * A cluster file with new settings for the existing nodes. By default they keep their settings.
+   */
   readonly file?: string;
-  /** Only nodes that do not run: damaged data are set aside, and what came before is kept. */
+  /**
+   * Restarts only the nodes that are down. Corrupt data is quarantined, and the data before it is
+   * kept.
+   */
   readonly recoverJournal?: boolean;
   readonly timeoutMs: number;
 }
 
-/** What a person can do with a group of nodes. */
+/** Carries out an operator's commands on a node group. */
 export class GroupOperator {
   readonly #group: RunningGroup;
   readonly #version: string;
@@ -63,14 +77,17 @@ export class GroupOperator {
   readonly #left = Promise.withResolvers<string | undefined>();
   #isRedeploying = false;
 
-  /** `version`: of this build, for the version ranges in files of groups. */
+  /** `version` is this build's version, which is checked against the ranges in cluster files. */
   constructor(group: RunningGroup, version: string) {
     this.#group = group;
     this.#version = version;
     this.#bornMs = group.ports.clock.monotonicMs();
   }
 
-  /** Settles when another supervisor wants to have the nodes; with the folder of a release, when this process is to become it. */
+  /**
+   * Resolves when another supervisor asks to take over the nodes. The value is a release folder if
+   * this process is to become that supervisor.
+   */
   get left(): Promise<string | undefined> {
     return this.#left.promise;
   }
@@ -96,12 +113,15 @@ export class GroupOperator {
     };
   }
 
-  /** Tells of each change of a node. @returns a function that ends it. */
+  /** Calls `changed` whenever a node changes. Returns a function that unsubscribes. */
   onChange(changed: () => void): () => void {
     return this.#group.supervisor.onEvent(changed);
   }
 
-  /** Failures: ARGUMENT_INVALID, DRAIN_TIMEOUT, NODE_UNREACHABLE, OVERLOADED while nodes are replaced. */
+  /**
+   * Fails with ARGUMENT_INVALID, DRAIN_TIMEOUT or NODE_UNREACHABLE, or with OVERLOADED during a
+   * redeploy.
+   */
   async drain(name: string, timeoutMs: number): Promise<Result<DrainReport>> {
     return this.#isRedeploying ? busy() : this.#group.supervisor.drain(name, timeoutMs);
   }
@@ -110,19 +130,25 @@ export class GroupOperator {
     return this.#isRedeploying ? busy() : this.#group.supervisor.resume(name);
   }
 
-  /** For a fault that is injected. Failure: ARGUMENT_INVALID. */
+  /** Delays a node's restart, for fault injection. Fails with ARGUMENT_INVALID. */
   hold(name: string, forMs: number): Result<void> {
     return this.#group.supervisor.hold(name, forMs);
   }
 
-  /** For the next supervisor: this one goes and lets the nodes work on. Failure: OVERLOADED while nodes are replaced. */
+  /**
+   * Hands over to the next supervisor: this one exits and the nodes keep running. Fails with
+   * OVERLOADED during a redeploy.
+   */
   leave(release?: string): Result<void> {
     if (this.#isRedeploying) return busy();
     this.#left.resolve(release);
     return success(undefined);
   }
 
-  /** Failures: REDEPLOY_FAILED, CONFIG_INVALID, FILE_UNREADABLE, ARGUMENT_INVALID, OVERLOADED while another is under way. */
+  /**
+   * Fails with REDEPLOY_FAILED, CONFIG_INVALID, FILE_UNREADABLE or ARGUMENT_INVALID, or with
+   * OVERLOADED during another redeploy.
+   */
   async redeploy(
     request: RedeployRequest,
     onStep: (step: RolloutStep) => void,
@@ -132,7 +158,7 @@ export class GroupOperator {
     try {
       const settings = await this.#settingsFor(request);
       if (!settings.ok) return settings;
-      // A file that was changed in its place is broken for the way back, too.
+      // Validates first: a file that was edited in place would break the rollback too.
       for (const node of settings.value) {
         const readable = await nodeOptionsOf(node.settings);
         if (!readable.ok) return readable;
@@ -142,7 +168,7 @@ export class GroupOperator {
         .nodes()
         .find(({ facts }) => facts?.troubles.includes(NATS_UNREACHABLE));
       if (cutOff) {
-        const reason = `${NATS_UNREACHABLE}: a node that starts now could not join the others`;
+        const reason = `${NATS_UNREACHABLE}, so a restarted node could not rejoin the cluster`;
         return failure('REDEPLOY_FAILED', { node: cutOff.name, reason, isBack: true });
       }
       const { timeoutMs } = request;
@@ -152,7 +178,7 @@ export class GroupOperator {
         timeoutMs,
         clock,
         onStep,
-        // What does not run is no worse off for another that does not begin.
+        // These nodes are already down, so one failed start is no reason to stop the rollout.
         isStubborn: request.recoverJournal === true,
       });
       if (done.ok && request.file !== undefined) this.#remember(request.file);
@@ -162,7 +188,7 @@ export class GroupOperator {
     }
   }
 
-  /** The next start is to have the same settings. */
+  /** Saves the file's path, so that the next start uses the same settings. */
   #remember(file: string): void {
     const { dataDir } = this.#group;
     const last = readLastStart(dataDir);
@@ -180,7 +206,7 @@ export class GroupOperator {
     const isDown = ({ pid }: GroupNode): boolean => pid === null;
     const inGroup = running
       .filter(({ group: of, name }) => (group ?? of) === of && (one ?? name) === name)
-      // Those that work go on while others begin.
+      // Down nodes go first, so that the healthy ones keep serving meanwhile.
       .toSorted((a, b) => Number(isDown(b)) - Number(isDown(a)));
     if (one !== undefined && inGroup.length === 0) {
       const expected = `one of ${running.map(({ name }) => name).join(', ')}`;
@@ -188,7 +214,7 @@ export class GroupOperator {
     }
     const chosen = recoverJournal ? inGroup.filter(isDown) : inGroup;
     if (recoverJournal && chosen.length === 0) {
-      const expected = 'a node that does not run: the others have sound data';
+      const expected = 'a node that is down; running nodes have intact data';
       return failure('ARGUMENT_INVALID', {
         argument: '--recover-journal',
         found: 'none',
@@ -217,12 +243,13 @@ export class GroupOperator {
   }
 }
 
-/** Nodes keep the cluster and the NATS that their group began with. */
+/** Rejects a change of the cluster name or NATS address, which are fixed when the group starts. */
 function otherCluster(
   { cluster, nats }: ClusterPlan['settings'],
   running: { readonly cluster: string; readonly nats: string },
 ): Mismatch | undefined {
-  const expected = (what: string) => `${what}, as it runs: another takes a new start of the group`;
+  const expected = (what: string) =>
+    `${what}, the current value; changing it requires a restart of the group`;
   if (cluster !== undefined && cluster !== running.cluster)
     return { pointer: '/cluster', found: cluster, expected: expected(running.cluster) };
   if (nats !== undefined && nats !== running.nats)
@@ -230,7 +257,7 @@ function otherCluster(
   return undefined;
 }
 
-/** A redeploy replaces the nodes that there are: a file that names others belongs to another start. */
+/** Rejects a file that names other nodes. A redeploy only replaces the existing ones. */
 function otherNodes(
   nodes: readonly WantedNode[],
   running: readonly GroupNode[],
@@ -238,7 +265,11 @@ function otherNodes(
   const [found, expected] = [nodes, running].map((all) => all.map(({ name }) => name).join(', '));
   return found === expected
     ? undefined
-    : { pointer: '/groups', found: `the nodes ${found}`, expected: `those that run: ${expected}` };
+    : {
+        pointer: '/groups',
+        found: `the nodes ${found}`,
+        expected: `the running nodes: ${expected}`,
+      };
 }
 
-const busy = () => failure('OVERLOADED', { reason: 'the nodes of the group are being replaced' });
+const busy = () => failure('OVERLOADED', { reason: 'a redeploy of the group is in progress' });

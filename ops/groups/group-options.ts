@@ -1,4 +1,4 @@
-/** The options of `startNodeGroup`, checked and brought into today's form. */
+/** Validates the options of `startNodeGroup` and converts legacy forms to the current one. */
 import {
   failure,
   groupSettingsOf,
@@ -23,24 +23,27 @@ import {
   STRATEGY_OPTIONS,
 } from '../../supervisor/index.ts';
 
-/** A node of the group, before it is known where the group's data is. */
+/** A node of the group that has no data directory assigned yet. */
 export type WantedNode = Omit<NodeSettings, 'dataDir'>;
-/** The same as a program passes it, in either form. */
+/** A node of the group as a program passes it, in the current or the legacy form. */
 export type GivenGroupNode = Omit<GivenNode, 'dataDir'>;
 
-/** Which nodes a group has, and what they have in common. */
+/** The nodes of a group and their shared settings. */
 export interface StartGroupOptions
   extends Pick<NodeGroupOptions, 'onEvent' | 'onStderr' | 'strategy' | 'startMs' | 'stopMs'>,
     LegacyGroupOptions {
-  /** The nodes have theirs in `<dataDir>/nodes/<name>`. */
+  /** Each node's data directory is `<dataDir>/nodes/<name>`. */
   readonly dataDir: string;
-  /** For all nodes; these win over a node's own settings. */
+  /** Settings for all nodes. They override a node's own settings. */
   readonly settings?: Settings;
   readonly nodes: readonly GivenGroupNode[];
-  /** The cluster.yaml that names them. */
+  /** The cluster.yaml that defines the nodes. */
   readonly file?: string;
   readonly logFormat?: 'json' | 'plain';
-  /** Takes over the node that works on in a directory since its supervisor is gone; undefined: none does. */
+  /**
+   * Adopts the node that is still running in a directory without a supervisor. Returns undefined if
+   * there is none.
+   */
   readonly takeOver?: (dataDir: string) => Promise<ProcessHandle | undefined>;
 }
 
@@ -72,7 +75,9 @@ interface GroupPlan {
   readonly nodes: readonly WantedNode[];
 }
 
-/** Failure: ARGUMENT_INVALID for an unknown option, or for two forms that disagree. */
+/**
+ * Fails with ARGUMENT_INVALID for an unknown option, or if the current and legacy forms disagree.
+ */
 export function readGroupOptions(options: StartGroupOptions): Result<GroupPlan> {
   const unknown = unknownOption('startNodeGroup', START_GROUP_OPTIONS, options);
   if (unknown) return unknown;
@@ -81,14 +86,14 @@ export function readGroupOptions(options: StartGroupOptions): Result<GroupPlan> 
   if (common.value.settings.trustedKeys)
     return failure('ARGUMENT_INVALID', {
       argument: 'trustedKeys',
-      found: 'it for a group of nodes',
-      expected: 'it for a single node; a group joins others by `skein invite` and --join',
+      found: 'the option on a node group',
+      expected: 'it only on a single node; a group joins a cluster with `skein invite` and --join',
     });
   const nodes = wantedNodesOf(options.nodes);
   return nodes.ok ? success({ ...common.value, nodes: nodes.value }) : nodes;
 }
 
-/** Failure: as of `readGroupOptions`. */
+/** Fails as `readGroupOptions` does. */
 export function wantedNodesOf(given: readonly GivenGroupNode[]): Result<readonly WantedNode[]> {
   const nodes: WantedNode[] = [];
   for (const node of given) {
@@ -99,9 +104,9 @@ export function wantedNodesOf(given: readonly GivenGroupNode[]): Result<readonly
   return success(nodes);
 }
 
-/** `count` equal nodes: `n1`, `n2`, … */
+/** Returns `count` identical nodes named `n1`, `n2`, … */
 export function equalNodes(count: number, settings?: Settings): readonly WantedNode[];
-/** The earlier form of `equalNodes(count, { threads })`. */
+/** The legacy form of `equalNodes(count, { threads })`. */
 export function equalNodes(
   count: number,
   threads: number,

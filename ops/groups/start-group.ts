@@ -1,4 +1,7 @@
-/** A group of node processes on this machine: a NATS that somebody runs or one of their own, and a supervisor over them. */
+/**
+ * Starts a group of node processes on this machine under a supervisor, with an external NATS server
+ * or a managed one.
+ */
 
 import { existsSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
@@ -65,35 +68,43 @@ import {
 export interface RunningGroup {
   readonly supervisor: NodeGroup;
   readonly cluster: string;
-  /** Without its password. */
+  /** The NATS URL without its password. */
   readonly nats: string;
-  /** Null: it is none of the group's. */
+  /** Returns null if the group does not manage the NATS server. */
   readonly isNatsAnswering: () => boolean | null;
   readonly slowConsumers: () => SlowConsumerCount | null;
   readonly dataDir: string;
   readonly ports: Ports;
-  /** The nodes, or one node, as this group would start them. @throws SkeinException ARGUMENT_INVALID for unknown or conflicting options */
+  /**
+   * Returns the settings with which this group would start the given nodes.
+   * @throws SkeinException ARGUMENT_INVALID for unknown or conflicting options
+   */
   readonly settingsOf: {
     (wanted: GivenGroupNode): ShownNode;
     (wanted: readonly GivenGroupNode[]): readonly ShownNode[];
   };
-  /** By name: the nodes that were taken over, with the settings of their start. */
+  /** The names of the adopted nodes, which keep the settings that they were started with. */
   readonly takenOver: readonly string[];
-  /** The name of the node that had the directory to itself before. */
+  /** The new name of the single node that used the directory before the group. */
   readonly nodeBefore: string | undefined;
-  /** Ends the nodes, then the nats-server when it is the group's own. */
+  /** Stops the nodes, and then the nats-server if the group manages it. */
   readonly stop: () => Promise<void>;
-  /** Ends all but the nodes: once this process is gone the next supervisor can take them over. */
+  /**
+   * Stops everything except the nodes. Once this process exits, the next supervisor can adopt them.
+   */
   readonly leave: () => Promise<void>;
 }
 
 const LOG_LEVEL = 'warn';
 
-/** What a node may find in its environment; everything else it is told by flags. */
+/** The environment variables that nodes inherit. All other configuration is passed as flags. */
 const PASSED_ON =
   /^(SKEIN_SECRET_\w+|OTEL_\w+|SKEIN_HIDDEN_PROGRAMS|PATH|HOME|TMPDIR|LANG|LC_\w+|TZ|XDG_\w+|SSL_CERT_\w+|NODE_EXTRA_CA_CERTS)$/;
 
-/** For this process alone. Success gives the new name of the node that had it to itself. Failures: NODE_RUNNING, those of `makeFirstOfGroup`. */
+/**
+ * Claims the directory for this process. Returns the new name of the single node that used it
+ * before, if any. Fails with NODE_RUNNING, or as `makeFirstOfGroup` does.
+ */
 async function takeDirectory(
   dataDir: string,
   names: readonly string[],
@@ -103,7 +114,8 @@ async function takeDirectory(
   } catch (thrown) {
     return failure('FILE_UNWRITABLE', { file: dataDir, reason: reasonOf(thrown) });
   }
-  // One that begins or ends there answers nobody, and its nats-server is not to be taken for a leftover.
+  // A node that is starting or stopping answers no requests, and its nats-server must not be
+  // mistaken for an orphan.
   const noted = join(dataDir, SUPERVISOR_FILE);
   let pid = notedIn(noted);
   if (pid !== undefined || (await isInUse(join(dataDir, 'journal.db'))))
@@ -118,7 +130,10 @@ async function takeDirectory(
   return makeFirstOfGroup(dataDir, names);
 }
 
-/** Settles once the nodes are being started; `supervisor.ready()` tells when they are. Failures: those of `readGroupOptions` and `joinOrCreateCluster`, and NODE_KEY_UNUSABLE. */
+/**
+ * Resolves once the nodes are starting; `supervisor.ready()` resolves when they are ready. Fails
+ * with NODE_KEY_UNUSABLE, or as `readGroupOptions` and `joinOrCreateCluster` do.
+ */
 export async function startGroupWith(
   features: readonly FeatureEntry[],
   options: StartGroupOptions,
@@ -150,7 +165,7 @@ export async function startGroupWith(
   const lines = settingsOf(nodes).map(lineOf);
   const unusable = lines.find((line) => !line.ok);
   if (unusable?.ok === false)
-    log.error('a node is not on the list of members', { error: unusable.error });
+    log.error('node could not be added to the member list', { error: unusable.error });
   const way = await joinOrCreateCluster({
     ...membershipOf(settings),
     cluster: settings.cluster,
@@ -211,7 +226,7 @@ interface StarterParts {
   readonly dataDir: string;
   readonly settings: Settings;
   readonly way: JoinedCluster;
-  /** The nodes that are taken over; each is removed when its first start uses it. */
+  /** The adopted nodes. Each is removed when its first start uses it. */
   readonly atWork: Map<string, ProcessHandle>;
   /** Otherwise a node's log goes to this process's stderr, where it outlives the supervisor. */
   readonly readsStderr: boolean;
@@ -226,7 +241,7 @@ function starterOf({
 }: StarterParts): (node: NodeSettings) => ProcessHandle {
   const { cluster, access, members } = way;
   const shared: Settings = {
-    // The first three also hold for a node that a program starts again with settings of its own.
+    // The first three also apply to a node that a program restarts with its own settings.
     signers: settings.signers ?? join(dataDir, SIGNERS_FILE),
     requireSigned: settings.requireSigned,
     log: settings.log ?? LOG_LEVEL,
@@ -248,7 +263,7 @@ function starterOf({
   };
 }
 
-/** Gives nodes their data directories and the settings that the group has for all. */
+/** Returns a function that gives nodes their data directories and the group's shared settings. */
 export function placerOf(
   dataDir: string,
   ofAll: Settings,
@@ -267,7 +282,10 @@ export function placerOf(
   return placeAny as RunningGroup['settingsOf'];
 }
 
-/** Says whether a node is to start without its damaged data. Once: damage that comes later somebody has to look at anew. */
+/**
+ * Returns a function that decides whether a node starts with journal recovery. Each request applies
+ * once, because later corruption needs a new decision by the operator.
+ */
 function recoversOnce(isForAll: boolean): (node: NodeSettings) => boolean {
   const [started, asked] = [new Set<string>(), new WeakSet<NodeSettings>()];
   return (node) => {
@@ -279,7 +297,9 @@ function recoversOnce(isForAll: boolean): (node: NodeSettings) => boolean {
   };
 }
 
-/** By name: the nodes that work on since an earlier supervisor of the directory is gone. */
+/**
+ * Adopts the nodes that outlived an earlier supervisor of the directory, and returns them by name.
+ */
 async function nodesAtWork({
   dataDir,
   takeOver = async () => undefined,
@@ -291,7 +311,10 @@ async function nodesAtWork({
   );
 }
 
-/** The process of a node. What may hold a password goes by the environment, which only the same user can read. */
+/**
+ * Describes a node's process. Values that may contain a password go in the environment, which only
+ * the same user can read.
+ */
 function launchSpec(dataDir: string, settings: Settings): ProcessSpec {
   const { args, env } = commandLineOf(settings);
   const passedOn = Object.entries(process.env).filter(([name]) => PASSED_ON.test(name));
@@ -310,7 +333,7 @@ function launchSpec(dataDir: string, settings: Settings): ProcessSpec {
   };
 }
 
-/** Two nodes cannot serve metrics on one port: the next free one is taken, in the order of the nodes. */
+/** Gives each node its own metrics port by taking the next unassigned one, in node order. */
 function withOwnPorts(nodes: readonly NodeSettings[]): readonly NodeSettings[] {
   const taken = new Set<number>();
   return nodes.map((node) => {
@@ -322,7 +345,7 @@ function withOwnPorts(nodes: readonly NodeSettings[]): readonly NodeSettings[] {
   });
 }
 
-/** A node whose data somebody has removed begins as another one. */
+/** A node whose data was deleted gets a new identity, which must be added to the member list. */
 function enlistAnew(
   node: Pick<NodeSettings, 'dataDir' | 'name'>,
   members: Pick<ClusterMembers, 'enlist'>,
@@ -331,7 +354,10 @@ function enlistAnew(
   if (line?.ok) members.enlist([line.value]);
 }
 
-/** What the group's list has of a node, whose key is made where there is none yet. Failure: NODE_KEY_UNUSABLE. */
+/**
+ * Returns a node's entry for the member list, and creates its key if needed. Fails with
+ * NODE_KEY_UNUSABLE.
+ */
 function lineOf({
   dataDir,
   name,

@@ -1,4 +1,4 @@
-/** `nuke`: takes away what Skein made in a data directory, and nothing else. */
+/** `skein nuke`: deletes the files that Skein created in a data directory, and nothing else. */
 import { readFile, rmdir, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { failure, type Result, reasonOf, success } from '../../contracts/index.ts';
@@ -14,15 +14,18 @@ export interface Nuked {
   readonly files: number;
   readonly folders: number;
   readonly sizeBytes: number;
-  /** Folders that stay, since something is in them that Skein did not make; the data directory too. */
+  /**
+   * The folders that remain because they contain files that Skein did not create, possibly
+   * including the data directory.
+   */
   readonly left: readonly string[];
   /** What could not be removed, and why. */
   readonly failed: readonly { readonly path: string; readonly reason: string }[];
 }
 
 /**
- * Does something still use what would be removed: a node that answers no command, or a nats-server that outlived its node?
- * Failure: NODE_RUNNING, with process ID 0, which is not known.
+ * Fails with NODE_RUNNING if the files are still used by an unresponsive node or an orphaned
+ * nats-server. The process ID is unknown and reported as 0.
  */
 export async function refuseInUse(plan: NukePlan): Promise<Result<void>> {
   for (const { path } of plan.files) {
@@ -41,8 +44,8 @@ async function portIn(config: string): Promise<number | undefined> {
 }
 
 /**
- * Removes what the plan names, file by file, then the folders that are empty, the data directory last. Of a folder in which Skein
- * made nothing all stays. Never rejects.
+ * Deletes the plan's files, then its empty folders, and the data directory last. A directory
+ * without any of Skein's files is left untouched. Never rejects.
  */
 export async function nuke(dataDir: string, plan: NukePlan): Promise<Nuked> {
   const failed: { path: string; reason: string }[] = [];
@@ -70,7 +73,7 @@ export async function nuke(dataDir: string, plan: NukePlan): Promise<Nuked> {
   return { files, folders, sizeBytes, left, failed };
 }
 
-/** The data directories in a plan: of the node itself, and of each node of a group. */
+/** Returns the data directories in a plan: the top-level one, and one per node of a group. */
 export const dataDirsIn = (dataDir: string, plan: NukePlan): readonly string[] => [
   dataDir,
   ...plan.folders.filter((path) => dirname(path) === join(dataDir, 'nodes')),

@@ -1,6 +1,6 @@
 /**
- * Everything that Skein makes in a data directory, by name. What is not on this list is somebody else's, and `skein nuke` leaves
- * it alone. Who makes a new file in the data directory adds it here: tests/integration/runtime/nuke.test.ts compares.
+ * Lists everything that Skein creates in a data directory. `skein nuke` leaves anything else alone.
+ * Add every new file here; tests/integration/runtime/nuke.test.ts checks the list.
  */
 
 import { ALL_HEAD, OWN_HEAD } from '../../cluster/index.ts';
@@ -11,7 +11,10 @@ export interface MadeFile {
   readonly kind: 'file';
   readonly name: RegExp;
   readonly by: string;
-  /** Skein's only as long as its text begins so: an operator may have taken it over. */
+  /**
+   * The file is Skein's only while it starts with this text, because an operator may have replaced
+   * it.
+   */
   readonly begins?: string;
 }
 
@@ -19,7 +22,7 @@ export interface MadeFolder {
   readonly kind: 'folder';
   readonly name: RegExp;
   readonly by: string;
-  /** Read when it is needed, since folders hold folders of their kind. */
+  /** Evaluated lazily, because the definitions are recursive. */
   readonly inside: () => readonly Made[];
 }
 
@@ -38,7 +41,7 @@ const folder = (name: RegExp, by: string, inside: () => readonly Made[]): MadeFo
   inside,
 });
 
-/** A database, what SQLite keeps beside it, and what the handling of damage leaves. */
+/** Matches a database, SQLite's side files, and the files that recovery from corruption leaves. */
 const database = (name: string): MadeFile =>
   file(
     new RegExp(
@@ -47,7 +50,7 @@ const database = (name: string): MadeFile =>
     'stores',
   );
 
-/** The file store of JetStream, 2.9 to 2.12, whose names are the server's. */
+/** The file store of JetStream 2.9 to 2.12. The server chooses these names. */
 const CONSUMER: readonly Made[] = [
   file(/^(meta\.inf|meta\.sum|meta\.key|o\.dat|o\.key)(\.tmp)?$/, 'nats-server'),
 ];
@@ -77,10 +80,10 @@ const TILES: readonly Made[] = [
   folder(/^x\d{3}$/, 'receipts', () => TILES),
 ];
 
-/** What skills have written. */
+/** Files that skills have written can have any name. */
 const ANYTHING: readonly Made[] = [
-  file(/./s, 'files of runs'),
-  folder(/./s, 'files of runs', () => ANYTHING),
+  file(/./s, 'run workspaces'),
+  folder(/./s, 'run workspaces', () => ANYTHING),
 ];
 
 /** What a migration has exported or moved away. */
@@ -102,7 +105,7 @@ export const DATA_DIRECTORY: readonly Made[] = [
   file(/^format\.json(\.partial)?$|^migration\.lock$/, 'data format'),
   folder(/^format-\d+$/, 'data format', () => ORIGINALS),
   file(/^peer\.key(\.partial)?$/, 'peers'),
-  file(/^api-keys\.json(\.partial)?$/, 'keys for HTTP'),
+  file(/^api-keys\.json(\.partial)?$/, 'API keys'),
   file(/^cluster\.json(\..+)?$/, 'cluster'),
   file(/^\.gitignore$/, 'data directory', IGNORE_TEXT),
   file(/^member-keys(\.partial)?$/, 'members', OWN_HEAD),
@@ -112,7 +115,7 @@ export const DATA_DIRECTORY: readonly Made[] = [
   file(/^failure-rules\.sound\.yaml(\.partial)?$/, 'failure rules'),
   file(/^supervisor\.pid$/, 'node group'),
   file(/^faults-barred$/, 'faults'),
-  folder(/^workspaces$/, 'files of runs', () => ANYTHING),
+  folder(/^workspaces$/, 'run workspaces', () => ANYTHING),
   folder(/^halts$/, 'kill switch', () => [
     file(/^[\w.-]+\.json(\.partial|\.damaged)?$/, 'kill switch'),
   ]),
@@ -121,11 +124,11 @@ export const DATA_DIRECTORY: readonly Made[] = [
     file(/^format-1\.names(\.partial)?$/, 'registry'),
     file(/^[\w-]+\.lineage(\.partial)?$/, 'registry'),
   ]),
-  folder(/^nats$/, 'nats-server of our own', () => [
-    file(/^nats-server\.conf$/, 'nats-server of our own', `${CONFIG_FIRST_LINE}\n`),
-    file(/^users\.conf(\.new)?$/, 'nats-server of our own'),
-    file(/^node\.nk$/, 'nats-server of our own'),
-    file(/^nats-server\.pid$/, 'nats-server of our own'),
+  folder(/^nats$/, 'managed nats-server', () => [
+    file(/^nats-server\.conf$/, 'managed nats-server', `${CONFIG_FIRST_LINE}\n`),
+    file(/^users\.conf(\.new)?$/, 'managed nats-server'),
+    file(/^node\.nk$/, 'managed nats-server'),
+    file(/^nats-server\.pid$/, 'managed nats-server'),
     folder(/^jetstream$/, 'nats-server', () => JETSTREAM),
   ]),
   folder(/^receipts$/, 'receipts', () => [

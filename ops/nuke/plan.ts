@@ -1,4 +1,4 @@
-/** What of a data directory is Skein's, found by walking it; no symbolic link is followed. */
+/** Walks a data directory to find Skein's files. Symbolic links are not followed. */
 import type { Dirent } from 'node:fs';
 import { lstat, open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -14,17 +14,23 @@ export interface PlannedFile {
 
 export interface NukePlan {
   readonly files: readonly PlannedFile[];
-  /** Skein's folders, deepest first: each goes when nothing is left in it. None without files. */
+  /**
+   * Skein's folders, deepest first. Each is deleted once it is empty. The list is empty if there
+   * are no files.
+   */
   readonly folders: readonly string[];
-  /** What Skein did not make, folders without what is in them. */
+  /** The paths that Skein did not create. The contents of such folders are not listed. */
   readonly foreign: readonly string[];
   readonly sizeBytes: number;
 }
 
-/** So many entries and no more are looked at. */
+/** The maximum number of directory entries that are scanned. */
 const ENTRIES_MAX = 1_000_000;
 
-/** Failures: ARGUMENT_INVALID (no folder, or a symbolic link), DATA_TOO_NEW, FILE_UNREADABLE. Changes nothing. */
+/**
+ * Lists what `nuke` would delete, without changing anything. Fails with ARGUMENT_INVALID (not a
+ * directory, or a symbolic link), DATA_TOO_NEW or FILE_UNREADABLE.
+ */
 export async function planNuke(dataDir: string): Promise<Result<NukePlan>> {
   // This release does not know all files of a newer format, and would remove only a part.
   const marker = readMarker(dataDir);
@@ -36,7 +42,8 @@ export async function planNuke(dataDir: string): Promise<Result<NukePlan>> {
 
   const walk = async (folder: string, made: readonly Made[]): Promise<void> => {
     for (const entry of await readdir(folder, { withFileTypes: true })) {
-      if (++entries > ENTRIES_MAX) throw new Error(`it has over ${ENTRIES_MAX} entries`);
+      if (++entries > ENTRIES_MAX)
+        throw new Error(`the directory has more than ${ENTRIES_MAX} entries`);
       const path = join(folder, entry.name);
       const own = await ownerOf(entry, path, made);
       if (own?.kind === 'file') {
@@ -50,7 +57,7 @@ export async function planNuke(dataDir: string): Promise<Result<NukePlan>> {
   try {
     const found = await lstat(dataDir);
     if (!found.isDirectory()) {
-      const kind = found.isSymbolicLink() ? 'a symbolic link' : 'no folder';
+      const kind = found.isSymbolicLink() ? 'a symbolic link' : 'a path that is not a directory';
       const expected = 'the data directory itself';
       return failure('ARGUMENT_INVALID', { argument: '--data', found: kind, expected });
     }
@@ -59,7 +66,7 @@ export async function planNuke(dataDir: string): Promise<Result<NukePlan>> {
     return failure('FILE_UNREADABLE', { file: dataDir, reason: reasonOf(thrown) });
   }
   const sizeBytes = files.reduce((sum, file) => sum + file.sizeBytes, 0);
-  // Without a file of Skein's a folder with such a name is anybody's.
+  // Without any of Skein's files, a matching folder name may be a coincidence.
   return success({ files, folders: files.length > 0 ? folders : [], foreign, sizeBytes });
 }
 

@@ -1,4 +1,7 @@
-/** What a gate is: one thing that has to be so before a node is relied on. */
+/**
+ * The types of `skein validate`. Each check tests one condition that must hold before a node is
+ * relied on.
+ */
 
 import type { Ports } from '../../contracts/index.ts';
 import { ERROR_TABLE, type SkeinError } from '../../contracts/index.ts';
@@ -6,12 +9,13 @@ import type { NodeStatus } from '../../runtime/index.ts';
 
 export interface GateResult {
   readonly result: 'pass' | 'fail' | 'skip';
-  /** In a sentence. */
+  /** The reason for the result, in one sentence. */
   readonly why: string;
-  /** There for `fail`. */
+  /** The next step. Present for `fail`. */
   readonly advice?: string;
 }
 
+/** The result of a validation check, with its ID and duration. */
 export interface GateReport extends GateResult {
   readonly id: string;
   readonly elapsedMs: number;
@@ -19,14 +23,18 @@ export interface GateReport extends GateResult {
 
 export interface GateWorld {
   readonly dataDir: string;
-  /** The operator's ceiling over every run. */
+  /** The operator's policy, which limits every run. */
   readonly policyFile: string | undefined;
-  /** Of node groups; and the version of this build, which the file may ask for. */
+  /**
+   * The file that defines the node groups. It may restrict `version`, the version of this build.
+   */
   readonly clusterFile: string | undefined;
   readonly version: string;
-  /** Dead letters that are put up with. */
+  /** The number of dead letters that is tolerated. */
   readonly deadLettersMax: number;
-  /** Of the node that runs on the data directory; undefined: none answers. */
+  /**
+   * Returns the status of the node that runs on the data directory, or undefined if none responds.
+   */
   readonly status: () => Promise<NodeStatus | undefined>;
   readonly ports: Ports;
   /** The checks of the optional features. */
@@ -36,7 +44,7 @@ export interface GateWorld {
 /** One check of `skein validate`. */
 export interface Gate {
   readonly id: string;
-  /** Nothing that it does changes a file of the node. */
+  /** Runs the check. It must not modify the node's files. */
   readonly look: (world: GateWorld) => Promise<GateResult>;
 }
 

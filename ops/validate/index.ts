@@ -1,4 +1,6 @@
-/** Gates: what has to be so before a node is relied on, looked at without changing anything. */
+/**
+ * `skein validate`: read-only checks of the conditions that must hold before a node is relied on.
+ */
 import { reasonOf } from '../../contracts/index.ts';
 import { fail, type Gate, type GateReport, type GateWorld } from './gate.ts';
 import {
@@ -58,7 +60,7 @@ const allChecks = (featureChecks: readonly Gate[]): readonly Gate[] => [
   deadLettersGate,
 ];
 
-/** Passes every gate in turn. Never rejects: a gate that throws fails. */
+/** Runs all checks in order. Never rejects: a check that throws counts as failed. */
 export async function validate(
   world: GateWorld,
   onGate: (report: GateReport) => void = () => undefined,
@@ -68,7 +70,10 @@ export async function validate(
   for (const { id, look } of allChecks(world.featureChecks)) {
     const sinceMs = clock.monotonicMs();
     const result = await look(world).catch((thrown: unknown) =>
-      fail(`the gate itself failed: ${reasonOf(thrown)}`, 'Please report it.'),
+      fail(
+        `the check itself failed: ${reasonOf(thrown)}`,
+        'This is a bug in Skein. Please report it.',
+      ),
     );
     const report = { id, ...result, elapsedMs: clock.monotonicMs() - sinceMs };
     reports.push(report);

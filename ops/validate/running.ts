@@ -1,15 +1,15 @@
-/** Gates for a node that runs. */
+/** Validation checks for a running node. */
 import { sleep } from '../../contracts/index.ts';
 import type { NodeStatus } from '../../runtime/index.ts';
 import { fail, type Gate, type GateResult, type GateWorld, pass, skip } from './gate.ts';
 
-/** A host that was just leased is replaced within this. */
+/** A warm host that was just leased is replaced within this time. */
 const WARM_MS = 5_000;
 const LOOK_MS = 250;
-const NO_NODE = 'no node runs here';
-const NO_CLUSTER = 'the node is in no cluster';
+const NO_NODE = 'no node is running here';
+const NO_CLUSTER = 'the node is not in a cluster';
 
-/** `look` without a running node is skipped. */
+/** Builds a check that is skipped if no node is running. */
 const running = (
   id: string,
   look: (status: NodeStatus, world: GateWorld) => GateResult | Promise<GateResult>,
@@ -25,19 +25,19 @@ export const nodeGate = running('node', ({ node, pid, readiness: { isReady, reas
   isReady
     ? pass(`${node} is ready (process ${pid})`)
     : fail(
-        `${node} answers (process ${pid}) and is not ready: ${reasons.join(', ')}`,
-        'Wait for what is away, or `skein drain --undo`.',
+        `${node} responds (process ${pid}) but is not ready: ${reasons.join(', ')}`,
+        'Wait for the unavailable dependency, or end a drain with `skein drain --undo`.',
       ),
 );
 
-/** The keeper of its sandboxes answers from each thread that is alive. */
+/** A thread counts as alive if its sandbox manager responds. */
 export const threadsGate = running('threads', ({ threads, sandboxes }) => {
   const answered = new Set(sandboxes.map(({ thread }) => thread));
   const silent = threads.map(({ name }) => name).filter((name) => !answered.has(name));
-  if (silent.length === 0) return pass(`${threads.length} threads answer`);
+  if (silent.length === 0) return pass(`${threads.length} threads respond`);
   return fail(
-    `threads ${silent.join(', ')} do not answer`,
-    'Look at the node’s log: a thread that cannot start says why.',
+    `threads ${silent.join(', ')} do not respond`,
+    "Check the node's log, which shows why a thread cannot start.",
   );
 });
 
@@ -46,11 +46,11 @@ export const sandboxesGate = running('sandboxes', async (first, world) => {
   const endMs = clock.monotonicMs() + WARM_MS;
   for (let status: NodeStatus | undefined = first; status; status = await world.status()) {
     const cold = status.sandboxes.filter(({ warm }) => warm === 0).map(({ thread }) => thread);
-    if (cold.length === 0) return pass('a warm host on each thread');
+    if (cold.length === 0) return pass('every thread has a warm sandbox host');
     if (clock.monotonicMs() > endMs)
       return fail(
-        `no warm host on ${cold.join(', ')}`,
-        'Look at the node’s log for why host processes do not start; memory may be short.',
+        `no warm sandbox host on ${cold.join(', ')}`,
+        "Check the node's log for why host processes do not start. The machine may be low on memory.",
       );
     await sleep(timers, LOOK_MS);
   }
@@ -60,7 +60,7 @@ export const sandboxesGate = running('sandboxes', async (first, world) => {
 export const natsGate = running('nats', ({ cluster }) => {
   if (!cluster) return skip(NO_CLUSTER);
   if (cluster.isConnected) return pass(`connected to ${cluster.nats}`);
-  return fail(`no connection to ${cluster.nats}`, '`skein doctor` says which layer fails.');
+  return fail(`no connection to ${cluster.nats}`, 'Run `skein doctor` to find the failing layer.');
 });
 
 export const membersGate = running('members', ({ cluster }) => {
@@ -68,28 +68,28 @@ export const membersGate = running('members', ({ cluster }) => {
   const doubted = cluster.members.filter(({ status }) => status !== 'alive');
   if (doubted.length === 0) return pass(`${cluster.members.length} members, all alive`);
   return fail(
-    `of ${cluster.members.length} members ${doubted.map(({ node }) => node).join(', ')} may be gone`,
-    'See whether these nodes run, and whether the way to them is overloaded.',
+    `${doubted.map(({ node }) => node).join(', ')} of the ${cluster.members.length} members may be down`,
+    'Check that these nodes are running and that the network to them is not overloaded.',
   );
 });
 
 export const refusedPacketsGate = running('refused-packets', ({ cluster }) => {
   if (!cluster) return skip(NO_CLUSTER);
-  // After a node was killed its last packets are still on their way, and old ones of its peers.
+  // After a node is killed, its last packets and old ones from other nodes are still in flight.
   const all = Object.entries(cluster.refused);
   const refused = all.filter(([reason]) => reason !== 'stale' && reason !== 'replayed');
-  const late = all.length === 0 ? 'none' : 'none but late ones, as after a restart';
+  const late = all.length === 0 ? 'none' : 'only late packets, which are normal after a restart';
   if (refused.length === 0) return pass(late);
   return fail(
     refused.map(([reason, count]) => `${count} ${reason}`).join(', '),
-    'Somebody speaks on the cluster’s subjects who should not, or in another version: the node’s log names the senders.',
+    "An unauthorised sender or an incompatible version is publishing on the cluster's subjects. The node's log names the senders.",
   );
 });
 
 export const deadLettersGate = running('dead-letters', ({ deadLetters }, { deadLettersMax }) => {
-  if (deadLetters <= deadLettersMax) return pass(`${deadLetters}, ${deadLettersMax} at most`);
+  if (deadLetters <= deadLettersMax) return pass(`${deadLetters} (limit ${deadLettersMax})`);
   return fail(
-    `${deadLetters}, over ${deadLettersMax}`,
-    'Look at what was not delivered: the node’s log and traces name sender and type.',
+    `${deadLetters}, above the limit of ${deadLettersMax}`,
+    "Check the node's log and traces for the sender and type of the undelivered messages.",
   );
 });

@@ -1,4 +1,4 @@
-/** Gates for what lies in the data directory. */
+/** Validation checks for the files in the data directory. */
 
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -47,8 +47,8 @@ export const dataDirectoryGate: Gate = {
       return format.ok ? pass(`${dataDir} exists, ${format.value.summary}`) : failed(format.error);
     }
     return fail(
-      `there is no folder ${dataDir}`,
-      'Name the data directory with --data, or let `skein up` make it.',
+      `the directory ${dataDir} does not exist`,
+      'Pass the data directory with --data, or run `skein up` to create it.',
     );
   },
 };
@@ -70,15 +70,13 @@ export const keyValueGate: Gate = {
 export const actorsGate: Gate = {
   id: 'actors',
   look: (world) =>
-    database(world, 'state of actors', ({ dataDir }) => inspectState(join(dataDir, 'state.db'))),
+    database(world, 'actor state', ({ dataDir }) => inspectState(join(dataDir, 'state.db'))),
 };
 
 export const memoriesGate: Gate = {
   id: 'memories',
   look: (world) =>
-    database(world, 'memory of agents', ({ dataDir }) =>
-      inspectState(join(dataDir, 'memories.db')),
-    ),
+    database(world, 'agent memory', ({ dataDir }) => inspectState(join(dataDir, 'memories.db'))),
 };
 
 async function database(
@@ -96,14 +94,14 @@ async function database(
       return skip(`there is no ${what} yet`);
     case 'in use':
       return fail(
-        `a process that answers no command holds the ${what}`,
-        'See whether a node hangs (ps), and end it; a node that another program started is no business of this command.',
+        `an unresponsive process holds the ${what}`,
+        'Check for a hung node (ps) and stop it. This command cannot check a node that is embedded in another program.',
       );
     case 'sound':
       return pass(
         value.events === undefined
-          ? 'every entry is as it was written'
-          : `${value.events} events, the chain of their hashes is whole`,
+          ? 'all entries are intact'
+          : `${value.events} events, hash chain intact`,
       );
   }
 }
@@ -112,10 +110,10 @@ export const skillsGate: Gate = {
   id: 'skills',
   look: async ({ dataDir }) => {
     const folder = skillsFolderOf(dataDir);
-    if (!(await stat(folder).catch(() => undefined))) return skip('no skill was registered yet');
+    if (!(await stat(folder).catch(() => undefined))) return skip('no skills are registered yet');
     const registry = await SkillRegistry.open(folderPackageStore(folder));
     if (!registry.ok) return failed(registry.error);
-    return pass(`${registry.value.list().length} registered skills, each with its hash`);
+    return pass(`${registry.value.list().length} registered skills, all hashes match`);
   },
 };
 
@@ -125,7 +123,7 @@ export const nodeKeyGate: Gate = {
     const secret = inspectNodeKey(dataDir);
     if (!secret.ok) return failed(secret.error);
     if (!secret.value) return skip('the node has no key yet');
-    return pass(`of ${nodeKeyOf(secret.value.seed).id}, in its life ${secret.value.life}`);
+    return pass(`node ${nodeKeyOf(secret.value.seed).id}, incarnation ${secret.value.life}`);
   },
 };
 
@@ -136,23 +134,25 @@ export const memberKeysGate: Gate = {
     if (!place.ok) return failed(place.error);
     const file = join(dataDir, OWN_LIST);
     if (!(await stat(file).catch(() => undefined)))
-      return skip('it keeps no list: it is in no cluster, or its group has it');
+      return skip(
+        'there is no member list: the node is not in a cluster, or its group keeps the list',
+      );
     const list = openMemberList(file);
     if (!list.ok) return failed(list.error);
-    return pass(`${list.value.lines.length} lines say who is let into the cluster`);
+    return pass(`the member list has ${list.value.lines.length} entries`);
   },
 };
 
-/** Asks nats-server itself, which starts nothing for it. */
+/** Runs nats-server in test mode, which does not start a server. */
 export const natsConfigGate: Gate = {
   id: 'nats-config',
   look: async ({ dataDir, ports }) => {
     const file = join(dataDir, 'nats', CONFIG_FILE);
     if (!(await stat(file).catch(() => undefined)))
-      return skip('no nats-server was started here yet');
+      return skip('no nats-server has been started here yet');
     const wanted = { program: 'nats-server', debianPackage: 'nats-server', isFetched: false };
     const program = await findProgram(wanted);
-    if (!program.ok) return skip('nats-server is not on this machine');
+    if (!program.ok) return skip('nats-server is not installed');
     const spec = { file: program.value, args: ['-c', file, '-t'], env: {} };
     const tested = realProcesses.start(spec);
     const { promise, resolve } = Promise.withResolvers<GateResult>();
@@ -163,12 +163,12 @@ export const natsConfigGate: Gate = {
     });
     tested.onExit(({ exitCode }) => {
       late.cancel();
-      if (exitCode === 0) resolve(pass('nats-server takes it'));
+      if (exitCode === 0) resolve(pass('nats-server accepts the configuration'));
       else
         resolve(
           fail(
-            `nats-server refuses ${file}: ${said.trim().split('\n').at(-1) ?? ''}`,
-            'Mend what the operator keeps there, or move the file away: Skein writes one.',
+            `nats-server rejects ${file}: ${said.trim().split('\n').at(-1) ?? ''}`,
+            'Fix the file, or move it away so that Skein writes a new one.',
           ),
         );
     });
@@ -181,7 +181,7 @@ export const signersGate: Gate = {
   look: async ({ dataDir }) => {
     const file = join(dataDir, SIGNERS_FILE);
     if (!(await stat(file).catch(() => undefined)))
-      return skip(`there is no ${SIGNERS_FILE}: packages of nobody are trusted`);
+      return skip(`there is no ${SIGNERS_FILE}, so no package signer is trusted`);
     const text = await readBounded(file, LIMITS.manifestBytes);
     const trust = text.ok ? readTrustedSigners(text.value, file) : text;
     if (!trust.ok) return failed(trust.error);
@@ -196,7 +196,9 @@ export const failureRulesGate: Gate = {
   look: async ({ dataDir }) => {
     const file = join(dataDir, FAILURE_RULES_FILE);
     if (!(await stat(file).catch(() => undefined)))
-      return skip(`there is no ${FAILURE_RULES_FILE}: plans and the error table decide`);
+      return skip(
+        `there is no ${FAILURE_RULES_FILE}, so only plans and the error table determine failure handling`,
+      );
     const read = readFailureRules(file);
     return read.ok ? pass(`${read.value.length} rules`) : failed(read.error);
   },
@@ -217,9 +219,9 @@ export const termsGate: Gate = {
   look: async ({ dataDir }) => {
     const last = readLastStart(dataDir);
     const file = last.ok ? last.value?.terms : undefined;
-    if (file === undefined) return skip('none were named with --terms');
+    if (file === undefined) return skip('no file was given with --terms');
     const read = await readConfig(file, checkTerms);
-    return read.ok ? pass(`${file} can be read`) : failed(read.error);
+    return read.ok ? pass(`${file} is valid`) : failed(read.error);
   },
 };
 
@@ -229,9 +231,9 @@ export const lineageGate: Gate = {
     const folder = skillsFolderOf(dataDir);
     const files = await readdir(folder).catch(() => []);
     const names = files.flatMap((file) => /^(.+)\.lineage$/.exec(file)?.[1] ?? []);
-    if (names.length === 0) return skip('no version was promoted');
+    if (names.length === 0) return skip('no version has been promoted');
     const damaged = names.map((name) => new Lineages(folder).of(name)).find((read) => !read.ok);
-    return damaged ? failed(damaged.error) : pass(`${names.length} skills have one`);
+    return damaged ? failed(damaged.error) : pass(`${names.length} skills have a valid lineage`);
   },
 };
 
@@ -241,16 +243,16 @@ export const policyGate: Gate = {
     const own = join(dataDir, POLICY_FILE);
     const file = policyFile ?? (fileStamp(own) === undefined ? undefined : own);
     if (file === undefined)
-      return skip(`none is named with --policy, and there is no ${POLICY_FILE}`);
+      return skip(`no file was given with --policy, and there is no ${POLICY_FILE}`);
     const read = await (isPolicyFile(file) ? readPolicyFile(file) : readCeiling(file));
-    return read.ok ? pass(`${file} can be read`) : failed(read.error);
+    return read.ok ? pass(`${file} is valid`) : failed(read.error);
   },
 };
 
 export const clusterFileGate: Gate = {
   id: 'cluster-file',
   look: async ({ clusterFile, version }) => {
-    if (clusterFile === undefined) return skip('none is named with --file');
+    if (clusterFile === undefined) return skip('no file was given with --file');
     const plan = await readClusterFile(clusterFile, version);
     if (!plan.ok) return failed(plan.error);
     return pass(

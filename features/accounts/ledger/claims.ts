@@ -1,4 +1,7 @@
-/** What a node signs of a job that it did or verified: its bill, and the evidence against it if the result is wrong. */
+/**
+ * A claim is a node's signed statement about a job that it executed or verified. It serves as the
+ * node's bill, and as evidence against it if the result is wrong.
+ */
 import { hash } from 'node:crypto';
 import Type, { type Static } from 'typebox';
 import { canonicalJson } from '../../../contracts/index.ts';
@@ -8,29 +11,32 @@ export const NameSchema = Type.String({
   pattern: '^[A-Za-z0-9][A-Za-z0-9._/@+-]{0,299}$',
   takes: 'up to 300 letters, digits and ". _ / @ + -"',
 });
-/** Whole units, as text: JSON numbers round beyond 2^53. */
+/** A whole number of units. It is a string because JSON numbers lose precision above 2^53. */
 export const AmountSchema = Type.String({
   pattern: '^(0|[1-9][0-9]{0,39})$',
-  takes: 'whole units, in digits alone',
+  takes: 'a whole number of units, in digits only',
 });
 export const KeySchema = Type.String({ pattern: '^[A-Za-z0-9_-]{43}$' });
 
-/** How far the clock of who signs may be ahead. */
+/** How far the signer's clock may be ahead. */
 export const CLAIM_SKEW_MS = 30_000;
 
-/** A claim as it comes from another node, or from a file. */
+/** Validates a claim received from another node or read from a file. */
 export const ClaimSchema = Type.Object(
   {
-    /** `commitment`: `result` is that of `commitmentOf`, and the vote comes later. */
+    /** For `commitment`, `result` comes from `commitmentOf` and the vote follows later. */
     role: Type.Enum(['work', 'vote', 'commitment']),
-    /** The node whose books have the job: the claim is good in no others. */
+    /** The owner of the ledger that records the job. The claim is invalid in any other ledger. */
     keeper: NameSchema,
     job: NameSchema,
     node: NameSchema,
-    /** Hashes: of all that decides the result, and of the result. */
+    /** The hash of everything that determines the result, followed by the hash of the result. */
     question: NameSchema,
     result: NameSchema,
-    /** The node has met a limit, perhaps a lower one of its own: elsewhere the call may give something else. */
+    /**
+     * The call hit a resource limit, possibly a lower local one, so it may give a different result
+     * elsewhere.
+     */
     limitTouched: Type.Optional(Type.Literal(true)),
     cost: AmountSchema,
     atMs: Type.Integer({ minimum: 0, maximum: 8e15 }),
@@ -39,13 +45,13 @@ export const ClaimSchema = Type.Object(
   },
   { additionalProperties: false },
 );
-/** The signed word of a node about one job. */
+/** A node's signed statement about one job. */
 export type Claim = Static<typeof ClaimSchema>;
 
 const bytesOf = (said: Omit<Claim, 'signature'>): Buffer =>
   Buffer.from(`skein claim 1\0${canonicalJson(said)}`);
 
-/** Gives the word of the node that has this key. */
+/** Signs a claim with a node's key. */
 export function signClaim(
   said: Omit<Claim, 'node' | 'key' | 'signature'>,
   { id, publicKey, sign }: NodeKey,
@@ -54,13 +60,16 @@ export function signClaim(
   return { ...whole, signature: Buffer.from(sign(bytesOf(whole))).toString('base64url') };
 }
 
-/** Whether the key that it names has signed it. Whose key that is the caller has to know. */
+/** Checks the signature against the key in the claim. The caller must check who owns that key. */
 export function isGenuine({ signature, ...said }: Claim): boolean {
   const key = parseKeyText(said.key);
   return key !== undefined && isSignedBy(key, bytesOf(said), Buffer.from(signature, 'base64url'));
 }
 
-/** Binds a verifier to a result that nobody can read yet. It is of no use to another who copies it. */
+/**
+ * Commits a verifier to a result without revealing it. The hash includes the node, so another
+ * verifier cannot copy it.
+ */
 export const commitmentOf = (
   { job, node, result }: Pick<Claim, 'job' | 'node' | 'result'>,
   salt: string,

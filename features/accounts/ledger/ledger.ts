@@ -1,6 +1,7 @@
 /**
- * Books on a journal. Orders that come together are judged one after the other and written in one append, and nobody hears an answer before that is
- * on the disk. The journal is the record: the tables are committed after it, and catch up with it or are made anew when they are opened.
+ * A ledger stored in a journal. Concurrent orders are validated in sequence and written in one
+ * append, and no caller gets a reply before that append is durable. The journal is the source of
+ * truth: the tables are committed after it, and catch up or are rebuilt when they are opened.
  */
 import {
   type Clock,
@@ -20,16 +21,16 @@ import { Books, type Entry } from './postings.ts';
 import { Tables, TablesDamaged } from './tables.ts';
 
 export interface LedgerParts {
-  /** The node whose books they are. */
+  /** The node that owns the ledger. */
   readonly keeper: string;
   readonly journal: Pick<Journal, 'append' | 'read'>;
   readonly clock: Pick<Clock, 'wallMs'>;
   readonly timers: Pick<Timers, 'immediate'>;
-  /** For the tables; default: they are in memory. */
+  /** The database file for the tables. By default they are in memory. */
   readonly file?: string | undefined;
 }
 
-/** What an account has, and its last entries, oldest first. */
+/** An account's balance and its latest entries, oldest first. */
 export interface AccountStatement {
   readonly balance: string;
   readonly entries: readonly Entry[];
@@ -42,11 +43,13 @@ interface Waiting {
 }
 
 const STREAM = 'ledger';
-/** So many hold up the thread for some 10 ms, or 50 where each has a signature. */
+/**
+ * A batch of this size blocks the thread for about 10 ms, or 50 ms if every order has a signature.
+ */
 const AT_ONCE = 250;
 const WAITING_MAX = 100_000;
 
-/** The accounts of a node. No method rejects; each may fail as the journal does. */
+/** The ledger of a node. No method rejects; each may fail as the journal does. */
 export class Ledger {
   readonly #parts: LedgerParts;
   readonly #waiting: Waiting[] = [];
@@ -62,23 +65,29 @@ export class Ledger {
     return this.#isClosed;
   }
 
-  /** Answers as `Books.book`. After a failure of the journal nobody knows whether it was booked: to order it again is safe. */
+  /**
+   * Posts an order, with the results of `LedgerState.book`. After a journal failure it is unknown
+   * whether the order was posted, and a retry is safe.
+   */
   book(order: Order): Promise<Result<Entry | null>> {
     return this.#inTurn(true, (books) => books.book(order, Math.floor(this.#parts.clock.wallMs())));
   }
 
-  /** Looks at the books as they are on the disk. */
+  /** Reads the durable state of the ledger. */
   read<T>(look: (books: Books) => T): Promise<Result<T>> {
     return this.#inTurn(false, (books) => success(look(books)));
   }
 
-  /** Those after a number, in order. */
+  /** Returns the entries whose number is greater than `after`, in order. */
   async entries(after: number, limit = AT_ONCE): Promise<Result<readonly Entry[]>> {
     const page = await this.#parts.journal.read(STREAM, { afterStreamSequence: after, limit });
     return page.ok ? success(page.value.map(({ body }) => body as unknown as Entry)) : page;
   }
 
-  /** `as`: the tenant who asks, for whom no account exists but its own. Failure: ACCOUNT_NOT_FOUND. */
+  /**
+   * `as` is the requesting tenant, which can see only its own account. Fails with
+   * ACCOUNT_NOT_FOUND.
+   */
   async statement(account: string, as?: string): Promise<Result<AccountStatement>> {
     const found = await this.read(({ tables }) => tables.get('account', account));
     if (!found.ok) return found;
@@ -93,15 +102,15 @@ export class Ledger {
     return success({ balance: found.value.balance, entries });
   }
 
-  /** Gives back what is held for jobs whose time is over at `atMs`. */
+  /** Releases the holds that have expired at `atMs`. */
   async releaseDue(atMs: number): Promise<void> {
     const open = await this.read(({ tables }) => tables.all('open'));
     const due = (open.ok ? open.value : []).filter(([, { untilMs }]) => untilMs < atMs);
-    const note = 'its keeper ended, or its time was over, before it was settled';
+    const note = 'the ledger owner stopped, or the hold expired, before the job was settled';
     await Promise.all(due.map(([job]) => this.book({ kind: 'release', job, note })));
   }
 
-  /** Answers whoever waits, and nobody after them. */
+  /** Completes the queued requests and rejects later ones. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#working;
@@ -110,9 +119,9 @@ export class Ledger {
 
   #inTurn<T>(isOrder: boolean, work: (books: Books) => Result<T>): Promise<Result<T>> {
     return new Promise((resolve) => {
-      if (this.#isClosed) return resolve(unavailable('it is closed'));
+      if (this.#isClosed) return resolve(unavailable('the ledger is closed'));
       if (this.#waiting.length >= WAITING_MAX)
-        return resolve(unavailable(`${WAITING_MAX} orders wait for the books`));
+        return resolve(unavailable(`${WAITING_MAX} orders are already queued for the ledger`));
       this.#waiting.push({ isOrder, work, resolve: resolve as Waiting['resolve'] });
       this.#working ??= this.#work();
     });
@@ -129,7 +138,7 @@ export class Ledger {
           return this.#answer(batch);
         });
       } catch (thrown) {
-        // Only the journal knows what is booked now.
+        // The tables may disagree with the journal now, so they are reopened on the next request.
         this.#drop();
         const isTyped = thrown instanceof SkeinException;
         for (const { resolve } of batch)

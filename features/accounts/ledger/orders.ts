@@ -1,4 +1,7 @@
-/** All that the books can be told. Each order has an identity, under which it is booked once at most. */
+/**
+ * The orders that a ledger accepts. Each order has an identity, under which it is posted at most
+ * once.
+ */
 import Type, { type Static } from 'typebox';
 import {
   checker,
@@ -10,11 +13,14 @@ import {
 } from '../../../contracts/index.ts';
 import { AmountSchema, ClaimSchema, KeySchema, NameSchema } from './claims.ts';
 
-/** Where deposits come from and withdrawals go: the one account that is below zero. */
+/**
+ * The source of deposits and the target of withdrawals. It is the only account with a negative
+ * balance.
+ */
 export const OUTSIDE = 'outside';
-/** Has what is reserved for jobs under way. No transfer names it. */
+/** Holds the funds reserved for jobs in progress. Transfers cannot name it. */
 export const HELD = 'held';
-/** Gets fees and fines. */
+/** Receives fees and fines. */
 export const TREASURY = 'treasury';
 
 const [name, amount, claim] = [NameSchema, AmountSchema, ClaimSchema];
@@ -29,14 +35,14 @@ const note = Type.Optional(
     takes: 'one line of up to 300 characters',
   }),
 );
-/** The tenant in whose name it is ordered; default: the operator orders it. */
+/** The tenant on whose behalf the order is placed. By default the operator places it. */
 const as = Type.Optional(name);
 const order = <K extends string, P extends Type.TProperties>(kind: K, fields: P) =>
   Type.Object({ kind: Type.Literal(kind), ...fields }, { additionalProperties: false });
 
 const SCHEMAS = {
   transfer: order('transfer', { id: name, from: account, to: account, amount, note, as }),
-  /** Says whose a node is, and by which key it signs from now on. */
+  /** Registers a node's operator and the key that it signs with from now on. */
   enrol: order('enrol', { node: name, key: KeySchema, operator: name }),
   retire: order('retire', { node: name }),
   hold: order('hold', {
@@ -48,7 +54,7 @@ const SCHEMAS = {
     as,
     forMs: Type.Integer({ minimum: 1, maximum: 1e12 }),
   }),
-  /** From now on the job is paid only when `quorum` of them agree with its worker. */
+  /** Selects the verifiers. The job is then paid only if `quorum` of them agree with the worker. */
   draw: order('draw', {
     job: name,
     verifiers: Type.Array(name, { maxItems: LIMITS.verifyReplicas }),
@@ -56,14 +62,14 @@ const SCHEMAS = {
   }),
   commit: order('commit', { claim }),
   vote: order('vote', { claim, salt: Type.Optional(name) }),
-  /** `known`: the result that the keeper got itself, which counts above all votes. */
+  /** `known` is the ledger owner's own result, which overrides all votes. */
   settle: order('settle', {
     claim,
     known: Type.Optional(name),
     feeBasisPoints: Type.Optional(Type.Integer({ minimum: 0, maximum: 10_000 })),
   }),
   release: order('release', { job: name, known: Type.Optional(name), note, as }),
-  /** Opens a dispute. `isLate`: the result was used before it was found wrong. */
+  /** Opens a dispute. `isLate` means that the result was used before it was found to be wrong. */
   convict: order('convict', {
     claim,
     known: name,
@@ -77,7 +83,7 @@ const SCHEMAS = {
 };
 
 export type OrderOf<K extends keyof typeof SCHEMAS> = Static<(typeof SCHEMAS)[K]>;
-/** What the books are told. */
+/** A request to change the ledger. */
 export type Order = { [K in keyof typeof SCHEMAS]: OrderOf<K> }[keyof typeof SCHEMAS];
 
 const CHECKS = new Map(Object.entries(SCHEMAS).map(([kind, schema]) => [kind, checker(schema)]));
@@ -85,10 +91,11 @@ const CHECKS = new Map(Object.entries(SCHEMAS).map(([kind, schema]) => [kind, ch
 export const refused = (rule: LedgerRule, reason: string) =>
   failure('ORDER_REFUSED', { rule, reason });
 
-/** Of whatever a program or a file hands over. Failure: ORDER_REFUSED. */
+/** Validates an order from a program or a file. Fails with ORDER_REFUSED. */
 export function readOrder(given: unknown): Result<Order> {
   const checked = CHECKS.get(Object(given).kind)?.(given);
-  if (!checked) return refused('shape', `an order is one of ${[...CHECKS.keys()].join(', ')}`);
+  if (!checked)
+    return refused('shape', `the kind of an order must be one of ${[...CHECKS.keys()].join(', ')}`);
   if (checked.ok) return success(checked.value as Order);
   const { pointer, found, expected } = checked.mismatch;
   const rule = /\/(amount|cost|fine)$/.test(pointer) ? 'amount' : 'shape';

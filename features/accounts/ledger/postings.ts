@@ -1,10 +1,13 @@
 /**
- * The rules of double-entry books for jobs. An entry follows from the entries before it, an order and a time, and from nothing else: the node that
- * keeps the books, its next life and a stranger who checks them all run this code, and come to the same bytes.
+ * The double-entry rules for jobs. An entry depends only on the earlier entries, an order and a
+ * time. The ledger owner, its later incarnations and any third party that verifies the ledger all
+ * run this code and produce the same bytes.
  *
- *     hold ──> (draw ──> vote …) ──> settle | release          convict ──> dismiss
+ * A job goes through hold, optionally draw and votes, and then settle or release. A dispute goes
+ * through convict and optionally dismiss.
  *
- * Each rule first refuses, then moves, then writes its rows: an order that is refused leaves nothing behind.
+ * Each rule validates first, then moves funds, then writes its rows, so a rejected order changes
+ * nothing.
  */
 import { hash } from 'node:crypto';
 import {
@@ -20,27 +23,27 @@ import { CLAIM_SKEW_MS, type Claim, commitmentOf, isGenuine } from './claims.ts'
 import { HELD, type Order, type OrderOf, OUTSIDE, readOrder, refused, TREASURY } from './orders.ts';
 import type { Job, Move, Rows, Tables } from './tables.ts';
 
-/** An order that was booked. It never changes. */
+/** A posted order. Entries are immutable. */
 export interface Entry {
-  /** From 1, without gaps. This gives the order; the time does not. */
+  /** Counts from 1 without gaps. The number orders the entries; the time does not. */
   readonly number: number;
   readonly atMs: number;
   readonly order: Order;
   readonly moves: readonly Move[];
-  /** SHA-256, hex, over the hash before it and the rest of this entry. */
+  /** The hex SHA-256 of the previous hash and the rest of this entry. */
   readonly hash: string;
 }
 
 const NODE_ID = /^n-[a-z2-7]{16}$/;
-/** All accounts together fit into 64 bits with a sign, for whoever imports them. */
+/** The total of all accounts fits a signed 64-bit integer, so that other systems can import it. */
 const UNITS_MAX = 2n ** 63n - 1n;
 const RECENT_ENTRIES = 20;
 
-/** A node is charged once for a job. */
+/** The ID depends only on job and node, so a node is charged at most once per job. */
 export const disputeIdOf = ({ job, node }: Pick<Claim, 'job' | 'node'>): string =>
   `dispute-${hash('sha256', `${job} ${node}`).slice(0, 16)}`;
 
-/** The books of one node, over tables that somebody else commits. */
+/** Applies orders to the tables of one node's ledger. The caller commits the tables. */
 export class Books {
   readonly keeper: string;
   readonly tables: Tables;
@@ -59,7 +62,10 @@ export class Books {
     return BigInt(this.tables.get('account', account)?.balance ?? 0);
   }
 
-  /** @returns the new entry; null when the books have the order already. Failures: ORDER_REFUSED, FUNDS_SHORT, DISPUTE_NOT_FOUND. */
+  /**
+   * Returns the new entry, or null if the order was already posted. Fails with ORDER_REFUSED,
+   * FUNDS_SHORT or DISPUTE_NOT_FOUND.
+   */
   book(given: unknown, atMs: number): Result<Entry | null> {
     const read = readOrder(given);
     if (!read.ok) return read;
@@ -72,14 +78,17 @@ export class Books {
     }
   }
 
-  /** Books the order of an entry again. @returns why the entry does not follow from those before it */
+  /**
+   * Posts the order of an entry again. Returns a description of the problem if the entry does not
+   * follow from the earlier ones.
+   */
   replay(entry: Entry): string | undefined {
     const place = `entry ${this.head.count + 1}`;
     const isTimed = Number.isInteger(entry?.atMs) && entry.atMs >= 0 && entry.atMs <= 8e15;
-    if (!isTimed) return `${place} has no time`;
+    if (!isTimed) return `${place} has no valid timestamp`;
     const again = this.book(entry.order, entry.atMs);
     if (!again.ok) return `${place}: ${again.error.message}`;
-    if (again.value === null) return `${place} books something a second time`;
+    if (again.value === null) return `${place} repeats an order that was already posted`;
     const isSame = canonicalJson(again.value) === canonicalJson(entry);
     return isSame ? undefined : `${place} does not follow from its order and the entries before it`;
   }
@@ -94,7 +103,11 @@ export class Books {
     if (saidBefore === content) return null;
     const isOfParty = order.kind === 'enrol' || order.kind === 'retire';
     const rule = 'claim' in order ? 'equivocation' : 'request-reused';
-    must(!before || isOfParty, rule, `entry ${before} says something else as ${identity}`);
+    must(
+      !before || isOfParty,
+      rule,
+      `entry ${before} already records "${identity}" with different content`,
+    );
     const moves = this.#carryOut(order);
     const entry = { number: head.count + 1, atMs: this.#atMs, order, moves };
     const chained = hash('sha256', `${head.hash}${canonicalJson(entry)}`);
@@ -106,8 +119,8 @@ export class Books {
   #carryOut(order: Order): readonly Move[] {
     switch (order.kind) {
       case 'transfer':
-        must(order.amount !== '0', 'amount', 'a transfer moves 1 at least');
-        must(order.from !== order.to, 'shape', 'a transfer takes two accounts');
+        must(order.amount !== '0', 'amount', 'the amount of a transfer must be at least 1');
+        must(order.from !== order.to, 'shape', 'a transfer needs two different accounts');
         return this.#move([move(order.from, order.to, order.amount)]);
       case 'enrol':
         return this.#enrol(order);
@@ -132,35 +145,44 @@ export class Books {
     }
   }
 
-  // --- who may say what
+  // --- authorisation
 
   #authorise(order: Order): void {
     if (!('as' in order) || order.as === undefined) return;
     const { from } = order.kind === 'release' ? (this.tables.get('job', order.job) ?? {}) : order;
-    must(from === `tenant:${order.as}`, 'forbidden', `${order.as} may spend its own units alone`);
+    must(
+      from === `tenant:${order.as}`,
+      'forbidden',
+      `tenant ${order.as} may spend only from its own account`,
+    );
   }
 
   #believe(claim: Claim): void {
     const { keeper, node, key, atMs } = claim;
-    must(isGenuine(claim), 'signature', `${node} did not sign this`);
-    must(keeper === this.keeper, 'domain', `it was signed for the books of ${keeper}`);
+    must(isGenuine(claim), 'signature', `${node} did not sign the claim`);
+    must(keeper === this.keeper, 'domain', `the claim was signed for the ledger of ${keeper}`);
     const party = this.tables.get('party', node);
-    must(party, 'not-member', `${node} is no member`);
+    must(party, 'not-member', `${node} is not a member`);
     if (key === party.key) return;
-    must(key === party.former?.key, 'signature', `the key is not that of ${node}`);
-    must(atMs < party.former.untilMs, 'key-retired', `${node} had another key by then`);
+    must(key === party.former?.key, 'signature', `the key does not belong to ${node}`);
+    must(
+      atMs < party.former.untilMs,
+      'key-retired',
+      `${node} had already replaced the key when the claim was signed`,
+    );
   }
 
   #member(node: string): Rows['party'] {
     const party = this.tables.get('party', node);
-    must(party && !party.isRetired, 'not-member', `${node} is no member`);
+    must(party && !party.isRetired, 'not-member', `${node} is not a member`);
     return party;
   }
 
   #enrol({ node, key, operator }: OrderOf<'enrol'>): readonly Move[] {
-    // Else a keeper could sign in the name of any node. Only a party that a program has named can change its key.
+    // Without this check the ledger owner could sign as any node. Only a party named by a program,
+    // rather than by a node ID, can rotate its key.
     const isOwn = !NODE_ID.test(node) || nodeIdOf(Buffer.from(key, 'base64url')) === node;
-    must(isOwn, 'signature', `the key is not that of ${node}`);
+    must(isOwn, 'signature', `the key does not belong to ${node}`);
     const before = this.tables.get('party', node);
     const isRotated = before !== undefined && before.key !== key;
     const former = isRotated ? { key: before.key, untilMs: this.#atMs } : before?.former;
@@ -171,8 +193,8 @@ export class Books {
   // --- jobs
 
   #hold({ job, from, amount, worker, forMs }: OrderOf<'hold'>): readonly Move[] {
-    must(amount !== '0', 'amount', 'a hold takes 1 at least');
-    must(from !== OUTSIDE, 'forbidden', 'a job is paid from an account of these books');
+    must(amount !== '0', 'amount', 'the amount of a hold must be at least 1');
+    must(from !== OUTSIDE, 'forbidden', 'a job must be paid from an account in this ledger');
     this.#member(worker);
     const moves = this.#move([move(from, HELD, amount)]);
     const atMs = this.#atMs;
@@ -183,24 +205,24 @@ export class Books {
 
   #job(id: string): Job {
     const job = this.tables.get('job', id);
-    must(job, 'unknown-job', `nothing was held for ${id}`);
+    must(job, 'unknown-job', `there is no hold for ${id}`);
     return job;
   }
 
   #open(id: string): Job {
     const job = this.#job(id);
-    must(!job.paid, 'closed', `the hold of ${id} has ended`);
+    must(!job.paid, 'closed', `the hold for ${id} is already closed`);
     return job;
   }
 
-  /** The open job that a claim is about, if the claim comes in time. */
+  /** Returns the open job that a claim refers to, provided that the hold has not expired. */
   #claimed({ job: id, node, role, atMs }: Claim, wanted: Claim['role']): Job {
-    must(role === wanted, 'domain', `it was signed as ${role}, not as ${wanted}`);
+    must(role === wanted, 'domain', `the claim was signed with role ${role}, expected ${wanted}`);
     const job = this.#open(id);
     this.#member(node);
     const { untilMs = 0 } = this.tables.get('open', id) ?? {};
-    must(this.#atMs <= untilMs, 'expired', `the time for ${id} is over`);
-    // The clock of the keeper may have been set back since the hold.
+    must(this.#atMs <= untilMs, 'expired', `the hold for ${id} has expired`);
+    // The ledger owner's clock may have been set back since the hold.
     const aheadMs = atMs - Math.max(this.#atMs, job.atMs);
     must(aheadMs <= CLAIM_SKEW_MS, 'clock', `the clock of ${node} is ${aheadMs} ms ahead`);
     return job;
@@ -212,7 +234,7 @@ export class Books {
       [job.worker, ...verifiers].map((each) => this.#member(each).operator),
     );
     const areApart = operators.size === verifiers.length + 1;
-    must(areApart, 'conflict', 'the worker and each verifier have to be of different operators');
+    must(areApart, 'conflict', 'the worker and all verifiers must have different operators');
     this.tables.set('job', id, { ...job, drawn: { verifiers, quorum } });
     return [];
   }
@@ -223,11 +245,15 @@ export class Books {
     const others = [job.worker, ...(job.drawn?.verifiers ?? []).filter((each) => each !== node)];
     const { operator } = this.#member(node);
     const isApart = others.every((each) => this.tables.get('party', each)?.operator !== operator);
-    must(isApart, 'conflict', `the operator of ${node} has its voice in ${id} already`);
-    must(job.drawn?.verifiers.includes(node), 'not-drawn', `${node} was not drawn for ${id}`);
+    must(isApart, 'conflict', `the operator of ${node} already takes part in ${id}`);
+    must(
+      job.drawn?.verifiers.includes(node),
+      'not-drawn',
+      `${node} was not selected to verify ${id}`,
+    );
     const { commitments, votes } = job;
     if (order.kind === 'commit') {
-      must(votes.length === 0, 'commitment', 'a vote can be read already');
+      must(votes.length === 0, 'commitment', 'a vote has already been revealed');
       this.tables.set('job', id, { ...job, commitments: [...commitments, { node, result }] });
       return [];
     }
@@ -237,20 +263,34 @@ export class Books {
     must(isKept, 'commitment', `${node} did not commit to this vote`);
     const all = [...votes, { node, result, cost }];
     const costs = sum(all.map((each) => each.cost));
-    must(costs <= BigInt(job.amount), 'over-hold', `${job.amount} is held, not ${costs}`);
+    must(
+      costs <= BigInt(job.amount),
+      'over-hold',
+      `the votes cost ${costs}, but only ${job.amount} is held`,
+    );
     this.tables.set('job', id, { ...job, votes: all });
     return [];
   }
 
   #settle({ claim, known, feeBasisPoints = 0 }: OrderOf<'settle'>): readonly Move[] {
     const { job: id, node, result } = claim;
-    must(this.#job(id).worker === node, 'not-assigned', `${id} was not given to ${node}`);
+    must(this.#job(id).worker === node, 'not-assigned', `${id} was not assigned to ${node}`);
     const job = this.#claimed(claim, 'work');
     const cost = BigInt(claim.cost);
-    must(cost <= BigInt(job.amount), 'over-hold', `${job.amount} is held, not ${cost}`);
+    must(
+      cost <= BigInt(job.amount),
+      'over-hold',
+      `the job costs ${cost}, but only ${job.amount} is held`,
+    );
     const [agreeing, quorum] = [this.#votesFor(job, result).length, job.drawn?.quorum ?? 0];
-    if (known !== undefined) must(known === result, 'quorum', 'the keeper got another result');
-    else must(agreeing >= quorum, 'quorum', `${agreeing} verifiers agree, and it takes ${quorum}`);
+    if (known !== undefined)
+      must(known === result, 'quorum', 'the ledger owner computed a different result');
+    else
+      must(
+        agreeing >= quorum,
+        'quorum',
+        `${agreeing} verifiers agree, but the quorum is ${quorum}`,
+      );
     const fee = (cost * BigInt(feeBasisPoints)) / 10_000n;
     const pay = [move(HELD, `earned:${node}`, cost - fee), move(HELD, TREASURY, fee)];
     return this.#close(id, result, pay);
@@ -261,13 +301,16 @@ export class Books {
     return votes.filter((vote) => vote.result === result && isMember(vote.node));
   }
 
-  /** Verifiers who were right are paid whether the worker was or not: to agree earns no more than to object. */
+  /**
+   * Correct verifiers are paid whether or not the worker was correct, so agreeing earns no more
+   * than objecting.
+   */
   #close(id: string, result: string | undefined, ofWorker: readonly Move[]): readonly Move[] {
     const job = this.#open(id);
     const right = this.#votesFor(job, result);
     const pay = [...ofWorker, ...right.map(({ node, cost }) => move(HELD, `earned:${node}`, cost))];
     const rest = BigInt(job.amount) - sum(pay.map(({ amount }) => amount));
-    must(rest >= 0n, 'over-hold', `it takes ${-rest} more than the ${job.amount} that is held`);
+    must(rest >= 0n, 'over-hold', `the payments exceed the hold of ${job.amount} by ${-rest}`);
     const paid = this.#move([...pay, move(HELD, job.from, rest)]);
     this.tables.set('job', id, { ...job, paid });
     this.tables.set('open', id, undefined);
@@ -276,13 +319,16 @@ export class Books {
 
   // --- disputes
 
-  /** The tenant gets back what it paid, then the treasury its fine: both as far as the node has anything. */
+  /**
+   * Refunds the tenant first and then pays the fine to the treasury, both as far as the node's
+   * balances allow.
+   */
   #convict({ kind: _, ...order }: OrderOf<'convict'>): readonly Move[] {
     const { job, node, result, role } = order.claim;
-    must(role !== 'commitment', 'domain', 'a commitment is no result');
-    must(!order.claim.limitTouched, 'quorum', 'a limit may have shaped the result');
-    must(order.known !== result, 'quorum', `the keeper got the same result as ${node}`);
-    must(!this.tables.get('open', job), 'conflict', `the hold of ${job} has to end first`);
+    must(role !== 'commitment', 'domain', 'a commitment is not a result');
+    must(!order.claim.limitTouched, 'quorum', 'a resource limit may have affected the result');
+    must(order.known !== result, 'quorum', `the ledger owner computed the same result as ${node}`);
+    must(!this.tables.get('open', job), 'conflict', `the hold for ${job} must be closed first`);
     const [earned, stake] = [`earned:${node}`, `stake:${node}`];
     const { from: tenant = TREASURY, paid = [], worker } = this.tables.get('job', job) ?? {};
     const got = (account: string) => BigInt(paid.find(({ to }) => to === account)?.amount ?? 0);
@@ -304,9 +350,9 @@ export class Books {
     return moves;
   }
 
-  // --- units
+  // --- balances
 
-  /** Takes from one account after the other, and no more than each has. */
+  /** Takes the amount from the accounts in order, never more than each holds. */
   #seize(accounts: readonly string[], to: string, wanted: bigint): readonly Move[] {
     let left = wanted;
     return accounts.flatMap((from) => {
@@ -318,7 +364,7 @@ export class Books {
     });
   }
 
-  /** All of them or none. Nothing else changes a balance. */
+  /** Applies all moves or none. No other method changes a balance. */
   #move(wanted: readonly Move[]): readonly Move[] {
     const moves = wanted.filter(({ amount }) => amount !== '0');
     const after = new Map<string, bigint>();
@@ -333,7 +379,7 @@ export class Books {
       throw new SkeinException(failure('FUNDS_SHORT', short).error);
     }
     const isBounded = (after.get(OUTSIDE) ?? 0n) >= -UNITS_MAX;
-    must(isBounded, 'overflow', 'all accounts together hold less than 2^63 units');
+    must(isBounded, 'overflow', 'the total of all accounts must stay below 2^63 units');
     const number = this.head.count + 1;
     for (const [account, balance] of after) {
       const { recent: before = [] } = this.tables.get('account', account) ?? {};
@@ -344,7 +390,10 @@ export class Books {
   }
 }
 
-/** What names an order, and what has to be the same for a second one of that name to be a repeat. */
+/**
+ * Returns the identity of an order, and the content that must match for a second order with that
+ * identity to count as a retry.
+ */
 function identityOf(order: Order): readonly [string, unknown] {
   switch (order.kind) {
     case 'transfer':

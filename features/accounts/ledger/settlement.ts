@@ -1,6 +1,7 @@
 /**
- * Books as they leave their node: a file of lines, first a seal and then each entry. From it any machine builds the same settlement, to the byte: who
- * has what, under one Merkle root (RFC 6962), which the seal signs.
+ * The export format of a ledger: one line for the seal, then one line per entry. Any machine builds
+ * a byte-identical settlement from it: all balances under one Merkle root (RFC 6962), which the
+ * seal signs.
  */
 import Type, { type Static } from 'typebox';
 import { canonicalJson, checker } from '../../../contracts/index.ts';
@@ -16,18 +17,21 @@ import { KeySchema, NameSchema } from './claims.ts';
 import { Books, type Entry } from './postings.ts';
 import { Tables } from './tables.ts';
 
-/** Who has what after so many entries. */
+/** The balances of all accounts after a number of entries. */
 export interface Settlement {
   readonly keeper: string;
   readonly entries: number;
-  /** Of the last entry, and so of all. */
+  /** The hash of the last entry, which covers all earlier ones. */
   readonly hash: string;
-  /** Hex. Its first leaf is `KEEPER ENTRIES HASH`; then each account has one, `ACCOUNT BALANCE`. */
+  /**
+   * The Merkle root in hex. The first leaf is `KEEPER ENTRIES HASH`, followed by one `ACCOUNT
+   * BALANCE` leaf per account.
+   */
   readonly root: string;
   readonly accounts: readonly {
     readonly account: string;
     readonly balance: string;
-    /** What stands beside its leaf on the way to the root, from below. */
+    /** The inclusion proof: the sibling hashes from the leaf up to the root. */
     readonly proof: readonly string[];
   }[];
 }
@@ -44,12 +48,12 @@ const SealSchema = Type.Object(
   },
   { additionalProperties: false },
 );
-/** The word of a node that its books came to this root. */
+/** A node's signature over the Merkle root of its ledger. */
 export type Seal = Static<typeof SealSchema>;
 const checkSeal = checker(SealSchema);
 const sealed = (root: string): Buffer => Buffer.from(`${FORMAT}\0${root}`);
 
-/** Of books whose tables are committed. */
+/** Computes the settlement. The tables must be committed. */
 export function settlementOf({ keeper, head, tables }: Books): Settlement {
   const rows = tables.all('account').map(([account, { balance }]) => ({ account, balance }));
   const leaves = rows.map(({ account, balance }) => `${account} ${balance}`);
@@ -69,14 +73,17 @@ export function settlementOf({ keeper, head, tables }: Books): Settlement {
   return { keeper, entries: head.count, hash: head.hash, root, accounts };
 }
 
-/** Signs what the books come to now. */
+/** Signs the current settlement. */
 export function sealOf(books: Books, { publicKey, sign }: NodeKey): Seal {
   const { keeper, entries, root } = settlementOf(books);
   const signature = Buffer.from(sign(sealed(root))).toString('base64url');
   return { format: FORMAT, keeper, entries, root, key: keyText(publicKey), signature };
 }
 
-/** Books every entry of a file again, and believes nothing else in it. @returns what is wrong with it, if it is no settlement */
+/**
+ * Verifies an export by replaying every entry, trusting nothing else in it. Returns the settlement,
+ * or a description of the problem.
+ */
 export async function checkBooks(
   lines: AsyncIterable<string> | Iterable<string>,
   onEntry: (entry: Entry) => void = () => undefined,
@@ -93,17 +100,21 @@ export async function checkBooks(
         continue;
       }
       const { count } = opened.books.head;
-      const wrong = value ? opened.books.replay(value as Entry) : `line ${count + 2} is no entry`;
+      const wrong = value
+        ? opened.books.replay(value as Entry)
+        : `line ${count + 2} is not a ledger entry`;
       if (wrong) return wrong;
       onEntry(value as Entry);
       if (count % 1_000 === 0) tables.commit();
     }
-    if (!opened) return 'it is empty';
+    if (!opened) return 'the file is empty';
     tables.commit();
     const [found, { entries, root }] = [settlementOf(opened.books), opened.seal];
     if (found.entries !== entries)
-      return `it has ${found.entries} entries, and its seal ${entries}`;
-    return found.root === root ? found : 'its entries come to another root than its seal';
+      return `the file has ${found.entries} entries, but its seal covers ${entries}`;
+    return found.root === root
+      ? found
+      : 'the Merkle root of the entries differs from the root in the seal';
   } finally {
     tables.close();
   }
@@ -111,14 +122,16 @@ export async function checkBooks(
 
 function readSeal(value: unknown): Seal | string {
   const seal = checkSeal(value);
-  if (!seal.ok) return 'it does not begin as a file of `skein accounts export` does';
+  if (!seal.ok) return 'the first line is not a seal written by `skein accounts export`';
   const { keeper, root, signature } = seal.value;
   const [key, bytes] = [parseKeyText(seal.value.key), Buffer.from(signature, 'base64url')];
   const isOwn = key && nodeIdOf(key) === keeper && bytes.toString('base64url') === signature;
-  return isOwn && isSignedBy(key, sealed(root), bytes) ? seal.value : `${keeper} did not seal it`;
+  return isOwn && isSignedBy(key, sealed(root), bytes)
+    ? seal.value
+    : `the seal was not signed by ${keeper}`;
 }
 
-/** A line that has a key twice could be read in two ways. */
+/** Accepts only canonical JSON, because a line with a duplicate key could be read in two ways. */
 function canonicalIn(line: string): unknown {
   try {
     const value: unknown = JSON.parse(line);

@@ -1,10 +1,12 @@
-/** What the entries of the books add up to, in a database that holds nothing which they do not say. */
+/**
+ * A materialised view of the ledger. Everything in this database can be rebuilt from the entries.
+ */
 import type { DatabaseSync, StatementSync } from 'node:sqlite';
 import { crc32 } from 'node:zlib';
 import { openView } from '../../../store/index.ts';
 import type { OrderOf } from './orders.ts';
 
-/** One half of it is the debit, the other the credit. */
+/** Debits `from` and credits `to`. */
 export interface Move {
   readonly from: string;
   readonly to: string;
@@ -16,11 +18,14 @@ export interface Job extends Pick<OrderOf<'hold'>, 'from' | 'amount' | 'worker'>
   readonly drawn?: Pick<OrderOf<'draw'>, 'verifiers' | 'quorum'>;
   readonly commitments: readonly { readonly node: string; readonly result: string }[];
   readonly votes: readonly Pick<OrderOf<'vote'>['claim'], 'node' | 'result' | 'cost'>[];
-  /** Where its hold went when it ended. */
+  /** How the hold was paid out when it closed. */
   readonly paid?: readonly Move[];
 }
 
-/** That a node signed a result which the keeper of the books found wrong, and what it was charged. */
+/**
+ * Records that a node signed a result which the ledger owner found to be wrong, and what the node
+ * was charged.
+ */
 export interface Dispute extends Omit<OrderOf<'convict'>, 'kind'> {
   readonly id: string;
   readonly atMs: number;
@@ -29,23 +34,23 @@ export interface Dispute extends Omit<OrderOf<'convict'>, 'kind'> {
 }
 
 export interface Rows {
-  /** Under the empty key: how many entries there are, and the hash over all of them. */
+  /** Stored under the empty key: the number of entries and the hash that covers them all. */
   readonly head: { readonly count: number; readonly hash: string };
-  /** `recent`: the numbers of its last entries. */
+  /** `recent` holds the numbers of the account's latest entries. */
   readonly account: { readonly balance: string; readonly recent: readonly number[] };
-  /** By the identity of an order: the number of its entry, and the hash of what it said. */
+  /** Keyed by the identity of an order: the number of its entry and the hash of its content. */
   readonly booked: readonly [number: number, content: string];
   readonly party: Pick<OrderOf<'enrol'>, 'key' | 'operator'> & {
     readonly isRetired?: true;
     readonly former?: { readonly key: string; readonly untilMs: number };
   };
   readonly job: Job;
-  /** Jobs whose hold has not ended. */
+  /** The jobs whose hold is still open. */
   readonly open: { readonly untilMs: number };
   readonly dispute: Dispute;
 }
 
-/** They are empty now, to be filled from the journal again. */
+/** The tables were corrupt and have been cleared, to be rebuilt from the journal. */
 export class TablesDamaged extends Error {}
 
 const VIEW = {
@@ -54,13 +59,13 @@ const VIEW = {
     'CREATE TABLE rows (name TEXT PRIMARY KEY, value TEXT NOT NULL, crc INTEGER NOT NULL) STRICT, WITHOUT ROWID',
 };
 
-/** Changes are seen at once, and last from `commit` on. Methods throw what SQLite threw. */
+/** Changes are visible at once and become durable at `commit`. Methods throw SQLite's errors. */
 export class Tables {
   readonly #database: DatabaseSync;
   readonly #sql: Readonly<Record<'get' | 'all' | 'put' | 'delete', StatementSync>>;
   readonly #changed = new Map<string, unknown>();
 
-  /** `file`: undefined for tables that are not kept. */
+  /** Without `file`, the tables are in memory. */
   constructor(file?: string) {
     const database = openView(file, VIEW);
     this.#database = database;
@@ -79,22 +84,25 @@ export class Tables {
     return row && this.#read(row);
   }
 
-  /** Undefined deletes the row. */
+  /** Sets a row, or deletes it if `row` is undefined. */
   set<T extends keyof Rows>(table: T, key: string, row: Rows[T] | undefined): void {
     this.#changed.set(`${table} ${key}`, row);
   }
 
-  /** Those that are committed, in the order of their keys. */
+  /** Returns the committed rows in key order. */
   all<T extends keyof Rows>(table: T): readonly (readonly [string, Rows[T]])[] {
     const rows = this.#sql.all.all(`${table} `, `${table}!`);
     return rows.map((row) => [`${row.name}`.slice(table.length + 1), this.#read(row)]);
   }
 
-  /** SQLite does not notice a changed digit, and an entry that was judged by one would never add up again. */
+  /**
+   * Verifies a checksum. SQLite does not detect a flipped digit, and an entry computed from one
+   * would never pass verification.
+   */
   #read({ name, value, crc }: Readonly<Record<string, unknown>>) {
     if (crc === crc32(`${name}${value}`)) return JSON.parse(`${value}`);
     this.clear();
-    throw new TablesDamaged(`the row "${name}" of the accounts is damaged`);
+    throw new TablesDamaged(`the row "${name}" of the ledger tables is corrupt`);
   }
 
   commit(): void {
@@ -113,7 +121,7 @@ export class Tables {
     this.#database.exec('DELETE FROM rows');
   }
 
-  /** What was not committed is gone. */
+  /** Discards uncommitted changes. */
   close(): void {
     if (this.#database.isOpen) this.#database.close();
   }

@@ -1,6 +1,7 @@
 /**
- * What agents remember: facts in the state that all nodes of a cluster share, or in a file of a node by itself. Each node searches a copy of
- * the memories that it is asked for, and hears of what others change.
+ * Agent memory: facts stored in the cluster's shared state, or in a file on a standalone node. Each
+ * node searches a local copy of the memories that it is asked for, and watches for changes by other
+ * nodes.
  */
 
 import { hash } from 'node:crypto';
@@ -24,11 +25,11 @@ import { type FactRecord, MemoryCopy } from './memory-copy.ts';
 import { packedVector, wholeText } from './memory-index.ts';
 import { lineOf, packFacts } from './packing.ts';
 
-/** Makes vectors that lie near each other when texts mean the same. */
+/** Computes embeddings: vectors that are close when their texts have similar meanings. */
 export interface Embedder {
-  /** Vectors of one name can be compared. */
+  /** Only vectors from embedders with the same name are comparable. */
   readonly name: string;
-  /** One for each text, of at most 100. */
+  /** Returns one vector per text, for at most 100 texts. */
   readonly embed: (
     texts: readonly string[],
     owner: MemoryOwner,
@@ -36,7 +37,7 @@ export interface Embedder {
 }
 
 export interface MemoryParts {
-  /** Called when a memory is needed first, and again until it succeeds. */
+  /** Called on first use of a memory, and again until it succeeds. */
   readonly openState: () => Promise<Result<SharedState>>;
   readonly embedder: Embedder;
   readonly count: (texts: readonly string[]) => Promise<Result<readonly number[]>>;
@@ -45,16 +46,19 @@ export interface MemoryParts {
   readonly log: Log;
 }
 
-/** So many are searched at once on a node; the one that was not used for longest goes first. */
+/** The number of memories that a node keeps open. The least recently used one is closed first. */
 const OPEN_MAX = 50;
 const MAX_TOKENS = 1_000;
 const LIMIT = 20;
-/** Others wait for the embedder meanwhile. */
+/** The batch is small because other calls wait for the embedder meanwhile. */
 const RENEWED_AT_ONCE = 10;
-/** 20,000 facts take some seconds. */
+/** Loading 20,000 facts takes several seconds. */
 const LOAD_MS = 20_000;
 
-/** The memories of all agents. Nothing rejects. Failure of every function: STATE_UNAVAILABLE. Without its embedder facts are found by their words alone. */
+/**
+ * The memories of all agents. No method rejects, and each may fail with STATE_UNAVAILABLE. While
+ * the embedder is unavailable, facts are found by keyword only.
+ */
 export class AgentMemories implements MemoriesApi {
   readonly #parts: MemoryParts;
   readonly #open = new Map<string, MemoryCopy>();
@@ -66,7 +70,10 @@ export class AgentMemories implements MemoriesApi {
     this.#parts = parts;
   }
 
-  /** The same fact again is the same fact: a step may be repeated. @returns its ID, and what it has replaced. Failure: ARGUMENT_INVALID, it is full. */
+  /**
+   * Stores a fact and returns its ID and the facts that it replaced. It is idempotent, because a
+   * step may be retried. Fails with ARGUMENT_INVALID if the memory is full.
+   */
   async remember(
     owner: MemoryOwner,
     fact: NewFact,
@@ -91,7 +98,7 @@ export class AgentMemories implements MemoriesApi {
       for (const each of new Set(replaces)) {
         const older = memory.index.get(each);
         if (!older || each === id) continue;
-        // Of two that come at once and make each other untrue the later one stays.
+        // If two concurrent facts replace each other, the later one is kept.
         const deleted = await memory.delete(each, written.value.revision);
         if (deleted.ok) replaced.push(older);
         else if (deleted.error.code !== 'JOURNAL_CONFLICT') return deleted;
@@ -100,7 +107,7 @@ export class AgentMemories implements MemoriesApi {
     });
   }
 
-  /** The most relevant first, in no more tokens than there is room for. */
+  /** Returns the most relevant facts first, within the token limit. */
   async recall(owner: MemoryOwner, wanted: RecallQuery = {}): Promise<Result<Recalled>> {
     const fault = faultOf('recall', owner, wanted);
     if (fault) return fault;
@@ -108,8 +115,8 @@ export class AgentMemories implements MemoriesApi {
     return this.#within(owner, async (memory) => {
       if (goal !== '' && memory.index.size > 0) {
         const [vector = []] = await this.#vectorsOf([goal], owner);
-        // The copy may have begun anew meanwhile, or ended.
-        if (memory.isClosed) return away('it is closed');
+        // The copy may have been reloaded or closed while the vector was computed.
+        if (memory.isClosed) return away('agent memory is closed');
         const found = memory.index.search(goal, packedVector(vector));
         return success(packFacts(found.slice(0, limit), maxTokens));
       }
@@ -118,7 +125,7 @@ export class AgentMemories implements MemoriesApi {
     });
   }
 
-  /** Who remembers something, and how much, of one tenant or of all. */
+  /** Lists the agents that have a memory and their numbers of facts, for one tenant or for all. */
   async agents(
     tenant?: TenantId,
   ): Promise<Result<readonly (MemoryOwner & { readonly facts: number })[]>> {
@@ -139,7 +146,7 @@ export class AgentMemories implements MemoriesApi {
     return success(all.sort((one, other) => (one.agent < other.agent ? -1 : 1)));
   }
 
-  /** For good. @returns how many there were */
+  /** Deletes facts permanently and returns how many were deleted. */
   async forget(
     owner: MemoryOwner,
     wanted: { readonly ids: readonly string[] | 'all' },
@@ -166,16 +173,16 @@ export class AgentMemories implements MemoriesApi {
     if (state?.ok) await state.value.close();
   }
 
-  /** Before anybody needs it: done by the first call otherwise. */
+  /** Opens the shared state ahead of time. Otherwise the first call opens it. */
   async open(): Promise<Result<SharedState>> {
-    if (this.#isClosed) return away('it is closed');
+    if (this.#isClosed) return away('agent memory is closed');
     this.#state ??= this.#parts.openState();
     const state = await this.#state;
     if (!state.ok) this.#state = undefined;
     return state;
   }
 
-  /** Those that are in use stay open, however many they are. */
+  /** Runs `work` on an agent's memory. Memories in use stay open, even beyond `OPEN_MAX`. */
   async #within<T>(
     owner: MemoryOwner,
     work: (memory: MemoryCopy) => Promise<Result<T>>,
@@ -185,14 +192,14 @@ export class AgentMemories implements MemoriesApi {
     const { tenant, agent } = owner;
     const prefix = `${hash('sha256', JSON.stringify([tenant, agent]))}.`;
     const memory = this.#open.get(prefix) ?? new MemoryCopy(state.value, prefix, this.#parts);
-    // The one that was used last stands last.
+    // Reinserting keeps the map in least-recently-used order.
     this.#open.delete(prefix);
     this.#open.set(prefix, memory);
     memory.users++;
     try {
       if ((await within(this.#parts.timers, LOAD_MS, memory.isReady)) === 'late')
-        return away('it did not answer in time');
-      if (memory.isClosed) return away('it is closed');
+        return away('loading the memory timed out');
+      if (memory.isClosed) return away('agent memory is closed');
       if (memory.lackVectors.size > 0) void this.#renew(owner, memory);
       return await work(memory);
     } finally {
@@ -210,14 +217,14 @@ export class AgentMemories implements MemoriesApi {
     }
   }
 
-  /** Empty ones when the embedder fails. */
+  /** Returns no vectors if the embedder fails. */
   async #vectorsOf(
     texts: readonly string[],
     owner: MemoryOwner,
   ): Promise<readonly ArrayLike<number>[]> {
     const vectors = await this.#parts.embedder.embed(texts, owner);
     if (!vectors.ok && this.#hasEmbedder)
-      this.#parts.log.warn('agents find what they remember by its words alone for now', {
+      this.#parts.log.warn('embedder unavailable; agent memory falls back to keyword search', {
         error: vectors.error.message,
       });
     this.#hasEmbedder = vectors.ok;
@@ -232,7 +239,10 @@ export class AgentMemories implements MemoriesApi {
     };
   }
 
-  /** Facts without a vector of today's embedder get one: until then they are found by their words. */
+  /**
+   * Embeds the facts that lack a vector from the current embedder. Until then they are found by
+   * keyword.
+   */
   async #renew(owner: MemoryOwner, memory: MemoryCopy): Promise<void> {
     const all = [...memory.lackVectors.values()];
     memory.lackVectors.clear();
@@ -243,7 +253,7 @@ export class AgentMemories implements MemoriesApi {
       if (!vectors[0]?.length) return;
       await Promise.all(
         some.map(({ record, revision }, each) =>
-          // Whoever has changed it meanwhile has made a new vector.
+          // A conflict is harmless: the writer that changed the fact has computed a new vector.
           memory.put({ ...record, ...this.#vectorIn(vectors[each] ?? []) }, revision),
         ),
       );
@@ -259,7 +269,7 @@ const plain = (text: string): string =>
 const FULL = failure('ARGUMENT_INVALID', {
   argument: 'text',
   found: 'a new fact',
-  expected: `at most ${LIMITS.memoryFacts} facts in a memory; forget some`,
+  expected: `at most ${LIMITS.memoryFacts} facts per memory; forget some first`,
 });
 const away = (reason: string): Result<never> =>
   failure('STATE_UNAVAILABLE', {
@@ -269,13 +279,13 @@ const away = (reason: string): Result<never> =>
     mayHaveHappened: false,
   });
 
-/** Programs say anything. */
+/** Validates the arguments, which may come from untyped code. */
 function faultOf(verb: MemoryVerb, owner: MemoryOwner, asked: unknown): Result<never> | undefined {
   const { tenant, agent } = Object(owner) as Partial<MemoryOwner>;
   const expected =
     typeof tenant === 'string'
       ? memoryRequestProblem(verb, { agent, ...Object(asked) })
-      : 'an owner, { tenant, agent }';
+      : 'an owner of the form { tenant, agent }';
   if (expected === undefined) return undefined;
   return failure('ARGUMENT_INVALID', { argument: verb, found: preview([owner, asked]), expected });
 }

@@ -1,4 +1,4 @@
-/** What agents remember in a test: found by its words alone. */
+/** Agent memory for tests, with keyword search only. */
 import { type Clock, DEFAULT_TENANT, success, type Timers } from '../../../contracts/index.ts';
 import type { Memories } from '../../../sandbox/index.ts';
 import { memoryState } from '../../../store/index.ts';
@@ -13,7 +13,8 @@ export async function fakeMemory(
   const memories = new AgentMemories({
     clock,
     log: { debug: quiet, info: quiet, warn: quiet, error: quiet },
-    // It answers at once; virtual time would not wait for it.
+    // The in-memory state replies at once, and a virtual clock would fire the timeout without
+    // waiting for it.
     timers: { ...timers, after: () => ({ cancel: quiet }) },
     openState: async () => success(memoryState()),
     embedder: { name: 'none', embed: async (texts) => success(texts.map(() => [])) },

@@ -1,4 +1,4 @@
-/** What a node searches when an agent is to remember something: a copy of its facts, which hears of every change. */
+/** A node's searchable copy of an agent's facts, kept current by watching the shared state. */
 import {
   failure,
   type Result,
@@ -13,14 +13,16 @@ import { MemoryIndex } from './memory-index.ts';
 export type FactRecord = Fact & {
   readonly tenant: string;
   readonly agent: string;
-  /** In a byte for each number, as base64; and who has made it. */
+  /** The embedding in base64, one byte per component. `by` names the embedder that computed it. */
   readonly vector: string;
   readonly by: string;
 };
 
 type KeyChange = Extract<StateChange, { readonly key: string }>;
 
-/** Facts that are taken in before others have their turn: some milliseconds. */
+/**
+ * The number of facts indexed before yielding to the event loop, which takes a few milliseconds.
+ */
 const PART = 100;
 
 interface CopyParts {
@@ -28,10 +30,10 @@ interface CopyParts {
   readonly timers: Pick<Timers, 'immediate'>;
 }
 
-/** The copy of one memory, which follows the shared one. */
+/** The local copy of one agent's memory. */
 export class MemoryCopy {
   users = 0;
-  /** Without a vector that can be compared with new ones. */
+  /** The facts that lack a vector from the current embedder. */
   readonly lackVectors = new Map<
     string,
     { readonly record: FactRecord; readonly revision: number }
@@ -41,7 +43,9 @@ export class MemoryCopy {
   readonly #parts: CopyParts;
   readonly #revisions = new Map<string, number>();
   readonly #stop: () => void;
-  /** What is still to be taken in, in its order; undefined: nothing. */
+  /**
+   * The changes buffered during the initial load, in order. Undefined once the copy has caught up.
+   */
   #coming: KeyChange[] | undefined;
   #index = new MemoryIndex();
   #ready = Promise.withResolvers<void>();
@@ -59,12 +63,12 @@ export class MemoryCopy {
     return this.#index;
   }
 
-  /** As soon as it has all that there is. */
+  /** Resolves when the copy has caught up with the shared state. */
   get isReady(): Promise<void> {
     return this.#ready.promise;
   }
 
-  /** Over `revision`, or over whatever is there. */
+  /** Writes a fact: conditionally if `revision` is given, otherwise unconditionally. */
   async put(record: FactRecord, revision?: number): Promise<Result<StateWrite>> {
     const key = this.#prefix + record.id;
     const written = await (revision === undefined
@@ -74,7 +78,10 @@ export class MemoryCopy {
     return written;
   }
 
-  /** With `before`: unless it was written after that revision. Failure then: JOURNAL_CONFLICT. */
+  /**
+   * Deletes a fact. With `before`, fails with JOURNAL_CONFLICT if the fact was written after that
+   * revision.
+   */
   async delete(id: string, before?: number): Promise<Result<StateWrite>> {
     const key = this.#prefix + id;
     const known = this.#revisions.get(key) ?? 0;
@@ -87,7 +94,7 @@ export class MemoryCopy {
 
   close(): void {
     this.isClosed = true;
-    // Whoever waits for it sees that it is closed.
+    // Wakes the waiting callers, which then see that the copy is closed.
     this.#ready.resolve();
     this.#stop();
     this.#index.close();
@@ -129,12 +136,12 @@ export class MemoryCopy {
 
   #take(change: KeyChange): void {
     const { key, revision } = change;
-    // One's own write is known before the watch tells of it.
+    // This node's own writes are applied before the watch reports them.
     if (revision <= (this.#revisions.get(key) ?? 0)) return;
     this.#revisions.set(key, revision);
     this.lackVectors.delete(key.slice(this.#prefix.length));
     if (change.kind === 'deleted') return this.#index.delete(key.slice(this.#prefix.length));
-    // Null: no member has written it.
+    // The value is null if it was not written by a member.
     const record = change.value as unknown as FactRecord | null;
     if (!record) return;
     const { id, text, about, atMs, tokens, vector, by } = record;

@@ -1,6 +1,6 @@
 /**
- * The facts of one agent as they are searched: by their words (full text of SQLite) and by what they mean (vectors), fused by rank. In memory;
- * what is kept is elsewhere.
+ * An in-memory search index over one agent's facts. It combines keyword search (SQLite FTS5) and
+ * vector search by rank fusion. The facts are persisted elsewhere.
  */
 
 import { DatabaseSync, type StatementSync } from 'node:sqlite';
@@ -10,25 +10,28 @@ interface Held {
   readonly row: number;
   readonly fact: Fact;
   readonly vector: Int8Array | undefined;
-  /** Of the vector. */
+  /** The Euclidean norm of the vector. */
   readonly length: number;
 }
 
-/** Of each list: what is further down says nothing any more. */
+/** The length of each ranked list. Lower ranks contribute nothing useful. */
 const NEAREST = 50;
-/** Of reciprocal rank fusion: how much more the first of a list counts than the next (Cormack and others, 2009). */
+/**
+ * The constant of reciprocal rank fusion, which sets how much a higher rank outweighs the next
+ * (Cormack et al., 2009).
+ */
 const K = 10;
-/** Of a long letter that is answered: the rest says hardly more. */
+/** Limits the words taken from a long query. Further words add little. */
 const WORDS_MAX = 300;
 const words = new Intl.Segmenter(undefined, { granularity: 'word' });
-/** They stand in every question. */
+/** Stop words, which occur in almost every query. */
 const STOP = new Set(
   'a an and are as at be been but by can could do does did for from get go had has have he her him his how i if in into is it its may me my no not of on one or our out s she should so t than that the their them then there they this to up us was we were what when where which who whom whose why will with would you your'.split(
     ' ',
   ),
 );
 
-/** What one agent remembers, to be searched. */
+/** The search index of one agent's memory. */
 export class MemoryIndex {
   readonly #database = new DatabaseSync(':memory:');
   readonly #held = new Map<string, Held>();
@@ -44,7 +47,7 @@ export class MemoryIndex {
     );
     this.#insert = this.#database.prepare('INSERT INTO fact (rowid, text) VALUES (?, ?)');
     this.#delete = this.#database.prepare('DELETE FROM fact WHERE rowid = ?');
-    // SQLite tells of the last row that it wrote, which may be one of its own with a number beyond 2^53.
+    // SQLite reports the last row ID written, which may be an internal one above 2^53.
     for (const each of [this.#insert, this.#delete]) each.setReadBigInts(true);
     this.#match = this.#database.prepare(
       `SELECT rowid AS row FROM fact WHERE fact MATCH ? ORDER BY rank LIMIT ${NEAREST}`,
@@ -59,12 +62,14 @@ export class MemoryIndex {
     return this.#held.get(id)?.fact;
   }
 
-  /** In the order in which they came. */
+  /** Returns the facts in insertion order. */
   facts(): readonly Fact[] {
     return [...this.#held.values()].map(({ fact }) => fact);
   }
 
-  /** In the place of the one with its ID. Without a vector it is found by its words alone. */
+  /**
+   * Adds a fact or replaces the one with the same ID. Without a vector it is found by keyword only.
+   */
   put(fact: Fact, vector?: Int8Array): void {
     this.delete(fact.id);
     const row = ++this.#lastRow;
@@ -81,7 +86,10 @@ export class MemoryIndex {
     this.#delete.run(held.row);
   }
 
-  /** The best first. A part that is left out, a text without words or no vector, does not count. */
+  /**
+   * Returns the best matches first. A query without words uses only the vector, and a missing
+   * vector uses only the words.
+   */
   search(query: string, vector?: Int8Array): readonly Fact[] {
     const scores = new Map<string, number>();
     for (const list of [this.#byWords(query), vector?.length ? this.#byMeaning(vector) : []])
@@ -107,7 +115,7 @@ export class MemoryIndex {
     return found.flatMap(({ row }) => this.#ids.get(Number(row)) ?? []);
   }
 
-  /** Looks at each: 20,000 take some milliseconds. */
+  /** Scans all vectors, which takes a few milliseconds for 20,000 facts. */
   #byMeaning(wanted: Int8Array): readonly string[] {
     const nearest: { readonly id: string; readonly score: number }[] = [];
     let least = 0;
@@ -125,19 +133,22 @@ export class MemoryIndex {
   }
 }
 
-/** What is searched and what a vector is made of. */
+/** Returns the text of a fact that is indexed and embedded. */
 export const wholeText = ({ text, about }: Pick<Fact, 'text' | 'about'>): string =>
   about === undefined ? text : `${about}: ${text}`;
 
-/** Without case; in every language that has words. Of `cow's` the `cow` counts. */
+/** Splits a text in any language into lower-case words. `cow's` yields `cow`. */
 const wordsOf = (text: string): readonly string[] =>
   [...words.segment(normalized(text))].flatMap(({ segment, isWordLike }) =>
     isWordLike ? segment.split(/[^\p{L}\p{M}\p{N}]+/u).filter((word) => word !== '') : [],
   );
 
-/** So much of a text is searched. */
+/** The number of characters of a text that are indexed. */
 const SEARCHED_MAX = 10_000;
-/** Long rows of marks take quadratic time to be put in order, and one character may stand for eighteen. */
+/**
+ * The input is bounded: long runs of combining marks take quadratic time to normalise, and one
+ * character can expand to eighteen.
+ */
 const normalized = (text: string): string =>
   text
     .slice(0, SEARCHED_MAX)
@@ -146,7 +157,10 @@ const normalized = (text: string): string =>
     .slice(0, SEARCHED_MAX)
     .toLowerCase();
 
-/** Four sums at once: the processor does not wait for each. Rows have a multiple of four numbers. */
+/**
+ * The dot product, with four independent sums that the CPU can pipeline. Vector lengths are
+ * multiples of four.
+ */
 function product(one: Int8Array, other: Int8Array): number {
   let a = 0;
   let b = 0;
@@ -163,7 +177,7 @@ function product(one: Int8Array, other: Int8Array): number {
 
 const lengthOf = (vector: Int8Array): number => Math.sqrt(product(vector, vector)) || 1;
 
-/** A vector in a byte for each number. */
+/** Quantises a vector to one byte per component. */
 export function packedVector(vector: ArrayLike<number>): Int8Array {
   const packed = new Int8Array(Math.ceil(vector.length / 4) * 4);
   let most = 0;

@@ -1,4 +1,7 @@
-/** What agents remember on this node: shared with its cluster, or in a file of its data directory; searched with the operator's embeddings or Skein's own. */
+/**
+ * Sets up agent memory on a node. It is stored in the cluster's shared state or in the data
+ * directory, and searched with the operator's embedding model or the built-in one.
+ */
 import fs from 'node:fs';
 import { join } from 'node:path';
 import {
@@ -25,10 +28,10 @@ export interface NodeMemoriesParts {
   readonly embeddings: NonNullable<EffectSettings['memory']>['embeddings'] | undefined;
 }
 
-/** Opens nothing before an agent remembers something. */
+/** Opens no storage until an agent uses its memory. */
 export function openNodeMemories(parts: NodeMemoriesParts): {
   readonly memories: AgentMemories;
-  /** The other nodes wait for what agents remembered here before. */
+  /** Imports this node's standalone memories at once, because other nodes may need them. */
   readonly begin: () => void;
   readonly close: () => Promise<void>;
 } {
@@ -68,7 +71,10 @@ const embedderOf = (model: string, models: Pick<Models, 'embed'>): Embedder => (
   },
 });
 
-/** Vectors without a key and without a network, for whoever asks the model `offline`; unless the operator has one of that name. */
+/**
+ * Adds the embedding model `offline`, which needs no API key or network, unless the operator has
+ * configured a model of that name.
+ */
 export function withOffline(
   models: Models,
   { embedder }: Pick<TextWork, 'embedder'>,
@@ -91,7 +97,7 @@ export function withOffline(
 }
 const OFFLINE = 'offline';
 
-/** Of a node without a cluster. */
+/** The file used by a node without a cluster. */
 const MEMORIES_FILE = 'memories.db';
 
 async function openAlone({ options, ports }: NodeMemoriesParts): Promise<Result<SharedState>> {
@@ -105,7 +111,10 @@ async function openAlone({ options, ports }: NodeMemoriesParts): Promise<Result<
   });
 }
 
-/** What agents remembered here while this node had no cluster. What the cluster knows is newer. */
+/**
+ * Moves the memories from this node's time without a cluster into the cluster. The cluster's facts
+ * are newer and win.
+ */
 async function bringMemories(
   parts: NodeMemoriesParts,
   cluster: SharedState,
@@ -118,9 +127,9 @@ async function bringMemories(
   const copied = await copyAll(own.value, cluster);
   await own.value.close();
   if (!copied.ok) return copied;
-  // A copy that stayed would know what is forgotten from now on.
+  // A leftover copy would retain facts that are forgotten later.
   fs.rmSync(file);
-  parts.log.info('what agents remembered here is now known to the cluster');
+  parts.log.info('local agent memories imported into the cluster');
   return success(undefined);
 }
 

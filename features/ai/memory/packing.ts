@@ -1,14 +1,16 @@
-/** Facts as a model reads them, a line for each, in no more tokens than there is room for. */
+/** Formats facts for a prompt, one per line, within a token limit. */
 import type { Fact, Recalled } from '../../../runtime/index.ts';
 import { wholeText } from './memory-index.ts';
 
-/** No fact can look like two. */
+/** Collapses whitespace and control characters, so that one fact cannot pose as two. */
 export const lineOf = (fact: Pick<Fact, 'text' | 'about'>): string =>
   `- ${wholeText(fact)
     .replace(/[\s\p{Cc}]+/gu, ' ')
     .trim()}\n`;
 
-/** In their order: one that is too long is left out, and shorter ones after it may still fit. */
+/**
+ * Keeps the order. A fact that does not fit is skipped, and shorter ones after it may still fit.
+ */
 export function packFacts(found: readonly Fact[], maxTokens: number): Recalled {
   const [facts, leftOut]: [Fact[], Fact[]] = [[], []];
   let tokens = 0;

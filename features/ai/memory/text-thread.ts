@@ -1,6 +1,7 @@
 /**
- * What the thread of `openTextWork` runs: it counts tokens as OpenAI's models since GPT-4o do, and makes vectors by Google's small Universal
- * Sentence Encoder for English, whose weights are an npm package.
+ * The worker thread of `openTextWork`. It counts tokens with the encoding that OpenAI's models have
+ * used since GPT-4o, and embeds texts with Google's small Universal Sentence Encoder for English,
+ * whose weights are an npm package.
  */
 import type { EmbeddingsModel } from '@energetic-ai/embeddings';
 
@@ -9,11 +10,11 @@ export type TextTask =
   | { readonly kind: 'embed'; readonly texts: readonly string[] };
 
 let model: Promise<EmbeddingsModel> | undefined;
-/** Of a text: what comes later says hardly more, and costs its time. */
+/** Only the start of a text is embedded. The rest adds little and costs time. */
 const CHARACTERS_MAX = 1_000;
 const AT_ONCE = 16;
 
-/** A number, or a vector, for each text. */
+/** Returns a token count or a vector for each text. */
 export default async function work({ kind, texts }: TextTask): Promise<number[] | number[][]> {
   if (kind === 'count') {
     const { countTokens } = await import('gpt-tokenizer/encoding/o200k_base');

@@ -1,4 +1,7 @@
-/** What is computed of texts that agents remember, on a thread of its own: it takes some milliseconds a text, and 200 MB while it is there. */
+/**
+ * Counts tokens and computes embeddings on a separate thread, because that takes a few milliseconds
+ * per text and 200 MB while the thread exists.
+ */
 
 import { failure, type Result, reasonOf, success } from '../../../contracts/index.ts';
 import { moduleBeside, type TaskPool, taskPool } from '../../../host/index.ts';
@@ -10,25 +13,31 @@ const IDLE_MS = 300_000;
 
 /** A thread that embeds texts and counts their tokens. */
 export interface TextWork {
-  /** For a node without embeddings of its operator's: it knows English, and needs no network. */
+  /**
+   * The built-in embedder, for nodes without a configured one. It supports English and needs no
+   * network.
+   */
   readonly embedder: Embedder;
-  /** Tokens of each text. */
+  /** Returns the number of tokens in each text. */
   readonly count: (texts: readonly string[]) => Promise<Result<readonly number[]>>;
   readonly close: () => Promise<void>;
 }
 
-/** Starts its thread when there is something to do. */
+/** Starts the thread on first use. */
 export function openTextWork(): TextWork {
   let thread: TaskPool<TextTask, number[] | number[][]> | undefined;
   let isClosed = false;
   const work = async <T>(task: TextTask): Promise<Result<T>> => {
     try {
-      if (isClosed) throw new Error('the node ends');
+      if (isClosed) throw new Error('the node is stopping');
       thread ??= taskPool(THREAD_URL, 1, { idleMs: IDLE_MS });
       return success((await thread.run(task)) as T);
     } catch (thrown) {
-      // The packages of the embedder are optional.
-      return failure('SERVICE_FAILED', { service: 'work on texts', reason: reasonOf(thrown) });
+      // The embedder's packages are optional and may not be installed.
+      return failure('SERVICE_FAILED', {
+        service: 'the text embedding thread',
+        reason: reasonOf(thrown),
+      });
     }
   };
   return {

@@ -1,4 +1,4 @@
-/** The models of a node, for capability `llm`: endpoints of providers, and of machines nearby. */
+/** Calls the hosted and local model endpoints behind the `llm` capability. */
 
 import Type, { type Static } from 'typebox';
 import {
@@ -32,7 +32,7 @@ const CallSchema = Type.Object({
   id: Type.Optional(Type.String()),
   function: Type.Object({ name: Type.String(), arguments: Type.Optional(Type.String()) }),
 });
-/** What is read of an answer; providers add more. */
+/** The fields of a response that are read. Providers send more. */
 const AnswerSchema = Type.Object({
   model: Type.Optional(Type.String()),
   choices: Type.Array(
@@ -64,10 +64,10 @@ const VectorsSchema = Type.Object({
 const isVectors = fits(VectorsSchema);
 const VECTORS_BYTES = LIMITS.hostCallResultBytes - 1_024;
 const ANSWER_BYTES = LIMITS.hostCallResultBytes / 2;
-/** Each piece brings some hundred bytes around a word. */
+/** Each streamed chunk wraps about one word in several hundred bytes. */
 const STREAM_BYTES = 32 * ANSWER_BYTES;
 
-/** Asks the models that an operator has set up. */
+/** Calls the models that the operator has configured. */
 export class ModelService implements Models {
   readonly #parts: ModelsParts;
   readonly #bounds: ReadonlyMap<string, RateLimiter>;
@@ -99,7 +99,10 @@ export class ModelService implements Models {
     const { temperature, timeoutMs, maxTokens, stream = false } = asked;
     const wire: Wire = WIRES[model.api ?? 'openai'];
     if (wire.hasNoTools && tools.length > 0)
-      return failure('SERVICE_REFUSED', { service, reason: 'its protocol knows no tools' });
+      return failure('SERVICE_REFUSED', {
+        service,
+        reason: "the provider's API does not support tools",
+      });
     const question = {
       model: model.model ?? asked.model,
       messages,
@@ -130,12 +133,16 @@ export class ModelService implements Models {
     );
     if (pieces?.isTooLong) return tooLong(service);
     if (!posted.ok) return this.#failed(asked.model, posted);
-    // Some answer in one piece all the same.
+    // Some providers ignore `stream` and send one complete response.
     const text = pieces?.isBegun ? pieces.end() : posted.value;
     if (text === undefined)
-      return failure('SERVICE_FAILED', { service, reason: 'its answer broke off', mayCost: true });
+      return failure('SERVICE_FAILED', {
+        service,
+        reason: 'the response stream ended early',
+        mayCost: true,
+      });
     if (text.length > ANSWER_BYTES) return tooLong(service);
-    // Pieces are put together as OpenAI has them.
+    // Streamed chunks are already assembled in OpenAI's format.
     const answer = parsed(
       text,
       isAnswer,
@@ -153,7 +160,7 @@ export class ModelService implements Models {
     if (model.api !== undefined && model.api !== 'openai')
       return failure('SERVICE_REFUSED', {
         service,
-        reason: 'it completes texts, and gives no vectors',
+        reason: "the provider's API supports completions but not embeddings",
       });
     const body = JSON.stringify({
       model: model.model ?? asked.model,
@@ -173,15 +180,15 @@ export class ModelService implements Models {
     const inputTokens = answer.usage?.prompt_tokens ?? aboutTokens(texts);
     this.#parts.onUse({ model: asked.model, tenant, inputTokens, outputTokens: 0 });
     const inOrder = answer.data.toSorted((one, other) => one.index - other.index);
-    // Models have no more than seven digits that say anything.
+    // Embeddings have at most seven significant digits.
     const vectors = inOrder.map(({ embedding }) => embedding.map((x) => Number(x.toPrecision(7))));
     const result = { model: answer.model ?? asked.model, vectors, usage: { inputTokens } };
     if (JSON.stringify(result).length < VECTORS_BYTES) return success(result);
-    const reason = `the vectors of ${texts.length} texts are more than ${VECTORS_BYTES} bytes: ask for fewer at once`;
+    const reason = `the vectors of ${texts.length} texts exceed ${VECTORS_BYTES} bytes; send fewer texts per call`;
     return failure('SERVICE_REFUSED', { service, reason, mayCost: true });
   }
 
-  /** A request that has reached nobody does not count against the bound. */
+  /** A request that never reached the provider does not count against the rate limit. */
   #failed(model: string, failed: Failure): Failure {
     const { mayCost } = failed.error.details as { readonly mayCost?: true };
     if (failed.error.code === 'SERVICE_FAILED' && !mayCost) this.#bounds.get(model)?.refund();
@@ -203,7 +210,7 @@ export class ModelService implements Models {
   ): Result<Json> {
     if (!answer) return somethingElse(service);
     const [choice] = answer.choices;
-    // What a provider has coded once more is plain only now.
+    // Redacts again after parsing, because the provider may have escaped a secret.
     const redact = redactor(this.#parts.secrets.values());
     const said = redact(choice?.message.content ?? '');
     const calls = (choice?.message.tool_calls ?? []).map(callOf).map((call) => clean(call, redact));
@@ -226,7 +233,7 @@ export class ModelService implements Models {
 const textOf = (parts: readonly unknown[]): string =>
   parts.length === 0 ? '' : JSON.stringify(parts);
 
-/** The same value without secrets, its names included. */
+/** Redacts secrets in a value, including its keys. */
 function clean(value: Json, redact: (text: string) => string): Json {
   if (typeof value === 'string') return redact(value);
   if (Array.isArray(value)) return value.map((part) => clean(part, redact));
@@ -236,21 +243,23 @@ function clean(value: Json, redact: (text: string) => string): Json {
   );
 }
 
-/** Of a provider that does not count: what it does costs all the same. */
+/** Estimates tokens for providers that report no usage, because their calls still cost money. */
 const aboutTokens = (texts: readonly string[]): number =>
   texts.reduce((sum, text) => sum + Math.ceil(text.length / 4), 0);
 
 const tooLong = (service: string) => {
-  const reason = `its answer is larger than ${ANSWER_BYTES} bytes`;
+  const reason = `the response exceeds ${ANSWER_BYTES} bytes`;
   return failure('SERVICE_REFUSED', { service, reason, mayCost: true });
 };
 
-/** Some providers give no ID, and nothing at all for a tool that takes nothing. */
+/** Some providers omit the call ID, and omit the arguments of a tool without parameters. */
 function callOf({ id, function: made }: Static<typeof CallSchema>, at: number): Json {
   const input = parsed(made.arguments?.trim() || '{}', isSound);
   return { id: id || `call-${at}`, tool: made.name, ...(input === undefined ? {} : { input }) };
 }
-/** JSON has room for more than a record, or a skill, takes. */
+/**
+ * JSON text can hold deeper nesting and larger numbers than an event history or a skill accepts.
+ */
 const isSound = (value: unknown, levels = LEVELS): value is Json =>
   typeof value === 'object' && value !== null
     ? levels > 0 && Object.values(value).every((part) => isSound(part, levels - 1))
@@ -271,4 +280,8 @@ function parsed<T>(
 }
 
 const somethingElse = (service: string) =>
-  failure('SERVICE_FAILED', { service, reason: 'it answered something else', mayCost: true });
+  failure('SERVICE_FAILED', {
+    service,
+    reason: 'the response has an unexpected format',
+    mayCost: true,
+  });

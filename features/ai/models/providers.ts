@@ -1,19 +1,20 @@
 /**
- * How providers of models are spoken to. All is put into the words of OpenAI’s chat completions, which most of them take: a wire says how a question is
- * asked, and what an answer, or a piece of one, would be there.
+ * Adapters for the APIs of model providers. The common format is OpenAI's chat completions, which
+ * most providers accept. An adapter builds the request and converts a response or a streamed chunk
+ * to that format.
  */
 import type { ModelRequest } from '../../../sandbox/index.ts';
 
 type Message = ModelRequest['messages'][number];
 
-/** Of a call that a model wants: its parts come one after the other. */
+/** A fragment of a streamed tool call. */
 export interface CallPiece {
   readonly index?: number;
   readonly id?: string;
   readonly function?: { readonly name?: string; readonly arguments?: string };
 }
 
-/** What is read of an answer, or of a piece of it. */
+/** The fields that are read from a response or a streamed chunk. */
 export interface AnswerPiece {
   readonly model?: string;
   readonly choices?: readonly {
@@ -24,21 +25,21 @@ export interface AnswerPiece {
     readonly message?: { readonly content: string | null };
     readonly finish_reason?: string | null;
   }[];
-  /** Of a piece: what it adds to the counts. */
+  /** In a chunk, the usage that it adds. */
   readonly usage?: object | null;
   readonly error?: unknown;
 }
 
 export interface Wire {
   readonly headers: Readonly<Record<string, string>>;
-  /** The header that its secret is sent in, and what stands before it. */
+  /** The header that carries the API key, and the prefix of its value. */
   readonly secretIn: { readonly name: string; readonly prefix: string };
   readonly ask: (question: ModelRequest) => object;
-  /** Of an answer in one piece. */
+  /** Converts a complete response. */
   readonly whole: (answer: unknown, question: ModelRequest) => unknown;
-  /** Of one event of a stream. */
+  /** Converts one event of a stream. */
   readonly piece: (event: unknown) => AnswerPiece;
-  /** It completes texts, and knows of nothing else. */
+  /** The API supports only text completion. */
   readonly hasNoTools?: true;
 }
 
@@ -117,7 +118,7 @@ const REASONS: Readonly<Record<string, string>> = {
 const reasonOf = (reason: string | null | undefined): string | null =>
   reason ? (REASONS[reason] ?? reason) : null;
 
-/** What was read from a cache, or written to one, was read all the same. */
+/** Tokens read from or written to the prompt cache count as input tokens. */
 function usageOf(usage: Answer['usage'] = {}): object {
   const count = (name: string): number => Number(usage[name] ?? 0);
   const input =
@@ -128,7 +129,7 @@ function usageOf(usage: Answer['usage'] = {}): object {
   };
 }
 
-/** What tools gave comes in one message, before whatever else is said. */
+/** Consecutive tool results are merged into one user message, ahead of any other content. */
 function toAnthropic(messages: readonly Message[]): readonly object[] {
   const all: { readonly role: string; readonly content: string | object[] }[] = [];
   for (const { role, content, calls = [], call } of messages) {
@@ -211,7 +212,7 @@ const anthropic: Wire = {
         return { choices: [{ finish_reason }], usage: usageOf(usage) };
       }
       case 'error':
-        return { error: error ?? 'it failed' };
+        return { error: error ?? 'the provider reported an error' };
       default:
         return {};
     }
@@ -225,7 +226,7 @@ interface Generated {
   readonly details?: { readonly finish_reason?: string };
 }
 
-/** One message is the text as it is; of a conversation each has the name of who says it. */
+/** A single message is sent as it is. In a conversation, each message is prefixed with its role. */
 function transcriptOf(messages: readonly Message[]): string {
   const [only, ...more] = messages;
   if (only && more.length === 0) return only.content;
@@ -243,7 +244,7 @@ const openInference: Wire = {
   whole: (answer, { messages }) => {
     const { model_name: model, text_output: text, details } = same<Generated>(answer);
     if (typeof text !== 'string') return undefined;
-    // Some servers say the question once more.
+    // Some servers echo the prompt.
     const asked = transcriptOf(messages);
     const content = text.startsWith(asked) ? text.slice(asked.length).trimStart() : text;
     return { model, choices: [{ message: { content }, finish_reason: details?.finish_reason }] };
@@ -252,5 +253,5 @@ const openInference: Wire = {
   hasNoTools: true,
 };
 
-/** By the name that effects.yaml has for them. */
+/** The adapters, by their name in effects.yaml. */
 export const WIRES = { openai, anthropic, 'open-inference': openInference } as const;
