@@ -96,10 +96,10 @@ export const OWN_LIST = 'member-keys';
 /**
  * The header of `member-keys`. `skein nuke` recognises existing files by it, so it must not change.
  */
-export const OWN_HEAD = `# Whom this group lets into its cluster; docs/guides/cluster-operator.md has more. A line counts as soon as it is here.
+export const OWN_HEAD = `# The members that this directory admits to its cluster. Changes apply immediately.
 #   node KEY NAME     one node
-#   group KEY NAME    a group of nodes: those on its own list come with it
-# \`skein invite NAME\` writes such a line for whoever uses the invitation.`;
+#   group KEY NAME    a group, with the nodes on its own list
+# \`skein invite NAME\` adds a line when the invitation is redeemed.`;
 const INVITATION_TTL_MS = 24 * 60 * 60 * 1_000;
 
 /**

@@ -15,7 +15,7 @@ export interface MadeFile {
    * The file is Skein's only while it starts with this text, because an operator may have replaced
    * it.
    */
-  readonly begins?: string;
+  readonly begins: readonly string[];
 }
 
 export interface MadeFolder {
@@ -28,7 +28,11 @@ export interface MadeFolder {
 
 export type Made = MadeFile | MadeFolder;
 
-const file = (name: RegExp, by: string, begins?: string): MadeFile => ({
+/** The headers that earlier releases wrote. Their files are still in existing directories. */
+const FORMER_OWN_HEAD = '# Whom this group lets into its cluster; docs/operating.md has more.';
+const FORMER_ALL_HEAD = '# Everybody who is let into the cluster. Skein writes this;';
+
+const file = (name: RegExp, by: string, ...begins: readonly string[]): MadeFile => ({
   kind: 'file',
   name,
   by,
@@ -108,8 +112,8 @@ export const DATA_DIRECTORY: readonly Made[] = [
   file(/^api-keys\.json(\.partial)?$/, 'API keys'),
   file(/^cluster\.json(\..+)?$/, 'cluster'),
   file(/^\.gitignore$/, 'data directory', IGNORE_TEXT),
-  file(/^member-keys(\.partial)?$/, 'members', OWN_HEAD),
-  file(/^members(\.partial)?$/, 'members', ALL_HEAD),
+  file(/^member-keys(\.partial)?$/, 'members', OWN_HEAD, FORMER_OWN_HEAD),
+  file(/^members(\.partial)?$/, 'members', ALL_HEAD, FORMER_ALL_HEAD),
   file(/^cohorts\.json(\.partial)?$/, 'cohorts'),
   file(/^last-start\.json(\.partial)?$/, 'last start'),
   file(/^failure-rules\.sound\.yaml(\.partial)?$/, 'failure rules'),

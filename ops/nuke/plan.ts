@@ -77,8 +77,9 @@ async function ownerOf(
 ): Promise<Made | undefined> {
   const kind = entry.isFile() ? 'file' : entry.isDirectory() ? 'folder' : undefined;
   const own = made.find((each) => each.kind === kind && each.name.test(entry.name));
-  if (own?.kind !== 'file' || own.begins === undefined) return own;
-  return (await beginsWith(path, own.begins)) ? own : undefined;
+  if (own?.kind !== 'file' || own.begins.length === 0) return own;
+  for (const header of own.begins) if (await beginsWith(path, header)) return own;
+  return undefined;
 }
 
 async function beginsWith(path: string, text: string): Promise<boolean> {
