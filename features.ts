@@ -6,17 +6,17 @@
 import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import type { HttpExtension } from './api/http/extension.ts';
-import { moduleBeside } from './host/module-beside.ts';
-import type { Gate } from './ops/index.ts';
-import type { FeatureEntry, FeatureModule } from './runtime/index.ts';
 import type { CliCommand } from './cli/shared/command.ts';
+import { moduleBeside } from './host/module-beside.ts';
+import type { ValidationCheck } from './ops/index.ts';
+import type { FeatureEntry, FeatureModule } from './runtime/index.ts';
 
 export interface Feature {
   readonly name: string;
   /** The hooks that `features/<name>/index.ts` provides to a node, and when a node needs them. */
   readonly node?: Pick<FeatureEntry, 'provides' | 'neededBy'>;
   /** The feature's checks for `skein validate`. */
-  readonly checks?: () => Promise<{ readonly checks: readonly Gate[] }>;
+  readonly checks?: () => Promise<{ readonly checks: readonly ValidationCheck[] }>;
   /** The feature's routes. Only the HTTP API server loads them. */
   readonly http?: () => Promise<{ readonly http: HttpExtension }>;
   /** The feature's top-level commands. The CLI loads them when one is named, or for help. */
@@ -121,7 +121,7 @@ export const NODE_FEATURES: readonly FeatureEntry[] = [
 ];
 
 /** Loads the checks of all features, for `validate`. */
-export async function loadChecks(): Promise<readonly Gate[]> {
+export async function loadChecks(): Promise<readonly ValidationCheck[]> {
   const modules = await Promise.all(FEATURES.flatMap((feature) => feature.checks?.() ?? []));
   return modules.flatMap(({ checks }) => checks);
 }

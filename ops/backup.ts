@@ -21,7 +21,7 @@ export interface NodeBackup {
 }
 
 /** Excludes derived files, process state and the side files of databases. */
-const LEFT_OUT =
+const EXCLUDED =
   /^(nodes|logs|reports|migration\.lock|(runs|accounts)\.db.*|.*\.pid|.*\.partial|.*\.new|.*\.db-(wal|shm|journal|head))$/;
 const DATABASE = /\.db$/;
 
@@ -61,7 +61,7 @@ async function copyAll(
     parts.push(copied.value);
   }
   try {
-    parts.push(await copyFolder(dataDir, folder, LEFT_OUT));
+    parts.push(await copyFolder(dataDir, folder, EXCLUDED));
     return success(sumOf(parts));
   } catch (thrown) {
     return unwritable(folder, reasonOf(thrown));
@@ -77,7 +77,7 @@ export async function stoppedNodes(dataDir: string): Promise<readonly NodeBackup
   }));
 }
 
-async function copyFolder(from: string, to: string, leftOut?: RegExp): Promise<BackedUp> {
+async function copyFolder(from: string, to: string, excluded?: RegExp): Promise<BackedUp> {
   makeFolder(to);
   const parts: BackedUp[] = [];
   const entries = await readdir(from, { withFileTypes: true }).catch((thrown: unknown) => {
@@ -86,7 +86,7 @@ async function copyFolder(from: string, to: string, leftOut?: RegExp): Promise<B
   });
   for (const entry of entries) {
     const [source, target] = [join(from, entry.name), join(to, entry.name)];
-    if (leftOut?.test(entry.name)) continue;
+    if (excluded?.test(entry.name)) continue;
     if (entry.isFile()) parts.push(await copyOne(source, target));
     if (!entry.isDirectory()) continue;
     // The server is paused during the copy. Only data that a power failure would also lose is

@@ -1,16 +1,16 @@
 /** Operating a cluster: node groups, diagnostics, validation, backups and alerts. */
 
-export type { Ends } from './alerts/service-levels.ts';
+export type { OutcomeCounts } from './alerts/service-levels.ts';
 export {
-  causesIn,
-  DAYS,
+  failureCauses,
   grafanaDashboard,
-  levelOf,
   prometheusRules,
+  SLO_WINDOW_DAYS,
+  serviceLevelOf,
 } from './alerts/service-levels.ts';
 export { backUp, stoppedNodes } from './backup.ts';
 export type { CheckReport } from './doctor/check.ts';
-export { examine } from './doctor/examine.ts';
+export { runDoctor } from './doctor/examine.ts';
 export { readClusterFile } from './groups/cluster-file.ts';
 export type { GroupStatus, RedeployRequest } from './groups/group-operator.ts';
 export { GroupOperator } from './groups/group-operator.ts';
@@ -23,6 +23,6 @@ export { dataDirsIn, nuke, refuseInUse } from './nuke/index.ts';
 export type { NukePlan } from './nuke/plan.ts';
 export { planNuke } from './nuke/plan.ts';
 export type { OperatorReport, ReportFiles } from './operator-report.ts';
-export type { GateReport } from './validate/gate.ts';
-export { failed, type Gate, pass, skip } from './validate/gate.ts';
+export type { ValidationReport } from './validate/gate.ts';
+export { failed, pass, skip, type ValidationCheck } from './validate/gate.ts';
 export { validate } from './validate/index.ts';

@@ -1,6 +1,6 @@
 /** Attaches alerts and backups to a node, through the same interface as the optional features. */
 import type { FeatureModule } from '../runtime/index.ts';
-import { Alerts, lookAround } from './alerts/alerts.ts';
+import { Alerts, alertObserver } from './alerts/alerts.ts';
 import { backUp } from './backup.ts';
 
 export const feature: FeatureModule = {
@@ -13,7 +13,7 @@ export const feature: FeatureModule = {
       log: node.system.log,
       notify,
       channel: alertsTo,
-      look: lookAround({ node, clock, place: membership, dataDir }),
+      look: alertObserver({ node, clock, place: membership, dataDir }),
     });
     // A node that is stopping would otherwise alert about its own shutdown.
     stopping.addEventListener('abort', () => alerts.close());

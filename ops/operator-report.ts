@@ -48,8 +48,8 @@ export async function writeOperatorReport(
   const files = { md: `${base}.md`, json: `${base}.json` };
   try {
     makeFolder(folder);
-    await writeWhole(files.json, `${JSON.stringify(report, null, 2)}\n`);
-    await writeWhole(files.md, markdownOf(report));
+    await writeAtomically(files.json, `${JSON.stringify(report, null, 2)}\n`);
+    await writeAtomically(files.md, markdownOf(report));
     await removeOldest(folder);
   } catch (thrown) {
     return failure('FILE_UNWRITABLE', { file: base, reason: reasonOf(thrown) });
@@ -57,7 +57,7 @@ export async function writeOperatorReport(
   return success(files);
 }
 
-async function writeWhole(file: string, text: string): Promise<void> {
+async function writeAtomically(file: string, text: string): Promise<void> {
   await writeFile(`${file}.new`, text, { mode: 0o600 });
   await rename(`${file}.new`, file);
 }

@@ -14,7 +14,12 @@ import {
 } from '../../contracts/index.ts';
 import { NODE_FEATURES } from '../../features.ts';
 import { realPorts } from '../../host/index.ts';
-import { backUp, type Ends, type GroupOperator, type GroupStatus } from '../../ops/index.ts';
+import {
+  backUp,
+  type GroupOperator,
+  type GroupStatus,
+  type OutcomeCounts,
+} from '../../ops/index.ts';
 import {
   newestApprovals,
   newestLines,
@@ -350,7 +355,7 @@ function mergeResults(query: JournalQuery, answers: readonly unknown[]): unknown
     case 'recording':
       return mostComplete(answers as readonly RunRecording[]);
     case 'ends':
-      return sumCounts(answers as readonly Ends[]);
+      return sumCounts(answers as readonly OutcomeCounts[]);
     case 'logs':
       return newestLines(answers as readonly LogLine[][], query.limit);
     case 'trace':

@@ -4,7 +4,7 @@
  */
 
 import { realPorts } from '../../host/index.ts';
-import type { Ends } from '../../ops/index.ts';
+import type { OutcomeCounts } from '../../ops/index.ts';
 import { askJournals } from '../shared/ask-node.ts';
 import {
   dim,
@@ -25,18 +25,22 @@ const HOUR_MS = 3_600_000;
 const SHOWN = 5;
 
 export async function sloCommand({ objective: percent, data, json }: SloOptions): Promise<number> {
-  const { causesIn, DAYS, levelOf } = await import('../../ops/index.ts');
+  const { failureCauses, SLO_WINDOW_DAYS, serviceLevelOf } = await import('../../ops/index.ts');
   const nowMs = realPorts.clock.wallMs();
-  const spans = { 'last hour': 1, 'last day': 24, [`last ${DAYS} days`]: DAYS * 24 };
-  const levels: Record<string, ReturnType<typeof levelOf>> = {};
-  let ends: Ends = {};
+  const spans = {
+    'last hour': 1,
+    'last day': 24,
+    [`last ${SLO_WINDOW_DAYS} days`]: SLO_WINDOW_DAYS * 24,
+  };
+  const levels: Record<string, ReturnType<typeof serviceLevelOf>> = {};
+  let ends: OutcomeCounts = {};
   for (const [span, hours] of Object.entries(spans)) {
     const found = await askJournals(data, { kind: 'ends', sinceMs: nowMs - hours * HOUR_MS });
     if (!found.ok) return reportError(found.error, json);
     ends = found.value;
-    levels[span] = levelOf(ends, { percent });
+    levels[span] = serviceLevelOf(ends, { percent });
   }
-  const causes = causesIn(ends);
+  const causes = failureCauses(ends);
   if (json) {
     printJson({ objective: percent, levels, causes: Object.fromEntries(causes) });
     return 0;

@@ -6,7 +6,7 @@ import { controlSocket } from '../../api/index.ts';
 import { type ClusterJson, readClusterJson, urlToDial } from '../../cluster/index.ts';
 import { failure, isSafeName, printable } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
-import { type CheckReport, examine } from '../../ops/index.ts';
+import { type CheckReport, runDoctor } from '../../ops/index.ts';
 import { inspectNodeKey, nodeDirsIn } from '../../runtime/index.ts';
 import { silentLog } from '../../telemetry/index.ts';
 import {
@@ -62,7 +62,7 @@ export async function doctorCommand(options: DoctorCommandOptions): Promise<numb
   const log = silentLog(realPorts.clock);
   const { elapsedMs, finish } = timed('doctor');
   const steps: Step[] = [];
-  const diagnosis = await examine({
+  const diagnosis = await runDoctor({
     dataDir,
     cluster,
     ports: realPorts,

@@ -5,7 +5,7 @@ import { printable } from '../../contracts/index.ts';
 import { loadChecks } from '../../features.ts';
 import { realPorts } from '../../host/index.ts';
 import { VERSION } from '../../host/package-file.ts';
-import { type GateReport, validate } from '../../ops/index.ts';
+import { type ValidationReport, validate } from '../../ops/index.ts';
 import { readLastStart } from '../../runtime/index.ts';
 import {
   bold,
@@ -35,7 +35,7 @@ export async function validateCommand(options: ValidateOptions): Promise<number>
   const steps: Step[] = [];
   const start = readLastStart(data);
   const names = (start.ok ? start.value?.nodes : undefined) ?? [];
-  const gates: (GateReport & { readonly node?: string })[] = [];
+  const gates: (ValidationReport & { readonly node?: string })[] = [];
   for (const node of [undefined, ...names]) {
     const dataDir = node === undefined ? data : join(data, 'nodes', node);
     const status = async () => (await findRunning(dataDir))?.status;
@@ -72,13 +72,13 @@ export async function validateCommand(options: ValidateOptions): Promise<number>
   return failed.length === 0 ? 0 : 1;
 }
 
-const MARKS: Readonly<Record<GateReport['result'], string>> = {
+const MARKS: Readonly<Record<ValidationReport['result'], string>> = {
   pass: green('pass'),
   fail: red('FAIL'),
   skip: dim('skip'),
 };
 
-function show({ id, result, why, advice }: GateReport): void {
+function show({ id, result, why, advice }: ValidationReport): void {
   const rows = [[MARKS[result], id, printable(why)]];
   if (advice !== undefined) rows.push(['', '', advice]);
   printTable(rows, { gap: 1, widths: [4, 16], fit: 'wrap' });

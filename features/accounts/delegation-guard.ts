@@ -1,10 +1,10 @@
 import type { DelegationGuard, GuardedJob } from '../../actors/index.ts';
 import { success } from '../../contracts/index.ts';
 import { type Job, type SignedAnswer, termsOf } from './jobs.ts';
-import type { Audits } from './spot-checks.ts';
+import type { SpotChecks } from './spot-checks.ts';
 
 /** Presents payments and spot checks to the delegation actors as one guard. */
-export function delegationGuard(spotChecks: Audits): DelegationGuard {
+export function delegationGuard(spotChecks: SpotChecks): DelegationGuard {
   const { jobs } = spotChecks;
   const guarded = (job: Job): GuardedJob<SignedAnswer> => ({
     id: job.id,

@@ -24,9 +24,9 @@ import { packageOf } from '../../skills/index.ts';
 import { Contents, loadValue, type StoredValue } from '../../store/index.ts';
 import { nodeIdOf } from '../../transport/index.ts';
 import type { Evidence } from './jobs.ts';
-import { type Claim, ClaimSchema, isGenuine } from './ledger/claims.ts';
+import { type Claim, ClaimSchema, hasValidSignature } from './ledger/claims.ts';
 import type { Dispute } from './ledger/tables.ts';
-import { findOut } from './spot-checks.ts';
+import { findWrongResults } from './spot-checks.ts';
 
 /** The evidence file that `skein dispute ID` writes. */
 export interface DisputeFile extends Pick<SkillPackage, 'manifest' | 'source'> {
@@ -58,15 +58,15 @@ const check = checker(
  * Evidence has its own streams. Among the values of runs, where earlier releases stored it, it
  * would expire with any run that has the same value.
  */
-const APART = 'evidence.apart';
-const apart = (journal: Journal): Journal => ({
+const EVIDENCE_EVENT = 'evidence.apart';
+const evidenceJournal = (journal: Journal): Journal => ({
   ...journal,
   append: (stream, ...rest) => journal.append(`evidence/${stream}`, ...rest),
   read: (stream, range) => journal.read(`evidence/${stream}`, range),
 });
 
 /** Stores the evidence for a dispute, unless a secret was revealed to the call. */
-export async function keepEvidence(
+export async function storeEvidence(
   id: string,
   { question, value: answer, skill: { manifest, source } }: Evidence,
   journal: Journal,
@@ -81,10 +81,10 @@ export async function keepEvidence(
     { question, answer },
   ];
   const kept = parts.map((part) =>
-    new Contents(apart(journal), clock).store(part as unknown as Json),
+    new Contents(evidenceJournal(journal), clock).store(part as unknown as Json),
   );
   await Promise.all(kept.map(({ written }) => written));
-  const events = kept.map(({ stored }) => ({ type: APART, body: stored }));
+  const events = kept.map(({ stored }) => ({ type: EVIDENCE_EVENT, body: stored }));
   await journal.append(`dispute/${id}`, events, { expectedStreamSequence: 0 });
 }
 
@@ -99,7 +99,10 @@ export async function disputeFileOf(
   if (kept.value.length === 0) return failure('TAPE_MISSING', { skill, reason });
   const file = { format: FORMAT, claim };
   for (const { type, body } of kept.value) {
-    const part = await loadValue(body as StoredValue, type === APART ? apart(journal) : journal);
+    const part = await loadValue(
+      body as StoredValue,
+      type === EVIDENCE_EVENT ? evidenceJournal(journal) : journal,
+    );
     if (!part.ok) return part;
     Object.assign(file, part.value);
   }
@@ -114,7 +117,8 @@ export function readDispute(given: unknown): DisputeFile | string {
   if (invalidJson(given) || !check(given).ok) return 'the file was not written by `skein dispute`';
   const file = given as DisputeFile;
   const { claim, question, answer, manifest, source } = file;
-  const isSigned = isGenuine(claim) && nodeIdOf(Buffer.from(claim.key, 'base64url')) === claim.node;
+  const isSigned =
+    hasValidSignature(claim) && nodeIdOf(Buffer.from(claim.key, 'base64url')) === claim.node;
   if (!isSigned) return `${claim.node} did not sign the claim`;
   if (claim.limitTouched) return `${claim.node} reported that the call hit a resource limit`;
   if (hashOf(question) !== claim.question) return `${claim.node} signed for a different call`;
@@ -124,9 +128,9 @@ export function readDispute(given: unknown): DisputeFile | string {
   // The author of the file may have invented the accused node too, so the manifest is untrusted.
   if (!checkManifest(manifest).ok || manifest.sandbox === false)
     return 'the skill does not run in the sandbox';
-  const most: Readonly<Record<string, number>> = { ...resourcesOf(manifest) };
+  const limits: Readonly<Record<string, number>> = { ...resourcesOf(manifest) };
   const isWithin = Object.entries(question.resources).every(
-    ([name, has]) => has <= (most[name] ?? 0),
+    ([name, has]) => has <= (limits[name] ?? 0),
   );
   return isWithin ? file : 'the call has higher resource limits than its skill';
 }
@@ -135,7 +139,7 @@ export function readDispute(given: unknown): DisputeFile | string {
  * Re-executes the call from its effect log, as the spot check did. No external service is
  * contacted.
  */
-export async function ruleOn(
+export async function verifyDispute(
   { claim, question, manifest, source }: DisputeFile,
   sandbox: Pick<Sandbox, 'queue'>,
 ): Promise<Ruling> {
@@ -151,10 +155,10 @@ export async function ruleOn(
     effects: {},
   };
   let here: Ruling['here'];
-  const { known, wrong } = await findOut(question, [claim.result], async (asked) => {
-    const made = await queue.run({ ...call, ...asked, policy: grantsPolicy(asked.grants) });
-    here ??= made.result;
-    return made;
+  const { known, wrong } = await findWrongResults(question, [claim.result], async (asked) => {
+    const execution = await queue.run({ ...call, ...asked, policy: grantsPolicy(asked.grants) });
+    here ??= execution.result;
+    return execution;
   });
   queue.close();
   return {

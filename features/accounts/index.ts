@@ -2,7 +2,7 @@
 import type { FeatureModule } from '../../runtime/index.ts';
 import { delegationGuard } from './delegation-guard.ts';
 import { NodeAccounts } from './node-accounts.ts';
-import { Audits } from './spot-checks.ts';
+import { SpotChecks } from './spot-checks.ts';
 
 /** The type of `node.accounts`. */
 export type PublicAccounts = Omit<NodeAccounts, 'jobs' | 'open' | 'sweep' | 'close'>;
@@ -11,7 +11,7 @@ export const feature: FeatureModule = {
   attach: (context) => {
     const { pool, membership } = context;
     const accounts = new NodeAccounts(context);
-    const spotChecks = new Audits(accounts.jobs, pool, () => membership?.members() ?? []);
+    const spotChecks = new SpotChecks(accounts.jobs, pool, () => membership?.members() ?? []);
     return {
       hooks: { accounts, delegationGuard: delegationGuard(spotChecks) },
       start: () => accounts.open(),

@@ -35,7 +35,13 @@ import {
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import { type Identity, keyText, OWN_OPERATOR, parseKeyText } from '../../transport/index.ts';
-import { CLAIM_SKEW_MS, type Claim, ClaimSchema, isGenuine, signClaim } from './ledger/claims.ts';
+import {
+  CLAIM_SKEW_MS,
+  type Claim,
+  ClaimSchema,
+  hasValidSignature,
+  signClaim,
+} from './ledger/claims.ts';
 import type { Ledger } from './ledger/ledger.ts';
 import type { Order } from './ledger/orders.ts';
 import { disputeIdOf, type Entry } from './ledger/postings.ts';
@@ -83,8 +89,8 @@ const CardSchema = Type.Object({
 type Card = Static<typeof CardSchema>;
 const [isCard, isClaim] = [fits(CardSchema), fits(ClaimSchema)];
 
-const CARD_MS = 2_000;
-const AGAIN_MS = 1_000;
+const CARD_TIMEOUT_MS = 2_000;
+const RETRY_MS = 1_000;
 const DAY_MS = 86_400_000;
 /** Exceeds the longest time that a call and its spot check can take. */
 const HOLD_MS = 3_600_000;
@@ -92,10 +98,10 @@ const HOLD_MS = 3_600_000;
 /** Manages the jobs that this node delegates to others and executes for others. */
 export class Jobs {
   readonly parts: JobParts;
-  readonly #giving: RateLimits<'key' | 'operator' | 'device' | 'network'>;
-  readonly #taking: RateLimits<'key' | 'operator'>;
+  readonly #outboundLimits: RateLimits<'key' | 'operator' | 'device' | 'network'>;
+  readonly #inboundLimits: RateLimits<'key' | 'operator'>;
   readonly #cards = new Map<NodeId, Card & { readonly stamp: string }>();
-  readonly #owed: Order[] = [];
+  readonly #pendingOrders: Order[] = [];
   /**
    * Keyed by node and package, so that a nondeterministic skill cannot get a node barred from other
    * skills.
@@ -105,8 +111,8 @@ export class Jobs {
   constructor(parts: JobParts) {
     const { terms, system } = parts;
     this.parts = parts;
-    this.#giving = new RateLimits(terms.givePerMinute ?? {}, system.clock);
-    this.#taking = new RateLimits(terms.takePerMinute ?? {}, system.clock);
+    this.#outboundLimits = new RateLimits(terms.givePerMinute ?? {}, system.clock);
+    this.#inboundLimits = new RateLimits(terms.takePerMinute ?? {}, system.clock);
   }
 
   // --- the requesting node
@@ -120,10 +126,10 @@ export class Jobs {
   async recall(): Promise<Result<readonly Dispute[]>> {
     const all = await this.parts.ledger.read(({ tables }) => tables.all('dispute'));
     if (!all.ok) return all;
-    const standing = all.value.flatMap(([, dispute]) => (dispute.isDismissed ? [] : dispute));
+    const active = all.value.flatMap(([, dispute]) => (dispute.isDismissed ? [] : dispute));
     this.#barred = new Map();
-    for (const dispute of standing) this.#bar(dispute);
-    return success(standing);
+    for (const dispute of active) this.#bar(dispute);
+    return success(active);
   }
 
   #bar({ claim, skill, package: content }: Pick<Dispute, 'claim' | 'skill' | 'package'>): void {
@@ -152,7 +158,7 @@ export class Jobs {
     if (!isJob) return success(undefined);
     const id = `job-${Buffer.from(system.random.bytes(12)).toString('hex')}`;
     const job = { id, invocation, quote };
-    const held = await this.#book(job, node, {
+    const held = await this.#post(job, node, {
       kind: 'hold',
       job: id,
       worker: node,
@@ -187,12 +193,12 @@ export class Jobs {
     if (typeof card === 'string') return card;
     if (operator === OWN_OPERATOR) return undefined;
     if (stake > 0) {
-      const has = await ledger.read((books) => books.balanceOf(`stake:${node}`));
+      const has = await ledger.read((state) => state.balanceOf(`stake:${node}`));
       if (!has.ok) return has.error.message;
       if (has.value < stake)
         return `stake:${node} holds ${has.value}, but the terms require ${stake}`;
     }
-    return this.#giving.take({ ...card, operator });
+    return this.#outboundLimits.take({ ...card, operator });
   }
 
   /**
@@ -204,7 +210,9 @@ export class Jobs {
     const day = Math.floor(system.clock.wallMs() / DAY_MS);
     const [known, stamp] = [this.#cards.get(node), `${day} ${operator}`];
     if (known?.stamp === stamp) return known;
-    const asked = await system.ask(delegateOf(system, node), 'card', day, { timeoutMs: CARD_MS });
+    const asked = await system.ask(delegateOf(system, node), 'card', day, {
+      timeoutMs: CARD_TIMEOUT_MS,
+    });
     if (asked.kind !== 'answered') return `the node did not present its key (${asked.error.code})`;
     const card: unknown = asked.value;
     const key = isCard(card) && parseKeyText(card.key);
@@ -222,12 +230,12 @@ export class Jobs {
   signed(node: NodeId, task: Task, execution: Execution, claim: unknown): SignedAnswer | undefined {
     const { book, system, onRefused } = this.parts;
     if (task.job && execution.result.ok && isClaim(claim)) {
-      const { key, signature: _, atMs, ...said } = claim;
+      const { key, signature: _, atMs, ...fields } = claim;
       const question = questionOf(task, execution);
       const due = { ...claimOf(task.job, question, execution), keeper: system.node, node };
-      const isOwn = isGenuine(claim) && book.accepts(node, Buffer.from(key, 'base64url'));
+      const isOwn = hasValidSignature(claim) && book.accepts(node, Buffer.from(key, 'base64url'));
       const isInTime = atMs <= system.clock.wallMs() + CLAIM_SKEW_MS;
-      if (isOwn && isInTime && hashOf(said) === hashOf(due))
+      if (isOwn && isInTime && hashOf(fields) === hashOf(due))
         return { claim, question, value: execution.result.value };
     }
     onRefused(node, 'the node did not sign its result');
@@ -245,23 +253,23 @@ export class Jobs {
     const { node, result } = work.claim;
     const verifiers = votes.map(({ claim }) => claim.node);
     const draw = { kind: 'draw', job: job.id, verifiers, quorum: job.quote.verifiers } as const;
-    if (votes.length > 0) void this.#book(job, node, draw);
-    for (const { claim } of votes) void this.#book(job, claim.node, { kind: 'vote', claim });
+    if (votes.length > 0) void this.#post(job, node, draw);
+    for (const { claim } of votes) void this.#post(job, claim.node, { kind: 'vote', claim });
     for (const gone of [node, ...verifiers].filter((each) => !operatorOf(each as NodeId))) {
       this.forget(gone as NodeId);
-      void this.#book(job, gone, { kind: 'retire', node: gone });
+      void this.#post(job, gone, { kind: 'retire', node: gone });
     }
     if ((known ?? result) !== result) return this.release(job, 'the result was wrong', known);
     const { feeBasisPoints } = terms;
     const order = { kind: 'settle', claim: work.claim, known, feeBasisPoints } as const;
-    const paid = await this.#book(job, node, order);
+    const paid = await this.#post(job, node, order);
     if (!paid.ok) await this.release(job, paid.error.message.slice(0, 300));
   }
 
   /** Releases the hold without paying the worker. */
   async release(job: Job | undefined, note: string, known?: string): Promise<void> {
     const { node } = this.parts.system;
-    if (job) await this.#book(job, node, { kind: 'release', job: job.id, note, known });
+    if (job) await this.#post(job, node, { kind: 'release', job: job.id, note, known });
   }
 
   /** Bars the node and charges it, at most once per job. */
@@ -274,20 +282,20 @@ export class Jobs {
     const about = { skill: `${name}@${version}`, package: skill.contentHash, task };
     const facts = { ...found, ...about, claim, fine };
     this.#bar(facts);
-    const booked = await this.#owe({ kind: 'convict', ...facts });
+    const booked = await this.#postOrQueue({ kind: 'convict', ...facts });
     const [id, atMs] = [disputeIdOf(claim), system.clock.wallMs()];
-    const told = { peer: claim.node, dispute: id, skill: about.skill, task };
+    const logFields = { peer: claim.node, dispute: id, skill: about.skill, task };
     const unbooked = booked.ok ? {} : { notBooked: booked.error.message };
-    system.log.error('node signed a wrong result', { ...told, ...unbooked });
+    system.log.error('node signed a wrong result', { ...logFields, ...unbooked });
     const charged = (booked.ok && booked.value?.moves) || [];
     await onDispute({ ...facts, id, atMs, charged, isDismissed: false }, { ...answer, skill });
   }
 
   /** Posts an order for a job. Free jobs are not recorded in the ledger. */
-  async #book({ quote }: Job, node: string, order: Order): Promise<Result<unknown>> {
+  async #post({ quote }: Job, node: string, order: Order): Promise<Result<unknown>> {
     if (quote.held === '0') return success(null);
     const { ledger, onRefused } = this.parts;
-    const booked = await (order.kind === 'hold' ? ledger.book(order) : this.#owe(order));
+    const booked = await (order.kind === 'hold' ? ledger.book(order) : this.#postOrQueue(order));
     if (!booked.ok) onRefused(node, booked.error.message);
     return booked;
   }
@@ -296,13 +304,13 @@ export class Jobs {
    * Posts an order for finished work. If the journal is unavailable, orders are queued and retried
    * in sequence. No new hold succeeds meanwhile, which bounds the queue.
    */
-  async #owe(order: Order): Promise<Result<Entry | null>> {
+  async #postOrQueue(order: Order): Promise<Result<Entry | null>> {
     const { ledger, system } = this.parts;
-    const booked = this.#owed.length === 0 ? await ledger.book(order) : undefined;
+    const booked = this.#pendingOrders.length === 0 ? await ledger.book(order) : undefined;
     if (booked && (booked.ok || booked.error.code !== 'JOURNAL_UNAVAILABLE')) return booked;
-    if (!ledger.isClosed && this.#owed.push(order) === 1)
-      system.timers.after(AGAIN_MS, () => {
-        for (const each of this.#owed.splice(0)) void this.#owe(each);
+    if (!ledger.isClosed && this.#pendingOrders.push(order) === 1)
+      system.timers.after(RETRY_MS, () => {
+        for (const each of this.#pendingOrders.splice(0)) void this.#postOrQueue(each);
       });
     return success(null);
   }
@@ -313,21 +321,21 @@ export class Jobs {
    * The hashes are salted per requester, so two requesters cannot tell that they use the same
    * machine.
    */
-  cardFor(asker: NodeId | undefined, day: unknown): Card {
+  cardFor(requester: NodeId | undefined, day: unknown): Card {
     const { key, terms, fingerprint } = this.parts;
-    const salt = hash('sha256', `${asker} ${typeof day === 'number' ? day : 0}`);
+    const salt = hash('sha256', `${requester} ${typeof day === 'number' ? day : 0}`);
     return { key: keyText(key.publicKey), ...(terms.shareDevice ? fingerprint(salt) : {}) };
   }
 
   /**
    * Returns the reason why calls from a node are rate limited now, and records it in the audit log.
    */
-  refusalTo(asker: NodeId): string | undefined {
+  refusalTo(requester: NodeId): string | undefined {
     const { terms, operatorOf, onRefused } = this.parts;
-    const operator = terms.takePerMinute && (operatorOf(asker) ?? asker);
+    const operator = terms.takePerMinute && (operatorOf(requester) ?? requester);
     if (!operator || operator === OWN_OPERATOR) return undefined;
-    const reason = this.#taking.take({ key: asker, operator });
-    if (reason) onRefused(asker, `the node exceeded a rate limit: ${reason}`);
+    const reason = this.#inboundLimits.take({ key: requester, operator });
+    if (reason) onRefused(requester, `the node exceeded a rate limit: ${reason}`);
     return reason;
   }
 
@@ -335,8 +343,8 @@ export class Jobs {
   sign(keeper: NodeId, task: Task, execution: Execution): Claim | null {
     const { system, key, onBilled } = this.parts;
     if (!task.job || !execution.result.ok) return null;
-    const said = claimOf(task.job, questionOf(task, execution), execution);
-    const claim = signClaim({ ...said, keeper, atMs: Math.floor(system.clock.wallMs()) }, key);
+    const fields = claimOf(task.job, questionOf(task, execution), execution);
+    const claim = signClaim({ ...fields, keeper, atMs: Math.floor(system.clock.wallMs()) }, key);
     if (claim.cost !== '0') onBilled(claim);
     return claim;
   }
@@ -355,8 +363,18 @@ function questionOf({ skill, request }: Task, execution: Execution): Question {
   return { package: skill.contentHash, input, grants, resources, tape };
 }
 
-function claimOf({ id, role, price, paidCpuMs }: JobTerms, question: Question, made: Execution) {
-  const cost = `${costOf(price, Math.min(made.usage.cpuMs, paidCpuMs))}`;
-  const said = { role, job: id, question: hashOf(question), result: made.outputHash ?? '', cost };
-  return made.limitTouched ? { ...said, limitTouched: true as const } : said;
+function claimOf(
+  { id, role, price, paidCpuMs }: JobTerms,
+  question: Question,
+  execution: Execution,
+) {
+  const cost = `${costOf(price, Math.min(execution.usage.cpuMs, paidCpuMs))}`;
+  const fields = {
+    role,
+    job: id,
+    question: hashOf(question),
+    result: execution.outputHash ?? '',
+    cost,
+  };
+  return execution.limitTouched ? { ...fields, limitTouched: true as const } : fields;
 }

@@ -16,7 +16,7 @@ import type { FeatureContext } from '../../runtime/index.ts';
 import { auditTo, delegationTermsOf } from '../../runtime/index.ts';
 import { OWN_OPERATOR } from '../../transport/index.ts';
 import { Bills } from './bills.ts';
-import { type DisputeFile, disputeFileOf, keepEvidence } from './dispute-file.ts';
+import { type DisputeFile, disputeFileOf, storeEvidence } from './dispute-file.ts';
 import { type Evidence, Jobs } from './jobs.ts';
 import { Ledger } from './ledger/ledger.ts';
 import type { Entry } from './ledger/postings.ts';
@@ -92,12 +92,12 @@ export class NodeAccounts {
     if (first.ok && first.value.length === 0) return;
     // Calls that an earlier incarnation delegated have no caller any more.
     await this.ledger.releaseDue(Number.POSITIVE_INFINITY);
-    const standing = await this.jobs.recall();
-    if (!standing.ok)
+    const active = await this.jobs.recall();
+    if (!active.ok)
       return this.#parts.node.system.log.error('ledger is unreadable', {
-        error: standing.error,
+        error: active.error,
       });
-    for (const dispute of standing.value)
+    for (const dispute of active.value)
       if (dispute.isLate) this.#unrevoked.set(dispute.id, dispute);
   }
 
@@ -157,7 +157,7 @@ export class NodeAccounts {
   }
 
   seal(): Promise<Result<Seal>> {
-    return this.ledger.read((books) => sealOf(books, this.#parts.key));
+    return this.ledger.read((state) => sealOf(state, this.#parts.key));
   }
 
   disputes(): Promise<Result<readonly Dispute[]>> {
@@ -188,7 +188,7 @@ export class NodeAccounts {
       dispute.claim.node,
       `the node returned a wrong result for ${dispute.skill}`,
     );
-    await keepEvidence(dispute.id, evidence, journal, node.system.clock);
+    await storeEvidence(dispute.id, evidence, journal, node.system.clock);
     if (dispute.isLate) await this.#revoke(dispute);
   }
 

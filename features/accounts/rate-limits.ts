@@ -5,7 +5,7 @@
 import { type Clock, keepNewest, TokenBucket } from '../../contracts/index.ts';
 
 /** The maximum size of each cache of data about other nodes. */
-export const KEPT_MAX = 10_000;
+export const TRACKED_MAX = 10_000;
 
 export class RateLimits<By extends string> {
   readonly #perMinute: readonly (readonly [By, number])[];
@@ -27,7 +27,7 @@ export class RateLimits<By extends string> {
       const name = `${by} ${names[by]}`;
       const limit = { perSecond: burst / 60, burst };
       const bucket = this.#buckets.get(name) ?? new TokenBucket(limit, nowMs);
-      keepNewest(this.#buckets, name, bucket, KEPT_MAX);
+      keepNewest(this.#buckets, name, bucket, TRACKED_MAX);
       if (!bucket.has(nowMs)) return `the limit is ${burst} calls per minute per ${by}`;
       buckets.push(bucket);
     }

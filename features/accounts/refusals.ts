@@ -21,8 +21,8 @@ export class Refusals {
   }
 
   count(node: string, reason: string): void {
-    const isRoom = this.#repeats.has(`${node} ${reason}`) || this.#repeats.size < KINDS_MAX;
-    const kind = isRoom ? { node, reason } : { node: 'others', reason: 'other reasons' };
+    const hasCapacity = this.#repeats.has(`${node} ${reason}`) || this.#repeats.size < KINDS_MAX;
+    const kind = hasCapacity ? { node, reason } : { node: 'others', reason: 'other reasons' };
     const known = this.#repeats.get(`${kind.node} ${kind.reason}`);
     if (known) return void known.count++;
     this.#repeats.set(`${kind.node} ${kind.reason}`, { ...kind, count: 0 });

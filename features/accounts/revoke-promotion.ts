@@ -19,7 +19,15 @@ export function revokePromotion(
   if (!before || !last || !Object.hasOwn(last.said.receipts, run)) return success(undefined);
   const { version, contentHash } = before.said;
   const why = `${id} contradicts a run receipt on which the promotion of ${last.said.version} was based`;
-  const back = { name, version, contentHash, parent: last.hash, by: 'an audit', why, receipts: {} };
-  const promoted = node.promote(back);
+  const rollback = {
+    name,
+    version,
+    contentHash,
+    parent: last.hash,
+    by: 'an audit',
+    why,
+    receipts: {},
+  };
+  const promoted = node.promote(rollback);
   return promoted.ok ? success(undefined) : promoted;
 }

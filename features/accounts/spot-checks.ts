@@ -29,13 +29,13 @@ import {
 import type { ActorRef, RefOf } from '../../kernel/index.ts';
 import { CONTESTED } from '../../transport/index.ts';
 import type { Job, Jobs, SignedAnswer } from './jobs.ts';
-import { KEPT_MAX } from './rate-limits.ts';
+import { TRACKED_MAX } from './rate-limits.ts';
 
 /**
  * A result that was used without local re-execution. `answers` holds the worker's first, then the
  * verifiers'.
  */
-interface Taken {
+interface AcceptedResult {
   readonly job: Job;
   readonly answers: readonly [SignedAnswer, ...SignedAnswer[]];
   readonly length: number;
@@ -46,25 +46,25 @@ const SUSPECT_CALLS = 100;
 /** The rate limit for warnings per operator. A warning convicts no node, but it causes work. */
 const WARNINGS = { burst: 10, perSecond: 10 / 3_600 };
 /** Limits the results retained for later rechecks, by count and by characters of JSON. */
-const TAKEN = { count: 10_000, length: 16 * 1024 * 1024 };
+const RETAINED = { count: 10_000, length: 16 * 1024 * 1024 };
 
 /** A recheck that is inconclusive, during a halt or under load, is retried with backoff. */
-const AGAIN = { times: 5, firstMs: 60_000 };
+const RECHECK_RETRY = { times: 5, firstMs: 60_000 };
 
 /** Decides which results of other nodes to check, and tracks which nodes are suspect. */
-export class Audits {
+export class SpotChecks {
   readonly jobs: Jobs;
   /** The number of results checked, immediately or later. */
   checked = 0;
   readonly #pool: RefOf<typeof skillPoolActor>;
   readonly #members: () => readonly MemberReport[];
   /** Keyed by node and package. Only results that this node re-executed count. */
-  readonly #rightInARow = new Map<string, number>();
+  readonly #correctStreak = new Map<string, number>();
   readonly #suspectFor = new Map<string, number>();
   readonly #warnings = new Map<string, TokenBucket>();
-  readonly #taken = new Set<Taken>();
-  #takenLength = 0;
-  #lookingBack: Promise<void> = Promise.resolve();
+  readonly #accepted = new Set<AcceptedResult>();
+  #acceptedLength = 0;
+  #rechecks: Promise<void> = Promise.resolve();
 
   constructor(jobs: Jobs, pool: ActorRef, members: () => readonly MemberReport[]) {
     this.jobs = jobs;
@@ -86,7 +86,7 @@ export class Audits {
     const isDoubtful = (answer: SignedAnswer) =>
       confidence > 0 && (answer.claim.limitTouched || this.#isOnProbation(answer));
     const isDue = isDoubtful(work) || system.random.next() < auditRatio;
-    if (!isDue) return this.#take(job, [work]);
+    if (!isDue) return this.#accept(job, [work]);
     this.checked++;
     const votes = isDoubtful(work) ? [] : await this.#votesOn(job, work, verifiers);
     const answers = [work, ...votes] as const;
@@ -94,9 +94,9 @@ export class Audits {
       votes.length === Math.max(1, job.quote.verifiers) &&
       answers.every((each) => each.claim.result === claim.result && !isDoubtful(each));
     const isKnownAnswer = system.random.next() < (terms.knownAnswerRatio ?? 0.2);
-    if (isAgreed && !isKnownAnswer) return this.#take(job, answers);
+    if (isAgreed && !isKnownAnswer) return this.#accept(job, answers);
 
-    const { known, wrong } = await this.#doAgain(job, answers, verifiers.trace);
+    const { known, wrong } = await this.#reexecute(job, answers, verifiers.trace);
     for (const each of answers) this.#count(each, each.claim.result === known);
     const isRight = known === claim.result;
     if (isRight || wrong.includes(work)) await this.jobs.close(job, answers, known);
@@ -115,43 +115,43 @@ export class Audits {
     const [operator, nowMs] = [operatorOf(by), system.clock.monotonicMs()];
     if (!operator || typeof node !== 'string' || !operatorOf(node as NodeId)) return;
     const bucket = this.#warnings.get(operator) ?? new TokenBucket(WARNINGS, nowMs);
-    keepNewest(this.#warnings, operator, bucket, KEPT_MAX);
+    keepNewest(this.#warnings, operator, bucket, TRACKED_MAX);
     if (!this.#suspectFor.get(node) && bucket.take(nowMs)) this.#suspect(node);
   }
 
   /** Puts a restarted node back on probation. */
   forget(node: NodeId): void {
     this.jobs.forget(node);
-    for (const key of this.#rightInARow.keys())
-      if (key.startsWith(`${node} `)) this.#rightInARow.delete(key);
+    for (const key of this.#correctStreak.keys())
+      if (key.startsWith(`${node} `)) this.#correctStreak.delete(key);
   }
 
   #isOnProbation(answer: SignedAnswer): boolean {
     const { probationCalls = 10 } = this.jobs.parts.terms;
-    const isNew = (this.#rightInARow.get(keyOf(answer)) ?? 0) < probationCalls;
+    const isNew = (this.#correctStreak.get(keyOf(answer)) ?? 0) < probationCalls;
     return isNew || Boolean(this.#suspectFor.get(answer.claim.node));
   }
 
   #count(answer: SignedAnswer, isRight: boolean): void {
     const [key, { node }] = [keyOf(answer), answer.claim];
     keepNewest(
-      this.#rightInARow,
+      this.#correctStreak,
       key,
-      isRight ? (this.#rightInARow.get(key) ?? 0) + 1 : 0,
-      KEPT_MAX,
+      isRight ? (this.#correctStreak.get(key) ?? 0) + 1 : 0,
+      TRACKED_MAX,
     );
     const left = this.#suspectFor.get(node);
     if (left && isRight) this.#suspectFor.set(node, left - 1);
   }
 
-  async #take(job: Job, answers: Taken['answers']): Promise<Result<SpotCheckResult>> {
+  async #accept(job: Job, answers: AcceptedResult['answers']): Promise<Result<SpotCheckResult>> {
     const closed = this.jobs.close(job, answers);
     if (job.quote.confidence > 0) {
       const length = JSON.stringify(answers).length;
-      this.#taken.add({ job, answers, length });
-      this.#takenLength += length;
-      for (const oldest of this.#taken) {
-        if (this.#taken.size <= TAKEN.count && this.#takenLength <= TAKEN.length) break;
+      this.#accepted.add({ job, answers, length });
+      this.#acceptedLength += length;
+      for (const oldest of this.#accepted) {
+        if (this.#accepted.size <= RETAINED.count && this.#acceptedLength <= RETAINED.length) break;
         this.#drop(oldest);
       }
     }
@@ -159,8 +159,8 @@ export class Audits {
     return success(agreeing(answers));
   }
 
-  #drop(taken: Taken): void {
-    if (this.#taken.delete(taken)) this.#takenLength -= taken.length;
+  #drop(accepted: AcceptedResult): void {
+    if (this.#accepted.delete(accepted)) this.#acceptedLength -= accepted.length;
   }
 
   /**
@@ -171,10 +171,10 @@ export class Audits {
     const { system, operatorOf } = this.jobs.parts;
     const { quote, invocation } = job;
     if (quote.verifiers === 0 || question.tape.effects.some(revealsSecret)) return [];
-    const fit = this.#members()
+    const eligible = this.#members()
       .filter(({ status, facts }) => status === 'alive' && facts.state === 'ready')
       .filter((member) => member.node !== system.node && hasLabels(member, invocation.place));
-    const byOperator = Map.groupBy(fit, ({ node }) => operatorOf(node));
+    const byOperator = Map.groupBy(eligible, ({ node }) => operatorOf(node));
     const ofWorker = operatorOf(claim.node as NodeId);
     if (ofWorker === CONTESTED) return [];
     for (const operator of [ofWorker, CONTESTED]) byOperator.delete(operator);
@@ -191,18 +191,22 @@ export class Audits {
     return votes.filter((vote) => vote !== undefined);
   }
 
-  async #doAgain({ invocation }: Job, answers: Taken['answers'], trace?: TraceContext) {
+  async #reexecute({ invocation }: Job, answers: AcceptedResult['answers'], trace?: TraceContext) {
     const { system } = this.jobs.parts;
     const { skill, tenant, seed, startWallMs, attempt, task = seed } = invocation;
     // The task is not named after its run, because the end of the run would cancel it.
     const call = { skill, tenant, seed, startWallMs, attempt, task: `audit-${task}` };
     const options = { timeoutMs: ATTEMPT_MS, ...(trace ? { trace } : {}) };
     const results = answers.map(({ claim }) => claim.result);
-    const { known, wrong } = await findOut(answers[0].question, results, async (question) => {
-      const made = await system.ask(this.#pool, 'invoke', { ...call, ...question }, options);
-      if (made.kind === 'answered') return made.value;
-      return failedExecution({ ok: false, error: made.error }, call, '');
-    });
+    const { known, wrong } = await findWrongResults(
+      answers[0].question,
+      results,
+      async (question) => {
+        const reply = await system.ask(this.#pool, 'invoke', { ...call, ...question }, options);
+        if (reply.kind === 'answered') return reply.value;
+        return failedExecution({ ok: false, error: reply.error }, call, '');
+      },
+    );
     const isWrong = ({ claim }: SignedAnswer) =>
       wrong.includes(claim.result) && !claim.limitTouched;
     return { known, wrong: answers.filter(isWrong) };
@@ -215,9 +219,9 @@ export class Audits {
   ): Promise<void> {
     const { system } = this.jobs.parts;
     const { node: caught } = answer.claim;
-    const isNews = !this.jobs.isBarred(caught, job.invocation.skill);
+    const isFirstConviction = !this.jobs.isBarred(caught, job.invocation.skill);
     this.#suspect(caught);
-    for (const { node } of isNews ? this.#members() : [])
+    for (const { node } of isFirstConviction ? this.#members() : [])
       if (node !== caught && node !== system.node)
         void system.ask(delegateOf(system, node), 'warn', caught);
     await this.jobs.convict(job, answer, { known, isLate });
@@ -225,24 +229,25 @@ export class Audits {
 
   /** Marks a node as suspect and rechecks its unchecked results, newest first and one at a time. */
   #suspect(node: string): void {
-    keepNewest(this.#suspectFor, node, SUSPECT_CALLS, KEPT_MAX);
-    const isOnItsWord = ({ answers }: Taken) => answers.some(({ claim }) => claim.node === node);
-    for (const taken of [...this.#taken].filter(isOnItsWord).reverse()) {
-      this.#drop(taken);
-      this.#lookBack(taken, 0);
+    keepNewest(this.#suspectFor, node, SUSPECT_CALLS, TRACKED_MAX);
+    const involvesNode = ({ answers }: AcceptedResult) =>
+      answers.some(({ claim }) => claim.node === node);
+    for (const accepted of [...this.#accepted].filter(involvesNode).reverse()) {
+      this.#drop(accepted);
+      this.#recheck(accepted, 0);
     }
   }
 
-  #lookBack(taken: Taken, tries: number): void {
+  #recheck(accepted: AcceptedResult, tries: number): void {
     const { timers, log } = this.jobs.parts.system;
-    const { job, answers } = taken;
-    this.#lookingBack = this.#lookingBack.then(async () => {
+    const { job, answers } = accepted;
+    this.#rechecks = this.#rechecks.then(async () => {
       if (tries === 0) this.checked++;
-      const { known, wrong } = await this.#doAgain(job, answers);
+      const { known, wrong } = await this.#reexecute(job, answers);
       for (const each of wrong) await this.#convict(job, each, { known, isLate: true });
       if (known !== undefined) return;
-      if (tries < AGAIN.times)
-        timers.after(AGAIN.firstMs * 2 ** tries, () => this.#lookBack(taken, tries + 1));
+      if (tries < RECHECK_RETRY.times)
+        timers.after(RECHECK_RETRY.firstMs * 2 ** tries, () => this.#recheck(accepted, tries + 1));
       else
         log.error('result of a suspect node was used and cannot be rechecked', {
           task: job.invocation.task,
@@ -253,12 +258,12 @@ export class Audits {
 
 const keyOf = ({ claim, question }: SignedAnswer): string => `${claim.node} ${question.package}`;
 
-function agreeing([work, ...votes]: Taken['answers']): SpotCheckResult {
+function agreeing([work, ...votes]: AcceptedResult['answers']): SpotCheckResult {
   const same = votes.filter(({ claim }) => claim.result === work.claim.result);
   return same.length > 0 ? { verifiedBy: same.map(({ claim }) => claim.node) } : {};
 }
 
-type Made = Pick<Execution, 'result' | 'outputHash' | 'limitTouched'>;
+type ExecutionResult = Pick<Execution, 'result' | 'outputHash' | 'limitTouched'>;
 
 /** An inconclusive execution is retried, up to this many attempts in total. */
 const TRIES_MAX = 4;
@@ -266,7 +271,7 @@ const TRIES_MAX = 4;
  * Failures that the skill itself causes. A halt, policy or limit on this node is no evidence about
  * another node.
  */
-const OF_THE_SKILL = [
+const SKILL_FAILURES = [
   'SKILL_THREW',
   'TAPE_DIVERGED',
   'SKILL_INPUT_INVALID',
@@ -277,33 +282,38 @@ const OF_THE_SKILL = [
  * Re-executes a call, and returns its outcome and the results that are certainly wrong. A
  * conviction needs two executions that agree and none that disagrees.
  */
-export async function findOut(
+export async function findWrongResults(
   { package: _, ...asked }: Question,
   results: readonly string[],
-  execute: (question: Omit<Question, 'package'> & { readonly isAudit: true }) => Promise<Made>,
+  execute: (
+    question: Omit<Question, 'package'> & { readonly isAudit: true },
+  ) => Promise<ExecutionResult>,
 ): Promise<{ readonly known?: string; readonly wrong: readonly string[] }> {
   const { resources, grants, tape } = asked;
-  const patient = {
+  const relaxed = {
     ...asked,
     isAudit: true as const,
     resources: { ...resources, cpuMs: resources.cpuMs * CPU_ALLOWANCE_FACTOR },
   };
-  const heard = tape.effects.flatMap(({ answer }) =>
+  const effectErrors = tape.effects.flatMap(({ answer }) =>
     answer?.ok === false ? answer.error.code : [],
   );
-  const counts = ({ result, limitTouched }: Made): boolean =>
-    !limitTouched && (result.ok || [...OF_THE_SKILL, ...heard].includes(result.error.code));
+  const counts = ({ result, limitTouched }: ExecutionResult): boolean =>
+    !limitTouched &&
+    (result.ok || [...SKILL_FAILURES, ...effectErrors].includes(result.error.code));
   let before: string | undefined;
   for (let tries = 0; tries < TRIES_MAX; tries++) {
-    const own = await execute(patient);
+    const own = await execute(relaxed);
     if (!counts(own)) continue;
     const known = outcomeOf(own);
     if (results.every((result) => result === known)) return { known, wrong: [] };
     if (before === known) {
       // The effect log does not record whether the skill may log, and another operator may deny it.
-      const mute = outcomeOf(await execute({ ...patient, grants: { ...grants, log: false } }));
-      const wrong = results.filter((each) => each !== known && each !== mute);
-      return { known: results[0] === mute ? mute : known, wrong };
+      const withoutLog = outcomeOf(
+        await execute({ ...relaxed, grants: { ...grants, log: false } }),
+      );
+      const wrong = results.filter((each) => each !== known && each !== withoutLog);
+      return { known: results[0] === withoutLog ? withoutLog : known, wrong };
     }
     if (before !== undefined) break;
     before = known;

@@ -7,7 +7,7 @@ import { fakeMemory } from './memory/fake-memory.ts';
 import { openNodeMemories, withOffline } from './memory/node-memories.ts';
 import { openTextWork } from './memory/text-work.ts';
 import { ModelService } from './models/model-service.ts';
-import { modelsWithin, spentOn } from './tenant-quotas.ts';
+import { spentOn, withTenantQuotas } from './tenant-quotas.ts';
 
 export const feature: FeatureModule = {
   openFakeMemory: fakeMemory,
@@ -17,7 +17,7 @@ export const feature: FeatureModule = {
     const texts = openTextWork();
     const onUse = tokenCounter(metrics?.meter);
     const service = new ModelService({ http, secrets, clock, models: llm, onUse });
-    const limited = modelsWithin(service, { tenants, values, clock, timers });
+    const limited = withTenantQuotas(service, { tenants, values, clock, timers });
     const models = withOffline(limited, texts, llm);
     const { memories, begin, close } = openNodeMemories({
       cluster,

@@ -21,7 +21,7 @@ export type AskModel = (
 
 const REPAIRS = 2;
 
-const FORM = `You write plans for a workflow engine. Answer with one YAML document and nothing else:
+const SYSTEM_PROMPT = `You write plans for a workflow engine. Answer with one YAML document and nothing else:
 
 plan: a short name
 input: { url: https://example.com }   # defaults of what the plan is given
@@ -51,16 +51,16 @@ export async function planByModel(
   const given =
     input === undefined ? '' : `\nThe plan is given this input: ${JSON.stringify(input)}`;
   const messages: Parameters<AskModel>[0][number][] = [
-    { role: 'system', content: `${FORM}\n\nSkills:\n${list.join('\n')}` },
+    { role: 'system', content: `${SYSTEM_PROMPT}\n\nSkills:\n${list.join('\n')}` },
     { role: 'user', content: `${goal}${given}` },
   ];
   for (let repairs = 0; ; repairs++) {
-    const said = await ask(messages);
-    if (!said.ok) return said;
-    const plan = checked(said.value, input, skills);
+    const reply = await ask(messages);
+    if (!reply.ok) return reply;
+    const plan = checked(reply.value, input, skills);
     if (plan.ok || repairs === REPAIRS) return plan;
-    const why = `That plan is refused: ${plan.error.message}. Write the whole plan again.`;
-    messages.push({ role: 'assistant', content: said.value }, { role: 'user', content: why });
+    const feedback = `That plan is refused: ${plan.error.message}. Write the whole plan again.`;
+    messages.push({ role: 'assistant', content: reply.value }, { role: 'user', content: feedback });
   }
 }
 

@@ -25,7 +25,7 @@ import {
 import type { Tenant, TenantLimits } from '../../runtime/index.ts';
 import type { Completion, Models, TokenPrice } from '../../sandbox/index.ts';
 
-export interface PurseParts {
+export interface QuotaParts {
   readonly values: KeyValue;
   readonly clock: Clock;
   readonly timers: Pick<Timers, 'after'>;
@@ -33,22 +33,22 @@ export interface PurseParts {
 }
 
 const SPACE = 'skein/spent';
-const KEPT_MS = 2 * 86_400_000;
+const RETENTION_MS = 2 * 86_400_000;
 /** Other nodes update the same key, so writes can conflict. */
 const TRIES_MAX = 100;
-const AGAIN_MS = 100;
+const RETRY_MS = 100;
 const NOTHING: ModelCost = { tokens: 0, cost: 0 };
 
 /**
  * Wraps `models` with a quota check. Calls additionally fail with QUOTA_EXCEEDED, or as `tenants`
  * and `values` do.
  */
-export function modelsWithin(models: Models, parts: PurseParts): Models {
-  const purses = new Purses(parts);
+export function withTenantQuotas(models: Models, parts: QuotaParts): Models {
+  const quotas = new DailyQuotas(parts);
   const within = async (
     asked: Pick<Completion, 'tenant' | 'model' | 'timeoutMs'>,
     signal: AbortSignal | undefined,
-    mostAt: (price: TokenPrice) => ModelCost,
+    maxCostAt: (price: TokenPrice) => ModelCost,
     ask: () => Promise<Result<Json>>,
   ): Promise<Result<Json>> => {
     const { tenant, model } = asked;
@@ -57,13 +57,13 @@ export function modelsWithin(models: Models, parts: PurseParts): Models {
     const { tokensPerDay, costPerDay } = terms.value;
     if (tokensPerDay === undefined && costPerDay === undefined) return ask();
     const price = (await models.price(model)) ?? FREE;
-    const most = mostAt(price);
-    const taken = await purses.take(asked, most, terms.value, signal);
-    if (!taken.ok) return taken;
+    const maxCost = maxCostAt(price);
+    const reserved = await quotas.take(asked, maxCost, terms.value, signal);
+    if (!reserved.ok) return reserved;
     const answer = await ask();
-    const used = actualCostOf(answer, { price, most });
-    await purses.change(taken.value, tenant, ({ spent, held }) =>
-      success({ spent: sum(spent, used), held: less(held, most) }),
+    const used = actualCostOf(answer, { price, most: maxCost });
+    await quotas.change(reserved.value, tenant, ({ spent, held }) =>
+      success({ spent: sum(spent, used), held: subtract(held, maxCost) }),
     );
     return answer;
   };
@@ -94,32 +94,32 @@ export async function spentOn(
   const found = await values.list(SPACE, { prefix: `${day}/`, limit: 1_000 });
   if (!found.ok) return found;
   const rows = found.value.map(({ key, value }) => {
-    const { spent } = value as unknown as Purse;
+    const { spent } = value as unknown as DailyUsage;
     return [key.slice(day.length + 1), spent] as const;
   });
   return success(Object.fromEntries(rows));
 }
 
-interface Purse {
+interface DailyUsage {
   readonly spent: ModelCost;
   /** Reserved for calls in progress. The unused part is released. */
   readonly held: ModelCost;
 }
-const EMPTY: Purse = { spent: NOTHING, held: NOTHING };
+const EMPTY: DailyUsage = { spent: NOTHING, held: NOTHING };
 const sum = (one: ModelCost, other: ModelCost): ModelCost => ({
   tokens: one.tokens + other.tokens,
   cost: one.cost + other.cost,
 });
-const less = (one: ModelCost, other: ModelCost): ModelCost => ({
+const subtract = (one: ModelCost, other: ModelCost): ModelCost => ({
   tokens: one.tokens - other.tokens,
   cost: one.cost - other.cost,
 });
 
-class Purses {
-  readonly #parts: PurseParts;
-  readonly #turns = new KeyedMutex();
+class DailyQuotas {
+  readonly #parts: QuotaParts;
+  readonly #locks = new KeyedMutex();
 
-  constructor(parts: PurseParts) {
+  constructor(parts: QuotaParts) {
     this.#parts = parts;
   }
 
@@ -135,24 +135,24 @@ class Purses {
   ): Promise<Result<string>> {
     const { clock, timers } = this.#parts;
     const untilMs = clock.monotonicMs() + timeoutMs;
-    const short = ({ tokens, cost }: ModelCost) => {
+    const exceeded = ({ tokens, cost }: ModelCost) => {
       if (tokens > tokensPerDay) return { quota: 'tokens per day', limit: tokensPerDay };
       return cost > costPerDay ? { quota: 'per day in model cost', limit: costPerDay } : undefined;
     };
     for (;;) {
       const day = new Date(clock.wallMs()).toISOString().slice(0, 10);
-      let mayCome = false;
-      const taken = await this.change(day, tenant, ({ spent, held }) => {
+      let mayFreeUp = false;
+      const reserved = await this.change(day, tenant, ({ spent, held }) => {
         const after = sum(spent, wanted);
-        const missing = short(sum(after, held));
-        mayCome = missing !== undefined && short(after) === undefined;
+        const missing = exceeded(sum(after, held));
+        mayFreeUp = missing !== undefined && exceeded(after) === undefined;
         return missing
           ? failure('QUOTA_EXCEEDED', { tenant, ...missing })
           : success({ spent, held: sum(held, wanted) });
       });
-      if (taken.ok) return success(day);
-      if (!mayCome || signal?.aborted || clock.monotonicMs() > untilMs) return taken;
-      await sleep(timers, AGAIN_MS);
+      if (reserved.ok) return success(day);
+      if (!mayFreeUp || signal?.aborted || clock.monotonicMs() > untilMs) return reserved;
+      await sleep(timers, RETRY_MS);
     }
   }
 
@@ -160,18 +160,18 @@ class Purses {
   change(
     day: string,
     tenant: TenantId,
-    next: (purse: Purse) => Result<Purse>,
+    next: (usage: DailyUsage) => Result<DailyUsage>,
   ): Promise<Result<unknown>> {
     const { values } = this.#parts;
     const key = `${day}/${tenant}`;
-    return this.#turns.take(key, async () => {
+    return this.#locks.take(key, async () => {
       for (let tries = 0; ; tries++) {
         const found = await values.get(SPACE, key);
         if (!found.ok) return found;
         const { value, revision = 0 } = found.value ?? {};
-        const changed = next((value as unknown as Purse | undefined) ?? EMPTY);
+        const changed = next((value as unknown as DailyUsage | undefined) ?? EMPTY);
         if (!changed.ok) return changed;
-        const options = { expectedRevision: revision, expiresInMs: KEPT_MS };
+        const options = { expectedRevision: revision, expiresInMs: RETENTION_MS };
         const put = await values.put(SPACE, key, changed.value as unknown as Json, options);
         if (put.ok || put.error.code !== 'JOURNAL_CONFLICT' || tries === TRIES_MAX) return put;
       }

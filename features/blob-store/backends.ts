@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import type { ObjectStore } from '@nats-io/obj';
 import { type Log, valueIn } from '../../contracts/index.ts';
 import { dialNats, type Nats } from '../../transport/index.ts';
-import { askKubo } from './kubo.ts';
+import { callKubo } from './kubo.ts';
 
 /** Stores bytes by name. Methods throw on failure. The caller makes one call at a time. */
 export interface Backend {
@@ -35,7 +35,7 @@ export function backendAt(address: string, log: Log): Backend {
 const { O_CREAT, O_NOFOLLOW, O_NONBLOCK, O_RDONLY, O_WRONLY } = constants;
 const NOTHING = new Uint8Array();
 
-const unless =
+const ignoreCode =
   (code: string) =>
   (thrown: unknown): undefined => {
     if ((thrown as NodeJS.ErrnoException).code !== code) throw thrown;
@@ -54,7 +54,7 @@ function folder(root: string): Backend {
       let above = root;
       for (const part of dirname(name).split('/')) {
         above = join(above, part);
-        await fs.mkdir(above).catch(unless('EEXIST'));
+        await fs.mkdir(above).catch(ignoreCode('EEXIST'));
       }
       // The file is not truncated on open: nodes that store the same package concurrently write the
       // same bytes, and must not erase each other's.
@@ -67,7 +67,7 @@ function folder(root: string): Backend {
         await fs.rm(partial, { force: true });
         throw thrown;
       }
-      await fs.rename(partial, file).catch(unless('ENOENT'));
+      await fs.rename(partial, file).catch(ignoreCode('ENOENT'));
       await using parent = await fs.open(dirname(file));
       await parent.sync();
     },
@@ -79,7 +79,7 @@ function folder(root: string): Backend {
         const stats = await opened.stat();
         return stats.isFile() && stats.size <= maxBytes ? await opened.readFile() : NOTHING;
       } catch (thrown) {
-        return unless('ENOENT')(thrown);
+        return ignoreCode('ENOENT')(thrown);
       }
     },
     remove: async (name) => {
@@ -115,9 +115,9 @@ function objectStore(address: string, log: Log): Backend {
   const call = async <T>(signal: AbortSignal, run: (of: ObjectStore) => Promise<T>): Promise<T> => {
     if (nats?.isConnected() === false) await close();
     signal.throwIfAborted();
-    const givenUp = new Promise<never>((_, fail) => signal.addEventListener('abort', fail));
+    const aborted = new Promise<never>((_, fail) => signal.addEventListener('abort', fail));
     try {
-      return await Promise.race([Promise.resolve(objects ?? open(signal)).then(run), givenUp]);
+      return await Promise.race([Promise.resolve(objects ?? open(signal)).then(run), aborted]);
     } catch (thrown) {
       await close();
       throw thrown;
@@ -152,15 +152,15 @@ function ipfsFiles(api: URL): Backend {
   return {
     put: (name, file, signal) => {
       const args = { arg: arg(name), ...written };
-      return askKubo(api, { command: 'files/write', args, file, maxBytes, signal });
+      return callKubo(api, { command: 'files/write', args, file, maxBytes, signal });
     },
     get: (name, maxBytes, signal) =>
-      askKubo(api, { command: 'files/read', args: { arg: arg(name) }, maxBytes, signal }).catch(
+      callKubo(api, { command: 'files/read', args: { arg: arg(name) }, maxBytes, signal }).catch(
         (thrown) => (`${thrown}`.endsWith('does not exist') ? undefined : Promise.reject(thrown)),
       ),
     remove: (name, signal) => {
       const args = { arg: arg(name), force: 'true' };
-      return askKubo(api, { command: 'files/rm', args, maxBytes, signal });
+      return callKubo(api, { command: 'files/rm', args, maxBytes, signal });
     },
   };
 }

@@ -38,9 +38,9 @@ export class ContentStore implements BlobStore {
    * Calls are serialised. Otherwise a hung disk would occupy all the I/O threads, which the journal
    * needs too.
    */
-  readonly #inTurn = limitConcurrency(1);
+  readonly #serially = limitConcurrency(1);
   readonly #waiting = new Set<() => void>();
-  #underWay: AbortController | undefined;
+  #current: AbortController | undefined;
   #isClosed = false;
 
   constructor(
@@ -90,7 +90,7 @@ export class ContentStore implements BlobStore {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.#underWay?.abort();
+    this.#current?.abort();
     await this.#backend.close?.();
   }
 
@@ -99,29 +99,30 @@ export class ContentStore implements BlobStore {
    * behind it fail too.
    */
   #call<T>(bytes: number, run: (signal: AbortSignal) => Promise<T>): Promise<Result<T>> {
-    const away = (reason: string) => failure('STORE_UNAVAILABLE', { store: this.shown, reason });
+    const unavailable = (reason: string) =>
+      failure('STORE_UNAVAILABLE', { store: this.shown, reason });
     const { promise, resolve } = Promise.withResolvers<Result<T>>();
-    const refuse = (): void => resolve(away('the store does not respond'));
-    const turn = async (): Promise<void> => {
+    const refuse = (): void => resolve(unavailable('the store does not respond'));
+    const execute = async (): Promise<void> => {
       if (!this.#waiting.delete(refuse) || this.#isClosed) return refuse();
-      const giving = new AbortController();
-      this.#underWay = giving;
-      const done = run(giving.signal).then(success, (thrown) =>
-        away(reasonOf(thrown).replace(/^\w*(Error|Exception): /, '')),
+      const controller = new AbortController();
+      this.#current = controller;
+      const done = run(controller.signal).then(success, (thrown) =>
+        unavailable(reasonOf(thrown).replace(/^\w*(Error|Exception): /, '')),
       );
       const timeoutMs = CALL_MS + Math.ceil((bytes / 2 ** 20) * MIB_MS);
       if ((await within(this.#timers, timeoutMs, done)) === 'late') {
         for (const each of [refuse, ...this.#waiting]) each();
         this.#waiting.clear();
-        giving.abort();
+        controller.abort();
       }
       resolve(await done);
-      this.#underWay = undefined;
+      this.#current = undefined;
     };
-    if (this.#underWay?.signal.aborted) refuse();
+    if (this.#current?.signal.aborted) refuse();
     else {
       this.#waiting.add(refuse);
-      void this.#inTurn(turn);
+      void this.#serially(execute);
     }
     return promise;
   }

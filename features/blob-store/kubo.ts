@@ -17,7 +17,7 @@ const ERROR_BYTES = 1_024;
  * `api` may include a user and password.
  * @throws Kubo's error message, or the connection error
  */
-export async function askKubo(api: URL, request: KuboRequest): Promise<Buffer> {
+export async function callKubo(api: URL, request: KuboRequest): Promise<Buffer> {
   const { command, args, file, maxBytes, signal } = request;
   const body = new FormData();
   if (file) body.set('file', new Blob([file as Uint8Array<ArrayBuffer>]));
@@ -43,7 +43,7 @@ export async function askKubo(api: URL, request: KuboRequest): Promise<Buffer> {
   if (response.ok) return answer;
   // Only printable ASCII is quoted, so that another server at this address cannot send control
   // characters to a terminal.
-  const [, said = "the server does not look like Kubo's RPC API"] =
+  const [, message = "the server does not look like Kubo's RPC API"] =
     /"Message":"([ !#-~]{1,300})/.exec(`${answer}`) ?? [];
-  throw new Error(`HTTP ${response.status}: ${said}`);
+  throw new Error(`HTTP ${response.status}: ${message}`);
 }

@@ -1,7 +1,7 @@
-import { failed, type Gate, pass, skip } from '../../ops/index.ts';
+import { failed, pass, skip, type ValidationCheck } from '../../ops/index.ts';
 import { COHORTS_FILE, readCohorts } from './cohorts.ts';
 
-export const checks: readonly Gate[] = [
+export const checks: readonly ValidationCheck[] = [
   {
     id: 'cohorts',
     look: async ({ dataDir }) => {

@@ -20,13 +20,13 @@ import {
   timeSpan,
 } from '../../contracts/index.ts';
 import { readConfigSync } from '../../host/config-file.ts';
-import { type Ends, levelOf } from '../../ops/index.ts';
+import { type OutcomeCounts, serviceLevelOf } from '../../ops/index.ts';
 import { writeFileDurably } from '../../store/index.ts';
 import type { MemberLine } from '../../transport/index.ts';
 
 /** The name of the configuration file in the data directory. */
 export const COHORTS_FILE = 'cohorts.yaml';
-const SEEN_FILE = 'cohorts.json';
+const PROGRESS_FILE = 'cohorts.json';
 
 const nodes = Type.Integer({ minimum: 1, maximum: 1_000 });
 export const CohortsSchema = Type.Object(
@@ -79,7 +79,7 @@ function checkCohorts(value: unknown): Checked<Cohorts> {
 }
 
 const [text, number] = [Type.String(), Type.Number()];
-const WatchSchema = Type.Object({
+const ObservationSchema = Type.Object({
   cohort: text,
   sinceMs: number,
   lookedMs: number,
@@ -91,25 +91,25 @@ const WatchSchema = Type.Object({
   /** How often the observation restarted because too many runs failed. */
   misses: number,
 });
-const SeenSchema = Type.Object({
+const ProgressSchema = Type.Object({
   /** The cohorts that have met their SLO, in order. */
-  kept: Type.Array(WatchSchema),
-  watch: Type.Optional(WatchSchema),
+  kept: Type.Array(ObservationSchema),
+  watch: Type.Optional(ObservationSchema),
   /** The device and network of each joining node that reported them, by key. */
   places: Type.Record(text, Type.Object({ device: text, network: text })),
   /** The number of refused invitations, by rule. */
   refused: Type.Record(text, number),
 });
 /** The observations of one cohort. */
-export type Watch = Static<typeof WatchSchema>;
+export type CohortObservation = Static<typeof ObservationSchema>;
 /** The progress of all cohorts, as stored in `cohorts.json`. */
-export type Seen = Static<typeof SeenSchema>;
-const checkSeen = checker(SeenSchema);
+export type CohortProgress = Static<typeof ProgressSchema>;
+const checkProgress = checker(ProgressSchema);
 /** The progress before the first observation. */
-export const NOTHING_SEEN: Seen = { kept: [], places: {}, refused: {} };
+export const NO_PROGRESS: CohortProgress = { kept: [], places: {}, refused: {} };
 
 /** Returns the cohort that is open now, with the conditions for opening the `next`. */
-export function openCohort(file: Cohorts, { kept }: Seen) {
+export function openCohort(file: Cohorts, { kept }: CohortProgress) {
   const { cohorts, keptFor, objective: percent = 99, runsMin = 100 } = file;
   const last = cohorts.findLastIndex(({ name }) => kept.some(({ cohort }) => cohort === name));
   const at = Math.min(last + 1, cohorts.length - 1);
@@ -147,7 +147,7 @@ export const asksForDevice = ({ nodesPerDevice, nodesPerNetwork }: Cohorts): boo
  */
 export function judgeApplicant(
   { seats, place }: Applicant,
-  { file, seen }: { readonly file: Cohorts; readonly seen: Seen },
+  { file, seen }: { readonly file: Cohorts; readonly seen: CohortProgress },
   { own, all }: { readonly own: readonly MemberLine[]; readonly all: readonly MemberLine[] },
 ): Refusal | undefined {
   if (seats === undefined || (asksForDevice(file) && !place))
@@ -180,19 +180,23 @@ export function judgeApplicant(
 }
 
 /** The observation interval. A gap of more than three intervals does not count as observed time. */
-export const LOOK_EVERY_MS = 10_000;
+export const OBSERVE_INTERVAL_MS = 10_000;
 
 /**
  * Returns the progress after one more observation. `ends` counts the runs since the cohort's
  * observation began, and `alive` is the current number of nodes.
  */
-export function afterLook(
+export function afterObservation(
   file: Cohorts,
-  seen: Seen,
-  { nowMs, alive, ends }: { readonly nowMs: number; readonly alive: number; readonly ends: Ends },
-): Seen {
+  seen: CohortProgress,
+  {
+    nowMs,
+    alive,
+    ends,
+  }: { readonly nowMs: number; readonly alive: number; readonly ends: OutcomeCounts },
+): CohortProgress {
   const open = openCohort(file, seen);
-  const anew = {
+  const fresh = {
     cohort: open.name,
     sinceMs: nowMs,
     lookedMs: nowMs,
@@ -202,33 +206,35 @@ export function afterLook(
   };
   const before = seen.watch;
   if (before?.cohort !== open.name)
-    return { ...seen, watch: { ...anew, aliveMost: alive, misses: 0 } };
-  const { runs, notWell, well } = levelOf(ends, open);
+    return { ...seen, watch: { ...fresh, aliveMost: alive, misses: 0 } };
+  const { runs, notWell, well } = serviceLevelOf(ends, open);
   const aliveMost = Math.max(before.aliveMost, alive);
   const isEnough = runs >= open.runsMin;
   if (isEnough && 100 * well < open.percent)
-    return { ...seen, watch: { ...anew, aliveMost, misses: before.misses + 1 } };
+    return { ...seen, watch: { ...fresh, aliveMost, misses: before.misses + 1 } };
   const sinceMs = nowMs - before.lookedMs;
-  const counts = alive >= open.aliveMin && sinceMs > 0 && sinceMs <= 3 * LOOK_EVERY_MS;
+  const counts = alive >= open.aliveMin && sinceMs > 0 && sinceMs <= 3 * OBSERVE_INTERVAL_MS;
   const keptMs = before.keptMs + (counts ? sinceMs : 0);
   const watch = { ...before, lookedMs: nowMs, keptMs, runs, notWell, aliveMost };
   if (!open.next || !isEnough || keptMs < open.keptForMs) return { ...seen, watch };
-  const next = { ...anew, cohort: open.next.name, aliveMost: alive, misses: 0 };
+  const next = { ...fresh, cohort: open.next.name, aliveMost: alive, misses: 0 };
   return { ...seen, kept: [...seen.kept, watch], watch: next };
 }
 
 /** Returns undefined if no cohorts are configured. Fails with CONFIG_INVALID or FILE_UNREADABLE. */
-export function readCohorts(dataDir: string): Result<{ file: Cohorts; seen: Seen } | undefined> {
+export function readCohorts(
+  dataDir: string,
+): Result<{ file: Cohorts; seen: CohortProgress } | undefined> {
   if (!existsSync(join(dataDir, COHORTS_FILE))) return success(undefined);
-  const said = readConfigSync(join(dataDir, COHORTS_FILE), checkCohorts);
-  if (!said.ok) return said;
-  const file = join(dataDir, SEEN_FILE);
+  const config = readConfigSync(join(dataDir, COHORTS_FILE), checkCohorts);
+  if (!config.ok) return config;
+  const file = join(dataDir, PROGRESS_FILE);
   try {
-    const seen = checkSeen(
-      existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : NOTHING_SEEN,
+    const seen = checkProgress(
+      existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : NO_PROGRESS,
     );
     if (!seen.ok) return failure('CONFIG_INVALID', { file, ...seen.mismatch });
-    return success({ file: said.value, seen: seen.value });
+    return success({ file: config.value, seen: seen.value });
   } catch (thrown) {
     const damaged = {
       found: 'invalid JSON',
@@ -244,8 +250,8 @@ export function readCohorts(dataDir: string): Result<{ file: Cohorts; seen: Seen
  * Saves the progress. Only one process writes it, right after reading it. Fails with
  * FILE_UNWRITABLE.
  */
-export function keepSeen(dataDir: string, seen: Seen): Result<void> {
-  const file = join(dataDir, SEEN_FILE);
+export function saveProgress(dataDir: string, seen: CohortProgress): Result<void> {
+  const file = join(dataDir, PROGRESS_FILE);
   try {
     writeFileDurably(file, `${JSON.stringify(seen)}\n`);
     return success(undefined);
@@ -259,13 +265,13 @@ export function keepSeen(dataDir: string, seen: Seen): Result<void> {
  * the member list is dropped.
  */
 export function afterApplicant(
-  seen: Seen,
+  seen: CohortProgress,
   { key, place }: Applicant,
   {
     refusal,
     own,
   }: { readonly refusal: JoinRefusal | undefined; readonly own: readonly MemberLine[] },
-): Seen {
+): CohortProgress {
   if (refusal) {
     const { rule } = refusal;
     return { ...seen, refused: { ...seen.refused, [rule]: (seen.refused[rule] ?? 0) + 1 } };

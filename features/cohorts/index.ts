@@ -1,7 +1,13 @@
 /** Cohorts: a cluster that admits new nodes in stages, each after the last has proved healthy. */
 import { success } from '../../contracts/index.ts';
 import type { FeatureModule } from '../../runtime/index.ts';
-import { afterApplicant, asksForDevice, judgeApplicant, keepSeen, readCohorts } from './cohorts.ts';
+import {
+  afterApplicant,
+  asksForDevice,
+  judgeApplicant,
+  readCohorts,
+  saveProgress,
+} from './cohorts.ts';
 
 export const feature: FeatureModule = {
   readJoinGuard: (dataDir) => {
@@ -13,7 +19,7 @@ export const feature: FeatureModule = {
       asks: asksForDevice(cohorts.file) ? 'device' : 'nodes',
       judge: (applicant, members) => judgeApplicant(applicant, cohorts, members),
       record: (applicant, refusal, { own }) =>
-        keepSeen(dataDir, afterApplicant(cohorts.seen, applicant, { refusal, own })),
+        saveProgress(dataDir, afterApplicant(cohorts.seen, applicant, { refusal, own })),
     });
   },
 };

@@ -36,11 +36,22 @@ import {
 } from '../../runs/index.ts';
 import type { HaltCheck } from '../../sandbox/index.ts';
 import { isSignedBy } from '../../transport/index.ts';
-import { checkNews, claimOf, HOLD_MS, type PeerNews, type PeerQuestion } from './messages.ts';
-import { askPeer, type LinePorts } from './peer-client.ts';
-import { type Federation, type FederationNow, type Peer, watchFederation } from './peers-file.ts';
+import {
+  checkProgress,
+  claimOf,
+  HOLD_MS,
+  type PeerProgress,
+  type PeerRequest,
+} from './messages.ts';
+import { askPeer, type PeerClientPorts } from './peer-client.ts';
+import {
+  type Federation,
+  type FederationReader,
+  type Peer,
+  watchFederation,
+} from './peers-file.ts';
 
-export interface ForwarderParts extends LinePorts {
+export interface ForwarderParts extends PeerClientPorts {
   readonly dataDir: string;
   readonly timers: Timers;
   readonly journal: Journal;
@@ -51,16 +62,16 @@ export interface ForwarderParts extends LinePorts {
 
 /** The number of most recently failed runs that are checked after a start. */
 const WITHDRAWN_MAX = 200;
-const PATIENCE = '1h';
+const DEFAULT_TIMEOUT = '1h';
 /** Limits the polling rate for a peer that replies at once without events. */
-const ASK_EVERY_MS = 100;
+const POLL_INTERVAL_MS = 100;
 /** The delays before each attempt to cancel a run at a peer, about five minutes in total. */
-const CANCEL_MS = [0, 1_000, 4_000, 15_000, 40_000, 240_000];
+const CANCEL_DELAYS_MS = [0, 1_000, 4_000, 15_000, 40_000, 240_000];
 
 /** Forwards calls to peer clusters. */
 export class Forwarder implements RemoteSteps {
   readonly #parts: ForwarderParts;
-  readonly #federation: FederationNow;
+  readonly #federation: FederationReader;
   readonly #closed = new AbortController();
 
   constructor(parts: ForwarderParts) {
@@ -98,7 +109,7 @@ export class Forwarder implements RemoteSteps {
     const refused = await this.#refuse(forward, peer, plan);
     if (refused) return refused;
     const work = { plan, input: call.input, ...trace, via: [...via] };
-    const question: PeerQuestion = {
+    const question: PeerRequest = {
       wish: 'forward',
       task,
       after,
@@ -108,21 +119,21 @@ export class Forwarder implements RemoteSteps {
       ...(after === 0 ? { work } : {}),
     };
     const answer = await askPeer(federation, peer, question, { ...this.#parts, left });
-    const patienceMs = timeSpan.read(peer.patience ?? PATIENCE) ?? 0;
-    const away = (reason: string) => success({ kind: 'away', reason, patienceMs } as const);
+    const patienceMs = timeSpan.read(peer.patience ?? DEFAULT_TIMEOUT) ?? 0;
+    const unavailable = (reason: string) => success({ kind: 'away', reason, patienceMs } as const);
     if ('silence' in answer) {
       const facts = { peer: peer.name, reason: answer.silence.slice(0, 1_000).toWellFormed() };
       // An unauthenticated error may come from an intermediary. It proves nothing, so it never
       // fails a run that is known to have started.
-      if (!answer.isFinal || after > 0) return away(facts.reason);
+      if (!answer.isFinal || after > 0) return unavailable(facts.reason);
       return failure(answer.isUnsent ? 'FORWARD_REFUSED' : 'FORWARD_UNKNOWN', facts);
     }
-    if (!answer.ok && answer.retryable) return away(said(answer));
+    if (!answer.ok && answer.retryable) return unavailable(describeError(answer));
     if (!answer.ok) return { ok: false, error: refusalOf(peer, answer, after) };
-    const news = checkNews(answer.value);
-    if (!news.ok) return unbelievable(peer, `${news.mismatch.pointer} is ${news.mismatch.found}`);
-    if (news.value.events.length === 0 && !isLook) await this.#pause(ASK_EVERY_MS);
-    return heardIn(news.value, { forward, peer, plan });
+    const news = checkProgress(answer.value);
+    if (!news.ok) return invalidReply(peer, `${news.mismatch.pointer} is ${news.mismatch.found}`);
+    if (news.value.events.length === 0 && !isLook) await this.#pause(POLL_INTERVAL_MS);
+    return replyOf(news.value, { forward, peer, plan });
   }
 
   /**
@@ -158,7 +169,7 @@ export class Forwarder implements RemoteSteps {
     const record = events.ok ? recordOf(events.value) : undefined;
     return [...((record?.outcome && record.steps) ?? [])].flatMap(([step, { called }]) =>
       [...called].flatMap(([call, { forwarded, ...made }]) =>
-        forwarded && !forwarded.isOver && (forwarded.heard > 0 || mayHaveLeft(made))
+        forwarded && !forwarded.isOver && (forwarded.heard > 0 || mayHaveReachedPeer(made))
           ? [{ task: `${runId}/${step}/${call}`, peer: forwarded.peer }]
           : [],
       ),
@@ -167,7 +178,7 @@ export class Forwarder implements RemoteSteps {
 
   async #cancel(run: RunId, { task, peer }: { task: string; peer: string }): Promise<void> {
     const ports = { ...this.#parts, left: this.#closed.signal };
-    for (const waitMs of CANCEL_MS) {
+    for (const waitMs of CANCEL_DELAYS_MS) {
       await this.#pause(waitMs);
       const found = this.find(peer);
       if (!found.ok || this.#closed.signal.aborted) return;
@@ -222,7 +233,7 @@ export class Forwarder implements RemoteSteps {
 }
 
 /** A call may have reached the peer unless its only request was refused, locally or by the peer. */
-const mayHaveLeft = ({ state, error, waitsFor }: Partial<CallRecord>): boolean =>
+const mayHaveReachedPeer = ({ state, error, waitsFor }: Partial<CallRecord>): boolean =>
   state !== 'failed' || error?.code === 'FORWARD_UNKNOWN' || waitsFor !== undefined;
 
 /**
@@ -237,8 +248,8 @@ function planOf({ call: { step, wanted } }: Forward): Plan {
   return JSON.parse(JSON.stringify({ plan: skill, steps: [only] })) as Plan;
 }
 
-function heardIn(
-  { run, events: told, restsMs, outcome }: PeerNews,
+function replyOf(
+  { run, events: told, restsMs, outcome }: PeerProgress,
   { forward, peer, plan }: { forward: Forward; peer: Peer; plan: Plan },
 ): Result<ForwardReply> {
   const events = told.map(({ type, step, call, attempt, code }) => ({
@@ -256,56 +267,57 @@ function heardIn(
   const { cpuMs, egressBytes, tokens, cost } = outcome.usage;
   const usage = { cpuMs, egressBytes, tokens, ...(cost > 0 ? { cost } : {}) };
   if (!outcome.ok) {
-    const reason = said(outcome);
+    const reason = describeError(outcome);
     const error =
-      ofWork(peer, outcome) ?? skeinError('FORWARD_FAILED', { peer: peer.name, run, reason });
+      workErrorOf(peer, outcome) ?? skeinError('FORWARD_FAILED', { peer: peer.name, run, reason });
     return success({ ...news, end: { result: { ok: false, error }, usage } });
   }
   const { value, node, signature } = outcome;
   if (!checkedCanonicalJson(value, 'value').ok)
-    return unbelievable(peer, 'the value is not valid JSON');
+    return invalidReply(peer, 'the value is not valid JSON');
   const hashes = { plan: hashOf(plan), input: hashOf(forward.call.input), output: hashOf(value) };
   const claim = claimOf({ task: forward.task, run, node, ...hashes });
   if (!isSignedBy(Buffer.from(peer.key, 'base64url'), claim, Buffer.from(signature, 'base64url')))
-    return unbelievable(peer, 'the signature does not cover this input');
+    return invalidReply(peer, 'the signature does not cover this input');
   const signed = { name: peer.name, key: peer.key, run, node, plan: hashes.plan, signature };
   return success({ ...news, end: { result: success(value as Json), usage, signed } });
 }
 
-interface Said {
+interface PeerError {
   readonly code: string;
   readonly message: string;
 }
 
-const said = ({ code, message }: Said): string => `${code}: ${message.toWellFormed()}`;
+const describeError = ({ code, message }: PeerError): string =>
+  `${code}: ${message.toWellFormed()}`;
 
 /**
  * The errors of the work itself, which keep their code. No other code from a peer is adopted,
  * because some would make the local run halt, wait or retry.
  */
-const OF_WORK =
+const WORK_ERROR_CODES =
   /^(SKILL_|EGRESS_|VERIFICATION_|(INPUT|PLAN|HOST_CALL)_INVALID$|HTTP_STATUS$|(CAPABILITY|POLICY|APPROVAL)_DENIED$|(BUDGET|HOST_CALLS|LOG|TURNS)_EXCEEDED$|EFFECT_UNKNOWN$|REFERENCE_UNRESOLVED$|CONDITION_FAILED$|SERVICE_FAILED$)/;
 
-function ofWork({ name: peer }: Peer, { code, message }: Said): SkeinError | undefined {
-  if (!OF_WORK.test(code) || !Object.hasOwn(ERROR_TABLE, code)) return undefined;
+function workErrorOf({ name: peer }: Peer, { code, message }: PeerError): SkeinError | undefined {
+  if (!WORK_ERROR_CODES.test(code) || !Object.hasOwn(ERROR_TABLE, code)) return undefined;
   const whose =
     code === 'CAPABILITY_DENIED' ? ", where only the peer's policy grants capabilities" : '';
   const told = `at peer ${peer}${whose}: ${message.toWellFormed()}`;
   return { code: code as ErrorCode, message: told, retryable: false, details: { peer } } as never;
 }
 
-function refusalOf(peer: Peer, answer: Said, after: number): SkeinError {
+function refusalOf(peer: Peer, answer: PeerError, after: number): SkeinError {
   if (answer.code === 'RUN_NOT_FOUND' && after > 0) {
     const reason = 'the peer started the run but no longer has it';
     return skeinError('FORWARD_UNKNOWN', { peer: peer.name, reason });
   }
   const isOwn = answer.code.startsWith('FORWARD_');
-  const reason = isOwn ? answer.message.toWellFormed() : said(answer);
+  const reason = isOwn ? answer.message.toWellFormed() : describeError(answer);
   const code = answer.code === 'FORWARD_UNKNOWN' ? 'FORWARD_UNKNOWN' : 'FORWARD_REFUSED';
-  return ofWork(peer, answer) ?? skeinError(code, { peer: peer.name, reason });
+  return workErrorOf(peer, answer) ?? skeinError(code, { peer: peer.name, reason });
 }
 
-const unbelievable = ({ name: peer }: Peer, why: string): Failure =>
+const invalidReply = ({ name: peer }: Peer, why: string): Failure =>
   failure('FORWARD_UNKNOWN', {
     peer,
     reason: `the peer's reply was rejected: ${why.toWellFormed()}`,

@@ -33,7 +33,7 @@ const code = Type.String({ pattern: '^[A-Z_]{1,64}$' });
 /** `run/step/call` in the sending cluster. */
 const task = text(200);
 
-const QuestionSchema = Type.Union([
+const RequestSchema = Type.Union([
   Type.Object({ wish: Type.Literal('card') }),
   Type.Object({ wish: Type.Literal('cancel'), task }),
   Type.Object({
@@ -63,9 +63,9 @@ const QuestionSchema = Type.Union([
   }),
 ]);
 /** A request from a peer cluster. */
-export type PeerQuestion = Static<typeof QuestionSchema>;
+export type PeerRequest = Static<typeof RequestSchema>;
 /** Validates a request from a peer cluster. */
-export const checkQuestion = checker(QuestionSchema);
+export const checkPeerRequest = checker(RequestSchema);
 
 const UsageSchema = Type.Object({ cpuMs: amount, egressBytes: count, tokens: count, cost: amount });
 const EventSchema = Type.Object({
@@ -75,7 +75,7 @@ const EventSchema = Type.Object({
   call: Type.Optional(count),
   attempt: Type.Optional(count),
 });
-const NewsSchema = Type.Object({
+const ProgressSchema = Type.Object({
   run: Type.String({ pattern: '^run-[0-9a-f]{16}$' }),
   /** The events after `after`, in order. The final event of a run always comes with its outcome. */
   events: Type.Array(EventSchema, { maxItems: EVENTS_MAX }),
@@ -103,8 +103,8 @@ const NewsSchema = Type.Object({
   ),
 });
 /** The progress of forwarded work. */
-export type PeerNews = Static<typeof NewsSchema>;
-export const checkNews = checker(NewsSchema);
+export type PeerProgress = Static<typeof ProgressSchema>;
+export const checkProgress = checker(ProgressSchema);
 
 const AnswerSchema = Type.Union([
   Type.Object({ ok: Type.Literal(true), value: Type.Unknown() }),
@@ -119,8 +119,8 @@ export const checkAnswer = checker(AnswerSchema);
  * hashes. `bin/verify-receipt.mjs` builds the same bytes.
  */
 export const claimOf = (
-  said: Readonly<Record<'task' | 'run' | 'node' | 'plan' | 'input' | 'output', string>>,
-): Uint8Array => Buffer.from(`skein peer answer 1\n${canonicalJson(said)}`);
+  fields: Readonly<Record<'task' | 'run' | 'node' | 'plan' | 'input' | 'output', string>>,
+): Uint8Array => Buffer.from(`skein peer answer 1\n${canonicalJson(fields)}`);
 
 /**
  * Encrypts and decrypts the bodies of an envelope. A body encrypted for another envelope decrypts
@@ -128,13 +128,13 @@ export const claimOf = (
  */
 export function bodiesOf({ secret }: Envelope, random: Random) {
   const values = new SealedValues({ secret, random, onForeign: () => undefined });
-  type Way = 'question' | 'answer';
+  type Direction = 'question' | 'answer';
   return {
-    seal: (way: Way, value: unknown): string =>
-      Buffer.from(values.seal(way, JSON.stringify(value))).toString('base64'),
-    open: (way: Way, body: unknown): Json => {
+    seal: (direction: Direction, value: unknown): string =>
+      Buffer.from(values.seal(direction, JSON.stringify(value))).toString('base64'),
+    open: (direction: Direction, body: unknown): Json => {
       try {
-        return values.open(way, Buffer.from(String(body), 'base64'));
+        return values.open(direction, Buffer.from(String(body), 'base64'));
       } catch {
         return null;
       }

@@ -13,19 +13,19 @@ import {
   PEER_BODY_BYTES,
   PEER_PATH,
   type PeerAnswer,
-  type PeerQuestion,
+  type PeerRequest,
   peerSubject,
 } from './messages.ts';
 import type { Federation, Peer } from './peers-file.ts';
 
 /** The dependencies needed to reach peer clusters. */
-export interface LinePorts extends Pick<Ports, 'clock' | 'random'> {
+export interface PeerClientPorts extends Pick<Ports, 'clock' | 'random'> {
   readonly http: HttpClient;
   readonly log: Log;
 }
 
 /** No authenticated reply arrived. `silence` gives the reason. */
-export interface Silence {
+export interface NoReply {
   readonly silence: string;
   /** A retry will not help, according to the unauthenticated server at the peer's address. */
   readonly isFinal?: true;
@@ -34,9 +34,9 @@ export interface Silence {
 }
 
 /** Allows for the round trip and for a busy peer. */
-const ANSWER_MS = 15_000;
+const REPLY_TIMEOUT_MS = 15_000;
 
-interface Letter {
+interface OutgoingRequest {
   readonly url: URL;
   readonly key: string;
   readonly head: string;
@@ -45,57 +45,60 @@ interface Letter {
   readonly timeoutMs: number;
   readonly left: AbortSignal;
 }
-type Carried = { readonly status: number; readonly body: string } | Silence;
+type TransportResult = { readonly status: number; readonly body: string } | NoReply;
 
 /** Sends a request and returns the reply, or the reason why there is none. Never rejects. */
 export async function askPeer(
   { key, folder }: Federation,
   peer: Peer,
-  question: PeerQuestion,
-  { left, ...ports }: LinePorts & { readonly left: AbortSignal },
-): Promise<PeerAnswer | Silence> {
+  question: PeerRequest,
+  { left, ...ports }: PeerClientPorts & { readonly left: AbortSignal },
+): Promise<PeerAnswer | NoReply> {
   const { random, clock } = ports;
   const envelope = newEnvelope(key, peer.key, { random, atMs: clock.wallMs() });
   if (!envelope) return unsent("the peer's `key` in peers.yaml is invalid");
   if (peer.url === undefined) return unsent('the peer has no `url` in peers.yaml');
   const bodies = bodiesOf(envelope, random);
-  const letter: Letter = {
+  const request: OutgoingRequest = {
     url: new URL(peer.url),
     key: peer.key,
     left,
     head: envelope.head,
     body: bodies.seal('question', question),
     caFile: peer.ca === undefined ? undefined : resolve(folder, peer.ca),
-    timeoutMs: ANSWER_MS + ('holdMs' in question ? question.holdMs : 0),
+    timeoutMs: REPLY_TIMEOUT_MS + ('holdMs' in question ? question.holdMs : 0),
   };
-  if (letter.body.length > PEER_BODY_BYTES) return tooLarge(PEER_BODY_BYTES);
-  if (letter.caFile !== undefined && !existsSync(letter.caFile))
-    return unsent(`the peer's \`ca\` file in peers.yaml, ${letter.caFile}, does not exist`);
-  const carry = letter.url.protocol.startsWith('http') ? byHttp : byNats;
-  const carried = await carry(letter, ports).catch((thrown) => ({ silence: reasonOf(thrown) }));
+  if (request.body.length > PEER_BODY_BYTES) return tooLarge(PEER_BODY_BYTES);
+  if (request.caFile !== undefined && !existsSync(request.caFile))
+    return unsent(`the peer's \`ca\` file in peers.yaml, ${request.caFile}, does not exist`);
+  const send = request.url.protocol.startsWith('http') ? byHttp : byNats;
+  const response = await send(request, ports).catch((thrown) => ({ silence: reasonOf(thrown) }));
   const at = withoutPassword(peer.url).replace(/\/$/, '');
-  if ('silence' in carried) return { ...carried, silence: `${at}: ${carried.silence}` };
-  if (carried.status !== 200) return refusedBy(at, carried);
-  const answer = checkAnswer(bodies.open('answer', carried.body));
+  if ('silence' in response) return { ...response, silence: `${at}: ${response.silence}` };
+  if (response.status !== 200) return refusedBy(at, response);
+  const answer = checkAnswer(bodies.open('answer', response.body));
   return answer.ok
     ? answer.value
     : { silence: `${at}: the reply was not encrypted with the peer's key` };
 }
 
 /** Describes an error status. It is unauthenticated, so any intermediary may have sent it. */
-function refusedBy(at: string, { status, body }: Exclude<Carried, Silence>): Silence {
+function refusedBy(at: string, { status, body }: Exclude<TransportResult, NoReply>): NoReply {
   const [, detail = `the server responded with status ${status}`] =
     /"detail":"([^"]{1,300})/.exec(body) ?? [];
   const isFinal = status >= 300 && status < 500 && status !== 408 && status !== 429;
   return { silence: `${at}: ${detail}`, ...(isFinal ? { isFinal } : {}) };
 }
 
-const unsent = (silence: string): Silence => ({ silence, isFinal: true, isUnsent: true });
-const tooLarge = (bytes: number): Silence =>
+const unsent = (silence: string): NoReply => ({ silence, isFinal: true, isUnsent: true });
+const tooLarge = (bytes: number): NoReply =>
   unsent(`the message exceeds this transport's limit of ${Math.floor((bytes * 3) / 4)} bytes`);
 
-async function byHttp(letter: Letter, { http }: LinePorts): Promise<Carried> {
-  const { url, head, body, caFile, timeoutMs, left: signal } = letter;
+async function byHttp(
+  request: OutgoingRequest,
+  { http }: PeerClientPorts,
+): Promise<TransportResult> {
+  const { url, head, body, caFile, timeoutMs, left: signal } = request;
   const [hostname, secure] = [url.hostname.replace(/^\[|\]$/g, ''), url.protocol === 'https:'];
   let silence = 'the host name has no address';
   for (const address of await http.resolve(hostname)) {
@@ -117,7 +120,7 @@ async function byHttp(letter: Letter, { http }: LinePorts): Promise<Carried> {
     if (reply.kind === 'answered') return reply;
     if (reply.kind === 'too-large') return { silence: 'the response is too large' };
     if (reply.kind !== 'failed') return { silence: `no response within ${timeoutMs / 1_000} s` };
-    silence = WHY[reply.reason] ?? reply.reason;
+    silence = CONNECTION_ERRORS[reply.reason] ?? reply.reason;
     if (/CERT|SIGNATURE/.test(reply.reason))
       return {
         silence: `the certificate is not trusted (${silence}); set \`ca\` in peers.yaml to its certificate authority`,
@@ -126,7 +129,7 @@ async function byHttp(letter: Letter, { http }: LinePorts): Promise<Carried> {
   return { silence };
 }
 
-const WHY: Readonly<Record<string, string>> = {
+const CONNECTION_ERRORS: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'connection refused',
   ECONNRESET: 'connection reset',
   EPROTO: 'the server does not use TLS',
@@ -136,8 +139,11 @@ const WHY: Readonly<Record<string, string>> = {
  * Opens one connection per request, as over HTTP, so that none stays open to another operator's
  * server.
  */
-async function byNats(letter: Letter, { log }: LinePorts): Promise<Carried> {
-  const { url, key, head, body, caFile, timeoutMs: timeout, left } = letter;
+async function byNats(
+  request: OutgoingRequest,
+  { log }: PeerClientPorts,
+): Promise<TransportResult> {
+  const { url, key, head, body, caFile, timeoutMs: timeout, left } = request;
   const access = { url: url.href.replace(/\/$/, ''), ...(caFile === undefined ? {} : { caFile }) };
   const nats = await dialNats({ ...access, name: 'skein peer', log, isSecond: true });
   if (!nats.ok) return { silence: nats.error.message };
@@ -148,8 +154,8 @@ async function byNats(letter: Letter, { log }: LinePorts): Promise<Carried> {
     const [message, bytesMax] = [`${head} ${body}`, connection.info?.max_payload ?? 0];
     if (message.length > bytesMax) return tooLarge(bytesMax);
     if (left.aborted) return { silence: 'the request was aborted' };
-    const said = (await connection.request(peerSubject(key), message, { timeout })).string();
-    return { status: Number(said.slice(0, 3)), body: said.slice(4) };
+    const text = (await connection.request(peerSubject(key), message, { timeout })).string();
+    return { status: Number(text.slice(0, 3)), body: text.slice(4) };
   } catch (thrown) {
     const reason = reasonOf(thrown);
     return {

@@ -99,16 +99,16 @@ const checkPeers =
   (own: PeerKey) =>
   (value: unknown): Checked<PeersFile> => {
     const checked = checkSchema(value);
-    const whose = new Map([[own.text, 'this cluster itself']]);
+    const keyOwners = new Map([[own.text, 'this cluster itself']]);
     for (const [name, { key, url }] of Object.entries((checked.ok && checked.value.peers) || {})) {
       const wrong = (field: string, found: string, expected: string) =>
         ({ ok: false, mismatch: { pointer: `/peers/${name}/${field}`, found, expected } }) as const;
       const expected = `the key that \`skein peers\` shows at ${name}`;
       if (!parseKeyText(key)) return wrong('key', 'an invalid key', expected);
-      if (whose.has(key)) return wrong('key', `the key of ${whose.get(key)}`, expected);
+      if (keyOwners.has(key)) return wrong('key', `the key of ${keyOwners.get(key)}`, expected);
       if (url !== undefined && !URL.canParse(url))
         return wrong('url', 'an invalid address', 'a URL');
-      whose.set(key, name);
+      keyOwners.set(key, name);
     }
     return checked;
   };
@@ -135,7 +135,7 @@ export function readFederation(folder: string): Result<Federation | undefined> {
 }
 
 /** Returns the current result of `readFederation`. */
-export type FederationNow = () => Result<Federation | undefined>;
+export type FederationReader = () => Result<Federation | undefined>;
 
 /**
  * Watches the files of a node or of its group. While they are invalid, the last valid version
@@ -144,7 +144,7 @@ export type FederationNow = () => Result<Federation | undefined>;
 export function watchFederation(
   dataDir: string,
   onBroken: (error: SkeinError) => void,
-): FederationNow {
+): FederationReader {
   if (dataDir === 'memory') return () => success(undefined);
   const folder = groupDirOf(dataDir) ?? dataDir;
   const reloader = new ConfigReloader({

@@ -41,8 +41,8 @@ export function cosign({ text }: Pick<Checkpoint, 'text'>, key: NoteKey, atMs: n
   const seconds = Math.floor(atMs / 1_000);
   const time = Buffer.alloc(8);
   time.writeBigUInt64BE(BigInt(seconds));
-  const said = Buffer.from(`cosignature/v1\ntime ${seconds}\n${text}`);
-  return line(key, COSIGNED, Buffer.concat([time, key.sign(said)]));
+  const message = Buffer.from(`cosignature/v1\ntime ${seconds}\n${text}`);
+  return line(key, COSIGNED, Buffer.concat([time, key.sign(message)]));
 }
 
 /** Returns undefined if the note is malformed or `isSigned` rejects the log's signature. */
@@ -61,7 +61,7 @@ export function readCheckpoint(
 }
 
 /** Verifies a consistency proof: that `now` extends `before` (RFC 9162, 2.1.4.2). */
-export function hasGrownFrom(
+export function verifyConsistency(
   before: Pick<Checkpoint, 'size' | 'root'>,
   now: Pick<Checkpoint, 'size' | 'root'>,
   proof: readonly Uint8Array[],

@@ -20,7 +20,7 @@ export const feature: FeatureModule = {
             const log = openLog(dataDir, key);
             return log.ok ? log.value.prove(hash) : log;
           },
-          cosign: (request) => witnesses.look(request),
+          cosign: (request) => witnesses.cosignCheckpoint(request),
         },
       },
     };

@@ -37,7 +37,7 @@ export interface ReceiptParts {
 }
 
 const IN_TOTO = 'application/vnd.in-toto+json' as const;
-const UNSEEN =
+const NO_COSIGNATURE =
   "no other node cosigned this node's transparency log; either they are unreachable, or the nodes' logs give the reason";
 
 /**
@@ -63,12 +63,12 @@ export async function receiptOf(
     });
   const events = await readRun(journal, runId);
   if (!events.ok) return events;
-  const told = events.value.map(({ type, body }) => ({ type, ...(body as object) }) as RunEvent);
-  const last = told.findLast(
+  const history = events.value.map(({ type, body }) => ({ type, ...(body as object) }) as RunEvent);
+  const last = history.findLast(
     (event) => event.type === 'run.started' || event.type === 'run.resumed',
   );
   if (last?.node !== key.id) return failure('RUN_NOT_FOUND', { runId });
-  const { verified, made } = doersIn(told);
+  const { verified, made } = executorsIn(history);
   const isAsked = (of: { readonly step: string }): boolean =>
     step === undefined || of.step === step;
   const log = dataDir === 'memory' ? undefined : logNameOf(key.id);
@@ -80,12 +80,14 @@ export async function receiptOf(
   const entry = hash('sha256', Buffer.from(envelope.payload, 'base64'), 'buffer');
   const proof = logged.value.prove(entry);
   if (!proof.ok) return proof;
-  const seen = await witnesses.sign(logged.value);
+  const cosignatures = await witnesses.sign(logged.value);
   return success({
     ...envelope,
-    proof: `${proof.value}${seen.map(({ line }) => line).join('')}`,
-    ...(seen.length > 0 ? { witnesses: seen.map(({ publicKey }) => publicKey) } : {}),
-    ...(seen.length === 0 && witnesses.hasOthers ? { lacks: UNSEEN } : {}),
+    proof: `${proof.value}${cosignatures.map(({ line }) => line).join('')}`,
+    ...(cosignatures.length > 0
+      ? { witnesses: cosignatures.map(({ publicKey }) => publicKey) }
+      : {}),
+    ...(cosignatures.length === 0 && witnesses.hasOthers ? { lacks: NO_COSIGNATURE } : {}),
   });
 }
 
@@ -104,20 +106,20 @@ const placeOf = ({ step, call }: { readonly step: string; readonly call: number 
   call,
 });
 
-interface Made {
+interface StatementParts {
   readonly step: string | undefined;
   /** The name of the transparency log. Signing it makes a stripped inclusion proof detectable. */
   readonly log: string | undefined;
   readonly calls: readonly RecordedCall[];
   readonly verified: readonly Verified[];
-  readonly made: ReadonlyMap<string, Doer>;
+  readonly made: ReadonlyMap<string, Executor>;
 }
 
 /**
  * The node that executed a call. `audited` means that the run's owner node re-executed it with the
  * same result.
  */
-interface Doer {
+interface Executor {
   readonly by: string;
   readonly cpuMs: number;
   readonly audited?: true;
@@ -141,17 +143,17 @@ const nameOf = ({ step, call, attempt }: Pick<RecordedCall, 'step' | 'call' | 'a
 /**
  * Determines which node executed each part of a run. The run may have failed over between nodes.
  */
-function doersIn(told: readonly RunEvent[]) {
-  let home = '';
+function executorsIn(history: readonly RunEvent[]) {
+  let ownerNode = '';
   // The name of a remote thread starts with its node ID.
   const nodeOf = (thread: string): string => {
     const [node = ''] = thread.split('/');
-    return node.startsWith('n-') ? node : home;
+    return node.startsWith('n-') ? node : ownerNode;
   };
-  const made = new Map<string, Doer>();
+  const made = new Map<string, Executor>();
   const verified: Verified[] = [];
-  for (const event of told) {
-    if (event.type === 'run.started' || event.type === 'run.resumed') home = event.node;
+  for (const event of history) {
+    if (event.type === 'run.started' || event.type === 'run.resumed') ownerNode = event.node;
     if (event.type === 'attempt.failed')
       made.set(nameOf(event), { by: nodeOf(event.thread), cpuMs: event.usage.cpuMs });
     if (event.type === 'attempt.succeeded') {
@@ -181,7 +183,7 @@ function doersIn(told: readonly RunEvent[]) {
 function statementOf(
   recording: RunRecording,
   outcome: StructuredOutcome,
-  { step, calls, verified, log, made }: Made,
+  { step, calls, verified, log, made }: StatementParts,
   { id, publicKey }: NodeKey,
 ): object {
   const { runId, correlationId, tenant, plan, input, terms, startedAtMs } = recording;

@@ -36,7 +36,7 @@ export class TransparencyLog {
   readonly #options: TransparencyLogOptions;
   #size = 0;
   /** The tiles that are not written yet. */
-  readonly #fresh = new Map<string, Tile>();
+  readonly #unwritten = new Map<string, Tile>();
 
   private constructor(options: TransparencyLogOptions) {
     this.#options = options;
@@ -72,8 +72,8 @@ export class TransparencyLog {
     const { folder } = this.#options;
     const before = this.#size;
     try {
-      for (const entry of entries) this.#enter(entry);
-      for (const { level, tile, width, bytes } of this.#fresh.values()) {
+      for (const entry of entries) this.#append(entry);
+      for (const { level, tile, width, bytes } of this.#unwritten.values()) {
         const file = this.#file(level, tile, width);
         makeFolder(dirname(file));
         writeFileDurably(file, bytes);
@@ -81,7 +81,7 @@ export class TransparencyLog {
       // Writing the checkpoint commits the entries. After that, the partial files of a full tile
       // are obsolete.
       if (this.#size > before) writeFileDurably(join(folder, 'checkpoint'), this.checkpoint());
-      for (const { level, tile, width } of this.#fresh.values())
+      for (const { level, tile, width } of this.#unwritten.values())
         if (width === WIDTH)
           fs.rmSync(`${this.#file(level, tile, width)}.p`, { recursive: true, force: true });
       return success(before);
@@ -89,7 +89,7 @@ export class TransparencyLog {
       this.#size = before;
       return failure('FILE_UNWRITABLE', { file: folder, reason: reasonOf(thrown) });
     } finally {
-      this.#fresh.clear();
+      this.#unwritten.clear();
     }
   }
 
@@ -107,7 +107,7 @@ export class TransparencyLog {
     }
   }
 
-  #enter(entry: Uint8Array): void {
+  #append(entry: Uint8Array): void {
     const index = this.#size++;
     const length = Buffer.from([entry.length >> 8, entry.length & 255]);
     this.#extend('entries', index, Buffer.concat([length, entry]));
@@ -144,17 +144,17 @@ export class TransparencyLog {
   }
 
   /** Returns the consistency proof from the first `size` entries to the current log. */
-  grownFrom(size: number): readonly Buffer[] {
-    return size === 0 || size === this.#size ? [] : this.#between(size, 0, this.#size, true);
+  consistencyProof(size: number): readonly Buffer[] {
+    return size === 0 || size === this.#size ? [] : this.#subproof(size, 0, this.#size, true);
   }
 
   /** RFC 6962, 2.1.2. */
-  #between(size: number, start: number, end: number, isWhole: boolean): readonly Buffer[] {
+  #subproof(size: number, start: number, end: number, isWhole: boolean): readonly Buffer[] {
     if (size === end - start) return isWhole ? [] : [this.#range(start, end)];
     const middle = start + splitOf(end - start);
     return start + size <= middle
-      ? [...this.#between(size, start, middle, isWhole), this.#range(middle, end)]
-      : [...this.#between(start + size - middle, middle, end, false), this.#range(start, middle)];
+      ? [...this.#subproof(size, start, middle, isWhole), this.#range(middle, end)]
+      : [...this.#subproof(start + size - middle, middle, end, false), this.#range(start, middle)];
   }
 
   /** Appends to the last tile of a level, or starts a new one, and returns the tile. */
@@ -162,12 +162,12 @@ export class TransparencyLog {
     const [tile, place] = [Math.floor(at / WIDTH), at % WIDTH];
     const before = place === 0 ? Buffer.alloc(0) : this.#read(level, tile, place);
     const bytes = Buffer.concat([before, part]);
-    this.#fresh.set(`${level}/${tile}`, { level, tile, width: place + 1, bytes });
+    this.#unwritten.set(`${level}/${tile}`, { level, tile, width: place + 1, bytes });
     return bytes;
   }
 
   #read(level: string, tile: number, width: number): Buffer {
-    const fresh = this.#fresh.get(`${level}/${tile}`);
+    const fresh = this.#unwritten.get(`${level}/${tile}`);
     if (fresh) return fresh.bytes;
     const file = this.#file(level, tile, width);
     if (fs.existsSync(file)) return fs.readFileSync(file);

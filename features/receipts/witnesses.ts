@@ -20,7 +20,7 @@ import {
   nodeIdOf,
   parseKeyText,
 } from '../../transport/index.ts';
-import { type Checkpoint, cosign, hasGrownFrom, readCheckpoint } from './checkpoints.ts';
+import { type Checkpoint, cosign, readCheckpoint, verifyConsistency } from './checkpoints.ts';
 import type { TransparencyLog } from './transparency-log.ts';
 
 /** Returns the name under which a node signs its own log and cosigns others. */
@@ -48,11 +48,11 @@ type Answer =
   | { readonly kind: 'seen'; readonly size: number }
   | { readonly kind: 'refused'; readonly reason: string };
 
-const ASK_MS = 2_000;
+const ASK_TIMEOUT_MS = 2_000;
 /** The number of witnesses asked. A node that forks its log must deceive all of them. */
-const ASKED = 3;
+const WITNESS_COUNT = 3;
 const hash = Type.String({ maxLength: 44 });
-const isShown = checker(
+const checkRequest = checker(
   Type.Object({
     publicKey: hash,
     checkpoint: Type.String({ maxLength: 4_096 }),
@@ -65,9 +65,9 @@ const isShown = checker(
 export class Witnesses {
   readonly #parts: WitnessParts;
   /** The log size that each witness is known to have seen. */
-  readonly #shown = new Map<NodeId, number>();
+  readonly #witnessedSizes = new Map<NodeId, number>();
   /** The last checkpoint that this node cosigned for each log. */
-  readonly #seen = new Map<string, string>();
+  readonly #checkpoints = new Map<string, string>();
 
   constructor(parts: WitnessParts) {
     this.#parts = parts;
@@ -94,7 +94,7 @@ export class Witnesses {
     const signed = await Promise.all(
       this.#others()
         .toSorted()
-        .slice(0, ASKED)
+        .slice(0, WITNESS_COUNT)
         .map((node) => this.#ask(node, log)),
     );
     return signed.flatMap((each) => each ?? []);
@@ -105,12 +105,12 @@ export class Witnesses {
     const ref = system.refAt(`skein://${node}/main/root/${WITNESS}`);
     if (!ref.ok) return undefined;
     const checkpoint = log.checkpoint();
-    let from = Math.min(this.#shown.get(node) ?? 0, log.size);
+    let from = Math.min(this.#witnessedSizes.get(node) ?? 0, log.size);
     for (let tries = 2; tries > 0; tries--) {
-      const proof = log.grownFrom(from).map((each) => each.toString('base64'));
+      const proof = log.consistencyProof(from).map((each) => each.toString('base64'));
       const shown = { publicKey: keyText(key.publicKey), checkpoint, from, proof };
       const target = ref.value as RefOf<typeof witnessActor>;
-      const asked = await system.ask(target, 'look', shown, { timeoutMs: ASK_MS });
+      const asked = await system.ask(target, 'look', shown, { timeoutMs: ASK_TIMEOUT_MS });
       if (asked.kind !== 'answered') return undefined;
       const answer = asked.value as Answer;
       if (answer.kind === 'refused')
@@ -119,7 +119,7 @@ export class Witnesses {
           reason: answer.reason,
         });
       if (answer.kind === 'refused') return undefined;
-      this.#shown.set(node, answer.kind === 'seen' ? answer.size : log.size);
+      this.#witnessedSizes.set(node, answer.kind === 'seen' ? answer.size : log.size);
       if (answer.kind === 'signed') return answer.by;
       if (answer.size > log.size) {
         system.log.error(
@@ -134,10 +134,10 @@ export class Witnesses {
   }
 
   /** Cosigns a checkpoint if it is consistent with the last one seen. */
-  look(request: unknown): Answer {
+  cosignCheckpoint(request: unknown): Answer {
     const { system, key, members, clock } = this.#parts;
     const refused = (reason: string): Answer => ({ kind: 'refused', reason });
-    const checked = isShown(request);
+    const checked = checkRequest(request);
     if (!checked.ok) return refused('the request is not a valid checkpoint request');
     const given = checked.value;
     const publicKey = parseKeyText(given.publicKey);
@@ -152,7 +152,7 @@ export class Witnesses {
     const seen = this.#lastOf(node);
     if (seen.size !== given.from) return { kind: 'seen', size: seen.size };
     const proof = given.proof.map((each) => Buffer.from(each, 'base64'));
-    if (!hasGrownFrom(seen, now, proof)) {
+    if (!verifyConsistency(seen, now, proof)) {
       system.log.error(
         'node presented a transparency log that contradicts its earlier checkpoint',
         {
@@ -163,7 +163,7 @@ export class Witnesses {
       );
       return refused(`the log is inconsistent with its earlier checkpoint of ${seen.size} entries`);
     }
-    this.#keep(node, given.checkpoint);
+    this.#saveCheckpoint(node, given.checkpoint);
     const line = cosign(now, { ...key, name: logNameOf(key.id) }, clock.wallMs());
     return { kind: 'signed', by: { publicKey: keyText(key.publicKey), line } };
   }
@@ -173,17 +173,17 @@ export class Witnesses {
     return dataDir === 'memory' ? undefined : join(dataDir, 'receipts', `seen-${node}`);
   }
 
-  #keep(node: string, checkpoint: string): void {
+  #saveCheckpoint(node: string, checkpoint: string): void {
     const file = this.#fileOf(node);
     if (file) makeFolder(dirname(file));
     if (file) writeFileDurably(file, checkpoint);
-    this.#seen.set(node, checkpoint);
+    this.#checkpoints.set(node, checkpoint);
   }
 
   #lastOf(node: string): Pick<Checkpoint, 'size' | 'root'> {
     const file = this.#fileOf(node);
     const kept = file && fs.existsSync(file) ? fs.readFileSync(file, 'utf8') : '';
-    const last = this.#seen.get(node) ?? kept;
+    const last = this.#checkpoints.get(node) ?? kept;
     return readCheckpoint(last, () => true) ?? { size: 0, root: Buffer.alloc(0) };
   }
 }

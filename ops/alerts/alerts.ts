@@ -28,7 +28,14 @@ import {
 } from '../../runtime/index.ts';
 import type { Notify } from '../../sandbox/index.ts';
 import type { DownNode } from '../../supervisor/index.ts';
-import { causesIn, DAYS, type Ends, FAST_BURN, type Level, levelOf } from './service-levels.ts';
+import {
+  FAST_BURN,
+  failureCauses,
+  type OutcomeCounts,
+  type ServiceLevel,
+  SLO_WINDOW_DAYS,
+  serviceLevelOf,
+} from './service-levels.ts';
 
 /** The observations from which alerts are derived. */
 export interface AlertFacts {
@@ -60,7 +67,11 @@ export interface AlertFacts {
         readonly dead: readonly NodeId[];
         readonly heard: number;
         /** The outcomes of runs in the last minute, five minutes and hour. */
-        readonly ends: { readonly last: Ends; readonly short: Ends; readonly long: Ends };
+        readonly ends: {
+          readonly last: OutcomeCounts;
+          readonly short: OutcomeCounts;
+          readonly long: OutcomeCounts;
+        };
         /** The longest time that an approval request or paused run has been waiting. */
         readonly awaitedMs: number;
         /** The age of the latest event of each running run. */
@@ -74,7 +85,7 @@ const HOUR_MS = 3_600_000;
 const SHORT_MS = 300_000;
 const OBJECTIVE = { percent: 99 };
 /** Longer than any single call can take. */
-const STILL_MS = 900_000;
+const STALLED_MS = 900_000;
 /** An actor counts as stuck after this long on one message while others are queued. */
 const STUCK_MS = 300_000;
 /** Fewer waiting calls indicate only a brief burst. */
@@ -115,13 +126,13 @@ function ownAlerts(facts: AlertFacts): readonly Alert[] {
     summary: `${node} rejected ${forgedPackets} packets in the last minute: they were not signed by a member, or were modified in transit`,
     advice: 'skein runbook forged-packets',
   };
-  const dying = quarantined.map((skill) => ({
+  const quarantines = quarantined.map((skill) => ({
     name: `${skill} is quarantined on ${node}`,
     summary: `${node} has quarantined ${skill} because its sandbox processes crashed repeatedly`,
     advice:
       'skein status shows when the quarantine ends, and skein logs --level error shows why the processes crashed',
   }));
-  const lying = wrong.map(({ node: by, skill }) => ({
+  const wrongResults = wrong.map(({ node: by, skill }) => ({
     name: `${by} returns wrong results for ${skill}`,
     summary: `${by} returned a wrong result for ${skill}: re-execution on ${node} gave a different result`,
     advice: 'skein dispute; if the skill is deterministic, remove the node from member-keys',
@@ -131,24 +142,24 @@ function ownAlerts(facts: AlertFacts): readonly Alert[] {
     summary: `a rules file is invalid, and its last valid version still applies: ${facts.brokenRules}`,
     advice: 'skein validate',
   };
-  const storeless = {
+  const degradedAlert = {
     name: `${node}: degraded`,
     summary: `${node} is ${facts.degraded}`,
     advice: 'skein explain STORE_UNAVAILABLE',
   };
-  const lacking = down.map(({ name, why, code }) => ({
+  const downAlerts = down.map(({ name, why, code }) => ({
     name: `${name} is down`,
     summary: `${name} ${why}`,
     advice: `skein runbook ${code === 'JOURNAL_CORRUPT' ? 'damaged-journal' : 'node-does-not-start'}`,
   }));
   return [
     ...(facts.brokenRules === undefined ? [] : [broken]),
-    ...(facts.degraded === undefined ? [] : [storeless]),
-    ...lacking,
+    ...(facts.degraded === undefined ? [] : [degradedAlert]),
+    ...downAlerts,
     ...unready,
     ...busy.flatMap(stuckAlert),
-    ...dying,
-    ...lying,
+    ...quarantines,
+    ...wrongResults,
     ...(waitingCalls >= CALLS_MIN ? [full] : []),
     ...(forgedPackets >= FORGED_MIN ? [forged] : []),
   ];
@@ -160,15 +171,15 @@ function clusterAlerts(
 ): readonly Alert[] {
   const { heard, ends, awaitedMs, changedMsAgo } = cluster;
   const dead = cluster.dead.filter((each) => !down.some(({ node: of }) => of === each));
-  const alone = {
+  const isolated = {
     name: `${node} is isolated`,
     summary: `${node} cannot reach ${dead.join(', ')}: either they are down, or ${node} is partitioned from them`,
     advice: 'skein runbook partition',
   };
   // A node without a majority cannot tell whether the others are down or it is isolated.
-  const gone =
+  const unreachable =
     dead.length >= heard && dead.length > 0
-      ? [alone]
+      ? [isolated]
       : dead.map((each) => ({
           name: `${each} is unreachable`,
           summary: `${each} is unreachable: its runs fail over to the other nodes`,
@@ -176,17 +187,17 @@ function clusterAlerts(
             'skein runbook partition, or skein runbook slow-consumer if the process is running but unresponsive',
         }));
   const [last, short, long] = [ends.last, ends.short, ends.long].map((each) =>
-    levelOf(each, OBJECTIVE),
-  ) as [Level, Level, Level];
+    serviceLevelOf(each, OBJECTIVE),
+  ) as [ServiceLevel, ServiceLevel, ServiceLevel];
   const isBurning =
     short.burnRate > FAST_BURN && long.burnRate > FAST_BURN && short.notWell >= FAILURES_MIN;
   // After a healthy hour, the hourly average takes minutes to reveal a total outage.
   const isAcute = last.notWell >= FAILURES_MIN && 2 * last.notWell >= last.runs;
-  const [[code = ''] = []] = causesIn(isAcute ? ends.last : ends.short);
+  const [[code = ''] = []] = failureCauses(isAcute ? ends.last : ends.short);
   const { notWell, runs } = isAcute ? last : short;
   const failing = {
     name: 'runs are failing',
-    summary: `${notWell} of ${runs} runs failed in the last ${isAcute ? 'minute' : 'five minutes'}, mostly with ${code}${isAcute ? '' : `: at this burn rate the ${DAYS}-day error budget lasts two days`}`,
+    summary: `${notWell} of ${runs} runs failed in the last ${isAcute ? 'minute' : 'five minutes'}, mostly with ${code}${isAcute ? '' : `: at this burn rate the ${SLO_WINDOW_DAYS}-day error budget lasts two days`}`,
     advice: 'skein failures, and skein runbook bad-release if a skill has changed',
   };
   const awaited = {
@@ -194,17 +205,17 @@ function clusterAlerts(
     summary: 'an approval request or a paused run has been waiting for more than an hour',
     advice: 'skein approvals ls, and skein runs --state paused',
   };
-  const still = changedMsAgo.filter((ms) => ms > STILL_MS).length;
-  const standing = {
+  const stalledCount = changedMsAgo.filter((ms) => ms > STALLED_MS).length;
+  const stalled = {
     name: 'runs are stalled',
-    summary: `${still} running runs have made no progress for 15 minutes`,
+    summary: `${stalledCount} running runs have made no progress for 15 minutes`,
     advice: 'skein top, and skein runs --state running',
   };
   return [
-    ...gone,
+    ...unreachable,
     ...(isBurning || isAcute ? [failing] : []),
     ...(awaitedMs > HOUR_MS ? [awaited] : []),
-    ...(still > 0 ? [standing] : []),
+    ...(stalledCount > 0 ? [stalled] : []),
   ];
 }
 
@@ -222,7 +233,7 @@ function stuckAlert({ address, turn, waiting }: BusyActor): readonly Alert[] {
 }
 
 /** The sources of the observations. */
-interface Surroundings {
+interface ObserverParts {
   readonly node: Pick<SkeinNode, 'id' | 'approvals' | 'query' | 'activity' | 'status'>;
   readonly clock: Clock;
   /** Undefined on a standalone node. */
@@ -234,7 +245,7 @@ interface Surroundings {
  * Late, duplicate and other-version packets occur in normal operation and do not indicate an
  * attack.
  */
-const INNOCENT: ReadonlySet<string> = new Set(['stale', 'replayed', 'version']);
+const BENIGN_REJECTIONS: ReadonlySet<string> = new Set(['stale', 'replayed', 'version']);
 
 /** Returns a function that gives a counter's increase over the last minute. */
 function lastMinute({ monotonicMs }: Clock): (total: number) => number {
@@ -251,7 +262,7 @@ function lastMinute({ monotonicMs }: Clock): (total: number) => number {
  * Returns a function that observes the node. The live member with the lowest ID also observes the
  * cluster.
  */
-export function lookAround(parts: Surroundings): AlertsParts['look'] {
+export function alertObserver(parts: ObserverParts): AlertsParts['look'] {
   const { node, clock, place, dataDir } = parts;
   const { id } = node;
   const forgedIn = lastMinute(clock);
@@ -259,7 +270,10 @@ export function lookAround(parts: Surroundings): AlertsParts['look'] {
     const [{ threads, waitingCalls }, { cluster, quarantined, policy, readiness }] =
       await Promise.all([node.activity(), node.status()]);
     const refused = Object.entries(cluster?.refused ?? {});
-    const forged = refused.reduce((sum, [why, of]) => sum + (INNOCENT.has(why) ? 0 : of), 0);
+    const forged = refused.reduce(
+      (sum, [why, of]) => sum + (BENIGN_REJECTIONS.has(why) ? 0 : of),
+      0,
+    );
     const own = {
       troubles: readiness.troubles,
       degraded: readiness.degraded,
@@ -278,7 +292,7 @@ export function lookAround(parts: Surroundings): AlertsParts['look'] {
       (tenants.ok ? undefined : tenants.error);
     const brokenRules = (problem?.message ?? policy.problem ?? undefined)?.slice(0, 300);
     const nowMs = clock.wallMs();
-    const endsIn = async (spanMs: number): Promise<Ends> => {
+    const endsIn = async (spanMs: number): Promise<OutcomeCounts> => {
       const ends = await node.query({ kind: 'ends', sinceMs: nowMs - spanMs });
       return ends.ok ? ends.value : {};
     };
@@ -316,15 +330,15 @@ export interface AlertsParts {
   }) => Promise<Omit<AlertFacts, 'down'>>;
 }
 
-const LOOK_EVERY_MS = 15_000;
+const EVALUATION_INTERVAL_MS = 15_000;
 const WINDOWS = { lastMs: MINUTE_MS, shortMs: SHORT_MS, longMs: HOUR_MS };
 /**
  * An alert fires after this many consecutive evaluations find its condition, and resolves after as
  * many do not.
  */
-const LOOKS = 2;
+const CONSECUTIVE_EVALUATIONS = 2;
 
-interface Seen extends Omit<StandingAlert, 'isTold'> {
+interface TrackedAlert extends Omit<StandingAlert, 'isTold'> {
   /**
    * The number of consecutive evaluations that found the condition, or, if negative, that did not.
    */
@@ -335,13 +349,13 @@ interface Seen extends Omit<StandingAlert, 'isTold'> {
 /** Evaluates a node's alerts periodically and sends the notifications. */
 export class Alerts {
   readonly #parts: AlertsParts;
-  readonly #seen = new Map<string, Seen>();
+  readonly #tracked = new Map<string, TrackedAlert>();
   #down: readonly DownNode[] = [];
   #isClosed = false;
 
   constructor(parts: AlertsParts) {
     this.#parts = parts;
-    this.#later();
+    this.#scheduleEvaluation();
   }
 
   /** Returns the alerts whose conditions hold now, notified or not, oldest first. */
@@ -350,7 +364,7 @@ export class Alerts {
     const found = alertsIn({ ...(await this.#parts.look(WINDOWS)), down: this.#down });
     return found
       .map((alert) => {
-        const { sinceMs = clock.wallMs(), isTold = false } = this.#seen.get(alert.name) ?? {};
+        const { sinceMs = clock.wallMs(), isTold = false } = this.#tracked.get(alert.name) ?? {};
         return { ...alert, node, sinceMs, isTold };
       })
       .toSorted((a, b) => a.sinceMs - b.sinceMs);
@@ -372,15 +386,15 @@ export class Alerts {
     this.#isClosed = true;
   }
 
-  #later(): void {
-    this.#parts.timers.after(LOOK_EVERY_MS, () => {
+  #scheduleEvaluation(): void {
+    this.#parts.timers.after(EVALUATION_INTERVAL_MS, () => {
       if (this.#isClosed) return;
       const looked = this.look().catch((thrown: unknown) => {
         this.#parts.log.warn('alert evaluation failed', {
           reason: reasonOf(thrown),
         });
       });
-      void looked.then(() => this.#later());
+      void looked.then(() => this.#scheduleEvaluation());
     });
   }
 
@@ -389,37 +403,39 @@ export class Alerts {
     const found = alertsIn({ ...(await look(WINDOWS)), down: this.#down });
     const names = new Set(found.map(({ name }) => name));
     for (const alert of found) {
-      const before = this.#seen.get(alert.name);
+      const before = this.#tracked.get(alert.name);
       const looks = Math.max(0, before?.looks ?? 0) + 1;
       const since = { sinceMs: clock.wallMs(), isTold: false, ...before };
-      this.#seen.set(alert.name, { ...since, ...alert, node, looks });
+      this.#tracked.set(alert.name, { ...since, ...alert, node, looks });
     }
-    for (const alert of this.#seen.values())
+    for (const alert of this.#tracked.values())
       if (!names.has(alert.name)) alert.looks = Math.min(0, alert.looks) - 1;
-    const all = [...this.#seen.values()];
-    const begun = all.filter(({ isTold, looks }) => !isTold && looks >= LOOKS);
-    const over = all.filter(({ isTold, looks }) => isTold && looks <= -LOOKS);
-    for (const { name, isTold, looks } of all) if (!isTold && looks < 0) this.#seen.delete(name);
-    if (begun.length + over.length === 0) return;
-    for (const { summary: alert } of begun) log.warn('alert firing', { alert });
-    for (const { name: alert } of over) log.warn('alert resolved', { alert });
-    const text = [...begun.map(textOf), ...over.map(({ name }) => `resolved: ${name}`)].join(
+    const all = [...this.#tracked.values()];
+    const firing = all.filter(({ isTold, looks }) => !isTold && looks >= CONSECUTIVE_EVALUATIONS);
+    const resolved = all.filter(({ isTold, looks }) => isTold && looks <= -CONSECUTIVE_EVALUATIONS);
+    for (const { name, isTold, looks } of all) if (!isTold && looks < 0) this.#tracked.delete(name);
+    if (firing.length + resolved.length === 0) return;
+    for (const { summary: alert } of firing) log.warn('alert firing', { alert });
+    for (const { name: alert } of resolved) log.warn('alert resolved', { alert });
+    const text = [...firing.map(textOf), ...resolved.map(({ name }) => `resolved: ${name}`)].join(
       '\n\n',
     );
     const subject =
-      begun.length > 0
-        ? `${begun[0]?.summary}${more(begun.length)}`
-        : `resolved: ${over[0]?.name}${more(over.length)}`;
+      firing.length > 0
+        ? `${firing[0]?.summary}${more(firing.length)}`
+        : `resolved: ${resolved[0]?.name}${more(resolved.length)}`;
     const id = hash(
       'sha256',
-      JSON.stringify([begun, over].map((some) => some.map(({ name, sinceMs }) => [name, sinceMs]))),
+      JSON.stringify(
+        [firing, resolved].map((some) => some.map(({ name, sinceMs }) => [name, sinceMs])),
+      ),
     );
     const sent =
       channel === undefined ? { ok: true } : await this.#send(subject, text, id.slice(0, 32));
     // A failed notification is retried at the next evaluation.
     if (!sent.ok) return;
-    for (const alert of begun) alert.isTold = true;
-    for (const { name } of over) this.#seen.delete(name);
+    for (const alert of firing) alert.isTold = true;
+    for (const { name } of resolved) this.#tracked.delete(name);
   }
 
   async #send(subject: string, text: string, id: string): Promise<Result<Json>> {
@@ -433,5 +449,5 @@ export class Alerts {
 
 const more = (count: number): string => (count > 1 ? `, and ${count - 1} more` : '');
 
-const textOf = ({ summary, advice, sinceMs }: Seen): string =>
+const textOf = ({ summary, advice, sinceMs }: TrackedAlert): string =>
   `${summary}\nsince ${new Date(sinceMs).toISOString()}\nnext step: ${advice}`;

@@ -7,12 +7,18 @@ import { ERROR_TABLE, type ErrorCode } from '../../contracts/index.ts';
 import { METRICS, type MetricName } from '../../telemetry/index.ts';
 
 /** The number of finished runs, by error code or OK. */
-export type Ends = Readonly<Record<string, number>>;
+export type OutcomeCounts = Readonly<Record<string, number>>;
 
 /** Deliberate outcomes do not count against the SLO. Neither does invalid input. */
-const AS_WISHED: ReadonlySet<string> = new Set(['RUN_CANCELLED', 'APPROVAL_DENIED', 'HALTED']);
-const isWell = (code: string): boolean =>
-  code === 'OK' || AS_WISHED.has(code) || ERROR_TABLE[code as ErrorCode]?.category === 'input';
+const DELIBERATE_OUTCOMES: ReadonlySet<string> = new Set([
+  'RUN_CANCELLED',
+  'APPROVAL_DENIED',
+  'HALTED',
+]);
+const meetsSlo = (code: string): boolean =>
+  code === 'OK' ||
+  DELIBERATE_OUTCOMES.has(code) ||
+  ERROR_TABLE[code as ErrorCode]?.category === 'input';
 
 /** A service level objective. */
 export interface Objective {
@@ -20,9 +26,9 @@ export interface Objective {
   readonly percent: number;
 }
 /** The SLO window, in days. */
-export const DAYS = 30;
+export const SLO_WINDOW_DAYS = 30;
 
-export interface Level {
+export interface ServiceLevel {
   readonly runs: number;
   readonly notWell: number;
   /** The success ratio, from 0 to 1. It is 1 if there were no runs. */
@@ -34,18 +40,20 @@ export interface Level {
 }
 
 /** Computes the success ratio and the burn rate against an objective. */
-export function levelOf(ends: Ends, { percent }: Objective): Level {
+export function serviceLevelOf(ends: OutcomeCounts, { percent }: Objective): ServiceLevel {
   const all = Object.entries(ends);
   const sum = (some: typeof all): number => some.reduce((total, [, count]) => total + count, 0);
-  const [runs, notWell] = [sum(all), sum(all.filter(([code]) => !isWell(code)))];
+  const [runs, notWell] = [sum(all), sum(all.filter(([code]) => !meetsSlo(code)))];
   const share = runs === 0 ? 0 : notWell / runs;
   return { runs, notWell, well: 1 - share, burnRate: share / (1 - percent / 100) };
 }
 
 /** Returns the error codes that count against the SLO, most frequent first. */
-export const causesIn = (ends: Ends): readonly (readonly [code: string, count: number])[] =>
+export const failureCauses = (
+  ends: OutcomeCounts,
+): readonly (readonly [code: string, count: number])[] =>
   Object.entries(ends)
-    .filter(([code]) => !isWell(code))
+    .filter(([code]) => !meetsSlo(code))
     .sort(([, a], [, b]) => b - a);
 
 /** The burn rate at which a 30-day error budget lasts two days. */
@@ -165,7 +173,7 @@ const ALERTS: readonly Rule[] = [
  * on a spike nor keeps firing after recovery: https://sre.google/workbook/alerting-on-slos/
  */
 export function prometheusRules({ percent }: Objective): string {
-  const well = ['OK', ...Object.keys(ERROR_TABLE).filter(isWell)].join('|');
+  const well = ['OK', ...Object.keys(ERROR_TABLE).filter(meetsSlo)].join('|');
   const allowed = Number((1 - percent / 100).toPrecision(6));
   const burns = (times: number, short: string, long: string): string =>
     [long, short].map((window) => `${shareOver(window)} > ${times} * ${allowed}`).join(' and ');
@@ -180,13 +188,13 @@ export function prometheusRules({ percent }: Objective): string {
       'SkeinErrorBudgetFastBurn',
       'page',
       [burns(FAST_BURN, '5m', '1h')],
-      [`At the current burn rate, the ${DAYS}-day error budget lasts two days`, why],
+      [`At the current burn rate, the ${SLO_WINDOW_DAYS}-day error budget lasts two days`, why],
     ),
     alert(
       'SkeinErrorBudgetSlowBurn',
       'ticket',
       [burns(6, '30m', '6h')],
-      [`At the current burn rate, the ${DAYS}-day error budget lasts five days`, why],
+      [`At the current burn rate, the ${SLO_WINDOW_DAYS}-day error budget lasts five days`, why],
     ),
     ...ALERTS,
   ];

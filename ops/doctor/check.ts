@@ -41,13 +41,13 @@ export interface CheckReport extends Finding {
 }
 
 /** A node of a group that responded to a status request. */
-export interface AskedNode {
+export interface RespondingNode {
   readonly name: string;
   readonly status: NodeStatus;
 }
 
 /** The target of the checks, and the results that earlier checks pass to later ones. */
-export interface Patient {
+export interface DoctorContext {
   readonly dataDir: string;
   /** Undefined if there is no cluster to check. */
   readonly access: NatsAccess | undefined;
@@ -66,7 +66,7 @@ export interface Patient {
   /** The names of the group's nodes that are still running without a supervisor. */
   readonly unsupervised?: readonly string[];
   /** The group's nodes that responded. */
-  readonly asked: readonly AskedNode[] | undefined;
+  readonly asked: readonly RespondingNode[] | undefined;
   readonly ports: Ports;
   readonly random: Random;
   readonly log: Log;
@@ -79,7 +79,7 @@ export interface Check {
   readonly layer: Layer;
   /** The check is skipped unless these layers passed. */
   readonly needs: readonly Layer[];
-  readonly look: (patient: Patient) => Promise<Finding>;
+  readonly look: (context: DoctorContext) => Promise<Finding>;
 }
 
 export const ok = (found: string): Finding => ({ verdict: 'ok', found });

@@ -7,14 +7,14 @@ import type { NodeStatus } from '../../runtime/index.ts';
 import type { GroupNode } from '../../supervisor/index.ts';
 import type { NatsAccess, SlowConsumerCount } from '../../transport/index.ts';
 import {
-  type AskedNode,
   type Check,
   type CheckReport,
+  type DoctorContext,
   type Finding,
   fail,
   type Layer,
   NO_CLUSTER,
-  type Patient,
+  type RespondingNode,
   skipped,
 } from './check.ts';
 import { clockCheck } from './clock.ts';
@@ -47,7 +47,7 @@ export interface DoctorOptions {
   /** The names of the group's nodes that are still running without a supervisor. */
   readonly unsupervised?: readonly string[];
   /** The group's nodes that responded. */
-  readonly asked?: readonly AskedNode[];
+  readonly asked?: readonly RespondingNode[];
   readonly ports: Ports;
   readonly log: Log;
   readonly onCheck?: (report: CheckReport) => void;
@@ -81,22 +81,31 @@ const CHECKS: readonly Check[] = [
 ];
 
 /** Runs all checks of `skein doctor`. Never rejects. */
-export async function examine(options: DoctorOptions): Promise<Diagnosis> {
+export async function runDoctor(options: DoctorOptions): Promise<Diagnosis> {
   const { onCheck, access, status, group, asked, ports, wasKilled = false, ...rest } = options;
   const random = ports.random.fork('doctor');
-  const patient: Patient = { ...rest, access, status, group, asked, ports, random, wasKilled };
+  const context: DoctorContext = {
+    ...rest,
+    access,
+    status,
+    group,
+    asked,
+    ports,
+    random,
+    wasKilled,
+  };
   const checks: CheckReport[] = [];
-  const sound = new Set<Layer>();
+  const passed = new Set<Layer>();
   for (const check of CHECKS) {
     const sinceMs = ports.clock.monotonicMs();
-    const finding = await findingOf(check, patient, sound);
+    const finding = await findingOf(check, context, passed);
     const { layer } = check;
-    if (finding.verdict === 'ok' || finding.verdict === 'warn') sound.add(layer);
+    if (finding.verdict === 'ok' || finding.verdict === 'warn') passed.add(layer);
     const report = { layer, ...finding, elapsedMs: ports.clock.monotonicMs() - sinceMs };
     checks.push(report);
     onCheck?.(report);
   }
-  await patient.nats?.close();
+  await context.nats?.close();
   const failing = checks.find(({ verdict }) => verdict === 'fail') ?? null;
   const isUnreached = checks.some(({ layer, verdict }) => layer === 'server' && verdict === 'fail');
   return { checks, failing, exitCode: failing === null ? 0 : isUnreached ? 3 : 1 };
@@ -104,14 +113,14 @@ export async function examine(options: DoctorOptions): Promise<Diagnosis> {
 
 async function findingOf(
   { needs, look }: Check,
-  patient: Patient,
-  sound: ReadonlySet<Layer>,
+  context: DoctorContext,
+  passed: ReadonlySet<Layer>,
 ): Promise<Finding> {
-  const missing = needs.find((layer) => !sound.has(layer));
+  const missing = needs.find((layer) => !passed.has(layer));
   if (missing !== undefined)
-    return skipped(patient.access ? `requires the ${missing} check to pass` : NO_CLUSTER);
+    return skipped(context.access ? `requires the ${missing} check to pass` : NO_CLUSTER);
   try {
-    return await look(patient);
+    return await look(context);
   } catch (thrown) {
     return fail(
       `the check itself failed: ${thrown instanceof Error ? thrown.message : String(thrown)}`,

@@ -5,8 +5,8 @@ import { type Check, fail, ok, skipped } from './check.ts';
 export const jetStreamCheck: Check = {
   layer: 'jetstream',
   needs: ['subjects'],
-  look: async (patient) => {
-    const { nats, info, cluster, random, ports } = patient;
+  look: async (context) => {
+    const { nats, info, cluster, random, ports } = context;
     if (!nats) return skipped('nothing to check');
     if (info?.hasJetStream === false)
       return fail(
@@ -20,7 +20,7 @@ export const jetStreamCheck: Check = {
         `the JetStream test failed: ${(probed.error.details as { reason: string }).reason}`,
         "Check the server's log. The account may lack JetStream, storage space or permission to create streams.",
       );
-    patient.probed = probed.value;
+    context.probed = probed.value;
     return ok(
       `create, compare-and-set and read of a key succeeded, ${Math.round(probed.value.roundTripMs)} ms each`,
     );

@@ -7,7 +7,16 @@ import { realProcesses } from '../../host/index.ts';
 import { DEGRADED } from '../../runtime/index.ts';
 import { type SandboxLevel, startSandbox } from '../../sandbox/index.ts';
 import { type GroupNode, partsOf } from '../../supervisor/index.ts';
-import { type AskedNode, type Check, type Finding, fail, NO_CLUSTER, ok, skipped, warn } from './check.ts';
+import {
+  type Check,
+  type Finding,
+  fail,
+  NO_CLUSTER,
+  ok,
+  type RespondingNode,
+  skipped,
+  warn,
+} from './check.ts';
 
 const RECENT_MS = 10 * 60_000;
 
@@ -17,7 +26,7 @@ export const sandboxCheck: Check = {
   look: async ({ status, ports }) => {
     const [first] = status?.sandboxes ?? [];
     if (status && first && status.sandboxes.length >= status.threads.length)
-      return judgeLevel(first.level);
+      return checkSandboxLevel(first.level);
     const sandbox = await startSandbox({ ports, processes: realProcesses, warmHosts: 0 });
     if (!sandbox.ok)
       return fail(
@@ -25,7 +34,7 @@ export const sandboxCheck: Check = {
         'Fix the error above. A host needs a supported Node, an intact install of Skein and permission to start processes: see docs/guides/install.md.',
       );
     await sandbox.value.close();
-    if (!status) return judgeLevel(sandbox.value.level);
+    if (!status) return checkSandboxLevel(sandbox.value.level);
     return fail(
       `${status.sandboxes.length} of ${status.threads.length} threads have a sandbox`,
       "A host process starts from this shell. Check the node's log for why the node's own hosts do not.",
@@ -33,7 +42,7 @@ export const sandboxCheck: Check = {
   },
 };
 
-function judgeLevel(level: SandboxLevel): Finding {
+function checkSandboxLevel(level: SandboxLevel): Finding {
   const { isolatedVm, permissions, missing } = level;
   if (!permissions)
     return fail(
@@ -80,7 +89,7 @@ export const runningNodeCheck: Check = {
   layer: 'running node',
   needs: [],
   look: async ({ status, group, asked = [], dataDir, wasKilled, unsupervised = [] }) => {
-    if (group) return judgeGroup(group, asked);
+    if (group) return checkGroup(group, asked);
     if (unsupervised.length > 0)
       return fail(
         `the group's supervisor is not running; ${unsupervised.join(', ')} are still running without it`,
@@ -105,7 +114,7 @@ export const runningNodeCheck: Check = {
         'Fix the problem. The node then becomes ready by itself.',
       );
     if (degraded !== undefined)
-      return warn(`${node} is running (process ${pid}), ${degraded}`, MEND_STORE);
+      return warn(`${node} is running (process ${pid}), ${degraded}`, STORE_ADVICE);
     const restarts = supervision?.totalRestarts ?? 0;
     if (restarts > 0 || deadLetters > 0)
       return warn(
@@ -116,7 +125,7 @@ export const runningNodeCheck: Check = {
   },
 };
 
-const MEND_STORE = ERROR_TABLE.STORE_UNAVAILABLE.advice;
+const STORE_ADVICE = ERROR_TABLE.STORE_UNAVAILABLE.advice;
 
 /**
  * The minimum share of one node's requests that another must answer. A lower share is not explained
@@ -128,7 +137,10 @@ const REACHED_SHARE = 0.3;
  * Lists the pairs of nodes that cannot reach each other, although other nodes keep both in the
  * cluster.
  */
-const apart = (nodes: readonly GroupNode[], asked: readonly AskedNode[]): readonly string[] =>
+const unreachablePairs = (
+  nodes: readonly GroupNode[],
+  asked: readonly RespondingNode[],
+): readonly string[] =>
   asked.flatMap(({ name, status }) =>
     (status.cluster?.health ?? []).flatMap(({ node, score }) => {
       const other = nodes.find((each) => each.node === node && each.state === 'ready');
@@ -136,7 +148,7 @@ const apart = (nodes: readonly GroupNode[], asked: readonly AskedNode[]): readon
     }),
   );
 
-function judgeGroup(nodes: readonly GroupNode[], asked: readonly AskedNode[]): Finding {
+function checkGroup(nodes: readonly GroupNode[], asked: readonly RespondingNode[]): Finding {
   const bad = nodes.flatMap(({ name, state, facts, error }) => {
     const why = state === 'ready' ? facts?.troubles.join(', ') : (error?.message ?? state);
     return why ? [`${name}: ${why}`] : [];
@@ -147,7 +159,7 @@ function judgeGroup(nodes: readonly GroupNode[], asked: readonly AskedNode[]): F
       `the nodes are running but partitioned: ${parts.join(' | ')}`,
       'Repair the network between the nodes, or their connection to NATS. See `skein runbook partition`.',
     );
-  const pairs = apart(nodes, asked);
+  const pairs = unreachablePairs(nodes, asked);
   if (bad.length === 0 && pairs.length > 0)
     return fail(
       `${pairs.join(', ')}; other nodes still reach both`,
@@ -158,11 +170,11 @@ function judgeGroup(nodes: readonly GroupNode[], asked: readonly AskedNode[]): F
       each.startsWith(DEGRADED) ? `${name} is ${each}` : [],
     ),
   );
-  if (bad.length === 0 && degraded.length > 0) return warn(degraded.join('; '), MEND_STORE);
-  const again = nodes.filter(({ restarts }) => restarts > 0);
-  if (bad.length === 0 && again.length > 0)
+  if (bad.length === 0 && degraded.length > 0) return warn(degraded.join('; '), STORE_ADVICE);
+  const restarted = nodes.filter(({ restarts }) => restarts > 0);
+  if (bad.length === 0 && restarted.length > 0)
     return warn(
-      `${nodes.length} nodes of the group are ready; restarted since the group started: ${again.map(({ name, restarts }) => `${name}, ${restarts} times`).join('; ')}`,
+      `${nodes.length} nodes of the group are ready; restarted since the group started: ${restarted.map(({ name, restarts }) => `${name}, ${restarts} times`).join('; ')}`,
       "The group's log shows why each node exited.",
     );
   if (bad.length === 0) return ok(`${nodes.length} nodes of the group are ready`);

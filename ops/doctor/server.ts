@@ -12,11 +12,11 @@ import {
 } from '../../transport/index.ts';
 import {
   type Check,
+  type DoctorContext,
   type Finding,
   fail,
   NO_CLUSTER,
   ok,
-  type Patient,
   skipped,
   warn,
 } from './check.ts';
@@ -27,8 +27,8 @@ const LOOPBACK = ['127.0.0.1', 'localhost', '[::1]'];
 export const serverCheck: Check = {
   layer: 'server',
   needs: [],
-  look: async (patient) => {
-    const { access } = patient;
+  look: async (context) => {
+    const { access } = context;
     if (!access) return skipped(NO_CLUSTER);
     const shown = withoutPassword(access.url);
     if (!URL.canParse(access.url))
@@ -41,7 +41,7 @@ export const serverCheck: Check = {
     const greeting = await readGreeting({ host, port: Number(port || DEFAULT_PORT) });
     if (!greeting.ok) {
       const { reason } = greeting.error.details as { readonly reason: string };
-      const place = readClusterJson(patient.dataDir);
+      const place = readClusterJson(context.dataDir);
       const isJoined = place.ok && place.value?.invitation && place.value.nats === access.url;
       return fail(
         `no server responds at ${shown}: ${reason}`,
@@ -57,7 +57,7 @@ export const serverCheck: Check = {
         `the service at ${shown} did not respond as a NATS server`,
         'Check whether nats-server is hung; a node or group replaces its own server within a minute. With --nats, use the client port, not the monitoring or route port.',
       );
-    patient.info = info;
+    context.info = info;
     return ok(`nats-server ${info.version} at ${shown}`);
   },
 };
@@ -65,8 +65,8 @@ export const serverCheck: Check = {
 export const tlsCheck: Check = {
   layer: 'tls',
   needs: ['server'],
-  look: async (patient) => {
-    const { access, info } = patient;
+  look: async (context) => {
+    const { access, info } = context;
     if (!access || !info) return skipped('nothing to check');
     if (isTlsWanted(access) && !info.isTlsOffered)
       return fail(
@@ -82,7 +82,7 @@ export const tlsCheck: Check = {
             'Configure a certificate on the server.',
           );
     }
-    const dialled = await dial(patient);
+    const dialled = await dial(context);
     if (!dialled.ok && layerIn(dialled.error) === 'tls')
       return fail(
         `the TLS handshake failed: ${reasonIn(dialled.error)}`,
@@ -95,11 +95,11 @@ export const tlsCheck: Check = {
 export const credentialsCheck: Check = {
   layer: 'credentials',
   needs: ['server', 'tls'],
-  look: async (patient) => {
-    const { access, info } = patient;
+  look: async (context) => {
+    const { access, info } = context;
     if (!access || !info) return skipped('nothing to check');
-    const dialled = patient.nats ? success(patient.nats) : await dial(patient);
-    if (!dialled.ok) return refused(patient, dialled.error);
+    const dialled = context.nats ? success(context.nats) : await dial(context);
+    if (!dialled.ok) return refused(context, dialled.error);
     if (info.isAuthRequired) return ok(`accepted: ${access.credsFile ?? 'the node key'}`);
     return warn(
       'the server requires no authentication, so any client that reaches its port has full access',
@@ -108,7 +108,7 @@ export const credentialsCheck: Check = {
   },
 };
 
-function refused({ access }: Patient, error: SkeinError): Finding {
+function refused({ access }: DoctorContext, error: SkeinError): Finding {
   const without = access?.credsFile === undefined && !access?.url.includes('@');
   const advice = without
     ? 'A server started by Skein accepts only members of its cluster, and this node is not one. Run `skein invite` on a member to add it. For any other server, pass credentials with --nats-creds.'
@@ -129,10 +129,10 @@ export const payloadCheck: Check = {
   },
 };
 
-async function dial(patient: Patient) {
-  const { access, log } = patient;
+async function dial(context: DoctorContext) {
+  const { access, log } = context;
   const dialled = await dialNats({ url: '', ...access, name: 'skein doctor', log, isEchoed: true });
-  if (dialled.ok) patient.nats = dialled.value;
+  if (dialled.ok) context.nats = dialled.value;
   return dialled;
 }
 

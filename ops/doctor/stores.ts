@@ -24,13 +24,13 @@ export const storesCheck: Check = {
   look: async ({ dataDir, ports }) => {
     const format = await describeFormat(dataDir);
     if (!format.ok) return failed(format.error);
-    let whole = 0;
+    let intact = 0;
     let used = 0;
     for (const each of nodeDirsIn(dataDir)) {
       const inspections = await inspectAll(each, ports);
       for (const inspected of inspections) {
         if (!inspected.ok) return failed(inspected.error);
-        if (inspected.value.kind === 'sound') whole++;
+        if (inspected.value.kind === 'sound') intact++;
         if (inspected.value.kind === 'in use') used++;
       }
       const [journal] = inspections;
@@ -38,9 +38,9 @@ export const storesCheck: Check = {
       const opened = isStopped ? await openLikeNode(each, ports) : inspectNodeKey(each);
       if (!opened.ok) return failed(opened.error);
     }
-    if (whole + used === 0) return skipped('no data is stored yet');
+    if (intact + used === 0) return skipped('no data is stored yet');
     const { summary, isPending, conflictFiles } = format.value;
-    const found = `${summary}; ${whole} databases are intact, ${used} are in use and were verified when opened`;
+    const found = `${summary}; ${intact} databases are intact, ${used} are in use and were verified when opened`;
     if (isPending)
       return warn(
         found,

@@ -9,7 +9,7 @@ import { type Nats, nodeKeyOf, subjectOf } from '../../transport/index.ts';
 import { type Check, fail, ok, skipped } from './check.ts';
 import { probeId } from './probe-id.ts';
 
-const ANSWER_MS = 2_000;
+const REPLY_TIMEOUT_MS = 2_000;
 
 export const subjectsCheck: Check = {
   layer: 'subjects',
@@ -17,9 +17,9 @@ export const subjectsCheck: Check = {
   look: async ({ nats, cluster, random, access }) => {
     if (!nats) return skipped('nothing to check');
     const denied = watchDenials(nats);
-    const nobody = probeId(random);
+    const probe = probeId(random);
     // A server started by Skein lets each member subscribe only to its own subjects.
-    const node = access?.keySeed ? nodeKeyOf(access.keySeed).id : nobody;
+    const node = access?.keySeed ? nodeKeyOf(access.keySeed).id : probe;
     const own = subjectOf(cluster, { node, thread: 'doctor' as ThreadName });
     const subjects = [own, gossipSubject(cluster, 'all')];
     const subscriptions = subjects.map((subject) =>
@@ -30,18 +30,18 @@ export const subjectsCheck: Check = {
       }),
     );
     try {
-      nats.connection.publish(gossipSubject(cluster, nobody));
+      nats.connection.publish(gossipSubject(cluster, probe));
       await nats.connection.flush();
-      const unheard = await unanswered(nats, own);
-      const [first = unheard?.denied] = denied();
+      const failed = await unanswered(nats, own);
+      const [first = failed?.denied] = denied();
       if (first !== undefined)
         return fail(
           `the server denies ${first}`,
           `Give this node's user publish and subscribe on skein.${cluster}.> and _INBOX.>, and publish on $JS.API.> and $KV.>.`,
         );
-      if (unheard !== undefined)
+      if (failed !== undefined)
         return fail(
-          `a request on ${unheard.subject} got no reply within ${ANSWER_MS} ms`,
+          `a request on ${failed.subject} got no reply within ${REPLY_TIMEOUT_MS} ms`,
           'Check that the server is not overloaded and that its permissions allow replies to _INBOX.>.',
         );
       return ok(`publish, subscribe and reply work on skein.${cluster}.>, including gossip`);
@@ -61,7 +61,7 @@ interface Unanswered {
 /** Returns undefined if the request got a reply. */
 async function unanswered({ connection }: Nats, subject: string): Promise<Unanswered | undefined> {
   try {
-    await connection.request(subject, '', { timeout: ANSWER_MS });
+    await connection.request(subject, '', { timeout: REPLY_TIMEOUT_MS });
     return undefined;
   } catch (thrown) {
     const { cause } = thrown as { readonly cause?: unknown };

@@ -96,7 +96,7 @@ export async function readClusterFile(file: string, version: string): Promise<Re
   const document = await readConfig(file, (value) => {
     const checked = checkSchema(value);
     if (!checked.ok) return checked;
-    const mismatch = faultOf(checked.value, version, folder);
+    const mismatch = findProblem(checked.value, version, folder);
     return mismatch ? { ok: false, mismatch } : checked;
   });
   if (!document.ok) return document;
@@ -114,12 +114,12 @@ export async function readClusterFile(file: string, version: string): Promise<Re
 /** A group's settings override the file's top-level settings. */
 function nodesOf(
   group: ClusterFile['groups'][number],
-  ofAll: Settings,
+  shared: Settings,
   folder: string,
 ): readonly WantedNode[] {
   const { name, count } = group;
   const settings = {
-    ...settingsOf(ofAll, 'rules', 'node'),
+    ...settingsOf(shared, 'rules', 'node'),
     ...valueIn(ownSettingsOf(group, folder)),
   };
   return Array.from({ length: count }, (_, at) => ({
@@ -147,7 +147,11 @@ function conflictAt(pointer: string, { details }: SkeinError): Mismatch {
 }
 
 /** Checks the constraints that the schema cannot express. */
-function faultOf({ groups }: ClusterFile, version: string, folder: string): Mismatch | undefined {
+function findProblem(
+  { groups }: ClusterFile,
+  version: string,
+  folder: string,
+): Mismatch | undefined {
   const names = groups.map(({ name }) => name);
   let count = 0;
   for (const [at, group] of groups.entries()) {
@@ -163,13 +167,13 @@ function faultOf({ groups }: ClusterFile, version: string, folder: string): Mism
     }
     const own = ownSettingsOf(group, folder);
     if (!own.ok) return conflictAt(pointer, own.error);
-    const fault = versionFault(group.version, version);
-    if (fault) return { pointer: `${pointer}/version`, ...fault };
+    const problem = versionProblem(group.version, version);
+    if (problem) return { pointer: `${pointer}/version`, ...problem };
   }
   return undefined;
 }
 
-function versionFault(range: string | undefined, version: string) {
+function versionProblem(range: string | undefined, version: string) {
   if (range === undefined) return undefined;
   if (validRange(range) === null)
     return { found: preview(range), expected: 'a version range, such as ">=0.1.0 <0.3.0"' };

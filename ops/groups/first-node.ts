@@ -9,7 +9,7 @@ import { makeDataDir, readLastStart, writeMarker } from '../../runtime/index.ts'
  * The files that belong to the node. Skills, rules, halt orders and signers stay in place, where
  * the group expects them.
  */
-const OF_NODE =
+const NODE_FILES =
   /^((accounts|journal|kv|memories|runs|state)\.db(-\w+)?|node\.key|receipts|workspaces)$/;
 
 /**
@@ -30,9 +30,9 @@ export function makeFirstOfGroup(
   if (!place.ok) return place;
   const [first] = names;
   const { nats, invitation } = place.value ?? {};
-  const isOfOthers = nats !== undefined || invitation !== undefined;
+  const hasJoinedElsewhere = nats !== undefined || invitation !== undefined;
   const hasNode = last.value?.nodes === undefined && fs.existsSync(join(dataDir, 'node.key'));
-  if (first === undefined || !hasNode || isOfOthers) return success(undefined);
+  if (first === undefined || !hasNode || hasJoinedElsewhere) return success(undefined);
   try {
     const folder = join(dataDir, 'nodes', first);
     // In format 1 a group and a single node could share a directory. Their files must not be mixed.
@@ -44,7 +44,8 @@ export function makeFirstOfGroup(
     const files = fs.readdirSync(dataDir).filter((file) => file !== 'node.key');
     for (const file of [...files.sort(), 'node.key']) {
       const target = join(folder, file);
-      if (OF_NODE.test(file) && !fs.existsSync(target)) fs.renameSync(join(dataDir, file), target);
+      if (NODE_FILES.test(file) && !fs.existsSync(target))
+        fs.renameSync(join(dataDir, file), target);
     }
     return success(first);
   } catch (thrown) {

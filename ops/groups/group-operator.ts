@@ -73,7 +73,7 @@ export interface RedeployRequest {
 export class GroupOperator {
   readonly #group: RunningGroup;
   readonly #version: string;
-  readonly #bornMs: number;
+  readonly #startedAtMs: number;
   readonly #left = Promise.withResolvers<string | undefined>();
   #isRedeploying = false;
 
@@ -81,7 +81,7 @@ export class GroupOperator {
   constructor(group: RunningGroup, version: string) {
     this.#group = group;
     this.#version = version;
-    this.#bornMs = group.ports.clock.monotonicMs();
+    this.#startedAtMs = group.ports.clock.monotonicMs();
   }
 
   /**
@@ -106,7 +106,7 @@ export class GroupOperator {
       slowConsumers: this.#group.slowConsumers(),
       dataDir,
       pid: process.pid,
-      uptimeMs: ports.clock.monotonicMs() - this.#bornMs,
+      uptimeMs: ports.clock.monotonicMs() - this.#startedAtMs,
       isRedeploying: this.#isRedeploying,
       nodes: supervisor.nodes(),
       parts: partsOf(supervisor.nodes()),
@@ -164,12 +164,12 @@ export class GroupOperator {
         if (!readable.ok) return readable;
       }
       const { supervisor, ports } = this.#group;
-      const cutOff = supervisor
+      const disconnected = supervisor
         .nodes()
         .find(({ facts }) => facts?.troubles.includes(NATS_UNREACHABLE));
-      if (cutOff) {
+      if (disconnected) {
         const reason = `${NATS_UNREACHABLE}, so a restarted node could not rejoin the cluster`;
-        return failure('REDEPLOY_FAILED', { node: cutOff.name, reason, isBack: true });
+        return failure('REDEPLOY_FAILED', { node: disconnected.name, reason, isBack: true });
       }
       const { timeoutMs } = request;
       const { clock } = ports;
@@ -181,7 +181,7 @@ export class GroupOperator {
         // These nodes are already down, so one failed start is no reason to stop the rollout.
         isStubborn: request.recoverJournal === true,
       });
-      if (done.ok && request.file !== undefined) this.#remember(request.file);
+      if (done.ok && request.file !== undefined) this.#saveClusterFile(request.file);
       return done;
     } finally {
       this.#isRedeploying = false;
@@ -189,7 +189,7 @@ export class GroupOperator {
   }
 
   /** Saves the file's path, so that the next start uses the same settings. */
-  #remember(file: string): void {
+  #saveClusterFile(file: string): void {
     const { dataDir } = this.#group;
     const last = readLastStart(dataDir);
     if (last.ok) writeLastStart(dataDir, { ...last.value, file });
@@ -234,9 +234,9 @@ export class GroupOperator {
     if (file === undefined) return success([...wanted.values()]);
     const plan = await readClusterFile(file, this.#version);
     if (!plan.ok) return plan;
-    const fault =
-      otherCluster(plan.value.settings, this.#group) ?? otherNodes(plan.value.nodes, running);
-    if (fault) return failure('CONFIG_INVALID', { file, ...fault });
+    const problem =
+      clusterMismatch(plan.value.settings, this.#group) ?? nodesMismatch(plan.value.nodes, running);
+    if (problem) return failure('CONFIG_INVALID', { file, ...problem });
     for (const node of settingsOf(plan.value.nodes))
       if (wanted.has(node.name)) wanted.set(node.name, node);
     return success([...wanted.values()]);
@@ -244,7 +244,7 @@ export class GroupOperator {
 }
 
 /** Rejects a change of the cluster name or NATS address, which are fixed when the group starts. */
-function otherCluster(
+function clusterMismatch(
   { cluster, nats }: ClusterPlan['settings'],
   running: { readonly cluster: string; readonly nats: string },
 ): Mismatch | undefined {
@@ -258,7 +258,7 @@ function otherCluster(
 }
 
 /** Rejects a file that names other nodes. A redeploy only replaces the existing ones. */
-function otherNodes(
+function nodesMismatch(
   nodes: readonly WantedNode[],
   running: readonly GroupNode[],
 ): Mismatch | undefined {

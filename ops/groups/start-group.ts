@@ -98,14 +98,14 @@ export interface RunningGroup {
 const LOG_LEVEL = 'warn';
 
 /** The environment variables that nodes inherit. All other configuration is passed as flags. */
-const PASSED_ON =
+const INHERITED_ENV =
   /^(SKEIN_SECRET_\w+|OTEL_\w+|SKEIN_HIDDEN_PROGRAMS|PATH|HOME|TMPDIR|LANG|LC_\w+|TZ|XDG_\w+|SSL_CERT_\w+|NODE_EXTRA_CA_CERTS)$/;
 
 /**
  * Claims the directory for this process. Returns the new name of the single node that used it
  * before, if any. Fails with NODE_RUNNING, or as `makeFirstOfGroup` does.
  */
-async function takeDirectory(
+async function claimDirectory(
   dataDir: string,
   names: readonly string[],
 ): Promise<Result<string | undefined>> {
@@ -116,14 +116,14 @@ async function takeDirectory(
   }
   // A node that is starting or stopping answers no requests, and its nats-server must not be
   // mistaken for an orphan.
-  const noted = join(dataDir, SUPERVISOR_FILE);
-  let pid = notedIn(noted);
+  const pidFile = join(dataDir, SUPERVISOR_FILE);
+  let pid = notedIn(pidFile);
   if (pid !== undefined || (await isInUse(join(dataDir, 'journal.db'))))
     return failure('NODE_RUNNING', { dataDir, pid: pid ?? 0 });
   // Without the lock, two processes that start at once could both find the directory free.
   const locked = await underLock(dataDir, { ports: realPorts }, async () => {
-    pid = notedIn(noted);
-    return success(pid === undefined ? noteProcess(noted) : undefined);
+    pid = notedIn(pidFile);
+    return success(pid === undefined ? noteProcess(pidFile) : undefined);
   });
   if (!locked.ok) return locked;
   if (pid !== undefined) return failure('NODE_RUNNING', { dataDir, pid });
@@ -157,12 +157,12 @@ export async function startGroupWith(
     onProgress: (line) => log.warn(line),
   });
   if (!prepared.ok) return prepared;
-  const before = await takeDirectory(dataDir, names);
+  const before = await claimDirectory(dataDir, names);
   if (!before.ok) return before;
   const keySeed = keySeedOf(dataDir, realPorts.random);
   if (!keySeed.ok) return keySeed;
   const settingsOf = placerOf(dataDir, settings, level);
-  const lines = settingsOf(nodes).map(lineOf);
+  const lines = settingsOf(nodes).map(memberLineOf);
   const unusable = lines.find((line) => !line.ok);
   if (unusable?.ok === false)
     log.error('node could not be added to the member list', { error: unusable.error });
@@ -186,7 +186,7 @@ export async function startGroupWith(
     await way.value.close();
     return started;
   }
-  const atWork = await nodesAtWork(options);
+  const atWork = await adoptRunningNodes(options);
   const takenOver = names.filter((name) => atWork.has(name));
   for (const [name, node] of atWork)
     if (!names.includes(name)) node.write(messageLine({ kind: 'stop' }));
@@ -256,7 +256,7 @@ function starterOf({
     const recoverJournal = recovers(node);
     const running = atWork.get(node.name);
     if (atWork.delete(node.name) && running) return running;
-    enlistAnew(node, members);
+    enlistIfReset(node, members);
     const own = pickSettings(node.settings, 'rules', 'node', 'cluster', 'start');
     const spec = launchSpec(node.dataDir, { ...shared, ...own, recoverJournal });
     return realProcesses.start({ ...spec, sharesStderr: !readsStderr });
@@ -266,14 +266,14 @@ function starterOf({
 /** Returns a function that gives nodes their data directories and the group's shared settings. */
 export function placerOf(
   dataDir: string,
-  ofAll: Settings,
+  shared: Settings,
   log: LogLevel,
 ): RunningGroup['settingsOf'] {
   const place = ({ name, group, settings }: WantedNode): NodeSettings => ({
     name,
     group,
     dataDir: join(dataDir, 'nodes', name),
-    settings: { log, ...settings, ...pickSettings(ofAll, 'rules', 'node') },
+    settings: { log, ...settings, ...pickSettings(shared, 'rules', 'node') },
   });
   const placeAll = (given: readonly GivenGroupNode[]): readonly ShownNode[] =>
     withOwnPorts(valueIn(wantedNodesOf(given)).map(place)).map(withLegacyFields);
@@ -300,7 +300,7 @@ function recoversOnce(isForAll: boolean): (node: NodeSettings) => boolean {
 /**
  * Adopts the nodes that outlived an earlier supervisor of the directory, and returns them by name.
  */
-async function nodesAtWork({
+async function adoptRunningNodes({
   dataDir,
   takeOver = async () => undefined,
 }: StartGroupOptions): Promise<Map<string, ProcessHandle>> {
@@ -317,7 +317,7 @@ async function nodesAtWork({
  */
 function launchSpec(dataDir: string, settings: Settings): ProcessSpec {
   const { args, env } = commandLineOf(settings);
-  const passedOn = Object.entries(process.env).filter(([name]) => PASSED_ON.test(name));
+  const inherited = Object.entries(process.env).filter(([name]) => INHERITED_ENV.test(name));
   return {
     file: process.execPath,
     args: [
@@ -329,7 +329,7 @@ function launchSpec(dataDir: string, settings: Settings): ProcessSpec {
       dataDir,
       ...args,
     ],
-    env: { ...(Object.fromEntries(passedOn) as Record<string, string>), ...env },
+    env: { ...(Object.fromEntries(inherited) as Record<string, string>), ...env },
   };
 }
 
@@ -346,11 +346,11 @@ function withOwnPorts(nodes: readonly NodeSettings[]): readonly NodeSettings[] {
 }
 
 /** A node whose data was deleted gets a new identity, which must be added to the member list. */
-function enlistAnew(
+function enlistIfReset(
   node: Pick<NodeSettings, 'dataDir' | 'name'>,
   members: Pick<ClusterMembers, 'enlist'>,
 ): void {
-  const line = existsSync(join(node.dataDir, KEY_FILE)) ? undefined : lineOf(node);
+  const line = existsSync(join(node.dataDir, KEY_FILE)) ? undefined : memberLineOf(node);
   if (line?.ok) members.enlist([line.value]);
 }
 
@@ -358,7 +358,7 @@ function enlistAnew(
  * Returns a node's entry for the member list, and creates its key if needed. Fails with
  * NODE_KEY_UNUSABLE.
  */
-function lineOf({
+function memberLineOf({
   dataDir,
   name,
 }: Pick<NodeSettings, 'dataDir' | 'name'>): Result<Pick<MemberLine, 'key' | 'name'>> {

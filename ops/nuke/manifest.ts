@@ -7,7 +7,7 @@ import { ALL_HEAD, OWN_HEAD } from '../../cluster/index.ts';
 import { IGNORE_TEXT } from '../../runtime/index.ts';
 import { CONFIG_FIRST_LINE } from '../../transport/index.ts';
 
-export interface MadeFile {
+export interface ManifestFile {
   readonly kind: 'file';
   readonly name: RegExp;
   readonly by: string;
@@ -18,27 +18,31 @@ export interface MadeFile {
   readonly begins: readonly string[];
 }
 
-export interface MadeFolder {
+export interface ManifestFolder {
   readonly kind: 'folder';
   readonly name: RegExp;
   readonly by: string;
   /** Evaluated lazily, because the definitions are recursive. */
-  readonly inside: () => readonly Made[];
+  readonly inside: () => readonly ManifestEntry[];
 }
 
-export type Made = MadeFile | MadeFolder;
+export type ManifestEntry = ManifestFile | ManifestFolder;
 
 /** The headers that earlier releases wrote. Their files are still in existing directories. */
 const FORMER_OWN_HEAD = '# Whom this group lets into its cluster; docs/operating.md has more.';
 const FORMER_ALL_HEAD = '# Everybody who is let into the cluster. Skein writes this;';
 
-const file = (name: RegExp, by: string, ...begins: readonly string[]): MadeFile => ({
+const file = (name: RegExp, by: string, ...begins: readonly string[]): ManifestFile => ({
   kind: 'file',
   name,
   by,
   begins,
 });
-const folder = (name: RegExp, by: string, inside: () => readonly Made[]): MadeFolder => ({
+const folder = (
+  name: RegExp,
+  by: string,
+  inside: () => readonly ManifestEntry[],
+): ManifestFolder => ({
   kind: 'folder',
   name,
   by,
@@ -46,7 +50,7 @@ const folder = (name: RegExp, by: string, inside: () => readonly Made[]): MadeFo
 });
 
 /** Matches a database, SQLite's side files, and the files that recovery from corruption leaves. */
-const database = (name: string): MadeFile =>
+const database = (name: string): ManifestFile =>
   file(
     new RegExp(
       `^${name}\\.db(\\.new|\\.moved|\\.damaged-\\d+(\\.\\d+)?)?(-wal|-shm|-journal|-head|-head\\.partial)?$|^${name}\\.db-recovery(\\.partial)?$`,
@@ -55,10 +59,10 @@ const database = (name: string): MadeFile =>
   );
 
 /** The file store of JetStream 2.9 to 2.12. The server chooses these names. */
-const CONSUMER: readonly Made[] = [
+const CONSUMER: readonly ManifestEntry[] = [
   file(/^(meta\.inf|meta\.sum|meta\.key|o\.dat|o\.key)(\.tmp)?$/, 'nats-server'),
 ];
-const STREAM: readonly Made[] = [
+const STREAM: readonly ManifestEntry[] = [
   file(/^(meta\.inf|meta\.sum|meta\.key)(\.tmp)?$/, 'nats-server'),
   folder(/^msgs2?$/, 'nats-server', () => [
     file(/^\d+\.(blk|idx|fss|key|new|tmp)$/, 'nats-server'),
@@ -67,7 +71,7 @@ const STREAM: readonly Made[] = [
   folder(/^obs$/, 'nats-server', () => [folder(/^[\w-]{1,255}$/, 'nats-server', () => CONSUMER)]),
   folder(/^__msgs__$/, 'nats-server', () => [file(/^\d+\.(blk|idx|fss|key)$/, 'nats-server')]),
 ];
-const JETSTREAM: readonly Made[] = [
+const JETSTREAM: readonly ManifestEntry[] = [
   folder(/^jetstream$/, 'nats-server', () => [
     folder(/^\$G$|^[A-Za-z0-9_-]{1,64}$/, 'nats-server', () => [
       folder(/^(streams|templates)$/, 'nats-server', () => [
@@ -78,27 +82,27 @@ const JETSTREAM: readonly Made[] = [
 ];
 
 /** Tiles of a transparency log. */
-const TILES: readonly Made[] = [
+const TILES: readonly ManifestEntry[] = [
   file(/^\d{3}(\.partial)?$/, 'receipts'),
   folder(/^\d{3}\.p$/, 'receipts', () => [file(/^\d{1,3}(\.partial)?$/, 'receipts')]),
   folder(/^x\d{3}$/, 'receipts', () => TILES),
 ];
 
 /** Files that skills have written can have any name. */
-const ANYTHING: readonly Made[] = [
+const ANYTHING: readonly ManifestEntry[] = [
   file(/./s, 'run workspaces'),
   folder(/./s, 'run workspaces', () => ANYTHING),
 ];
 
 /** What a migration has exported or moved away. */
-const ORIGINALS: readonly Made[] = [
+const ORIGINALS: readonly ManifestEntry[] = [
   file(/./s, 'data format'),
   folder(/./s, 'data format', () => ORIGINALS),
 ];
 
 const REPORT_TIME = '\\d{4}-\\d\\d-\\d\\dT[\\d.-]+Z';
 
-export const DATA_DIRECTORY: readonly Made[] = [
+export const DATA_DIRECTORY: readonly ManifestEntry[] = [
   database('accounts'),
   database('journal'),
   database('kv'),

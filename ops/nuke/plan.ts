@@ -4,7 +4,7 @@ import { lstat, open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { failure, type Result, reasonOf, success } from '../../contracts/index.ts';
 import { readMarker } from '../../runtime/index.ts';
-import { DATA_DIRECTORY, type Made } from './manifest.ts';
+import { DATA_DIRECTORY, type ManifestEntry } from './manifest.ts';
 
 export interface PlannedFile {
   readonly path: string;
@@ -40,12 +40,12 @@ export async function planNuke(dataDir: string): Promise<Result<NukePlan>> {
   const foreign: string[] = [];
   let entries = 0;
 
-  const walk = async (folder: string, made: readonly Made[]): Promise<void> => {
+  const walk = async (folder: string, manifest: readonly ManifestEntry[]): Promise<void> => {
     for (const entry of await readdir(folder, { withFileTypes: true })) {
       if (++entries > ENTRIES_MAX)
         throw new Error(`the directory has more than ${ENTRIES_MAX} entries`);
       const path = join(folder, entry.name);
-      const own = await ownerOf(entry, path, made);
+      const own = await ownerOf(entry, path, manifest);
       if (own?.kind === 'file') {
         files.push({ path, sizeBytes: (await lstat(path)).size, by: own.by });
       } else if (own?.kind === 'folder') {
@@ -73,10 +73,10 @@ export async function planNuke(dataDir: string): Promise<Result<NukePlan>> {
 async function ownerOf(
   entry: Dirent,
   path: string,
-  made: readonly Made[],
-): Promise<Made | undefined> {
+  manifest: readonly ManifestEntry[],
+): Promise<ManifestEntry | undefined> {
   const kind = entry.isFile() ? 'file' : entry.isDirectory() ? 'folder' : undefined;
-  const own = made.find((each) => each.kind === kind && each.name.test(entry.name));
+  const own = manifest.find((each) => each.kind === kind && each.name.test(entry.name));
   if (own?.kind !== 'file' || own.begins.length === 0) return own;
   for (const header of own.begins) if (await beginsWith(path, header)) return own;
   return undefined;

@@ -7,7 +7,7 @@ import type { Ports } from '../../contracts/index.ts';
 import { ERROR_TABLE, type SkeinError } from '../../contracts/index.ts';
 import type { NodeStatus } from '../../runtime/index.ts';
 
-export interface GateResult {
+export interface ValidationResult {
   readonly result: 'pass' | 'fail' | 'skip';
   /** The reason for the result, in one sentence. */
   readonly why: string;
@@ -16,12 +16,12 @@ export interface GateResult {
 }
 
 /** The result of a validation check, with its ID and duration. */
-export interface GateReport extends GateResult {
+export interface ValidationReport extends ValidationResult {
   readonly id: string;
   readonly elapsedMs: number;
 }
 
-export interface GateWorld {
+export interface ValidationContext {
   readonly dataDir: string;
   /** The operator's policy, which limits every run. */
   readonly policyFile: string | undefined;
@@ -38,22 +38,26 @@ export interface GateWorld {
   readonly status: () => Promise<NodeStatus | undefined>;
   readonly ports: Ports;
   /** The checks of the optional features. */
-  readonly featureChecks: readonly Gate[];
+  readonly featureChecks: readonly ValidationCheck[];
 }
 
 /** One check of `skein validate`. */
-export interface Gate {
+export interface ValidationCheck {
   readonly id: string;
   /** Runs the check. It must not modify the node's files. */
-  readonly look: (world: GateWorld) => Promise<GateResult>;
+  readonly look: (context: ValidationContext) => Promise<ValidationResult>;
 }
 
 /** The result of a check that has passed. */
-export const pass = (why: string): GateResult => ({ result: 'pass', why });
+export const pass = (why: string): ValidationResult => ({ result: 'pass', why });
 /** The result of a check that does not apply. */
-export const skip = (why: string): GateResult => ({ result: 'skip', why });
-export const fail = (why: string, advice: string): GateResult => ({ result: 'fail', why, advice });
+export const skip = (why: string): ValidationResult => ({ result: 'skip', why });
+export const fail = (why: string, advice: string): ValidationResult => ({
+  result: 'fail',
+  why,
+  advice,
+});
 
 /** The result of a check that has found an error, with the advice of the error's code. */
-export const failed = ({ code, message }: SkeinError): GateResult =>
+export const failed = ({ code, message }: SkeinError): ValidationResult =>
   fail(message, ERROR_TABLE[code].advice);

@@ -2,74 +2,79 @@
  * `skein validate`: read-only checks of the conditions that must hold before a node is relied on.
  */
 import { reasonOf } from '../../contracts/index.ts';
-import { fail, type Gate, type GateReport, type GateWorld } from './gate.ts';
 import {
-  deadLettersGate,
-  membersGate,
-  natsGate,
-  nodeGate,
-  refusedPacketsGate,
-  sandboxesGate,
-  threadsGate,
+  fail,
+  type ValidationCheck,
+  type ValidationContext,
+  type ValidationReport,
+} from './gate.ts';
+import {
+  deadLettersCheck,
+  membersCheck,
+  natsCheck,
+  nodeCheck,
+  refusedPacketsCheck,
+  sandboxesCheck,
+  threadsCheck,
 } from './running.ts';
 import {
-  actorsGate,
-  clusterFileGate,
-  dataDirectoryGate,
-  failureRulesGate,
-  journalGate,
-  keyValueGate,
-  lineageGate,
-  memberKeysGate,
-  memoriesGate,
-  natsConfigGate,
-  nodeKeyGate,
-  policyGate,
-  signersGate,
-  skillsGate,
-  tenantsGate,
-  termsGate,
+  actorsCheck,
+  clusterFileCheck,
+  dataDirectoryCheck,
+  failureRulesCheck,
+  journalCheck,
+  keyValueCheck,
+  lineageCheck,
+  memberKeysCheck,
+  memoriesCheck,
+  natsConfigCheck,
+  nodeKeyCheck,
+  policyCheck,
+  signersCheck,
+  skillsCheck,
+  tenantsCheck,
+  termsCheck,
 } from './stored.ts';
 
-export type { GateReport, GateWorld } from './gate.ts';
+export type { ValidationContext, ValidationReport } from './gate.ts';
 
-const allChecks = (featureChecks: readonly Gate[]): readonly Gate[] => [
-  dataDirectoryGate,
-  journalGate,
-  keyValueGate,
-  actorsGate,
-  memoriesGate,
-  skillsGate,
-  signersGate,
-  failureRulesGate,
-  tenantsGate,
-  termsGate,
+const allChecks = (featureChecks: readonly ValidationCheck[]): readonly ValidationCheck[] => [
+  dataDirectoryCheck,
+  journalCheck,
+  keyValueCheck,
+  actorsCheck,
+  memoriesCheck,
+  skillsCheck,
+  signersCheck,
+  failureRulesCheck,
+  tenantsCheck,
+  termsCheck,
   ...featureChecks,
-  lineageGate,
-  nodeKeyGate,
-  memberKeysGate,
-  natsConfigGate,
-  policyGate,
-  clusterFileGate,
-  nodeGate,
-  threadsGate,
-  sandboxesGate,
-  natsGate,
-  membersGate,
-  refusedPacketsGate,
-  deadLettersGate,
+  lineageCheck,
+  nodeKeyCheck,
+  memberKeysCheck,
+  natsConfigCheck,
+  policyCheck,
+  clusterFileCheck,
+  nodeCheck,
+  threadsCheck,
+  sandboxesCheck,
+  natsCheck,
+  membersCheck,
+  refusedPacketsCheck,
+  deadLettersCheck,
 ];
 
 /** Runs all checks in order. Never rejects: a check that throws counts as failed. */
 export async function validate(
-  world: GateWorld,
-  onGate: (report: GateReport) => void = () => undefined,
-): Promise<readonly GateReport[]> {
-  const { clock } = world.ports;
-  const reports: GateReport[] = [];
-  for (const { id, look } of allChecks(world.featureChecks)) {
+  context: ValidationContext,
+  onCheck: (report: ValidationReport) => void = () => undefined,
+): Promise<readonly ValidationReport[]> {
+  const { clock } = context.ports;
+  const reports: ValidationReport[] = [];
+  for (const { id, look } of allChecks(context.featureChecks)) {
     const sinceMs = clock.monotonicMs();
-    const result = await look(world).catch((thrown: unknown) =>
+    const result = await look(context).catch((thrown: unknown) =>
       fail(
         `the check itself failed: ${reasonOf(thrown)}`,
         'This is a bug in Skein. Please report it.',
@@ -77,7 +82,7 @@ export async function validate(
     );
     const report = { id, ...result, elapsedMs: clock.monotonicMs() - sinceMs };
     reports.push(report);
-    onGate(report);
+    onCheck(report);
   }
   return reports;
 }

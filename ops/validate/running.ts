@@ -1,27 +1,37 @@
 /** Validation checks for a running node. */
 import { sleep } from '../../contracts/index.ts';
 import type { NodeStatus } from '../../runtime/index.ts';
-import { fail, type Gate, type GateResult, type GateWorld, pass, skip } from './gate.ts';
+import {
+  fail,
+  pass,
+  skip,
+  type ValidationCheck,
+  type ValidationContext,
+  type ValidationResult,
+} from './gate.ts';
 
 /** A warm host that was just leased is replaced within this time. */
 const WARM_MS = 5_000;
-const LOOK_MS = 250;
+const POLL_MS = 250;
 const NO_NODE = 'no node is running here';
 const NO_CLUSTER = 'the node is not in a cluster';
 
 /** Builds a check that is skipped if no node is running. */
 const running = (
   id: string,
-  look: (status: NodeStatus, world: GateWorld) => GateResult | Promise<GateResult>,
-): Gate => ({
+  look: (
+    status: NodeStatus,
+    context: ValidationContext,
+  ) => ValidationResult | Promise<ValidationResult>,
+): ValidationCheck => ({
   id,
-  look: async (world) => {
-    const status = await world.status();
-    return status ? look(status, world) : skip(NO_NODE);
+  look: async (context) => {
+    const status = await context.status();
+    return status ? look(status, context) : skip(NO_NODE);
   },
 });
 
-export const nodeGate = running('node', ({ node, pid, readiness: { isReady, reasons } }) =>
+export const nodeCheck = running('node', ({ node, pid, readiness: { isReady, reasons } }) =>
   isReady
     ? pass(`${node} is ready (process ${pid})`)
     : fail(
@@ -31,7 +41,7 @@ export const nodeGate = running('node', ({ node, pid, readiness: { isReady, reas
 );
 
 /** A thread counts as alive if its sandbox manager responds. */
-export const threadsGate = running('threads', ({ threads, sandboxes }) => {
+export const threadsCheck = running('threads', ({ threads, sandboxes }) => {
   const answered = new Set(sandboxes.map(({ thread }) => thread));
   const silent = threads.map(({ name }) => name).filter((name) => !answered.has(name));
   if (silent.length === 0) return pass(`${threads.length} threads respond`);
@@ -41,10 +51,10 @@ export const threadsGate = running('threads', ({ threads, sandboxes }) => {
   );
 });
 
-export const sandboxesGate = running('sandboxes', async (first, world) => {
-  const { clock, timers } = world.ports;
+export const sandboxesCheck = running('sandboxes', async (first, context) => {
+  const { clock, timers } = context.ports;
   const endMs = clock.monotonicMs() + WARM_MS;
-  for (let status: NodeStatus | undefined = first; status; status = await world.status()) {
+  for (let status: NodeStatus | undefined = first; status; status = await context.status()) {
     const cold = status.sandboxes.filter(({ warm }) => warm === 0).map(({ thread }) => thread);
     if (cold.length === 0) return pass('every thread has a warm sandbox host');
     if (clock.monotonicMs() > endMs)
@@ -52,28 +62,28 @@ export const sandboxesGate = running('sandboxes', async (first, world) => {
         `no warm sandbox host on ${cold.join(', ')}`,
         "Check the node's log for why host processes do not start. The machine may be low on memory.",
       );
-    await sleep(timers, LOOK_MS);
+    await sleep(timers, POLL_MS);
   }
   return skip(NO_NODE);
 });
 
-export const natsGate = running('nats', ({ cluster }) => {
+export const natsCheck = running('nats', ({ cluster }) => {
   if (!cluster) return skip(NO_CLUSTER);
   if (cluster.isConnected) return pass(`connected to ${cluster.nats}`);
   return fail(`no connection to ${cluster.nats}`, 'Run `skein doctor` to find the failing layer.');
 });
 
-export const membersGate = running('members', ({ cluster }) => {
+export const membersCheck = running('members', ({ cluster }) => {
   if (!cluster) return skip(NO_CLUSTER);
-  const doubted = cluster.members.filter(({ status }) => status !== 'alive');
-  if (doubted.length === 0) return pass(`${cluster.members.length} members, all alive`);
+  const suspects = cluster.members.filter(({ status }) => status !== 'alive');
+  if (suspects.length === 0) return pass(`${cluster.members.length} members, all alive`);
   return fail(
-    `${doubted.map(({ node }) => node).join(', ')} of the ${cluster.members.length} members may be down`,
+    `${suspects.map(({ node }) => node).join(', ')} of the ${cluster.members.length} members may be down`,
     'Check that these nodes are running and that the network to them is not overloaded.',
   );
 });
 
-export const refusedPacketsGate = running('refused-packets', ({ cluster }) => {
+export const refusedPacketsCheck = running('refused-packets', ({ cluster }) => {
   if (!cluster) return skip(NO_CLUSTER);
   // After a node is killed, its last packets and old ones from other nodes are still in flight.
   const all = Object.entries(cluster.refused);
@@ -86,7 +96,7 @@ export const refusedPacketsGate = running('refused-packets', ({ cluster }) => {
   );
 });
 
-export const deadLettersGate = running('dead-letters', ({ deadLetters }, { deadLettersMax }) => {
+export const deadLettersCheck = running('dead-letters', ({ deadLetters }, { deadLettersMax }) => {
   if (deadLetters <= deadLettersMax) return pass(`${deadLetters} (limit ${deadLettersMax})`);
   return fail(
     `${deadLetters}, above the limit of ${deadLettersMax}`,

@@ -34,11 +34,19 @@ import {
 } from '../../store/index.ts';
 import { CONFIG_FILE, nodeKeyOf, openMemberList } from '../../transport/index.ts';
 import { readClusterFile } from '../groups/cluster-file.ts';
-import { fail, failed, type Gate, type GateResult, type GateWorld, pass, skip } from './gate.ts';
+import {
+  fail,
+  failed,
+  pass,
+  skip,
+  type ValidationCheck,
+  type ValidationContext,
+  type ValidationResult,
+} from './gate.ts';
 
 const CONFIG_TEST_MS = 10_000;
 
-export const dataDirectoryGate: Gate = {
+export const dataDirectoryCheck: ValidationCheck = {
   id: 'data-directory',
   look: async ({ dataDir }) => {
     const found = await stat(dataDir).catch(() => undefined);
@@ -53,40 +61,40 @@ export const dataDirectoryGate: Gate = {
   },
 };
 
-export const journalGate: Gate = {
+export const journalCheck: ValidationCheck = {
   id: 'journal',
-  look: (world) =>
-    database(world, 'journal', ({ dataDir, ports }) =>
+  look: (context) =>
+    database(context, 'journal', ({ dataDir, ports }) =>
       inspectJournal(join(dataDir, 'journal.db'), ports.timers),
     ),
 };
 
-export const keyValueGate: Gate = {
+export const keyValueCheck: ValidationCheck = {
   id: 'key-value',
-  look: (world) =>
-    database(world, 'key-value store', ({ dataDir }) => inspectKeyValue(join(dataDir, 'kv.db'))),
+  look: (context) =>
+    database(context, 'key-value store', ({ dataDir }) => inspectKeyValue(join(dataDir, 'kv.db'))),
 };
 
-export const actorsGate: Gate = {
+export const actorsCheck: ValidationCheck = {
   id: 'actors',
-  look: (world) =>
-    database(world, 'actor state', ({ dataDir }) => inspectState(join(dataDir, 'state.db'))),
+  look: (context) =>
+    database(context, 'actor state', ({ dataDir }) => inspectState(join(dataDir, 'state.db'))),
 };
 
-export const memoriesGate: Gate = {
+export const memoriesCheck: ValidationCheck = {
   id: 'memories',
-  look: (world) =>
-    database(world, 'agent memory', ({ dataDir }) => inspectState(join(dataDir, 'memories.db'))),
+  look: (context) =>
+    database(context, 'agent memory', ({ dataDir }) => inspectState(join(dataDir, 'memories.db'))),
 };
 
 async function database(
-  world: GateWorld,
+  context: ValidationContext,
   what: string,
-  inspect: (world: GateWorld) => Promise<Result<Inspection>>,
-): Promise<GateResult> {
-  if (await world.status())
+  inspect: (world: ValidationContext) => Promise<Result<Inspection>>,
+): Promise<ValidationResult> {
+  if (await context.status())
     return skip(`the running node holds the ${what}, and verified it when it started`);
-  const seen = await inspect(world);
+  const seen = await inspect(context);
   if (!seen.ok) return failed(seen.error);
   const { value } = seen;
   switch (value.kind) {
@@ -106,7 +114,7 @@ async function database(
   }
 }
 
-export const skillsGate: Gate = {
+export const skillsCheck: ValidationCheck = {
   id: 'skills',
   look: async ({ dataDir }) => {
     const folder = skillsFolderOf(dataDir);
@@ -117,7 +125,7 @@ export const skillsGate: Gate = {
   },
 };
 
-export const nodeKeyGate: Gate = {
+export const nodeKeyCheck: ValidationCheck = {
   id: 'node-key',
   look: async ({ dataDir }) => {
     const secret = inspectNodeKey(dataDir);
@@ -127,7 +135,7 @@ export const nodeKeyGate: Gate = {
   },
 };
 
-export const memberKeysGate: Gate = {
+export const memberKeysCheck: ValidationCheck = {
   id: 'member-keys',
   look: async ({ dataDir }) => {
     const place = readStoredCluster(dataDir);
@@ -144,7 +152,7 @@ export const memberKeysGate: Gate = {
 };
 
 /** Runs nats-server in test mode, which does not start a server. */
-export const natsConfigGate: Gate = {
+export const natsConfigCheck: ValidationCheck = {
   id: 'nats-config',
   look: async ({ dataDir, ports }) => {
     const file = join(dataDir, 'nats', CONFIG_FILE);
@@ -155,11 +163,11 @@ export const natsConfigGate: Gate = {
     if (!program.ok) return skip('nats-server is not installed');
     const spec = { file: program.value, args: ['-c', file, '-t'], env: {} };
     const tested = realProcesses.start(spec);
-    const { promise, resolve } = Promise.withResolvers<GateResult>();
+    const { promise, resolve } = Promise.withResolvers<ValidationResult>();
     const late = ports.timers.after(CONFIG_TEST_MS, () => tested.kill());
-    let said = '';
+    let stderr = '';
     tested.onStderr((bytes) => {
-      said = (said + Buffer.from(bytes).toString('utf8')).slice(-1_000);
+      stderr = (stderr + Buffer.from(bytes).toString('utf8')).slice(-1_000);
     });
     tested.onExit(({ exitCode }) => {
       late.cancel();
@@ -167,7 +175,7 @@ export const natsConfigGate: Gate = {
       else
         resolve(
           fail(
-            `nats-server rejects ${file}: ${said.trim().split('\n').at(-1) ?? ''}`,
+            `nats-server rejects ${file}: ${stderr.trim().split('\n').at(-1) ?? ''}`,
             'Fix the file, or move it away so that Skein writes a new one.',
           ),
         );
@@ -176,7 +184,7 @@ export const natsConfigGate: Gate = {
   },
 };
 
-export const signersGate: Gate = {
+export const signersCheck: ValidationCheck = {
   id: 'signers',
   look: async ({ dataDir }) => {
     const file = join(dataDir, SIGNERS_FILE);
@@ -191,7 +199,7 @@ export const signersGate: Gate = {
   },
 };
 
-export const failureRulesGate: Gate = {
+export const failureRulesCheck: ValidationCheck = {
   id: 'failure-rules',
   look: async ({ dataDir }) => {
     const file = join(dataDir, FAILURE_RULES_FILE);
@@ -204,7 +212,7 @@ export const failureRulesGate: Gate = {
   },
 };
 
-export const tenantsGate: Gate = {
+export const tenantsCheck: ValidationCheck = {
   id: 'tenants',
   look: async ({ dataDir }) => {
     if (!(await stat(join(dataDir, TENANTS_FILE)).catch(() => undefined)))
@@ -214,7 +222,7 @@ export const tenantsGate: Gate = {
   },
 };
 
-export const termsGate: Gate = {
+export const termsCheck: ValidationCheck = {
   id: 'terms',
   look: async ({ dataDir }) => {
     const last = readLastStart(dataDir);
@@ -225,7 +233,7 @@ export const termsGate: Gate = {
   },
 };
 
-export const lineageGate: Gate = {
+export const lineageCheck: ValidationCheck = {
   id: 'lineage',
   look: async ({ dataDir }) => {
     const folder = skillsFolderOf(dataDir);
@@ -237,7 +245,7 @@ export const lineageGate: Gate = {
   },
 };
 
-export const policyGate: Gate = {
+export const policyCheck: ValidationCheck = {
   id: 'policy',
   look: async ({ dataDir, policyFile }) => {
     const own = join(dataDir, POLICY_FILE);
@@ -249,7 +257,7 @@ export const policyGate: Gate = {
   },
 };
 
-export const clusterFileGate: Gate = {
+export const clusterFileCheck: ValidationCheck = {
   id: 'cluster-file',
   look: async ({ clusterFile, version }) => {
     if (clusterFile === undefined) return skip('no file was given with --file');

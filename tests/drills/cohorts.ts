@@ -73,7 +73,7 @@ function simulatedGuests(file: cohorts.Cohorts) {
   const first = group('first', [{ kind: 'group', key: host.key, name: 'host' }]);
   own.push({ kind: 'group', key: first.key, name: 'first', seats: 1 });
   /** Guests come until one is refused. */
-  const fill = async (seen: cohorts.Seen): Promise<void> => {
+  const fill = async (seen: cohorts.CohortProgress): Promise<void> => {
     for (;;) {
       const name = `volunteer-${own.length}`;
       const applicant = { key: name, seats: 1, place: undefined };
@@ -108,7 +108,7 @@ async function simulated(): Promise<void> {
   ];
   const file = { cohorts: steps, keptFor: `${values.hours}h` };
   const guests = simulatedGuests(file);
-  let seen = cohorts.NOTHING_SEEN;
+  let seen = cohorts.NO_PROGRESS;
   await guests.fill(seen);
   let isIll = false;
   const body = async (input: unknown) => {
@@ -151,9 +151,9 @@ async function simulated(): Promise<void> {
     const alive = await countAlive();
     aliveCounts.add(alive);
     const nowMs = clock.wallMs();
-    seen = cohorts.afterLook(file, seen, { nowMs, alive, ends });
+    seen = cohorts.afterObservation(file, seen, { nowMs, alive, ends });
     if (seen.watch?.sinceMs === nowMs) ends = {};
-    await cluster.advance(cohorts.LOOK_EVERY_MS);
+    await cluster.advance(cohorts.OBSERVE_INTERVAL_MS);
   }
   const [{ sinceMs = 0, lookedMs = 0, keptMs = 0, runs, notWell, misses } = {}] = seen.kept;
   const minutes = (ms: number): number => Math.round(ms / MINUTE_MS);

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { DatabaseSync, StatementSync } from 'node:sqlite';
 import { parseArgs } from 'node:util';
 import { valueIn } from '../../contracts/index.ts';
-import { checkBooks } from '../../features/accounts/ledger/settlement.ts';
+import { verifyLedgerExport } from '../../features/accounts/ledger/settlement.ts';
 import { realPorts } from '../../host/index.ts';
 import { openSqliteJournal } from '../../store/index.ts';
 import {
@@ -105,7 +105,7 @@ for (; ; kills++) {
     assert(found.entries >= stdout.length, 'an entry that was acknowledged is lost');
     assert.equal(JSON.stringify(found), states[found.entries]);
     await world.book(...SAMPLE_ORDERS);
-    assert.equal(JSON.stringify(await checkBooks(world.lines())), states.at(-1));
+    assert.equal(JSON.stringify(await verifyLedgerExport(world.lines())), states.at(-1));
   });
   if (kills % 25 === 24) console.error(`${kills + 1} kills`);
 }

@@ -37,7 +37,7 @@ import { delegationGuard } from '../../features/accounts/delegation-guard.ts';
 import { Jobs } from '../../features/accounts/jobs.ts';
 import { Ledger } from '../../features/accounts/ledger/ledger.ts';
 import type { Dispute } from '../../features/accounts/ledger/tables.ts';
-import { Audits } from '../../features/accounts/spot-checks.ts';
+import { SpotChecks } from '../../features/accounts/spot-checks.ts';
 import type { HttpClient } from '../../host/index.ts';
 import { type ActorRef, provideModule, type RefOf } from '../../kernel/index.ts';
 import { memoryPackageStore, packageOf, SkillRegistry } from '../../skills/index.ts';
@@ -65,7 +65,7 @@ export interface HarnessNode {
   readonly delegate: RefOf<typeof delegateActor>;
   readonly kv: ActorRef;
   readonly ledger: Ledger;
-  readonly audits: Audits;
+  readonly audits: SpotChecks;
   takesWork: boolean;
   /** If set, the node resolves every skill name to this skill. */
   heldInstead?: string;
@@ -151,7 +151,7 @@ export async function delegationHarness(
       onRefused: (other, reason) => void refusals.push(`${name} to ${other}: ${reason}`),
       onDispute: async (dispute) => void disputes.push(dispute),
     });
-    const audits = new Audits(jobs, pool, seen);
+    const audits = new SpotChecks(jobs, pool, seen);
     const guard = delegationGuard(audits);
     const guards = { active: () => guard, load: () => guard };
     const delegate = system.spawn(

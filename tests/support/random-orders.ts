@@ -7,7 +7,7 @@ import { seededRandom } from '../../chaos/environment/index.ts';
 import { canonicalJson } from '../../contracts/index.ts';
 import type { Order } from '../../features/accounts/ledger/orders.ts';
 import { disputeIdOf, type Entry } from '../../features/accounts/ledger/postings.ts';
-import { checkBooks } from '../../features/accounts/ledger/settlement.ts';
+import { verifyLedgerExport } from '../../features/accounts/ledger/settlement.ts';
 import { claimBy, enrol, type LedgerHarness, wordFor } from './ledger-harness.ts';
 
 const NODES = ['a', 'b', 'c', 'd', 'e'];
@@ -133,7 +133,7 @@ export async function randomOrders(
     );
     held.delete(job ?? claim.job);
   };
-  const rebuilt = await checkBooks(harness.lines(), add);
+  const rebuilt = await verifyLedgerExport(harness.lines(), add);
   assert.equal(canonicalJson(rebuilt), canonicalJson(await harness.settlement()));
   assert.deepEqual(
     await harness.balances(),

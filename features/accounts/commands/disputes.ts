@@ -22,7 +22,7 @@ import { failure, preview, valueIn } from '../../../contracts/index.ts';
 import { realPorts, realProcesses } from '../../../host/index.ts';
 import { startSandbox } from '../../../sandbox/index.ts';
 
-import { type DisputeFile, readDispute, ruleOn } from '../dispute-file.ts';
+import { type DisputeFile, readDispute, verifyDispute } from '../dispute-file.ts';
 import type { Dispute } from '../ledger/tables.ts';
 
 /** Returns all disputes, oldest first, each with a client for the node that opened it. */
@@ -96,7 +96,7 @@ export async function replayCommand(file: string, { json }: GlobalOptions): Prom
     return reportError(failure('DISPUTE_INVALID', { file, reason: dispute }).error, json);
   const sandbox = await startSandbox({ ports: realPorts, processes: realProcesses, warmHosts: 0 });
   if (!sandbox.ok) return reportError(sandbox.error, json);
-  const { verdict, here } = await ruleOn(dispute, sandbox.value);
+  const { verdict, here } = await verifyDispute(dispute, sandbox.value);
   await sandbox.value.close();
   const { claim, manifest, question, answer } = dispute;
   const lines = {

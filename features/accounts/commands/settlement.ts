@@ -27,7 +27,7 @@ import {
 import { makeFolder, realPorts } from '../../../host/index.ts';
 import { BILL_DAYS, type Bill } from '../bills.ts';
 import type { Entry } from '../ledger/postings.ts';
-import { checkBooks, type Seal, type Settlement } from '../ledger/settlement.ts';
+import { type Seal, type Settlement, verifyLedgerExport } from '../ledger/settlement.ts';
 import { describeOrder, showBalances } from './balances.ts';
 
 export interface CheckOptions extends EachNodeOptions {
@@ -105,7 +105,7 @@ function transactionOf({ number, atMs, order, moves }: Entry): readonly string[]
 async function settle(file: string, onEntry?: (entry: Entry) => void): Promise<Result<Settlement>> {
   try {
     await using handle = await open(file);
-    const found = await checkBooks(handle.readLines(), (entry) => {
+    const found = await verifyLedgerExport(handle.readLines(), (entry) => {
       if (entry.number % PROGRESS_ENTRIES === 0) printNote(`${entry.number} entries verified`);
       onEntry?.(entry);
     });

@@ -16,7 +16,7 @@ import {
 import { failure } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
 import { VERSION } from '../../../host/package-file.ts';
-import type { Ends } from '../../../ops/index.ts';
+import type { OutcomeCounts } from '../../../ops/index.ts';
 import { readLastStart } from '../../../runtime/index.ts';
 import type { AuditSummary } from '../../../sandbox/index.ts';
 import { openCohort, readCohorts } from '../../cohorts/cohorts.ts';
@@ -90,7 +90,7 @@ function missingJournals(data: string): readonly string[] {
   return folders.map((folder) => join(folder, 'journal.db')).filter((file) => !existsSync(file));
 }
 
-const ofRuns = ({ OK: succeeded = 0, ...failed }: Ends): Counts => ({
+const ofRuns = ({ OK: succeeded = 0, ...failed }: OutcomeCounts): Counts => ({
   ended: succeeded + sum(Object.values(failed)),
   succeeded,
   ...named('with', Object.entries(failed).sort()),

@@ -48,22 +48,22 @@ export const ClaimSchema = Type.Object(
 /** A node's signed statement about one job. */
 export type Claim = Static<typeof ClaimSchema>;
 
-const bytesOf = (said: Omit<Claim, 'signature'>): Buffer =>
-  Buffer.from(`skein claim 1\0${canonicalJson(said)}`);
+const bytesOf = (fields: Omit<Claim, 'signature'>): Buffer =>
+  Buffer.from(`skein claim 1\0${canonicalJson(fields)}`);
 
 /** Signs a claim with a node's key. */
 export function signClaim(
-  said: Omit<Claim, 'node' | 'key' | 'signature'>,
+  fields: Omit<Claim, 'node' | 'key' | 'signature'>,
   { id, publicKey, sign }: NodeKey,
 ): Claim {
-  const whole = { ...said, node: id, key: keyText(publicKey) };
+  const whole = { ...fields, node: id, key: keyText(publicKey) };
   return { ...whole, signature: Buffer.from(sign(bytesOf(whole))).toString('base64url') };
 }
 
 /** Checks the signature against the key in the claim. The caller must check who owns that key. */
-export function isGenuine({ signature, ...said }: Claim): boolean {
-  const key = parseKeyText(said.key);
-  return key !== undefined && isSignedBy(key, bytesOf(said), Buffer.from(signature, 'base64url'));
+export function hasValidSignature({ signature, ...fields }: Claim): boolean {
+  const key = parseKeyText(fields.key);
+  return key !== undefined && isSignedBy(key, bytesOf(fields), Buffer.from(signature, 'base64url'));
 }
 
 /**

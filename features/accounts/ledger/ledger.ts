@@ -17,7 +17,7 @@ import {
 } from '../../../contracts/index.ts';
 import { unavailable } from '../../../store/index.ts';
 import type { Order } from './orders.ts';
-import { Books, type Entry } from './postings.ts';
+import { type Entry, LedgerState } from './postings.ts';
 import { Tables, TablesDamaged } from './tables.ts';
 
 export interface LedgerParts {
@@ -36,9 +36,9 @@ export interface AccountStatement {
   readonly entries: readonly Entry[];
 }
 
-interface Waiting {
+interface QueuedRequest {
   readonly isOrder: boolean;
-  readonly work: (books: Books) => Result<unknown>;
+  readonly work: (state: LedgerState) => Result<unknown>;
   readonly resolve: (answer: Result<unknown>) => void;
 }
 
@@ -46,14 +46,14 @@ const STREAM = 'ledger';
 /**
  * A batch of this size blocks the thread for about 10 ms, or 50 ms if every order has a signature.
  */
-const AT_ONCE = 250;
+const BATCH_SIZE = 250;
 const WAITING_MAX = 100_000;
 
 /** The ledger of a node. No method rejects; each may fail as the journal does. */
 export class Ledger {
   readonly #parts: LedgerParts;
-  readonly #waiting: Waiting[] = [];
-  #books: Books | undefined;
+  readonly #waiting: QueuedRequest[] = [];
+  #state: LedgerState | undefined;
   #working: Promise<void> | undefined;
   #isClosed = false;
 
@@ -70,16 +70,18 @@ export class Ledger {
    * whether the order was posted, and a retry is safe.
    */
   book(order: Order): Promise<Result<Entry | null>> {
-    return this.#inTurn(true, (books) => books.book(order, Math.floor(this.#parts.clock.wallMs())));
+    return this.#enqueue(true, (state) =>
+      state.book(order, Math.floor(this.#parts.clock.wallMs())),
+    );
   }
 
   /** Reads the durable state of the ledger. */
-  read<T>(look: (books: Books) => T): Promise<Result<T>> {
-    return this.#inTurn(false, (books) => success(look(books)));
+  read<T>(look: (state: LedgerState) => T): Promise<Result<T>> {
+    return this.#enqueue(false, (state) => success(look(state)));
   }
 
   /** Returns the entries whose number is greater than `after`, in order. */
-  async entries(after: number, limit = AT_ONCE): Promise<Result<readonly Entry[]>> {
+  async entries(after: number, limit = BATCH_SIZE): Promise<Result<readonly Entry[]>> {
     const page = await this.#parts.journal.read(STREAM, { afterStreamSequence: after, limit });
     return page.ok ? success(page.value.map(({ body }) => body as unknown as Entry)) : page;
   }
@@ -117,12 +119,12 @@ export class Ledger {
     this.#drop();
   }
 
-  #inTurn<T>(isOrder: boolean, work: (books: Books) => Result<T>): Promise<Result<T>> {
+  #enqueue<T>(isOrder: boolean, work: (state: LedgerState) => Result<T>): Promise<Result<T>> {
     return new Promise((resolve) => {
       if (this.#isClosed) return resolve(unavailable('the ledger is closed'));
       if (this.#waiting.length >= WAITING_MAX)
         return resolve(unavailable(`${WAITING_MAX} orders are already queued for the ledger`));
-      this.#waiting.push({ isOrder, work, resolve: resolve as Waiting['resolve'] });
+      this.#waiting.push({ isOrder, work, resolve: resolve as QueuedRequest['resolve'] });
       this.#working ??= this.#work();
     });
   }
@@ -130,12 +132,12 @@ export class Ledger {
   async #work(): Promise<void> {
     while (this.#waiting.length > 0) {
       await this.#pause();
-      const batch = this.#waiting.splice(0, AT_ONCE);
+      const batch = this.#waiting.splice(0, BATCH_SIZE);
       try {
-        await this.#answer(batch).catch((thrown) => {
+        await this.#processBatch(batch).catch((thrown) => {
           if (!(thrown instanceof TablesDamaged)) throw thrown;
           this.#drop();
-          return this.#answer(batch);
+          return this.#processBatch(batch);
         });
       } catch (thrown) {
         // The tables may disagree with the journal now, so they are reopened on the next request.
@@ -148,42 +150,43 @@ export class Ledger {
     this.#working = undefined;
   }
 
-  async #answer(batch: readonly Waiting[]): Promise<void> {
-    const books = this.#books ?? (await this.#open());
-    for (const { isOrder, work, resolve } of batch) if (!isOrder) resolve(work(books));
-    const expectedStreamSequence = books.head.count;
+  async #processBatch(batch: readonly QueuedRequest[]): Promise<void> {
+    const state = this.#state ?? (await this.#open());
+    for (const { isOrder, work, resolve } of batch) if (!isOrder) resolve(work(state));
+    const expectedStreamSequence = state.head.count;
     const orders = batch.filter(({ isOrder }) => isOrder);
-    const judged = orders.map(({ work, resolve }) => ({ answer: work(books), resolve }));
+    const judged = orders.map(({ work, resolve }) => ({ answer: work(state), resolve }));
     const events = judged.flatMap(({ answer }) =>
       answer.ok && answer.value ? { type: 'booked', body: answer.value as Json } : [],
     );
     if (events.length > 0)
       valueIn(await this.#parts.journal.append(STREAM, events, { expectedStreamSequence }));
     for (const { answer, resolve } of judged) resolve(answer);
-    books.tables.commit();
+    state.tables.commit();
   }
 
-  async #open(): Promise<Books> {
-    const books = new Books(this.#parts.keeper, new Tables(this.#parts.file));
-    this.#books = books;
-    const { count, hash } = books.head;
-    const isOfJournal = count === 0 || valueIn(await this.entries(count - 1, 1))[0]?.hash === hash;
-    if (!isOfJournal) books.tables.clear();
+  async #open(): Promise<LedgerState> {
+    const state = new LedgerState(this.#parts.keeper, new Tables(this.#parts.file));
+    this.#state = state;
+    const { count, hash } = state.head;
+    const matchesJournal =
+      count === 0 || valueIn(await this.entries(count - 1, 1))[0]?.hash === hash;
+    if (!matchesJournal) state.tables.clear();
     for (;;) {
-      const entries = valueIn(await this.entries(books.head.count));
-      if (entries.length === 0) return books;
+      const entries = valueIn(await this.entries(state.head.count));
+      if (entries.length === 0) return state;
       for (const entry of entries) {
-        const reason = books.replay(entry);
+        const reason = state.replay(entry);
         if (reason) valueIn(failure('BOOKS_REFUSED', { file: 'the journal', reason }));
       }
-      books.tables.commit();
+      state.tables.commit();
       await this.#pause();
     }
   }
 
   #drop(): void {
-    this.#books?.tables.close();
-    this.#books = undefined;
+    this.#state?.tables.close();
+    this.#state = undefined;
   }
 
   #pause(): Promise<void> {

@@ -19,7 +19,7 @@ import {
   success,
 } from '../../../contracts/index.ts';
 import { nodeIdOf } from '../../../transport/index.ts';
-import { CLAIM_SKEW_MS, type Claim, commitmentOf, isGenuine } from './claims.ts';
+import { CLAIM_SKEW_MS, type Claim, commitmentOf, hasValidSignature } from './claims.ts';
 import { HELD, type Order, type OrderOf, OUTSIDE, readOrder, refused, TREASURY } from './orders.ts';
 import type { Job, Move, Rows, Tables } from './tables.ts';
 
@@ -44,7 +44,7 @@ export const disputeIdOf = ({ job, node }: Pick<Claim, 'job' | 'node'>): string 
   `dispute-${hash('sha256', `${job} ${node}`).slice(0, 16)}`;
 
 /** Applies orders to the tables of one node's ledger. The caller commits the tables. */
-export class Books {
+export class LedgerState {
   readonly keeper: string;
   readonly tables: Tables;
   #atMs = 0;
@@ -71,7 +71,7 @@ export class Books {
     if (!read.ok) return read;
     this.#atMs = atMs;
     try {
-      return success(this.#book(read.value));
+      return success(this.#post(read.value));
     } catch (thrown) {
       if (thrown instanceof SkeinException) return { ok: false, error: thrown.error };
       throw thrown;
@@ -86,21 +86,21 @@ export class Books {
     const place = `entry ${this.head.count + 1}`;
     const isTimed = Number.isInteger(entry?.atMs) && entry.atMs >= 0 && entry.atMs <= 8e15;
     if (!isTimed) return `${place} has no valid timestamp`;
-    const again = this.book(entry.order, entry.atMs);
-    if (!again.ok) return `${place}: ${again.error.message}`;
-    if (again.value === null) return `${place} repeats an order that was already posted`;
-    const isSame = canonicalJson(again.value) === canonicalJson(entry);
+    const replayed = this.book(entry.order, entry.atMs);
+    if (!replayed.ok) return `${place}: ${replayed.error.message}`;
+    if (replayed.value === null) return `${place} repeats an order that was already posted`;
+    const isSame = canonicalJson(replayed.value) === canonicalJson(entry);
     return isSame ? undefined : `${place} does not follow from its order and the entries before it`;
   }
 
-  #book(order: Order): Entry | null {
+  #post(order: Order): Entry | null {
     const { tables, head } = this;
-    if ('claim' in order) this.#believe(order.claim);
+    if ('claim' in order) this.#verifyClaim(order.claim);
     this.#authorise(order);
-    const [identity, said] = identityOf(order);
-    const content = hash('sha256', canonicalJson(said), 'base64');
-    const [before, saidBefore] = tables.get('booked', identity) ?? [];
-    if (saidBefore === content) return null;
+    const [identity, fields] = identityOf(order);
+    const content = hash('sha256', canonicalJson(fields), 'base64');
+    const [before, contentBefore] = tables.get('booked', identity) ?? [];
+    if (contentBefore === content) return null;
     const isOfParty = order.kind === 'enrol' || order.kind === 'retire';
     const rule = 'claim' in order ? 'equivocation' : 'request-reused';
     must(
@@ -108,7 +108,7 @@ export class Books {
       rule,
       `entry ${before} already records "${identity}" with different content`,
     );
-    const moves = this.#carryOut(order);
+    const moves = this.#apply(order);
     const entry = { number: head.count + 1, atMs: this.#atMs, order, moves };
     const chained = hash('sha256', `${head.hash}${canonicalJson(entry)}`);
     tables.set('booked', identity, [entry.number, content]);
@@ -116,7 +116,7 @@ export class Books {
     return { ...entry, hash: chained };
   }
 
-  #carryOut(order: Order): readonly Move[] {
+  #apply(order: Order): readonly Move[] {
     switch (order.kind) {
       case 'transfer':
         must(order.amount !== '0', 'amount', 'the amount of a transfer must be at least 1');
@@ -157,9 +157,9 @@ export class Books {
     );
   }
 
-  #believe(claim: Claim): void {
+  #verifyClaim(claim: Claim): void {
     const { keeper, node, key, atMs } = claim;
-    must(isGenuine(claim), 'signature', `${node} did not sign the claim`);
+    must(hasValidSignature(claim), 'signature', `${node} did not sign the claim`);
     must(keeper === this.keeper, 'domain', `the claim was signed for the ledger of ${keeper}`);
     const party = this.tables.get('party', node);
     must(party, 'not-member', `${node} is not a member`);
@@ -233,8 +233,8 @@ export class Books {
     const operators = new Set(
       [job.worker, ...verifiers].map((each) => this.#member(each).operator),
     );
-    const areApart = operators.size === verifiers.length + 1;
-    must(areApart, 'conflict', 'the worker and all verifiers must have different operators');
+    const areIndependent = operators.size === verifiers.length + 1;
+    must(areIndependent, 'conflict', 'the worker and all verifiers must have different operators');
     this.tables.set('job', id, { ...job, drawn: { verifiers, quorum } });
     return [];
   }
@@ -244,8 +244,10 @@ export class Books {
     const job = this.#claimed(order.claim, order.kind === 'vote' ? 'vote' : 'commitment');
     const others = [job.worker, ...(job.drawn?.verifiers ?? []).filter((each) => each !== node)];
     const { operator } = this.#member(node);
-    const isApart = others.every((each) => this.tables.get('party', each)?.operator !== operator);
-    must(isApart, 'conflict', `the operator of ${node} already takes part in ${id}`);
+    const isIndependent = others.every(
+      (each) => this.tables.get('party', each)?.operator !== operator,
+    );
+    must(isIndependent, 'conflict', `the operator of ${node} already takes part in ${id}`);
     must(
       job.drawn?.verifiers.includes(node),
       'not-drawn',
@@ -259,8 +261,8 @@ export class Books {
     }
     const sealed = commitments.find((each) => each.node === node)?.result;
     const isOpen = commitments.length === 0 && order.salt === undefined;
-    const isKept = isOpen || sealed === commitmentOf(order.claim, order.salt ?? '');
-    must(isKept, 'commitment', `${node} did not commit to this vote`);
+    const matchesCommitment = isOpen || sealed === commitmentOf(order.claim, order.salt ?? '');
+    must(matchesCommitment, 'commitment', `${node} did not commit to this vote`);
     const all = [...votes, { node, result, cost }];
     const costs = sum(all.map((each) => each.cost));
     must(
@@ -417,8 +419,8 @@ function identityOf(order: Order): readonly [string, unknown] {
   }
 }
 
-function must(isSo: unknown, rule: LedgerRule, otherwise: string): asserts isSo {
-  if (!isSo) throw new SkeinException(refused(rule, otherwise).error);
+function must(condition: unknown, rule: LedgerRule, reason: string): asserts condition {
+  if (!condition) throw new SkeinException(refused(rule, reason).error);
 }
 
 const move = (from: string, to: string, amount: bigint | string): Move => ({

@@ -14,7 +14,7 @@ import {
   parseKeyText,
 } from '../../../transport/index.ts';
 import { KeySchema, NameSchema } from './claims.ts';
-import { Books, type Entry } from './postings.ts';
+import { type Entry, LedgerState } from './postings.ts';
 import { Tables } from './tables.ts';
 
 /** The balances of all accounts after a number of entries. */
@@ -54,7 +54,7 @@ const checkSeal = checker(SealSchema);
 const sealed = (root: string): Buffer => Buffer.from(`${FORMAT}\0${root}`);
 
 /** Computes the settlement. The tables must be committed. */
-export function settlementOf({ keeper, head, tables }: Books): Settlement {
+export function settlementOf({ keeper, head, tables }: LedgerState): Settlement {
   const rows = tables.all('account').map(([account, { balance }]) => ({ account, balance }));
   const leaves = rows.map(({ account, balance }) => `${account} ${balance}`);
   let level = [`${keeper} ${head.count} ${head.hash}`, ...leaves].map((leaf) => sha256('\0', leaf));
@@ -74,7 +74,7 @@ export function settlementOf({ keeper, head, tables }: Books): Settlement {
 }
 
 /** Signs the current settlement. */
-export function sealOf(books: Books, { publicKey, sign }: NodeKey): Seal {
+export function sealOf(books: LedgerState, { publicKey, sign }: NodeKey): Seal {
   const { keeper, entries, root } = settlementOf(books);
   const signature = Buffer.from(sign(sealed(root))).toString('base64url');
   return { format: FORMAT, keeper, entries, root, key: keyText(publicKey), signature };
@@ -84,19 +84,19 @@ export function sealOf(books: Books, { publicKey, sign }: NodeKey): Seal {
  * Verifies an export by replaying every entry, trusting nothing else in it. Returns the settlement,
  * or a description of the problem.
  */
-export async function checkBooks(
+export async function verifyLedgerExport(
   lines: AsyncIterable<string> | Iterable<string>,
   onEntry: (entry: Entry) => void = () => undefined,
 ): Promise<Settlement | string> {
   const tables = new Tables();
   try {
-    let opened: { readonly seal: Seal; readonly books: Books } | undefined;
+    let opened: { readonly seal: Seal; readonly books: LedgerState } | undefined;
     for await (const line of lines) {
       const value = canonicalIn(line);
       if (!opened) {
         const seal = readSeal(value);
         if (typeof seal === 'string') return seal;
-        opened = { seal, books: new Books(seal.keeper, tables) };
+        opened = { seal, books: new LedgerState(seal.keeper, tables) };
         continue;
       }
       const { count } = opened.books.head;

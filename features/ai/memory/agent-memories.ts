@@ -51,9 +51,9 @@ const OPEN_MAX = 50;
 const MAX_TOKENS = 1_000;
 const LIMIT = 20;
 /** The batch is small because other calls wait for the embedder meanwhile. */
-const RENEWED_AT_ONCE = 10;
+const REEMBED_BATCH_SIZE = 10;
 /** Loading 20,000 facts takes several seconds. */
-const LOAD_MS = 20_000;
+const LOAD_TIMEOUT_MS = 20_000;
 
 /**
  * The memories of all agents. No method rejects, and each may fail with STATE_UNAVAILABLE. While
@@ -78,20 +78,20 @@ export class AgentMemories implements MemoriesApi {
     owner: MemoryOwner,
     fact: NewFact,
   ): Promise<Result<{ readonly id: string; readonly replaced: readonly Fact[] }>> {
-    const fault = faultOf('remember', owner, fact);
-    if (fault) return fault;
+    const problem = argumentProblem('remember', owner, fact);
+    if (problem) return problem;
     const { text, about, replaces = [] } = fact;
-    const id = idOf(about === undefined ? { text } : { about: plain(about) });
-    const said = { text, ...(about === undefined ? {} : { about }) };
-    const [vector = []] = await this.#vectorsOf([wholeText(said)], owner);
-    const counted = await this.#parts.count([lineOf(said)]);
+    const id = idOf(about === undefined ? { text } : { about: normalize(about) });
+    const content = { text, ...(about === undefined ? {} : { about }) };
+    const [vector = []] = await this.#vectorsOf([wholeText(content)], owner);
+    const counted = await this.#parts.count([lineOf(content)]);
     if (!counted.ok) return counted;
     const [tokens = 0] = counted.value;
-    return this.#within(owner, async (memory) => {
+    return this.#withMemory(owner, async (memory) => {
       const before = memory.index.get(id);
       if (!before && memory.index.size >= LIMITS.memoryFacts) return FULL;
       const atMs = Math.floor(this.#parts.clock.wallMs());
-      const record = { ...owner, id, ...said, tokens, atMs, ...this.#vectorIn(vector) };
+      const record = { ...owner, id, ...content, tokens, atMs, ...this.#vectorIn(vector) };
       const written = await memory.put(record);
       if (!written.ok) return written;
       const replaced = before && before.text !== text ? [before] : [];
@@ -109,14 +109,14 @@ export class AgentMemories implements MemoriesApi {
 
   /** Returns the most relevant facts first, within the token limit. */
   async recall(owner: MemoryOwner, wanted: RecallQuery = {}): Promise<Result<Recalled>> {
-    const fault = faultOf('recall', owner, wanted);
-    if (fault) return fault;
+    const problem = argumentProblem('recall', owner, wanted);
+    if (problem) return problem;
     const { goal = '', maxTokens = MAX_TOKENS, limit = LIMIT } = { ...wanted };
-    return this.#within(owner, async (memory) => {
+    return this.#withMemory(owner, async (memory) => {
       if (goal !== '' && memory.index.size > 0) {
         const [vector = []] = await this.#vectorsOf([goal], owner);
         // The copy may have been reloaded or closed while the vector was computed.
-        if (memory.isClosed) return away('agent memory is closed');
+        if (memory.isClosed) return unavailable('agent memory is closed');
         const found = memory.index.search(goal, packedVector(vector));
         return success(packFacts(found.slice(0, limit), maxTokens));
       }
@@ -152,16 +152,16 @@ export class AgentMemories implements MemoriesApi {
     wanted: { readonly ids: readonly string[] | 'all' },
   ): Promise<Result<number>> {
     const isAll = wanted?.ids === 'all';
-    const fault = faultOf('forget', owner, isAll ? { ids: [] } : wanted);
-    if (fault) return fault;
-    return this.#within(owner, async (memory) => {
+    const problem = argumentProblem('forget', owner, isAll ? { ids: [] } : wanted);
+    if (problem) return problem;
+    return this.#withMemory(owner, async (memory) => {
       const all = memory.index.facts().map(({ id }) => id);
-      const gone = isAll ? all : all.filter((id) => wanted.ids.includes(id));
-      for (const id of gone) {
+      const doomedIds = isAll ? all : all.filter((id) => wanted.ids.includes(id));
+      for (const id of doomedIds) {
         const deleted = await memory.delete(id);
         if (!deleted.ok) return deleted;
       }
-      return success(gone.length);
+      return success(doomedIds.length);
     });
   }
 
@@ -175,7 +175,7 @@ export class AgentMemories implements MemoriesApi {
 
   /** Opens the shared state ahead of time. Otherwise the first call opens it. */
   async open(): Promise<Result<SharedState>> {
-    if (this.#isClosed) return away('agent memory is closed');
+    if (this.#isClosed) return unavailable('agent memory is closed');
     this.#state ??= this.#parts.openState();
     const state = await this.#state;
     if (!state.ok) this.#state = undefined;
@@ -183,7 +183,7 @@ export class AgentMemories implements MemoriesApi {
   }
 
   /** Runs `work` on an agent's memory. Memories in use stay open, even beyond `OPEN_MAX`. */
-  async #within<T>(
+  async #withMemory<T>(
     owner: MemoryOwner,
     work: (memory: MemoryCopy) => Promise<Result<T>>,
   ): Promise<Result<T>> {
@@ -197,10 +197,10 @@ export class AgentMemories implements MemoriesApi {
     this.#open.set(prefix, memory);
     memory.users++;
     try {
-      if ((await within(this.#parts.timers, LOAD_MS, memory.isReady)) === 'late')
-        return away('loading the memory timed out');
-      if (memory.isClosed) return away('agent memory is closed');
-      if (memory.lackVectors.size > 0) void this.#renew(owner, memory);
+      if ((await within(this.#parts.timers, LOAD_TIMEOUT_MS, memory.isReady)) === 'late')
+        return unavailable('loading the memory timed out');
+      if (memory.isClosed) return unavailable('agent memory is closed');
+      if (memory.lackVectors.size > 0) void this.#reembed(owner, memory);
       return await work(memory);
     } finally {
       memory.users--;
@@ -243,11 +243,11 @@ export class AgentMemories implements MemoriesApi {
    * Embeds the facts that lack a vector from the current embedder. Until then they are found by
    * keyword.
    */
-  async #renew(owner: MemoryOwner, memory: MemoryCopy): Promise<void> {
+  async #reembed(owner: MemoryOwner, memory: MemoryCopy): Promise<void> {
     const all = [...memory.lackVectors.values()];
     memory.lackVectors.clear();
-    for (let at = 0; at < all.length; at += RENEWED_AT_ONCE) {
-      const some = all.slice(at, at + RENEWED_AT_ONCE);
+    for (let at = 0; at < all.length; at += REEMBED_BATCH_SIZE) {
+      const some = all.slice(at, at + REEMBED_BATCH_SIZE);
       const texts = some.map(({ record }) => wholeText(record));
       const vectors = await this.#vectorsOf(texts, owner);
       if (!vectors[0]?.length) return;
@@ -263,7 +263,7 @@ export class AgentMemories implements MemoriesApi {
 
 const idOf = (fact: Partial<Pick<Fact, 'text' | 'about'>>): string =>
   hash('sha256', JSON.stringify(fact)).slice(0, 16);
-const plain = (text: string): string =>
+const normalize = (text: string): string =>
   text.normalize('NFKC').toLowerCase().replace(/\s+/g, ' ').trim();
 
 const FULL = failure('ARGUMENT_INVALID', {
@@ -271,7 +271,7 @@ const FULL = failure('ARGUMENT_INVALID', {
   found: 'a new fact',
   expected: `at most ${LIMITS.memoryFacts} facts per memory; forget some first`,
 });
-const away = (reason: string): Result<never> =>
+const unavailable = (reason: string): Result<never> =>
   failure('STATE_UNAVAILABLE', {
     operation: 'watch',
     key: 'memory',
@@ -280,7 +280,11 @@ const away = (reason: string): Result<never> =>
   });
 
 /** Validates the arguments, which may come from untyped code. */
-function faultOf(verb: MemoryVerb, owner: MemoryOwner, asked: unknown): Result<never> | undefined {
+function argumentProblem(
+  verb: MemoryVerb,
+  owner: MemoryOwner,
+  asked: unknown,
+): Result<never> | undefined {
   const { tenant, agent } = Object(owner) as Partial<MemoryOwner>;
   const expected =
     typeof tenant === 'string'

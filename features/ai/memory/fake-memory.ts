@@ -4,7 +4,7 @@ import type { Memories } from '../../../sandbox/index.ts';
 import { memoryState } from '../../../store/index.ts';
 import { AgentMemories } from './agent-memories.ts';
 
-const quiet = () => undefined;
+const noop = () => undefined;
 
 export async function fakeMemory(
   known: Readonly<Record<string, readonly string[]>>,
@@ -12,10 +12,10 @@ export async function fakeMemory(
 ): Promise<Memories> {
   const memories = new AgentMemories({
     clock,
-    log: { debug: quiet, info: quiet, warn: quiet, error: quiet },
+    log: { debug: noop, info: noop, warn: noop, error: noop },
     // The in-memory state replies at once, and a virtual clock would fire the timeout without
     // waiting for it.
-    timers: { ...timers, after: () => ({ cancel: quiet }) },
+    timers: { ...timers, after: () => ({ cancel: noop }) },
     openState: async () => success(memoryState()),
     embedder: { name: 'none', embed: async (texts) => success(texts.map(() => [])) },
     count: async (texts) => success(texts.map((text) => text.split(/\s+/).length)),

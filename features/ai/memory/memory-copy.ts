@@ -23,7 +23,7 @@ type KeyChange = Extract<StateChange, { readonly key: string }>;
 /**
  * The number of facts indexed before yielding to the event loop, which takes a few milliseconds.
  */
-const PART = 100;
+const BATCH_SIZE = 100;
 
 interface CopyParts {
   readonly embedder: { readonly name: string };
@@ -46,7 +46,7 @@ export class MemoryCopy {
   /**
    * The changes buffered during the initial load, in order. Undefined once the copy has caught up.
    */
-  #coming: KeyChange[] | undefined;
+  #backlog: KeyChange[] | undefined;
   #index = new MemoryIndex();
   #ready = Promise.withResolvers<void>();
   isClosed = false;
@@ -55,7 +55,7 @@ export class MemoryCopy {
     this.#state = state;
     this.#prefix = prefix;
     this.#parts = parts;
-    const watched = state.watch(prefix, (change) => this.#hear(change));
+    const watched = state.watch(prefix, (change) => this.#onChange(change));
     this.#stop = watched.ok ? watched.value : () => undefined;
   }
 
@@ -74,7 +74,7 @@ export class MemoryCopy {
     const written = await (revision === undefined
       ? this.#state.put(key, record)
       : this.#state.update(key, record, revision));
-    if (written.ok) this.#hear({ kind: 'entry', key, value: record, ...written.value });
+    if (written.ok) this.#onChange({ kind: 'entry', key, value: record, ...written.value });
     return written;
   }
 
@@ -88,7 +88,7 @@ export class MemoryCopy {
     if (before !== undefined && known > before)
       return failure('JOURNAL_CONFLICT', { stream: key, expected: before, current: known });
     const deleted = await this.#state.delete(key, before === undefined ? undefined : known);
-    if (deleted.ok) this.#hear({ kind: 'deleted', key, ...deleted.value });
+    if (deleted.ok) this.#onChange({ kind: 'deleted', key, ...deleted.value });
     return deleted;
   }
 
@@ -100,7 +100,7 @@ export class MemoryCopy {
     this.#index.close();
   }
 
-  #hear(change: StateChange): void {
+  #onChange(change: StateChange): void {
     if (this.isClosed) return;
     switch (change.kind) {
       case 'begin':
@@ -108,33 +108,33 @@ export class MemoryCopy {
         this.#index = new MemoryIndex();
         this.#revisions.clear();
         this.lackVectors.clear();
-        this.#coming = [];
+        this.#backlog = [];
         return;
       case 'caught-up':
-        return void this.#takeAll();
+        return void this.#applyBacklog();
       case 'lost':
         this.#ready.resolve();
         this.#ready = Promise.withResolvers<void>();
         return;
       default:
-        if (this.#coming) this.#coming.push(change);
-        else this.#take(change);
+        if (this.#backlog) this.#backlog.push(change);
+        else this.#apply(change);
     }
   }
 
-  async #takeAll(): Promise<void> {
-    const coming = this.#coming ?? [];
-    for (const [at, change] of coming.entries()) {
-      this.#take(change);
-      if (at % PART < PART - 1) continue;
-      await new Promise<void>((goOn) => this.#parts.timers.immediate(goOn));
-      if (this.isClosed || this.#coming !== coming) return;
+  async #applyBacklog(): Promise<void> {
+    const backlog = this.#backlog ?? [];
+    for (const [at, change] of backlog.entries()) {
+      this.#apply(change);
+      if (at % BATCH_SIZE < BATCH_SIZE - 1) continue;
+      await new Promise<void>((resolve) => this.#parts.timers.immediate(resolve));
+      if (this.isClosed || this.#backlog !== backlog) return;
     }
-    this.#coming = undefined;
+    this.#backlog = undefined;
     this.#ready.resolve();
   }
 
-  #take(change: KeyChange): void {
+  #apply(change: KeyChange): void {
     const { key, revision } = change;
     // This node's own writes are applied before the watch reports them.
     if (revision <= (this.#revisions.get(key) ?? 0)) return;
@@ -145,9 +145,9 @@ export class MemoryCopy {
     const record = change.value as unknown as FactRecord | null;
     if (!record) return;
     const { id, text, about, atMs, tokens, vector, by } = record;
-    const isToday = by === this.#parts.embedder.name;
-    if (!isToday) this.lackVectors.set(id, { record, revision });
+    const isCurrent = by === this.#parts.embedder.name;
+    if (!isCurrent) this.lackVectors.set(id, { record, revision });
     const fact = { id, text, atMs, tokens, ...(about === undefined ? {} : { about }) };
-    this.#index.put(fact, isToday ? new Int8Array(Buffer.from(vector, 'base64')) : undefined);
+    this.#index.put(fact, isCurrent ? new Int8Array(Buffer.from(vector, 'base64')) : undefined);
   }
 }

@@ -6,7 +6,7 @@
 import { DatabaseSync, type StatementSync } from 'node:sqlite';
 import type { Fact } from '../../../runtime/index.ts';
 
-interface Held {
+interface IndexedFact {
   readonly row: number;
   readonly fact: Fact;
   readonly vector: Int8Array | undefined;
@@ -25,7 +25,7 @@ const K = 10;
 const WORDS_MAX = 300;
 const words = new Intl.Segmenter(undefined, { granularity: 'word' });
 /** Stop words, which occur in almost every query. */
-const STOP = new Set(
+const STOP_WORDS = new Set(
   'a an and are as at be been but by can could do does did for from get go had has have he her him his how i if in into is it its may me my no not of on one or our out s she should so t than that the their them then there they this to up us was we were what when where which who whom whose why will with would you your'.split(
     ' ',
   ),
@@ -34,7 +34,7 @@ const STOP = new Set(
 /** The search index of one agent's memory. */
 export class MemoryIndex {
   readonly #database = new DatabaseSync(':memory:');
-  readonly #held = new Map<string, Held>();
+  readonly #facts = new Map<string, IndexedFact>();
   readonly #ids = new Map<number, string>();
   readonly #insert: StatementSync;
   readonly #delete: StatementSync;
@@ -55,16 +55,16 @@ export class MemoryIndex {
   }
 
   get size(): number {
-    return this.#held.size;
+    return this.#facts.size;
   }
 
   get(id: string): Fact | undefined {
-    return this.#held.get(id)?.fact;
+    return this.#facts.get(id)?.fact;
   }
 
   /** Returns the facts in insertion order. */
   facts(): readonly Fact[] {
-    return [...this.#held.values()].map(({ fact }) => fact);
+    return [...this.#facts.values()].map(({ fact }) => fact);
   }
 
   /**
@@ -74,16 +74,16 @@ export class MemoryIndex {
     this.delete(fact.id);
     const row = ++this.#lastRow;
     this.#insert.run(row, wordsOf(wholeText(fact)).join(' '));
-    this.#held.set(fact.id, { row, fact, vector, length: vector ? lengthOf(vector) : 0 });
+    this.#facts.set(fact.id, { row, fact, vector, length: vector ? lengthOf(vector) : 0 });
     this.#ids.set(row, fact.id);
   }
 
   delete(id: string): void {
-    const held = this.#held.get(id);
-    if (!held) return;
-    this.#held.delete(id);
-    this.#ids.delete(held.row);
-    this.#delete.run(held.row);
+    const indexed = this.#facts.get(id);
+    if (!indexed) return;
+    this.#facts.delete(id);
+    this.#ids.delete(indexed.row);
+    this.#delete.run(indexed.row);
   }
 
   /**
@@ -107,7 +107,7 @@ export class MemoryIndex {
   #byWords(query: string): readonly string[] {
     const wanted = new Set(
       wordsOf(query)
-        .filter((word) => !STOP.has(word))
+        .filter((word) => !STOP_WORDS.has(word))
         .slice(0, WORDS_MAX),
     );
     if (wanted.size === 0) return [];
@@ -119,9 +119,9 @@ export class MemoryIndex {
   #byMeaning(wanted: Int8Array): readonly string[] {
     const nearest: { readonly id: string; readonly score: number }[] = [];
     let least = 0;
-    for (const [id, { vector, length }] of this.#held) {
+    for (const [id, { vector, length }] of this.#facts) {
       if (!vector || vector.length !== wanted.length) continue;
-      const score = product(vector, wanted) / length;
+      const score = dotProduct(vector, wanted) / length;
       if (score <= least) continue;
       const at = nearest.findIndex((each) => each.score < score);
       nearest.splice(at < 0 ? nearest.length : at, 0, { id, score });
@@ -161,7 +161,7 @@ const normalized = (text: string): string =>
  * The dot product, with four independent sums that the CPU can pipeline. Vector lengths are
  * multiples of four.
  */
-function product(one: Int8Array, other: Int8Array): number {
+function dotProduct(one: Int8Array, other: Int8Array): number {
   let a = 0;
   let b = 0;
   let c = 0;
@@ -175,7 +175,7 @@ function product(one: Int8Array, other: Int8Array): number {
   return a + b + c + d;
 }
 
-const lengthOf = (vector: Int8Array): number => Math.sqrt(product(vector, vector)) || 1;
+const lengthOf = (vector: Int8Array): number => Math.sqrt(dotProduct(vector, vector)) || 1;
 
 /** Quantises a vector to one byte per component. */
 export function packedVector(vector: ArrayLike<number>): Int8Array {

@@ -42,10 +42,10 @@ export function openNodeMemories(parts: NodeMemoriesParts): {
     count: texts.count,
     embedder: embeddings === undefined ? texts.embedder : embedderOf(embeddings, models),
     openState: async () => {
-      if (!cluster) return openAlone(parts);
+      if (!cluster) return openStandalone(parts);
       const state = await cluster.openState('memories', log);
-      const brought = state.ok ? await bringMemories(parts, state.value) : state;
-      return brought.ok ? state : brought;
+      const imported = state.ok ? await importLocalMemories(parts, state.value) : state;
+      return imported.ok ? state : imported;
     },
   });
   const begin = (): void => {
@@ -100,7 +100,7 @@ const OFFLINE = 'offline';
 /** The file used by a node without a cluster. */
 const MEMORIES_FILE = 'memories.db';
 
-async function openAlone({ options, ports }: NodeMemoriesParts): Promise<Result<SharedState>> {
+async function openStandalone({ options, ports }: NodeMemoriesParts): Promise<Result<SharedState>> {
   const { dataDir, recoverJournal } = options;
   if (dataDir === 'memory') return success(memoryState());
   return openSqliteState({
@@ -115,14 +115,14 @@ async function openAlone({ options, ports }: NodeMemoriesParts): Promise<Result<
  * Moves the memories from this node's time without a cluster into the cluster. The cluster's facts
  * are newer and win.
  */
-async function bringMemories(
+async function importLocalMemories(
   parts: NodeMemoriesParts,
   cluster: SharedState,
 ): Promise<Result<void>> {
   const { dataDir } = parts.options;
   const file = join(dataDir, MEMORIES_FILE);
   if (dataDir === 'memory' || !fs.existsSync(file)) return success(undefined);
-  const own = await openAlone(parts);
+  const own = await openStandalone(parts);
   if (!own.ok) return own;
   const copied = await copyAll(own.value, cluster);
   await own.value.close();

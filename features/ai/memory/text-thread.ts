@@ -12,7 +12,7 @@ export type TextTask =
 let model: Promise<EmbeddingsModel> | undefined;
 /** Only the start of a text is embedded. The rest adds little and costs time. */
 const CHARACTERS_MAX = 1_000;
-const AT_ONCE = 16;
+const BATCH_SIZE = 16;
 
 /** Returns a token count or a vector for each text. */
 export default async function work({ kind, texts }: TextTask): Promise<number[] | number[][]> {
@@ -22,8 +22,10 @@ export default async function work({ kind, texts }: TextTask): Promise<number[] 
   }
   model ??= load();
   const vectors: number[][] = [];
-  for (let at = 0; at < texts.length; at += AT_ONCE) {
-    const some = texts.slice(at, at + AT_ONCE).map((text) => text.slice(0, CHARACTERS_MAX) || ' ');
+  for (let at = 0; at < texts.length; at += BATCH_SIZE) {
+    const some = texts
+      .slice(at, at + BATCH_SIZE)
+      .map((text) => text.slice(0, CHARACTERS_MAX) || ' ');
     vectors.push(...(await (await model).embed(some)));
   }
   return vectors;

@@ -19,7 +19,7 @@ import type {
   TokenUse,
 } from '../../../sandbox/index.ts';
 import { postJson, RateLimiter, redactor, type ServiceParts } from '../../../sandbox/index.ts';
-import { WIRES, type Wire } from './providers.ts';
+import { ADAPTERS, type ProviderAdapter } from './providers.ts';
 import { AnswerStream } from './response-stream.ts';
 
 export interface ModelsParts extends ServiceParts {
@@ -70,11 +70,11 @@ const STREAM_BYTES = 32 * ANSWER_BYTES;
 /** Calls the models that the operator has configured. */
 export class ModelService implements Models {
   readonly #parts: ModelsParts;
-  readonly #bounds: ReadonlyMap<string, RateLimiter>;
+  readonly #rateLimiters: ReadonlyMap<string, RateLimiter>;
 
   constructor(parts: ModelsParts) {
     this.#parts = parts;
-    this.#bounds = new Map(
+    this.#rateLimiters = new Map(
       Object.entries(parts.models).map(([name, { perMinute }]) => [
         name,
         new RateLimiter(perMinute),
@@ -97,7 +97,7 @@ export class ModelService implements Models {
     const model = found.value;
     const { messages, tools = [], mayCall = true } = asked;
     const { temperature, timeoutMs, maxTokens, stream = false } = asked;
-    const wire: Wire = WIRES[model.api ?? 'openai'];
+    const wire: ProviderAdapter = ADAPTERS[model.api ?? 'openai'];
     if (wire.hasNoTools && tools.length > 0)
       return failure('SERVICE_REFUSED', {
         service,
@@ -114,15 +114,15 @@ export class ModelService implements Models {
     };
     const body = JSON.stringify(wire.ask(question));
     const { secrets } = this.#parts;
-    const enough = new AbortController();
+    const overflow = new AbortController();
     const pieces = stream
       ? new AnswerStream(secrets.values(), onText, {
           pieceOf: wire.piece,
           maxCharacters: ANSWER_BYTES,
-          onTooLong: () => enough.abort(),
+          onTooLong: () => overflow.abort(),
         })
       : undefined;
-    const given = AbortSignal.any([enough.signal, ...(signal ? [signal] : [])]);
+    const given = AbortSignal.any([overflow.signal, ...(signal ? [signal] : [])]);
     const maxBytes = stream ? STREAM_BYTES : ANSWER_BYTES;
     const onBody = pieces && ((chunk: Uint8Array) => pieces.take(chunk));
     const posted = await postJson(
@@ -176,8 +176,8 @@ export class ModelService implements Models {
     );
     if (!posted.ok) return this.#failed(asked.model, posted);
     const answer = parsed(posted.value, isVectors);
-    if (answer?.data.length !== texts.length) return somethingElse(service);
-    const inputTokens = answer.usage?.prompt_tokens ?? aboutTokens(texts);
+    if (answer?.data.length !== texts.length) return unexpectedResponse(service);
+    const inputTokens = answer.usage?.prompt_tokens ?? estimateTokens(texts);
     this.#parts.onUse({ model: asked.model, tenant, inputTokens, outputTokens: 0 });
     const inOrder = answer.data.toSorted((one, other) => one.index - other.index);
     // Embeddings have at most seven significant digits.
@@ -191,15 +191,15 @@ export class ModelService implements Models {
   /** A request that never reached the provider does not count against the rate limit. */
   #failed(model: string, failed: Failure): Failure {
     const { mayCost } = failed.error.details as { readonly mayCost?: true };
-    if (failed.error.code === 'SERVICE_FAILED' && !mayCost) this.#bounds.get(model)?.refund();
+    if (failed.error.code === 'SERVICE_FAILED' && !mayCost) this.#rateLimiters.get(model)?.refund();
     return failed;
   }
 
   #admit(name: string, service: string): Result<LlmModel> {
-    const bound = this.#bounds.get(name);
-    const model = bound && this.#parts.models[name];
+    const limiter = this.#rateLimiters.get(name);
+    const model = limiter && this.#parts.models[name];
     if (!model) return failure('SERVICE_UNKNOWN', { service, section: 'llm' });
-    const admitted = bound.admit(service, this.#parts.clock.monotonicMs());
+    const admitted = limiter.admit(service, this.#parts.clock.monotonicMs());
     return admitted.ok ? success(model) : admitted;
   }
 
@@ -208,21 +208,23 @@ export class ModelService implements Models {
     { model, tenant, messages, tools = [] }: Completion,
     { service, provider }: { readonly service: string; readonly provider: string },
   ): Result<Json> {
-    if (!answer) return somethingElse(service);
+    if (!answer) return unexpectedResponse(service);
     const [choice] = answer.choices;
     // Redacts again after parsing, because the provider may have escaped a secret.
     const redact = redactor(this.#parts.secrets.values());
-    const said = redact(choice?.message.content ?? '');
-    const calls = (choice?.message.tool_calls ?? []).map(callOf).map((call) => clean(call, redact));
+    const reply = redact(choice?.message.content ?? '');
+    const calls = (choice?.message.tool_calls ?? [])
+      .map(callOf)
+      .map((call) => redactJson(call, redact));
     const { prompt_tokens, completion_tokens } = answer.usage ?? {};
     const asked = messages.flatMap(({ content, calls: made = [] }) => [content, textOf(made)]);
-    const inputTokens = prompt_tokens ?? aboutTokens([...asked, textOf(tools)]);
-    const outputTokens = completion_tokens ?? aboutTokens([said, textOf(calls)]);
+    const inputTokens = prompt_tokens ?? estimateTokens([...asked, textOf(tools)]);
+    const outputTokens = completion_tokens ?? estimateTokens([reply, textOf(calls)]);
     this.#parts.onUse({ model, tenant, inputTokens, outputTokens });
     return success({
       provider,
       model: answer.model ?? model,
-      text: said,
+      text: reply,
       ...(calls.length > 0 ? { calls } : {}),
       finishReason: choice?.finish_reason ?? null,
       usage: { inputTokens, outputTokens },
@@ -234,17 +236,17 @@ const textOf = (parts: readonly unknown[]): string =>
   parts.length === 0 ? '' : JSON.stringify(parts);
 
 /** Redacts secrets in a value, including its keys. */
-function clean(value: Json, redact: (text: string) => string): Json {
+function redactJson(value: Json, redact: (text: string) => string): Json {
   if (typeof value === 'string') return redact(value);
-  if (Array.isArray(value)) return value.map((part) => clean(part, redact));
+  if (Array.isArray(value)) return value.map((part) => redactJson(part, redact));
   if (typeof value !== 'object' || value === null) return value;
   return Object.fromEntries(
-    Object.entries(value).map(([name, part]) => [redact(name), clean(part, redact)]),
+    Object.entries(value).map(([name, part]) => [redact(name), redactJson(part, redact)]),
   );
 }
 
 /** Estimates tokens for providers that report no usage, because their calls still cost money. */
-const aboutTokens = (texts: readonly string[]): number =>
+const estimateTokens = (texts: readonly string[]): number =>
   texts.reduce((sum, text) => sum + Math.ceil(text.length / 4), 0);
 
 const tooLong = (service: string) => {
@@ -254,17 +256,17 @@ const tooLong = (service: string) => {
 
 /** Some providers omit the call ID, and omit the arguments of a tool without parameters. */
 function callOf({ id, function: made }: Static<typeof CallSchema>, at: number): Json {
-  const input = parsed(made.arguments?.trim() || '{}', isSound);
+  const input = parsed(made.arguments?.trim() || '{}', isStorable);
   return { id: id || `call-${at}`, tool: made.name, ...(input === undefined ? {} : { input }) };
 }
 /**
  * JSON text can hold deeper nesting and larger numbers than an event history or a skill accepts.
  */
-const isSound = (value: unknown, levels = LEVELS): value is Json =>
+const isStorable = (value: unknown, levels = DEPTH_MAX): value is Json =>
   typeof value === 'object' && value !== null
-    ? levels > 0 && Object.values(value).every((part) => isSound(part, levels - 1))
+    ? levels > 0 && Object.values(value).every((part) => isStorable(part, levels - 1))
     : typeof value !== 'number' || Number.isFinite(value);
-const LEVELS = 40;
+const DEPTH_MAX = 40;
 
 function parsed<T>(
   text: string,
@@ -279,7 +281,7 @@ function parsed<T>(
   }
 }
 
-const somethingElse = (service: string) =>
+const unexpectedResponse = (service: string) =>
   failure('SERVICE_FAILED', {
     service,
     reason: 'the response has an unexpected format',

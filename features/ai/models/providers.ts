@@ -30,7 +30,7 @@ export interface AnswerPiece {
   readonly error?: unknown;
 }
 
-export interface Wire {
+export interface ProviderAdapter {
   readonly headers: Readonly<Record<string, string>>;
   /** The header that carries the API key, and the prefix of its value. */
   readonly secretIn: { readonly name: string; readonly prefix: string };
@@ -55,7 +55,7 @@ function toOpenai({ role, content, calls = [], call }: Message): object {
   return tool_calls.length > 0 ? { role, content: content || null, tool_calls } : { role, content };
 }
 
-const openai: Wire = {
+const openai: ProviderAdapter = {
   headers: {},
   secretIn: { name: 'authorization', prefix: 'Bearer ' },
   ask: ({ model, messages, tools, mayCall, maxTokens, temperature, stream }) => ({
@@ -146,7 +146,7 @@ function toAnthropic(messages: readonly Message[]): readonly object[] {
   return all;
 }
 
-const anthropic: Wire = {
+const anthropic: ProviderAdapter = {
   headers: { 'anthropic-version': '2023-06-01' },
   secretIn: { name: 'x-api-key', prefix: '' },
   ask: ({ model, messages, tools, mayCall, maxTokens, temperature, stream }) => {
@@ -234,7 +234,7 @@ function transcriptOf(messages: readonly Message[]): string {
   return [...lines, 'assistant:'].join('\n\n');
 }
 
-const openInference: Wire = {
+const openInference: ProviderAdapter = {
   headers: {},
   secretIn: openai.secretIn,
   ask: ({ messages, maxTokens: max_tokens, temperature }) => ({
@@ -254,4 +254,4 @@ const openInference: Wire = {
 };
 
 /** The adapters, by their name in effects.yaml. */
-export const WIRES = { openai, anthropic, 'open-inference': openInference } as const;
+export const ADAPTERS = { openai, anthropic, 'open-inference': openInference } as const;

@@ -5,10 +5,10 @@
  */
 import { createParser } from 'eventsource-parser';
 import { redactor } from '../../../sandbox/index.ts';
-import type { AnswerPiece, CallPiece, Wire } from './providers.ts';
+import type { AnswerPiece, CallPiece, ProviderAdapter } from './providers.ts';
 
 interface Options {
-  readonly pieceOf?: Wire['piece'];
+  readonly pieceOf?: ProviderAdapter['piece'];
   /** The limit on the text and the tool call arguments together. */
   readonly maxCharacters?: number;
   /** Called once when the limit is exceeded. Further input is ignored. */

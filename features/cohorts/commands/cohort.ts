@@ -12,7 +12,13 @@ import {
 import { printTable } from '../../../cli/shared/table.ts';
 import { memberListsOf } from '../../../cluster/index.ts';
 import { failure } from '../../../contracts/index.ts';
-import { COHORTS_FILE, openCohort, readCohorts, seatsTaken, type Watch } from '../cohorts.ts';
+import {
+  COHORTS_FILE,
+  type CohortObservation,
+  openCohort,
+  readCohorts,
+  seatsTaken,
+} from '../cohorts.ts';
 import { aliveIn } from './monitor.ts';
 
 export async function cohortStatusCommand({ data, json }: GlobalOptions): Promise<number> {
@@ -73,7 +79,7 @@ export async function cohortStatusCommand({ data, json }: GlobalOptions): Promis
 
 const row = (name: string, text: string): void =>
   printTable([[name, text]], { indent: 2, widths: [8], fit: 'wrap' });
-const runsOf = ({ runs, notWell }: Watch): string => `${runs} runs, ${notWell} failed`;
+const runsOf = ({ runs, notWell }: CohortObservation): string => `${runs} runs, ${notWell} failed`;
 
 /** Formats a duration, rounded down. */
 function formatPeriod(ms: number): string {

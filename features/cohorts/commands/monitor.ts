@@ -3,9 +3,15 @@ import { ControlClient } from '../../../api/control/client.ts';
 import { printNote } from '../../../cli/shared/output.ts';
 import type { TimerHandle } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
-import type { Ends, GroupStatus } from '../../../ops/index.ts';
+import type { GroupStatus, OutcomeCounts } from '../../../ops/index.ts';
 import type { NodeStatus } from '../../../runtime/index.ts';
-import { afterLook, keepSeen, LOOK_EVERY_MS, openCohort, readCohorts } from '../cohorts.ts';
+import {
+  afterObservation,
+  OBSERVE_INTERVAL_MS,
+  openCohort,
+  readCohorts,
+  saveProgress,
+} from '../cohorts.ts';
 
 /**
  * Counts the live cluster members that this directory's nodes see. Returns undefined if none is
@@ -32,21 +38,21 @@ export function startMonitor(dataDir: string): () => void {
     if (!first.ok || !first.value)
       return first.ok ? undefined : `${first.error.message}; no node can join`;
     const query = { kind: 'ends', sinceMs: first.value.seen.watch?.sinceMs ?? clock.wallMs() };
-    const ends = await new ControlClient(dataDir).post<Ends>('/v1/queries', query);
+    const ends = await new ControlClient(dataDir).post<OutcomeCounts>('/v1/queries', query);
     const alive = await aliveIn(dataDir);
     // The file is read again, because a node may have joined during the queries.
     const now = readCohorts(dataDir);
     if (!ends.ok || alive === undefined || !now.ok || !now.value) return undefined;
     const { file, seen } = now.value;
-    const next = afterLook(file, seen, { nowMs: clock.wallMs(), alive, ends: ends.value });
-    const kept = keepSeen(dataDir, next);
+    const next = afterObservation(file, seen, { nowMs: clock.wallMs(), alive, ends: ends.value });
+    const kept = saveProgress(dataDir, next);
     if (!kept.ok) return kept.error.message;
     const isOpened = next.kept.length > seen.kept.length;
     return isOpened ? `cohort ${openCohort(file, next).name} is open` : undefined;
   };
   let timer: TimerHandle | undefined;
   const scheduleCheck = (): void => {
-    timer = timers.after(LOOK_EVERY_MS, async () => {
+    timer = timers.after(OBSERVE_INTERVAL_MS, async () => {
       const note = (await check()) ?? '';
       if (note !== '' && note !== lastNote) printNote(note);
       lastNote = note;

@@ -27,8 +27,8 @@ import {
   openEnvelope,
   senderOf,
 } from '../../../transport/index.ts';
-import { bodiesOf, checkQuestion, type PeerAnswer, peerSubject } from '../messages.ts';
-import { type FederationNow, tenantOf, watchFederation } from '../peers-file.ts';
+import { bodiesOf, checkPeerRequest, type PeerAnswer, peerSubject } from '../messages.ts';
+import { type FederationReader, tenantOf, watchFederation } from '../peers-file.ts';
 import { cardOf } from './agent-card.ts';
 import { cancelRun, forwardRun, messageForPeer, type PeerSession } from './peer-runs.ts';
 
@@ -46,7 +46,7 @@ const OPEN_BYTES_MAX = 64 * 1024 * 1024;
 /** Serves the peer clusters of a data directory. */
 export class PeerGateway {
   readonly #context: HttpContext;
-  readonly #federation: FederationNow;
+  readonly #federation: FederationReader;
   readonly #closed = new AbortController();
   #gateway: { readonly place: string; readonly nats: Nats } | undefined;
   #pollTimer: TimerHandle | undefined;
@@ -154,7 +154,7 @@ export class PeerGateway {
     if (payload === null) return failure('NODE_AWAY', { reason: 'the request body is corrupt' });
     const valid = refuseTooComplex(payload) ?? checkedCanonicalJson(payload, 'question');
     if (!valid.ok) return valid;
-    const question = checkQuestion(payload);
+    const question = checkPeerRequest(payload);
     if (!question.ok)
       return failure('ARGUMENT_INVALID', { argument: 'question', ...question.mismatch });
     const { value: request } = question;

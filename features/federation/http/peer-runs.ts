@@ -36,7 +36,7 @@ import {
   type RunReport,
   skillsIn,
 } from '../../../runs/index.ts';
-import { claimOf, EVENTS_MAX, HOPS_MAX, type PeerNews, type PeerQuestion } from '../messages.ts';
+import { claimOf, EVENTS_MAX, HOPS_MAX, type PeerProgress, type PeerRequest } from '../messages.ts';
 import type { Federation, Peer } from '../peers-file.ts';
 
 /** A request from an authenticated peer cluster. */
@@ -44,7 +44,7 @@ export interface PeerSession extends Pick<ApiRequest, 'caller' | 'node' | 'quota
   readonly federation: Federation;
   readonly peer: Peer;
 }
-type Forward = Extract<PeerQuestion, { wish: 'forward' }>;
+type Forward = Extract<PeerRequest, { wish: 'forward' }>;
 
 /**
  * Labels with the hashes of the original plan and input. The result is signed for these, whatever a
@@ -69,7 +69,7 @@ const keyOf = ({ peer }: PeerSession, task: string): string => `${peer.key} ${ta
 export async function forwardRun(
   session: PeerSession,
   question: Forward,
-): Promise<Result<PeerNews>> {
+): Promise<Result<PeerProgress>> {
   const { task, work, again, after } = question;
   const { whenSpent: _, ...budget } = question.budget;
   const runId = runIdFor(session.caller, keyOf(session, task));
@@ -218,8 +218,8 @@ async function pollEvents(
 }
 
 /** Strips an event of local user names and skill output, which the peer must not see. */
-function redactEvent(event: RunEvent): PeerNews['events'][number] {
-  const { type, step, call, attempt, error } = eventOf(event) as PeerNews['events'][number] & {
+function redactEvent(event: RunEvent): PeerProgress['events'][number] {
+  const { type, step, call, attempt, error } = eventOf(event) as PeerProgress['events'][number] & {
     readonly error?: SkeinError;
   };
   return { type, step, call, attempt, code: error?.code };
@@ -233,7 +233,7 @@ function outcomeOf(
     task,
     all,
   }: { visit: PeerSession; report: RunReport; task: string; all: RunEvent[] },
-): PeerNews['outcome'] {
+): PeerProgress['outcome'] {
   const isWithdrawn = (ended: { ok: true } | { ok: false; error: SkeinError }): boolean =>
     !ended.ok &&
     ended.error.code === 'RUN_CANCELLED' &&

@@ -11,7 +11,7 @@ import { costOf } from '../../../actors/index.ts';
 import { valueIn } from '../../../contracts/index.ts';
 import { type Claim, commitmentOf } from '../../../features/accounts/ledger/claims.ts';
 import type { Order } from '../../../features/accounts/ledger/orders.ts';
-import { checkBooks } from '../../../features/accounts/ledger/settlement.ts';
+import { verifyLedgerExport } from '../../../features/accounts/ledger/settlement.ts';
 import { realPorts } from '../../../host/index.ts';
 import { openSqliteJournal } from '../../../store/index.ts';
 import {
@@ -116,7 +116,7 @@ async function play(scenario: Scenario, cut: LedgerHarness['cut'], notes: string
       states.length === 0 || states.some(isSo),
       `it ends with ${JSON.stringify({ balances, open })}`,
     );
-    assert.deepEqual(await checkBooks(world.lines()), await world.settlement());
+    assert.deepEqual(await verifyLedgerExport(world.lines()), await world.settlement());
     valueIn(await journal.verify());
   } finally {
     await world.ledger.close();

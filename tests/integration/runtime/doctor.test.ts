@@ -8,7 +8,7 @@ import { nkeys } from '@nats-io/transport-node';
 import { afterEach, describe, expect, it } from 'vitest';
 import { Gossip } from '../../../cluster/index.ts';
 import { realClock, realPorts } from '../../../host/index.ts';
-import { type Diagnosis, type DoctorOptions, examine } from '../../../ops/doctor/examine.ts';
+import { type Diagnosis, type DoctorOptions, runDoctor } from '../../../ops/doctor/examine.ts';
 import { keySeedOf } from '../../../runtime/data-directory/node-key-file.ts';
 import { inspectNodeKey, type SkeinNode } from '../../../runtime/index.ts';
 import { startNode } from '../../../start.ts';
@@ -44,7 +44,7 @@ async function folder(): Promise<string> {
 const { log } = recordingLog();
 async function diagnose(options: Partial<DoctorOptions>): Promise<Diagnosis> {
   const dataDir = options.dataDir ?? (await folder());
-  return examine({ cluster: 'ill', ports: realPorts, log, ...options, dataDir });
+  return runDoctor({ cluster: 'ill', ports: realPorts, log, ...options, dataDir });
 }
 
 const verdictOf = ({ checks }: Diagnosis, layer: string): string | undefined =>

@@ -13,7 +13,7 @@ import {
 } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
 import { backUp } from '../../../ops/backup.ts';
-import type { Patient } from '../../../ops/doctor/check.ts';
+import type { DoctorContext } from '../../../ops/doctor/check.ts';
 import { storesCheck } from '../../../ops/doctor/stores.ts';
 import { equalNodes } from '../../../ops/groups/group-options.ts';
 import { planNuke } from '../../../ops/nuke/plan.ts';
@@ -68,7 +68,8 @@ async function run(node: SkeinNode, skill: string, input: Json = {}): Promise<un
 
 const askStopped = async (dataDir: string, query: JournalQuery): Promise<Answer> =>
   valueIn(await askStoppedNode(dataDir, query, timers));
-const doctor = (dataDir: string) => storesCheck.look({ dataDir, ports: realPorts } as Patient);
+const doctor = (dataDir: string) =>
+  storesCheck.look({ dataDir, ports: realPorts } as DoctorContext);
 const migrate = async (dataDir: string, onProgress?: (line: string) => void) =>
   valueIn(await prepareDataDir(dataDir, { ports: realPorts, onProgress }));
 const runOf = ({ expected }: Fixture, plan: string): Answer =>

@@ -15,7 +15,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { loadChecks } from '../../../features.ts';
 import { realPorts } from '../../../host/index.ts';
-import type { GateReport, GateWorld } from '../../../ops/validate/gate.ts';
+import type { ValidationContext, ValidationReport } from '../../../ops/validate/gate.ts';
 import { validate } from '../../../ops/validate/index.ts';
 import type { NodeStatus, SkeinNode } from '../../../runtime/index.ts';
 import { startNode } from '../../../start.ts';
@@ -35,7 +35,10 @@ afterEach(async () => {
   for (const close of open.splice(0).reverse()) await close();
 });
 
-const pass = (dataDir: string, world: Partial<GateWorld> = {}): Promise<readonly GateReport[]> => {
+const pass = (
+  dataDir: string,
+  world: Partial<ValidationContext> = {},
+): Promise<readonly ValidationReport[]> => {
   const status = async (): Promise<undefined> => undefined;
   const defaults = {
     policyFile: undefined,
@@ -47,7 +50,7 @@ const pass = (dataDir: string, world: Partial<GateWorld> = {}): Promise<readonly
   };
   return validate({ dataDir, featureChecks, ...defaults, ...world });
 };
-const idsOf = (gates: readonly GateReport[], result: string): readonly string[] =>
+const idsOf = (gates: readonly ValidationReport[], result: string): readonly string[] =>
   gates.filter((gate) => gate.result === result).map(({ id }) => id);
 
 withNats.describe('the gates of a data directory', () => {

@@ -1,13 +1,13 @@
 /** Who is let into a cluster that grows by cohorts, and when the next opens. */
 import { describe, expect, it } from 'vitest';
 import {
-  afterLook,
+  afterObservation,
+  type CohortProgress,
   type Cohorts,
   judgeApplicant,
-  LOOK_EVERY_MS,
-  NOTHING_SEEN,
+  NO_PROGRESS,
+  OBSERVE_INTERVAL_MS,
   openCohort,
-  type Seen,
 } from '../../../features/cohorts/cohorts.ts';
 import type { MemberLine } from '../../../transport/index.ts';
 
@@ -23,16 +23,16 @@ const HOUR = 360;
 describe('the next cohort', () => {
   /** Ten runs at each look, from the beginning of the watch on. */
   function watcher() {
-    let [seen, nowMs, looks] = [NOTHING_SEEN, 0, 0];
+    let [seen, nowMs, looks] = [NO_PROGRESS, 0, 0];
     let failed = 0;
     const look = (
       times: number,
-      { alive = 5, runs = 10, fails = 0, afterMs = LOOK_EVERY_MS } = {},
+      { alive = 5, runs = 10, fails = 0, afterMs = OBSERVE_INTERVAL_MS } = {},
     ) => {
       for (let at = 0; at < times; at++) {
         [nowMs, looks, failed] = [nowMs + afterMs, looks + runs, failed + fails];
         const ends = { OK: looks - failed, SKILL_THREW: failed, RUN_CANCELLED: 0 };
-        seen = afterLook(file, seen, { nowMs, alive, ends });
+        seen = afterObservation(file, seen, { nowMs, alive, ends });
         if (seen.watch?.sinceMs === nowMs) [looks, failed] = [0, 0];
       }
       return openCohort(file, seen).name;
@@ -51,7 +51,7 @@ describe('the next cohort', () => {
   it.each<[string, object]>([
     ['with too few nodes', { alive: 4 }],
     ['in which nobody looked', { afterMs: 3_600_000 }],
-    ['of a clock that goes back', { afterMs: -LOOK_EVERY_MS }],
+    ['of a clock that goes back', { afterMs: -OBSERVE_INTERVAL_MS }],
     ['without runs', { runs: 0 }],
   ])('does not open for time %s', (_, how) => {
     expect(watcher().look(3 * HOUR, how)).toBe('canary');
@@ -79,8 +79,8 @@ describe('a guest', () => {
     { kind: 'node', key: 'ada-1', name: 'n1', through: 'ada' },
     { kind: 'node', key: 'old-1', name: 'n1', through: 'old' },
   ];
-  const seen: Seen = {
-    ...NOTHING_SEEN,
+  const seen: CohortProgress = {
+    ...NO_PROGRESS,
     places: { ada: { device: 'd', network: 'n' }, gone: { device: 'e', network: 'n' } },
   };
   const limited = { ...file, nodesPerDevice: 3, nodesPerNetwork: 4 };
@@ -102,7 +102,7 @@ describe('a guest', () => {
 });
 
 it('no cohort opens because another is taken out of the file, or put into it', () => {
-  const seen = { ...NOTHING_SEEN, kept: [{ cohort: 'canary' }] } as Seen;
+  const seen = { ...NO_PROGRESS, kept: [{ cohort: 'canary' }] } as CohortProgress;
   const openOf = (...names: string[]) =>
     openCohort({ ...file, cohorts: names.map((name) => ({ name, nodes: 9 })) }, seen).name;
   expect([openOf('beta', 'open'), openOf('first', 'canary', 'beta')]).toEqual(['beta', 'beta']);

@@ -5,7 +5,7 @@ import type { SimulatedSkill } from '../../../chaos/environment/index.ts';
 import { failure, type NodeId, success, type Terms, valueIn } from '../../../contracts/index.ts';
 import { DEFAULT_RESOURCES } from '../../../contracts/schemas.ts';
 import { type Claim, signClaim } from '../../../features/accounts/ledger/claims.ts';
-import { findOut } from '../../../features/accounts/spot-checks.ts';
+import { findWrongResults } from '../../../features/accounts/spot-checks.ts';
 import { packageOf } from '../../../skills/index.ts';
 import { unavailable } from '../../../store/index.ts';
 import { settled } from '../../../testing.ts';
@@ -294,8 +294,8 @@ describe('a contradiction', () => {
       result: failure('SKILL_REFUSED', { skill: 's', reason: 'no' }),
       limitTouched: false,
     };
-    expect(await findOut(question, ['a'], async () => refused)).toEqual({ wrong: [] });
-    const found = await findOut(question, ['false', 'lie'], async ({ grants }) => ({
+    expect(await findWrongResults(question, ['a'], async () => refused)).toEqual({ wrong: [] });
+    const found = await findWrongResults(question, ['false', 'lie'], async ({ grants }) => ({
       result: success(null),
       limitTouched: false,
       outputHash: `${grants.log}`,

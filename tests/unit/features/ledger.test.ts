@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { commitmentOf } from '../../../features/accounts/ledger/claims.ts';
 import type { Order } from '../../../features/accounts/ledger/orders.ts';
 import { disputeIdOf } from '../../../features/accounts/ledger/postings.ts';
-import { checkBooks } from '../../../features/accounts/ledger/settlement.ts';
+import { verifyLedgerExport } from '../../../features/accounts/ledger/settlement.ts';
 import {
   claimBy,
   deposit,
@@ -239,15 +239,15 @@ describe('a settlement', () => {
     const world = await withStory();
     const lines: string[] = [];
     for await (const line of world.lines()) lines.push(line);
-    expect(await checkBooks(lines)).toEqual(await world.settlement());
+    expect(await verifyLedgerExport(lines)).toEqual(await world.settlement());
     const text = lines.join('\n');
     for (let at = 0; at < text.length; at += 7) {
       const changed =
         text.slice(0, at) + String.fromCharCode(text.charCodeAt(at) ^ 1) + text.slice(at + 1);
-      expect(await checkBooks(changed.split('\n')), `byte ${at}`).toBeTypeOf('string');
+      expect(await verifyLedgerExport(changed.split('\n')), `byte ${at}`).toBeTypeOf('string');
     }
     for (const at of lines.keys())
-      expect(await checkBooks(lines.toSpliced(at, 1))).toBeTypeOf('string');
+      expect(await verifyLedgerExport(lines.toSpliced(at, 1))).toBeTypeOf('string');
   });
 
   it('proves each balance against its root, and no other balance', async () => {

@@ -1,7 +1,7 @@
 /** Tenants on several nodes ask models at once: together they never spend more than a day has. */
 import { expect, it } from 'vitest';
 import { failure, success, type TenantId } from '../../../contracts/index.ts';
-import { modelsWithin } from '../../../features/ai/tenant-quotas.ts';
+import { withTenantQuotas } from '../../../features/ai/tenant-quotas.ts';
 import { memoryKeyValue } from '../../../store/index.ts';
 
 const price = { input: 0, output: 1e6 };
@@ -39,7 +39,7 @@ it.each([
     },
     embed: async () => success(null),
   };
-  const nodes = [1, 2, 3].map(() => modelsWithin(models, { values, clock, timers, tenants }));
+  const nodes = [1, 2, 3].map(() => withTenantQuotas(models, { values, clock, timers, tenants }));
   // Some wait until others give back what they did not use; in the end too little is left for one more.
   const all = Array.from({ length: 220 }, (_, at) => nodes[at % 3]?.complete(asked));
   const refused = (await Promise.all(all)).filter((each) => !each?.ok);
@@ -61,7 +61,7 @@ it('counts what was given up as the most that it may have been', async () => {
   const failing = async () =>
     failure('SERVICE_FAILED', { service: 'm', reason: 'gone', ...answers.shift() });
   const models = { price: async () => price, complete: failing, embed: failing };
-  const bounded = modelsWithin(models, { ...parts, tenants });
+  const bounded = withTenantQuotas(models, { ...parts, tenants });
   // Twenty each: the second was never asked.
   for (let at = 0; at < 3; at++)
     expect(await bounded.complete(asked)).toMatchObject({ error: { code: 'SERVICE_FAILED' } });

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
 import { seededRandom } from '../../../chaos/environment/index.ts';
-import { hasGrownFrom } from '../../../features/receipts/checkpoints.ts';
+import { verifyConsistency } from '../../../features/receipts/checkpoints.ts';
 import { TransparencyLog } from '../../../features/receipts/transparency-log.ts';
 import { newSeed, nodeKeyOf } from '../../../transport/index.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
@@ -114,15 +114,15 @@ it('proves consistency with every earlier state, and with no other state', () =>
     valueIn(log.add(...entries.slice(log.size, size)));
     roots[size] = rootIn(log.checkpoint());
     for (const before of [0, ...sizes.filter((each) => each <= size)]) {
-      const proof = log.grownFrom(before);
+      const proof = log.consistencyProof(before);
       const now = { size, root: roots[size] };
       const earlier = { size: before, root: roots[before] ?? Buffer.alloc(0) };
-      expect(hasGrownFrom(earlier, now, proof), `${before} to ${size}`).toBe(true);
+      expect(verifyConsistency(earlier, now, proof), `${before} to ${size}`).toBe(true);
       if (before === 0) continue;
-      expect(hasGrownFrom({ size: before, root: entryOf(7) }, now, proof)).toBe(false);
-      expect(hasGrownFrom(earlier, { size, root: entryOf(7) }, proof)).toBe(false);
-      if (proof.length > 0) expect(hasGrownFrom(earlier, now, proof.slice(1))).toBe(false);
-      expect(hasGrownFrom(earlier, now, [...proof, entryOf(1)])).toBe(false);
+      expect(verifyConsistency({ size: before, root: entryOf(7) }, now, proof)).toBe(false);
+      expect(verifyConsistency(earlier, { size, root: entryOf(7) }, proof)).toBe(false);
+      if (proof.length > 0) expect(verifyConsistency(earlier, now, proof.slice(1))).toBe(false);
+      expect(verifyConsistency(earlier, now, [...proof, entryOf(1)])).toBe(false);
     }
   }
 });

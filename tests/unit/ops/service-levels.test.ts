@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import {
-  causesIn,
+  failureCauses,
   grafanaDashboard,
-  levelOf,
   prometheusRules,
+  serviceLevelOf,
 } from '../../../ops/alerts/service-levels.ts';
 import { METRICS } from '../../../telemetry/metric-table.ts';
 
@@ -12,11 +12,16 @@ const ENDS = { OK: 95, INPUT_INVALID: 2, RUN_CANCELLED: 1, HTTP_STATUS: 1, SANDB
 
 describe('how well runs end', () => {
   it('counts what those who asked are not to blame for', () => {
-    const level = levelOf(ENDS, { percent: 99 });
+    const level = serviceLevelOf(ENDS, { percent: 99 });
     expect(level).toMatchObject({ runs: 100, notWell: 2, well: 0.98 });
     expect(level.burnRate).toBeCloseTo(2);
-    expect(causesIn(ENDS).map(([code]) => code)).toEqual(['HTTP_STATUS', 'SANDBOX_DIED']);
-    expect(levelOf({}, { percent: 99 })).toEqual({ runs: 0, notWell: 0, well: 1, burnRate: 0 });
+    expect(failureCauses(ENDS).map(([code]) => code)).toEqual(['HTTP_STATUS', 'SANDBOX_DIED']);
+    expect(serviceLevelOf({}, { percent: 99 })).toEqual({
+      runs: 0,
+      notWell: 0,
+      well: 1,
+      burnRate: 0,
+    });
   });
 });
 

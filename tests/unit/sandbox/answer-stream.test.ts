@@ -4,7 +4,7 @@
  */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { WIRES } from '../../../features/ai/models/providers.ts';
+import { ADAPTERS } from '../../../features/ai/models/providers.ts';
 import { AnswerStream } from '../../../features/ai/models/response-stream.ts';
 
 const SECRET = 'sk-1234567890abcdef';
@@ -76,7 +76,7 @@ describe('an Anthropic message stream', () => {
   const read = (text: string) => {
     const told: string[] = [];
     const stream = new AnswerStream([], (word) => told.push(word), {
-      pieceOf: WIRES.anthropic.piece,
+      pieceOf: ADAPTERS.anthropic.piece,
     });
     stream.take(Buffer.from(text));
     return { answer: JSON.parse(stream.end() ?? 'null'), told: told.join('') };
