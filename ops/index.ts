@@ -10,7 +10,7 @@ export {
 } from './alerts/service-levels.ts';
 export { backUp, stoppedNodes } from './backup.ts';
 export type { CheckReport } from './doctor/check.ts';
-export { runDoctor } from './doctor/examine.ts';
+export { runDoctor } from './doctor/run-doctor.ts';
 export { readClusterFile } from './groups/cluster-file.ts';
 export type { GroupStatus, RedeployRequest } from './groups/group-operator.ts';
 export { GroupOperator } from './groups/group-operator.ts';
@@ -23,6 +23,6 @@ export { dataDirsIn, nuke, refuseInUse } from './nuke/index.ts';
 export type { NukePlan } from './nuke/plan.ts';
 export { planNuke } from './nuke/plan.ts';
 export type { OperatorReport, ReportFiles } from './operator-report.ts';
-export type { ValidationReport } from './validate/gate.ts';
-export { failed, pass, skip, type ValidationCheck } from './validate/gate.ts';
+export type { ValidationReport } from './validate/check.ts';
+export { failed, pass, skip, type ValidationCheck } from './validate/check.ts';
 export { validate } from './validate/index.ts';

@@ -7,7 +7,7 @@ import {
   type ValidationCheck,
   type ValidationContext,
   type ValidationReport,
-} from './gate.ts';
+} from './check.ts';
 import {
   deadLettersCheck,
   membersCheck,
@@ -36,7 +36,7 @@ import {
   termsCheck,
 } from './stored.ts';
 
-export type { ValidationContext, ValidationReport } from './gate.ts';
+export type { ValidationContext, ValidationReport } from './check.ts';
 
 const allChecks = (featureChecks: readonly ValidationCheck[]): readonly ValidationCheck[] => [
   dataDirectoryCheck,

@@ -8,7 +8,7 @@ import {
   type ValidationCheck,
   type ValidationContext,
   type ValidationResult,
-} from './gate.ts';
+} from './check.ts';
 
 /** A warm host that was just leased is replaced within this time. */
 const WARM_MS = 5_000;

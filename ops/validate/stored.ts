@@ -42,7 +42,7 @@ import {
   type ValidationCheck,
   type ValidationContext,
   type ValidationResult,
-} from './gate.ts';
+} from './check.ts';
 
 const CONFIG_TEST_MS = 10_000;
 

@@ -15,7 +15,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { loadChecks } from '../../../features.ts';
 import { realPorts } from '../../../host/index.ts';
-import type { ValidationContext, ValidationReport } from '../../../ops/validate/gate.ts';
+import type { ValidationContext, ValidationReport } from '../../../ops/validate/check.ts';
 import { validate } from '../../../ops/validate/index.ts';
 import type { NodeStatus, SkeinNode } from '../../../runtime/index.ts';
 import { startNode } from '../../../start.ts';
