@@ -56,12 +56,7 @@ export interface LaunchOptions {
 }
 
 export function launchSpec(options: LaunchOptions): ProcessSpec {
-  const {
-    tools,
-    memoryClassMiB,
-    confinement: confinement = NO_CONFINEMENT,
-    isJitless = false,
-  } = options;
+  const { tools, memoryClassMiB, confinement = NO_CONFINEMENT, isJitless = false } = options;
   const [file = '', ...args] = [
     ...wrapperArgs(options),
     options.node ?? process.execPath,
@@ -107,12 +102,7 @@ export const HOST_ENVIRONMENT = { TZ: 'UTC', LC_ALL: 'en_US.UTF-8' } as const;
 
 /** Returns the part of the command line that precedes Node. */
 export function wrapperArgs(options: LaunchOptions): readonly string[] {
-  const {
-    tools,
-    memoryClassMiB,
-    confinement: confinement = NO_CONFINEMENT,
-    cgroupProcsFile,
-  } = options;
+  const { tools, memoryClassMiB, confinement = NO_CONFINEMENT, cgroupProcsFile } = options;
   const { setpriv, sh, prlimit, nice } = tools;
   return [
     ...(setpriv && confinement.enclosure !== 'bubblewrap' ? [setpriv, '--pdeathsig', 'KILL'] : []),

@@ -81,21 +81,20 @@ function positionsIn(source: string): PositionOf {
   }
 }
 
-const NETWORK = 'the network is had by fetch and ctx.http.request';
-const NO_MEMORY = 'no memory is shared inside the wall';
+const NETWORK = 'use fetch or ctx.http.request for network access';
+const NO_MEMORY = 'shared memory is not available in the sandbox';
 const HINTS: Readonly<Record<string, string>> = {
   XMLHttpRequest: NETWORK,
   WebSocket: NETWORK,
   EventSource: NETWORK,
   SharedArrayBuffer: NO_MEMORY,
   Atomics: NO_MEMORY,
-  WebAssembly:
-    'a skill has it that says `"webAssembly": true` in skill.json, where hosts have compilers',
-  window: 'there is no browser',
-  document: 'there is no browser',
-  console: 'lines are logged by ctx.log',
-  require: 'write import: what a skill imports is bundled with it',
-  localStorage: 'what lasts is kept by ctx.kv',
+  WebAssembly: 'set `"webAssembly": true` in skill.json; it is not available in jitless hosts',
+  window: 'there is no browser in the sandbox',
+  document: 'there is no browser in the sandbox',
+  console: 'use ctx.log for logging',
+  require: 'use import instead; imported modules are bundled with the skill',
+  localStorage: 'use ctx.kv for persistent data',
 };
 
 /**

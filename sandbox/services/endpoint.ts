@@ -72,7 +72,8 @@ const UNSENT: ReadonlySet<string> = new Set([
   'ECONNREFUSED',
   'EHOSTUNREACH',
   'ENETUNREACH',
-  'given up',
+  // The HTTP client gives this reason only if the signal was aborted before it connected.
+  'the request was aborted',
 ]);
 
 /**

@@ -5,7 +5,10 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { realClock } from '../../host/clock.ts';
 import { realHttpClient } from '../../host/http-client.ts';
+import { SecretStore } from '../../sandbox/secrets/secret-store.ts';
+import { postJson } from '../../sandbox/services/endpoint.ts';
 import { refusingHost } from '../support/own-addresses.ts';
 import { type AttackOptions, handlerOf, sandboxHarness } from '../support/sandbox.ts';
 
@@ -195,4 +198,17 @@ describe('egress', () => {
       error: { code: 'EGRESS_FAILED', details: { reason: 'ECONNREFUSED' } },
     });
   });
+});
+
+test('a service request that was aborted before it was sent is not reported as possibly billed', async () => {
+  const parts = { http: realHttpClient, secrets: new SecretStore({ env: {} }), clock: realClock };
+  const endpoint = { url: `http://${origin}/`, privateAddresses: true };
+  const options = { body: '{}', timeoutMs: 1_000, maxBytes: 1_000, signal: AbortSignal.abort() };
+  const before = seen.length;
+  const result = await postJson('model', endpoint, options, parts);
+  expect(result).toMatchObject({
+    error: { code: 'SERVICE_FAILED', details: { reason: 'the request was aborted' } },
+  });
+  expect(result).not.toHaveProperty('error.details.mayCost');
+  expect(seen).toHaveLength(before);
 });

@@ -119,7 +119,7 @@ const MATRIX: readonly FaultCase[] = [
     attempts: TRIES,
   },
   served('/resets-in-headers', failed('ECONNRESET'), TRIES),
-  served('/resets-in-body', failed(/ECONNRESET|the answer broke off/), TRIES),
+  served('/resets-in-body', failed(/ECONNRESET|the response was cut off/), TRIES),
   served('/closes-without-a-word', failed('ECONNRESET'), TRIES),
   served('/malformed', failed(/^HPE_/), TRIES),
   served('/status/400', status(400), 1),
@@ -154,7 +154,7 @@ describe('http_call', () => {
 
   it('fails with a typed error when the body is truncated or too large', async () => {
     const short = await call({ input: { url: at('/ends-in-body') } });
-    expect(summaryOf(short.outcome)).toMatchObject(failed('the answer broke off'));
+    expect(summaryOf(short.outcome)).toMatchObject(failed('the response was cut off'));
     const large = await call({ input: { url: at('/too-large') } });
     expect(summaryOf(large.outcome)).toMatchObject({
       code: 'EGRESS_TOO_LARGE',

@@ -12,7 +12,8 @@ import type { HttpReply, HttpSend } from '../../../host/http-client.ts';
 import type { TokenUse } from '../../../sandbox/index.ts';
 import { SecretStore } from '../../../sandbox/secrets/secret-store.ts';
 import { sendMail } from '../../../sandbox/services/mail.ts';
-import { type Note, Notifier } from '../../../sandbox/services/notifier.ts';
+import type { Note } from '../../../sandbox/services/note.ts';
+import { Notifier } from '../../../sandbox/services/notifier.ts';
 
 const TENANT = 'acme' as TenantId;
 const KEY = 'the key of the provider';
