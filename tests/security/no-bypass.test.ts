@@ -36,7 +36,11 @@ interface Rule {
 }
 
 const EXECUTES_TEXT: readonly Rule[] = [
-  { what: 'isolated-vm', pattern: /['"`]isolated-vm\b/ },
+  {
+    what: 'isolated-vm',
+    pattern: /['"`]isolated-vm\b/,
+    allowed: { 'ops/doctor/node-checks.ts': 'names it in a message and does not load it' },
+  },
   { what: 'eval', pattern: /\beval\b\s*[(?)]/ },
   {
     what: 'the Function constructor',

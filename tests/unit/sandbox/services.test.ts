@@ -251,7 +251,7 @@ it('sends an Open Inference Protocol model the conversation as one text and retu
   });
   const tools = [{ name: 'buy', description: 'Buys.', input: { type: 'object' } }];
   expect(await service.complete({ ...completion('near'), tools })).toMatchObject({
-    error: { code: 'SERVICE_REFUSED', message: expect.stringContaining('knows no tools') },
+    error: { code: 'SERVICE_REFUSED', message: expect.stringContaining('does not support tools') },
   });
   expect(sent).toHaveLength(1);
 });
