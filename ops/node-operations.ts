@@ -13,7 +13,7 @@ export const feature: FeatureModule = {
       log: node.system.log,
       notify,
       channel: alertsTo,
-      look: alertObserver({ node, clock, place: membership, dataDir }),
+      observe: alertObserver({ node, clock, place: membership, dataDir }),
     });
     // A node that is stopping would otherwise alert about its own shutdown.
     stopping.addEventListener('abort', () => alerts.close());

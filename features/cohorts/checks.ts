@@ -4,7 +4,7 @@ import { COHORTS_FILE, readCohorts } from './cohorts.ts';
 export const checks: readonly ValidationCheck[] = [
   {
     id: 'cohorts',
-    look: async ({ dataDir }) => {
+    run: async ({ dataDir }) => {
       const read = readCohorts(dataDir);
       if (!read.ok) return failed(read.error);
       return read.value ? pass(`${COHORTS_FILE} is valid`) : skip('no cohorts are configured');

@@ -4,7 +4,7 @@ import { readFederation } from './peers-file.ts';
 export const checks: readonly ValidationCheck[] = [
   {
     id: 'peers',
-    look: async ({ dataDir }) => {
+    run: async ({ dataDir }) => {
       const read = readFederation(dataDir);
       if (!read.ok) return failed(read.error);
       if (!read.value) return skip('no peer clusters are configured');

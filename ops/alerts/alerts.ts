@@ -262,7 +262,7 @@ function lastMinute({ monotonicMs }: Clock): (total: number) => number {
  * Returns a function that observes the node. The live member with the lowest ID also observes the
  * cluster.
  */
-export function alertObserver(parts: ObserverParts): AlertsParts['look'] {
+export function alertObserver(parts: ObserverParts): AlertsParts['observe'] {
   const { node, clock, place, dataDir } = parts;
   const { id } = node;
   const forgedIn = lastMinute(clock);
@@ -323,7 +323,7 @@ export interface AlertsParts {
   readonly notify: Pick<Notify, 'send'>;
   /** The notification channel. Without one, alerts appear only in `list` and the log. */
   readonly channel: string | undefined;
-  readonly look: (windows: {
+  readonly observe: (windows: {
     readonly lastMs: number;
     readonly shortMs: number;
     readonly longMs: number;
@@ -342,7 +342,7 @@ interface TrackedAlert extends Omit<StandingAlert, 'isTold'> {
   /**
    * The number of consecutive evaluations that found the condition, or, if negative, that did not.
    */
-  looks: number;
+  streak: number;
   isTold: boolean;
 }
 
@@ -361,7 +361,7 @@ export class Alerts {
   /** Returns the alerts whose conditions hold now, notified or not, oldest first. */
   readonly list = async (): Promise<readonly StandingAlert[]> => {
     const { clock, node } = this.#parts;
-    const found = alertsIn({ ...(await this.#parts.look(WINDOWS)), down: this.#down });
+    const found = alertsIn({ ...(await this.#parts.observe(WINDOWS)), down: this.#down });
     return found
       .map((alert) => {
         const { sinceMs = clock.wallMs(), isTold = false } = this.#tracked.get(alert.name) ?? {};
@@ -389,31 +389,34 @@ export class Alerts {
   #scheduleEvaluation(): void {
     this.#parts.timers.after(EVALUATION_INTERVAL_MS, () => {
       if (this.#isClosed) return;
-      const looked = this.look().catch((thrown: unknown) => {
+      const evaluated = this.evaluate().catch((thrown: unknown) => {
         this.#parts.log.warn('alert evaluation failed', {
           reason: reasonOf(thrown),
         });
       });
-      void looked.then(() => this.#scheduleEvaluation());
+      void evaluated.then(() => this.#scheduleEvaluation());
     });
   }
 
-  async look(): Promise<void> {
-    const { clock, node, look, channel, log } = this.#parts;
-    const found = alertsIn({ ...(await look(WINDOWS)), down: this.#down });
+  async evaluate(): Promise<void> {
+    const { clock, node, observe, channel, log } = this.#parts;
+    const found = alertsIn({ ...(await observe(WINDOWS)), down: this.#down });
     const names = new Set(found.map(({ name }) => name));
     for (const alert of found) {
       const before = this.#tracked.get(alert.name);
-      const looks = Math.max(0, before?.looks ?? 0) + 1;
+      const streak = Math.max(0, before?.streak ?? 0) + 1;
       const since = { sinceMs: clock.wallMs(), isTold: false, ...before };
-      this.#tracked.set(alert.name, { ...since, ...alert, node, looks });
+      this.#tracked.set(alert.name, { ...since, ...alert, node, streak });
     }
     for (const alert of this.#tracked.values())
-      if (!names.has(alert.name)) alert.looks = Math.min(0, alert.looks) - 1;
+      if (!names.has(alert.name)) alert.streak = Math.min(0, alert.streak) - 1;
     const all = [...this.#tracked.values()];
-    const firing = all.filter(({ isTold, looks }) => !isTold && looks >= CONSECUTIVE_EVALUATIONS);
-    const resolved = all.filter(({ isTold, looks }) => isTold && looks <= -CONSECUTIVE_EVALUATIONS);
-    for (const { name, isTold, looks } of all) if (!isTold && looks < 0) this.#tracked.delete(name);
+    const firing = all.filter(({ isTold, streak }) => !isTold && streak >= CONSECUTIVE_EVALUATIONS);
+    const resolved = all.filter(
+      ({ isTold, streak }) => isTold && streak <= -CONSECUTIVE_EVALUATIONS,
+    );
+    for (const { name, isTold, streak } of all)
+      if (!isTold && streak < 0) this.#tracked.delete(name);
     if (firing.length + resolved.length === 0) return;
     for (const { summary: alert } of firing) log.warn('alert firing', { alert });
     for (const { name: alert } of resolved) log.warn('alert resolved', { alert });

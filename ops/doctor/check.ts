@@ -79,7 +79,7 @@ export interface Check {
   readonly layer: Layer;
   /** The check is skipped unless these layers passed. */
   readonly needs: readonly Layer[];
-  readonly look: (context: DoctorContext) => Promise<Finding>;
+  readonly run: (context: DoctorContext) => Promise<Finding>;
 }
 
 export const ok = (found: string): Finding => ({ verdict: 'ok', found });

@@ -10,7 +10,7 @@ const WARN_MS = 500;
 export const clockCheck: Check = {
   layer: 'clock',
   needs: ['jetstream'],
-  look: async ({ probed }) => {
+  run: async ({ probed }) => {
     if (!probed) return skipped('nothing to check');
     const { skewMs, uncertaintyMs } = probed;
     const side = skewMs > 0 ? 'behind' : 'ahead of';

@@ -16,7 +16,7 @@ const SECRETS = ['node.key', 'cluster.json'] as const;
 export const dataDirectoryCheck: Check = {
   layer: 'data directory',
   needs: [],
-  look: async ({ dataDir }) => {
+  run: async ({ dataDir }) => {
     const found = await stat(dataDir).catch((thrown: { readonly code?: string }) => thrown);
     if ('code' in found && found.code === 'ENOENT')
       return warn(

@@ -5,7 +5,7 @@ import { type Check, fail, ok, skipped } from './check.ts';
 export const jetStreamCheck: Check = {
   layer: 'jetstream',
   needs: ['subjects'],
-  look: async (context) => {
+  run: async (context) => {
     const { nats, info, cluster, random, ports } = context;
     if (!nats) return skipped('nothing to check');
     if (info?.hasJetStream === false)

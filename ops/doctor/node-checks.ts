@@ -23,7 +23,7 @@ const RECENT_MS = 10 * 60_000;
 export const sandboxCheck: Check = {
   layer: 'sandbox',
   needs: [],
-  look: async ({ status, ports }) => {
+  run: async ({ status, ports }) => {
     const [first] = status?.sandboxes ?? [];
     if (status && first && status.sandboxes.length >= status.threads.length)
       return checkSandboxLevel(first.level);
@@ -69,7 +69,7 @@ const enclosureOf = ({ enclosure, namespaces }: SandboxLevel): string =>
 export const slowConsumerCheck: Check = {
   layer: 'slow consumer',
   needs: [],
-  look: async ({ access, status, slowConsumers, group = [], ports: { clock } }) => {
+  run: async ({ access, status, slowConsumers, group = [], ports: { clock } }) => {
     if (!access) return skipped(NO_CLUSTER);
     const slow = slowConsumers ?? status?.cluster?.slowConsumers;
     if (!slow) return skipped('Skein does not manage this server; see slow_consumers in its /varz');
@@ -88,7 +88,7 @@ export const slowConsumerCheck: Check = {
 export const runningNodeCheck: Check = {
   layer: 'running node',
   needs: [],
-  look: async ({ status, group, asked = [], dataDir, wasKilled, unsupervised = [] }) => {
+  run: async ({ status, group, asked = [], dataDir, wasKilled, unsupervised = [] }) => {
     if (group) return checkGroup(group, asked);
     if (unsupervised.length > 0)
       return fail(

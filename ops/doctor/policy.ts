@@ -11,7 +11,7 @@ const ADVICE = '`skein policy check FILE` lists every problem with its line numb
 export const policyCheck: Check = {
   layer: 'policy',
   needs: [],
-  look: async ({ status, asked = [], dataDir }) => {
+  run: async ({ status, asked = [], dataDir }) => {
     const findings = status
       ? [inForce(status.policy)]
       : asked.map((node) => inForce(node.status.policy, `${node.name}: `));

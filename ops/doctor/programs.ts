@@ -7,7 +7,7 @@ const NODE_MAJOR_MIN = 24;
 export const nodeVersionCheck: Check = {
   layer: 'node version',
   needs: [],
-  look: async () => {
+  run: async () => {
     const { versions, permission } = process;
     const major = Number(versions.node.split('.')[0]);
     if (major < NODE_MAJOR_MIN)
@@ -31,7 +31,7 @@ export const nodeVersionCheck: Check = {
 export const programCheck: Check = {
   layer: 'nats-server program',
   needs: [],
-  look: async ({ access }) => {
+  run: async ({ access }) => {
     const wanted = { program: 'nats-server', debianPackage: 'nats-server', isFetched: false };
     const found = await findProgram(wanted);
     if (found.ok) return ok(found.value);

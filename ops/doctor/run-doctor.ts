@@ -112,7 +112,7 @@ export async function runDoctor(options: DoctorOptions): Promise<Diagnosis> {
 }
 
 async function findingOf(
-  { needs, look }: Check,
+  { needs, run }: Check,
   context: DoctorContext,
   passed: ReadonlySet<Layer>,
 ): Promise<Finding> {
@@ -120,7 +120,7 @@ async function findingOf(
   if (missing !== undefined)
     return skipped(context.access ? `requires the ${missing} check to pass` : NO_CLUSTER);
   try {
-    return await look(context);
+    return await run(context);
   } catch (thrown) {
     return fail(
       `the check itself failed: ${thrown instanceof Error ? thrown.message : String(thrown)}`,

@@ -27,7 +27,7 @@ const LOOPBACK = ['127.0.0.1', 'localhost', '[::1]'];
 export const serverCheck: Check = {
   layer: 'server',
   needs: [],
-  look: async (context) => {
+  run: async (context) => {
     const { access } = context;
     if (!access) return skipped(NO_CLUSTER);
     const shown = withoutPassword(access.url);
@@ -65,7 +65,7 @@ export const serverCheck: Check = {
 export const tlsCheck: Check = {
   layer: 'tls',
   needs: ['server'],
-  look: async (context) => {
+  run: async (context) => {
     const { access, info } = context;
     if (!access || !info) return skipped('nothing to check');
     if (isTlsWanted(access) && !info.isTlsOffered)
@@ -95,7 +95,7 @@ export const tlsCheck: Check = {
 export const credentialsCheck: Check = {
   layer: 'credentials',
   needs: ['server', 'tls'],
-  look: async (context) => {
+  run: async (context) => {
     const { access, info } = context;
     if (!access || !info) return skipped('nothing to check');
     const dialled = context.nats ? success(context.nats) : await dial(context);
@@ -119,7 +119,7 @@ function refused({ access }: DoctorContext, error: SkeinError): Finding {
 export const payloadCheck: Check = {
   layer: 'payload limit',
   needs: ['credentials'],
-  look: async ({ nats, info }) => {
+  run: async ({ nats, info }) => {
     const bytes = nats?.connection.info?.max_payload ?? info?.maxPayloadBytes ?? 0;
     if (bytes >= PAYLOAD_BYTES_MIN) return ok(`${bytes} bytes per message`);
     return fail(

@@ -21,7 +21,7 @@ const failed = ({ code, message }: SkeinError): Finding => fail(message, ERROR_T
 export const storesCheck: Check = {
   layer: 'stores',
   needs: ['data directory'],
-  look: async ({ dataDir, ports }) => {
+  run: async ({ dataDir, ports }) => {
     const format = await describeFormat(dataDir);
     if (!format.ok) return failed(format.error);
     let intact = 0;

@@ -14,7 +14,7 @@ const REPLY_TIMEOUT_MS = 2_000;
 export const subjectsCheck: Check = {
   layer: 'subjects',
   needs: ['credentials'],
-  look: async ({ nats, cluster, random, access }) => {
+  run: async ({ nats, cluster, random, access }) => {
     if (!nats) return skipped('nothing to check');
     const denied = watchDenials(nats);
     const probe = probeId(random);

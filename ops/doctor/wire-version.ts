@@ -12,7 +12,7 @@ const OVERLAP = 'Run releases of Skein whose wire protocol versions overlap.';
 export const wireVersionCheck: Check = {
   layer: 'wire version',
   needs: ['subjects'],
-  look: async ({ status, asked = [] }) => {
+  run: async ({ status, asked = [] }) => {
     const statuses = status ? [status] : asked.map((node) => node.status);
     const seen = statuses.flatMap(({ cluster }) => cluster ?? []);
     if (seen.length === 0) return skipped('no cluster member is running here');

@@ -45,7 +45,7 @@ export interface ValidationContext {
 export interface ValidationCheck {
   readonly id: string;
   /** Runs the check. It must not modify the node's files. */
-  readonly look: (context: ValidationContext) => Promise<ValidationResult>;
+  readonly run: (context: ValidationContext) => Promise<ValidationResult>;
 }
 
 /** The result of a check that has passed. */

@@ -72,9 +72,9 @@ export async function validate(
 ): Promise<readonly ValidationReport[]> {
   const { clock } = context.ports;
   const reports: ValidationReport[] = [];
-  for (const { id, look } of allChecks(context.featureChecks)) {
+  for (const { id, run } of allChecks(context.featureChecks)) {
     const sinceMs = clock.monotonicMs();
-    const result = await look(context).catch((thrown: unknown) =>
+    const result = await run(context).catch((thrown: unknown) =>
       fail(
         `the check itself failed: ${reasonOf(thrown)}`,
         'This is a bug in Skein. Please report it.',

@@ -19,15 +19,15 @@ const NO_CLUSTER = 'the node is not in a cluster';
 /** Builds a check that is skipped if no node is running. */
 const running = (
   id: string,
-  look: (
+  run: (
     status: NodeStatus,
     context: ValidationContext,
   ) => ValidationResult | Promise<ValidationResult>,
 ): ValidationCheck => ({
   id,
-  look: async (context) => {
+  run: async (context) => {
     const status = await context.status();
-    return status ? look(status, context) : skip(NO_NODE);
+    return status ? run(status, context) : skip(NO_NODE);
   },
 });
 

@@ -48,7 +48,7 @@ const CONFIG_TEST_MS = 10_000;
 
 export const dataDirectoryCheck: ValidationCheck = {
   id: 'data-directory',
-  look: async ({ dataDir }) => {
+  run: async ({ dataDir }) => {
     const found = await stat(dataDir).catch(() => undefined);
     if (found?.isDirectory()) {
       const format = await describeFormat(dataDir);
@@ -63,7 +63,7 @@ export const dataDirectoryCheck: ValidationCheck = {
 
 export const journalCheck: ValidationCheck = {
   id: 'journal',
-  look: (context) =>
+  run: (context) =>
     database(context, 'journal', ({ dataDir, ports }) =>
       inspectJournal(join(dataDir, 'journal.db'), ports.timers),
     ),
@@ -71,26 +71,26 @@ export const journalCheck: ValidationCheck = {
 
 export const keyValueCheck: ValidationCheck = {
   id: 'key-value',
-  look: (context) =>
+  run: (context) =>
     database(context, 'key-value store', ({ dataDir }) => inspectKeyValue(join(dataDir, 'kv.db'))),
 };
 
 export const actorsCheck: ValidationCheck = {
   id: 'actors',
-  look: (context) =>
+  run: (context) =>
     database(context, 'actor state', ({ dataDir }) => inspectState(join(dataDir, 'state.db'))),
 };
 
 export const memoriesCheck: ValidationCheck = {
   id: 'memories',
-  look: (context) =>
+  run: (context) =>
     database(context, 'agent memory', ({ dataDir }) => inspectState(join(dataDir, 'memories.db'))),
 };
 
 async function database(
   context: ValidationContext,
   what: string,
-  inspect: (world: ValidationContext) => Promise<Result<Inspection>>,
+  inspect: (context: ValidationContext) => Promise<Result<Inspection>>,
 ): Promise<ValidationResult> {
   if (await context.status())
     return skip(`the running node holds the ${what}, and verified it when it started`);
@@ -116,7 +116,7 @@ async function database(
 
 export const skillsCheck: ValidationCheck = {
   id: 'skills',
-  look: async ({ dataDir }) => {
+  run: async ({ dataDir }) => {
     const folder = skillsFolderOf(dataDir);
     if (!(await stat(folder).catch(() => undefined))) return skip('no skills are registered yet');
     const registry = await SkillRegistry.open(folderPackageStore(folder));
@@ -127,7 +127,7 @@ export const skillsCheck: ValidationCheck = {
 
 export const nodeKeyCheck: ValidationCheck = {
   id: 'node-key',
-  look: async ({ dataDir }) => {
+  run: async ({ dataDir }) => {
     const secret = inspectNodeKey(dataDir);
     if (!secret.ok) return failed(secret.error);
     if (!secret.value) return skip('the node has no key yet');
@@ -137,7 +137,7 @@ export const nodeKeyCheck: ValidationCheck = {
 
 export const memberKeysCheck: ValidationCheck = {
   id: 'member-keys',
-  look: async ({ dataDir }) => {
+  run: async ({ dataDir }) => {
     const place = readStoredCluster(dataDir);
     if (!place.ok) return failed(place.error);
     const file = join(dataDir, OWN_LIST);
@@ -154,7 +154,7 @@ export const memberKeysCheck: ValidationCheck = {
 /** Runs nats-server in test mode, which does not start a server. */
 export const natsConfigCheck: ValidationCheck = {
   id: 'nats-config',
-  look: async ({ dataDir, ports }) => {
+  run: async ({ dataDir, ports }) => {
     const file = join(dataDir, 'nats', CONFIG_FILE);
     if (!(await stat(file).catch(() => undefined)))
       return skip('no nats-server has been started here yet');
@@ -186,7 +186,7 @@ export const natsConfigCheck: ValidationCheck = {
 
 export const signersCheck: ValidationCheck = {
   id: 'signers',
-  look: async ({ dataDir }) => {
+  run: async ({ dataDir }) => {
     const file = join(dataDir, SIGNERS_FILE);
     if (!(await stat(file).catch(() => undefined)))
       return skip(`there is no ${SIGNERS_FILE}, so no package signer is trusted`);
@@ -201,7 +201,7 @@ export const signersCheck: ValidationCheck = {
 
 export const failureRulesCheck: ValidationCheck = {
   id: 'failure-rules',
-  look: async ({ dataDir }) => {
+  run: async ({ dataDir }) => {
     const file = join(dataDir, FAILURE_RULES_FILE);
     if (!(await stat(file).catch(() => undefined)))
       return skip(
@@ -214,7 +214,7 @@ export const failureRulesCheck: ValidationCheck = {
 
 export const tenantsCheck: ValidationCheck = {
   id: 'tenants',
-  look: async ({ dataDir }) => {
+  run: async ({ dataDir }) => {
     if (!(await stat(join(dataDir, TENANTS_FILE)).catch(() => undefined)))
       return skip(`there is no ${TENANTS_FILE}: tenants have no quotas`);
     const read = readTenants(dataDir);
@@ -224,7 +224,7 @@ export const tenantsCheck: ValidationCheck = {
 
 export const termsCheck: ValidationCheck = {
   id: 'terms',
-  look: async ({ dataDir }) => {
+  run: async ({ dataDir }) => {
     const last = readLastStart(dataDir);
     const file = last.ok ? last.value?.terms : undefined;
     if (file === undefined) return skip('no file was given with --terms');
@@ -235,7 +235,7 @@ export const termsCheck: ValidationCheck = {
 
 export const lineageCheck: ValidationCheck = {
   id: 'lineage',
-  look: async ({ dataDir }) => {
+  run: async ({ dataDir }) => {
     const folder = skillsFolderOf(dataDir);
     const files = await readdir(folder).catch(() => []);
     const names = files.flatMap((file) => /^(.+)\.lineage$/.exec(file)?.[1] ?? []);
@@ -247,7 +247,7 @@ export const lineageCheck: ValidationCheck = {
 
 export const policyCheck: ValidationCheck = {
   id: 'policy',
-  look: async ({ dataDir, policyFile }) => {
+  run: async ({ dataDir, policyFile }) => {
     const own = join(dataDir, POLICY_FILE);
     const file = policyFile ?? (fileStamp(own) === undefined ? undefined : own);
     if (file === undefined)
@@ -259,7 +259,7 @@ export const policyCheck: ValidationCheck = {
 
 export const clusterFileCheck: ValidationCheck = {
   id: 'cluster-file',
-  look: async ({ clusterFile, version }) => {
+  run: async ({ clusterFile, version }) => {
     if (clusterFile === undefined) return skip('no file was given with --file');
     const plan = await readClusterFile(clusterFile, version);
     if (!plan.ok) return failed(plan.error);

@@ -1,4 +1,6 @@
-/** What `doctor` and `validate` say about the format of a data directory. Nothing is changed. */
+/**
+ * Describes the format of a data directory for `doctor` and `validate`, without changing anything.
+ */
 import fs from 'node:fs';
 import { DATA_FORMAT, type Result, success } from '../../contracts/index.ts';
 import { detectFormat } from './detect.ts';
@@ -8,11 +10,11 @@ export interface FormatReport {
   /** A phrase such as `data format 2`. */
   readonly summary: string;
   readonly isPending: boolean;
-  /** Files that list data which a migration could not put in use. */
+  /** The files that list data which a migration could not use. */
   readonly conflictFiles: readonly string[];
 }
 
-/** Failures: DATA_TOO_NEW, FILE_UNREADABLE. */
+/** Fails with DATA_TOO_NEW or FILE_UNREADABLE. */
 export async function describeFormat(dataDir: string): Promise<Result<FormatReport>> {
   const detected = await detectFormat(dataDir);
   if (!detected.ok) return detected;

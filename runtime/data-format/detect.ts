@@ -1,4 +1,4 @@
-/** Finds the format of a data directory, also of one that was written before there were markers. */
+/** Detects the format of a data directory, including one written before format markers existed. */
 import fs from 'node:fs';
 import { join } from 'node:path';
 import { DATA_FORMAT, type Result, success } from '../../contracts/index.ts';
@@ -10,8 +10,8 @@ import { type FormatMarker, readMarker, refuseNewerData } from './marker.ts';
 const LAST_UNMARKED = 2;
 
 /**
- * Changes nothing. Returns undefined when the directory has no marker and a running process has locked its journal.
- * Failures: DATA_TOO_NEW, FILE_UNREADABLE.
+ * Changes nothing. Returns undefined if the directory has no marker and a running process has
+ * locked its journal. Fails with DATA_TOO_NEW or FILE_UNREADABLE.
  */
 export async function detectFormat(dataDir: string): Promise<Result<FormatMarker | undefined>> {
   const accepted = refuseNewerData(dataDir);

@@ -15,7 +15,9 @@ export interface FormatMarker {
 const isFormat = (value: unknown): value is number =>
   Number.isSafeInteger(value) && (value as number) >= 1;
 
-/** Returns undefined for a directory without a marker. Failures: DATA_TOO_NEW, FILE_UNREADABLE. */
+/**
+ * Returns undefined for a directory without a marker. Fails with DATA_TOO_NEW or FILE_UNREADABLE.
+ */
 export function readMarker(dataDir: string): Result<FormatMarker | undefined> {
   const file = join(dataDir, FORMAT_FILE);
   let stored: Partial<FormatMarker>;
@@ -27,7 +29,7 @@ export function readMarker(dataDir: string): Result<FormatMarker | undefined> {
     return damaged(file, reasonOf(thrown));
   }
   const { format, clusterFormat } = stored;
-  if (!isFormat(format)) return damaged(file, 'it names no format');
+  if (!isFormat(format)) return damaged(file, 'the file has no valid format number');
   if (format > DATA_FORMAT)
     return failure('DATA_TOO_NEW', { file: dataDir, format, known: DATA_FORMAT });
   return success(isFormat(clusterFormat) ? { format, clusterFormat } : { format });
@@ -36,7 +38,10 @@ export function readMarker(dataDir: string): Result<FormatMarker | undefined> {
 const damaged = (file: string, reason: string): Result<never> =>
   failure('FILE_UNREADABLE', { file, reason: `${reason}. Restore the file from a backup` });
 
-/** Fails when a newer release has written the directory, or the group that it is a node of. Failures: those of `readMarker`. */
+/**
+ * Fails as `readMarker` does if a newer release has written the directory, or the directory of its
+ * group.
+ */
 export function refuseNewerData(dataDir: string): Result<void> {
   const parent = dirname(resolve(dataDir));
   const dirs = basename(parent) === 'nodes' ? [dataDir, dirname(parent)] : [dataDir];

@@ -16,7 +16,10 @@ export interface MigrateClusterOptions {
   readonly log: Log;
 }
 
-/** Failures: ARGUMENT_INVALID, NATS_FAILED, NATS_CREDENTIALS_UNUSABLE, STATE_UNAVAILABLE, FILE_UNREADABLE, FILE_UNWRITABLE. */
+/**
+ * Fails with ARGUMENT_INVALID, NATS_FAILED, NATS_CREDENTIALS_UNUSABLE, STATE_UNAVAILABLE,
+ * FILE_UNREADABLE or FILE_UNWRITABLE.
+ */
 export async function migrateClusterState(options: MigrateClusterOptions): Promise<Result<void>> {
   const { dataDir, cluster, access, replicas, log } = options;
   const pending = pendingFormat(dataDir);

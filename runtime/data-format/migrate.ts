@@ -39,8 +39,9 @@ export interface MigrateOptions {
 }
 
 /**
- * Creates the directory, or migrates it. The directory of a node in a group is migrated together with the whole group.
- * Failures: DATA_TOO_NEW, NODE_RUNNING, FILE_UNREADABLE, FILE_UNWRITABLE, and those of the stores that a migration opens.
+ * Creates or migrates the directory. A node in a group is migrated together with the whole group.
+ * Fails with DATA_TOO_NEW, NODE_RUNNING, FILE_UNREADABLE or FILE_UNWRITABLE, or as the stores that
+ * a migration opens do.
  */
 export async function prepareDataDir(
   dataDir: string,

@@ -1,4 +1,7 @@
-/** What a migration from one data format to the next consists of. docs/guides/upgrading.md explains how to add one. */
+/**
+ * The interface of a migration from one data format to the next. docs/guides/upgrading.md explains
+ * how to add one.
+ */
 import type { NodeId, Ports, RecordedEvent, Result } from '../../contracts/index.ts';
 import type { JournalReader } from '../../store/index.ts';
 import type { Nats } from '../../transport/index.ts';
@@ -7,7 +10,9 @@ export interface StepContext {
   /** The data directory of a single node, or of a group. */
   readonly dataDir: string;
   readonly ports: Ports;
-  /** Reports how far a long step is. Calls are throttled, so a step may call it for every item. */
+  /**
+   * Reports the progress of a long step. Calls are throttled, so a step may call it for every item.
+   */
   readonly progress: (detail: string) => void;
   /** Reports something that the operator has to know. */
   readonly notice: (text: string) => void;

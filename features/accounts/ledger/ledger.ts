@@ -76,8 +76,8 @@ export class Ledger {
   }
 
   /** Reads the durable state of the ledger. */
-  read<T>(look: (state: LedgerState) => T): Promise<Result<T>> {
-    return this.#enqueue(false, (state) => success(look(state)));
+  read<T>(query: (state: LedgerState) => T): Promise<Result<T>> {
+    return this.#enqueue(false, (state) => success(query(state)));
   }
 
   /** Returns the entries whose number is greater than `after`, in order. */

@@ -37,7 +37,8 @@ export function openNodeMemories(parts: NodeMemoriesParts): {
 } {
   const { ports, cluster, log, embeddings, models, texts } = parts;
   const memories = new AgentMemories({
-    ...ports,
+    clock: ports.clock,
+    timers: ports.timers,
     log,
     count: texts.count,
     embedder: embeddings === undefined ? texts.embedder : embedderOf(embeddings, models),

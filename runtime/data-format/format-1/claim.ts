@@ -46,8 +46,9 @@ export async function isClaimedWith(
 }
 
 /**
- * Returns the old streams that this directory has to replace, which are none when another directory has replaced them.
- * Failures: ARGUMENT_INVALID for another secret, NATS_FAILED, STATE_UNAVAILABLE.
+ * Returns the old streams that this directory must replace, or none if another directory has
+ * replaced them. Fails with ARGUMENT_INVALID if the secrets differ, or with NATS_FAILED or
+ * STATE_UNAVAILABLE.
  */
 export function claimStreams(
   context: ClusterContext,

@@ -4,7 +4,10 @@
  */
 import { type KeyValue, keepNewest, type Result, success } from '../../../contracts/index.ts';
 
-/** It lies among the spaces of skills, so that it moves into a cluster with them. No tenant can have this name. */
+/**
+ * The offers are stored among the skills' spaces, so that they move into a cluster with them. No
+ * tenant can have this name.
+ */
 const OFFERS = 'skill/_format-1';
 const FOLDER_SPACE = /^(skill\/[^/]+\/[^/.]+)\.([0-9a-f]+)$/;
 const CACHED_MAX = 1_000;

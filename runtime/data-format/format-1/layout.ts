@@ -6,7 +6,10 @@ import { syncFolder, writeFileDurably } from '../../../store/index.ts';
 
 /** The folder, inside a data directory, with what the migration has exported or moved away. */
 export const ORIGINALS = 'format-1';
-/** Lists the stored skills that take precedence over a built-in skill of the same name. It lies in the skills folder. */
+/**
+ * The file in the skills folder that lists the stored skills which take precedence over a built-in
+ * skill of the same name.
+ */
 export const OWN_NAMES_FILE = 'format-1.names';
 export const CONFLICT_KINDS = ['skills', 'values', 'actors'] as const;
 type ConflictKind = (typeof CONFLICT_KINDS)[number];
@@ -21,7 +24,9 @@ export const format1NodesIn = (dataDir: string): readonly string[] =>
 export const namesIn = (folder: string): readonly string[] =>
   fs.existsSync(folder) && fs.statSync(folder).isDirectory() ? fs.readdirSync(folder).sort() : [];
 
-/** Whether the migration has set anything aside that belongs in the cluster's state. */
+/**
+ * Returns whether the migration has exported or moved anything that belongs in the cluster's state.
+ */
 export const hasClusterOriginals = (dataDir: string): boolean =>
   ['streams', 'nodes'].some((name) => fs.existsSync(join(dataDir, ORIGINALS, name)));
 
@@ -44,7 +49,7 @@ export function reportConflicts(
 /** Renames atomically, and never over an earlier original. @throws what the file system threw */
 export function moveDurably(from: string, to: string): void {
   makeFolder(dirname(to));
-  if (fs.existsSync(to)) throw new Error(`${to} exists already; move it out of the data directory`);
+  if (fs.existsSync(to)) throw new Error(`${to} already exists; move it out of the data directory`);
   fs.renameSync(from, to);
   syncFolder(to);
   syncFolder(from);

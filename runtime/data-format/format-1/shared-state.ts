@@ -114,7 +114,7 @@ async function importActors(
 ): Promise<Result<unknown>> {
   const conflicts: Entry[] = [];
   for (let at = 0; at < entries.length; at += ENTRIES_AT_ONCE) {
-    context.progress(`${at} of ${entries.length} entries of actors`);
+    context.progress(`${at} of ${entries.length} actor entries`);
     const batch = entries.slice(at, at + ENTRIES_AT_ONCE);
     const staged = memoryState();
     const written = await importEntries(batch, staged);

@@ -6,7 +6,7 @@ import { fingerprintOf } from '../../../host/index.ts';
 import { memoryJournal } from '../../../store/index.ts';
 import { claimBy } from '../../support/ledger-harness.ts';
 
-it('a flood of refusals is on the record to the last one, in few lines', async () => {
+it('a flood of refusals is fully counted in few audit log entries', async () => {
   const time = simulatedTime();
   const counts: number[] = [];
   const refusals = new Refusals(
@@ -30,7 +30,7 @@ it('a worker keeps its bills for 45 days', async () => {
   expect(await bills.page({ daysAgo: 45, after: 0 })).toMatchObject({ value: [] });
 });
 
-it('a machine is known again under one salt, and under no other', () => {
+it('a device fingerprint is stable under one salt and differs between salts', () => {
   expect(fingerprintOf('one')).toEqual(fingerprintOf('one'));
   const told = ['one', 'other'].flatMap((salt) => Object.values(fingerprintOf(salt)));
   expect(new Set(told).size).toBe(4);

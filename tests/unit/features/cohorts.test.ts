@@ -1,4 +1,4 @@
-/** Who is let into a cluster that grows by cohorts, and when the next opens. */
+/** Tests admission to a cluster that grows by cohorts, and when the next cohort opens. */
 import { describe, expect, it } from 'vitest';
 import {
   afterObservation,
@@ -21,7 +21,9 @@ const file: Cohorts = {
 const HOUR = 360;
 
 describe('the next cohort', () => {
-  /** Ten runs at each look, from the beginning of the watch on. */
+  /**
+   * Simulates observations with ten runs each, counted from the start of the cohort's observation.
+   */
   function watcher() {
     let [seen, nowMs, looks] = [NO_PROGRESS, 0, 0];
     let failed = 0;
@@ -41,7 +43,7 @@ describe('the next cohort', () => {
     return { look, seen: () => seen };
   }
 
-  it('opens when the levels were kept for the whole time, and stays open', () => {
+  it('opens once the SLO has been met for the whole period, and stays open', () => {
     const { look, seen } = watcher();
     expect([look(HOUR - 1), look(1)]).toEqual(['canary', 'open']);
     expect(seen().kept).toMatchObject([{ cohort: 'canary', keptMs: 3_600_000, runs: 3_600 }]);
@@ -50,14 +52,14 @@ describe('the next cohort', () => {
 
   it.each<[string, object]>([
     ['with too few nodes', { alive: 4 }],
-    ['in which nobody looked', { afterMs: 3_600_000 }],
-    ['of a clock that goes back', { afterMs: -OBSERVE_INTERVAL_MS }],
+    ['without observations', { afterMs: 3_600_000 }],
+    ['while the clock goes backwards', { afterMs: -OBSERVE_INTERVAL_MS }],
     ['without runs', { runs: 0 }],
-  ])('does not open for time %s', (_, how) => {
+  ])('does not count time %s', (_, how) => {
     expect(watcher().look(3 * HOUR, how)).toBe('canary');
   });
 
-  it('bears the failures that are allowed, and begins anew after more', () => {
+  it('tolerates failures within the error budget, and restarts the period beyond it', () => {
     const { look, seen } = watcher();
     look(HOUR - 10);
     look(3, { fails: 10 });
@@ -68,7 +70,7 @@ describe('the next cohort', () => {
   });
 });
 
-describe('a guest', () => {
+describe('a joining node', () => {
   const own: MemberLine[] = [
     { kind: 'node', key: 'n1', name: 'n1' },
     { kind: 'group', key: 'ada', name: 'ada', seats: 3 },
@@ -94,14 +96,17 @@ describe('a guest', () => {
     [4, 'e m', limited, 'device'],
     [1, 'e n', limited, undefined],
     [2, 'e n', limited, 'network'],
-  ])('with %s nodes from %s is judged by the seats that are taken', (seats, where, terms, rule) => {
-    const [device = '', network = ''] = where?.split(' ') ?? [];
-    const applicant = { key: 'new', seats, place: where ? { device, network } : undefined };
-    expect(judgeApplicant(applicant, { file: terms, seen }, { own, all })?.rule).toBe(rule);
-  });
+  ])(
+    'with %s nodes from %s is admitted or refused by the remaining capacity',
+    (seats, where, terms, rule) => {
+      const [device = '', network = ''] = where?.split(' ') ?? [];
+      const applicant = { key: 'new', seats, place: where ? { device, network } : undefined };
+      expect(judgeApplicant(applicant, { file: terms, seen }, { own, all })?.rule).toBe(rule);
+    },
+  );
 });
 
-it('no cohort opens because another is taken out of the file, or put into it', () => {
+it('adding or removing a cohort in the file does not open another one', () => {
   const seen = { ...NO_PROGRESS, kept: [{ cohort: 'canary' }] } as CohortProgress;
   const openOf = (...names: string[]) =>
     openCohort({ ...file, cohorts: names.map((name) => ({ name, nodes: 9 })) }, seen).name;

@@ -22,7 +22,7 @@ const add: SimulatedSkill = async (input) => {
 const liesAt13: SimulatedSkill = async (input, ctx) => (input === 13 ? 0 : add(input, ctx));
 const prices = { '*': { call: 10 } };
 
-/** n-1 asks, and has 1,000 units. */
+/** Builds a cluster in which n-1 delegates and has 1,000 units. */
 async function market(
   terms: Terms,
   more: Parameters<typeof delegationHarness>[1] = {},
@@ -75,7 +75,7 @@ describe('a quote', () => {
     [0.999, 3, 1, '48'],
     [1, 0, 1, '12'],
   ])(
-    'for confidence %d has %d verifiers for %d of the calls',
+    'for confidence %d uses %d verifiers on a share of %d of the calls',
     (confidence, verifiers, ratio, held) => {
       const quote = quoteOf(call('none', confidence), {
         verifiers: 'others',
@@ -90,7 +90,7 @@ describe('a quote', () => {
     },
   );
 
-  it('goes by the risk of the skill, and no step asks for less', () => {
+  it('takes its confidence from the risk of the skill, which a step cannot lower', () => {
     const calls = [call('none'), call('idempotent'), call('once', 0.2), call('none', 0.5)];
     const found = calls.map((each) => quoteOf(each, { audit: { low: 0.1, high: 0.9 } }).confidence);
     expect(found).toEqual([0.1, 0.1, 0.9, 0.5]);
@@ -98,7 +98,7 @@ describe('a quote', () => {
 });
 
 describe('a job', () => {
-  it('is paid when it gives a value, and not when it fails or is refused', async () => {
+  it('is paid if it succeeds, and not if it fails or is refused', async () => {
     const { ask, has, node } = await market({ prices, feeBasisPoints: 1_000 });
     expect([await ask(1), await ask(null)]).toEqual([2, 'SKILL_THREW']);
     node('n-2').takesWork = false;
@@ -106,7 +106,7 @@ describe('a job', () => {
     expect(await has('tenant:default', 'earned:n-2', 'treasury', 'held')).toEqual([990, 9, 1, 0]);
   });
 
-  it('that ends while the disk is full is paid when there is room', async () => {
+  it('that finishes while the disk is full is paid once the journal is writable', async () => {
     const { ask, has, node, cluster } = await market({ prices });
     const { ledger } = node('n-1');
     const book = ledger.book.bind(ledger);
@@ -119,14 +119,14 @@ describe('a job', () => {
     expect(await has('earned:n-2', 'held')).toEqual([10, 0]);
   });
 
-  it('is not begun for a tenant that cannot pay, nor by a node without its stake', async () => {
+  it('does not start if the tenant cannot pay or the worker lacks its stake', async () => {
     const { ask, put, refusals } = await market({ prices: { add: { call: 600 } }, stake: 50 });
     expect(await ask(1)).toBe('DELEGATION_FAILED');
     await put('stake:n-2', '50');
     expect([await ask(1), await ask(1)]).toEqual([2, 'FUNDS_SHORT']);
     expect(refusals).toEqual([
-      'n-1 to n-2: stake:n-2 has 0, and the terms ask for 50',
-      'n-1 to n-2: tenant:default has 400 in the books of n-1, and this takes 600',
+      'n-1 to n-2: stake:n-2 holds 0, but the terms require 50',
+      'n-1 to n-2: insufficient funds: account tenant:default has 400 in the ledger of n-1, and 600 is needed',
     ]);
   });
 
@@ -139,7 +139,7 @@ describe('a job', () => {
     { role: 'vote' },
     { question: 'other' },
     { result: 'other' },
-  ])('is neither taken nor paid when its worker signs %o', async (forged) => {
+  ])('is neither accepted nor paid if its worker signs %o', async (forged) => {
     const { ask, has, node, refusals } = await market({ prices });
     const { jobs } = node('n-2').audits;
     const sign = jobs.sign.bind(jobs);
@@ -152,25 +152,31 @@ describe('a job', () => {
     expect(refusals).toHaveLength(1);
   });
 
-  it.each(['operator', 'device', 'network'])('is limited by %s, whatever key asks', async (by) => {
-    const kin = { operators: { 'n-3': 'n-2' }, deviceOf: () => 'one' };
-    const { ask, cluster, refusals } = await market(
-      { givePerMinute: { [by]: 1 }, shareDevice: true },
-      kin,
-    );
-    expect([await ask(1), await ask(1, { place: only('n-3') })]).toEqual([2, 'DELEGATION_FAILED']);
-    expect(refusals).toEqual([`n-1 to n-3: the limit for one ${by} is 1 calls a minute`]);
-    await cluster.advance(60_000);
-    expect(await ask(1)).toBe(2);
-  });
+  it.each(['operator', 'device', 'network'])(
+    'is rate limited by %s, across node keys',
+    async (by) => {
+      const kin = { operators: { 'n-3': 'n-2' }, deviceOf: () => 'one' };
+      const { ask, cluster, refusals } = await market(
+        { givePerMinute: { [by]: 1 }, shareDevice: true },
+        kin,
+      );
+      expect([await ask(1), await ask(1, { place: only('n-3') })]).toEqual([
+        2,
+        'DELEGATION_FAILED',
+      ]);
+      expect(refusals).toEqual([`n-1 to n-3: the limit is 1 calls per minute per ${by}`]);
+      await cluster.advance(60_000);
+      expect(await ask(1)).toBe(2);
+    },
+  );
 
-  it('tells of no device without consent', async () => {
+  it("does not reveal the worker's device without shareDevice", async () => {
     const { ask, refusals } = await market({ givePerMinute: { device: 9 } });
     expect(await ask(1)).toBe('DELEGATION_FAILED');
-    expect(refusals.join()).toContain('it does not tell its device');
+    expect(refusals.join()).toContain('the node does not report its device');
   });
 
-  it('of a flooder is refused, and that of the next is taken', async () => {
+  it('from a node over its rate limit is refused, while other nodes are still served', async () => {
     const { ask, refusals } = await market({ takePerMinute: { key: 2 } });
     for (let time = 0; time < 20; time++) await ask(1);
     expect(refusals).toHaveLength(18);
@@ -182,7 +188,7 @@ describe('verifiers', () => {
   const anywhere = { place: { elsewhere: true } };
   const terms = { verifiers: 'others', probationCalls: 1, knownAnswerRatio: 0 } as const;
 
-  it('are of different operators, never of the worker’s, and spare the node that asks', async () => {
+  it('have different operators from each other and from the worker, and save the requester a re-execution', async () => {
     const operators: Record<string, string> = {
       'n-2': 'a',
       'n-3': 'a',
@@ -209,14 +215,14 @@ describe('verifiers', () => {
     expect(await has('tenant:default', 'held')).toEqual([350, 0]);
   });
 
-  it('who are too few, or silent, leave it to the node that asks', async () => {
+  it('that are too few or unresponsive leave the check to the requester', async () => {
     const { make, node } = await market(terms);
     node('n-3').takesWork = false;
     for (const confidence of [0.9, 0.9, 0.999])
       expect(await make(1, { ...anywhere, confidence })).toMatchObject({ isAudited: true });
   });
 
-  it('who back a lie are caught with the liar by a known answer', async () => {
+  it('that confirm a wrong result are convicted with the worker by a known-answer check', async () => {
     const { ask, disputes, has } = await market(
       { ...terms, prices, knownAnswerRatio: 1, audit: { low: 0.9 } },
       {},
@@ -228,7 +234,7 @@ describe('verifiers', () => {
     expect(await has('tenant:default')).toEqual([980]);
   });
 
-  it('of a step with replicas have one voice for each operator', () => {
+  it('of a replicated step have one vote per operator', () => {
     const nodes = ['a1', 'a2', 'b1', 'b2', 'c1'] as NodeId[];
     const site = {
       self: 'me' as NodeId,
@@ -243,14 +249,14 @@ describe('verifiers', () => {
   });
 });
 
-describe('a contradiction', () => {
-  it('that another node finds lets this one look back, and is charged once', async () => {
+describe('a wrong result', () => {
+  it('found by another node triggers a recheck of earlier results, and is charged once', async () => {
     const terms = { prices, audit: { low: 1e-9 }, probationCalls: 1, fines: { '*': 30 } };
     const { ask, has, put, disputes, cluster, node } = await market(terms, {}, ['n-2']);
     void node('n-3').ledger.book(deposit('tenant:default', '10'));
     await put('stake:n-2', '100');
     expect([await ask(1), await ask(13), await ask(2)]).toEqual([2, 0, 3]);
-    // Who warns of himself first is still news when he is caught.
+    // A node that sends a warning about itself must still be reported when it is caught.
     node('n-3').audits.warned(node('n-2').name, 'n-2');
     expect(await ask(13, {}, 'n-3')).toBe('ANSWER_DOUBTED');
     await cluster.advance(5_000);
@@ -263,7 +269,7 @@ describe('a contradiction', () => {
     ]);
   });
 
-  it('that another node makes up costs the accused nothing', async () => {
+  it('falsely reported by another node costs the accused nothing', async () => {
     const { ask, disputes, node } = await market({ audit: { low: 1e-9 }, probationCalls: 1 });
     await ask(1).then(() => ask(2));
     node('n-1').audits.warned(node('n-3').name, 'n-2');
@@ -271,7 +277,7 @@ describe('a contradiction', () => {
     expect(disputes).toEqual([]);
   });
 
-  it('is found at once in a tape that lacks an answer', async () => {
+  it('is detected immediately if the effect log lacks a recorded result', async () => {
     const world = await delegationHarness({ get: { body: (_, { call }) => call('kv.get', 'a') } });
     const tape = { seed: 's', startWallMs: 0, effects: [{ seq: 1, name: 'kv.get', args: ['a'] }] };
     const asked = world.call('n-1', 'get', { tape, isAudit: true });
@@ -281,7 +287,7 @@ describe('a contradiction', () => {
     });
   });
 
-  it('is none where this node refuses the skill, or the other has not let it log', async () => {
+  it('is not inferred if this node refuses the skill or the other node denied logging', async () => {
     const tape = { seed: 's', startWallMs: 0, effects: [] };
     const question = {
       package: 'p',
@@ -303,23 +309,27 @@ describe('a contradiction', () => {
     expect(found).toEqual({ known: 'false', wrong: ['lie'] });
   });
 
-  it('finds liars and lazy verifiers among eight nodes, and nobody else', FULL, async () => {
-    const terms = { audit: { low: 0.3 }, probationCalls: 2 };
-    const found = await runWithCheaters({
-      nodes: 8,
-      jobs: 600,
-      cheats: ['liar', 'liar', 'lazy'],
-      lieRatio: 0.5,
-      honestFor: 2,
-      terms,
-    });
-    expect(found).toMatchObject({
-      caught: ['n-1', 'n-2', 'n-3'],
-      honestAccused: [],
-      standing: 0,
-      failed: 0,
-      stillHeld: 0,
-    });
-    expect(found.accepted).toBeGreaterThan(0);
-  });
+  it(
+    'convicts exactly the dishonest workers and lazy verifiers among eight nodes',
+    FULL,
+    async () => {
+      const terms = { audit: { low: 0.3 }, probationCalls: 2 };
+      const found = await runWithCheaters({
+        nodes: 8,
+        jobs: 600,
+        cheats: ['liar', 'liar', 'lazy'],
+        lieRatio: 0.5,
+        honestFor: 2,
+        terms,
+      });
+      expect(found).toMatchObject({
+        caught: ['n-1', 'n-2', 'n-3'],
+        honestAccused: [],
+        standing: 0,
+        failed: 0,
+        stillHeld: 0,
+      });
+      expect(found.accepted).toBeGreaterThan(0);
+    },
+  );
 });

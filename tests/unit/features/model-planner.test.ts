@@ -8,7 +8,10 @@ const skills = (await loadBuiltIns()).map(valueIn);
 const planned = (skill: string, input: string): string =>
   `plan: p\ngrants: { kv: true }\nsteps:\n  - { id: a, skill: ${skill}, input: ${input} }\n`;
 
-/** A model that says these, one after the other; `heard`: the last thing that it was told. */
+/**
+ * A fake model that gives these replies in order. `prompts` records the last message of each
+ * request.
+ */
 function modelOf(...answers: readonly string[]) {
   const heard: string[] = [];
   const ask: AskModel = async (messages) => {
@@ -18,7 +21,7 @@ function modelOf(...answers: readonly string[]) {
   return { ask, heard };
 }
 
-it('a model is told what is wrong with its plan, and gives it no grants', async () => {
+it('the model receives the validation errors of its plan, and its grants are dropped', async () => {
   const { ask, heard } = modelOf(
     planned('fetch_page', '{}'),
     planned('summarize', '{ txt: x }'),
@@ -34,7 +37,7 @@ it('a model is told what is wrong with its plan, and gives it no grants', async 
   expect(heard[2]).toContain('found unknown field txt, expected text');
 });
 
-it('what is still wrong after three tries is the answer, and so is a model that is away', async () => {
+it('fails after three invalid plans, and passes on an error of the model', async () => {
   const { ask, heard } = modelOf('I cannot', 'I cannot', 'I cannot', planned('hello', '{}'));
   const refused = await planByModel({ goal: 'x' }, skills, ask);
   expect([refused.ok, heard.length]).toEqual([false, 3]);

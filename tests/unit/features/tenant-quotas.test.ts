@@ -1,4 +1,4 @@
-/** Tenants on several nodes ask models at once: together they never spend more than a day has. */
+/** Tests that concurrent model calls on several nodes never exceed a tenant's daily quota. */
 import { expect, it } from 'vitest';
 import { failure, success, type TenantId } from '../../../contracts/index.ts';
 import { withTenantQuotas } from '../../../features/ai/tenant-quotas.ts';
@@ -17,10 +17,10 @@ const asked = {
 };
 
 it.each([
-  // Each may take its 10 tokens, the 2 of what is said and 8 of its form, and takes 5.
+  // Each call reserves 20 tokens (10 for output, 2 for the prompt and 8 of overhead) and uses 5.
   ['tokens', { tokensPerDay: 1_000 }],
   ['money', { costPerDay: 500 }],
-])('never more %s than a day has', async (_what, terms) => {
+])('never spends more %s than the daily quota', async (_what, terms) => {
   let nowMs = Date.UTC(2030, 0, 1);
   const clock = { wallMs: () => nowMs, monotonicMs: () => nowMs };
   const values = memoryKeyValue(clock);
@@ -40,7 +40,8 @@ it.each([
     embed: async () => success(null),
   };
   const nodes = [1, 2, 3].map(() => withTenantQuotas(models, { values, clock, timers, tenants }));
-  // Some wait until others give back what they did not use; in the end too little is left for one more.
+  // Some calls wait until others release their unused reservation. In the end too little is left
+  // for another call.
   const all = Array.from({ length: 220 }, (_, at) => nodes[at % 3]?.complete(asked));
   const refused = (await Promise.all(all)).filter((each) => !each?.ok);
   expect(refused.length).toBeGreaterThan(0);
@@ -53,7 +54,7 @@ it.each([
   expect(await nodes[1]?.complete(asked)).toMatchObject({ ok: true });
 });
 
-it('counts what was given up as the most that it may have been', async () => {
+it('charges the maximum cost for a failed call that may have reached the provider', async () => {
   const clock = { wallMs: () => 0, monotonicMs: () => 0 };
   const parts = { values: memoryKeyValue(clock), clock, timers };
   const tenants = { of: () => success({ tokensPerDay: 45 }) };
@@ -62,7 +63,7 @@ it('counts what was given up as the most that it may have been', async () => {
     failure('SERVICE_FAILED', { service: 'm', reason: 'gone', ...answers.shift() });
   const models = { price: async () => price, complete: failing, embed: failing };
   const bounded = withTenantQuotas(models, { ...parts, tenants });
-  // Twenty each: the second was never asked.
+  // Each call reserves 20 tokens. The second never reached the provider and is not charged.
   for (let at = 0; at < 3; at++)
     expect(await bounded.complete(asked)).toMatchObject({ error: { code: 'SERVICE_FAILED' } });
   expect(await bounded.complete(asked)).toMatchObject({ error: { code: 'QUOTA_EXCEEDED' } });

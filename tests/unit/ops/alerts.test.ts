@@ -28,60 +28,69 @@ const ofCluster = (more: object): AlertFacts => ({
 });
 const names = (facts: AlertFacts) => alertsIn(facts).map(({ name }) => name);
 
-describe('what wakes people', () => {
-  it('is a node that takes no work, one that is gone, runs that fail too fast, people who are awaited', () => {
+describe('alerts', () => {
+  it('fire for an unready node, a dead node, overdue approvals, stalled runs and a high burn rate', () => {
     expect(names(FINE)).toEqual([]);
-    expect(names({ ...FINE, troubles: ['NATS is away'] })).toEqual(['n-a: NATS is away']);
-    expect(names(ofCluster({ dead: [B] }))).toEqual(['n-b is gone']);
-    expect(names(ofCluster({ awaitedMs: 3_700_000 }))).toEqual(['people are awaited']);
-    expect(names(ofCluster({ changedMsAgo: [1, 910_000] }))).toEqual(['runs stand still']);
+    expect(names({ ...FINE, troubles: ['NATS is unreachable'] })).toEqual([
+      'n-a: NATS is unreachable',
+    ]);
+    expect(names(ofCluster({ dead: [B] }))).toEqual(['n-b is unreachable']);
+    expect(names(ofCluster({ awaitedMs: 3_700_000 }))).toEqual(['operator action is overdue']);
+    expect(names(ofCluster({ changedMsAgo: [1, 910_000] }))).toEqual(['runs are stalled']);
     const failing = { OK: 30, HTTP_STATUS: 10 };
     expect(names(ofCluster({ ends: { last: {}, short: failing, long: failing } }))).toEqual([
-      'runs fail',
+      'runs are failing',
     ]);
-    // An hour that went well does not hide a minute in which nothing does.
+    // A healthy hour does not hide an outage in the last minute.
     const good = { short: { OK: 300, HTTP_STATUS: 9 }, long: { OK: 3_000, HTTP_STATUS: 9 } };
     expect(names(ofCluster({ ends: { last: { HTTP_STATUS: 9, OK: 8 }, ...good } }))).toEqual([
-      'runs fail',
+      'runs are failing',
     ]);
     expect(names(ofCluster({ ends: { last: { HTTP_STATUS: 9, OK: 10 }, ...good } }))).toEqual([]);
   });
 
-  it('is a node that does not run, with why, instead of one that is gone; and the smaller part says nothing of the larger', () => {
+  it('report a down node with its reason instead of as unreachable, and a minority only as isolated', () => {
     const down = [
-      { name: 'n2', node: B, why: 'does not run: its journal is damaged', code: 'JOURNAL_CORRUPT' },
+      {
+        name: 'n2',
+        node: B,
+        why: 'is not running: the journal is corrupt',
+        code: 'JOURNAL_CORRUPT',
+      },
     ];
     const facts = { ...ofCluster({ dead: [B], heard: 2 }), down };
     expect(alertsIn(facts)).toMatchObject([
       {
-        summary: 'n2 does not run: its journal is damaged',
+        summary: 'n2 is not running: the journal is corrupt',
         advice: 'skein runbook damaged-journal',
       },
     ]);
-    expect(names(ofCluster({ dead: [B, 'n-c'], heard: 1 }))).toEqual(['n-a is cut off']);
+    expect(names(ofCluster({ dead: [B, 'n-c'], heard: 1 }))).toEqual(['n-a is isolated']);
   });
 
-  it('is a storm of forged packets, a node that gives wrong answers, and a skill that is quarantined', () => {
+  it('fire for a flood of forged packets, wrong results and a quarantined skill', () => {
     expect(names({ ...FINE, forgedPackets: 100 })).toEqual(['n-a: forged packets']);
     expect(names({ ...FINE, wrong: [{ node: B, skill: 'add@1.0.0' }] })).toEqual([
-      'n-b answers add@1.0.0 wrongly',
+      'n-b returns wrong results for add@1.0.0',
     ]);
     expect(names({ ...FINE, quarantined: ['crash@1.0.0'] })).toEqual([
       'crash@1.0.0 is quarantined on n-a',
     ]);
   });
 
-  it('is an actor that is stuck while messages wait for it', () => {
+  it('fire for queued calls, and for an actor that is stuck with messages waiting', () => {
     const actor = { address: 'skein://n-a/t1/root/till', kind: 'till', waiting: 3, asked: [] };
     const at = (forMs: number) => ({ ...actor, turn: { type: 'pay', forMs } });
     expect(names({ ...FINE, busy: [at(299_000), { ...at(900_000), waiting: 0 }] })).toEqual([]);
-    expect(names({ ...FINE, waitingCalls: 18 })).toEqual(['n-a: calls wait']);
+    expect(names({ ...FINE, waitingCalls: 18 })).toEqual(['n-a: calls are queued']);
     expect(alertsIn({ ...FINE, busy: [at(420_000)] })).toMatchObject([
-      { summary: `${actor.address} has been at one message, pay, for 7 minutes, and 3 more wait` },
+      {
+        summary: `${actor.address} has been processing one message, pay, for 7 minutes, with 3 more queued`,
+      },
     ]);
   });
 
-  it('is no short trouble, no single failure, and nothing that another node looks after', () => {
+  it('do not fire for a short spike, a single failure, or cluster state that another node evaluates', () => {
     const failing = { OK: 30, HTTP_STATUS: 10 };
     expect(
       names(ofCluster({ ends: { last: {}, short: failing, long: { ...failing, OK: 900 } } })),
@@ -96,16 +105,17 @@ describe('what wakes people', () => {
 function world() {
   const time = simulatedTime();
   const notes: { readonly subject: string; readonly id?: string }[] = [];
-  const now = { facts: FINE, isAway: false };
+  const now = { facts: FINE, isUnavailable: false };
   const alerts = new Alerts({
     node: A,
     ...time,
     log: recordingLog().log,
     channel: 'ops',
-    look: async () => now.facts,
+    observe: async () => now.facts,
     notify: {
       send: async (note) => {
-        if (now.isAway) return failure('SERVICE_FAILED', { service: 'notify ops', reason: 'away' });
+        if (now.isUnavailable)
+          return failure('SERVICE_FAILED', { service: 'notify ops', reason: 'away' });
         notes.push(note);
         return success(null);
       },
@@ -114,37 +124,37 @@ function world() {
   return { time, now, notes, alerts };
 }
 
-it('tells the channel within a minute, once, all together, and when it is over', async () => {
+it('notifies once within a minute, groups the alerts, and notifies again when they resolve', async () => {
   const { time, now, notes, alerts } = world();
-  now.facts = { ...ofCluster({ dead: [B] }), troubles: ['NATS is away'] };
+  now.facts = { ...ofCluster({ dead: [B] }), troubles: ['NATS is unreachable'] };
   await time.advance(45_000);
   expect(notes).toEqual([
-    expect.objectContaining({ subject: expect.stringMatching(/NATS is away, and 1 more/) }),
+    expect.objectContaining({ subject: expect.stringMatching(/NATS is unreachable, and 1 more/) }),
   ]);
   expect((await alerts.list()).map(({ name }) => name)).toEqual([
-    'n-a: NATS is away',
-    'n-b is gone',
+    'n-a: NATS is unreachable',
+    'n-b is unreachable',
   ]);
   await time.advance(600_000);
   expect(notes).toHaveLength(1);
   now.facts = FINE;
   await time.advance(45_000);
-  expect(notes[1]?.subject).toBe('Skein: over: n-a: NATS is away, and 1 more');
+  expect(notes[1]?.subject).toBe('Skein: resolved: n-a: NATS is unreachable, and 1 more');
   expect(await alerts.list()).toEqual([]);
   alerts.close();
 });
 
-it('wakes nobody for a moment, and tries again while the channel takes nothing', async () => {
+it('ignores a transient condition, and retries while the channel is unavailable', async () => {
   const { time, now, notes, alerts } = world();
-  now.facts = { ...FINE, troubles: ['NATS is away'] };
+  now.facts = { ...FINE, troubles: ['NATS is unreachable'] };
   await time.advance(16_000);
   now.facts = FINE;
   await time.advance(60_000);
   expect(notes).toEqual([]);
-  now.isAway = true;
-  now.facts = { ...FINE, troubles: ['its journal takes nothing: full'] };
+  now.isUnavailable = true;
+  now.facts = { ...FINE, troubles: ['the journal is not writable: full'] };
   await time.advance(60_000);
-  now.isAway = false;
+  now.isUnavailable = false;
   await time.advance(15_000);
   expect(notes).toHaveLength(1);
   alerts.close();

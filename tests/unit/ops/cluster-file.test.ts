@@ -33,7 +33,7 @@ groups:
 `;
 
 describe('cluster.yaml', () => {
-  it('names the nodes of each group, with what the file says for all and files found beside it', async () => {
+  it("yields each group's nodes with the shared settings, and resolves paths relative to the file", async () => {
     writeFileSync(join(folder, 'policy.yaml'), 'name: tight\n');
     expect(await read(GOOD)).toEqual({
       ok: true,
@@ -64,21 +64,26 @@ describe('cluster.yaml', () => {
 
   const group = (more: string): string => `cluster: shop\ngroups:\n  - name: a\n    ${more}\n`;
   it.each([
-    ['no YAML', 'cluster: [', '/', 1],
-    ['nothing', '', '/', undefined],
+    ['invalid YAML', 'cluster: [', '/', 1],
+    ['no content', '', '/', undefined],
     ['an unknown field', `${GOOD}size: 3\n`, '/size', 17],
     ['no groups', 'cluster: shop\n', '/', 1],
     ['an empty list of groups', 'cluster: shop\ngroups: []\n', '/groups', 2],
     ['a cluster name with a dot', GOOD.replace('shop', 'shop.eu'), '/cluster', 1],
-    ['a URL of another kind', GOOD.replace('nats://', 'http://'), '/nats', 2],
+    ['a URL with another scheme', GOOD.replace('nats://', 'http://'), '/nats', 2],
     ['a group name in capitals', GOOD.replace('edge', 'Edge'), '/groups/1/name', 15],
-    ['two groups of one name', GOOD.replace('edge', 'workers'), '/groups/1/name', 15],
+    ['a duplicate group name', GOOD.replace('edge', 'workers'), '/groups/1/name', 15],
     ['no count', group('threads: 1'), '/groups/0', 3],
-    ['a count of none', group('count: 0'), '/groups/0/count', 4],
-    ['half a node', group('count: 1.5'), '/groups/0/count', 4],
-    ['too many nodes in all', GOOD.replace('count: 1', 'count: 99'), '/groups/1/count', 16],
+    ['a count of zero', group('count: 0'), '/groups/0/count', 4],
+    ['a fractional count', group('count: 1.5'), '/groups/0/count', 4],
+    ['too many nodes in total', GOOD.replace('count: 1', 'count: 99'), '/groups/1/count', 16],
     ['too many threads', group('count: 1\n    threads: 17'), '/groups/0/threads', 5],
-    ['a label of no text', group('count: 1\n    labels: { zone: 1 }'), '/groups/0/labels/zone', 5],
+    [
+      'a label that is not a string',
+      group('count: 1\n    labels: { zone: 1 }'),
+      '/groups/0/labels/zone',
+      5,
+    ],
     [
       'a label with a space',
       group('count: 1\n    labels: { zone: "a b" }'),
@@ -86,9 +91,14 @@ describe('cluster.yaml', () => {
       5,
     ],
     ['an unknown setting', group('count: 1\n    ram: 1'), '/groups/0/ram', 5],
-    ['a version that is no range', group('count: 1\n    version: new'), '/groups/0/version', 5],
-    ['a version that is not this', group('count: 1\n    version: ^2'), '/groups/0/version', 5],
-  ])('with %s is refused at its place', async (_what, text, pointer, line) => {
+    ['an invalid version range', group('count: 1\n    version: new'), '/groups/0/version', 5],
+    [
+      'a version range that excludes this build',
+      group('count: 1\n    version: ^2'),
+      '/groups/0/version',
+      5,
+    ],
+  ])('with %s is rejected with the location of the problem', async (_what, text, pointer, line) => {
     const refused = await read(text);
     expect(refused).toMatchObject({
       ok: false,
@@ -100,7 +110,7 @@ describe('cluster.yaml', () => {
     if (line !== undefined) expect(details.line).toBe(line);
   });
 
-  it('says which build there is and which it is written for', async () => {
+  it("reports this build's version and the required range", async () => {
     expect(await read(group('count: 1\n    version: ^2'))).toMatchObject({
       error: {
         message: `${file}, line 5, /groups/0/version: found this build, 0.1.0, expected a version in ^2`,
@@ -108,7 +118,7 @@ describe('cluster.yaml', () => {
     });
   });
 
-  it('is refused for a policy that is none, at the place in the policy', async () => {
+  it('is rejected for an invalid policy, with the location in the policy file', async () => {
     writeFileSync(join(folder, 'policy.yaml'), 'name: tight\nskill: hello\n');
     expect(await read(GOOD)).toMatchObject({
       error: {
@@ -118,7 +128,7 @@ describe('cluster.yaml', () => {
     });
   });
 
-  it('finds the files of effects and secrets beside it, and is refused for effects that are none', async () => {
+  it('resolves the effects and secrets files relative to itself, and is rejected for invalid effects', async () => {
     const text =
       'cluster: shop\ngroups: [{ name: a, count: 1, effects: e.yaml, secrets: s.yaml }]\n';
     const effects = join(folder, 'e.yaml');
@@ -131,7 +141,7 @@ describe('cluster.yaml', () => {
     });
   });
 
-  it('is right as the example has it', async () => {
+  it('from the examples is valid', async () => {
     const example = fileURLToPath(
       new URL('../../../examples/groups/cluster.yaml', import.meta.url),
     );
@@ -141,7 +151,7 @@ describe('cluster.yaml', () => {
     });
   });
 
-  it('that cannot be read is said so', async () => {
+  it('that is missing fails with FILE_UNREADABLE', async () => {
     const missing = await readClusterFile(join(folder, 'no.yaml'), '0.1.0');
     expect(missing).toMatchObject({ error: { code: 'FILE_UNREADABLE' } });
   });

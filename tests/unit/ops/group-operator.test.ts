@@ -43,7 +43,7 @@ async function operated() {
   };
   const operator = new GroupOperator(group, '0.1.0');
   const steps: RolloutStep[] = [];
-  /** Files are read in real time, nodes live in virtual time. */
+  /** Advances both clocks, because files are read in real time and nodes run in virtual time. */
   const redeploy = async (request: { readonly group?: string; readonly file?: string }) => {
     let over: Awaited<ReturnType<GroupOperator['redeploy']>> | undefined;
     const wanted = { timeoutMs: 5_000, ...request };
@@ -62,8 +62,8 @@ async function operated() {
   return { ...world, operator, redeploy, steps, labels };
 }
 
-describe('the operator of a group', () => {
-  it('gives the nodes that run the settings of a file, one after the other', async () => {
+describe('GroupOperator', () => {
+  it("applies a file's settings to the running nodes one at a time", async () => {
     const { redeploy, labels, operator } = await operated();
     writeFileSync(file, yaml('b'));
     const names = NODES.map(({ name }) => name);
@@ -72,7 +72,7 @@ describe('the operator of a group', () => {
     expect(operator.status()).toMatchObject({ cluster: 'shop', isRedeploying: false });
   });
 
-  it('replaces the nodes of one group alone', async () => {
+  it('replaces only the nodes of the selected group', async () => {
     const { redeploy, labels } = await operated();
     writeFileSync(file, yaml('c'));
     expect(await redeploy({ file, group: 'edge' })).toMatchObject({
@@ -86,9 +86,9 @@ describe('the operator of a group', () => {
 
   it.each([
     ['that names other nodes', yaml('b', 3), {}, 'CONFIG_INVALID'],
-    ['that is wrong', yaml('"a b"'), {}, 'CONFIG_INVALID'],
-    ['with a group that there is not', yaml('b'), { group: 'no' }, 'ARGUMENT_INVALID'],
-  ])('touches no node for a file %s', async (_what, text, more, code) => {
+    ['that is invalid', yaml('"a b"'), {}, 'CONFIG_INVALID'],
+    ['with an unknown group selected', yaml('b'), { group: 'no' }, 'ARGUMENT_INVALID'],
+  ])('changes no node for a file %s', async (_what, text, more, code) => {
     const { redeploy, steps, states } = await operated();
     const before = states();
     writeFileSync(file, text);
@@ -96,7 +96,7 @@ describe('the operator of a group', () => {
     expect({ steps, states: states() }).toEqual({ steps: [], states: before });
   });
 
-  it('lets one redeploy be under way, and no drain beside it', async () => {
+  it('rejects a second redeploy, a drain and a resume during a redeploy', async () => {
     const { operator, settled } = await operated();
     const nothing = () => undefined;
     const first = operator.redeploy({ timeoutMs: 5_000 }, nothing);

@@ -17,7 +17,7 @@ const report: OperatorReport = {
 };
 
 describe('the report of an operator command', () => {
-  it('is written for a person and for a machine, with the same facts', async () => {
+  it('is written as Markdown and JSON with the same content', async () => {
     const written = await writeOperatorReport(folder, report);
     const base = join(folder, 'reports/drain-2026-01-02T03-04-05.006Z');
     expect(written).toEqual({ ok: true, value: { md: `${base}.md`, json: `${base}.json` } });
@@ -28,14 +28,14 @@ describe('the report of an operator command', () => {
     expect(text).toContain('"nodes"');
   });
 
-  it('says where it could not be written', async () => {
+  it('fails with FILE_UNWRITABLE if it cannot be written', async () => {
     const file = join(folder, 'a-file');
     writeFileSync(file, '');
     const failed = await writeOperatorReport(file, report);
     expect(failed).toMatchObject({ error: { code: 'FILE_UNWRITABLE' } });
   });
 
-  it('lets the oldest go, and leaves alone what is no report', async () => {
+  it('deletes the oldest reports and leaves other files alone', async () => {
     writeFileSync(join(folder, 'reports/notes.md'), 'mine');
     for (let day = 1; day <= 202; day++)
       await writeOperatorReport(folder, { ...report, startedAtMs: Date.UTC(2027, 0, day) });

@@ -10,8 +10,8 @@ import { METRICS } from '../../../telemetry/metric-table.ts';
 
 const ENDS = { OK: 95, INPUT_INVALID: 2, RUN_CANCELLED: 1, HTTP_STATUS: 1, SANDBOX_DIED: 1 };
 
-describe('how well runs end', () => {
-  it('counts what those who asked are not to blame for', () => {
+describe('the service level', () => {
+  it('counts only failures that the caller did not cause', () => {
     const level = serviceLevelOf(ENDS, { percent: 99 });
     expect(level).toMatchObject({ runs: 100, notWell: 2, well: 0.98 });
     expect(level.burnRate).toBeCloseTo(2);
@@ -25,10 +25,10 @@ describe('how well runs end', () => {
   });
 });
 
-/** Names in an expression that are no functions or labels of Prometheus. */
+/** Returns the names of Skein's metrics in a Prometheus expression. */
 const metricsIn = (text: string): readonly string[] => text.match(/\bskein_[a-z_]+/g) ?? [];
 
-it('rules and dashboard speak of metrics that there are', () => {
+it('the rules and the dashboard refer only to existing metrics', () => {
   const { groups } = parse(prometheusRules({ percent: 99.5 }));
   const [levels, alerts] = groups;
   expect(alerts.rules.length).toBeGreaterThan(8);
