@@ -132,7 +132,7 @@ it('installs a release next to the previous one without running its scripts, and
     /^1 .*skein.js has been changed, package.json is missing, node_modules\/pino is not part of the release/,
   );
   expect(installer('--check', `--key=${keyText(theirs.publicKey)}`)).toMatch(
-    /^1 .*not signed with the key/,
+    /^1 .*trusts a different key/,
   );
   fs.rmSync(join(into, 'bin/skein'));
   fs.writeFileSync(join(into, 'bin/skein'), 'echo mine');
