@@ -153,7 +153,7 @@ function refuseUnknown(of: string, options: object, known: readonly string[]): v
   if (name === undefined) return;
   const near = nearest(name, known);
   const expected = near ? `${near}, the nearest known option` : `one of ${known.join(', ')}`;
-  const detail = `argument ${name}: found an option that ${of} does not have, expected ${expected}`;
+  const detail = `invalid argument ${name}: found an option that ${of} does not have, expected ${expected}`;
   throw new SkeinHttpError({ code: 'ARGUMENT_INVALID', status: 400, detail, retryable: false });
 }
 
