@@ -32,7 +32,7 @@ it('a worker keeps its bills for 45 days', async () => {
 
 it('a device fingerprint is stable under one salt and differs between salts', () => {
   expect(fingerprintOf('one')).toEqual(fingerprintOf('one'));
-  const told = ['one', 'other'].flatMap((salt) => Object.values(fingerprintOf(salt)));
-  expect(new Set(told).size).toBe(4);
-  for (const each of told) expect(each).toMatch(/^[\w-]{43}$/);
+  const hashes = ['one', 'other'].flatMap((salt) => Object.values(fingerprintOf(salt)));
+  expect(new Set(hashes).size).toBe(4);
+  for (const each of hashes) expect(each).toMatch(/^[\w-]{43}$/);
 });

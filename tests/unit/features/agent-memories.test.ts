@@ -15,7 +15,7 @@ import { valueIn } from '../../conformance/journal-suite.ts';
 import { until } from '../../support/until.ts';
 
 const owner = { tenant: 'default' as TenantId, agent: 'clerk' };
-const quiet = () => undefined;
+const noop = () => undefined;
 
 /** A fake embedder that treats texts with the same first letter as synonyms. */
 const embedder = (name: string, isUnavailable = () => false): Embedder => ({
@@ -35,7 +35,7 @@ const embedder = (name: string, isUnavailable = () => false): Embedder => ({
 const open = (state: SharedState, by = embedder('one')) =>
   new AgentMemories({
     ...realPorts,
-    log: { debug: quiet, info: quiet, warn: quiet, error: quiet },
+    log: { debug: noop, info: noop, warn: noop, error: noop },
     embedder: by,
     count: async (texts) => success(texts.map(() => 1)),
     openState: async (): Promise<Result<SharedState>> => success(state),
@@ -73,10 +73,10 @@ it('facts stored during an embedder outage, or with another embedder, are embedd
   isUnavailable = false;
   const after = open(state, embedder('one'));
   await until('the fact has a vector', async () => (await recall(after, 'avocado')).length === 1);
-  const anew = open(state, embedder('two'));
+  const reconfigured = open(state, embedder('two'));
   await until(
     'the fact has a vector from the new embedder',
-    async () => (await recall(anew, 'avocado')).length === 1,
+    async () => (await recall(reconfigured, 'avocado')).length === 1,
   );
 });
 
@@ -84,7 +84,7 @@ it('agents keep their facts when there are more agents than open search indexes'
   const memories = open(memoryState());
   const agents = Array.from({ length: 120 }, (_, at) => `agent ${at}`);
   const rememberFor = (agent: string) => memories.remember({ ...owner, agent }, { text: agent });
-  for (const told of await Promise.all(agents.map(rememberFor))) valueIn(told);
+  for (const stored of await Promise.all(agents.map(rememberFor))) valueIn(stored);
   const known = await Promise.all(
     agents.map((agent) => memories.recall({ ...owner, agent }, { goal: 'agent' })),
   );

@@ -27,7 +27,7 @@ describe('the next cohort', () => {
   function watcher() {
     let [seen, nowMs, looks] = [NO_PROGRESS, 0, 0];
     let failed = 0;
-    const look = (
+    const observe = (
       times: number,
       { alive = 5, runs = 10, fails = 0, afterMs = OBSERVE_INTERVAL_MS } = {},
     ) => {
@@ -39,15 +39,15 @@ describe('the next cohort', () => {
       }
       return openCohort(file, seen).name;
     };
-    look(1);
-    return { look, seen: () => seen };
+    observe(1);
+    return { look: observe, seen: () => seen };
   }
 
   it('opens once the SLO has been met for the whole period, and stays open', () => {
-    const { look, seen } = watcher();
-    expect([look(HOUR - 1), look(1)]).toEqual(['canary', 'open']);
+    const { look: observe, seen } = watcher();
+    expect([observe(HOUR - 1), observe(1)]).toEqual(['canary', 'open']);
     expect(seen().kept).toMatchObject([{ cohort: 'canary', keptMs: 3_600_000, runs: 3_600 }]);
-    expect(look(2 * HOUR, { fails: 10 })).toBe('open');
+    expect(observe(2 * HOUR, { fails: 10 })).toBe('open');
   });
 
   it.each<[string, object]>([
@@ -60,13 +60,13 @@ describe('the next cohort', () => {
   });
 
   it('tolerates failures within the error budget, and restarts the period beyond it', () => {
-    const { look, seen } = watcher();
-    look(HOUR - 10);
-    look(3, { fails: 10 });
+    const { look: observe, seen } = watcher();
+    observe(HOUR - 10);
+    observe(3, { fails: 10 });
     expect(seen().watch).toMatchObject({ misses: 0, notWell: 30 });
-    look(1, { fails: 10 });
+    observe(1, { fails: 10 });
     expect(seen().watch).toMatchObject({ misses: 1, keptMs: 0 });
-    expect([look(HOUR - 1), look(1)]).toEqual(['canary', 'open']);
+    expect([observe(HOUR - 1), observe(1)]).toEqual(['canary', 'open']);
   });
 });
 

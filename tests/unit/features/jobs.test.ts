@@ -56,7 +56,7 @@ async function market(
   };
   const has = async (...accounts: string[]) =>
     valueIn(
-      await wait(ledger.read((books) => accounts.map((each) => Number(books.balanceOf(each))))),
+      await wait(ledger.read((state) => accounts.map((each) => Number(state.balanceOf(each))))),
     );
   return { ...world, make, ask, has, put };
 }
@@ -144,8 +144,8 @@ describe('a job', () => {
     const { jobs } = node('n-2').audits;
     const sign = jobs.sign.bind(jobs);
     jobs.sign = (...given) => {
-      const { signature: _, ...said } = sign(...given) as Claim;
-      return signClaim({ ...said, ...forged }, jobs.parts.key);
+      const { signature: _, ...fields } = sign(...given) as Claim;
+      return signClaim({ ...fields, ...forged }, jobs.parts.key);
     };
     expect(await ask(1)).toBe('ANSWER_DOUBTED');
     expect(await has('tenant:default')).toEqual([1_000]);

@@ -62,7 +62,7 @@ async function withHold(): Promise<LedgerHarness> {
   return world;
 }
 
-async function withStory(file?: string): Promise<LedgerHarness> {
+async function withSampleOrders(file?: string): Promise<LedgerHarness> {
   const world = new LedgerHarness(undefined, file);
   expect(new Set(await world.book(...SAMPLE_ORDERS))).toEqual(new Set(['ok']));
   return world;
@@ -166,7 +166,7 @@ describe('the ledger', () => {
   });
 
   it('charges once for a late contradiction, and refunds it when the dispute is dismissed', async () => {
-    const world = await withStory();
+    const world = await withSampleOrders();
     expect(await world.book(...SAMPLE_ORDERS.slice(-1))).toEqual(['repeat']);
     expect(await world.balances()).toMatchObject({
       'tenant:a': '95',
@@ -212,7 +212,7 @@ describe('the ledger', () => {
   it('trusts the journal over tables that are damaged or belong to another ledger', async () => {
     using folder = mkdtempDisposableSync(join(tmpdir(), 'skein-ledger-'));
     const file = join(folder.path, 'accounts.db');
-    const world = await withStory(file);
+    const world = await withSampleOrders(file);
     const before = await world.settlement();
     await world.restart();
     writeFileSync(file, 'no database');
@@ -230,13 +230,13 @@ describe('the ledger', () => {
 
 describe('a settlement', () => {
   it('has the same root in every release, so that exported ledgers still verify', async () => {
-    expect((await (await withStory()).settlement()).root).toMatchInlineSnapshot(
+    expect((await (await withSampleOrders()).settlement()).root).toMatchInlineSnapshot(
       `"69ee17e8721090651c8cdfa832c819662d884488aa36e1c508f6383a251a3538"`,
     );
   });
 
   it('is rebuilt from an export, but not from one with a changed byte or a missing line', async () => {
-    const world = await withStory();
+    const world = await withSampleOrders();
     const lines: string[] = [];
     for await (const line of world.lines()) lines.push(line);
     expect(await verifyLedgerExport(lines)).toEqual(await world.settlement());

@@ -13,16 +13,16 @@ const planned = (skill: string, input: string): string =>
  * request.
  */
 function modelOf(...answers: readonly string[]) {
-  const heard: string[] = [];
+  const prompts: string[] = [];
   const ask: AskModel = async (messages) => {
-    heard.push(messages.at(-1)?.content ?? '');
-    return success(answers[heard.length - 1] ?? '');
+    prompts.push(messages.at(-1)?.content ?? '');
+    return success(answers[prompts.length - 1] ?? '');
   };
-  return { ask, heard };
+  return { ask, heard: prompts };
 }
 
 it('the model receives the validation errors of its plan, and its grants are dropped', async () => {
-  const { ask, heard } = modelOf(
+  const { ask, heard: prompts } = modelOf(
     planned('fetch_page', '{}'),
     planned('summarize', '{ txt: x }'),
     `Here it is:\n\`\`\`yaml\n${planned('summarize', '{ text: x }')}\`\`\``,
@@ -32,16 +32,21 @@ it('the model receives the validation errors of its plan, and its grants are dro
     plan: 'p',
     steps: [{ id: 'a', skill: 'summarize', input: { text: 'x' } }],
   });
-  expect(heard[0]).toBe('summarize it');
-  expect(heard[1]).toContain('/steps/0/skill: found fetch_page, expected one of ask_model');
-  expect(heard[2]).toContain('found unknown field txt, expected text');
+  expect(prompts[0]).toBe('summarize it');
+  expect(prompts[1]).toContain('/steps/0/skill: found fetch_page, expected one of ask_model');
+  expect(prompts[2]).toContain('found unknown field txt, expected text');
 });
 
 it('fails after three invalid plans, and passes on an error of the model', async () => {
-  const { ask, heard } = modelOf('I cannot', 'I cannot', 'I cannot', planned('hello', '{}'));
+  const { ask, heard: prompts } = modelOf(
+    'I cannot',
+    'I cannot',
+    'I cannot',
+    planned('hello', '{}'),
+  );
   const refused = await planByModel({ goal: 'x' }, skills, ask);
-  expect([refused.ok, heard.length]).toEqual([false, 3]);
+  expect([refused.ok, prompts.length]).toEqual([false, 3]);
   const error = { code: 'SERVICE_BUSY', message: '', retryable: true, details: {} } as never;
-  const away = { ok: false, error } as const;
-  expect(await planByModel({ goal: 'x' }, skills, async () => away)).toBe(away);
+  const unavailable = { ok: false, error } as const;
+  expect(await planByModel({ goal: 'x' }, skills, async () => unavailable)).toBe(unavailable);
 });

@@ -26,14 +26,14 @@ it.each([
   const values = memoryKeyValue(clock);
   const tenants = { of: () => success(terms) };
   let spent = 0;
-  let underWay = 0;
+  let inFlight = 0;
   let mostAtOnce = 0;
   const models = {
     price: async () => price,
     complete: async () => {
-      mostAtOnce = Math.max(mostAtOnce, ++underWay);
+      mostAtOnce = Math.max(mostAtOnce, ++inFlight);
       await new Promise((answered) => setImmediate(answered));
-      underWay--;
+      inFlight--;
       spent += 5;
       return success({ usage: { inputTokens: 0, outputTokens: 5 } });
     },

@@ -5,7 +5,7 @@ import { type AlertFacts, Alerts, alertsIn } from '../../../ops/alerts/alerts.ts
 import { recordingLog } from '../../support/systems.ts';
 
 const [A, B] = ['n-a', 'n-b'] as [NodeId, NodeId];
-const FINE: AlertFacts = {
+const HEALTHY: AlertFacts = {
   node: A,
   troubles: [],
   busy: [],
@@ -23,15 +23,15 @@ const FINE: AlertFacts = {
   },
 };
 const ofCluster = (more: object): AlertFacts => ({
-  ...FINE,
-  cluster: { ...(FINE.cluster as NonNullable<AlertFacts['cluster']>), ...more },
+  ...HEALTHY,
+  cluster: { ...(HEALTHY.cluster as NonNullable<AlertFacts['cluster']>), ...more },
 });
 const names = (facts: AlertFacts) => alertsIn(facts).map(({ name }) => name);
 
 describe('alerts', () => {
   it('fire for an unready node, a dead node, overdue approvals, stalled runs and a high burn rate', () => {
-    expect(names(FINE)).toEqual([]);
-    expect(names({ ...FINE, troubles: ['NATS is unreachable'] })).toEqual([
+    expect(names(HEALTHY)).toEqual([]);
+    expect(names({ ...HEALTHY, troubles: ['NATS is unreachable'] })).toEqual([
       'n-a: NATS is unreachable',
     ]);
     expect(names(ofCluster({ dead: [B] }))).toEqual(['n-b is unreachable']);
@@ -69,11 +69,11 @@ describe('alerts', () => {
   });
 
   it('fire for a flood of forged packets, wrong results and a quarantined skill', () => {
-    expect(names({ ...FINE, forgedPackets: 100 })).toEqual(['n-a: forged packets']);
-    expect(names({ ...FINE, wrong: [{ node: B, skill: 'add@1.0.0' }] })).toEqual([
+    expect(names({ ...HEALTHY, forgedPackets: 100 })).toEqual(['n-a: forged packets']);
+    expect(names({ ...HEALTHY, wrong: [{ node: B, skill: 'add@1.0.0' }] })).toEqual([
       'n-b returns wrong results for add@1.0.0',
     ]);
-    expect(names({ ...FINE, quarantined: ['crash@1.0.0'] })).toEqual([
+    expect(names({ ...HEALTHY, quarantined: ['crash@1.0.0'] })).toEqual([
       'crash@1.0.0 is quarantined on n-a',
     ]);
   });
@@ -81,9 +81,9 @@ describe('alerts', () => {
   it('fire for queued calls, and for an actor that is stuck with messages waiting', () => {
     const actor = { address: 'skein://n-a/t1/root/till', kind: 'till', waiting: 3, asked: [] };
     const at = (forMs: number) => ({ ...actor, turn: { type: 'pay', forMs } });
-    expect(names({ ...FINE, busy: [at(299_000), { ...at(900_000), waiting: 0 }] })).toEqual([]);
-    expect(names({ ...FINE, waitingCalls: 18 })).toEqual(['n-a: calls are queued']);
-    expect(alertsIn({ ...FINE, busy: [at(420_000)] })).toMatchObject([
+    expect(names({ ...HEALTHY, busy: [at(299_000), { ...at(900_000), waiting: 0 }] })).toEqual([]);
+    expect(names({ ...HEALTHY, waitingCalls: 18 })).toEqual(['n-a: calls are queued']);
+    expect(alertsIn({ ...HEALTHY, busy: [at(420_000)] })).toMatchObject([
       {
         summary: `${actor.address} has been processing one message, pay, for 7 minutes, with 3 more queued`,
       },
@@ -98,14 +98,14 @@ describe('alerts', () => {
     expect(
       names(ofCluster({ ends: { last: {}, short: { HTTP_STATUS: 1 }, long: { HTTP_STATUS: 1 } } })),
     ).toEqual([]);
-    expect(names({ ...FINE, cluster: undefined })).toEqual([]);
+    expect(names({ ...HEALTHY, cluster: undefined })).toEqual([]);
   });
 });
 
-function world() {
+function setUp() {
   const time = simulatedTime();
   const notes: { readonly subject: string; readonly id?: string }[] = [];
-  const now = { facts: FINE, isUnavailable: false };
+  const now = { facts: HEALTHY, isUnavailable: false };
   const alerts = new Alerts({
     node: A,
     ...time,
@@ -125,7 +125,7 @@ function world() {
 }
 
 it('notifies once within a minute, groups the alerts, and notifies again when they resolve', async () => {
-  const { time, now, notes, alerts } = world();
+  const { time, now, notes, alerts } = setUp();
   now.facts = { ...ofCluster({ dead: [B] }), troubles: ['NATS is unreachable'] };
   await time.advance(45_000);
   expect(notes).toEqual([
@@ -137,7 +137,7 @@ it('notifies once within a minute, groups the alerts, and notifies again when th
   ]);
   await time.advance(600_000);
   expect(notes).toHaveLength(1);
-  now.facts = FINE;
+  now.facts = HEALTHY;
   await time.advance(45_000);
   expect(notes[1]?.subject).toBe('Skein: resolved: n-a: NATS is unreachable, and 1 more');
   expect(await alerts.list()).toEqual([]);
@@ -145,14 +145,14 @@ it('notifies once within a minute, groups the alerts, and notifies again when th
 });
 
 it('ignores a transient condition, and retries while the channel is unavailable', async () => {
-  const { time, now, notes, alerts } = world();
-  now.facts = { ...FINE, troubles: ['NATS is unreachable'] };
+  const { time, now, notes, alerts } = setUp();
+  now.facts = { ...HEALTHY, troubles: ['NATS is unreachable'] };
   await time.advance(16_000);
-  now.facts = FINE;
+  now.facts = HEALTHY;
   await time.advance(60_000);
   expect(notes).toEqual([]);
   now.isUnavailable = true;
-  now.facts = { ...FINE, troubles: ['the journal is not writable: full'] };
+  now.facts = { ...HEALTHY, troubles: ['the journal is not writable: full'] };
   await time.advance(60_000);
   now.isUnavailable = false;
   await time.advance(15_000);

@@ -45,18 +45,18 @@ async function operated() {
   const steps: RolloutStep[] = [];
   /** Advances both clocks, because files are read in real time and nodes run in virtual time. */
   const redeploy = async (request: { readonly group?: string; readonly file?: string }) => {
-    let over: Awaited<ReturnType<GroupOperator['redeploy']>> | undefined;
+    let outcome: Awaited<ReturnType<GroupOperator['redeploy']>> | undefined;
     const wanted = { timeoutMs: 5_000, ...request };
     void operator
       .redeploy(wanted, (step) => steps.push(step))
       .then((result) => {
-        over = result;
+        outcome = result;
       });
-    while (!over) {
+    while (!outcome) {
       await new Promise(setImmediate);
       await world.time.advance(10);
     }
-    return over;
+    return outcome;
   };
   const labels = () => world.group.nodes().map((node) => node.labels.zone);
   return { ...world, operator, redeploy, steps, labels };
