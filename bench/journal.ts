@@ -1,8 +1,8 @@
 /**
- * What does the journal cost beside a bare loop of inserts into SQLite? Appends a second: one at a time, 100 together and
- * 1,000 together, each against a raw `node:sqlite` loop that commits 1, 100 and again 100 rows at once with the same WAL and
- * `synchronous=FULL`, writing the same events as JSON, without sequence checks, hashes, streams or promises. Journal and raw
- * loop take turns in the same run; medians of 5 rounds; one JSON object a line.
+ * Measures journal appends per second in batches of 1, 100 and 1,000. The baseline is a bare
+ * `node:sqlite` loop that commits 1, 100 and again 100 rows at a time with the same WAL and
+ * `synchronous=FULL` settings. It writes the same events as JSON, without sequence checks, hashes,
+ * streams or promises. The two alternate in one process, and the result is the median of 5 rounds.
  *
  *     node bench/journal.ts
  */
@@ -15,11 +15,11 @@ import { realClock, realTimers } from '../host/index.ts';
 import { openSqliteJournal } from '../store/index.ts';
 
 const ROUNDS = 5;
-/** Appends in one measurement of one round. */
+/** The number of appends per measurement. */
 const APPENDS = { alone: 1_000, together: 20_000 };
 const STREAM = 'runs/run-0123456789abcdef';
 
-/** About 260 bytes when recorded: a step of a run that gave a small output. */
+/** A step with a small output: about 260 bytes when stored. */
 const event = (at: number): JournalEvent => ({
   type: 'step-settled',
   body: {
@@ -37,7 +37,7 @@ interface Contestant {
   readonly raw: () => number;
 }
 
-/** Appends a second when `together` appends are made in one turn, then awaited. */
+/** Returns the append rate when `together` appends are issued at once and then awaited. */
 async function journalRate(journal: Journal, { n, together }: { n: number; together: number }) {
   const startedMs = realClock.monotonicMs();
   for (let done = 0; done < n; done += together) {
@@ -91,7 +91,7 @@ function summary({ metric, n }: Contestant, rates: number[], baselines: number[]
     median: Math.round(middle(sorted)),
     min: Math.round(sorted[0] ?? Number.NaN),
     max: Math.round(sorted.at(-1) ?? Number.NaN),
-    baseline: metric.startsWith('one') ? 'raw, 1 row a commit' : 'raw, 100 rows a commit',
+    baseline: metric.startsWith('one') ? 'SQLite, 1 row per commit' : 'SQLite, 100 rows per commit',
     baselineMedian: Math.round(middle(baseline)),
     ratio: Number((middle(sorted) / middle(baseline)).toFixed(3)),
   });
@@ -115,13 +115,13 @@ try {
   });
   const contestants = [
     contestant('one at a time', APPENDS.alone, 1),
-    contestant('100 together', APPENDS.together, 100),
-    contestant('1000 together', APPENDS.together, 1_000),
+    contestant('batches of 100', APPENDS.together, 100),
+    contestant('batches of 1,000', APPENDS.together, 1_000),
   ];
   const rates = new Map(
     contestants.map(({ metric }) => [metric, { own: [] as number[], raw: [] as number[] }]),
   );
-  // Round 0 warms up and is not counted.
+  // Round 0 is a warm-up.
   for (let round = 0; round <= ROUNDS; round++) {
     for (const one of contestants) {
       const found = { own: await one.journal(), raw: one.raw() };

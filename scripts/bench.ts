@@ -1,14 +1,14 @@
 /**
- * `npm run bench -- [SUITE | SUITE/FILE ...]`: runs benchmarks, all without a name, and shows them beside their baselines
- * and goals.
+ * `npm run bench -- [SUITE | SUITE/FILE ...]` runs the named benchmarks, or all of them, and compares
+ * Skein with their baselines.
  *
- *     --json       one JSON object a line instead of tables
- *     --rounds=N   rounds of each contest, 5 by default
- *     --only=A,B   Skein and these baselines alone
- *     --record     keeps the figures in bench/recorded.json
- *     --gate       fails when a ratio fell under 0.7 of the recorded one
- *     --report     writes docs/internals/benchmarks.md from these figures and, where nothing was measured now, the recorded ones; alone,
- *                  without a suite, from the record
+ *     --json       prints JSON lines instead of a table
+ *     --rounds=N   sets the number of rounds (default 5)
+ *     --only=A,B   measures only Skein and these baselines
+ *     --record     saves the results in bench/recorded.json
+ *     --gate       fails if a ratio has fallen below 0.7 of the recorded one
+ *     --report     writes docs/internals/benchmarks.md from the new and the recorded results;
+ *                  without a suite or --record, it measures nothing
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
@@ -17,20 +17,24 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { parseArgs } from 'node:util';
 import {
-  fallen,
+  currentCommit,
+  currentMachine,
   merged,
   readRecorded,
+  regressions,
   sourceHash,
   writeRecorded,
 } from '../bench/harness/record.ts';
-import { commitOf, writeReport } from '../bench/harness/report.ts';
+import { writeReport } from '../bench/harness/report.ts';
 import type { Line } from '../bench/harness/statistics.ts';
 import { plainTable } from '../bench/harness/table.ts';
 import { root } from './run.ts';
 
 const bench = join(root, 'bench');
 const recordedFile = join(bench, 'recorded.json');
-/** Folders of one question a file; a suite that is one file stands beside them. */
+/**
+ * Each of these suites is a folder of benchmark files. The suites in `SINGLE` are one file each.
+ */
 const FOLDERS = [
   'messaging',
   'threads',
@@ -65,7 +69,7 @@ const { values: options, positionals } = parseArgs({
   },
 });
 
-const say = (words: string): boolean => process.stderr.write(`${words}\n`);
+const printStatus = (text: string): boolean => process.stderr.write(`${text}\n`);
 
 function chosenFiles(): readonly string[] {
   if (options.report && !options.record && positionals.length === 0) return [];
@@ -78,21 +82,21 @@ function chosenFiles(): readonly string[] {
   }));
   const unknown = chosen.filter(({ files }) => files.length === 0).map(({ name }) => name);
   if (unknown.length === 0) return chosen.flatMap(({ files }) => files);
-  say(`there is no benchmark ${unknown.join(', ')}; there are ${all.join(', ')}`);
+  printStatus(`Unknown benchmark ${unknown.join(', ')}. Available: ${all.join(', ')}`);
   process.exit(2);
 }
 
-function installPeers(): void {
+function installBaselines(): void {
   if (existsSync(join(bench, 'node_modules'))) return;
-  say('installing the systems to compare with, once ...');
+  printStatus('Installing the baseline systems ...');
   const args = ['ci', '--prefix', bench, '--no-audit', '--no-fund', '--ignore-scripts'];
   const { status } = spawnSync('npm', args, { cwd: root, stdio: ['ignore', 'ignore', 'inherit'] });
-  if (status !== 0) say('they could not be installed: what is missing is left out');
+  if (status !== 0) printStatus('The installation failed. Missing baselines will be skipped.');
 }
 
-/** @returns the lines of one file, and whether it came to its end. */
+/** Runs one benchmark file, and returns its results and whether it succeeded. */
 async function measure(file: string): Promise<{ lines: readonly Line[]; isComplete: boolean }> {
-  say(`${file} ...`);
+  printStatus(`${file} ...`);
   const passed = (['rounds', 'only'] as const).flatMap((name) =>
     options[name] === undefined ? [] : [`--${name}=${options[name]}`],
   );
@@ -114,8 +118,8 @@ async function measure(file: string): Promise<{ lines: readonly Line[]; isComple
 }
 
 const files = chosenFiles();
-// The sandbox's own contestant fetches itself.
-if (files.some((file) => file.includes('/') && !file.startsWith('sandbox/'))) installPeers();
+// The `sandbox` suite downloads its own baseline.
+if (files.some((file) => file.includes('/') && !file.startsWith('sandbox/'))) installBaselines();
 const loadBefore = Number(os.loadavg()[0]?.toFixed(2));
 const sources = sourceHash();
 const found: Line[] = [];
@@ -123,23 +127,27 @@ for (const file of files) {
   const { lines, isComplete } = await measure(file);
   found.push(...lines);
   if (!isComplete) process.exitCode = 1;
-  if (!isComplete) say(`${file} failed`);
+  if (!isComplete) printStatus(`${file} failed`);
 }
 if (!options.json && found.length > 0) process.stdout.write(`\n${plainTable(found)}`);
 
 const before = readRecorded(recordedFile);
 if (options.gate) {
-  const sentences = fallen(before, found);
-  for (const sentence of sentences) say(`fell: ${sentence}`);
-  say(sentences.length === 0 ? 'the gate is open' : `the gate is closed: ${sentences.length} fell`);
-  if (sentences.length > 0) process.exitCode = 1;
+  const regressed = regressions(before, found);
+  for (const each of regressed) printStatus(`Regression: ${each}`);
+  printStatus(regressed.length === 0 ? 'No regressions.' : `Regressions: ${regressed.length}`);
+  if (regressed.length > 0) process.exitCode = 1;
 }
 if (options.record || options.report) {
   if (sources !== sourceHash()) {
-    say('the sources changed meanwhile: the figures are of no one version and are not kept');
+    printStatus('The sources changed during the run, so the results were not saved.');
     process.exit(1);
   }
-  const lines = merged(before, found, { commit: commitOf(root), loadBefore });
+  const lines = merged(before, found, {
+    commit: currentCommit(),
+    loadBefore,
+    machine: currentMachine(),
+  });
   if (options.record) writeRecorded(recordedFile, lines);
   if (options.report) writeReport(root, lines);
 }

@@ -1,6 +1,7 @@
 /**
- * What do audits, payment and receipts add to a run whose one small step is done by another node? The mean, since a median would not see one audit in
- * twenty. Both nodes are in this process, and meet through a nats-server.
+ * Measures what spot checks, payment and receipts add to a run whose single small step executes on
+ * another node. It reports the mean, because a median would hide one spot check in twenty. Both
+ * nodes run in this process and connect through a nats-server.
  *
  *     node bench/accounts/audits.ts
  */
@@ -51,12 +52,12 @@ const measure =
 
 const contestants = {
   plain: measure({}),
-  '5 % audited': measure({ audit: { low: 0.05 } }),
-  'all audited': measure({ audit: { low: 1 } }),
-  '5 % audited, all paid': measure({ audit: { low: 0.05 }, prices: { '*': { call: 1 } } }),
-  '5 % with receipt': measure({}, 20),
+  '5% spot-checked': measure({ audit: { low: 0.05 } }),
+  'all spot-checked': measure({ audit: { low: 1 } }),
+  '5% spot-checked, all paid': measure({ audit: { low: 0.05 }, prices: { '*': { call: 1 } } }),
+  '5% with receipt': measure({}, 20),
   'all with receipt': measure({}, 1),
 };
 await contest(import.meta.filename, [
-  { suite: 'accounts', metric: 'a run', unit: 'ms', limitMs: 120_000, isSeries: true, contestants },
+  { suite: 'accounts', metric: 'run', unit: 'ms', limitMs: 120_000, isSeries: true, contestants },
 ]);

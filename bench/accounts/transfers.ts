@@ -1,6 +1,6 @@
 /**
- * How many transfers do the books take? Each is on the disk before it is answered. Beside them bare SQLite with one transaction for each: two
- * balances and one row, without hashes.
+ * Measures ledger throughput. Each transfer is on disk before it is acknowledged. The baseline is
+ * bare SQLite with one transaction per transfer: two balances and one row, without hashes.
  *
  *     node bench/accounts/transfers.ts
  */
@@ -16,7 +16,7 @@ import { contest } from '../harness/contest.ts';
 
 type Open = (folder: string) => Promise<(id: string, to: string) => unknown>;
 
-const books: Open = async (folder) => {
+const skeinLedger: Open = async (folder) => {
   const file = join(folder, 'journal.db');
   const journal = valueIn(await openSqliteJournal({ ...realPorts, file, onDamage: 'fail' }));
   const ledger = new Ledger({
@@ -69,11 +69,11 @@ await contest(
   import.meta.filename,
   [1, 1_000].map((lanes) => ({
     suite: 'accounts',
-    metric: `transfers, ${lanes} at once`,
+    metric: `transfers, ${lanes} in flight`,
     unit: 'transfers/s',
     contestants: {
-      Skein: () => rate(books, lanes),
-      'SQLite, a transaction each': () => rate(bare, lanes),
+      Skein: () => rate(skeinLedger, lanes),
+      'SQLite, one transaction each': () => rate(bare, lanes),
     },
   })),
 );

@@ -1,6 +1,6 @@
 /**
- * What does a run take of the machine, by the class of its work? Processor time of the node with all its threads and of the sandbox, and the most
- * memory that one of its skills held; beside a run that only greets.
+ * Measures the resources that a run uses, by class of work: the CPU time of the node's threads and
+ * of the sandbox, and the peak heap of any one skill. The baseline is a run of `hello`.
  *
  *     node bench/agents/classes.ts
  */
@@ -11,48 +11,51 @@ import { report } from '../../examples/agents/stand-in.mjs';
 import type { SkeinNode } from '../../runtime/index.ts';
 import { startNode } from '../../start.ts';
 import { pageOf, stream, written } from '../../tests/support/documents.ts';
-import { contest, type Question } from '../harness/contest.ts';
+import { type Benchmark, contest } from '../harness/contest.ts';
 import { median } from '../harness/statistics.ts';
 
 const WARM_UP = 10;
 const RUNS = 40;
 const FACTS = 300;
 const MIB = 1_024 * 1_024;
-const place = (path: string): string =>
+const examplePath = (path: string): string =>
   new URL(`../../examples/agents/${path}`, import.meta.url).pathname;
 
 const grants = { llm: { models: ['small'] }, memory: { agents: ['clerk'] } };
 const call = (skill: string, input: Json) => (node: SkeinNode) =>
   node.execute({ target: { kind: 'skill', skill }, input, grants });
 const rows = Array.from({ length: 1_000 }, (_, at) => ({ region: `r${at % 7}`, amount: at }));
-const agent = { file: place('weekly-report.yaml'), files: [place('figures/sales.csv')] };
+const agent = {
+  file: examplePath('weekly-report.yaml'),
+  files: [examplePath('figures/sales.csv')],
+};
 
-const LEAST = 'a greeting';
+const BASELINE = 'hello';
 const CLASSES: Readonly<Record<string, (node: SkeinNode) => Promise<StructuredOutcome>>> = {
-  [LEAST]: call('hello', { name: 'Ada' }),
-  'a calculation': call('json_transform', {
+  [BASELINE]: call('hello', { name: 'Ada' }),
+  'JSON transform': call('json_transform', {
     value: rows,
     ops: [{ group: { by: 'region', sum: 'amount' } }],
   }),
-  'a document': call('file_parse', {
+  'PDF parse': call('file_parse', {
     name: 'a.pdf',
     data: pageOf(stream(written('Tea is a drink that many people like.'))).toString('base64'),
   }),
-  'a model': call('ask_model', { model: 'small', prompt: 'What is tea?' }),
-  'a memory': call('recall', { agent: 'clerk', goal: 'Who likes tea number 7?' }),
-  'an agent': (node) =>
+  'model call': call('ask_model', { model: 'small', prompt: 'What is tea?' }),
+  'memory recall': call('recall', { agent: 'clerk', goal: 'Who likes tea number 7?' }),
+  'agent workflow': (node) =>
     node.execute({
       target: { kind: 'plan-text', text: readFileSync(agent.file, 'utf8'), file: agent.file },
       input: { files: agent.files },
     }),
 };
 
-interface Taken {
+interface Usage {
   readonly cpuMs: number;
   readonly heapMiB: number;
 }
 
-async function take(name: string): Promise<Taken> {
+async function usageOf(name: string): Promise<Usage> {
   const model = await startModelServer((asked) =>
     asked.tools.length > 0 ? report(asked) : 'It is a drink.',
   );
@@ -65,43 +68,43 @@ async function take(name: string): Promise<Taken> {
   });
   if (!started.ok) throw new Error(started.error.message);
   const node = started.value;
-  if (name === 'a memory')
+  if (name === 'memory recall')
     for (let at = 0; at < FACTS; at++)
       await node.memories.remember(
         { tenant: DEFAULT_TENANT, agent: 'clerk' },
         { text: `Customer ${at} likes tea number ${at % 100}.` },
       );
-  const taken: Taken[] = [];
+  const samples: Usage[] = [];
   for (let at = 0; at < WARM_UP + RUNS; at++) {
     const before = process.cpuUsage();
     const outcome = await CLASSES[name]?.(node);
-    if (!outcome?.ok) throw new Error(outcome?.error.message ?? 'there is no such class');
+    if (!outcome?.ok) throw new Error(outcome?.error.message ?? 'unknown class of work');
     const { user, system } = process.cpuUsage(before);
     const cpuMs = (user + system) / 1_000 + outcome.usage.cpuMs;
-    if (at >= WARM_UP) taken.push({ cpuMs, heapMiB: outcome.usage.heapPeakBytes / MIB });
+    if (at >= WARM_UP) samples.push({ cpuMs, heapMiB: outcome.usage.heapPeakBytes / MIB });
   }
   await node.close();
   await model.close();
-  const middle = (figure: keyof Taken): number => median(taken.map((each) => each[figure]));
+  const middle = (figure: keyof Usage): number => median(samples.map((each) => each[figure]));
   return { cpuMs: middle('cpuMs'), heapMiB: middle('heapMiB') };
 }
 
-const question = (name: string, what: string, unit: string, figure: keyof Taken): Question => ({
+const benchmark = (name: string, what: string, unit: string, figure: keyof Usage): Benchmark => ({
   suite: 'agents',
   metric: `${name}, ${what}`,
   unit,
   limitMs: 120_000,
   contestants: {
-    Skein: async () => ({ value: (await take(name))[figure], n: RUNS }),
-    [LEAST]: async () => ({ value: (await take(LEAST))[figure], n: RUNS }),
+    Skein: async () => ({ value: (await usageOf(name))[figure], n: RUNS }),
+    [BASELINE]: async () => ({ value: (await usageOf(BASELINE))[figure], n: RUNS }),
   },
 });
 
 await contest(
   import.meta.filename,
   Object.keys(CLASSES).flatMap((name) =>
-    name === LEAST
+    name === BASELINE
       ? []
-      : [question(name, 'processor time', 'ms', 'cpuMs'), question(name, 'heap', 'MiB', 'heapMiB')],
+      : [benchmark(name, 'CPU time', 'ms', 'cpuMs'), benchmark(name, 'heap', 'MiB', 'heapMiB')],
   ),
 );

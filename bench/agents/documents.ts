@@ -1,6 +1,6 @@
 /**
- * How many documents does `file_parse` read in a second, one after the other, each in a sandbox that has seen no other? Beside the same parsers without a wall. And what does one
- * take of the processor?
+ * Measures the throughput and CPU time of `file_parse`, one document at a time and each in a fresh
+ * sandbox context. The baseline is the same parsers without a sandbox.
  *
  *     node bench/agents/documents.ts
  */
@@ -8,7 +8,7 @@
 import parseFile from '../../skills/file_parse/index.ts';
 import { startNode } from '../../start.ts';
 import { docxOf, pageOf, paragraph, stream, written } from '../../tests/support/documents.ts';
-import { contest, type Question } from '../harness/contest.ts';
+import { type Benchmark, contest } from '../harness/contest.ts';
 import type { Measured } from '../harness/statistics.ts';
 
 const WARM_UP = 5;
@@ -57,12 +57,12 @@ const bare = (name: string, data: string): Promise<Work> =>
     return (user + system) / 1_000;
   });
 
-const question = (
+const benchmark = (
   name: string,
   what: string,
   unit: string,
   figure: (work: Work) => number,
-): Question => {
+): Benchmark => {
   const data = (FILES[name] ?? Buffer.alloc(0)).toString('base64');
   const measured = async (work: Promise<Work>): Promise<Measured> => ({
     value: figure(await work),
@@ -75,7 +75,7 @@ const question = (
     limitMs: 60_000,
     contestants: {
       Skein: () => measured(bySkein(name, data)),
-      'without a wall': () => measured(bare(name, data)),
+      'no sandbox': () => measured(bare(name, data)),
     },
   };
 };
@@ -83,7 +83,7 @@ const question = (
 await contest(
   import.meta.filename,
   Object.keys(FILES).flatMap((name) => [
-    question(name, 'read', 'documents/s', ({ seconds }) => DOCUMENTS / seconds),
-    question(name, 'processor time', 'ms', ({ cpuMs }) => cpuMs / DOCUMENTS),
+    benchmark(name, 'read', 'documents/s', ({ seconds }) => DOCUMENTS / seconds),
+    benchmark(name, 'CPU time', 'ms', ({ cpuMs }) => cpuMs / DOCUMENTS),
   ]),
 );

@@ -1,22 +1,22 @@
 /**
- * How long does a node take to search the 20,000 facts that an agent may remember? Beside the same without their meaning, by the full text of SQLite
- * alone.
+ * Measures the search latency of a full agent memory (20,000 facts). The baseline is SQLite's
+ * full-text search without the vector search.
  *
  *     node bench/agents/memory.ts
  */
 import { seededRandom } from '../../chaos/environment/index.ts';
 import { LIMITS } from '../../contracts/index.ts';
 import { MemoryIndex, packedVector } from '../../features/ai/memory/memory-index.ts';
-import { contest, type Question } from '../harness/contest.ts';
+import { type Benchmark, contest } from '../harness/contest.ts';
 import { percentile } from '../harness/statistics.ts';
 
 const SEARCHES = 300;
 const WORDS = 5_000;
-/** Of the vectors that Skein makes itself. */
+/** The size of Skein's built-in embeddings. */
 const DIMENSIONS = 512;
 
 const random = seededRandom('facts');
-/** Some words are in most texts, most in few. */
+/** Generates text with a skewed vocabulary: a few words are common and most are rare. */
 const text = (words: number): string =>
   Array.from({ length: words }, () => `w${Math.floor(random.next() ** 3 * WORDS)}x`).join(' ');
 const vector = (): Int8Array =>
@@ -34,15 +34,15 @@ function timesOf(isByMeaning: boolean): readonly number[] {
   });
 }
 
-const question = (what: string, share: number): Question => ({
+const benchmark = (what: string, share: number): Benchmark => ({
   suite: 'agents',
-  metric: `20,000 facts searched, ${what}`,
+  metric: `search of 20,000 facts, ${what}`,
   unit: 'ms',
   limitMs: 60_000,
   contestants: {
     Skein: async () => percentile(timesOf(true), share),
-    'full text alone': async () => percentile(timesOf(false), share),
+    'full-text search only': async () => percentile(timesOf(false), share),
   },
 });
 
-await contest(import.meta.filename, [question('median', 0.5), question('1 of 20', 0.95)]);
+await contest(import.meta.filename, [benchmark('p50', 0.5), benchmark('p95', 0.95)]);

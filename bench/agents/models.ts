@@ -1,22 +1,22 @@
 /**
- * What does it cost to ask a language model through a run: on record, within its budget, behind the wall? Beside a bare request to the same server, which
- * answers at once.
+ * Measures the overhead of calling a language model through a run, with its event history, budget
+ * and sandbox. The baseline is a direct request to the same server, which responds immediately.
  *
  *     node bench/agents/models.ts
  */
 import { type ModelServer, startModelServer } from '../../chaos/test-kit/index.ts';
 import type { LlmModel } from '../../contracts/index.ts';
 import { startNode } from '../../start.ts';
-import { contest, type Question } from '../harness/contest.ts';
+import { type Benchmark, contest } from '../harness/contest.ts';
 import { percentile } from '../harness/statistics.ts';
 
 const WARM_UP = 20;
 const CALLS = 100;
 const ADAPTERS = [
   { name: 'chat completions', api: 'openai', stream: false },
-  { name: 'chat completions, a stream', api: 'openai', stream: true },
+  { name: 'chat completions, streamed', api: 'openai', stream: true },
   { name: 'messages', api: 'anthropic', stream: false },
-  { name: 'messages, a stream', api: 'anthropic', stream: true },
+  { name: 'messages, streamed', api: 'anthropic', stream: true },
 ] as const;
 type Adapter = (typeof ADAPTERS)[number];
 
@@ -71,14 +71,14 @@ async function bare(adapter: Adapter): Promise<readonly number[]> {
 await contest(
   import.meta.filename,
   ADAPTERS.map(
-    (adapter): Question => ({
+    (adapter): Benchmark => ({
       suite: 'agents',
       metric: `${adapter.name}, p50`,
       unit: 'ms',
       limitMs: 60_000,
       contestants: {
         Skein: async () => percentile(await bySkein(adapter), 0.5),
-        'a bare request': async () => percentile(await bare(adapter), 0.5),
+        'direct request': async () => percentile(await bare(adapter), 0.5),
       },
     }),
   ),

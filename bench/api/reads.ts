@@ -1,25 +1,26 @@
 /**
- * How many programs at once can look at a run by HTTP? Beside `node:http`, that gives the same text and does nothing for it.
+ * Measures the throughput of reading a run over HTTP. The baseline is a bare `node:http` server
+ * that returns the same body.
  *
  *     node bench/api/reads.ts
  */
 import { Agent } from 'node:http';
 import { contest } from '../harness/contest.ts';
 import type { Measured } from '../harness/statistics.ts';
-import { type Place, read, withBare, withRun } from './parts/place.ts';
+import { type Endpoint, read, withBare, withRun } from './parts/place.ts';
 
 const AT_ONCE = 16;
 const WARM_MS = 1_000;
 const WINDOW_MS = 3_000;
 
-async function perSecond(place: Place): Promise<Measured> {
+async function perSecond(endpoint: Endpoint): Promise<Measured> {
   const agent = new Agent({ keepAlive: true, maxSockets: AT_ONCE });
   const readFor = async (forMs: number): Promise<Measured> => {
     const endMs = performance.now() + forMs;
     let done = 0;
     const one = async (): Promise<void> => {
       while (performance.now() < endMs) {
-        await read(place, agent);
+        await read(endpoint, agent);
         done++;
       }
     };

@@ -1,6 +1,6 @@
 /**
- * How long after `kill -9` does every other member know that one is dead, and does anybody think so of one that is alive? Real
- * processes around a real nats-server; one JSON object a line, beside the goal.
+ * Measures how long after `kill -9` every other member has declared a member dead, and counts false
+ * deaths. Each member is a process connected to a real nats-server.
  *
  *     node bench/cluster/death.ts [--rounds=10]
  */
@@ -12,13 +12,13 @@ import { parseArgs } from 'node:util';
 import { findProgram, realPorts, realProcesses } from '../../host/index.ts';
 import { createLog } from '../../telemetry/index.ts';
 import { startNatsServer } from '../../transport/index.ts';
-import { percentile, rounded } from '../harness/statistics.ts';
+import { printLatencies, printResult } from './parts/say.ts';
 
 const { values } = parseArgs({
   options: { rounds: { type: 'string', default: '10' }, only: { type: 'string' } },
 });
 const ROUNDS = Number(values.rounds);
-const GOALS_MS = { 5: 3_000, 20: 5_000 } as const;
+const BUDGETS_MS = { 5: 3_000, 20: 5_000 } as const;
 const WAIT_MS = 30_000;
 const MEMBER = new URL('./parts/member.ts', import.meta.url);
 
@@ -37,7 +37,7 @@ const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout
 async function until(what: string, holds: () => boolean): Promise<void> {
   const endMs = nowMs() + WAIT_MS;
   while (!holds()) {
-    if (nowMs() > endMs) throw new Error(`waited ${WAIT_MS} ms in vain: ${what}`);
+    if (nowMs() > endMs) throw new Error(`timed out after ${WAIT_MS} ms waiting until ${what}`);
     await sleep(5);
   }
 }
@@ -68,45 +68,39 @@ async function measure(size: 5 | 20): Promise<void> {
   const times: number[] = [];
   const killed = new Set<string>();
   for (let round = 0; round < ROUNDS; round++) {
-    await until('everybody knows everybody', () => all.every(({ members }) => members === size));
+    await until('all members know each other', () => all.every(({ members }) => members === size));
     await sleep(500 + 100 * round);
     const victim = all.shift() as Process;
     killed.add(victim.id);
     const killedMs = nowMs();
     victim.child.kill('SIGKILL');
-    await until(`${victim.id} is dead for all`, () => all.every(({ gone }) => gone.has(victim.id)));
+    await until(`all members have declared ${victim.id} dead`, () =>
+      all.every(({ gone }) => gone.has(victim.id)),
+    );
     times.push(...all.map(({ gone }) => (gone.get(victim.id) as number) - killedMs));
     all.push(start());
   }
-  await until('everybody knows everybody', () => all.every(({ members }) => members === size));
+  await until('all members know each other', () => all.every(({ members }) => members === size));
   const before = all.reduce((sum, { sentBytes }) => sum + sentBytes, 0);
   await sleep(5_000);
   const bytes = all.reduce((sum, { sentBytes }) => sum + sentBytes, 0) - before;
   const falseDeaths = all.flatMap(({ gone }) => [...gone.keys()]).filter((id) => !killed.has(id));
   for (const { child } of all) child.kill('SIGKILL');
-  const say = (metric: string, unit: string, value: number, n: number, goal: number): void => {
-    const figure = rounded(value);
-    const figures = { n, median: figure, min: figure, max: figure };
-    const line = { suite: 'cluster', metric: `${metric}, N=${size}`, unit, ...figures };
-    const beside = { baseline: 'goal', baselineMedian: goal, ratio: rounded(value / goal) };
-    process.stdout.write(`${JSON.stringify({ ...line, ...beside })}\n`);
-  };
-  say(
-    'death known to each peer, p50',
-    'ms',
-    percentile(times, 0.5).value,
-    times.length,
-    GOALS_MS[size],
-  );
-  say(
-    'death known to each peer, p99',
-    'ms',
-    percentile(times, 0.99).value,
-    times.length,
-    GOALS_MS[size],
-  );
-  say('false deaths', 'deaths', falseDeaths.length, times.length, 1);
-  say('gossip sent by a node', 'B a second', bytes / size / 5, size, 4_000);
+  printLatencies(`failure detection, N=${size}`, times, { budget: BUDGETS_MS[size] });
+  printResult({
+    metric: `false deaths, N=${size}`,
+    unit: 'deaths',
+    value: falseDeaths.length,
+    n: times.length,
+    budget: 1,
+  });
+  printResult({
+    metric: `gossip sent by a node, N=${size}`,
+    unit: 'bytes per second',
+    value: bytes / size / 5,
+    n: size,
+    budget: 4_000,
+  });
 }
 
 await measure(5);

@@ -1,7 +1,8 @@
 /**
- * How long is a virtual actor away when its node dies? From `kill -9` of the owner's process to the first answered ask, which
- * another node gives, with the default terms of leases. Real nodes around a real nats-server; one JSON object a line, beside the
- * longest that the terms allow: the lease has to run out by the clocks of the others, then a round of tries.
+ * Measures the failover time of a virtual actor with the default lease terms: from `kill -9` of its
+ * owner to the first ask that another node answers. It uses real nodes and a real nats-server. The
+ * baseline is the longest time that the terms allow: the lease expires by the other nodes' clocks,
+ * and one retry follows.
  *
  *     node bench/cluster/failover.ts [--rounds=12]
  */
@@ -29,7 +30,7 @@ const counter = counterOf('client');
 const registered = await virtual.register(counter, { host: false });
 if (!registered.ok) throw new Error(registered.error.message);
 
-/** @returns who answered first */
+/** Asks until there is an answer, and returns the node that gave it. */
 async function answeredBy(key: string): Promise<string> {
   const endMs = nowMs() + ROUND_MS;
   while (nowMs() < endMs) {
@@ -37,34 +38,35 @@ async function answeredBy(key: string): Promise<string> {
     if (result.kind === 'answered') return result.value.node;
     await sleep(10);
   }
-  throw new Error(`${key} did not answer in ${ROUND_MS} ms`);
+  throw new Error(`${key} did not answer within ${ROUND_MS} ms`);
 }
 
-const awayMs: number[] = [];
+const failoverMs: number[] = [];
 for (let round = 0; round < ROUNDS; round++) {
   const key = `round-${round}`;
   const owner = await answeredBy(key);
-  // At another moment of the lease each time.
+  // Each round kills the owner at a different point in its lease.
   await sleep(300 + 137 * round);
   const node = fleet.nodes.find(({ id }) => id === owner);
-  if (!node || (await answeredBy(key)) !== owner) throw new Error(`${key} has moved by itself`);
+  if (!node || (await answeredBy(key)) !== owner)
+    throw new Error(`${key} moved before its owner was killed`);
   const killedMs = nowMs();
   fleet.kill(node);
   const next = await answeredBy(key);
-  awayMs.push(nowMs() - killedMs);
-  if (next === owner) throw new Error('a dead node has answered');
+  failoverMs.push(nowMs() - killedMs);
+  if (next === owner) throw new Error('a dead node answered');
   await fleet.start(node);
 }
 
-const say = (metric: string, value: number): void => {
+const printResult = (metric: string, value: number): void => {
   const figure = rounded(value);
-  const figures = { n: awayMs.length, median: figure, min: figure, max: figure };
-  const beside = { baseline: 'terms', baselineMedian: ALLOWED_MS };
+  const figures = { n: failoverMs.length, median: figure, min: figure, max: figure };
+  const beside = { baseline: 'lease terms', baselineMedian: ALLOWED_MS };
   const line = { suite: 'cluster', metric, unit: 'ms', ...figures, ...beside };
   process.stdout.write(`${JSON.stringify({ ...line, ratio: rounded(value / ALLOWED_MS) })}\n`);
 };
-say('virtual actor away after kill -9, p50', percentile(awayMs, 0.5).value);
-say('virtual actor away after kill -9, p99', percentile(awayMs, 0.99).value);
+printResult('virtual actor failover, p50', percentile(failoverMs, 0.5).value);
+printResult('virtual actor failover, p99', percentile(failoverMs, 0.99).value);
 await client.close();
 await fleet.close();
 process.exit(0);

@@ -1,7 +1,7 @@
 /**
- * Is anybody declared dead who is alive? Five members in processes of their own; every other one is as busy as a node can be: its
- * main thread and two workers in loops, gossip on a thread beside them, as in a node. Each loses a tenth of the packets that it
- * sends and of those that come. One JSON object a line, beside the goal of none.
+ * Counts the live members that are declared dead under load and packet loss. There are five member
+ * processes. Every second one saturates its main thread and two workers, and runs gossip on a
+ * separate thread as a node does. Each member drops 10% of the packets that it sends and receives.
  *
  *     node bench/cluster/false-deaths.ts [--minutes=0.5]
  */
@@ -10,7 +10,7 @@ import { parseArgs } from 'node:util';
 import { startTestNats } from '../../tests/support/nats.ts';
 import { sleep, until } from './parts/clock.ts';
 import { startMember } from './parts/member-process.ts';
-import { say } from './parts/say.ts';
+import { printResult } from './parts/say.ts';
 
 const { values } = parseArgs({
   options: {
@@ -29,33 +29,37 @@ const nats = await startTestNats();
 const all = Array.from({ length: SIZE }, (_, at) =>
   startMember(`n-${at}`, nats.url, at % 2 === 0 ? { loss: LOSS } : { loss: LOSS, busy: BUSY }),
 );
-await until('all know all', () => all.every(({ knows }) => knows.size === SIZE - 1), MEET_MS);
+await until(
+  'all members know each other',
+  () => all.every(({ knows }) => knows.size === SIZE - 1),
+  MEET_MS,
+);
 const before = { ...suspicionsAndDeaths() };
 await sleep(forMs);
 const after = suspicionsAndDeaths();
 const isAlive = all.every(({ child }) => child.exitCode === null && child.signalCode === null);
 for (const { child } of all) child.kill('SIGKILL');
 process.stderr.write(
-  `${Number(values.minutes)} min, loss 10 %, every other node busy; load of the machine ${os.loadavg()[0]?.toFixed(1)}\n`,
+  `${Number(values.minutes)} min, 10% loss, every second node busy; load average ${os.loadavg()[0]?.toFixed(1)}\n`,
 );
-say({
+printResult({
   metric: 'suspicions under load and loss',
-  unit: 'a minute',
+  unit: 'per minute',
   value: (after.suspicions - before.suspicions) / Number(values.minutes),
   n: SIZE,
-  goal: 60,
+  budget: 60,
 });
-say({
+printResult({
   metric: 'false deaths under load and loss',
   unit: 'deaths',
   value: after.deaths - before.deaths,
   n: SIZE,
-  goal: 1,
+  budget: 1,
 });
 await nats.close();
 process.exit(isAlive ? 0 : 1);
 
-/** Each as each member saw it. */
+/** Sums what all members have observed, so one event counts once per observer. */
 function suspicionsAndDeaths() {
   return {
     suspicions: all.reduce((sum, { counts }) => sum + counts.suspicions, 0),

@@ -1,12 +1,12 @@
 /**
- * What a member says and hears in a second when nothing happens, in clusters of 5, 20 and 50: it must not grow with the cluster.
- * Members are whole ones, two processes hold them; one JSON object a line, beside the goal.
+ * Measures the gossip traffic of a member in idle clusters of 5, 20 and 50. It must not grow with
+ * the cluster. Two processes host the members.
  *
  *     node bench/cluster/gossip-traffic.ts [--seconds=10]
  */
 import { parseArgs } from 'node:util';
-import { Crowds } from './parts/crowds.ts';
-import { say } from './parts/say.ts';
+import { MemberHosts } from './parts/crowds.ts';
+import { printResult } from './parts/say.ts';
 
 const { values } = parseArgs({
   options: {
@@ -16,27 +16,32 @@ const { values } = parseArgs({
   },
 });
 const SIZES = [5, 20, 50] as const;
-const GOAL_BYTES = 5_000;
-const GOAL_PACKETS = 20;
-const GOAL_GROWTH = 2;
+const BUDGET_BYTES = 5_000;
+const BUDGET_PACKETS = 20;
+const BUDGET_GROWTH = 2;
 const MEET_MS = 30_000;
-/** The news of the start is told by then. */
+/** The time in which the updates about the members' start have spread. */
 const SETTLE_MS = 5_000;
 
 const sent: number[] = [];
 for (const members of SIZES) {
-  const crowds = await Crowds.start({ processes: 2, members });
-  await crowds.meet(MEET_MS);
-  await crowds.costs(SETTLE_MS);
-  const costs = await crowds.costs(Number(values.seconds) * 1_000);
-  await crowds.close();
+  const hosts = await MemberHosts.start({ processes: 2, members });
+  await hosts.meet(MEET_MS);
+  await hosts.costs(SETTLE_MS);
+  const costs = await hosts.costs(Number(values.seconds) * 1_000);
+  await hosts.close();
   sent.push(costs.sentBytes);
-  const figure = (metric: string, value: number, unit: string, goal: number): void =>
-    say({ metric: `${metric}, N=${members}`, unit, value, goal });
-  figure('gossip sent by a member', costs.sentBytes, 'B a second', GOAL_BYTES);
-  figure('gossip received by a member', costs.receivedBytes, 'B a second', GOAL_BYTES);
-  figure('gossip packets sent by a member', costs.sentPackets, 'a second', GOAL_PACKETS);
+  const figure = (metric: string, value: number, unit: string, budget: number): void =>
+    printResult({ metric: `${metric}, N=${members}`, unit, value, budget });
+  figure('gossip sent by a member', costs.sentBytes, 'bytes per second', BUDGET_BYTES);
+  figure('gossip received by a member', costs.receivedBytes, 'bytes per second', BUDGET_BYTES);
+  figure('gossip packets sent by a member', costs.sentPackets, 'per second', BUDGET_PACKETS);
 }
 const growth = (sent.at(-1) ?? Number.NaN) / (sent[0] ?? Number.NaN);
-say({ metric: 'gossip at N=50 over N=5', unit: 'x', value: growth, goal: GOAL_GROWTH });
+printResult({
+  metric: 'gossip at N=50 relative to N=5',
+  unit: 'x',
+  value: growth,
+  budget: BUDGET_GROWTH,
+});
 process.exit(0);

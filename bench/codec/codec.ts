@@ -1,7 +1,8 @@
 /**
- * How many values a second are written and read again? Through the codec of a link between threads, which writes heads and
- * addresses too and learns each shape once, with the one copy of a frame that a ring makes; beside JSON, plain msgpack and
- * structured clone of the bare value, and beside the strict codec between nodes, with all its checks.
+ * Measures encode-and-decode throughput. Skein is the codec of a link between threads: it also
+ * writes headers and addresses, sends each record shape once, and copies each frame once as a ring
+ * does. The baselines are JSON, plain msgpack and structured clone of the bare value, and Skein's
+ * validating codec between nodes.
  *
  *     node bench/codec/codec.ts
  */
@@ -12,7 +13,7 @@ import { type BodyCodec, betweenNodes, betweenThreads } from '../../transport/li
 import { LinkDecoder } from '../../transport/links/link-decoder.ts';
 import { LinkEncoder } from '../../transport/links/link-encoder.ts';
 import type { UserMessage } from '../../transport/links/wire-message.ts';
-import { contest, type Question } from '../harness/contest.ts';
+import { type Benchmark, contest } from '../harness/contest.ts';
 import { countTo, type Run, rate } from '../harness/measure.ts';
 import type { Measured } from '../harness/statistics.ts';
 import { BATCH, type Item, item } from '../threads/parts/load.ts';
@@ -21,7 +22,10 @@ type Make = (id: number) => Item;
 
 const { name, price, tags, isNew } = item(0);
 
-/** About 200 bytes as JSON; written out, since a spread would cost more than the codec. */
+/**
+ * About 200 bytes as JSON. The fields are written out, because a spread would cost more than the
+ * codec.
+ */
 const stockedItem: Make = (id) => ({
   id,
   name,
@@ -47,11 +51,11 @@ const refs: RefText = {
   read: (text) => new Address(text),
 };
 
-/** Frames leave when they are full or a batch ends, as they do at the end of a turn. */
+/** A frame is flushed when it is full or a batch ends, as at the end of an actor turn. */
 function throughLink(dialect: BodyCodec, ends: UserEnds, make: Make): Promise<Measured> {
   let read = 0;
   const unexpected = (): never => {
-    throw new Error('nothing but messages was sent');
+    throw new Error('expected only user messages');
   };
   const onUser = ({ payload }: UserMessage): void => {
     if ((payload as Item).id === read) read++;
@@ -110,7 +114,7 @@ const codecs = {
     ),
 } as const;
 
-const question = (metric: string, make: Make): Question => ({
+const benchmark = (metric: string, make: Make): Benchmark => ({
   suite: 'codec',
   metric,
   unit: 'M values/s',
@@ -120,6 +124,6 @@ const question = (metric: string, make: Make): Question => ({
 });
 
 await contest(import.meta.filename, [
-  question('write and read, 100 B', item),
-  question('write and read, 200 B', stockedItem),
+  benchmark('encode and decode, 100 B', item),
+  benchmark('encode and decode, 200 B', stockedItem),
 ]);

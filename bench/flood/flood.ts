@@ -1,6 +1,7 @@
 /**
- * How much longer do good messages take while somebody without a key floods a node? A real nats-server; the node, whoever asks it and
- * the flood are processes of their own. Windows with and without the flood follow each other in the same run; one JSON object.
+ * Measures the latency of valid messages while a client without a key floods the node. The node,
+ * the caller and the flooder are separate processes around a real nats-server. Quiet and flooded
+ * periods alternate within one run.
  *
  *     node bench/flood/flood.ts [--rounds=4] [--rate=20000]
  */
@@ -68,7 +69,7 @@ port.onFrame((frame) => {
   sentMs.delete(number);
 });
 
-/** Of one processor, by the node. */
+/** The node's CPU usage, as a share of one core. */
 const cpuShares: Record<'quiet' | 'flooded', number[]> = { quiet: [], flooded: [] };
 
 async function window(isFlooded: boolean): Promise<readonly number[]> {
@@ -103,13 +104,13 @@ const [{ sent = 0, seconds = 1 }, { refused = 0 }] = [await figures(flood), awai
 const p99 = (list: readonly number[]): number => percentile(list, 0.99).value;
 const line = {
   suite: 'flood',
-  metric: 'answer of a node under a flood of forged packets, p99',
+  metric: 'round trip during a flood of forged packets, p99',
   unit: 'ms',
   n: all.flooded.length,
   median: rounded(p99(all.flooded)),
   min: rounded(percentile(all.flooded, 0.5).value),
   max: rounded(Math.max(...all.flooded)),
-  baseline: 'the same without the flood',
+  baseline: 'no flood',
   baselineMedian: rounded(p99(all.quiet)),
   ratio: rounded(p99(all.flooded) / p99(all.quiet)),
   forgedASecond: Math.round(sent / seconds),

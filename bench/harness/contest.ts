@@ -1,6 +1,7 @@
 /**
- * The contest of one benchmark file. Contestants take turns, round after round, each in a process of its own, so that none
- * runs on code that the engine had shaped for another. The file is its own child: `--contestant` says who it is.
+ * Runs the benchmarks of one file. The contestants alternate round by round, each in a separate
+ * process, so that none runs on code that V8 optimised for another. The file starts itself as that
+ * process, with `--contestant`.
  *
  *     node bench/messaging/tell.ts --rounds=5 --only=Skein,floor
  */
@@ -12,27 +13,30 @@ const ROUNDS = 5;
 const CHILD_LIMIT_MS = 30_000;
 const MISSING = 3;
 
-/** The first contestant of a question is Skein; all others are its baselines. */
-export interface Question {
+/** One metric. The first contestant is Skein, and the others are its baselines. */
+export interface Benchmark {
   readonly suite: string;
   readonly metric: string;
   readonly unit: string;
   readonly contestants: Readonly<Record<string, () => Promise<Measured>>>;
-  /** Of Node, for the processes of the contestants. */
+  /** Node flags for the contestants' processes. */
   readonly flags?: readonly string[];
-  /** Of one contestant in one round; default 30,000. */
+  /** The timeout of one contestant in one round. Defaults to 30,000. */
   readonly limitMs?: number;
-  /** The contestants are Skein itself at points of a scale: each is a line of its own, beside the first. */
+  /**
+   * Whether all contestants are variants of Skein. Each is then reported separately, against the
+   * first.
+   */
   readonly isSeries?: boolean;
 }
 
-/** The same measurement at points of a scale. */
+/** Creates a benchmark that repeats one measurement at several points of a scale. */
 export const seriesOf = (series: {
   readonly metric: string;
   readonly unit: string;
   readonly points: readonly number[];
   readonly measure: (point: number) => Promise<Measured>;
-}): Question => {
+}): Benchmark => {
   const { metric, unit, points, measure } = series;
   const contestants = points.map((point) => [`at ${point}`, () => measure(point)] as const);
   return {
@@ -44,7 +48,7 @@ export const seriesOf = (series: {
   };
 };
 
-export async function contest(file: string, questions: readonly Question[]): Promise<void> {
+export async function contest(file: string, benchmarks: readonly Benchmark[]): Promise<void> {
   const { values } = parseArgs({
     options: {
       contestant: { type: 'string' },
@@ -54,17 +58,20 @@ export async function contest(file: string, questions: readonly Question[]): Pro
     },
   });
   if (values.contestant !== undefined) {
-    const question = questions.find(({ metric }) => metric === values.metric);
-    return compete(question?.contestants[values.contestant]);
+    const benchmark = benchmarks.find(({ metric }) => metric === values.metric);
+    return runContestant(benchmark?.contestants[values.contestant]);
   }
-  for (const question of questions) {
-    hold(file, question, { rounds: Number(values.rounds), only: values.only?.split(',') });
+  for (const benchmark of benchmarks) {
+    runRounds(file, benchmark, { rounds: Number(values.rounds), only: values.only?.split(',') });
   }
 }
 
-/** In the child: one number on standard output, or the exit code that says that the contestant is not installed. */
-async function compete(measure: (() => Promise<Measured>) | undefined): Promise<void> {
-  if (!measure) throw new Error('there is no such contestant');
+/**
+ * Runs in the child process. Prints the result, or exits with `MISSING` if the contestant is not
+ * installed.
+ */
+async function runContestant(measure: (() => Promise<Measured>) | undefined): Promise<void> {
+  if (!measure) throw new Error('unknown contestant');
   try {
     process.stdout.write(`${JSON.stringify(await measure())}\n`, () => process.exit(0));
   } catch (thrown) {
@@ -75,13 +82,13 @@ async function compete(measure: (() => Promise<Measured>) | undefined): Promise<
   }
 }
 
-function hold(
+function runRounds(
   file: string,
-  question: Question,
+  benchmark: Benchmark,
   { rounds, only }: { readonly rounds: number; readonly only: readonly string[] | undefined },
 ): void {
-  const { suite, metric, unit, contestants, isSeries = false, flags = [] } = question;
-  const { limitMs = CHILD_LIMIT_MS } = question;
+  const { suite, metric, unit, contestants, isSeries = false, flags = [] } = benchmark;
+  const { limitMs = CHILD_LIMIT_MS } = benchmark;
   const [own = '', ...names] = Object.keys(contestants);
   const running = new Set([own, ...names.filter((name) => only?.includes(name) ?? true)]);
   const found = new Map<string, Measured[]>();
@@ -108,7 +115,10 @@ function hold(
   }
 }
 
-/** @returns nothing, and says why, when the contestant is missing, fails or takes too long. */
+/**
+ * Measures one contestant. Prints the reason and returns undefined if it is missing, fails or times
+ * out.
+ */
 function runChild(
   file: string,
   [metric, name]: readonly [string, string],
@@ -126,7 +136,7 @@ function runChild(
     status === MISSING
       ? 'is not installed'
       : status === null
-        ? `was stopped after ${wanted.limitMs / 1_000} s`
+        ? `timed out after ${wanted.limitMs / 1_000} s`
         : 'failed';
   process.stderr.write(`${metric}: ${name} ${why}\n${stderr.slice(0, 2_000)}`);
   return undefined;

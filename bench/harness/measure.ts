@@ -1,6 +1,6 @@
 /**
- * How fast is it, warm? The count is raised until a run takes long enough, which warms the engine up too; then three runs
- * are timed and the middle one counts.
+ * Measures warm throughput. The operation count grows until a run takes long enough, which also
+ * warms up V8. The result is the median of three timed runs.
  */
 import { type Measured, median } from './statistics.ts';
 
@@ -9,17 +9,17 @@ const TIMED_MS = 250;
 const TIMED_RUNS = 3;
 
 export interface RateOptions {
-  /** Counts are multiples of this. Default 1. */
+  /** Operation counts are multiples of this. Defaults to 1. */
   readonly step?: number;
-  /** Operations a second are divided by this: 1e6 gives M/s. Default 1. */
+  /** The divisor of the rate: 1e6 gives millions per second. Defaults to 1. */
   readonly scale?: number;
-  /** No run does more than this, however short it is. */
+  /** The largest operation count of a run. */
   readonly nMax?: number;
-  /** Untimed runs go on for this long in sum: two processes that warm each other up take longer. Default 0. */
+  /** The minimum total warm-up time, for processes that must warm each other up. Defaults to 0. */
   readonly warmMs?: number;
 }
 
-/** Does exactly `n` operations and rejects when it finds another count at the end. */
+/** Performs exactly `n` operations, and rejects if the final count differs. */
 export type Run = (n: number) => Promise<void>;
 
 export async function took(run: () => Promise<unknown>): Promise<number> {
@@ -34,7 +34,8 @@ export async function rate(
 ): Promise<Measured> {
   const stepped = (n: number): number => Math.max(1, Math.round(Math.min(n, nMax) / step)) * step;
   let n = stepped(500);
-  // The first run loads, starts and compiles: it would make the next counts too small.
+  // The first run includes loading and compilation, so its time would make the next counts too
+  // small.
   await run(n);
   let ms = await took(() => run(n));
   while (ms < WARM_MS && n < stepped(nMax)) {
@@ -50,7 +51,7 @@ export async function rate(
   return { value: median(rates) / scale, n };
 }
 
-/** The end of a run, seen by whichever actor counts: another count than `n` is a failure, not a result. */
+/** Lets the actor that counts end a run. `counted` rejects unless the count is `n`. */
 export function countTo(n: number): {
   readonly counted: Promise<void>;
   readonly done: (found: number) => void;
@@ -58,7 +59,7 @@ export function countTo(n: number): {
   const { promise, resolve, reject } = Promise.withResolvers<void>();
   const done = (found: number): void => {
     if (found === n) resolve();
-    else reject(new Error(`counted ${found}, not ${n}`));
+    else reject(new Error(`counted ${found}, expected ${n}`));
   };
   return { counted: promise, done };
 }

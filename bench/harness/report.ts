@@ -1,83 +1,84 @@
-/** Writes `docs/internals/benchmarks.md` and its pictures from lines: the commit, the machine's shape, every figure and its goal. */
-import { execFileSync } from 'node:child_process';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import os from 'node:os';
-import { join } from 'node:path';
-import { LAYERS } from '../../tests/support/sources.ts';
-import { GOALS, verdictsOn } from '../goals.ts';
+/** Generates `docs/internals/benchmarks.md` and its charts from recorded results. */
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import type { Recorded } from './record.ts';
-import { barPicture, linePicture } from './svg.ts';
-import { markdownTable } from './table.ts';
+import { barChart, lineChart, seriesIn } from './svg.ts';
+import { comparisonTable, seriesTable } from './table.ts';
 
+const FOLDER = 'docs/internals';
+
+/** What each suite measures, in the order of the page. */
 const SUITES: Readonly<Record<string, string>> = {
-  messaging:
-    'Messages, asks and lives of actors in one thread. "Floor" is a bare mailbox and run queue without bounds, supervision, addresses or deadlines. Erlang runs with one scheduler. Each contestant runs in processes of its own, and they take turns.',
-  threads:
-    'Messages between two worker threads, beside bare workers with one `postMessage` each. Each contestant runs in processes of its own, and they take turns.',
-  remote:
-    'Messages between two processes on one machine. Each contestant has a nats-server of its own where it uses one; Erlang is its own distribution between two nodes with one scheduler each.',
-  scale: 'Skein alone, at points of a scale; each point beside the first of its series.',
-  codec:
-    'Serialisation: values of about 100 and 200 B, encoded and decoded. Skein is the codec of a link between threads with the head and the addresses of each message; the others do the bare value.',
-  cluster:
-    'Membership on a real nats-server, each figure beside its goal. Death, discovery and false deaths: a process a member; traffic and the thousand: whole members, held by a few processes.',
-  journal:
-    'Appends to the durable log, beside a bare loop of inserts into SQLite; both take turns in one process.',
-  policy:
-    "Decisions of the operator's policy: 100 policies in Cedar, a thousand different requests, each timed by itself; cold: decided anew each time. Beside it a table lookup written by hand for just these rules, which explains nothing.",
-  api: 'One run of three steps, read by HTTP again and again. `node:http` gives the same text and does nothing for it; Skein knows the key, its tenant and its quota, and asks the node how the run stands, in a process of its own. Then 50 people who hear a run of 1,000 calls from its first event on.',
-  agents:
-    'What it costs to ask a language model through a run, beside a bare request to the same server, which answers at once; what `file_parse` reads in a sandbox, beside the same parsers without a wall; what runs of each class take of the machine, beside one that only greets; and how long the search of a full memory takes, beside its full text alone.',
-  accounts:
-    'What audits, payment and receipts add to a run of one small step on another node, each beside the plain run; and transfers in the books, beside bare SQLite with one transaction for each.',
-  runs: 'Durable runs of three small steps, each in the sandbox, with journal, policy, audit, tape and trace. Restate is its own server over loopback, and its steps are closures in the process of their caller.',
+  runs: "Durable runs of three small steps, with journal, policy, audit log, effect log and tracing. Each step is sandboxed unless the metric says otherwise. Restate runs its own server over loopback, and its steps are unsandboxed closures in the service's process.",
   sandbox:
-    'A small skill behind its process and the wall around that. Beside it: isolated-vm alone in one process, a bare worker thread, a bare Node process, and workerd over loopback, which has one isolate for all calls; all take turns. Skills at rest: proportional set size.',
+    'Calls of a small skill in a confined host process. The isolated-vm baseline runs in the calling process, without confinement or checks.',
+  messaging:
+    'Actors in one thread. `floor` is a bare mailbox and run queue without bounds, supervision, addresses or deadlines. Erlang runs with one scheduler.',
+  threads:
+    'Messages between two worker threads. `postMessage` is two bare workers with one call per message.',
+  remote:
+    'Messages between two processes on one machine, over NATS or a direct link. Each system that uses NATS has its own server. Erlang uses its own distribution, with one scheduler per node.',
+  scale:
+    'How throughput changes with the number of actors, senders and threads, and with the message size in bytes.',
+  codec:
+    'Serialisation. Skein is the codec between threads and includes the header and addresses of each message. JSON, msgpackr and v8.serialize encode only the value.',
+  cluster: 'Membership and failover on a real nats-server. The baseline is a fixed budget.',
+  journal:
+    'Appends to the journal, against a bare loop of SQLite inserts with the same durability.',
+  policy:
+    'Decisions of 100 Cedar policies on 1,000 distinct requests. `table` is a lookup specialised for these rules, which gives no explanations.',
+  api: 'Reading a finished run over HTTP, and streaming the events of a run of 1,000 calls. Skein checks the API key, tenant and quota, and queries the node in another process. `node:http` returns the same bytes from memory.',
+  agents:
+    'The resources of a run by class of work (against a run of `hello`), `file_parse` by format, the search of a full agent memory, and model calls to a server that responds immediately.',
+  accounts:
+    'The latency that spot checks, payment and receipts add to a run of one small step on another node, and the throughput of the ledger.',
 };
 
-/** The commit that is measured, marked when what is measured, or measures, differs from it. */
-export function commitOf(root: string): string {
-  const git = (...args: string[]): string =>
-    execFileSync('git', args, { cwd: root, encoding: 'utf8' }).trim();
-  const changed = git('status', '--porcelain', '--', ...LAYERS, 'bench', ':!bench/recorded.json');
-  return `${git('rev-parse', '--short', 'HEAD')}${changed === '' ? '' : '-dirty'}`;
+const distinct = (values: readonly string[]): readonly string[] => [...new Set(values)];
+
+function introduction(lines: readonly Recorded[]): string {
+  const machines = distinct(lines.map(({ machine }) => machine)).join('; and on ');
+  return `# Benchmarks
+
+<!-- Generated from bench/recorded.json by \`npm run bench -- --report\`. Do not edit. -->
+
+Measured on ${machines}. Each suite names the commit at which it was measured.
+
+Results are medians, and the range is Skein's lowest and highest sample. Skein and its baselines alternate within one
+run. Higher is better for rates, and lower for times and sizes. Results vary by 10 to 40% between runs.
+[Performance](performance.md) explains the costs, and [drills](drills.md) has the results under failure.`;
 }
 
-function machine(): string {
-  const [cpu] = os.cpus();
-  const gib = Math.round(os.totalmem() / 2 ** 30);
-  const cores = `${os.availableParallelism()} cores (${cpu?.model.trim() ?? 'unknown'})`;
-  return `${cores}, ${gib} GiB of memory, ${os.type()} ${os.arch()}, Node.js ${process.versions.node}`;
+function section(suite: string, description: string, lines: readonly Recorded[]): string {
+  const commits = distinct(lines.map(({ commit }) => commit)).join(', ');
+  const load = Math.max(...lines.map(({ loadBefore }) => loadBefore)).toFixed(1);
+  return [
+    `## ${suite}`,
+    description,
+    `\`npm run bench -- ${suite}\` at commit ${commits}, load average ${load} before the run ([chart](benchmarks/${suite}.svg)).`,
+    suite === 'scale' ? seriesTable(seriesIn(lines)) : comparisonTable(lines),
+  ].join('\n\n');
+}
+
+/** Returns the contents of the page and its charts, by path from the repository root. */
+export function reportFiles(lines: readonly Recorded[]): ReadonlyMap<string, string> {
+  const files = new Map<string, string>();
+  const parts = [introduction(lines)];
+  for (const [suite, description] of Object.entries(SUITES)) {
+    const own = lines.filter((line) => line.suite === suite);
+    if (own.length === 0) continue;
+    parts.push(section(suite, description, own));
+    files.set(
+      `${FOLDER}/benchmarks/${suite}.svg`,
+      suite === 'scale' ? lineChart(own) : barChart(own),
+    );
+  }
+  return files.set(`${FOLDER}/benchmarks.md`, `${parts.join('\n\n')}\n`);
 }
 
 export function writeReport(root: string, lines: readonly Recorded[]): void {
-  const pictures = join(root, 'docs', 'benchmarks');
-  mkdirSync(pictures, { recursive: true });
-  const verdicts = lines.flatMap((line) => verdictsOn(line, lines));
-  const met = verdicts.filter(({ isMet }) => isMet).length;
-  const unmeasured = GOALS.filter(
-    (goal) => !lines.some(({ suite, metric }) => suite === goal.suite && metric === goal.metric),
-  ).length;
-  const parts = [
-    '# Benchmarks',
-    '<!-- Written by `npm run bench -- --report`; edits are overwritten. -->',
-    `Measured on ${machine()}. Figures are medians of rounds. A ratio is Skein's median divided by the baseline's: more is better for rates, less is better for times and bytes. Goals of speed that are met: ${met} of ${verdicts.length}; ${unmeasured} more of \`bench/goals.ts\` have no figure on record.`,
-    '## score card',
-    readFileSync(join(root, 'bench', 'score-card.md'), 'utf8').trimEnd(),
-  ];
-  for (const [suite, words] of Object.entries(SUITES)) {
-    const own = lines.filter((line) => line.suite === suite);
-    if (own.length === 0) continue;
-    const commits = [...new Set(own.map(({ commit }) => commit))].join(', ');
-    const load = Math.max(...own.map(({ loadBefore }) => loadBefore)).toFixed(1);
-    const picture = suite === 'scale' ? linePicture(own) : barPicture(own);
-    writeFileSync(join(pictures, `${suite}.svg`), picture);
-    parts.push(
-      `## ${suite}`,
-      `${words} Commit ${commits}, load of the machine before the run ${load}; \`npm run bench -- ${suite}\`.`,
-      `![The medians](benchmarks/${suite}.svg)`,
-      markdownTable(own).trimEnd(),
-    );
+  for (const [path, text] of reportFiles(lines)) {
+    mkdirSync(dirname(join(root, path)), { recursive: true });
+    writeFileSync(join(root, path), text);
   }
-  writeFileSync(join(root, 'docs', 'benchmarks.md'), `${parts.join('\n\n')}\n`);
 }

@@ -1,4 +1,4 @@
-/** From one scenario to a contest of all who can take part in it. */
+/** Runs a messaging scenario on every runtime that supports it. */
 
 import { erlang } from '../runtimes/erlang.ts';
 import { type LocalName, RUNTIMES } from '../runtimes/index.ts';
@@ -11,19 +11,19 @@ const ALL: readonly LocalName[] = ['Skein', 'floor', 'xstate', 'nact', 'comedy',
 export interface Scenario extends RateOptions {
   readonly metric: string;
   readonly unit: string;
-  /** Defines the actors once; the run that it gives back starts them anew each time. */
+  /** Defines the actors once, and returns a run that spawns new ones each time. */
   readonly prepare: (runtime: Runtime) => Run;
-  /** Who can take part. Default: all that have a tell. Erlang always does. */
+  /** The runtimes to measure. Defaults to all that support `tell`. Erlang is always included. */
   readonly among?: readonly LocalName[];
 }
 
 export async function messaging(file: string, scenarios: readonly Scenario[]): Promise<void> {
-  const questions = scenarios.map(({ metric, unit, prepare, among = ALL, ...options }) => {
+  const benchmarks = scenarios.map(({ metric, unit, prepare, among = ALL, ...options }) => {
     const measured = among.map(
       (name) => [name, async () => rate(prepare(await RUNTIMES[name]()), options)] as const,
     );
     const contestants = { ...Object.fromEntries(measured), Erlang: () => erlang(metric, options) };
     return { suite: 'messaging', metric, unit, contestants };
   });
-  await contest(file, questions);
+  await contest(file, benchmarks);
 }

@@ -1,12 +1,14 @@
-/** Medians, spread, and the line that a measured pair becomes. */
+/** Summarises measurements as result lines. */
 
-/** One contestant in one round. `n` is how many operations were timed. */
+/** The result of one contestant in one round. `n` is the number of timed operations. */
 export interface Measured {
   readonly value: number;
   readonly n: number;
 }
 
-/** What a benchmark prints: Skein beside one baseline. `ratio` is median / baselineMedian, whatever the unit. */
+/**
+ * One output line: Skein against one baseline. `ratio` is `median / baselineMedian` for every unit.
+ */
 export interface Line {
   readonly suite: string;
   readonly metric: string;
@@ -25,16 +27,16 @@ export function median(values: readonly number[]): number {
   return sorted[Math.floor(sorted.length / 2)] ?? Number.NaN;
 }
 
-/** One of many single times; `share` 0.5 is the median, 0.99 the slowest hundredth. */
+/** Returns a percentile of the samples. A `share` of 0.99 gives p99. */
 export const percentile = (times: readonly number[], share: number): Measured => ({
   value: times.toSorted((a, b) => a - b)[Math.floor(times.length * share)] ?? Number.NaN,
   n: times.length,
 });
 
-/** Four significant digits: more would be noise. */
+/** Rounds to four significant digits, since more would be noise. */
 export const rounded = (value: number): number => Number(value.toPrecision(4));
 
-/** In a rate, of time or room, more is better; times, bytes and shares of a processor are better small. */
+/** Whether higher is better for a unit. It is for throughput and density. */
 export const isRate = (unit: string): boolean => unit.endsWith('/s') || unit.endsWith('/GiB');
 
 export interface Pair {

@@ -1,4 +1,7 @@
-/** Pictures of lines. Bars: a group of bars a metric, each group on its own scale, Skein's bar first and in its own colour. */
+/**
+ * Draws results as SVG charts. A bar chart has one group of bars per metric, each on its own scale,
+ * with Skein first.
+ */
 import type { Line } from './statistics.ts';
 
 const WIDTH = 720;
@@ -27,11 +30,11 @@ function groupsOf(lines: readonly Line[]): ReadonlyMap<string, readonly Bar[]> {
   return groups;
 }
 
-export function barPicture(lines: readonly Line[]): string {
+export function barChart(lines: readonly Line[]): string {
   const parts: string[] = [];
   let y = GAP;
-  const text = (x: number, anchor: string, words: string): string =>
-    `<text x="${x}" y="${y + BAR - 4}" text-anchor="${anchor}">${escaped(words)}</text>`;
+  const text = (x: number, anchor: string, label: string): string =>
+    `<text x="${x}" y="${y + BAR - 4}" text-anchor="${anchor}">${escaped(label)}</text>`;
   for (const [title, bars] of groupsOf(lines)) {
     parts.push(`<g font-weight="bold">${text(8, 'start', title)}</g>`);
     y += BAR + 4;
@@ -63,7 +66,7 @@ interface Point {
   readonly y: number;
 }
 
-/** Series of the scale suite by their metric, in the order of their points. */
+/** Groups the results of the `scale` suite into series. */
 export function seriesIn(lines: readonly Line[]): ReadonlyMap<string, readonly Point[]> {
   const series = new Map<string, Point[]>();
   for (const { metric, unit, median } of lines) {
@@ -75,26 +78,29 @@ export function seriesIn(lines: readonly Line[]): ReadonlyMap<string, readonly P
   return series;
 }
 
-/** Where each point stands, from 0 to 1, by the logarithm of its x; 0 has none and stands a decade before the next. */
-function placesOf(points: readonly Point[]): readonly number[] {
+/**
+ * Returns the position of each point on a logarithmic axis from 0 to 1. Zero is placed one decade
+ * before the smallest other value.
+ */
+function positionsOf(points: readonly Point[]): readonly number[] {
   const smallest = Math.min(...points.map(({ x }) => x).filter((x) => x > 0));
   const logs = points.map(({ x }) => Math.log10(x > 0 ? x : smallest / 10));
   const [first = 0, last = 0] = [logs[0], logs.at(-1)];
   return logs.map((log) => (last > first ? (log - first) / (last - first) : 0));
 }
 
-/** One plot a series, its points from the smallest to the largest. */
-export function linePicture(lines: readonly Line[]): string {
+/** Draws one line chart per series. */
+export function lineChart(lines: readonly Line[]): string {
   const series = seriesIn(lines);
   const { height, left, right, bottom } = PLOT;
   const plots = [...series].map(([title, points], at) => {
     const top = at * (height + GAP) + 50;
     const base = top + height - bottom - 50;
     const largest = Math.max(...points.map(({ y }) => y));
-    const places = placesOf(points);
+    const positions = positionsOf(points);
     const placed = points.map((point, index) => ({
       ...point,
-      px: Math.round(left + (places[index] ?? 0) * (WIDTH - left - right)),
+      px: Math.round(left + (positions[index] ?? 0) * (WIDTH - left - right)),
       py: Math.round(base - (point.y / largest) * (base - top)),
     }));
     const path = placed.map(({ px, py }) => `${px},${py}`).join(' ');

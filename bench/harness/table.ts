@@ -1,39 +1,62 @@
-/** Lines as a table for people: plain text for a terminal, Markdown for a page. */
-import { verdictsOn } from '../goals.ts';
+/** Formats results as tables: plain text for a terminal, and Markdown for the benchmarks page. */
 import type { Line } from './statistics.ts';
 
-const HEAD = ['metric', 'unit', 'Skein', 'min to max', 'beside', 'its median', 'ratio', 'goal', ''];
+type Row = readonly string[];
 
-const figure = (value: number): string => String(Number(value.toPrecision(3)));
+const figure = (value: number): string =>
+  Number(value.toPrecision(3)).toLocaleString('en', { maximumSignificantDigits: 3 });
+const range = ({ min, max }: Line): string => `${figure(min)} to ${figure(max)}`;
 
-/** A metric's own columns stand in its first row alone. */
-function rowsOf(lines: readonly Line[]): readonly (readonly string[])[] {
-  return lines.map((line, at) => {
+/** One row per baseline. Skein's result appears only in the first row of a metric. */
+export function plainTable(lines: readonly Line[]): string {
+  const head = ['metric', 'unit', 'Skein', 'range', 'baseline', 'baseline median', 'ratio'];
+  const body = lines.map((line, at) => {
     const isFirst = lines[at - 1]?.metric !== line.metric || lines[at - 1]?.suite !== line.suite;
-    const { metric, unit, median, min, max } = line;
-    const own = [metric, unit, figure(median), `${figure(min)} to ${figure(max)}`];
-    const verdicts = verdictsOn(line, lines);
+    const own = [line.metric, line.unit, figure(line.median), range(line)];
     return [
       ...(isFirst ? own : own.map(() => '')),
       line.baseline,
       figure(line.baselineMedian),
       `${figure(line.ratio)}x`,
-      verdicts.map(({ goal }) => goal).join(', '),
-      verdicts.map(({ isMet }) => (isMet ? 'met' : 'not met')).join(', '),
     ];
   });
-}
-
-export function plainTable(lines: readonly Line[]): string {
-  const rows = [HEAD, ...rowsOf(lines)];
-  const widths = HEAD.map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0)));
+  const rows = [head, ...body];
+  const widths = head.map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0)));
   return rows
     .map((row) => row.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join('  '))
     .map((row) => `${row.trimEnd()}\n`)
     .join('');
 }
 
-export function markdownTable(lines: readonly Line[]): string {
-  const rows = [HEAD, HEAD.map(() => '---'), ...rowsOf(lines)];
-  return rows.map((row) => `| ${row.join(' | ')} |\n`).join('');
+function markdown(head: Row, body: readonly Row[]): string {
+  return [head, head.map(() => '---'), ...body].map((row) => `| ${row.join(' | ')} |`).join('\n');
+}
+
+/** One row per metric, with Skein's result and all its baselines. */
+export function comparisonTable(lines: readonly Line[]): string {
+  const body = [...Map.groupBy(lines, ({ metric }) => metric).values()].map((group) => {
+    const first = group[0] as Line;
+    const baselines = group.map(
+      ({ baseline, baselineMedian }) => `${baseline}: ${figure(baselineMedian)}`,
+    );
+    return [
+      first.metric,
+      first.unit,
+      `**${figure(first.median)}**`,
+      range(first),
+      baselines.join('; '),
+    ];
+  });
+  return markdown(['metric', 'unit', 'Skein', 'range', 'baselines'], body);
+}
+
+/** One row per series, with its points in order. */
+export function seriesTable(
+  series: ReadonlyMap<string, readonly { readonly x: number; readonly y: number }[]>,
+): string {
+  const body = [...series].map(([title, points]) => [
+    title,
+    points.map(({ x, y }) => `${x.toLocaleString('en')}: **${figure(y)}**`).join('; '),
+  ]);
+  return markdown(['throughput', 'results'], body);
 }

@@ -1,6 +1,7 @@
 /**
- * How many asks a second, from outside any actor: with 64 in flight, and one after another? The server adds one, and each
- * answer is checked. xstate has no ask; moleculer's is a call of a local action.
+ * Measures ask throughput from outside any actor, with 64 in flight and sequentially. The server
+ * adds one, and every reply is checked. xstate has no ask; for Moleculer it is a call of a local
+ * action.
  *
  *     node bench/messaging/ask.ts
  */
@@ -14,7 +15,7 @@ async function askInTurn({ ask, valueIn }: Runtime, server: Ref, n: number): Pro
   for (let asked = 0; asked < n; asked++) {
     const answer = await (ask as Ask)(server, asked);
     const value = valueIn === undefined ? answer : valueIn(answer);
-    if (value !== asked + 1) throw new Error(`asked ${asked}, answered ${value}`);
+    if (value !== asked + 1) throw new Error(`wrong reply to ${asked}: ${value}`);
   }
 }
 
@@ -42,4 +43,4 @@ const scenario = (metric: string, inFlight: number): Scenario => ({
   among: ['Skein', 'floor', 'nact', 'comedy', 'effect', 'moleculer'],
 });
 
-await messaging(import.meta.filename, [scenario('ask', 64), scenario('ask, alone', 1)]);
+await messaging(import.meta.filename, [scenario('ask', 64), scenario('ask, sequential', 1)]);

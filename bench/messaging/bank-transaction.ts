@@ -1,6 +1,7 @@
 /**
- * How many transfers a second between 100 accounts? A teller keeps 50 in flight; each is a withdrawal, a deposit, an
- * acknowledgement and a receipt. At the end the accounts must hold what they held at the start.
+ * Measures transfers between 100 account actors. A teller keeps 50 in flight, and each takes four
+ * messages: withdrawal, deposit, acknowledgement and confirmation. The total balance must not
+ * change.
  *
  *     node bench/messaging/bank-transaction.ts
  */
@@ -15,7 +16,7 @@ const OPENING = 1_000_000;
 interface Account {
   balance: number;
 }
-/** `peer` is where the money goes, or where it came from. */
+/** `peer` is the other account of the transfer. */
 interface Order {
   readonly kind: 'transfer' | 'deposit' | 'deposited';
   readonly amount: number;
@@ -56,7 +57,7 @@ await messaging(import.meta.filename, [
       const teller = runtime.define({
         kind: 'teller',
         initial: (args: Teller) => ({ ...args, ordered: 0, completed: -IN_FLIGHT, seed: 1 }),
-        // The first messages only open the window; each later one is a receipt.
+        // The first messages only fill the window. Each later one confirms a transfer.
         receive: (state, _amount: number, self) => {
           if (++state.completed === state.n) return state.done(state.completed);
           if (state.ordered === state.n) return;

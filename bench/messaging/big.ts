@@ -1,6 +1,7 @@
 /**
- * How fast do 64 actors talk all to all? Each pings one of the others, drawn at random from its own seed, and draws the
- * next when the pong is back: many mailboxes with little in each. A ping is the sender's ref, a pong is `null`.
+ * Measures all-to-all messaging among 64 actors, which gives many nearly empty mailboxes. Each
+ * actor pings a pseudo-random other one and waits for the pong. A ping is the sender's ref, and a
+ * pong is `null`.
  *
  *     node bench/messaging/big.ts
  */

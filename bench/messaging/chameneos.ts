@@ -1,6 +1,6 @@
 /**
- * How fast do 100 creatures meet in one mall? Many senders, one receiver, four messages a meeting. At the end each creature
- * tells how often it met, and the sum must be twice the meetings.
+ * Measures many senders and one receiver: 100 creatures meet in pairs at one mall, with four
+ * messages per meeting. The creatures' meeting counts must add up to twice the number of meetings.
  *
  *     node bench/messaging/chameneos.ts
  */
@@ -9,11 +9,11 @@ import { messaging } from '../harness/scenario.ts';
 import type { Ref } from '../runtimes/runtime.ts';
 
 const CREATURES = 100;
-const MESSAGES_A_MEETING = 4;
-/** What the mall says when it is closed, instead of a colour. */
+const MESSAGES_PER_MEETING = 4;
+/** The mall sends this instead of a colour once it has closed. */
 const CLOSED = -1;
 
-/** Colours are 0, 1 and 2; CLOSED says goodbye, with the number of meetings. */
+/** Colours are 0, 1 and 2. With `CLOSED`, a creature leaves and reports its number of meetings. */
 interface Meet {
   readonly who: Ref;
   readonly colour: number;
@@ -29,7 +29,7 @@ await messaging(import.meta.filename, [
     metric: 'chameneos',
     unit: 'M messages/s',
     scale: 1e6,
-    step: MESSAGES_A_MEETING,
+    step: MESSAGES_PER_MEETING,
     prepare: (runtime) => {
       const mall = runtime.define({
         kind: 'mall',
@@ -43,7 +43,7 @@ await messaging(import.meta.filename, [
         receive: (state, meet: Meet, self) => {
           if (meet.colour === CLOSED) {
             state.met += meet.met;
-            if (++state.gone === CREATURES) state.done((state.met / 2) * MESSAGES_A_MEETING);
+            if (++state.gone === CREATURES) state.done((state.met / 2) * MESSAGES_PER_MEETING);
           } else if (state.left === 0) {
             runtime.tell(self, meet.who, CLOSED);
           } else if (state.waiting === undefined) {
@@ -71,11 +71,11 @@ await messaging(import.meta.filename, [
       });
       return async (n) => {
         const { counted, done } = countTo(n);
-        const meetings = n / MESSAGES_A_MEETING;
+        const meetings = n / MESSAGES_PER_MEETING;
         const place = await runtime.spawn(mall, { meetings, done });
         for (let each = 0; each < CREATURES; each++) {
           const colour = each % 3;
-          // A colour like its own starts a creature and changes nothing.
+          // Sending a creature its own colour starts it without changing it.
           runtime.send(await runtime.spawn(creature, { mall: place, colour }), colour);
         }
         await counted;

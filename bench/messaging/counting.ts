@@ -1,6 +1,6 @@
 /**
- * How fast do messages from outside any actor arrive? Batches of 500 and a report after each, so that all were counted
- * before the next batch goes out.
+ * Measures the throughput of messages sent from outside any actor. They go in batches of 500, and
+ * each batch is confirmed before the next is sent.
  *
  *     node bench/messaging/counting.ts
  */

@@ -1,6 +1,6 @@
 /**
- * How many short lives a second? An actor is started, gets one message, reports and stops. Waves of 500, each started when
- * the last one has reported.
+ * Measures short-lived actors: each is spawned, receives one message, reports and stops. They run
+ * in waves of 500, one wave at a time.
  *
  *     node bench/messaging/fork-join-create.ts
  */

@@ -1,10 +1,10 @@
 /**
- * How many bytes of heap does an idle actor hold? 50,000 are started and kept; the heap is read after full collections,
- * before the first and after the last. Once for actors that never had a message, once for those that had one.
+ * Measures the heap size of an idle actor, before and after its first message. The heap is read
+ * after full collections, before and after spawning 50,000 actors.
  *
  *     node bench/messaging/memory.ts
  */
-import { contest, type Question } from '../harness/contest.ts';
+import { type Benchmark, contest } from '../harness/contest.ts';
 import { countTo } from '../harness/measure.ts';
 import type { Measured } from '../harness/statistics.ts';
 import { erlang } from '../runtimes/erlang.ts';
@@ -25,7 +25,7 @@ function heapBytes(): number {
   return process.memoryUsage().heapUsed;
 }
 
-async function bytesAnActor(name: LocalName, isTold: boolean): Promise<Measured> {
+async function bytesPerActor(name: LocalName, hasMessage: boolean): Promise<Measured> {
   const runtime = await RUNTIMES[name]();
   const idle = runtime.define({
     kind: 'idle',
@@ -36,7 +36,7 @@ async function bytesAnActor(name: LocalName, isTold: boolean): Promise<Measured>
   });
   const { counted, done } = countTo(ACTORS);
   const tally: Tally = { seen: 0, done };
-  // The first wave pays for code, tables and pools; it is not counted.
+  // The first wave pays for code, tables and pools, so it is not counted.
   const args = new Array<Tally>(WAVE).fill({ seen: 0, done });
   await spawnMany(runtime, idle, args);
   args.fill(tally);
@@ -46,26 +46,26 @@ async function bytesAnActor(name: LocalName, isTold: boolean): Promise<Measured>
     const wave = await spawnMany(runtime, idle, args);
     for (let each = 0; each < WAVE; each++) kept[at + each] = wave[each] as Ref;
   }
-  if (isTold) {
+  if (hasMessage) {
     for (const each of kept) runtime.send(each, 1);
     await counted;
   }
-  // The turns that brought the last messages are over, and with them what they held.
+  // Let the last turns finish and release what they hold.
   await new Promise<void>((resolve) => setImmediate(resolve));
   return { value: (heapBytes() - before) / kept.length, n: ACTORS };
 }
 
-const question = (metric: string, isTold: boolean): Question => ({
+const benchmark = (metric: string, hasMessage: boolean): Benchmark => ({
   suite: 'messaging',
   metric,
   unit: 'bytes/actor',
   contestants: {
-    ...Object.fromEntries(PEERS.map((name) => [name, () => bytesAnActor(name, isTold)])),
+    ...Object.fromEntries(PEERS.map((name) => [name, () => bytesPerActor(name, hasMessage)])),
     Erlang: () => erlang(metric, { nMax: ACTORS }),
   },
 });
 
 await contest(import.meta.filename, [
-  question('memory', false),
-  question('memory, after a message', true),
+  benchmark('memory', false),
+  benchmark('memory, after a message', true),
 ]);

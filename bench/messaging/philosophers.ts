@@ -1,6 +1,6 @@
 /**
- * How many meals a second do 20 philosophers eat? One arbiter hands out both forks or keeps the hungry waiting: three
- * messages a meal, and contention between neighbours.
+ * Measures 20 dining philosophers. One arbiter grants both forks or makes a philosopher wait, so a
+ * meal takes three messages and neighbours contend.
  *
  *     node bench/messaging/philosophers.ts
  */
@@ -10,7 +10,7 @@ import type { Ref } from '../runtimes/runtime.ts';
 
 const SEATS = 20;
 
-interface Wish {
+interface Request {
   readonly kind: 'hungry' | 'fed' | 'leaves';
   readonly seat: number;
   readonly meals: number;
@@ -41,8 +41,8 @@ await messaging(import.meta.filename, [
           gone: 0,
           meals: 0,
         }),
-        receive: (state, { kind, seat, meals, who }: Wish, self) => {
-          // Fork `seat` lies to the left of that seat.
+        receive: (state, { kind, seat, meals, who }: Request, self) => {
+          // Fork `seat` is on the left of that seat.
           const serve = (at: number): void => {
             const hungry = state.waiting[at];
             if (hungry === undefined || state.isTaken[at] || state.isTaken[right(at)]) return;

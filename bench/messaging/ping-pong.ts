@@ -1,6 +1,6 @@
 /**
- * How fast do two actors answer each other, one message on the way at a time? No batch hides the cost of a turn. A message
- * is the sender's ref.
+ * Measures two actors that reply to each other with one message in flight, so batching cannot hide
+ * the cost of a turn. Each message is the sender's ref.
  *
  *     node bench/messaging/ping-pong.ts
  */

@@ -1,6 +1,7 @@
 /**
- * How many haircuts a second? One barber, a room with 50 chairs, 100 customers. Who finds no chair goes to the street, and
- * the street sends one in for each who was served: no polling, so the count of messages hardly depends on the scheduler.
+ * Measures the sleeping-barber problem with 50 chairs and 100 customers. A customer who finds no
+ * chair waits in the street, which sends one in for each who was served. Nothing polls, so the
+ * message count hardly depends on the scheduler.
  *
  *     node bench/messaging/sleeping-barber.ts
  */
@@ -12,7 +13,7 @@ const CHAIRS = 50;
 const CUSTOMERS = 100;
 
 type ToCustomer = 'go' | 'full' | 'served';
-/** A customer who comes in, or `null`: the barber is free. */
+/** An arriving customer, or `null` when the barber is free. */
 type ToRoom = Ref | null;
 interface Back {
   readonly who: Ref;

@@ -1,5 +1,6 @@
 /**
- * How many actors a second can be started and kept? No message, no end: the start alone, with its place in the tree.
+ * Measures the spawn rate, including registration with the parent. The actors receive no message
+ * and never stop.
  *
  *     node bench/messaging/spawn.ts
  */
@@ -19,7 +20,7 @@ await messaging(import.meta.filename, [
     unit: 'k actors/s',
     scale: 1e3,
     step: WAVE,
-    // What is kept costs memory in every run to come.
+    // The actors stay in memory for all later runs.
     nMax: 20_000,
     prepare: (runtime) => {
       const idle = runtime.define({

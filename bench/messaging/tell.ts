@@ -1,6 +1,7 @@
 /**
- * How many messages a second can one actor send to another? Batches of 500, each started when the last one has been
- * counted, so that a bounded mailbox of 1,000 never overflows and nobody measures the growth of an unbounded one.
+ * Measures the throughput from one actor to another. Each batch of 500 is sent once the previous
+ * one has been counted, so a bounded mailbox of 1,000 never overflows and an unbounded one does not
+ * grow.
  *
  *     node bench/messaging/tell.ts
  */

@@ -1,5 +1,6 @@
 /**
- * How fast does one token go round a ring of 100 actors? Each turn has one message, so the run queue is all there is.
+ * Measures one token that circles a ring of 100 actors. Each actor handles one message at a time,
+ * so this stresses the run queue.
  *
  *     node bench/messaging/thread-ring.ts
  */

@@ -1,13 +1,13 @@
 /**
- * How long does a decision of the policy take? An operator's file of 100 policies, a thousand different requests of 50 skills; anew each
- * time (cold) and from the cache, each timed by itself. Beside a table lookup written by hand for just these rules, which explains
- * nothing, forbids nothing and names no decision.
+ * Measures the latency of a policy decision, uncached and cached, with 100 policies and 1,000
+ * distinct requests from 50 skills. The baseline is a table lookup specialised for these rules,
+ * which has no `forbid` rules, explanations or decision IDs.
  *
  *     node bench/policy/decisions.ts
  */
 import { realClock } from '../../host/index.ts';
 import { checkPolicies, PolicyEngine, type PolicyRequest } from '../../sandbox/index.ts';
-import { contest, type Question } from '../harness/contest.ts';
+import { type Benchmark, contest } from '../harness/contest.ts';
 import { type Measured, percentile } from '../harness/statistics.ts';
 
 const SKILLS = 50;
@@ -17,7 +17,7 @@ const ROUNDS = 5;
 const nameOf = (at: number) => `skill_${at % SKILLS}`;
 const hostOf = (at: number) => `api-${at % SKILLS}.example.com`;
 
-/** Half of them permit a host to a skill, half forbid paths. */
+/** Half of the policies permit a host to a skill, and half forbid paths. */
 const TEXT = Array.from({ length: SKILLS }, (_, at) => [
   `@id("web-${at}") permit (principal == Skill::"${nameOf(at)}", action == Action::"http.request", resource == Host::"${hostOf(at)}") when { ["GET", "HEAD"].contains(context.method) };`,
   `@id("admin-${at}") forbid (principal == Skill::"${nameOf(at)}", action in Action::"http", resource) when { context.path like "/admin/*" };`,
@@ -28,7 +28,7 @@ const TEXT = Array.from({ length: SKILLS }, (_, at) => [
 const request = (at: number): PolicyRequest => ({
   principal: { name: nameOf(at), version: '1.0.0', contentHash: '0'.repeat(64), tenant: 'acme' },
   action: 'http.request',
-  // Every fourth is denied.
+  // Every fourth request is denied.
   resource: { type: 'Host', id: hostOf(at % 4 === 3 ? at + 1 : at) },
   attributes: {
     scheme: 'https',
@@ -51,7 +51,8 @@ function timed(decide: (request: PolicyRequest) => boolean, share: number): Meas
       times.push((realClock.monotonicMs() - startedMs) * 1_000);
       if (isPermitted) permitted++;
     }
-  if (permitted !== (REQUESTS * ROUNDS * 3) / 4) throw new Error(`${permitted} were permitted`);
+  if (permitted !== (REQUESTS * ROUNDS * 3) / 4)
+    throw new Error(`unexpected number of permitted requests: ${permitted}`);
   return percentile(times, share);
 }
 
@@ -79,7 +80,7 @@ async function table(share: number): Promise<Measured> {
   }, share);
 }
 
-const question = (kind: string, share: number, decisionsMax?: number): Question => ({
+const benchmark = (kind: string, share: number, decisionsMax?: number): Benchmark => ({
   suite: 'policy',
   metric: `decision, ${kind}, ${share === 0.5 ? 'p50' : 'p99'}`,
   unit: 'us',
@@ -87,8 +88,8 @@ const question = (kind: string, share: number, decisionsMax?: number): Question 
 });
 
 await contest(import.meta.filename, [
-  question('cold', 0.5, 0),
-  question('cold', 0.99, 0),
-  question('cached', 0.5),
-  question('cached', 0.99),
+  benchmark('uncached', 0.5, 0),
+  benchmark('uncached', 0.99, 0),
+  benchmark('cached', 0.5),
+  benchmark('cached', 0.99),
 ]);

@@ -1,6 +1,7 @@
 /**
- * How many asks a second between two processes, 64 in flight? Through NATS beside NATS requests, Moleculer and Erlang's
- * distribution, and by the direct link beside the way through NATS.
+ * Measures ask throughput between two processes with 64 in flight. Skein over NATS is compared with
+ * NATS requests, Moleculer and Erlang distribution. The direct link is compared with Skein over
+ * NATS.
  *
  *     node bench/remote/ask.ts
  */
@@ -28,11 +29,11 @@ const erlang = async (): Promise<Measured> => {
   const { value, n } = erlangPair<Measured>('ask', LANES);
   return { value: value / options.scale, n };
 };
-const question = { suite: 'remote', unit: 'k asks/s' };
+const benchmark = { suite: 'remote', unit: 'k asks/s' };
 
 await contest(import.meta.filename, [
   {
-    ...question,
+    ...benchmark,
     metric: 'ask, 64 in flight',
     contestants: {
       Skein: skein('Skein'),
@@ -42,7 +43,7 @@ await contest(import.meta.filename, [
     },
   },
   {
-    ...question,
+    ...benchmark,
     metric: 'ask, 64 in flight, direct',
     contestants: {
       Skein: skein('Skein direct'),

@@ -1,10 +1,10 @@
 /**
- * How long does one ask between two processes take, with nothing else on the way? The median and the 99th percentile of 5,000,
- * through NATS beside a NATS request, a Moleculer call and Erlang's distribution, and by the direct link.
+ * Measures the latency of 5,000 sequential asks between two processes, over NATS and over the
+ * direct link. The baselines are a NATS request, a Moleculer call and Erlang distribution.
  *
  *     node bench/remote/lone-ask.ts
  */
-import { contest, type Question } from '../harness/contest.ts';
+import { type Benchmark, contest } from '../harness/contest.ts';
 import { type Measured, percentile } from '../harness/statistics.ts';
 import { latenciesUs } from '../threads/parts/load.ts';
 import { erlangPair } from './parts/erlang-pair.ts';
@@ -37,13 +37,13 @@ async function erlang(which: Percentile): Promise<Measured> {
   return { value: found[which], n: found.n };
 }
 
-const questions = (which: Percentile): readonly Question[] => {
+const benchmarks = (which: Percentile): readonly Benchmark[] => {
   const at = async (times: Promise<number[]>) => percentile(await times, SHARES[which]);
   const common = { suite: 'remote', unit: 'us' };
   return [
     {
       ...common,
-      metric: `lone ask, ${which}`,
+      metric: `ask latency, ${which}`,
       contestants: {
         Skein: () => at(skein('Skein')),
         'raw NATS': () => at(byAsk(startRawPair)),
@@ -53,7 +53,7 @@ const questions = (which: Percentile): readonly Question[] => {
     },
     {
       ...common,
-      metric: `lone ask, direct, ${which}`,
+      metric: `ask latency, direct, ${which}`,
       contestants: {
         Skein: () => at(skein('Skein direct')),
         'Skein through NATS': () => at(skein('Skein')),
@@ -63,4 +63,4 @@ const questions = (which: Percentile): readonly Question[] => {
   ];
 };
 
-await contest(import.meta.filename, [...questions('p50'), ...questions('p99')]);
+await contest(import.meta.filename, [...benchmarks('p50'), ...benchmarks('p99')]);

@@ -1,6 +1,7 @@
 /**
- * How many messages of about 100 B a second go from one process to another, one way? Through NATS beside NATS itself, Moleculer
- * and Erlang's distribution, and by the direct link beside the way through NATS. All count and keep at most 800 on the way.
+ * Measures the one-way throughput of 100 B messages between two processes, with at most 800 in
+ * flight. Skein over NATS is compared with plain NATS, Moleculer and Erlang distribution. The
+ * direct link is compared with Skein over NATS.
  *
  *     node bench/remote/tell.ts
  */
@@ -19,18 +20,18 @@ const skein = (kind: 'Skein' | 'Skein direct') => async (): Promise<Measured> =>
   const { send } = await startSkeinPair(kind);
   return rate(async (n) => {
     const count = await send(n);
-    if (count !== n) throw new Error(`counted ${count}, not ${n}`);
+    if (count !== n) throw new Error(`counted ${count}, expected ${n}`);
   }, options);
 };
 const erlang = async (): Promise<Measured> => {
   const { value, n } = erlangPair<Measured>('tell', 0);
   return { value: value / options.scale, n };
 };
-const question = { suite: 'remote', unit: 'k messages/s' };
+const benchmark = { suite: 'remote', unit: 'k messages/s' };
 
 await contest(import.meta.filename, [
   {
-    ...question,
+    ...benchmark,
     metric: 'tell, 100 B',
     contestants: {
       Skein: skein('Skein'),
@@ -40,7 +41,7 @@ await contest(import.meta.filename, [
     },
   },
   {
-    ...question,
+    ...benchmark,
     metric: 'tell, 100 B, direct',
     contestants: {
       Skein: skein('Skein direct'),

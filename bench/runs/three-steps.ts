@@ -1,21 +1,22 @@
 /**
- * What does a durable run of three small steps cost? Alone, with 32 in flight, and in processor time; each step in the sandbox, and again with a skill
- * that is trusted and has none, beside Restate, whose steps are closures in the process of their caller.
+ * Measures the latency, throughput and CPU time of a durable run of three small steps, with and
+ * without the sandbox. The baseline is Restate, whose steps are closures in the service's own
+ * process.
  *
  *     node bench/runs/three-steps.ts
  */
-import { contest, type Question } from '../harness/contest.ts';
+import { type Benchmark, contest } from '../harness/contest.ts';
 import type { Measured } from '../harness/statistics.ts';
-import { alone, processorTime, type Runner, together } from './parts/load.ts';
+import { cpuTime, latency, type Runner, throughput } from './parts/load.ts';
 import { startRestate } from './parts/restate.ts';
 import { startSkein } from './parts/skein.ts';
 
-const question = (
+const benchmark = (
   metric: string,
   unit: string,
   measure: (runner: Runner) => Promise<Measured>,
   isTrusted = false,
-): Question => ({
+): Benchmark => ({
   suite: 'runs',
   metric,
   unit,
@@ -27,9 +28,9 @@ const question = (
 });
 
 await contest(import.meta.filename, [
-  question('3 steps, alone, p50', 'ms', alone),
-  question('steps, 32 runs in flight', 'steps/s', together),
-  question('processor time of 3 steps', 'ms', processorTime),
-  question('trusted skills: 3 steps, alone, p50', 'ms', alone, true),
-  question('trusted skills: steps, 32 runs in flight', 'steps/s', together, true),
+  benchmark('latency of 3 steps, p50', 'ms', latency),
+  benchmark('steps, 32 runs in flight', 'steps/s', throughput),
+  benchmark('CPU time of 3 steps', 'ms', cpuTime),
+  benchmark('no sandbox: latency of 3 steps, p50', 'ms', latency, true),
+  benchmark('no sandbox: steps, 32 runs in flight', 'steps/s', throughput, true),
 ]);

@@ -1,4 +1,7 @@
-/** comedy: actors in memory, a bluebird promise a message; no mailbox of their own. */
+/**
+ * The adapter for comedy: in-memory actors without mailboxes, with one bluebird promise per
+ * message.
+ */
 import type { Behaviour, Definition, Ref, Runtime, Self } from './runtime.ts';
 
 export interface ComedyActor {
@@ -38,7 +41,10 @@ async function startRoot(): Promise<ComedyActor> {
   return comedy.createSystem({ test: true }).rootActor();
 }
 
-/** An actor on a worker thread, loaded by its path, which begins where the package is installed. */
+/**
+ * Starts an actor on a worker thread. `path` is relative to the folder in which comedy is
+ * installed.
+ */
 export async function startThreadedComedy(path: string): Promise<ComedyActor> {
   const root = await startRoot();
   return root.createChild(path, { mode: 'threaded' });
@@ -51,7 +57,7 @@ export async function startComedy(): Promise<Runtime> {
   };
   return {
     define: (behaviour) => behaviour as Definition<never>,
-    // The instance's own methods are looked up on the object itself.
+    // comedy looks up handlers as own properties, so a class instance would not work.
     spawn: (definition, args) => {
       const acting = new Acting(definition as never, args);
       return root.createChild({

@@ -1,4 +1,7 @@
-/** Effect: an actor is a bounded queue and a fiber that takes from it; an ask is a deferred in the message. */
+/**
+ * The adapter for Effect. An actor is a bounded queue and a fiber that reads it, and an ask carries
+ * a deferred.
+ */
 import type { Behaviour, Definition, Ref, Runtime, Self } from './runtime.ts';
 
 interface Fx {

@@ -1,6 +1,6 @@
 #!/usr/bin/env escript
 %%! +S 1 +SDio 1 +P 1000000
-%% The benchmarks of bench/messaging in Erlang, with the same batches and counts, timed here. One line of JSON comes out.
+%% The benchmarks of bench/messaging in Erlang, with the same batches and counts. Prints the timing as one JSON line.
 -mode(compile).
 
 main([Metric, Step, Max]) ->
@@ -12,7 +12,7 @@ main([Metric, Step, Max]) ->
     end,
     io:format("{\"value\":~.3f,\"n\":~b}~n", [float(Value), N]).
 
-%% --- measuring, like harness/measure.ts
+%% --- measurement, as in harness/measure.ts
 
 rate(Name, Step, Max) -> warm(Name, Step, Max, stepped(500, Step, Max)).
 
@@ -30,7 +30,7 @@ warm(Name, Step, Max, N) ->
 
 stepped(N, Step, Max) -> max(1, round(min(N, Max) / Step)) * Step.
 
-%% Each run has a process of its own, so that what it leaves behind ends with it.
+%% Each run has its own process, so that the processes it links to exit with it.
 took(Name, N) ->
     {Pid, Monitor} = spawn_monitor(fun() ->
         Start = erlang:monotonic_time(microsecond),
@@ -56,7 +56,7 @@ bytes(N, IsTold) ->
 
 idle(To) -> receive _ -> To ! seen, idle(To) end.
 
-%% --- the benchmarks: each gives back what it counted
+%% --- the benchmarks: each returns its count
 
 run(tell, N) ->
     Self = self(),
@@ -102,7 +102,7 @@ run(ask, N) ->
     [spawn_link(fun() -> ask(Server, N div 64, 0), Self ! done end) || _ <- lists:seq(1, 64)],
     [receive done -> ok end || _ <- lists:seq(1, 64)],
     N;
-run(ask_alone, N) -> ask(spawn_link(fun adder/0), N, 0), N;
+run(ask_sequential, N) -> ask(spawn_link(fun adder/0), N, 0), N;
 run(spawn, N) ->
     Pids = [spawn_link(fun() -> receive stop -> ok end end) || _ <- lists:seq(1, N)],
     length(Pids);
@@ -207,7 +207,7 @@ collect(Left, Sum) -> receive {reported, Work} -> collect(Left - 1, Sum + Work) 
 
 adder() -> receive {ask, From, Tag, Value} -> From ! {Tag, Value + 1}, adder() end.
 
-%% As gen_server:call does it: a monitor is the tag, so that the end of the server ends the ask.
+%% As in gen_server:call, the tag is a monitor, so the ask fails if the server exits.
 ask(_, N, N) -> ok;
 ask(Server, N, Asked) ->
     Tag = erlang:monitor(process, Server),

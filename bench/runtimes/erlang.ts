@@ -1,4 +1,6 @@
-/** Erlang with one scheduler: the same benchmarks in `erlang.escript`, timed inside Erlang. */
+/**
+ * Runs the equivalent benchmarks in `erlang.escript` on one scheduler. The script does the timing.
+ */
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { RateOptions } from '../harness/measure.ts';

@@ -1,7 +1,7 @@
 /**
- * The floor: a mailbox and a run queue in one thread and nothing else. A message is a type and a payload, looked up in a
- * table of handlers; there are no bounds, supervision, addresses, deadlines, correlation or yielding. It says what the
- * machine allows, and Skein's distance to it what the promises cost.
+ * The `floor` baseline: only a mailbox, a run queue and a handler table, in one thread. It has no
+ * bounds, supervision, addresses, deadlines, correlation or yielding, so the gap to Skein is the
+ * cost of those guarantees.
  */
 import type { Definition, Ref, Runtime, Self } from './runtime.ts';
 

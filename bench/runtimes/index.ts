@@ -1,4 +1,7 @@
-/** Who is measured beside Skein in one thread, by the name that tables show. Each is loaded only in its own process. */
+/**
+ * The single-threaded runtimes, by the name shown in results. Each is loaded only in its own
+ * process.
+ */
 import type { Runtime } from './runtime.ts';
 
 export const RUNTIMES = {

@@ -1,4 +1,7 @@
-/** moleculer: a service with one action, called through a broker without transport. Only asks are its trade. */
+/**
+ * The adapter for Moleculer: a service with one action, called through a broker without a
+ * transport. It supports only asks.
+ */
 import type { Behaviour, Definition, Ref, Runtime } from './runtime.ts';
 
 interface Broker {
@@ -15,7 +18,7 @@ interface Service {
 }
 
 const noTell = (): never => {
-  throw new Error('moleculer takes part in asks alone');
+  throw new Error('the Moleculer adapter supports only asks');
 };
 
 export async function startMoleculer(): Promise<Runtime> {

@@ -1,4 +1,7 @@
-/** nact: a turn is an `async` function and a timer on the event loop; mailboxes have no bounds. */
+/**
+ * The adapter for nact. A turn is an `async` function scheduled by a timer, and mailboxes are
+ * unbounded.
+ */
 import type { Behaviour, Definition, Ref, Runtime, Self } from './runtime.ts';
 
 interface Context {

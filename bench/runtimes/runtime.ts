@@ -1,43 +1,47 @@
 /**
- * What every contestant can do, so that a benchmark is written once and all do the same work. The functions take the
- * runtime's own context, ref and definition and are one call deep: no object is made for an actor or a message on the way.
+ * The common interface of the runtimes, so that a benchmark is written once and all do the same
+ * work. Adapters pass the runtime's own contexts, refs and definitions through, and allocate no
+ * wrapper per actor or message.
  */
 
-/** A runtime's own reference to an actor, and its own context of a turn: opaque to benchmarks. */
+/** A runtime's own actor reference and turn context. Both are opaque to benchmarks. */
 export type Ref = object;
 export type Self = object;
 
 export interface Behaviour<S, A, M> {
-  /** A name for the kind of actor. */
+  /** The name of the actor type. */
   readonly kind: string;
   readonly initial: (args: A, self: Self) => S;
-  /** What it returns answers an ask. State is changed in place. */
+  /** Mutates the state in place. The return value is the reply to an ask. */
   readonly receive: (state: S, message: M, self: Self) => unknown;
 }
 
-/** A behaviour in the runtime's own terms; made once, spawned often. */
+/** A behaviour in the runtime's own form. It is created once and spawned many times. */
 export interface Definition<A> {
   readonly args?: A;
 }
 
 export interface Runtime {
   readonly define: <S, A, M>(behaviour: Behaviour<S, A, M>) => Definition<A>;
-  /** Starts an actor at the top. A promise where the runtime needs one. */
+  /** Spawns a top-level actor. Returns a promise only if the runtime needs one. */
   readonly spawn: <A>(definition: Definition<A>, args: A) => Ref | Promise<Ref>;
-  /** From inside a turn. */
+  /** Sends from inside a turn. */
   readonly tell: (self: Self, to: Ref, message: unknown) => void;
-  /** From outside any actor. */
+  /** Sends from outside any actor. */
   readonly send: (to: Ref, message: unknown) => void;
   readonly selfOf: (self: Self) => Ref;
-  /** Ends the actor whose turn this is, after the turn. */
+  /** Stops the current actor after its turn. */
   readonly stop: (self: Self) => void;
-  /** From outside any actor: the system's own promise, without another around it. Missing where there is no ask. */
+  /**
+   * Asks from outside any actor, and returns the runtime's own promise unwrapped. Absent if the
+   * runtime has no ask.
+   */
   readonly ask?: (to: Ref, message: unknown) => Promise<unknown>;
-  /** What the ask's promise gave, as the value that the handler returned; throws when that is a failure. */
+  /** Extracts the handler's return value from the result of an ask. Throws if the ask failed. */
   readonly valueIn?: (answer: unknown) => unknown;
 }
 
-/** Starts several; only a runtime that needs promises pays for them. */
+/** Spawns several actors, and awaits them only if the runtime returns promises. */
 export async function spawnMany<A>(
   runtime: Runtime,
   definition: Definition<A>,

@@ -1,6 +1,7 @@
 /**
- * Skein as it ships: real clock, timers and randomness, bounded mailboxes of the default capacity, supervision by the root,
- * dead letters. A message that was refused ends the benchmark: none may count work that was dropped.
+ * The adapter for Skein with its defaults: real clock, timers and randomness, bounded mailboxes,
+ * supervision and dead letters. A rejected message fails the benchmark, so dropped work is never
+ * counted.
  */
 import type { Log, NodeId } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
@@ -14,14 +15,14 @@ import {
 } from '../../kernel/index.ts';
 import type { Runtime } from './runtime.ts';
 
-const complain = (message: string, fields?: Readonly<Record<string, unknown>>): void => {
+const printLog = (message: string, fields?: Readonly<Record<string, unknown>>): void => {
   process.stderr.write(`${message} ${JSON.stringify(fields ?? {})}\n`);
 };
 export const quietLog: Log = {
   debug: () => undefined,
   info: () => undefined,
-  warn: complain,
-  error: complain,
+  warn: printLog,
+  error: printLog,
 };
 
 export function startSkein(): Runtime {

@@ -1,4 +1,7 @@
-/** xstate 5: actors of transition logic, the smallest that it has. Delivery is synchronous and has no bounds; no ask. */
+/**
+ * The adapter for xstate 5, using transition actors, its lightest kind. Delivery is synchronous and
+ * unbounded, and there is no ask.
+ */
 import type { Behaviour, Definition, Ref, Runtime, Self } from './runtime.ts';
 
 interface XActor {
@@ -24,7 +27,7 @@ export async function startXstate(): Promise<Runtime> {
   const logicOf = ({ initial, receive }: Behaviour<unknown, unknown, unknown>): object =>
     fromTransition(
       (state, event, { self }) => {
-        // The actor's own stop comes this way too.
+        // The actor's stop event also arrives here.
         if (event.type === 'run') receive(state, event.message, self);
         return state;
       },

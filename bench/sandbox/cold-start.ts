@@ -1,6 +1,7 @@
 /**
- * From nothing to the first result of a small skill: a host process with its wall, beside an isolate in a process that runs, a
- * bare worker thread, a bare Node process, and workerd.
+ * Measures the time from nothing to the first result of a small skill in a confined host process.
+ * The baselines are an isolate in a running process, a bare worker thread, a bare Node process and
+ * workerd.
  *
  *     node bench/sandbox/cold-start.ts
  */
@@ -10,7 +11,7 @@ import { contest } from '../harness/contest.ts';
 import { took } from '../harness/measure.ts';
 import { type Measured, percentile } from '../harness/statistics.ts';
 import { ISOLATED_VM_FLAGS, rawCall } from './parts/isolated.ts';
-import { call, HONEST, sandboxOf } from './parts/skein.ts';
+import { call, SUM_SKILL, sandboxOf } from './parts/skein.ts';
 import { bareWorker } from './parts/worker.ts';
 import { findWorkerd, startWorkerd } from './parts/workerd.ts';
 
@@ -49,9 +50,9 @@ await contest(import.meta.filename, [
         await sandbox.close();
         return measured;
       },
-      'isolated-vm, an isolate a call': () =>
+      'isolated-vm, one isolate per call': () =>
         starts(async () => {
-          await rawCall(HONEST);
+          await rawCall(SUM_SKILL);
           return () => undefined;
         }),
       'worker thread': () =>

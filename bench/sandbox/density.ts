@@ -1,6 +1,7 @@
 /**
- * How many skills at rest does a GiB hold, each in an isolate of its own that has served one call? Proportional set size (PSS) of
- * all that was started: of host processes with what is around them, of isolates in one process, of worker threads.
+ * Measures how many idle skills fit in a GiB, each in its own isolate after one call. It sums the
+ * proportional set size (PSS) of all processes. The baselines are isolates in one process, and
+ * worker threads.
  *
  *     node bench/sandbox/density.ts
  */
@@ -8,7 +9,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { contest } from '../harness/contest.ts';
 import type { Measured } from '../harness/statistics.ts';
 import { ISOLATED_VM_FLAGS, type RawIsolate, rawIsolate } from './parts/isolated.ts';
-import { call, HONEST, sandboxOf } from './parts/skein.ts';
+import { call, SUM_SKILL, sandboxOf } from './parts/skein.ts';
 import { bareWorker } from './parts/worker.ts';
 
 const LIMIT_MS = 120_000;
@@ -16,7 +17,7 @@ const HOSTS = 12;
 const ISOLATES = 60;
 const KIB_OF_GIB = 1024 * 1024;
 
-/** Empty for a process that has ended meanwhile. */
+/** Returns an empty string if the process has exited. */
 function readOf(pid: number, file: string): string {
   try {
     return readFileSync(`/proc/${pid}/${file}`, 'utf8');
@@ -25,7 +26,7 @@ function readOf(pid: number, file: string): string {
   }
 }
 
-/** Of this process and all that descend from it, in KiB. */
+/** Returns the PSS of this process and its descendants, in KiB. */
 function pssKiB(): number {
   const parents = new Map<number, number>();
   for (const name of readdirSync('/proc').filter((entry) => /^\d+$/.test(entry))) {
@@ -41,7 +42,7 @@ function pssKiB(): number {
   return sum;
 }
 
-async function inAGiB(count: number, fill: () => Promise<() => Promise<void>>): Promise<Measured> {
+async function perGiB(count: number, fill: () => Promise<() => Promise<void>>): Promise<Measured> {
   globalThis.gc?.();
   const before = pssKiB();
   const end = await fill();
@@ -54,25 +55,25 @@ async function inAGiB(count: number, fill: () => Promise<() => Promise<void>>): 
 await contest(import.meta.filename, [
   {
     suite: 'sandbox',
-    metric: 'skills at rest',
+    metric: 'idle skills',
     unit: 'isolates/GiB',
     flags: ISOLATED_VM_FLAGS,
     limitMs: LIMIT_MS,
     contestants: {
       Skein: async () => {
         const { sandbox, lease } = await sandboxOf(0, HOSTS + 2);
-        return inAGiB(HOSTS, async () => {
+        return perGiB(HOSTS, async () => {
           for (let at = 0; at < HOSTS; at++) await call(await lease());
           return sandbox.close;
         });
       },
       'isolated-vm, in one process': async () => {
-        const first = await rawIsolate(HONEST);
+        const first = await rawIsolate(SUM_SKILL);
         await first.call();
-        return inAGiB(ISOLATES, async () => {
+        return perGiB(ISOLATES, async () => {
           const isolates: RawIsolate[] = [];
           for (let at = 0; at < ISOLATES; at++) {
-            const isolate = await rawIsolate(HONEST);
+            const isolate = await rawIsolate(SUM_SKILL);
             await isolate.call();
             isolates.push(isolate);
           }
@@ -84,7 +85,7 @@ await contest(import.meta.filename, [
       'worker thread': async () => {
         const first = bareWorker();
         await first.call();
-        const measured = await inAGiB(HOSTS, async () => {
+        const measured = await perGiB(HOSTS, async () => {
           const workers = Array.from({ length: HOSTS }, bareWorker);
           for (const worker of workers) await worker.call();
           return async () => {

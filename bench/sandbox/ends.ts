@@ -1,6 +1,7 @@
 /**
- * A host is killed while its skill spins: from SIGKILL to the typed outcome. Beside a bare Node process (SIGKILL to its exit) and a
- * bare worker thread (`terminate` to its end).
+ * Measures the time from SIGKILL of a host whose skill is spinning to the typed outcome. The
+ * baselines are the exit of a bare Node process after SIGKILL, and of a bare worker thread after
+ * `terminate`.
  *
  *     node bench/sandbox/ends.ts
  */
@@ -9,22 +10,22 @@ import { once } from 'node:events';
 import { success } from '../../contracts/index.ts';
 import { DEFAULT_RESOURCES } from '../../contracts/schemas.ts';
 import { grantsPolicy } from '../../sandbox/index.ts';
-import { contest, type Question } from '../harness/contest.ts';
+import { type Benchmark, contest } from '../harness/contest.ts';
 import { took } from '../harness/measure.ts';
 import { percentile } from '../harness/statistics.ts';
 import { requestOf, run, sandboxOf } from './parts/skein.ts';
 import { bareWorker } from './parts/worker.ts';
 
 const LIMIT_MS = 120_000;
-const ENDS = 25;
+const KILLS = 25;
 const SPINNING = "export default async (_, ctx) => { await ctx.kv.get('spins'); for (;;); };";
 const KV = { kv: true };
-/** Longer than any kill takes: no other limit ends the run. */
-const PATIENT = { ...DEFAULT_RESOURCES, cpuMs: 20_000, wallMs: 20_000 };
+/** These limits are too long to end the run before the kill does. */
+const LONG_LIMITS = { ...DEFAULT_RESOURCES, cpuMs: 20_000, wallMs: 20_000 };
 
 async function timesOf(one: () => Promise<number>): Promise<number[]> {
   const times: number[] = [];
-  for (let at = 0; at < ENDS; at++) times.push(await one());
+  for (let at = 0; at < KILLS; at++) times.push(await one());
   return times;
 }
 
@@ -40,11 +41,11 @@ const CONTESTANTS: Readonly<Record<string, () => Promise<number[]>>> = {
       };
       const absent = async () => success({ revision: 1 });
       const store = { get, put: absent, delete: async () => success(true), close: async () => {} };
-      const request = { ...requestOf(SPINNING, PATIENT), grants: KV, policy: grantsPolicy(KV) };
+      const request = { ...requestOf(SPINNING, LONG_LIMITS), grants: KV, policy: grantsPolicy(KV) };
       const effects = { kv: store } as unknown as typeof request.effects;
       const ended = run(host, { ...request, effects }, 'SANDBOX_DIED');
       await entered.promise;
-      // The answer is on its way; ten milliseconds later the skill has it, and spins.
+      // Within 10 ms the skill has received the reply and is spinning.
       await new Promise<void>((resolve) => {
         setTimeout(resolve, 10);
       });
@@ -74,7 +75,7 @@ const CONTESTANTS: Readonly<Record<string, () => Promise<number[]>>> = {
     }),
 };
 
-const question = (metric: string, share: number): Question => ({
+const benchmark = (metric: string, share: number): Benchmark => ({
   suite: 'sandbox',
   metric,
   unit: 'ms',
@@ -88,6 +89,6 @@ const question = (metric: string, share: number): Question => ({
 });
 
 await contest(import.meta.filename, [
-  question('SIGKILL to the outcome, p50', 0.5),
-  question('SIGKILL to the outcome, p99', 0.99),
+  benchmark('SIGKILL to outcome, p50', 0.5),
+  benchmark('SIGKILL to outcome, p99', 0.99),
 ]);

@@ -1,8 +1,8 @@
 /**
- * What does the wall of the sandbox cost? Time to the result of a small skill: its first call on a warm host, on a host
- * started for it, a later call on the same host, and the end of an endless one past its limit of 50 ms. Each beside
- * isolated-vm alone in this process (a fresh isolate, the same module, one call, or its own timeout), no process, no
- * prelude, no checks. The contestants take turns; one JSON object a line.
+ * Measures the overhead of the sandbox for a small skill: the first call on a warm host and on a
+ * new host, a later call on the same host, and how late an infinite loop is stopped after its 50 ms
+ * limit. The baseline is isolated-vm in this process, with a fresh isolate per call and no prelude
+ * or checks.
  *
  *     node bench/sandbox/first-call.ts
  */
@@ -12,15 +12,15 @@ import { DEFAULT_RESOURCES } from '../../contracts/schemas.ts';
 import { realClock } from '../../host/index.ts';
 import type { HostProcess } from '../../sandbox/index.ts';
 import { rawCall } from './parts/isolated.ts';
-import { HONEST, requestOf, run, sandboxOf } from './parts/skein.ts';
+import { requestOf, run, SUM_SKILL, sandboxOf } from './parts/skein.ts';
 
-// isolated-vm, the baseline, needs this flag in the process that loads it.
+// The isolated-vm baseline needs this flag in the process that loads it.
 if (!process.execArgv.includes('--no-node-snapshot')) {
   const args = ['--no-node-snapshot', fileURLToPath(import.meta.url)];
   process.exit(spawnSync(process.execPath, args, { stdio: 'inherit' }).status ?? 1);
 }
 const ROUNDS = 25;
-const WARM_CALLS_A_ROUND = 8;
+const WARM_CALLS_PER_ROUND = 8;
 const LIMIT_MS = 50;
 const ENDLESS = 'export default () => { for (;;); };';
 
@@ -44,26 +44,26 @@ for (let round = 0; round < ROUNDS; round++) {
     'first result on a warm host',
     await took(async () => {
       host = await warm.lease();
-      await run(host, requestOf(HONEST), 'ok');
+      await run(host, requestOf(SUM_SKILL), 'ok');
     }),
   );
   await warm.settled();
-  for (let call = 0; call < WARM_CALLS_A_ROUND; call++) {
+  for (let call = 0; call < WARM_CALLS_PER_ROUND; call++) {
     const same = host as HostProcess;
-    note('later call on the same host', await took(() => run(same, requestOf(HONEST), 'ok')));
-    note('raw call', await took(() => rawCall(HONEST)));
+    note('later call on the same host', await took(() => run(same, requestOf(SUM_SKILL), 'ok')));
+    note('raw call', await took(() => rawCall(SUM_SKILL)));
   }
   const limits = { ...DEFAULT_RESOURCES, cpuMs: LIMIT_MS };
   const endless = await took(() =>
     run(host as HostProcess, requestOf(ENDLESS, limits), 'SKILL_CPU_EXCEEDED'),
   );
-  note('end of an endless call past its limit', endless - LIMIT_MS);
+  note('overrun of the CPU limit', endless - LIMIT_MS);
   note('raw end', (await took(() => rawCall(ENDLESS, LIMIT_MS))) - LIMIT_MS);
   note(
-    'first result on a fresh host',
+    'first result on a new host',
     await took(async () => {
       const started = await fresh.lease();
-      await run(started, requestOf(HONEST), 'ok');
+      await run(started, requestOf(SUM_SKILL), 'ok');
       started.dispose();
     }),
   );
@@ -76,7 +76,7 @@ const middle = (values: readonly number[]): number | undefined =>
   values[Math.floor(values.length / 2)];
 
 for (const metric of Object.keys(times).filter((name) => !name.startsWith('raw'))) {
-  const raw = metric.startsWith('end') ? 'raw end' : 'raw call';
+  const raw = metric.startsWith('overrun') ? 'raw end' : 'raw call';
   const values = sorted(metric);
   const baselineMedian = middle(sorted(raw));
   const line = {

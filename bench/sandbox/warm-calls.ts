@@ -1,14 +1,14 @@
 /**
- * Calls of a small skill on a warm host, one after the other: how many a second, and how long one takes. Beside isolated-vm alone
- * in the same process (a fresh isolate for each call, as Skein has it, and one for all), a bare worker thread, and workerd over
- * loopback (one isolate for all).
+ * Measures the throughput and latency of sequential calls of a small skill on a warm host. The
+ * baselines are plain isolated-vm (with an isolate per call, and with one for all calls), a bare
+ * worker thread, and workerd over loopback (one isolate for all calls).
  *
  *     node bench/sandbox/warm-calls.ts
  */
-import { contest, type Question } from '../harness/contest.ts';
+import { type Benchmark, contest } from '../harness/contest.ts';
 import { type Measured, percentile } from '../harness/statistics.ts';
 import { ISOLATED_VM_FLAGS, rawCall, rawIsolate } from './parts/isolated.ts';
-import { call, HONEST, sandboxOf } from './parts/skein.ts';
+import { call, SUM_SKILL, sandboxOf } from './parts/skein.ts';
 import { bareWorker } from './parts/worker.ts';
 import { findWorkerd, startWorkerd } from './parts/workerd.ts';
 
@@ -34,9 +34,9 @@ const CONTESTANTS: Readonly<Record<string, () => Promise<number[]>>> = {
     await sandbox.close();
     return times;
   },
-  'isolated-vm, an isolate a call': () => timesOf(() => rawCall(HONEST)),
+  'isolated-vm, one isolate per call': () => timesOf(() => rawCall(SUM_SKILL)),
   'isolated-vm, one isolate': async () => {
-    const isolate = await rawIsolate(HONEST);
+    const isolate = await rawIsolate(SUM_SKILL);
     return timesOf(() => isolate.call());
   },
   'worker thread': async () => {
@@ -53,11 +53,11 @@ const CONTESTANTS: Readonly<Record<string, () => Promise<number[]>>> = {
   },
 };
 
-const question = (
+const benchmark = (
   metric: string,
   unit: string,
   figure: (times: readonly number[]) => Measured,
-): Question => ({
+): Benchmark => ({
   suite: 'sandbox',
   metric,
   unit,
@@ -69,10 +69,10 @@ const question = (
 });
 
 await contest(import.meta.filename, [
-  question('warm calls', 'calls/s', (times) => ({
+  benchmark('warm calls', 'calls/s', (times) => ({
     value: (1_000 * times.length) / times.reduce((sum, ms) => sum + ms, 0),
     n: times.length,
   })),
-  question('warm call, p50', 'ms', (times) => percentile(times, 0.5)),
-  question('warm call, p99', 'ms', (times) => percentile(times, 0.99)),
+  benchmark('warm call, p50', 'ms', (times) => percentile(times, 0.5)),
+  benchmark('warm call, p99', 'ms', (times) => percentile(times, 0.99)),
 ]);

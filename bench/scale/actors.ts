@@ -1,6 +1,6 @@
 /**
- * Does it matter how many actors take part? 500 tokens go round through all of them, each actor hands each token on to the next;
- * a run goes on until every actor has had its turn.
+ * Measures throughput by number of actors. 500 tokens circulate through a ring of all actors, and a
+ * run lasts until every actor has had a turn.
  *
  *     node bench/scale/actors.ts
  */

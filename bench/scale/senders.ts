@@ -1,6 +1,7 @@
 /**
- * Does it matter how many actors send to one? Each has its share of 512 messages on the way and sends the next batch when the
- * last of its batch has been counted; batches are ordered until they make `n`, so that nothing runs on into the next run.
+ * Measures throughput by number of senders to one actor. The senders share 512 messages in flight,
+ * and each sends its next batch when its previous one has been counted. Exactly `n` messages are
+ * requested, so none spill into the next run.
  *
  *     node bench/scale/senders.ts
  */

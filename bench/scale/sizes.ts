@@ -1,10 +1,10 @@
 /**
- * What does the size of a message cost between two threads? Bodies of bytes and of ASCII text, in messages and in MiB a second;
- * what is on the way is bounded by 2 MiB or 800 messages. Messages and their sizes are counted where they arrive.
+ * Measures throughput between two threads by message size, for binary and ASCII bodies. At most 2
+ * MiB or 800 messages are in flight. The receiver counts messages and bytes.
  *
  *     node bench/scale/sizes.ts
  */
-import { contest, type Question, seriesOf } from '../harness/contest.ts';
+import { type Benchmark, contest, seriesOf } from '../harness/contest.ts';
 import { rate } from '../harness/measure.ts';
 import type { Measured } from '../harness/statistics.ts';
 import { startNode } from '../threads/parts/node.ts';
@@ -23,14 +23,16 @@ async function ofSize(body: Body, size: number, scale: number): Promise<Measured
     async (n) => {
       const { count, bytes } = (await ask(from, 'pump', { to, n, body, size, batch })) as Counted;
       if (count !== n || bytes !== n * size)
-        throw new Error(`counted ${count} of ${bytes} bytes, not ${n} of ${n * size}`);
+        throw new Error(
+          `counted ${count} messages and ${bytes} bytes, expected ${n} and ${n * size}`,
+        );
     },
     { step: batch, scale },
   );
 }
 
-/** The first series of a body shows what a message costs, the second what a byte does. */
-const questions = (body: Body, metric: string): readonly Question[] => [
+/** The first series shows the cost per message, and the second the cost per byte. */
+const benchmarks = (body: Body, metric: string): readonly Benchmark[] => [
   seriesOf({
     metric,
     unit: 'k messages/s',
@@ -46,6 +48,6 @@ const questions = (body: Body, metric: string): readonly Question[] => [
 ];
 
 await contest(import.meta.filename, [
-  ...questions('bytes', 'by bytes of a message between threads'),
-  ...questions('text', 'by bytes of a text between threads'),
+  ...benchmarks('bytes', 'by binary message size between threads'),
+  ...benchmarks('text', 'by text message size between threads'),
 ]);

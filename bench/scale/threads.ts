@@ -1,7 +1,7 @@
 /**
- * What do more threads bring? Threads send objects of 100 B, all at once; the sum over all of them. In pairs one sends and the other
- * counts; in an exchange each does both with a partner, and a thread alone with itself. Beyond the machine's cores there is
- * nothing to gain.
+ * Measures the total throughput of 100 B objects by number of threads. In a pair, one thread sends
+ * and the other counts. In an exchange, each thread does both with a partner, and a single thread
+ * with itself. More threads than cores cannot help.
  *
  *     node bench/scale/threads.ts
  */
@@ -13,7 +13,7 @@ import { startNode } from '../threads/parts/node.ts';
 
 const numbers = (count: number): readonly number[] => Array.from({ length: count }, (_, at) => at);
 
-/** `partners`: for each sender's thread the one that counts, by their numbers. */
+/** `partners` pairs the number of each sending thread with that of its receiving thread. */
 async function between(
   threads: number,
   partners: readonly (readonly [number, number])[],

@@ -1,8 +1,11 @@
-/** The actors of the soak: a source that numbers what it sends, and a sink that looks for gaps, repeats and wrong order. */
+/**
+ * The actors of the soak test: a source that numbers its messages, and a sink that detects gaps,
+ * duplicates and reordering.
+ */
 import { type ActorContext, type ActorRef, defineActor } from '../../kernel/index.ts';
 
 const BATCH = 400;
-const BATCHES_ON_THE_WAY = 2;
+const BATCHES_IN_FLIGHT = 2;
 
 export interface SinkReport {
   readonly received: number;
@@ -14,13 +17,13 @@ interface Numbered {
   readonly text: string;
 }
 
-/** Mostly short; now and then one that goes round the ring, and a burst that does not fit into it. */
+/** Most messages are short. Occasionally one wraps around the ring, or a burst overflows it. */
 function textLength(id: number): number {
   if (id % 5_000 === 0) return 200_000;
   return id % 20_000 < 100 ? 20_000 : 1;
 }
 
-/** The first number that comes begins the count: a sink may take over from one that was lost. */
+/** Counting starts at the first number received, because a sink may replace one that was lost. */
 export const sink = defineActor({
   kind: 'sink',
   initial: () => ({ next: -1, received: 0, misplaced: 0 }),
@@ -41,7 +44,7 @@ export const source = defineActor({
   receive: {
     begin: (state, to: ActorRef, ctx: ActorContext) => {
       state.to = to;
-      for (let batch = 0; batch < BATCHES_ON_THE_WAY; batch++) send(state, ctx);
+      for (let batch = 0; batch < BATCHES_IN_FLIGHT; batch++) send(state, ctx);
     },
     more: (state, _none: undefined, ctx: ActorContext) => send(state, ctx),
   },

@@ -1,4 +1,7 @@
-/** The reading side of the ring check: every frame must come whole, once and in order. Tells its count when asked, and at the end. */
+/**
+ * The reader of the ring drill. It checks that every frame arrives intact, once and in order, and
+ * reports its counts after the last one.
+ */
 import { workerData } from 'node:worker_threads';
 import { type RingEnd, ringPort } from '../../host/ring-port.ts';
 import { frameSize } from './ring-frames.ts';

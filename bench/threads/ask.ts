@@ -1,6 +1,6 @@
 /**
- * How many asks a second between two worker threads, 64 in flight? Beside bare workers that match answers to questions by
- * number, and beside comedy, whose caller sits on the main thread.
+ * Measures ask throughput between two worker threads with 64 in flight. The baselines are bare
+ * workers that match replies by ID, and comedy, whose caller is on the main thread.
  *
  *     node bench/threads/ask.ts
  */

@@ -1,6 +1,6 @@
 /**
- * How much processor time does a node with two worker threads use in one second in which nothing happens? Beside two bare
- * workers that wait for a message.
+ * Measures the CPU time per second of an idle node with two worker threads. The baseline is two
+ * bare workers that wait for a message.
  *
  *     node bench/threads/idle.ts
  */
@@ -13,7 +13,7 @@ const IDLE_MS = 1_000;
 
 const wait = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** The first second belongs to the start: what it compiled and collects late is no idling. */
+/** Skips the first second, which includes late compilation and garbage collection from startup. */
 async function idleCpuMs(): Promise<Measured> {
   await wait(IDLE_MS);
   const before = process.cpuUsage();
@@ -25,12 +25,12 @@ async function idleCpuMs(): Promise<Measured> {
 await contest(import.meta.filename, [
   {
     suite: 'threads',
-    metric: 'idle processor time in a second',
+    metric: 'idle CPU time per second',
     unit: 'ms',
     contestants: {
       Skein: async () => {
         const { ask, start } = await startNode(['t1', 't2']);
-        // A ref is good before its actor is: the answers show that both threads have loaded theirs.
+        // A ref is valid before its actor has loaded. The replies show that both threads are ready.
         for (const thread of ['t1', 't2']) await ask(await start('adder', thread), 'add', 1);
         return idleCpuMs();
       },

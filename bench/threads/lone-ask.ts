@@ -1,10 +1,10 @@
 /**
- * How long does one ask between two idle worker threads take, with nothing else on the way? The median and the 99th
- * percentile of 10,000, beside the same round trip with bare postMessage.
+ * Measures the latency of 10,000 sequential asks between two idle worker threads. The baseline is
+ * the same round trip with bare `postMessage`.
  *
  *     node bench/threads/lone-ask.ts
  */
-import { contest, type Question } from '../harness/contest.ts';
+import { type Benchmark, contest } from '../harness/contest.ts';
 import { percentile } from '../harness/statistics.ts';
 import { startNode } from './parts/node.ts';
 import { startWorkers } from './parts/post-message.ts';
@@ -26,7 +26,7 @@ async function rawLatencies(): Promise<number[]> {
   return (await work({ kind: 'alone', n: ASKS })) as number[];
 }
 
-const question = (metric: string, share: number): Question => ({
+const benchmark = (metric: string, share: number): Benchmark => ({
   suite: 'threads',
   metric,
   unit: 'us',
@@ -37,6 +37,6 @@ const question = (metric: string, share: number): Question => ({
 });
 
 await contest(import.meta.filename, [
-  question('lone ask, p50', 0.5),
-  question('lone ask, p99', 0.99),
+  benchmark('ask latency, p50', 0.5),
+  benchmark('ask latency, p99', 0.99),
 ]);

@@ -1,11 +1,11 @@
 /**
- * At 1,000 messages a second: how long from the send on one thread until the actor on another, which sleeps in between, has the
- * message (the propagation of an epoch)? Beside bare workers with one postMessage each. And in one thread: how long from the send
- * until the handler starts (the dispatch of a job)? Beside a bare mailbox and run queue.
+ * Measures one-way latency at 1,000 messages per second. Between threads, the receiver sleeps
+ * between messages, and the baseline is bare `postMessage`. Within a thread, it is the dispatch
+ * time until the handler starts, and the baseline is a bare mailbox and run queue.
  *
  *     node bench/threads/propagation.ts
  */
-import { contest, type Question } from '../harness/contest.ts';
+import { type Benchmark, contest } from '../harness/contest.ts';
 import { type Measured, percentile } from '../harness/statistics.ts';
 import { RUNTIMES } from '../runtimes/index.ts';
 import type { Runtime } from '../runtimes/runtime.ts';
@@ -51,12 +51,12 @@ async function dispatchTimes(start: () => Promise<Runtime>): Promise<number[]> {
 
 const shares = { p50: 0.5, p99: 0.99, 'p99.9': 0.999 } as const;
 
-const question = (which: keyof typeof shares): Question => {
+const benchmark = (which: keyof typeof shares): Benchmark => {
   const at = async (times: Promise<number[]>): Promise<Measured> =>
     percentile(await times, shares[which]);
   return {
     suite: 'threads',
-    metric: `epoch propagation, ${which}`,
+    metric: `one-way latency, ${which}`,
     unit: 'us',
     contestants: {
       Skein: () => at(skeinTimes('t2')),
@@ -66,7 +66,7 @@ const question = (which: keyof typeof shares): Question => {
   };
 };
 
-const dispatch: Question = {
+const dispatch: Benchmark = {
   suite: 'threads',
   metric: 'dispatch, p99',
   unit: 'us',
@@ -77,8 +77,8 @@ const dispatch: Question = {
 };
 
 await contest(import.meta.filename, [
-  question('p50'),
-  question('p99'),
-  question('p99.9'),
+  benchmark('p50'),
+  benchmark('p99'),
+  benchmark('p99.9'),
   dispatch,
 ]);

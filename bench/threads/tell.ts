@@ -1,7 +1,7 @@
 /**
- * How many objects of 100 B a second go from an actor on one worker thread to an actor on another? Beside two bare workers
- * with one postMessage each, and comedy, whose sender sits on the main thread; all count and keep at most 800 on
- * the way.
+ * Measures the one-way throughput of 100 B objects between two worker threads, with at most 800 in
+ * flight. The baselines are bare workers with one `postMessage` per message, and comedy, whose
+ * sender is on the main thread.
  *
  *     node bench/threads/tell.ts
  */
@@ -15,10 +15,10 @@ import { startWorkers } from './parts/post-message.ts';
 const options = { step: BATCH, scale: 1e6 };
 
 function check(count: unknown, n: number): void {
-  if (count !== n) throw new Error(`counted ${count}, not ${n}`);
+  if (count !== n) throw new Error(`counted ${count}, expected ${n}`);
 }
 
-/** A batch goes out when the one before the last has been counted. */
+/** Keeps two batches in flight. */
 async function sendByComedy(actor: ComedyActor, n: number): Promise<void> {
   await actor.sendAndReceive('begin');
   let counted = Promise.resolve<unknown>(0);

@@ -1,4 +1,7 @@
-/** `node:http` alone: answers each request with the text that it was sent; of events each by itself. */
+/**
+ * A bare `node:http` server that responds with the text it got from its parent. It writes an event
+ * stream one event at a time.
+ */
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
@@ -17,6 +20,6 @@ process.once('message', (text: string) => {
     });
     response.end(text);
   });
-  const tell = () => process.send?.((server.address() as AddressInfo).port);
-  server.listen(0, '127.0.0.1', tell);
+  const reportPort = () => process.send?.((server.address() as AddressInfo).port);
+  server.listen(0, '127.0.0.1', reportPort);
 });

@@ -1,23 +1,23 @@
-/** A node with a run, and its front door, for benchmarks of their own. */
+/** Starts the servers that the HTTP benchmarks read from. */
 import { fork } from 'node:child_process';
 import { type Agent, request } from 'node:http';
 import { freePort } from '../../../cli/gateway/gateway-process.ts';
 import { dataDir, skein, startSkeinUp } from '../../../tests/support/skein-command.ts';
 import { until } from '../../../tests/support/until.ts';
 
-/** What is asked for there, and by whom. */
-export interface Place {
+/** The resource to request, and the API key to send. */
+export interface Endpoint {
   readonly port: number;
   readonly path: string;
   readonly key?: string;
 }
 
-/** @returns the text of the answer */
-export function read({ port, path, key }: Place, agent?: Agent, body?: string): Promise<string> {
+/** Sends a request and returns the response body. */
+export function read({ port, path, key }: Endpoint, agent?: Agent, body?: string): Promise<string> {
   const headers = { authorization: `Bearer ${key}` };
   const { promise, resolve, reject } = Promise.withResolvers<string>();
   const method = body === undefined ? 'GET' : 'POST';
-  const asked = request({ host: '127.0.0.1', port, path, headers, method, agent }, (response) => {
+  const sent = request({ host: '127.0.0.1', port, path, headers, method, agent }, (response) => {
     let text = '';
     response.setEncoding('utf8');
     response.on('data', (chunk) => {
@@ -29,15 +29,15 @@ export function read({ port, path, key }: Place, agent?: Agent, body?: string): 
         : resolve(text),
     );
   });
-  asked.once('error', reject);
-  asked.end(body);
+  sent.once('error', reject);
+  sent.end(body);
   return promise;
 }
 
-/** A run of these steps that is over, on a node of its own. */
+/** Starts a node, completes a run of `steps`, and passes the run's endpoint to `work`. */
 export async function withRun<T>(
   steps: readonly object[],
-  work: (place: Place) => Promise<T>,
+  work: (endpoint: Endpoint) => Promise<T>,
 ): Promise<T> {
   const data = dataDir();
   const port = await freePort(0);
@@ -45,9 +45,9 @@ export async function withRun<T>(
   const { up, ended } = await startSkeinUp(data.path, ['--http-port', `${port}`, '--threads', '1']);
   const body = JSON.stringify({ plan: { plan: 'bench', steps } });
   try {
-    const place = { port, path: '/v1/runs?waitMs=20000', key };
-    const made = await until('the door is open', () =>
-      read(place, undefined, body).catch(() => undefined),
+    const endpoint = { port, path: '/v1/runs?waitMs=20000', key };
+    const made = await until('the HTTP API is listening', () =>
+      read(endpoint, undefined, body).catch(() => undefined),
     );
     return await work({ port, key, path: `/v1/runs/${JSON.parse(made).id}` });
   } finally {
@@ -57,12 +57,15 @@ export async function withRun<T>(
   }
 }
 
-/** `node:http` alone, in a process of its own, that answers with this text. */
-export async function withBare<T>(text: string, work: (place: Place) => Promise<T>): Promise<T> {
+/** Starts a bare `node:http` server that responds with `text`, in a separate process. */
+export async function withBare<T>(
+  text: string,
+  work: (endpoint: Endpoint) => Promise<T>,
+): Promise<T> {
   const server = fork(new URL('./bare.ts', import.meta.url));
   try {
     const port = await new Promise<number>((ready) => {
-      server.once('message', (said) => ready(Number(said)));
+      server.once('message', (message) => ready(Number(message)));
       server.send(text);
     });
     return await work({ port, path: '/' });

@@ -1,6 +1,6 @@
-/** What a benchmark and its crowds of members say to each other. */
-export type ToCrowd =
-  /** One after the other, evenly, over `spreadMs`. */
+/** The messages between a benchmark and the processes that host its members. */
+export type ToMemberHost =
+  /** Starts members at even intervals over `spreadMs`. */
   | {
       readonly kind: 'start';
       readonly ids: readonly string[];
@@ -16,17 +16,20 @@ export interface Gone {
   readonly atMs: number;
 }
 
-/** Sums over the members of one process; what is counted is counted from its start, but `gone`: since the last report. */
-export interface CrowdReport {
+/**
+ * Totals over the members of one process. Counters are cumulative, but `gone` lists only the deaths
+ * since the last report.
+ */
+export interface MemberHostReport {
   readonly members: number;
-  /** Members that knew as many as they were told to expect, and when the last of them did. */
+  /** How many members have discovered the expected number of members, and when the last one did. */
   readonly complete: number;
   readonly completeMs: number;
   readonly sentPackets: number;
   readonly sentBytes: number;
   readonly receivedPackets: number;
   readonly refusedPackets: number;
-  /** As the connections counted them. */
+  /** As counted by the NATS connections. */
   readonly receivedBytes: number;
   readonly cpuMs: number;
   readonly suspicions: number;

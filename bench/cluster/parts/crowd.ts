@@ -1,7 +1,8 @@
 /**
- * A process that holds many members, each a whole `Gossip`, on a few NATS connections: what a cluster of a thousand says and costs,
- * without a thousand processes. Members of one connection hear each other through the server as all others do. Tells its parent
- * of every death with its time, and on demand of its costs. `node crowd.ts NATS_URL CONNECTIONS [LOSS]`
+ * A process that hosts many members, each a complete `Gossip`, on a few NATS connections. This
+ * measures a large cluster without one process per member. Members that share a connection still
+ * talk through the server. The process reports deaths and resource usage to its parent on request.
+ * Usage: `node member-host.ts NATS_URL CONNECTIONS [LOSS]`
  */
 
 import { connect, type NatsConnection } from '@nats-io/transport-node';
@@ -11,7 +12,7 @@ import type { NodeId, PacketBus } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
 import { createLog } from '../../../telemetry/index.ts';
 import { nowMs } from './clock.ts';
-import type { CrowdReport, Gone, ToCrowd } from './crowd-talk.ts';
+import type { Gone, MemberHostReport, ToMemberHost } from './crowd-talk.ts';
 
 const [, , url = '', connections = '1', loss = '0'] = process.argv;
 const { random } = realPorts;
@@ -20,11 +21,11 @@ const log = createLog({ level: 'silent', format: 'json', clock: realPorts.clock,
 interface Member {
   readonly gossip: Gossip;
   readonly die: () => void;
-  /** When it knew as many as it was told to expect. */
+  /** When the member had discovered the expected number of members. */
   completeMs: number;
 }
 
-const wires: NatsConnection[] = await Promise.all(
+const natsConnections: NatsConnection[] = await Promise.all(
   Array.from({ length: Number(connections) }, () => connect({ servers: url })),
 );
 const members = new Map<string, Member>();
@@ -32,7 +33,10 @@ let expected = Number.POSITIVE_INFINITY;
 let gone: Gone[] = [];
 let suspicions = 0;
 
-/** A member's share of a connection: falls silent when it dies, and loses what it is told to, coming and going. */
+/**
+ * Returns a member's view of a shared connection. It drops a share of the packets in both
+ * directions, and all of them once the member has died.
+ */
 function share(wire: NatsConnection): { readonly bus: PacketBus; readonly silence: () => void } {
   let isSilent = false;
   const lossShare = Number(loss);
@@ -61,7 +65,7 @@ function share(wire: NatsConnection): { readonly bus: PacketBus; readonly silenc
 }
 
 function start(id: string, at: number): void {
-  const { bus, silence } = share(wires[at % wires.length] as NatsConnection);
+  const { bus, silence } = share(natsConnections[at % natsConnections.length] as NatsConnection);
   const gossip = new Gossip({
     self: id as NodeId,
     identity: simulatedIdentity(id as NodeId),
@@ -84,7 +88,10 @@ function start(id: string, at: number): void {
   members.set(id, { gossip, die, completeMs: 0 });
 }
 
-/** Counted a few times a second: to count at each change would cost more than what is measured. */
+/**
+ * Members are counted on a timer, because counting on every change would cost more than the work
+ * being measured.
+ */
 setInterval(() => {
   for (const member of members.values()) {
     if (member.completeMs === 0 && member.gossip.members().length >= expected) {
@@ -93,7 +100,7 @@ setInterval(() => {
   }
 }, 50);
 
-function report(): CrowdReport {
+function report(): MemberHostReport {
   const sums = { sentBytes: 0, sentPackets: 0, receivedPackets: 0 };
   let refusedPackets = 0;
   for (const { gossip } of members.values()) {
@@ -103,7 +110,7 @@ function report(): CrowdReport {
   }
   const complete = [...members.values()].map(({ completeMs }) => completeMs);
   const { user, system } = process.cpuUsage();
-  const told = gone;
+  const deaths = gone;
   gone = [];
   return {
     ...sums,
@@ -112,13 +119,13 @@ function report(): CrowdReport {
     complete: complete.filter((ms) => ms > 0).length,
     completeMs: Math.max(0, ...complete),
     cpuMs: (user + system) / 1_000,
-    receivedBytes: wires.reduce((sum, wire) => sum + wire.stats().inBytes, 0),
+    receivedBytes: natsConnections.reduce((sum, wire) => sum + wire.stats().inBytes, 0),
     suspicions,
-    gone: told,
+    gone: deaths,
   };
 }
 
-process.on('message', (message: ToCrowd) => {
+process.on('message', (message: ToMemberHost) => {
   switch (message.kind) {
     case 'start':
       expected = message.expected;

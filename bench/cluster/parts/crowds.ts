@@ -1,40 +1,44 @@
-/** Several crowds of members around one real nats-server, as a benchmark sees them. */
+/** Controls several member-host processes and the nats-server that connects them. */
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { startTestNats, type TestNats } from '../../../tests/support/nats.ts';
 import { nowMs, sleep, until } from './clock.ts';
-import type { CrowdReport, Gone, ToCrowd } from './crowd-talk.ts';
+import type { Gone, MemberHostReport, ToMemberHost } from './crowd-talk.ts';
 
-const CROWD = new URL('./crowd.ts', import.meta.url);
+const MEMBER_HOST = new URL('./crowd.ts', import.meta.url);
 
-export interface CrowdsOptions {
+export interface MemberHostsOptions {
   readonly processes: number;
   readonly members: number;
   readonly connections?: number;
-  /** Share of packets that each member loses, of those that it sends and of those that come. */
+  /** The share of packets that each member drops, in each direction. */
   readonly loss?: number;
 }
 
-export class Crowds {
+export class MemberHosts {
   readonly #nats: TestNats;
   readonly #children: readonly ChildProcess[];
   readonly #ids: readonly (readonly string[])[];
-  /** All deaths that were told so far, true or not. */
+  /** All deaths reported so far, including false ones. */
   readonly gone: Gone[] = [];
 
-  static async start(options: CrowdsOptions): Promise<Crowds> {
+  static async start(options: MemberHostsOptions): Promise<MemberHosts> {
     const { processes, connections = 2, loss = 0 } = options;
     const nats = await startTestNats();
     const children = Array.from({ length: processes }, () =>
-      fork(CROWD, [nats.url, String(connections), String(loss)], { stdio: 'inherit' }),
+      fork(MEMBER_HOST, [nats.url, String(connections), String(loss)], { stdio: 'inherit' }),
     );
-    const crowds = new Crowds(options, nats, children);
-    process.once('exit', () => crowds.#kill());
+    const hosts = new MemberHosts(options, nats, children);
+    process.once('exit', () => hosts.#kill());
     await Promise.all(children.map((child) => once(child, 'message')));
-    return crowds;
+    return hosts;
   }
 
-  private constructor(options: CrowdsOptions, nats: TestNats, children: readonly ChildProcess[]) {
+  private constructor(
+    options: MemberHostsOptions,
+    nats: TestNats,
+    children: readonly ChildProcess[],
+  ) {
     this.#nats = nats;
     this.#children = children;
     const { members, processes } = options;
@@ -43,8 +47,8 @@ export class Crowds {
   }
 
   /**
-   * Starts all members, over `spreadMs`. `onProgress` hears now and then how many know all. @returns how long after the last start every
-   * one knew every one
+   * Starts all members over `spreadMs`, and returns the time from the last start until all know
+   * each other. `onProgress` receives the number of members whose view is complete.
    */
   async meet(
     limitMs: number,
@@ -64,20 +68,20 @@ export class Crowds {
       onProgress(complete);
       return complete === expected;
     };
-    await until('every member knows every member', isComplete, limitMs);
+    await until('all members know each other', isComplete, limitMs);
     return completeMs - startedMs;
   }
 
-  /** Falls silent, all at once. */
+  /** Silences these members at the same moment. */
   die(ids: readonly string[]): void {
     for (const child of this.#children) tell(child, { kind: 'die', ids });
   }
 
-  async reports(): Promise<readonly CrowdReport[]> {
+  async reports(): Promise<readonly MemberHostReport[]> {
     const reports = await Promise.all(
       this.#children.map(async (child) => {
         tell(child, { kind: 'report' });
-        const [report] = (await once(child, 'message')) as [CrowdReport];
+        const [report] = (await once(child, 'message')) as [MemberHostReport];
         return report;
       }),
     );
@@ -85,7 +89,7 @@ export class Crowds {
     return reports;
   }
 
-  /** What a member costs in a second, over so long: the mean of all. */
+  /** Returns the mean usage per member and second over a period. */
   async costs(forMs: number) {
     const before = sumOf(await this.reports());
     const startedMs = nowMs();
@@ -99,7 +103,7 @@ export class Crowds {
       sentPackets: rate('sentPackets'),
       receivedBytes: rate('receivedBytes'),
       receivedPackets: rate('receivedPackets'),
-      /** Of one core, 0..1. */
+      /** The share of one core, from 0 to 1. */
       cpuShare: rate('cpuMs') / 1_000,
     };
   }
@@ -117,11 +121,11 @@ export class Crowds {
 }
 
 type Sums = Pick<
-  CrowdReport,
+  MemberHostReport,
   'members' | 'sentBytes' | 'sentPackets' | 'receivedBytes' | 'receivedPackets' | 'cpuMs'
 >;
 
-function sumOf(reports: readonly CrowdReport[]): Sums {
+function sumOf(reports: readonly MemberHostReport[]): Sums {
   const sum = (name: keyof Sums): number => reports.reduce((all, each) => all + each[name], 0);
   return {
     members: sum('members'),
@@ -133,6 +137,6 @@ function sumOf(reports: readonly CrowdReport[]): Sums {
   };
 }
 
-const tell = (child: ChildProcess, message: ToCrowd): void => {
+const tell = (child: ChildProcess, message: ToMemberHost): void => {
   if (child.connected) child.send(message);
 };

@@ -1,9 +1,9 @@
-/** One member in a process of its own, as a benchmark sees it. */
+/** A benchmark's handle on a member that runs in its own process. */
 import { type ChildProcess, fork } from 'node:child_process';
 
 const MEMBER = new URL('./member.ts', import.meta.url);
 
-/** What a member tells its parent; times are of CLOCK_MONOTONIC. */
+/** What a member reports to its parent. Times are CLOCK_MONOTONIC. */
 export interface FromMember {
   readonly connectedMs?: number;
   readonly knows?: string;
@@ -17,23 +17,26 @@ export interface FromMember {
 
 export interface MemberOptions {
   readonly cluster?: string;
-  /** Share of packets lost, of those that it sends and of those that come. */
+  /** The share of packets to drop, in each direction. */
   readonly loss?: number;
-  /** Loops in its main thread, for so much of the time (0..1), and in as many worker threads, all of the time. */
+  /**
+   * Keeps the main thread busy for a share of the time (0 to 1), and this many workers all the
+   * time.
+   */
   readonly busy?: { readonly mainShare: number; readonly workers: number };
 }
 
 export interface MemberProcess {
   readonly id: string;
   readonly child: ChildProcess;
-  /** Whom it knows, and since when. */
+  /** The members that it has discovered, with the time of discovery. */
   readonly knows: ReadonlyMap<string, number>;
   readonly gone: ReadonlyMap<string, number>;
   readonly connectedMs: () => number;
   readonly counts: { members: number; sentBytes: number; sentPackets: number; suspicions: number };
 }
 
-/** It ends with its parent. */
+/** Starts a member process, which exits with its parent. */
 export function startMember(id: string, url: string, options: MemberOptions = {}): MemberProcess {
   const child = fork(MEMBER, [id, url, JSON.stringify(options)], { stdio: 'inherit' });
   const knows = new Map<string, number>();

@@ -1,7 +1,7 @@
 /**
- * A process that is a member and nothing else, as a node is: gossip on a worker thread with a connection of its own when the main
- * thread is to be busy, in the main thread otherwise. Tells its parent of everybody who comes or goes.
- * `node member.ts ID NATS_URL [OPTIONS_AS_JSON]`
+ * A process that runs only the membership protocol, and reports every change to its parent. If the
+ * main thread is to be busy, gossip runs on a worker thread with its own connection, as in a node.
+ * Usage: `node member.ts ID NATS_URL [OPTIONS_AS_JSON]`
  */
 
 import { isMainThread, Worker, workerData } from 'node:worker_threads';
@@ -16,19 +16,19 @@ import type { FromMember, MemberOptions } from './member-process.ts';
 
 const [, , id = '', url = '', optionsText = '{}'] = process.argv;
 const options = JSON.parse(optionsText) as MemberOptions;
-const TELL_MS = 50;
-/** A loop works for a while and lets timers run, as a busy main thread does. */
+const REPORT_MS = 50;
+/** The main thread spins in slices and lets timers run between them, as a busy node does. */
 const SLICE_MS = 100;
 
-const say = (message: FromMember): void => void process.send?.(message);
+const sendToParent = (message: FromMember): void => void process.send?.(message);
 
 if (!isMainThread && workerData === 'busy') spin(Number.POSITIVE_INFINITY);
 else if (!isMainThread || options.busy === undefined) await gossip();
 else {
-  // In a worker `process.send` is not there: what it says is passed on.
+  // A worker has no `process.send`, so the main thread forwards its messages.
   const argv = process.argv.slice(2);
   const worker = new Worker(new URL(import.meta.url), { argv, workerData: 'gossip' });
-  worker.on('message', say);
+  worker.on('message', sendToParent);
   for (let at = 0; at < options.busy.workers; at++) {
     new Worker(new URL(import.meta.url), { argv, workerData: 'busy' });
   }
@@ -39,18 +39,18 @@ if (isMainThread) process.on('disconnect', () => process.exit(0));
 
 async function gossip(): Promise<void> {
   const { parentPort } = await import('node:worker_threads');
-  const tell = (message: FromMember): void =>
-    isMainThread ? say(message) : parentPort?.postMessage(message);
+  const report = (message: FromMember): void =>
+    isMainThread ? sendToParent(message) : parentPort?.postMessage(message);
   const log = createLog({ level: 'silent', format: 'json', clock: realPorts.clock, bindings: {} });
   const bus = await connectNats({ url, name: id, log });
   if (!bus.ok) throw new Error(bus.error.message);
-  tell({ connectedMs: nowMs() });
+  report({ connectedMs: nowMs() });
   const onChange = ({ node, status }: MemberReport): void => {
     if (node === id) return;
     const atMs = nowMs();
-    if (isGone({ status })) tell({ gone: node, atMs });
-    else if (status === 'suspect') tell({ suspects: node, atMs });
-    else tell({ knows: node, atMs });
+    if (isGone({ status })) report({ gone: node, atMs });
+    else if (status === 'suspect') report({ suspects: node, atMs });
+    else report({ knows: node, atMs });
   };
   const running = new Gossip({
     self: id as NodeId,
@@ -65,8 +65,8 @@ async function gossip(): Promise<void> {
   });
   setInterval(() => {
     const { sentBytes, sentPackets } = running.counts;
-    tell({ members: running.members().length, sentBytes, sentPackets });
-  }, TELL_MS);
+    report({ members: running.members().length, sentBytes, sentPackets });
+  }, REPORT_MS);
 }
 
 function lossy(bus: PacketBus, loss: number): PacketBus {

@@ -1,16 +1,19 @@
-/** A figure of the suite `cluster`, beside its goal: one JSON object on standard output. */
+/**
+ * Prints the results of the `cluster` suite as JSON lines. The suite has no other system to compare
+ * with, so the baseline of each result is a fixed budget.
+ */
 import { type Line, percentile, rounded } from '../../harness/statistics.ts';
 
 export interface Figure {
   readonly metric: string;
   readonly unit: string;
   readonly value: number;
-  /** How many times were measured; default 1. */
+  /** The number of samples. Defaults to 1. */
   readonly n?: number;
-  readonly goal: number;
+  readonly budget: number;
 }
 
-export function say({ metric, unit, value, n = 1, goal }: Figure): void {
+export function printResult({ metric, unit, value, n = 1, budget }: Figure): void {
   const figure = rounded(value);
   const line: Line = {
     suite: 'cluster',
@@ -20,21 +23,21 @@ export function say({ metric, unit, value, n = 1, goal }: Figure): void {
     median: figure,
     min: figure,
     max: figure,
-    baseline: 'goal',
-    baselineMedian: goal,
-    ratio: rounded(value / goal),
+    baseline: 'budget',
+    baselineMedian: budget,
+    ratio: rounded(value / budget),
   };
   process.stdout.write(`${JSON.stringify(line)}\n`);
 }
 
-/** The same goal for p50 and the upper percentile. */
-export function sayTimes(
+/** Prints p50 and an upper percentile against the same budget. */
+export function printLatencies(
   metric: string,
   times: readonly number[],
-  { upper = 0.99, goal }: { readonly upper?: 0.95 | 0.99; readonly goal: number },
+  { upper = 0.99, budget }: { readonly upper?: 0.95 | 0.99; readonly budget: number },
 ): void {
   for (const share of [0.5, upper]) {
     const { value, n } = percentile(times, share);
-    say({ metric: `${metric}, p${share * 100}`, unit: 'ms', value, n, goal });
+    printResult({ metric: `${metric}, p${share * 100}`, unit: 'ms', value, n, budget });
   }
 }

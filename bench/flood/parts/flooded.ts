@@ -1,4 +1,7 @@
-/** The node that is flooded, which sends back what it gets; or the flood. `node flooded.ts ROLE NATS_URL RATE` */
+/**
+ * Runs either the flooded node, which echoes every frame, or the flooder.
+ * Usage: `node flooded.ts ROLE NATS_URL RATE`
+ */
 import { simulatedIdentity } from '../../../chaos/environment/index.ts';
 import type { NodeId, ThreadName } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
@@ -33,7 +36,8 @@ if (role === 'node') {
     process.send?.({ refused, cpuMs: (user + system) / 1_000 });
   });
 } else {
-  // What it sends are packets of the asker as they were on the bus, each changed in one bit: a hello, and one of the session.
+  // The flooder captures the caller's hello and session packets from the bus, and sends altered
+  // copies.
   const subject = subjectOf('bench', NODE);
   const seen: Uint8Array[] = [];
   const end = bus.value.subscribe(subject, (packet) => {
@@ -54,7 +58,8 @@ if (role === 'node') {
     owed += (passedMs * Number(rate)) / 1_000;
     for (; owed >= 1; owed--) {
       const packet = new Uint8Array(seen[sent % seen.length] as Uint8Array);
-      // Beyond the head, so that it is the signature or the seal that tells; a number that has not come yet.
+      // An unused sequence number passes the cheap checks, so only the signature or the
+      // authentication tag can reject the packet.
       new DataView(packet.buffer).setFloat64(24, 1e6 + sent, true);
       bus.value.publish(subject, packet);
       sent++;

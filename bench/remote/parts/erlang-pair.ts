@@ -1,11 +1,17 @@
-/** Erlang's distribution between two nodes with one scheduler each, timed inside Erlang (`remote.erl`). */
+/**
+ * Measures Erlang distribution between two nodes with one scheduler each. `remote.erl` does the
+ * timing.
+ */
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
 const SCRIPT = fileURLToPath(new URL('./erlang-remote.escript', import.meta.url));
 const LIMIT_MS = 25_000;
 
-/** What the script found, as it printed it. The port mapper that Erlang starts is ended again, unless it ran before. */
+/**
+ * Runs the script and returns its output. Stops Erlang's port mapper afterwards, unless it was
+ * already running.
+ */
 export function erlangPair<T>(what: 'tell' | 'ask' | 'alone', number: number): T {
   const ranBefore = spawnSync('epmd', ['-names']).status === 0;
   try {
@@ -13,7 +19,7 @@ export function erlangPair<T>(what: 'tell' | 'ask' | 'alone', number: number): T
       encoding: 'utf8',
       timeout: LIMIT_MS,
       killSignal: 'SIGKILL',
-      // The port mapper, like the nodes, listens on the loopback interface alone.
+      // Like the nodes, the port mapper listens only on loopback.
       env: { ...process.env, ERL_EPMD_ADDRESS: '127.0.0.1' },
     });
     if (error) throw error;

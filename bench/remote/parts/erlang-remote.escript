@@ -1,6 +1,6 @@
 #!/usr/bin/env escript
 %%! -name near@127.0.0.1 -setcookie skein-bench -kernel inet_dist_use_interface {127,0,0,1} +S 1 +SDio 1
-%% Starts a second node beside this one, gives both the code of remote.erl, and prints one line of JSON.
+%% Starts a second node, loads remote.erl on both, and prints the result as one JSON line.
 -mode(compile).
 
 main([What, Number]) ->

@@ -1,6 +1,6 @@
 /**
- * The far side of a benchmark between two processes, with the nats-server that both use. It tells its parent the server's URL
- * when it is ready, and ends, with the server, when its parent does.
+ * The far (receiving) process of a benchmark. It starts the nats-server that both processes use and
+ * sends its URL to the parent. Both exit with the parent.
  */
 import { rmSync } from 'node:fs';
 import { startTestNats } from '../../../tests/support/nats.ts';
@@ -11,14 +11,14 @@ import { respond } from './raw-nats.ts';
 import { joinedSystem } from './skein-node.ts';
 
 const nats = await startTestNats();
-// However this process ends, its server does not outlive it.
+// The server must not outlive this process.
 process.once('exit', () => {
   const pid = nats.pid();
   if (pid !== undefined) process.kill(pid, 'SIGKILL');
   rmSync(nats.dataDir, { recursive: true, force: true, maxRetries: 5 });
 });
 process.once('disconnect', () => process.exit(0));
-// The parent may have ended while the server started: then nothing says so any more.
+// If the parent exited while the server was starting, the `disconnect` event has been missed.
 if (!process.connected) process.exit(0);
 const kind = process.argv[2] as FarKind;
 if (kind === 'raw NATS') await respond(nats.url);

@@ -1,5 +1,8 @@
-/** Moleculer over its NATS transporter with JSON, its fastest serializer here: emit for a tell, call for an ask. */
-import { BATCH, BATCHES_ON_THE_WAY, type Item, item } from '../../threads/parts/load.ts';
+/**
+ * Moleculer over its NATS transporter with JSON, which was its fastest serializer here. A tell is
+ * an `emit`, and an ask is a `call`.
+ */
+import { BATCH, BATCHES_IN_FLIGHT, type Item, item } from '../../threads/parts/load.ts';
 import { startFar } from './far-kind.ts';
 
 interface Broker {
@@ -36,13 +39,13 @@ export async function startFarBroker(url: string): Promise<void> {
     name: 'far',
     actions: {
       add: ({ params }: Context<{ readonly value: number }>) => params.value + 1,
-      /** Both sides have to know each other before events find their way. */
+      /** Events are routed only once both brokers have discovered each other. */
       ready: () => far.waitForServices('near', WAIT_MS, 10),
     },
     events: {
       item: ({ params: { id } }: Context<Item>) => {
         if (id === 0) count = 0;
-        if (id !== count) throw new Error(`item ${id} came as number ${count}`);
+        if (id !== count) throw new Error(`item ${id} arrived at position ${count}`);
         if (++count % BATCH === 0) void far.emit('more', { count });
       },
     },
@@ -73,7 +76,7 @@ export async function startMoleculerPair(): Promise<MoleculerPair> {
           for (let each = 0; each < BATCH && sent < n; each++) void near.emit('item', item(sent++));
         };
         counted = (count) => (count === n ? resolve() : batch());
-        for (let each = 0; each < BATCHES_ON_THE_WAY; each++) batch();
+        for (let each = 0; each < BATCHES_IN_FLIGHT; each++) batch();
       }),
     ask: (value) => near.call('far.add', { value }),
   };

@@ -1,12 +1,15 @@
-/** The baseline: NATS itself, one publish a message and one request an ask, bodies as JSON. */
+/** The plain NATS baseline: one publish per message and one request per ask, with JSON bodies. */
 import { connect } from '@nats-io/transport-node';
-import { BATCH, BATCHES_ON_THE_WAY, type Item, item } from '../../threads/parts/load.ts';
+import { BATCH, BATCHES_IN_FLIGHT, type Item, item } from '../../threads/parts/load.ts';
 import { startFar } from './far-kind.ts';
 
 const encode = (value: unknown): string => JSON.stringify(value);
 const decode = (bytes: Uint8Array): unknown => JSON.parse(Buffer.from(bytes).toString('utf8'));
 
-/** The far side: it counts items, in order, and adds one to what it is asked. */
+/**
+ * Runs the far side, which checks the order of items and replies to a request with its value plus
+ * one.
+ */
 export async function respond(url: string): Promise<void> {
   const connection = await connect({ servers: url });
   let count = 0;
@@ -14,7 +17,7 @@ export async function respond(url: string): Promise<void> {
     callback: (_error, message) => {
       const { id } = decode(message.data) as Item;
       if (id === 0) count = 0;
-      if (id !== count) throw new Error(`item ${id} came as number ${count}`);
+      if (id !== count) throw new Error(`item ${id} arrived at position ${count}`);
       if (++count % BATCH === 0) connection.publish('more', encode(count));
     },
   });
@@ -48,7 +51,7 @@ export async function startRawPair(): Promise<RawPair> {
           }
         };
         counted = (count) => (count === n ? resolve() : batch());
-        for (let each = 0; each < BATCHES_ON_THE_WAY; each++) batch();
+        for (let each = 0; each < BATCHES_IN_FLIGHT; each++) batch();
       }),
     ask: async (value) => decode((await connection.request('add', encode(value))).data),
   };

@@ -1,4 +1,4 @@
-%% Erlang's distribution between two nodes of one machine: tell with counts, ask as gen_server:call does it.
+%% Erlang distribution between two nodes on one machine: counted tells, and asks in the style of gen_server:call.
 -module(remote).
 -export([run/3, counter/1, adder/0]).
 
@@ -38,7 +38,7 @@ took(Run, N) ->
     Run(N),
     max((erlang:monotonic_time(microsecond) - Start) / 1000, 0.001).
 
-%% Two batches are on the way; the next leaves when one has been counted.
+%% Two batches are in flight. The next is sent when one has been counted.
 tell(Counter, N) ->
     batch(Counter, ?BATCH),
     batch(Counter, ?BATCH),

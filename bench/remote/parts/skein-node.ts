@@ -1,4 +1,4 @@
-/** One side of Skein in the benchmarks between processes: an actor system that has joined a cluster. */
+/** An actor system that has joined a cluster, for either side of a benchmark. */
 import { createHash } from 'node:crypto';
 import { appendFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -18,7 +18,7 @@ const MEMBERS = join(tmpdir(), 'skein-bench-members');
 
 const seedOf = (name: string): Buffer => createHash('sha256').update(name).digest();
 
-/** The ID of the member that `joinedSystem` makes under this name. */
+/** Returns the node ID that `joinedSystem` derives from a name. */
 export const memberId = (name: string): NodeId => nodeKeyOf(seedOf(name)).id;
 
 export async function joinedSystem(

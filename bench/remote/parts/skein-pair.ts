@@ -1,11 +1,11 @@
-/** Skein between two processes: what a near actor does towards one on the far node. */
+/** Drives Skein between two processes: a local actor sends to an actor on the far node. */
 import type { ActorRef } from '../../../kernel/index.ts';
 import { asker, sender } from '../../threads/parts/actors.ts';
 import { isDirect, startFar } from './far-kind.ts';
 import { joinedSystem, memberId } from './skein-node.ts';
 
 const ASK_MS = 25_000;
-const PATH_LOOKS = 200;
+const PATH_POLLS = 200;
 
 export interface SkeinPair {
   readonly send: (n: number) => Promise<unknown>;
@@ -27,10 +27,10 @@ export async function startSkeinPair(kind: 'Skein' | 'Skein direct'): Promise<Sk
   };
   const [counter, adder] = [far('counter'), far('adder')];
   const path = kind === 'Skein' ? 'nats' : 'unix';
-  for (let look = 0; peers()[0]?.path !== path; look++) {
-    if (look === PATH_LOOKS)
-      throw new Error(`the link is not by ${path}: ${JSON.stringify(peers())}`);
-    await ask(adder, 'add', look);
+  for (let poll = 0; peers()[0]?.path !== path; poll++) {
+    if (poll === PATH_POLLS)
+      throw new Error(`the link does not use ${path}: ${JSON.stringify(peers())}`);
+    await ask(adder, 'add', poll);
     await new Promise((resolve) => setTimeout(resolve, 10));
   }
   const [near, lanes] = [system.spawn(sender, undefined), system.spawn(asker, undefined)];

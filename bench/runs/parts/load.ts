@@ -1,9 +1,9 @@
-/** What every contestant does: a run of three steps, one after the other, each of which greets somebody. */
+/** The workload of the `runs` suite: three sequential steps that each return a greeting. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { type Measured, percentile } from '../../harness/statistics.ts';
 
 export interface Runner {
-  /** Settles with the greeting of the last step. */
+  /** Resolves with the output of the last step. */
   readonly run: () => Promise<unknown>;
   readonly end: () => Promise<void>;
 }
@@ -22,7 +22,7 @@ async function runs({ run }: Runner, count: number, lanes = 1): Promise<readonly
     while (left-- > 0) {
       const startedMs = performance.now();
       const found = JSON.stringify(await run());
-      if (found !== GREETING) throw new Error(`it came to ${found}`);
+      if (found !== GREETING) throw new Error(`unexpected output: ${found}`);
       times.push(performance.now() - startedMs);
     }
   };
@@ -30,16 +30,16 @@ async function runs({ run }: Runner, count: number, lanes = 1): Promise<readonly
   return times;
 }
 
-/** The median, in milliseconds. */
-export async function alone(runner: Runner): Promise<Measured> {
+/** Returns the median latency of sequential runs, in milliseconds. */
+export async function latency(runner: Runner): Promise<Measured> {
   await runs(runner, WARM_UP);
   const times = await runs(runner, ALONE);
   await runner.end();
   return percentile(times, 0.5);
 }
 
-/** Steps a second. */
-export async function together(runner: Runner): Promise<Measured> {
+/** Returns the steps per second of concurrent runs. */
+export async function throughput(runner: Runner): Promise<Measured> {
   await runs(runner, ROUND, IN_FLIGHT);
   const startedMs = performance.now();
   await runs(runner, ROUND, IN_FLIGHT);
@@ -48,17 +48,17 @@ export async function together(runner: Runner): Promise<Measured> {
   return { value, n: ROUND * 3 };
 }
 
-/** Processor time of one run, in milliseconds: of this process and of all that it has started. */
-export async function processorTime(runner: Runner): Promise<Measured> {
+/** Returns the CPU time per run in milliseconds, including all descendant processes. */
+export async function cpuTime(runner: Runner): Promise<Measured> {
   await runs(runner, ROUND, IN_FLIGHT);
-  const before = familyCpuMs();
+  const before = processTreeCpuMs();
   await runs(runner, ROUND, IN_FLIGHT);
-  const value = (familyCpuMs() - before) / ROUND;
+  const value = (processTreeCpuMs() - before) / ROUND;
   await runner.end();
   return { value, n: ROUND };
 }
 
-function familyCpuMs(): number {
+function processTreeCpuMs(): number {
   const all = readdirSync('/proc').flatMap((pid) => {
     try {
       const stat = /^\d+$/.test(pid) ? readFileSync(`/proc/${pid}/stat`, 'utf8') : '';

@@ -1,4 +1,7 @@
-/** Restate with its own server: a service whose three steps are closures in this process, called over loopback. */
+/**
+ * Starts a Restate server and a service whose three steps are closures in this process. They
+ * communicate over loopback.
+ */
 import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import http from 'node:http';
@@ -13,10 +16,10 @@ interface Context {
 }
 
 const READY_MS = 20_000;
-const AGAIN_MS = 100;
+const RETRY_MS = 100;
 
 export async function startRestate(): Promise<Runner> {
-  // Not installed with Skein: the bench has packages of its own.
+  // This package is a dependency of `bench/`, not of Skein.
   const name = '@restatedev/restate-sdk';
   const restate = await import(name);
   const greetings = async (ctx: Context, { name }: { readonly name: string }) => {
@@ -67,7 +70,7 @@ export async function startRestate(): Promise<Runner> {
     const known = await post(admin, '/deployments', { uri }).then(() => true, String);
     if (known === true) break;
     if (performance.now() > untilMs) throw new Error(`restate-server is not ready: ${known}`);
-    await new Promise((due) => setTimeout(due, AGAIN_MS));
+    await new Promise((due) => setTimeout(due, RETRY_MS));
   }
   return {
     run: () => post(ingress, '/greeter/greetings', { name: 'you' }),

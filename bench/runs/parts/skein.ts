@@ -1,11 +1,13 @@
-/** A node as users have it: journal on the disk, policy, audit, tape and traces. */
+/**
+ * Starts a node with its defaults: an on-disk journal, policy, audit log, effect logs and traces.
+ */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { startNode } from '../../../start.ts';
 import type { Runner } from './load.ts';
 
-/** `isTrusted`: its skill runs without the sandbox, as Restate's steps do. */
+/** With `isTrusted`, the skill runs without the sandbox, as Restate's steps do. */
 export async function startSkein({ isTrusted = false } = {}): Promise<Runner> {
   const folder = mkdtempSync(join(tmpdir(), 'skein-bench-'));
   const greet = join(folder, 'greet');

@@ -1,4 +1,7 @@
-/** isolated-vm by itself, in this process: no process, no prelude, no checks. It needs `--no-node-snapshot` where it is loaded. */
+/**
+ * Plain isolated-vm in this process, without a prelude or checks. The process needs
+ * `--no-node-snapshot`.
+ */
 import { INPUT } from './skein.ts';
 
 export const ISOLATED_VM_FLAGS = ['--no-node-snapshot'];
@@ -30,7 +33,7 @@ export async function rawIsolate(source: string): Promise<RawIsolate> {
   };
 }
 
-/** A fresh isolate with the skill's module, for one call: as Skein does it for each run. */
+/** Makes one call in a fresh isolate. */
 export async function rawCall(source: string, timeout?: number): Promise<void> {
   const isolate = await rawIsolate(source);
   await isolate.call(timeout);

@@ -1,4 +1,4 @@
-/** A small skill behind the whole wall: the sandbox of a node, and runs in its hosts. */
+/** Runs a small skill in a node's sandbox, with every isolation layer. */
 import type { CorrelationId, ResourceContract, TenantId } from '../../../contracts/index.ts';
 import { DEFAULT_RESOURCES } from '../../../contracts/schemas.ts';
 import { realClock, realProcesses, realTimers } from '../../../host/index.ts';
@@ -11,7 +11,7 @@ import {
   startSandbox,
 } from '../../../sandbox/index.ts';
 
-export const HONEST = 'export default async (input) => ({ sum: input.a + input.b });';
+export const SUM_SKILL = 'export default async (input) => ({ sum: input.a + input.b });';
 export const INPUT = { a: 1, b: 2 };
 const TENANT = 'bench' as TenantId;
 
@@ -36,7 +36,7 @@ export const requestOf = (
   effects: {},
 });
 
-// The policy engine is compiled at its first decision.
+// The policy engine is compiled on its first decision, which must not be timed.
 await grantsPolicy({}).decide({
   principal: { name: 'sum', version: '1.0.0', contentHash: '0'.repeat(64), tenant: TENANT },
   action: 'run',
@@ -47,7 +47,7 @@ await grantsPolicy({}).decide({
 export interface BenchSandbox {
   readonly sandbox: Sandbox;
   readonly lease: () => Promise<HostProcess>;
-  /** The stock is refilled in the background; whoever measures a warm lease waits for it. */
+  /** Waits until a warm host is available. The pool refills in the background. */
   readonly settled: () => Promise<void>;
 }
 
@@ -71,7 +71,7 @@ export async function sandboxOf(warmHosts: number, hosts?: number): Promise<Benc
         setTimeout(resolve, 10);
       });
   };
-  // The sandbox's own first host stays in its stock even with `warmHosts: 0`: it is used up here.
+  // The sandbox keeps its first host even with `warmHosts: 0`, so it is used up here.
   if (warmHosts === 0) (await lease()).dispose();
   return { sandbox, lease, settled };
 }
@@ -88,5 +88,5 @@ export async function run(
 }
 
 export async function call(host: HostProcess): Promise<void> {
-  await run(host, requestOf(HONEST), 'ok');
+  await run(host, requestOf(SUM_SKILL), 'ok');
 }

@@ -1,4 +1,4 @@
-/** A bare worker thread that adds: no isolation but the thread's. */
+/** A bare worker thread that adds two numbers, with no further isolation. */
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { INPUT } from './skein.ts';
@@ -13,7 +13,7 @@ parentPort.on('message', async (input) => {
 
 export interface BareWorker {
   readonly call: () => Promise<void>;
-  /** Settles when the worker is in an endless loop. */
+  /** Resolves when the worker has entered an infinite loop. */
   readonly spin: () => Promise<void>;
   readonly end: () => Promise<void>;
 }

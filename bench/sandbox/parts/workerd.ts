@@ -1,6 +1,7 @@
 /**
- * workerd, the runtime of Cloudflare Workers, over loopback: one process, one isolate, HTTP with a connection that is kept. It is no
- * dependency: npx fetches it (155 MB, once). Where it cannot be had the contestant is missing, and said to be.
+ * Runs workerd, the Cloudflare Workers runtime: one process and one isolate, called over a
+ * keep-alive loopback connection. npx downloads it once (155 MB). If that fails, the contestant is
+ * reported as not installed.
  */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -10,7 +11,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
-import { HONEST, INPUT } from './skein.ts';
+import { INPUT, SUM_SKILL } from './skein.ts';
 
 const WORKERD = 'workerd@1.20261117.1';
 const FETCH_MS = 240_000;
@@ -29,7 +30,10 @@ const MAIN = `import handler from 'skill';
 export default { async fetch(request) { return Response.json(await handler(await request.json())); } };
 `;
 
-/** @throws with the code ENOENT when it cannot be fetched, which the contest takes for "not installed" */
+/**
+ * Returns the path of workerd. Throws with the code ENOENT, which the harness reports as "not
+ * installed".
+ */
 export function findWorkerd(): string {
   try {
     const args = ['--yes', `--package=${WORKERD}`, '--', 'sh', '-c', 'command -v workerd'];
@@ -46,12 +50,12 @@ export interface Workerd {
   readonly end: () => Promise<void>;
 }
 
-/** Started, and listening. */
+/** Starts workerd and waits until it is listening. */
 export async function startWorkerd(file: string): Promise<Workerd> {
   const folder = mkdtempSync(join(tmpdir(), 'skein-bench-workerd-'));
   writeFileSync(join(folder, 'config.capnp'), CONFIG);
   writeFileSync(join(folder, 'main.js'), MAIN);
-  writeFileSync(join(folder, 'skill.js'), HONEST);
+  writeFileSync(join(folder, 'skill.js'), SUM_SKILL);
   const args = ['serve', '--control-fd=3', join(folder, 'config.capnp')];
   const child = spawn(file, args, { stdio: ['ignore', 'ignore', 'inherit', 'pipe'] });
   const lines = createInterface(child.stdio[3] as Readable);
@@ -68,7 +72,7 @@ export async function startWorkerd(file: string): Promise<Workerd> {
           let text = '';
           for await (const chunk of response.setEncoding('utf8')) text += chunk;
           if (text === '{"sum":3}') resolve();
-          else reject(new Error(`workerd says ${text}`));
+          else reject(new Error(`unexpected response from workerd: ${text}`));
         });
         sent.on('error', reject);
         sent.end(body);

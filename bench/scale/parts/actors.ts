@@ -1,4 +1,4 @@
-/** The actors of the scale benchmarks: one that sends bodies of a size, one that counts them. */
+/** The actors of the `scale` suite: one sends bodies of a given size, and one counts them. */
 import { type ActorContext, type ActorRef, defineActor } from '../../../kernel/index.ts';
 
 export const SCALE_ACTORS = import.meta.url;
@@ -10,11 +10,11 @@ interface Pumping {
   readonly n: number;
   readonly body: Body;
   readonly size: number;
-  /** Sent without waiting; two batches are on the way at most. */
+  /** The number of messages sent without waiting. At most two batches are in flight. */
   readonly batch: number;
 }
 
-/** What has come so far. */
+/** The totals received so far. */
 export interface Counted {
   readonly count: number;
   readonly bytes: number;

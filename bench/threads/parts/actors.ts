@@ -1,9 +1,9 @@
-/** The actors of the thread benchmarks, loaded by URL on their threads. */
+/** The actors of the `threads` suite. Worker threads load them by URL. */
 import { type ActorContext, type ActorRef, defineActor } from '../../../kernel/index.ts';
 import {
   askInLanes,
   BATCH,
-  BATCHES_ON_THE_WAY,
+  BATCHES_IN_FLIGHT,
   type Item,
   item,
   latenciesUs,
@@ -15,14 +15,14 @@ export const BENCH_ACTORS = import.meta.url;
 
 const ASK_MS = 25_000;
 
-/** Counts items and tells the sender after each batch; the ids must come without a gap. */
+/** Counts items and acknowledges each batch. The IDs must be consecutive. */
 export const counter = defineActor({
   kind: 'counter',
   initial: () => ({ count: 0 }),
   receive: {
     item: (state, { id }: Item, ctx: ActorContext) => {
       if (id === 0) state.count = 0;
-      if (id !== state.count) throw new Error(`item ${id} came as number ${state.count}`);
+      if (id !== state.count) throw new Error(`item ${id} arrived at position ${state.count}`);
       if (++state.count % BATCH === 0) ctx.tell(ctx.sender as ActorRef, 'more', state.count);
     },
   },
@@ -42,13 +42,13 @@ export const sender = defineActor({
     done: (_count: number): void => undefined,
   }),
   receive: {
-    /** Answers with the count when the last item has been counted. */
+    /** Replies with the count once the last item has been counted. */
     send: (state, { n, to }: Sending, ctx: ActorContext) => {
       Object.assign(state, { n, to, sent: 0 });
       const counted = new Promise<number>((resolve) => {
         state.done = resolve;
       });
-      for (let batch = 0; batch < BATCHES_ON_THE_WAY; batch++) sendBatch(state, ctx);
+      for (let batch = 0; batch < BATCHES_IN_FLIGHT; batch++) sendBatch(state, ctx);
       return ctx.replyLater(counted);
     },
     more: (state, count: number, ctx: ActorContext) => {
@@ -96,7 +96,7 @@ export const asker = defineActor({
   },
 });
 
-/** Notes how long each message was on its way; hands the times over when all have come. */
+/** Records the latency of each message, and sends all samples after the last one. */
 export const stopwatch = defineActor({
   kind: 'stopwatch',
   initial: () => ({ timesUs: [] as number[], n: 0, to: undefined as ActorRef | undefined }),

@@ -1,4 +1,4 @@
-/** What answers and counts for comedy, which loads a threaded actor by the path of a CommonJS module. */
+/** The receiving actor for comedy, which loads a threaded actor from a CommonJS module. */
 module.exports = class {
   counted = 0;
   waiting = new Map();
@@ -18,7 +18,7 @@ module.exports = class {
     if (answer) answer(id >= 0 ? this.counted : -1);
   }
 
-  /** Answers when that many have been counted: an ask may overtake what was sent before it. */
+  /** Replies once the count is reached, because an ask may overtake earlier messages. */
   reach(count) {
     if (this.counted >= count) return this.counted;
     return new Promise((resolve) => this.waiting.set(count, resolve));

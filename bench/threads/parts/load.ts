@@ -1,4 +1,4 @@
-/** What crosses the threads, the same for Skein and for its baselines. */
+/** The workload that Skein and its baselines share. */
 
 /** About 100 bytes as JSON. */
 export interface Item {
@@ -17,11 +17,11 @@ export const item = (id: number): Item => ({
   isNew: true,
 });
 
-/** Messages go out in batches; the next leaves when one has been counted, so two are on the way: 800 of a mailbox's 1,000. */
+/** Two batches are in flight, which fills 800 of a mailbox's 1,000 slots. */
 export const BATCH = 400;
-export const BATCHES_ON_THE_WAY = 2;
+export const BATCHES_IN_FLIGHT = 2;
 
-/** Asks one after another in each of `lanes`, and checks every answer. */
+/** Runs `lanes` concurrent sequences of asks, and checks every reply. */
 export async function askInLanes(
   { n, lanes }: { readonly n: number; readonly lanes: number },
   ask: (value: number) => Promise<unknown>,
@@ -29,16 +29,16 @@ export async function askInLanes(
   const lane = async (): Promise<void> => {
     for (let asked = 0; asked < n / lanes; asked++) {
       const answer = await ask(asked);
-      if (answer !== asked + 1) throw new Error(`asked ${asked}, answered ${answer}`);
+      if (answer !== asked + 1) throw new Error(`wrong reply to ${asked}: ${answer}`);
     }
   };
   await Promise.all(Array.from({ length: lanes }, lane));
 }
 
-/** Now, in microseconds, on the clock that all threads of a process share. */
+/** Returns the time in microseconds, on a clock that all threads of a process share. */
 export const nowUs = (): number => Number(process.hrtime.bigint()) / 1_000;
 
-/** Calls `send` `n` times, about 1,000 times a second, never twice at once. */
+/** Calls `send` `n` times at about 1,000 per second, without bursts. */
 export function pace(n: number, send: (sentUs: number) => void): void {
   let left = n;
   const timer = setInterval(() => {
@@ -47,7 +47,7 @@ export function pace(n: number, send: (sentUs: number) => void): void {
   }, 1);
 }
 
-/** Time of each of `n` asks made one after another, in microseconds. */
+/** Returns the latencies of `n` sequential asks, in microseconds. */
 export async function latenciesUs(
   n: number,
   ask: (value: number) => Promise<unknown>,
@@ -57,7 +57,7 @@ export async function latenciesUs(
     const startedMs = performance.now();
     const answer = await ask(asked);
     times.push((performance.now() - startedMs) * 1_000);
-    if (answer !== asked + 1) throw new Error(`asked ${asked}, answered ${answer}`);
+    if (answer !== asked + 1) throw new Error(`wrong reply to ${asked}: ${answer}`);
   }
   return times;
 }

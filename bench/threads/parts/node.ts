@@ -1,4 +1,4 @@
-/** A node of two worker threads beside its main one, started as a real node starts them, with a supervisor over both. */
+/** An actor system with supervised worker threads, started as a real node starts them. */
 import type { NodeId, ThreadName } from '../../../contracts/index.ts';
 import { realPorts, realThreads } from '../../../host/index.ts';
 import {
@@ -12,11 +12,11 @@ import { quietLog } from '../../runtimes/skein.ts';
 import { BENCH_ACTORS } from './actors.ts';
 
 const HEAP_MIB = 512;
-/** Longer than a measurement may take: a benchmark ends by its count or by its limit, not by this. */
+/** Longer than any measurement, so that an ask timeout never ends a benchmark. */
 const ASK_MS = 25_000;
 
 export interface BenchNode {
-  /** Starts the actor that the module exports by this name. */
+  /** Spawns the actor that the module exports under this name. */
   readonly start: (exportName: string, thread: string) => Promise<ActorRef>;
   readonly ask: (to: ActorRef, type: string, payload: unknown) => Promise<unknown>;
 }
@@ -36,7 +36,7 @@ const launcher = defineActor({
   },
 });
 
-/** `actors`: the URL of the module whose exports `start` names. */
+/** `actors` is the URL of the module from which `start` spawns actors. */
 export async function startNode(
   names: readonly string[],
   actors = BENCH_ACTORS,

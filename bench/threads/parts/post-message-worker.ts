@@ -1,9 +1,12 @@
-/** One of two bare workers: it answers and counts what comes from its peer, and does the work that the main thread orders. */
+/**
+ * One of the two bare workers. It counts and replies to the other's messages, and runs the workload
+ * that the main thread requests.
+ */
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
 import {
   askInLanes,
   BATCH,
-  BATCHES_ON_THE_WAY,
+  BATCHES_IN_FLIGHT,
   type Item,
   item,
   latenciesUs,
@@ -84,7 +87,7 @@ function send(n: number): Promise<number> {
   const done = new Promise<number>((resolve) => {
     finish = resolve;
   });
-  for (let batch = 0; batch < BATCHES_ON_THE_WAY; batch++) sendBatch();
+  for (let batch = 0; batch < BATCHES_IN_FLIGHT; batch++) sendBatch();
   return done;
 }
 

@@ -1,4 +1,7 @@
-/** The baseline of the thread benchmarks: two bare workers and a channel between them, one postMessage a message. */
+/**
+ * The baseline of the `threads` suite: two bare workers on a channel, with one `postMessage` per
+ * message.
+ */
 import { once } from 'node:events';
 import { MessageChannel, Worker } from 'node:worker_threads';
 
@@ -8,7 +11,10 @@ export interface Work {
   readonly lanes?: number;
 }
 
-/** @returns a function that lets the first worker do the work towards the second and gives what it reports. */
+/**
+ * Returns a function that runs a workload from the first worker to the second, and resolves with
+ * its result.
+ */
 export async function startWorkers(): Promise<(work: Work) => Promise<unknown>> {
   const { port1, port2 } = new MessageChannel();
   const url = new URL('./post-message-worker.ts', import.meta.url);

@@ -1,0 +1,27 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { readRecorded, regressions } from '../../../bench/harness/record.ts';
+import { reportFiles } from '../../../bench/harness/report.ts';
+import { ROOT } from '../../support/sources.ts';
+
+const recorded = readRecorded(join(ROOT, 'bench/recorded.json'));
+
+it('keeps the benchmarks page in step with the recorded results; `npm run bench -- --report` regenerates it', () => {
+  const files = reportFiles(recorded);
+  expect(files.size).toBe(new Set(recorded.map(({ suite }) => suite)).size + 1);
+  for (const [path, text] of files) expect(readFileSync(join(ROOT, path), 'utf8'), path).toBe(text);
+});
+
+it('reports a regression when a rate falls or a time rises, but not for idle CPU time', () => {
+  const regressionsOf = (metric: string, factor: number): readonly string[] => {
+    const line = recorded.find((each) => each.metric === metric);
+    if (!line) throw new Error(`no result is recorded for ${metric}`);
+    return regressions(recorded, [{ ...line, ratio: line.ratio * factor }]);
+  };
+  expect(regressionsOf('tell', 0.5)).toHaveLength(1);
+  expect(regressionsOf('tell', 2)).toEqual([]);
+  expect(regressionsOf('ask latency, p50', 2)).toHaveLength(1);
+  expect(regressionsOf('ask latency, p50', 0.5)).toEqual([]);
+  expect(regressionsOf('idle CPU time per second', 2)).toEqual([]);
+});
