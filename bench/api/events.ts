@@ -6,7 +6,7 @@
  */
 import { contest } from '../harness/contest.ts';
 import type { Measured } from '../harness/statistics.ts';
-import { type Endpoint, read, withBare, withRun } from './parts/place.ts';
+import { type Endpoint, read, withBare, withRun } from './parts/endpoint.ts';
 
 const READERS = 50;
 const CALLS = 1_000;

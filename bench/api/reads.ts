@@ -7,7 +7,7 @@
 import { Agent } from 'node:http';
 import { contest } from '../harness/contest.ts';
 import type { Measured } from '../harness/statistics.ts';
-import { type Endpoint, read, withBare, withRun } from './parts/place.ts';
+import { type Endpoint, read, withBare, withRun } from './parts/endpoint.ts';
 
 const AT_ONCE = 16;
 const WARM_MS = 1_000;

@@ -12,7 +12,7 @@ import { parseArgs } from 'node:util';
 import { findProgram, realPorts, realProcesses } from '../../host/index.ts';
 import { createLog } from '../../telemetry/index.ts';
 import { startNatsServer } from '../../transport/index.ts';
-import { printLatencies, printResult } from './parts/say.ts';
+import { printLatencies, printResult } from './parts/results.ts';
 
 const { values } = parseArgs({
   options: { rounds: { type: 'string', default: '10' }, only: { type: 'string' } },

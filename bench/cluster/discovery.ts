@@ -8,7 +8,7 @@ import { parseArgs } from 'node:util';
 import { startTestNats } from '../../tests/support/nats.ts';
 import { nowMs, until } from './parts/clock.ts';
 import { type MemberProcess, startMember } from './parts/member-process.ts';
-import { printLatencies } from './parts/say.ts';
+import { printLatencies } from './parts/results.ts';
 
 const { values } = parseArgs({
   options: { rounds: { type: 'string', default: '12' }, only: { type: 'string' } },

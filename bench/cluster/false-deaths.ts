@@ -10,7 +10,7 @@ import { parseArgs } from 'node:util';
 import { startTestNats } from '../../tests/support/nats.ts';
 import { sleep, until } from './parts/clock.ts';
 import { startMember } from './parts/member-process.ts';
-import { printResult } from './parts/say.ts';
+import { printResult } from './parts/results.ts';
 
 const { values } = parseArgs({
   options: {

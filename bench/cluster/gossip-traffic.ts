@@ -5,8 +5,8 @@
  *     node bench/cluster/gossip-traffic.ts [--seconds=10]
  */
 import { parseArgs } from 'node:util';
-import { MemberHosts } from './parts/crowds.ts';
-import { printResult } from './parts/say.ts';
+import { MemberHosts } from './parts/member-hosts.ts';
+import { printResult } from './parts/results.ts';
 
 const { values } = parseArgs({
   options: {

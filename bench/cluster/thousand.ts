@@ -12,8 +12,8 @@ import { cpus } from 'node:os';
 import { parseArgs } from 'node:util';
 import { percentile } from '../harness/statistics.ts';
 import { nowMs, until } from './parts/clock.ts';
-import { MemberHosts } from './parts/crowds.ts';
-import { printResult } from './parts/say.ts';
+import { MemberHosts } from './parts/member-hosts.ts';
+import { printResult } from './parts/results.ts';
 
 const { values } = parseArgs({
   options: {

@@ -5,10 +5,10 @@
 import { rmSync } from 'node:fs';
 import { startTestNats } from '../../../tests/support/nats.ts';
 import { adder, counter } from '../../threads/parts/actors.ts';
-import { type FarKind, isDirect } from './far-kind.ts';
 import { startFarBroker } from './moleculer-pair.ts';
 import { respond } from './raw-nats.ts';
 import { joinedSystem } from './skein-node.ts';
+import { type FarKind, isDirect } from './start-far.ts';
 
 const nats = await startTestNats();
 // The server must not outlive this process.

@@ -3,7 +3,7 @@
  * an `emit`, and an ask is a `call`.
  */
 import { BATCH, BATCHES_IN_FLIGHT, type Item, item } from '../../threads/parts/load.ts';
-import { startFar } from './far-kind.ts';
+import { startFar } from './start-far.ts';
 
 interface Broker {
   readonly start: () => Promise<void>;

@@ -1,7 +1,7 @@
 /** The plain NATS baseline: one publish per message and one request per ask, with JSON bodies. */
 import { connect } from '@nats-io/transport-node';
 import { BATCH, BATCHES_IN_FLIGHT, type Item, item } from '../../threads/parts/load.ts';
-import { startFar } from './far-kind.ts';
+import { startFar } from './start-far.ts';
 
 const encode = (value: unknown): string => JSON.stringify(value);
 const decode = (bytes: Uint8Array): unknown => JSON.parse(Buffer.from(bytes).toString('utf8'));

@@ -1,8 +1,8 @@
 /** Drives Skein between two processes: a local actor sends to an actor on the far node. */
 import type { ActorRef } from '../../../kernel/index.ts';
 import { asker, sender } from '../../threads/parts/actors.ts';
-import { isDirect, startFar } from './far-kind.ts';
 import { joinedSystem, memberId } from './skein-node.ts';
+import { isDirect, startFar } from './start-far.ts';
 
 const ASK_MS = 25_000;
 const PATH_POLLS = 200;

@@ -12,7 +12,7 @@ import type { NodeId, PacketBus } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
 import { createLog } from '../../../telemetry/index.ts';
 import { nowMs } from './clock.ts';
-import type { Gone, MemberHostReport, ToMemberHost } from './crowd-talk.ts';
+import type { Gone, MemberHostReport, ToMemberHost } from './member-host-protocol.ts';
 
 const [, , url = '', connections = '1', loss = '0'] = process.argv;
 const { random } = realPorts;

@@ -3,7 +3,7 @@
  * baselines are the exit of a bare Node process after SIGKILL, and of a bare worker thread after
  * `terminate`.
  *
- *     node bench/sandbox/ends.ts
+ *     node bench/sandbox/kill.ts
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

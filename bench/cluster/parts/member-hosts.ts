@@ -3,9 +3,9 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { startTestNats, type TestNats } from '../../../tests/support/nats.ts';
 import { nowMs, sleep, until } from './clock.ts';
-import type { Gone, MemberHostReport, ToMemberHost } from './crowd-talk.ts';
+import type { Gone, MemberHostReport, ToMemberHost } from './member-host-protocol.ts';
 
-const MEMBER_HOST = new URL('./crowd.ts', import.meta.url);
+const MEMBER_HOST = new URL('./member-host.ts', import.meta.url);
 
 export interface MemberHostsOptions {
   readonly processes: number;

@@ -3,7 +3,7 @@
  * another node. It reports the mean, because a median would hide one spot check in twenty. Both
  * nodes run in this process and connect through a nats-server.
  *
- *     node bench/accounts/audits.ts
+ *     node bench/accounts/spot-checks.ts
  */
 import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';

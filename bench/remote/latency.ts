@@ -2,7 +2,7 @@
  * Measures the latency of 5,000 sequential asks between two processes, over NATS and over the
  * direct link. The baselines are a NATS request, a Moleculer call and Erlang distribution.
  *
- *     node bench/remote/lone-ask.ts
+ *     node bench/remote/latency.ts
  */
 import { type Benchmark, contest } from '../harness/contest.ts';
 import { type Measured, percentile } from '../harness/statistics.ts';

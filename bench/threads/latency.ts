@@ -2,7 +2,7 @@
  * Measures the latency of 10,000 sequential asks between two idle worker threads. The baseline is
  * the same round trip with bare `postMessage`.
  *
- *     node bench/threads/lone-ask.ts
+ *     node bench/threads/latency.ts
  */
 import { type Benchmark, contest } from '../harness/contest.ts';
 import { percentile } from '../harness/statistics.ts';
