@@ -1,4 +1,5 @@
-// Teaches: an actor is a state and a handler for each message. What a wrong message would be does not compile.
+// An actor has state and one handler for each message. Sending an unknown or mistyped message is a
+// compile error.
 import assert from 'node:assert/strict';
 import {
   type ActorContext,

@@ -1,4 +1,4 @@
-// Teaches: a supervisor restarts what fails, within limits; virtual time makes the backoff take no time in a test.
+// A supervisor restarts a failed actor, up to a limit. In a test, virtual time skips the backoff.
 import assert from 'node:assert/strict';
 import { type ActorRef, defineActor, type RefOf, supervisor } from 'skein';
 import { testSystem } from 'skein/testing';
@@ -8,7 +8,7 @@ const worker = defineActor({
   initial: () => ({ done: 0 }),
   receive: {
     work: (state, load: number) => {
-      if (load > 10) throw new RangeError(`a load of ${load} is too much`);
+      if (load > 10) throw new RangeError(`load ${load} exceeds the limit of 10`);
       state.done += load;
       return state.done;
     },
@@ -37,7 +37,7 @@ assert.equal((await tooMuch).kind, 'unknown');
 assert.deepEqual(
   await later,
   { kind: 'answered', value: 7 },
-  'the mailbox survived the restart, the state did not',
+  'the mailbox survives a restart, and the state is reset',
 );
 
 const report = system.ask(tree, 'report', undefined);

@@ -1,4 +1,5 @@
-// Teaches: a node runs a skill that nobody has to trust; its outcome is a value, whatever the skill does.
+// A node runs untrusted skills in a sandbox. Even an endless loop ends in an error value that the
+// caller can handle.
 import assert from 'node:assert/strict';
 import { fileURLToPath } from 'node:url';
 import { startNode } from 'skein';

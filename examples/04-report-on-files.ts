@@ -1,4 +1,5 @@
-// Teaches: a plan fans out over files, verifies each piece by re-execution, and writes one report.
+// A plan fans out over files, verifies each chunk by re-executing it, and merges the results into
+// one report.
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';

@@ -1,4 +1,5 @@
-// Teaches: exploreSeeds finds a race that one run does not meet, and shows that the mended actor passes the same seeds.
+// `exploreSeeds` finds a race that a single run misses, then shows that the fixed actor passes the
+// same seeds.
 import assert from 'node:assert/strict';
 import { type ActorContext, type ActorSystem, defineActor, type RefOf } from 'skein';
 import { exploreSeeds, SeedFailed, settled, testCluster } from 'skein/testing';
@@ -88,14 +89,14 @@ const showsTheNewPrice = (spawnCache: SpawnCache) => async (seed: number) => {
 };
 
 const racy = showsTheNewPrice((system, store) => system.spawn(racyCache, { store }));
-const mended = showsTheNewPrice((system, store) => system.spawn(priceCache, { store }));
+const fixed = showsTheNewPrice((system, store) => system.spawn(priceCache, { store }));
 
 await exploreSeeds({ from: 1, to: 1 }, racy);
 const found = await exploreSeeds({ from: 1, to: 1_000 }, racy).catch((thrown) => thrown);
 assert(found instanceof SeedFailed);
 const again = await exploreSeeds({ from: found.seed, to: found.seed }, racy).catch((e) => e);
 assert.equal(again.message, found.message);
-const { seeds } = await exploreSeeds({ from: 1, to: 1_000 }, mended);
+const { seeds } = await exploreSeeds({ from: 1, to: 1_000 }, fixed);
 
-console.log(`the racy cache fails at seed ${found.seed}, after ${found.passed} that pass`);
-console.log(`the mended cache passes ${seeds} seeds`);
+console.log(`the racy cache fails at seed ${found.seed}, after ${found.passed} passing seeds`);
+console.log(`the fixed cache passes ${seeds} seeds`);

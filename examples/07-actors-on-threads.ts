@@ -1,4 +1,5 @@
-// Teaches: an actor of your own on a worker thread. Its supervisor starts it again when it fails, or when its thread does.
+// An actor can run on a worker thread. Its supervisor restarts it when the actor or the thread
+// fails.
 import assert from 'node:assert/strict';
 import { type RefOf, startNode, supervisor } from 'skein';
 import type { counter } from './actors/counter.ts';
@@ -19,7 +20,7 @@ assert.match(ref.address, /\/t[12]\//);
 
 assert.deepEqual(await system.ask(ref, 'add', 5), { kind: 'answered', value: 15 });
 system.tell(ref, 'fail', undefined);
-// By the same ref: a new life, with the state that it begins with.
+// The same ref now reaches a new incarnation, which starts from the initial state.
 const after = await system.ask(ref, 'add', 1);
 assert.deepEqual(after, { kind: 'answered', value: 11 });
 console.log(after.kind, after.value);

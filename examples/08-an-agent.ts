@@ -1,4 +1,5 @@
-// Teaches: an agent is a step with tools. A model says what is to be done, skills do it behind the wall, and a person reads the letter before it leaves.
+// An agent is a plan step with tools. The model chooses the tool calls, sandboxed skills execute
+// them, and a user approves the letter before it is sent.
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
@@ -10,7 +11,8 @@ const place = (path: string): string => fileURLToPath(new URL(`./agents/${path}`
 const file = place('onboarding.yaml');
 const files = ['documents/registration.docx', 'documents/letter.txt'].map(place);
 
-// It speaks as real models do: with one of those nothing else here changes.
+// The mock model serves the same HTTP API as a real provider, so only this URL changes in
+// production.
 const model = await startModelServer(onboard);
 const small = { url: model.url, privateAddresses: true };
 const node = await startNode({
@@ -25,7 +27,7 @@ const outcome = await node.value.execute({ target, input: { files } }, (event) =
   if (event.type === 'run.started') run = event.runId;
   if (event.type === 'attempt.succeeded') console.log(`${event.step}: ${event.skill}`);
   if (event.type !== 'step.paused') return;
-  console.log('ada reads the letter, and lets it go');
+  console.log('ada approves the letter');
   void node.value.runs.signal(run, 'letter', { by: 'ada', value: 'send' });
 });
 await node.value.close();

@@ -1,4 +1,5 @@
-// Teaches: an agent calculates with a skill instead of guessing, and what it writes is mailed once, whatever becomes of the node.
+// An agent calls a skill for its arithmetic instead of guessing. The run is durable, so its report
+// is sent even if the node crashes.
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
@@ -24,5 +25,5 @@ await node.value.close();
 await model.close();
 
 assert(outcome.ok, outcome.ok ? '' : outcome.error.message);
-assert.match(String(outcome.value), /^We sold for 766\.\n- south: 385\.5\n/);
+assert.match(String(outcome.value), /^Total sales: 766\.\n- south: 385\.5\n/);
 console.log(outcome.value);

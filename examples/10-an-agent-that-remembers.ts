@@ -1,4 +1,5 @@
-// Teaches: an agent knows in one run what it was told in another, and forgets what something new makes untrue, in whatever words.
+// An agent recalls facts from earlier runs, and forgets a fact when a newer one contradicts it,
+// even in different words.
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';

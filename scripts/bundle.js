@@ -1,13 +1,15 @@
 /**
- * Makes a few files of all sources and of most packages they import: a node has 1,600 modules, and to load them one by one is most of what
- * a start costs. It is what the package holds, and what `bin/skein.js` runs in a checkout, where it is made anew when a source has changed.
+ * Bundles the sources and most of their dependencies into a few files. A node has about 1,600
+ * modules, and loading them one by one dominates its start-up time.
+ * The published package contains this bundle. In a checkout, `bin/skein.js` runs it and rebuilds it
+ * when a source file has changed.
  */
 import fs from 'node:fs';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
-/** Whatever is loaded by its path: by a command, a thread, a process or another program. */
+/** The modules that a command, a thread, a process or another program loads by path. */
 const ENTRIES = [
   'index.ts',
   'plan.ts',
@@ -30,7 +32,10 @@ const ENTRIES = [
   'features/ai/memory/text-thread.ts',
   'cli/authoring/testing/*.ts',
 ];
-/** They have native parts, or look for files of their own. */
+/**
+ * These packages are not bundled, because they have native code or locate their own files at run
+ * time.
+ */
 const APART = [
   '@cedar-policy/cedar-wasm',
   '@opentelemetry/sdk-node',
@@ -57,7 +62,7 @@ const $fileUrl = (path) => import.meta.url.replace(/^(.*\\/dist\\/).*$/, '$1' + 
 const read = (...path) => fs.readFileSync(join(ROOT, ...path), 'utf8');
 
 /**
- * Code that is moved into another file still finds what lies beside its own.
+ * Rewrites `import.meta.url` so that bundled code still finds the files next to its source.
  * @type {import('esbuild').Plugin}
  */
 const ownUrls = {
@@ -71,7 +76,8 @@ const ownUrls = {
     onLoad({ filter: /./, namespace: 'builtin' }, ({ path }) => ({
       contents: `module.exports = process.getBuiltinModule('${path}')`,
     }));
-    // What is loaded late is a file of its own: in one with the rest each thread would read it. As `import` gives it, names of CommonJS included.
+    // A dynamic import gets its own chunk, or every thread would read it. The wrapper preserves the
+    // namespace that `import` returns, including CommonJS names.
     onResolve({ filter: /^late:/ }, ({ path }) => ({ path: path.slice(5), namespace: 'late' }));
     onLoad({ filter: /./, namespace: 'late' }, ({ path }) => ({
       contents: `import * as all from ${JSON.stringify(path)}; export { all };`,
@@ -90,8 +96,8 @@ const ownUrls = {
 };
 
 /**
- * @param {string} dist its folder has to have this name
- * @param {string[]} more files that are wanted by their path too
+ * @param {string} dist the output folder, which must be named `dist`
+ * @param {string[]} more additional entry points
  */
 export async function bundleInto(dist, more = []) {
   const { build, stop } = await import('esbuild');
@@ -116,7 +122,8 @@ export async function bundleInto(dist, more = []) {
   const { platformBuild } = await import('../skills/platform.ts');
   const outdir = join(dist, 'skills/platform');
   const platform = await build({ ...platformBuild(), outdir, metafile: true });
-  // Its process would stay as long as the node that is started from here, with all that it has read.
+  // Otherwise the esbuild process and its memory would outlive the build for as long as the calling
+  // node runs.
   await stop();
   const inputs = { ...metafile.inputs, ...platform.metafile.inputs };
   const builtIns = await writeBuiltIns(dist);
@@ -125,9 +132,9 @@ export async function bundleInto(dist, more = []) {
     ...Object.keys(inputs).flatMap(
       (file) => /^(?:\.\.\/)*(node_modules\/(?:@[^/]+\/)?[^/]+)\//.exec(file)?.[1] ?? [],
     ),
-    // The console has a build of its own.
+    // The console is built separately.
     'node_modules/preact',
-    // The package carries its binaries.
+    // The package ships this addon's binaries.
     'node_modules/isolated-vm',
   ]);
   const licenses = [...packages].sort().map((folder) => {
@@ -145,8 +152,9 @@ export async function bundleInto(dist, more = []) {
 }
 
 /**
- * Built-in skills are packages: what they are is their text. A node that takes the types out loads a parser for that.
- * @returns the folders of the packages that are in them
+ * Writes the built-in skills as JavaScript. They are loaded as text, and stripping their types at
+ * run time would load a parser.
+ * @returns the folders of the packages that they bundle
  */
 async function writeBuiltIns(dist) {
   const { withoutTypes } = await import('../skills/without-types.ts');
@@ -168,15 +176,15 @@ async function writeBuiltIns(dist) {
   return packages;
 }
 
-/** Beside the sources of a checkout. */
+/** The cache of bundles in a checkout. */
 const BUILT = join(ROOT, '.built');
 const KEPT = 10;
-/** Folders without sources of the package. */
+/** Top-level entries that contain no source of the package. */
 const OTHERS = /^(\.|node_modules|dist|release|docs|tests|bench|examples|profiles)/;
 
-/** The folder with the files of the sources as they are now. */
+/** Returns the folder of a bundle of the current sources, and builds it if necessary. */
 export async function bundledSources() {
-  // FNV-1a: `node:crypto` takes as long to load as all of this.
+  // The hash is FNV-1a, because loading `node:crypto` would take as long as this whole function.
   let sum = 0x811c9dc5;
   const note = (file) => {
     const { mtimeMs, size } = fs.statSync(ROOT + file);
@@ -199,7 +207,7 @@ export async function bundledSources() {
   try {
     fs.renameSync(work, built);
   } catch {
-    // Another command was as quick.
+    // Another command built the same bundle first.
     fs.rmSync(work, { recursive: true });
   }
   const used = use(built);
@@ -207,14 +215,17 @@ export async function bundledSources() {
   return used;
 }
 
-/** A node starts threads and sandboxes from its folder for as long as it lives: a file with its number says so. */
+/**
+ * Marks a bundle as in use with a file named after the process ID. A node starts threads and
+ * sandboxes from its bundle for as long as it runs.
+ */
 function use(built) {
   const mark = join(built, String(process.pid));
   try {
     fs.writeFileSync(mark, '');
     process.once('exit', () => fs.rmSync(mark, { force: true }));
   } catch {
-    // Whoever may not write here removes nothing either.
+    // The cache is read-only for this user.
   }
   return join(built, 'dist');
 }

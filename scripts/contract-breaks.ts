@@ -1,6 +1,6 @@
 /**
- * What a change of the HTTP API would break for programs that use it: `/v1` only grows. Compares two OpenAPI documents: what could be sent has to be taken yet,
- * and what was read has to be there yet.
+ * Compares two OpenAPI documents and finds the changes that would break clients. `/v1` may only
+ * grow: every request that was valid must stay valid, and every response field must remain.
  */
 
 export interface Schema {
@@ -27,25 +27,25 @@ interface Operation {
   readonly requestBody?: { readonly content: Content };
   readonly responses: Readonly<Record<string, { readonly content?: Content }>>;
 }
-/** As much of a document as is compared. */
+/** The part of an OpenAPI document that is compared. */
 export interface Contract {
   readonly paths: Readonly<Record<string, Readonly<Record<string, Operation>>>>;
   readonly components?: { readonly schemas?: Readonly<Record<string, Schema>> };
 }
 
-/** `sent` by programs, or `read` by them. */
+/** Whether clients send a value or read it. */
 type Way = 'sent' | 'read';
 
 const LEAST = ['minimum', 'exclusiveMinimum', 'minLength', 'minItems', 'minProperties'] as const;
 const MOST = ['maximum', 'exclusiveMaximum', 'maxLength', 'maxItems', 'maxProperties'] as const;
 
-/** A line for each thing that worked before and would not any more. */
+/** Returns one line for each breaking change. */
 export function breaksIn(before: Contract, now: Contract): readonly string[] {
   const breaks = Object.entries(before.paths).flatMap(([path, methods]) =>
     Object.entries(methods).flatMap(([method, old]) => {
       const operation = now.paths[path]?.[method];
       const name = `${method.toUpperCase()} ${path}`;
-      if (!operation) return [`${name} is gone`];
+      if (!operation) return [`${name} was removed`];
       return operationBreaks(old, operation).map((each) => `${name}: ${each}`);
     }),
   );
@@ -64,21 +64,23 @@ function operationBreaks(old: Operation, operation: Operation): readonly string[
     all.find((each) => each.name === one.name && each.in === one.in);
   const parameters = before.flatMap((one) => {
     const twin = twinOf(one, now);
-    if (!twin) return [`${one.in} ${one.name} is not taken any more`];
+    if (!twin) return [`${one.in} ${one.name} is no longer accepted`];
     const isHarder =
-      twin.required && !one.required ? [`${one.in} ${one.name} has to be there`] : [];
+      twin.required && !one.required ? [`${one.in} ${one.name} is now required`] : [];
     return [...isHarder, ...schemaBreaks(one.schema, twin.schema, 'sent', `${one.in} ${one.name}`)];
   });
   const added = now.filter((one) => one.required && !twinOf(one, before));
   const [body, newBody] = [old, operation].map(({ requestBody }) => requestBody?.content);
   const responses = Object.entries(old.responses).flatMap(([status, { content }]) => {
     const answer = operation.responses[status];
-    return answer ? contentBreaks(content, answer.content, 'read') : [`status ${status} is gone`];
+    return answer
+      ? contentBreaks(content, answer.content, 'read')
+      : [`status ${status} was removed`];
   });
   return [
     ...parameters,
-    ...added.map((one) => `${one.in} ${one.name} has to be there`),
-    ...(newBody && !body ? ['a body has to be there'] : contentBreaks(body, newBody, 'sent')),
+    ...added.map((one) => `${one.in} ${one.name} is now required`),
+    ...(newBody && !body ? ['a body is now required'] : contentBreaks(body, newBody, 'sent')),
     ...responses,
   ];
 }
@@ -86,10 +88,12 @@ function operationBreaks(old: Operation, operation: Operation): readonly string[
 const contentBreaks = (before: Content = {}, now: Content = {}, way: Way): readonly string[] =>
   Object.entries(before).flatMap(([type, { schema }]) => {
     const twin = now[type];
-    return twin ? schemaBreaks(schema, twin.schema, way, way) : [`${type} is not ${way} any more`];
+    return twin ? schemaBreaks(schema, twin.schema, way, way) : [`${type} can no longer be ${way}`];
   });
 
-/** What fits the narrow one has to fit the wide one. */
+/**
+ * Compares two schemas. A sent value may only be widened, and a read value may only be narrowed.
+ */
 export function schemaBreaks(before: Schema, now: Schema, way: Way, at: string): readonly string[] {
   const [narrow, wide] = way === 'sent' ? [before, now] : [now, before];
   if (wide.anyOf || narrow.anyOf) {
@@ -98,7 +102,7 @@ export function schemaBreaks(before: Schema, now: Schema, way: Way, at: string):
       (way === 'sent' ? schemaBreaks(one, other, way, at) : schemaBreaks(other, one, way, at))
         .length === 0;
     const isSame = some?.every((one) => others?.some((other) => fits(one, other)));
-    return isSame ? [] : [`${at}: other alternatives`];
+    return isSame ? [] : [`${at}: the alternatives changed`];
   }
   const complaints: string[] = [];
   const complain = (isBroken: boolean, why: string): void => {
@@ -106,34 +110,37 @@ export function schemaBreaks(before: Schema, now: Schema, way: Way, at: string):
   };
   complain(
     !isWithin(valuesOf(narrow.type), valuesOf(wide.type)),
-    `type ${before.type} is ${now.type}`,
+    `type changed from ${before.type} to ${now.type}`,
   );
   const words = ({ enum: all, const: one }: Schema) =>
     all ?? (one === undefined ? undefined : [one]);
-  complain(!isWithin(words(narrow), words(wide)), 'other words');
+  complain(!isWithin(words(narrow), words(wide)), 'the allowed values changed');
   if (way === 'sent') {
-    complain(now.pattern !== undefined && now.pattern !== before.pattern, 'another pattern');
+    complain(now.pattern !== undefined && now.pattern !== before.pattern, 'the pattern changed');
     for (const name of [...LEAST, ...MOST]) {
       const [old, bound] = [before, now].map((each) => (each as Record<string, unknown>)[name]);
       const isLeast = (LEAST as readonly string[]).includes(name);
       const isTighter =
         old === undefined || (isLeast ? Number(bound) > Number(old) : Number(bound) < Number(old));
-      complain(bound !== undefined && isTighter, `${name} ${old ?? 'none'} is ${bound}`);
+      complain(
+        bound !== undefined && isTighter,
+        `${name} changed from ${old ?? 'none'} to ${bound}`,
+      );
     }
   }
   complain(
     !isWithin(wide.required ?? [], narrow.required ?? []),
-    way === 'sent' ? 'more has to be there' : 'less is sure to be there',
+    way === 'sent' ? 'more properties are required' : 'fewer properties are guaranteed',
   );
   const isClosed = now.additionalProperties === false;
   complain(
     way === 'sent' && isClosed && before.additionalProperties !== false,
-    'other names are refused',
+    'additional properties are rejected',
   );
   for (const [name, schema] of Object.entries(before.properties ?? {})) {
     const twin = now.properties?.[name];
     if (twin) complaints.push(...schemaBreaks(schema, twin, way, `${at}/${name}`));
-    else complain(way === 'read' || isClosed, `${name} is gone`);
+    else complain(way === 'read' || isClosed, `${name} was removed`);
   }
   const [values, newValues] = [before, now].map(
     (each) => Object.values(each.patternProperties ?? {})[0],
@@ -141,14 +148,17 @@ export function schemaBreaks(before: Schema, now: Schema, way: Way, at: string):
   if (values && newValues) complaints.push(...schemaBreaks(values, newValues, way, `${at}/*`));
   if (before.items && now.items)
     complaints.push(...schemaBreaks(before.items, now.items, way, `${at}[]`));
-  complain(way === 'sent' && !before.items && now.items !== undefined, 'only some items are taken');
+  complain(
+    way === 'sent' && !before.items && now.items !== undefined,
+    'the items are now restricted',
+  );
   return complaints;
 }
 
 const valuesOf = (type: Schema['type']): readonly unknown[] | undefined =>
   type === undefined ? undefined : [type].flat();
 
-/** Undefined: all there are. */
+/** Returns whether `some` is a subset of `all`. An undefined list stands for every value. */
 const isWithin = (
   some: readonly unknown[] | undefined,
   all: readonly unknown[] | undefined,

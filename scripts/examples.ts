@@ -1,4 +1,4 @@
-/** `npm run examples`: runs every numbered example; each checks its own output and fails when that is wrong. */
+/** `npm run examples` runs every numbered example. Each example checks its own output. */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { root, run } from './run.ts';

@@ -1,6 +1,7 @@
 /**
- * `npm run bench -- profile messaging/tell [METRIC]`: one benchmark under clinic flame (https://clinicjs.org), Skein alone. Clinic is
- * fetched by npx when it is wanted; it is no dependency. The flame graph lies in `.clinic/` afterwards.
+ * `npm run bench -- profile messaging/tell [METRIC]` profiles Skein in one benchmark with clinic
+ * flame (https://clinicjs.org) and writes the flame graph to `.clinic/`. Clinic is not a
+ * dependency: npx fetches it on demand.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,7 +11,7 @@ const [wanted = 'messaging/tell', metric] = process.argv.slice(3).filter((word) 
 const name = wanted === 'messaging' || wanted === 'threads' ? `${wanted}/tell` : wanted;
 const file = join('bench', `${name}.ts`);
 if (!existsSync(join(root, file))) {
-  process.stderr.write(`there is no benchmark ${file}\n`);
+  process.stderr.write(`The benchmark ${file} does not exist.\n`);
   process.exit(2);
 }
 const METRICS: Readonly<Record<string, string>> = { 'threads/tell': 'one way, 100 B' };

@@ -1,4 +1,7 @@
-/** The files of a release, from a commit alone: nothing in them says when or where they were made, so anybody can make the same bytes. */
+/**
+ * Builds the files of a release from a commit. They record no build time or location, so the build
+ * is reproducible.
+ */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,7 +13,7 @@ import { keyIdOf, preAuthentication, type SignerKey } from '../skills/index.ts';
 export interface Built {
   readonly version: string;
   readonly commit: string;
-  /** By their names. */
+  /** The contents of each file, by file name. */
   readonly files: ReadonlyMap<string, Buffer>;
 }
 
@@ -26,7 +29,7 @@ function inFolder<T>(work: (folder: string) => T): T {
   }
 }
 
-/** Of one commit of a checkout, in a clone of its own. `test` is given that clone afterwards. */
+/** Builds one commit in a temporary clone, then calls `test` with the path of that clone. */
 export const build = (checkout: string, commit: string, test?: (clone: string) => void): Built =>
   inFolder((clone) => {
     output(clone, 'git', 'clone', '--quiet', checkout, '.');
@@ -57,7 +60,10 @@ interface Lock {
   >;
 }
 
-/** CycloneDX 1.6: what is installed with the package, and what the list of licenses, `bundled`, says is in it. */
+/**
+ * Returns a CycloneDX 1.6 document of the installed dependencies and of the bundled ones, which the
+ * licence list `bundled` names.
+ */
 export function billOfMaterials({ version, packages }: Lock, bundled: string): string {
   const components = Object.entries(packages).flatMap(([path, found]) => {
     const name = path.replace(/^.*node_modules\//, '');
@@ -87,7 +93,10 @@ export function billOfMaterials({ version, packages }: Lock, bundled: string): s
   return `${JSON.stringify(bill, null, 2)}\n`;
 }
 
-/** Writes them into a new folder, with their checksums and the signed statement about all of it. */
+/**
+ * Writes the files into a new folder, with their checksums and a signed in-toto statement that
+ * covers them all.
+ */
 export function writeRelease(
   folder: string,
   { version, commit, files: built }: Built,

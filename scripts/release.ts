@@ -1,10 +1,10 @@
 /**
- * `npm run release -- --key FILE`: builds the last commit twice, each in a clone of its own, compares the two, runs the full tier, and writes the
- * signed release into `release/VERSION`.
+ * `npm run release -- --key FILE` builds the last commit in two separate clones, compares the
+ * builds, runs the full test tier, and writes the signed release to `release/VERSION`.
  *
- *     --key FILE     as `skein skills keygen` makes it
- *     --out FOLDER   another place for it
- *     --untested     without the full tier; the release says so to whoever installs it
+ *     --key FILE     a signing key from `skein skills keygen`
+ *     --out FOLDER   the output folder
+ *     --untested     skips the tests; the release is marked as untested
  */
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -26,35 +26,39 @@ async function release(): Promise<void> {
   const { values } = parseArgs({
     options: { key: { type: 'string' }, out: { type: 'string' }, untested: { type: 'boolean' } },
   });
-  // npm runs its scripts at the top of the checkout.
+  // npm runs scripts in the root of the checkout, so paths are resolved against the caller's
+  // directory.
   const typed = (path: string): string => resolve(process.env.INIT_CWD ?? '.', path);
-  must(values.key, 'it takes --key FILE; npx skein skills keygen FILE makes one');
+  must(values.key, '--key FILE is required. Create a key with: npx skein skills keygen FILE');
   const key = await readSignerKey(typed(values.key ?? ''));
   if (!key.ok) throw new Error(key.error.message);
   const folder = values.out === undefined ? join(root, 'release', VERSION) : typed(values.out);
-  must(/^\d+\.\d+\.\d+$/.test(VERSION), `${VERSION} is no version of three numbers`);
-  must(!existsSync(folder), `${folder} is there already, and a release is not written over`);
+  must(
+    /^\d+\.\d+\.\d+$/.test(VERSION),
+    `the version ${VERSION} does not have the form MAJOR.MINOR.PATCH`,
+  );
+  must(!existsSync(folder), `${folder} already exists, and a release is never overwritten`);
   const changed = output(root, 'git', 'status', '--porcelain', '--untracked-files=no');
-  must(changed === '', `a release is made of a commit, and these are not in it:\n${changed}`);
-  say(`builds ${VERSION} in a clone of its own`);
+  must(changed === '', `these files have uncommitted changes:\n${changed}`);
+  say(`Building ${VERSION} in a fresh clone`);
   const commit = output(root, 'git', 'rev-parse', 'HEAD');
   const first = build(root, commit);
-  say('builds it in another, to compare');
+  say('Building it again in a second clone, for comparison');
   const second = build(root, commit, (cwd) => {
     if (values.untested) return;
-    say('runs the full tier there');
+    say('Running the full test tier in the second clone');
     execFileSync('npm', ['run', 'drill', '--', 'tier', 'full'], { cwd, stdio: 'inherit' });
   });
   for (const [name, bytes] of first.files)
-    must(second.files.get(name)?.equals(bytes), `${name} is not the same in two builds`);
+    must(second.files.get(name)?.equals(bytes), `${name} differs between the two builds`);
   writeRelease(folder, first, { key: key.value, isTested: !values.untested });
-  say(`two builds of ${first.commit.slice(0, 12)} are equal; the release is in ${folder}`);
-  say(`its key is ${keyText(key.value.publicKey)}`);
+  say(`Two builds of ${first.commit.slice(0, 12)} are identical. The release is in ${folder}`);
+  say(`Public key: ${keyText(key.value.publicKey)}`);
 }
 
 await release().catch((thrown: unknown) => {
   process.stderr.write(
-    `no release: ${thrown instanceof Error ? thrown.message : reasonOf(thrown)}\n`,
+    `Release failed: ${thrown instanceof Error ? thrown.message : reasonOf(thrown)}\n`,
   );
   process.exit(1);
 });

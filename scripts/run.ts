@@ -1,4 +1,4 @@
-/** Runs one program after another with its output shown, and stops at the first that fails. */
+/** Runs a program with its output shown, and exits this process if the program fails. */
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 

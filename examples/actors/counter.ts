@@ -1,4 +1,4 @@
-// An actor for a worker thread has a module of its own, which is loaded there.
+// An actor that runs on a worker thread needs its own module, which that thread imports.
 import { defineActor } from 'skein';
 
 export const counter = defineActor({
@@ -10,7 +10,7 @@ export const counter = defineActor({
       return state.count;
     },
     fail: () => {
-      throw new Error('a defect');
+      throw new Error('deliberate failure');
     },
   },
 });

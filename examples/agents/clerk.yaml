@@ -1,4 +1,4 @@
-# Knows what it was told in earlier runs, and forgets what is true no longer.
+# An agent that recalls facts from earlier runs and forgets outdated ones.
 #   npx skein run examples/agents/clerk.yaml --input '{"said":"Where do I send the pallets?"}' --effects examples/agents/effects.yaml
 plan: ask the clerk
 grants: { llm: { models: [small] }, memory: { agents: [clerk] } }
@@ -13,7 +13,7 @@ steps:
       messages:
         - role: system
           content: |-
-            You are the clerk of a small company. Remember what will matter later. You know this:
+            You are the clerk of a small company. Remember facts that will matter later. Known facts:
             ${steps.known.text}
         - { role: user, content: "${input.said}" }
     tools:

@@ -1,4 +1,4 @@
-# Takes a customer in, from what they have sent: opens their account and writes to them, when somebody has read the letter.
+# Onboards a customer: reads their documents, opens an account, and sends a welcome letter once a user approves it.
 #   npx skein run examples/agents/onboarding.yaml examples/agents/documents/* --effects examples/agents/effects.yaml
 plan: onboard a customer
 grants: { llm: { models: [small] }, kv: true, notify: { channels: [customers] } }
@@ -13,8 +13,8 @@ steps:
     input:
       model: small
       prompt: >-
-        A company wants to be our customer. Read what they have sent, open their account, and write the letter that welcomes them.
-        Say in it what we still need from them, and answer what they ask.
+        A company wants to become our customer. Read its documents, open its account, and write a welcome letter.
+        In the letter, list the information that we still need and answer the company's questions.
       schema:
         type: object
         properties:
@@ -24,16 +24,16 @@ steps:
     tools:
       - skill: text_search
         name: search_documents
-        description: Finds passages in what the customer has sent.
+        description: Searches the customer's documents.
         input: { texts: "${steps.documents}", limit: 5, excerptCharacters: 2000 }
       - ./open_account
     turns: 10
-    retry: { attempts: 10, minMs: 1000, maxMs: 60000 } # some five minutes without its model
+    retry: { attempts: 10, minMs: 1000, maxMs: 60000 } # tolerates a model outage of about five minutes
   - id: agreed
     skill: signal
     input:
       name: letter
-      question: 'May this letter leave? "send" sends it, anything else does not. ${steps.onboard.value.letter}'
+      question: 'Send this letter? Answer "send" to send it, or anything else to discard it. ${steps.onboard.value.letter}'
       within: 3d
   - id: write
     skill: notify

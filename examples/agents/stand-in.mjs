@@ -1,9 +1,12 @@
-/** The model of these examples: it speaks as real ones do, and knows its part by heart. */
+/**
+ * A mock model for these examples. It serves a real provider's HTTP API and returns scripted
+ * answers.
+ */
 import { pathToFileURL } from 'node:url';
 
-/** One turn of the onboarding, by what its tools have given so far. */
+/** Returns the onboarding agent's next response, given the tool results so far. */
 export function onboard({ results }) {
-  const [registration, wishes, opened] = results;
+  const [registration, requests, opened] = results;
   if (!registration)
     return {
       calls: ['company, seats, tax number', 'begin, invoices, question'].map((query) => ({
@@ -11,7 +14,7 @@ export function onboard({ results }) {
         input: { query },
       })),
     };
-  const text = [...registration, ...wishes].map(({ excerpt }) => excerpt).join('\n');
+  const text = [...registration, ...requests].map(({ excerpt }) => excerpt).join('\n');
   const company = /Company: (.+)/.exec(text)?.[1] ?? 'unknown';
   const seats = Number(/(\d+) seats/.exec(text)?.[1] ?? 1);
   if (!opened) return { calls: [{ tool: 'open_account', input: { company, seats } }] };
@@ -19,7 +22,7 @@ export function onboard({ results }) {
   return JSON.stringify({ account: opened.account, subject: `Welcome, ${company}`, letter });
 }
 
-/** One turn of the weekly report. */
+/** Returns the report agent's next response, given the tool results so far. */
 export function report({ results }) {
   const [regions, items] = results;
   if (!regions)
@@ -31,10 +34,13 @@ export function report({ results }) {
     };
   const total = regions.reduce((sum, { sum: each }) => sum + each, 0);
   const lines = regions.toReversed().map(({ group, sum }) => `- ${group}: ${sum}`);
-  return `We sold for ${total}.\n${lines.join('\n')}\nThe best item is ${items.at(-1)?.group}.`;
+  return `Total sales: ${total}.\n${lines.join('\n')}\nThe best-selling item is ${items.at(-1)?.group}.`;
 }
 
-/** One turn of the clerk, and its judgement of what is true no longer. */
+/**
+ * Returns the clerk's next response. A request without tools comes from `remember`, which asks for
+ * the facts that are outdated.
+ */
 export function clerk({ text, tools, results }) {
   if (tools.length === 0) return /^(\d+)\. .*to gate 3/m.exec(text)?.[1] ?? 'none';
   const said = text.split('\n').findLast((line) => line !== '') ?? '';
@@ -43,8 +49,8 @@ export function clerk({ text, tools, results }) {
   return `As far as I know: ${/^- (.*)$/m.exec(text)?.[1] ?? 'nothing.'}`;
 }
 
-/** By what it is asked. */
-export function plays(asked) {
+/** Chooses the script that matches the request. */
+export function respond(asked) {
   if (asked.tools.includes('calculate')) return report(asked);
   const isClerk = asked.tools.includes('remember') || asked.text.includes('The new fact:');
   return isClerk ? clerk(asked) : onboard(asked);
@@ -52,6 +58,6 @@ export function plays(asked) {
 
 if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) {
   const { startModelServer } = await import('skein/testing');
-  const { url } = await startModelServer(plays, { port: 4141 });
-  console.log(`a model that knows its part listens at ${url}`);
+  const { url } = await startModelServer(respond, { port: 4141 });
+  console.log(`The mock model is listening on ${url}`);
 }

@@ -1,4 +1,4 @@
-# A step that another node does, and that is checked before it is used.
+# Runs a step on another node and verifies the result before using it.
 plan: away
 input: { name: Ada }
 steps:

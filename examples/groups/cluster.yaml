@@ -1,5 +1,5 @@
 # skein up -f examples/groups/cluster.yaml
-# Three nodes in two groups on this machine. Without `nats` they share a nats-server of their own.
+# Three nodes in two groups on this machine. Without a `nats` setting, Skein starts a nats-server for them.
 cluster: shop
 groups:
   - name: workers

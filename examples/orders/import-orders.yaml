@@ -1,4 +1,4 @@
-# A stranger's CSV is read behind the wall; what came of it is written by code of your own, with a driver of PostgreSQL.
+# Parses an untrusted CSV file in the sandbox, then writes the rows to PostgreSQL with a trusted, unsandboxed skill.
 plan: import orders
 grants: { secret: { names: [orders_db], reveal: true } }
 steps:

@@ -1,4 +1,4 @@
-# Counts any text or CSV files, a call for each piece of at most 1 MiB, and writes one report.
+# Counts the words in text or CSV files, with one call for each chunk of up to 1 MiB, and writes one report.
 #   npx skein run examples/plans/report.yaml README.md docs/*.md --out report.md
 plan: report on files
 input:

@@ -1,11 +1,10 @@
 #!/usr/bin/env python3
-"""Teaches: the wire between Skein nodes, in a language that is not JavaScript. See docs/wire.md.
+"""An independent implementation of Skein's wire format. See docs/internals/wire.md.
 
-    python3 examples/python/wire.py            checks every vector, both ways
+    python3 examples/python/wire.py            encodes and decodes every test vector
 
-Node IDs, session keys and MACs need nothing but hashlib and hmac. Python's standard library has neither ed25519 nor X25519: the
-bytes that a hello signs are put together and compared, the signature itself is left to a library that has it, and the shared
-secret of the exchange is taken from the vector.
+Node IDs, session keys and MACs need only hashlib and hmac. Python's standard library lacks Ed25519 and X25519, so this script
+checks the bytes that a hello signs but not the signature, and it takes the shared secret of the key exchange from the vector.
 """
 import base64
 import hashlib
@@ -21,7 +20,7 @@ MESSAGE = struct.Struct("<BBxxIIIIId")
 
 
 def pack(value):
-    """The core of msgpack, always in its shortest form, with numbers as JavaScript has them."""
+    """Encodes the core MessagePack types in their shortest form, with JavaScript's number semantics."""
     if value is None:
         return b"\xc0"
     if isinstance(value, bool):
@@ -79,7 +78,7 @@ SCALARS = {
 
 
 def unpack(data, at=0):
-    """One value, and where the next begins."""
+    """Returns one decoded value and the offset of the next."""
     code, at = data[at], at + 1
     if code < 0x80:
         return code, at
@@ -124,7 +123,7 @@ def write_packet(head, body):
 
 
 def read_frame(data):
-    """The messages of a frame, with names put in the place of their numbers."""
+    """Returns the messages of a frame, with interned names resolved."""
     names, messages, at = {0: None}, [], 0
     while at < len(data):
         kind, flags, size, target, kind_of, sender, ask, left_ms = MESSAGE.unpack_from(data, at)
@@ -152,26 +151,26 @@ def node_id(public_key):
 
 
 def signed_bytes(packet, subject):
-    """What the signature of a hello is over, on the subject that it was received on."""
+    """Returns the bytes that a hello's signature covers, which include the subject it arrived on."""
     return b"skein hello 2\0" + subject.encode() + b"\0" + packet[:-SIGNATURE_BYTES]
 
 
 def two_keys(chaining, given):
-    """`HKDF(chaining_key, input, 2)` in the words of Noise."""
+    """`HKDF(chaining_key, input, 2)` as the Noise specification defines it."""
     extracted = hmac.digest(chaining, given, "sha256")
     first = hmac.digest(extracted, b"\1", "sha256")
     return first, hmac.digest(extracted, first + b"\2", "sha256")
 
 
 def common_version(ends):
-    """The highest that both speak."""
+    """Returns the highest wire version that both ends support."""
     version = min(end["wire"][1] for end in ends)
     assert version >= max(end["wire"][0] for end in ends), "no version in common"
     return version
 
 
 def packet_key(shared, ends, sender):
-    """The key for packets of `sender`, one of the two ends of a session, and the hash that goes with each."""
+    """Returns the key for the packets that `sender` sends in a session, and the handshake hash."""
     version = common_version(ends)
     prologue = b"skein session %d\0" % version
     initiator, responder = sorted(ends, key=lambda end: end["id"])
@@ -186,7 +185,7 @@ def packet_key(shared, ends, sender):
 
 
 def check_encrypted(sealed, packet, number):
-    """What can be read without AES, which the standard library has not: the head, the number, and that the rest is as long."""
+    """Checks the header, the packet number and the length. The standard library has no AES to decrypt the rest."""
     assert sealed[: HEAD.size] == packet[: HEAD.size] and sealed[HEAD.size : len(packet)] != packet[HEAD.size :]
     assert len(sealed) == len(packet) + 8 + MAC_BYTES
     assert struct.unpack_from(">Q", sealed, len(packet))[0] == number
@@ -208,7 +207,7 @@ def check_authentic(vectors):
 
 
 def check_gossip(vector):
-    """What members say of themselves and claim of others. The signature, the last 64 bytes, is over the domain and the rest."""
+    """Checks the statements in a gossip message. The last 64 bytes of each are a signature over the domain and the body."""
     message = bytes.fromhex(vector["message"])
     ping, end = unpack(message)
     assert end == len(message) and ping["kind"] == "ping" and pack(ping) == message, vector
@@ -236,7 +235,7 @@ def main():
     check_authentic(vectors)
     check_gossip(vectors["gossip"])
     counts = {name: len(vectors[name]) for name in ("bodies", "packets", "frames", "nodes", "hellos", "sealed")}
-    print("all vectors are equal, both ways:", json.dumps(counts))
+    print("all vectors match in both directions:", json.dumps(counts))
 
 
 if __name__ == "__main__":

@@ -93,7 +93,7 @@ function valueShapeOf(value: Argument | Option, isRequired: boolean): ValueShape
 export function commandBreaks(before: CommandLine, now: CommandLine): readonly string[] {
   return Object.entries(before).flatMap(([name, was]) => {
     const is = now[name];
-    if (!is) return [`${name} is gone`];
+    if (!is) return [`${name} was removed`];
     return [...argumentBreaks(was, is), ...flagBreaks(was, is)].map((each) => `${name} ${each}`);
   });
 }
@@ -101,7 +101,7 @@ export function commandBreaks(before: CommandLine, now: CommandLine): readonly s
 function argumentBreaks(was: CommandShape, is: CommandShape): readonly string[] {
   const kept = was.arguments.flatMap((old, at) => {
     const current = is.arguments[at];
-    return (current ? valueBreaks(old, current) : ['is gone']).map(
+    return (current ? valueBreaks(old, current) : ['was removed']).map(
       (each) => `argument ${at + 1} ${each}`,
     );
   });
@@ -112,7 +112,7 @@ function argumentBreaks(was: CommandShape, is: CommandShape): readonly string[] 
 function flagBreaks(was: CommandShape, is: CommandShape): readonly string[] {
   const kept = Object.entries(was.flags).flatMap(([flag, old]) => {
     const current = is.flags[flag];
-    if (!current) return [`${flag} is gone`];
+    if (!current) return [`${flag} was removed`];
     const changed = (['takes', 'short', 'variable'] as const)
       .filter((aspect) => old[aspect] !== undefined && old[aspect] !== current[aspect])
       .map((aspect) => `changed: ${aspect} was ${old[aspect]}`);

@@ -16,7 +16,7 @@ export const GUARDS: Readonly<Record<keyof Surface, Guard>> = {
   errors: (before, now) =>
     Object.entries(before.errors).flatMap(([code, facts]) => {
       const current = now.errors[code];
-      if (!current) return [`${code} is gone`];
+      if (!current) return [`${code} was removed`];
       return Object.entries(facts)
         .filter(([name, value]) => current[name as keyof typeof facts] !== value)
         .map(([name, value]) => `${code}: ${name} was ${value}`);
@@ -28,6 +28,6 @@ export const GUARDS: Readonly<Record<keyof Surface, Guard>> = {
     const known = new Set([...now.names.variables, ...ofFlags, ...now.names.metrics]);
     return [...before.names.variables, ...before.names.metrics]
       .filter((name) => !known.has(name))
-      .map((name) => `${name} is gone`);
+      .map((name) => `${name} was removed`);
   },
 };

@@ -19,7 +19,7 @@ export interface Surface {
   readonly commands: CommandLine;
   /** The `paths` and `components` of the OpenAPI document. */
   readonly http: Contract;
-  /** The JSON Schema of each kind of file that people write. */
+  /** The JSON Schema of each kind of file that users write. */
   readonly files: Readonly<Record<string, Schema>>;
   readonly errors: Readonly<Record<string, ErrorFacts>>;
   readonly names: { readonly variables: readonly string[]; readonly metrics: readonly string[] };

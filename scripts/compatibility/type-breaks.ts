@@ -8,7 +8,7 @@ import type { CallShape, ObjectShape, TypeGraph, TypeRef, TypeShape } from './ty
 type Direction = 'passed' | 'received';
 
 interface Break {
-  /** The way from the compared type to the break, such as `(0).cluster.name`. */
+  /** The path from the compared type to the break, such as `(0).cluster.name`. */
   readonly path: string;
   readonly what: string;
   /** One changed type is reachable in many ways, and is reported once. */
@@ -115,7 +115,7 @@ class Comparison {
       Object.hasOwn(was.properties, name) && !was.optional?.includes(name);
     const properties = Object.entries(was.properties).flatMap(([name, old]) => {
       const current = Object.hasOwn(is.properties, name) ? is.properties[name] : undefined;
-      if (current === undefined) return [broken('is gone', `.${name}`)];
+      if (current === undefined) return [broken('was removed', `.${name}`)];
       return below(`.${name}`, this.compare(old, current, direction));
     });
     const demanded = Object.keys(is.properties)
@@ -145,7 +145,7 @@ class Comparison {
   #call(was: CallShape, is: CallShape, direction: Direction): Breaks {
     const parameters = was.parameters.flatMap((old, at) => {
       const current = is.parameters[at];
-      if (current === undefined) return [broken('is gone', `(${at})`)];
+      if (current === undefined) return [broken('was removed', `(${at})`)];
       return below(`(${at})`, this.compare(old, current, opposite(direction)));
     });
     const needsMore = direction === 'received' && is.required > was.required;

@@ -58,7 +58,8 @@ export class Release {
   ): Promise<Answer[]> {
     const output = this.start(...args, '--json');
     const [code] = await once(output.child, 'close');
-    // On a busy machine a node can miss the first sign of life, before the command has done anything.
+    // On a busy machine a node can miss the first liveness check. The command has done nothing yet,
+    // so a retry is safe.
     if (output.stdout.includes('NODE_UNRESPONSIVE')) return this.lines(args, expectedCode, parse);
     if (code !== expectedCode)
       throw new Error(`skein ${args.join(' ')}: exit ${code}\n${output.stdout}${output.stderr}`);

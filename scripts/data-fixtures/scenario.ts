@@ -1,4 +1,7 @@
-/** Makes a release store one of everything that it can store, and records what it then says about that data. */
+/**
+ * Makes a release store one of every kind of data, and records what the release then reports about
+ * it.
+ */
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -34,7 +37,7 @@ export async function play(scenario: Scenario): Promise<Answer> {
     ...(isGroup ? ['--nodes', '3', '--cluster', 'shop'] : []),
     ...(format === 1 ? ['--policy', 'data/policy.cedar'] : []),
   );
-  await waitFor('it is ready', () => {
+  await waitFor('the node is ready', () => {
     if (up.child.exitCode !== null) throw new Error(`skein up failed: ${up.stdout}${up.stderr}`);
     return /Ctrl-C (ends|to stop)/.test(up.stdout);
   });
@@ -50,7 +53,8 @@ export async function play(scenario: Scenario): Promise<Answer> {
   await release.ask('actors', 'ask', 'tally', 'alarm', 'arm', String(TIMER_MS), ...DATA);
   if (format > 1) await release.ask('run', 'sleep.yaml', '--detach', ...DATA);
   const answers = await recordAnswers(scenario);
-  // A single node is killed, so that its fixture has write-ahead logs. A group stops in order.
+  // A single node is killed, so that its fixture has write-ahead logs. A group shuts down
+  // gracefully.
   up.child.kill(isGroup ? 'SIGINT' : 'SIGKILL');
   await once(up.child, 'close');
   if (Date.now() - armedAtMs >= TIMER_MS) throw new Error('The timers fired. Run this again.');
@@ -155,7 +159,7 @@ async function askForApprovals({ release }: Scenario): Promise<void> {
     const input = JSON.stringify({ key: 'invoice', value: amount + 1 });
     const run = release.start('run', 'payer', '--input', input, ...DATA);
     const ended = once(run.child, 'close');
-    const { approval } = await waitFor('an approval waits', async () =>
+    const { approval } = await waitFor('an approval is pending', async () =>
       (await release.ask('approvals', 'ls', ...DATA)).find(
         ({ state }: Answer) => state === 'waiting',
       ),

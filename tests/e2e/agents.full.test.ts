@@ -58,7 +58,7 @@ notify:\n  team: { url: 'http://127.0.0.1:${port}/', privateAddresses: true }\n`
     await start();
   }
   const value = await reportOf(disturbed);
-  expect(value).toContain('We sold for 766.');
+  expect(value).toContain('Total sales: 766.');
   // The first answer was on record; the second was under way.
   expect(model.asked.map(({ results }) => results.length)).toEqual([0, 2, 2]);
   expect([mails.length, new Set(mails).size]).toEqual([2, 1]);

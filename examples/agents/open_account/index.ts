@@ -18,7 +18,7 @@ export default async function openAccount(
   const known = accounts[company];
   if (known) return known;
   const account = `A-${1001 + Object.keys(accounts).length}`;
-  // Another run may have been faster. Then this fails with KEY_CHANGED, and is tried again.
+  // If another run wrote first, this call fails with KEY_CHANGED and the step is retried.
   await ctx.kv.set('accounts', { ...accounts, [company]: { account, seats } }, { revision });
   return { account, seats };
 }

@@ -1,7 +1,7 @@
 import pg from 'pg';
 import type { Handler } from './skill-types.d.ts';
 
-/** The process of a skill without the sandbox stays from call to call, and its connections with it. */
+/** An unsandboxed skill's process is reused between calls, so its connection pool is too. */
 let pool: pg.Pool | undefined;
 
 export default (async (orders, ctx) => {
@@ -9,7 +9,8 @@ export default (async (orders, ctx) => {
   const db = await pool.connect();
   try {
     await db.query('begin');
-    // The same call may come again, when nobody heard how it ended. What it has done is done.
+    // A call whose outcome was lost is retried with the same `callId`. Recording the ID makes the
+    // inserts idempotent.
     const { rowCount } = await db.query(
       'insert into calls (id) values ($1) on conflict do nothing',
       [ctx.callId],

@@ -4,7 +4,7 @@ import { testSkill } from 'skein/testing';
 import skill from './index.ts';
 import manifest from './skill.json' with { type: 'json' };
 
-test('sends nothing unless the signer is granted', async () => {
+test('sends nothing without a grant for the signer', async () => {
   const input = { root: '0'.repeat(64) };
   const { result } = await testSkill({ skill, manifest, input, grants: {} });
   assert.equal(result.ok || result.error.code, 'CAPABILITY_DENIED');

@@ -1,6 +1,9 @@
 import type { Handler } from './skill-types.d.ts';
 
-/** Gives the hash of a transaction from the signer's first account to itself, whose data is the root. */
+/**
+ * Sends a transaction from the signer's first account to itself, with the root as its data, and
+ * returns the transaction hash.
+ */
 export default (async ({ root }, ctx) => {
   const call = async (method: string, ...params: readonly object[]) => {
     const { body } = await ctx.http.request({

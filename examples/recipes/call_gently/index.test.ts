@@ -4,7 +4,7 @@ import { testSkill } from 'skein/testing';
 import skill from './index.ts';
 import manifest from './skill.json' with { type: 'json' };
 
-test('waits for its turn', async () => {
+test('waits until the rate limiter allows the call', async () => {
   let asked = 0;
   const grants = { actor: { kinds: ['limiter'] }, http: { hosts: ['api.example.com'] } };
   const fakes = { actor: () => ++asked === 3, http: () => ({ body: 'hello' }) };

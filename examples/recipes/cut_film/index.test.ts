@@ -24,10 +24,10 @@ const made = spawnSync('ffmpeg', [
   'sine=duration=3',
   film,
 ]);
-const skip = made.error ? 'there is no ffmpeg here' : false;
+const skip = made.error ? 'ffmpeg is not installed' : false;
 const run = (input: object) => testSkill({ skill, manifest, input });
 
-test('gives pictures, and sound for speech recognition', { skip }, async () => {
+test('extracts frames, and audio for speech recognition', { skip }, async () => {
   const { result } = await run({ film, pictures: [0, 2], sound: { from: 1, seconds: 1 } });
   assert(result.ok);
   const { pictures, sound } = result.value as { pictures: string[]; sound: string };
@@ -36,11 +36,13 @@ test('gives pictures, and sound for speech recognition', { skip }, async () => {
     ['\xff\xd8', '\xff\xd8'],
   );
   assert.notEqual(pictures[0], pictures[1]);
-  // A second of 16,000 values of two bytes, and what stands before them.
+  // One second is 16,000 samples of two bytes each, plus the WAV header.
   assert.equal(Math.round(Buffer.from(sound, 'base64').length / 1_000), 32);
 });
 
-test('says what is not there, and reads no file that a film names', { skip }, async () => {
+test('fails past the end of the video, and does not follow a playlist to other files', {
+  skip,
+}, async () => {
   const late = await run({ film, pictures: [9] });
   assert.match(JSON.stringify(late.result), /nothing at 9 seconds/);
   const list = join(folder, 'list.mp4');

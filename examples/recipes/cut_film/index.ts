@@ -3,7 +3,7 @@ import { promisify } from 'node:util';
 import type { Handler } from './skill-types.d.ts';
 
 const run = promisify(execFile);
-/** Of a playlist in disguise ffmpeg would read whatever files it names. */
+/** Playlist formats are excluded: ffmpeg would read any file that a disguised playlist names. */
 const FORMATS = 'mov,matroska,avi,mpegts,mp3,wav,ogg,flac,aac';
 
 export default (async ({ film, pictures = [], sound }) => {

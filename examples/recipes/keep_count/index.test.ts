@@ -4,7 +4,7 @@ import { testSkill } from 'skein/testing';
 import skill from './index.ts';
 import manifest from './skill.json' with { type: 'json' };
 
-test('goes on from what earlier runs have left', async () => {
+test('increments the count that earlier runs stored', async () => {
   const fakes = { kv: { tea: 4 } };
   const { result, kv } = await testSkill({
     skill,

@@ -4,7 +4,7 @@ import { testActor } from 'skein/testing';
 import { actor } from './index.ts';
 import manifest from './skill.json' with { type: 'json' };
 
-test('gives two turns a minute', async () => {
+test('allows two calls per minute', async () => {
   const limiter = await testActor({ actor, manifest });
   const take = async () => (await limiter.ask('take', { perMinute: 2 })).result;
   const replies = [await take(), await take(), await take()];

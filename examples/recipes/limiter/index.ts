@@ -5,7 +5,8 @@ export const actor: Actor = {
   receive: {
     take(state, { perMinute }, ctx) {
       if (state.taken >= perMinute) return false;
-      // The first of a minute sets the end of it; the reminder comes though the actor has left memory, or its node is gone.
+      // The first call starts a one-minute window. The reminder fires even if the actor is
+      // passivated or its node fails.
       if (state.taken === 0) ctx.remind('refill', { afterMs: 60_000 });
       state.taken++;
       return true;

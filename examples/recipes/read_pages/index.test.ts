@@ -10,7 +10,7 @@ const secrets = { orders: { value: 'a token of mine', hosts: ['api.example.com']
 const run = (http: (request: { url: string }) => object) =>
   testSkill({ skill, manifest, input: { url: FIRST }, grants, fakes: { http, secrets } });
 
-test('reads to the last page, and waits when the API says so', async () => {
+test('reads every page and honours Retry-After', async () => {
   let isBusy = true;
   const { result, lines } = await run(({ url }) => {
     if (url === FIRST) return { json: { orders: [{ id: 1 }], next: `${FIRST}?page=2` } };
@@ -24,7 +24,7 @@ test('reads to the last page, and waits when the API says so', async () => {
   assert.equal(lines.length, 1);
 });
 
-test('gives up when it is busy for ever', async () => {
+test('fails after five attempts when the API stays unavailable', async () => {
   const { result, calls } = await run(() => ({ status: 503 }));
   assert.equal(result.ok, false);
   assert.equal(calls.filter(({ name }) => name === 'http.request').length, 5);

@@ -8,15 +8,15 @@ interface Page {
 const TRIES = 5;
 
 export default (async ({ url }, ctx) => {
-  /** The node fills the token in: nothing of it is to be seen here. */
+  /** The node inserts the token into the request, so the skill never sees it. */
   const headers = { authorization: { secret: 'orders', prefix: 'Bearer ' } };
   const read = async (page: string): Promise<Page> => {
     for (let tries = 1; ; tries++) {
-      const { status, body, headers: said } = await ctx.http.request({ url: page, headers });
+      const { status, body, headers: received } = await ctx.http.request({ url: page, headers });
       if (status === 200) return JSON.parse(body);
       const isBusy = status === 429 || status >= 500;
-      if (!isBusy || tries === TRIES) throw new Error(`${page} answered with ${status}`);
-      const waitMs = Number(said['retry-after'] ?? 0) * 1_000 || 100 * 2 ** tries;
+      if (!isBusy || tries === TRIES) throw new Error(`${page} returned HTTP ${status}`);
+      const waitMs = Number(received['retry-after'] ?? 0) * 1_000 || 100 * 2 ** tries;
       ctx.log.info('the API is busy', { status, waitMs });
       await new Promise((due) => setTimeout(due, waitMs));
     }

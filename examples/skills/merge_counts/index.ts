@@ -31,7 +31,7 @@ export default function mergeCounts({ pieces }: { pieces: Piece[] }): string {
     '|---|---|---|---|---|',
     ...rows,
     '',
-    `Most frequent words of the pieces: ${top.map(([word, count]) => `${word} (${count})`).join(', ')}.`,
+    `Most frequent words: ${top.map(([word, count]) => `${word} (${count})`).join(', ')}.`,
     '',
   ].join('\n');
 }
