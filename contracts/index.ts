@@ -108,6 +108,7 @@ export type {
   WhileAway,
 } from './ports.ts';
 export { escapeLoneSurrogates, printable } from './printable.ts';
+export { isSameResult } from './same-result.ts';
 export {
   commandLineOf,
   flagOf,

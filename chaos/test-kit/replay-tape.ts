@@ -1,7 +1,7 @@
 /**
  * Replays a recorded skill run. The same input and effect log must produce the same output bytes.
  */
-import { canonicalJson } from '../../contracts/index.ts';
+import { canonicalJson, isSameResult } from '../../contracts/index.ts';
 import type { SkillHandler } from './skill-host.ts';
 import { runSkill, type SkillRecording, type SkillRun } from './skill-run.ts';
 
@@ -44,10 +44,9 @@ export async function replayTape(
   const { seed, startWallMs } = tape;
   const replay = { skill, manifest, input, grants, tape, seed, startWallMs, fakes: {} };
   const run = await runSkill(replay);
-  const [recorded, replayed] = [textOf(result), textOf(run.result)];
-  if (recorded === replayed) return run;
-  const [then, now] = [recorded, replayed].map((text) => text.slice(0, SHOWN_CHARACTERS));
-  throw new ReplayDiffered(then ?? '', now ?? '', run);
+  if (isSameResult(run.result, result)) return run;
+  const shown = (each: SkillRun['result']) => textOf(each).slice(0, SHOWN_CHARACTERS);
+  throw new ReplayDiffered(shown(result), shown(run.result), run);
 }
 
 const textOf = (result: SkillRecording['result']): string =>

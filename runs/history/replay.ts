@@ -5,13 +5,11 @@
 
 import { contractOf, resourcesOf } from '../../actors/index.ts';
 import {
-  canonicalJson,
   failure,
+  isSameResult,
   type Json,
   type Result,
-  type SkeinError,
   type SkillPackage,
-  skeinError,
 } from '../../contracts/index.ts';
 import { grantsPolicy, type RunQueue, type Sandbox } from '../../sandbox/index.ts';
 import { seedOf } from '../engine/attempt.ts';
@@ -143,31 +141,6 @@ export function whyNotReplayable(
       'the effect log was not stored: it was too long, or it is on the node that executed the call',
     );
   return input.ok ? undefined : input;
-}
-
-/**
- * A failure's message is rendered again from its details, because the template may have been
- * reworded since the run was recorded.
- */
-function isSameResult(now: Result<Json>, recorded: Result<Json>): boolean {
-  if (now.ok) return recorded.ok && canonicalJson(now.value) === canonicalJson(recorded.value);
-  if (recorded.ok || recorded.error.code !== now.error.code) return false;
-  if (recorded.error.message === now.error.message) return true;
-  try {
-    return currentMessageOf(recorded.error) === currentMessageOf(now.error);
-  } catch {
-    // A recording is a file, and its details may not fit the template.
-    return false;
-  }
-}
-
-/** Leaves out the hint that the sandbox appends to a ReferenceError, which may be reworded too. */
-function currentMessageOf(error: SkeinError): string {
-  if (error.code !== 'SKILL_THREW') return skeinError(error.code, error.details).message;
-  const { details } = error as SkeinError<'SKILL_THREW'>;
-  if (details.name !== 'ReferenceError') return skeinError('SKILL_THREW', details).message;
-  const message = details.message.replace(/^(\w+ is not defined): .*/s, '$1');
-  return skeinError('SKILL_THREW', { ...details, message }).message;
 }
 
 /**

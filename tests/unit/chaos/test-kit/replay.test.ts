@@ -44,6 +44,17 @@ describe('replayTape', () => {
     expect((await replayTape(busy, kept)).result).toEqual(recording.result);
   });
 
+  it('accepts a recorded failure whose message has since been reworded', async () => {
+    const failing = (message: string) => () => {
+      throw new RangeError(message);
+    };
+    const { recording } = await testSkill({ skill: failing('no tea') });
+    const error = { ...recording.result.error, message: 'an earlier wording: no tea' };
+    const earlier = { ...recording, result: { ok: false, error } };
+    expect((await replayTape(failing('no tea'), earlier)).result).toEqual(recording.result);
+    await expect(replayTape(failing('no milk'), earlier)).rejects.toThrow(ReplayDiffered);
+  });
+
   it('detects a skill that keeps state between runs', async () => {
     let runs = 0;
     const skill = () => ++runs;
