@@ -36,7 +36,7 @@ const ENTRIES = [
  * These packages are not bundled, because they have native code or locate their own files at run
  * time.
  */
-const APART = [
+const EXTERNAL_PACKAGES = [
   '@cedar-policy/cedar-wasm',
   '@opentelemetry/sdk-node',
   'esbuild',
@@ -112,7 +112,7 @@ export async function bundleInto(dist, more = []) {
     platform: 'node',
     target: 'node24',
     chunkNames: 'chunks/[name]-[hash]',
-    external: APART,
+    external: EXTERNAL_PACKAGES,
     plugins: [ownUrls],
     banner: { js: BANNER },
     keepNames: true,
@@ -178,9 +178,9 @@ async function writeBuiltIns(dist) {
 
 /** The cache of bundles in a checkout. */
 const BUILT = join(ROOT, '.built');
-const KEPT = 10;
+const BUNDLES_KEPT = 10;
 /** Top-level entries that contain no source of the package. */
-const OTHERS = /^(\.|node_modules|dist|release|docs|tests|bench|examples|profiles)/;
+const NOT_SOURCE = /^(\.|node_modules|dist|release|docs|tests|bench|examples|profiles)/;
 
 /** Returns the folder of a bundle of the current sources, and builds it if necessary. */
 export async function bundledSources() {
@@ -193,7 +193,7 @@ export async function bundledSources() {
       sum = Math.imul(sum ^ facts.charCodeAt(at), 0x01000193);
   };
   for (const name of fs.readdirSync(ROOT).sort()) {
-    if (OTHERS.test(name)) continue;
+    if (NOT_SOURCE.test(name)) continue;
     if (/\.(ts|js|json)$/.test(name)) note(name);
     else if (fs.statSync(join(ROOT, name)).isDirectory())
       for (const file of fs.readdirSync(join(ROOT, name), { recursive: true, encoding: 'utf8' }))
@@ -244,6 +244,6 @@ function isAlive(pid) {
 function removeOldest() {
   const ageOf = (name) => fs.statSync(join(BUILT, name), { throwIfNoEntry: false })?.mtimeMs ?? 0;
   const byAge = fs.readdirSync(BUILT).sort((a, b) => ageOf(b) - ageOf(a));
-  for (const old of byAge.slice(KEPT).map((name) => join(BUILT, name)))
+  for (const old of byAge.slice(BUNDLES_KEPT).map((name) => join(BUILT, name)))
     if (!isUsed(old)) fs.rmSync(old, { recursive: true, force: true });
 }

@@ -34,10 +34,22 @@ export interface Contract {
 }
 
 /** Whether clients send a value or read it. */
-type Way = 'sent' | 'read';
+type Direction = 'sent' | 'read';
 
-const LEAST = ['minimum', 'exclusiveMinimum', 'minLength', 'minItems', 'minProperties'] as const;
-const MOST = ['maximum', 'exclusiveMaximum', 'maxLength', 'maxItems', 'maxProperties'] as const;
+const LOWER_BOUNDS = [
+  'minimum',
+  'exclusiveMinimum',
+  'minLength',
+  'minItems',
+  'minProperties',
+] as const;
+const UPPER_BOUNDS = [
+  'maximum',
+  'exclusiveMaximum',
+  'maxLength',
+  'maxItems',
+  'maxProperties',
+] as const;
 
 /** Returns one line for each breaking change. */
 export function breaksIn(before: Contract, now: Contract): readonly string[] {
@@ -85,7 +97,11 @@ function operationBreaks(old: Operation, operation: Operation): readonly string[
   ];
 }
 
-const contentBreaks = (before: Content = {}, now: Content = {}, way: Way): readonly string[] =>
+const contentBreaks = (
+  before: Content = {},
+  now: Content = {},
+  way: Direction,
+): readonly string[] =>
   Object.entries(before).flatMap(([type, { schema }]) => {
     const twin = now[type];
     return twin ? schemaBreaks(schema, twin.schema, way, way) : [`${type} can no longer be ${way}`];
@@ -94,7 +110,12 @@ const contentBreaks = (before: Content = {}, now: Content = {}, way: Way): reado
 /**
  * Compares two schemas. A sent value may only be widened, and a read value may only be narrowed.
  */
-export function schemaBreaks(before: Schema, now: Schema, way: Way, at: string): readonly string[] {
+export function schemaBreaks(
+  before: Schema,
+  now: Schema,
+  way: Direction,
+  at: string,
+): readonly string[] {
   const [narrow, wide] = way === 'sent' ? [before, now] : [now, before];
   if (wide.anyOf || narrow.anyOf) {
     const [some, others] = [narrow, wide].map((schema) => schema.anyOf ?? [schema]) as Schema[][];
@@ -117,9 +138,9 @@ export function schemaBreaks(before: Schema, now: Schema, way: Way, at: string):
   complain(!isWithin(words(narrow), words(wide)), 'the allowed values changed');
   if (way === 'sent') {
     complain(now.pattern !== undefined && now.pattern !== before.pattern, 'the pattern changed');
-    for (const name of [...LEAST, ...MOST]) {
+    for (const name of [...LOWER_BOUNDS, ...UPPER_BOUNDS]) {
       const [old, bound] = [before, now].map((each) => (each as Record<string, unknown>)[name]);
-      const isLeast = (LEAST as readonly string[]).includes(name);
+      const isLeast = (LOWER_BOUNDS as readonly string[]).includes(name);
       const isTighter =
         old === undefined || (isLeast ? Number(bound) > Number(old) : Number(bound) < Number(old));
       complain(

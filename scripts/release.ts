@@ -17,9 +17,9 @@ import { keyText } from '../transport/index.ts';
 import { build, output, writeRelease } from './release-files.ts';
 import { root } from './run.ts';
 
-const say = (line: string): void => void process.stdout.write(`${line}\n`);
-const must = (isSo: unknown, otherwise: string): void => {
-  if (!isSo) throw new Error(otherwise);
+const print = (line: string): void => void process.stdout.write(`${line}\n`);
+const check = (condition: unknown, message: string): void => {
+  if (!condition) throw new Error(message);
 };
 
 async function release(): Promise<void> {
@@ -28,32 +28,33 @@ async function release(): Promise<void> {
   });
   // npm runs scripts in the root of the checkout, so paths are resolved against the caller's
   // directory.
-  const typed = (path: string): string => resolve(process.env.INIT_CWD ?? '.', path);
-  must(values.key, '--key FILE is required. Create a key with: npx skein skills keygen FILE');
-  const key = await readSignerKey(typed(values.key ?? ''));
+  const resolvePath = (path: string): string => resolve(process.env.INIT_CWD ?? '.', path);
+  check(values.key, '--key FILE is required. Create a key with: npx skein skills keygen FILE');
+  const key = await readSignerKey(resolvePath(values.key ?? ''));
   if (!key.ok) throw new Error(key.error.message);
-  const folder = values.out === undefined ? join(root, 'release', VERSION) : typed(values.out);
-  must(
+  const folder =
+    values.out === undefined ? join(root, 'release', VERSION) : resolvePath(values.out);
+  check(
     /^\d+\.\d+\.\d+$/.test(VERSION),
     `the version ${VERSION} does not have the form MAJOR.MINOR.PATCH`,
   );
-  must(!existsSync(folder), `${folder} already exists, and a release is never overwritten`);
+  check(!existsSync(folder), `${folder} already exists, and a release is never overwritten`);
   const changed = output(root, 'git', 'status', '--porcelain', '--untracked-files=no');
-  must(changed === '', `these files have uncommitted changes:\n${changed}`);
-  say(`Building ${VERSION} in a fresh clone`);
+  check(changed === '', `these files have uncommitted changes:\n${changed}`);
+  print(`Building ${VERSION} in a fresh clone`);
   const commit = output(root, 'git', 'rev-parse', 'HEAD');
   const first = build(root, commit);
-  say('Building it again in a second clone, for comparison');
+  print('Building it again in a second clone, for comparison');
   const second = build(root, commit, (cwd) => {
     if (values.untested) return;
-    say('Running the full test tier in the second clone');
+    print('Running the full test tier in the second clone');
     execFileSync('npm', ['run', 'drill', '--', 'tier', 'full'], { cwd, stdio: 'inherit' });
   });
   for (const [name, bytes] of first.files)
-    must(second.files.get(name)?.equals(bytes), `${name} differs between the two builds`);
+    check(second.files.get(name)?.equals(bytes), `${name} differs between the two builds`);
   writeRelease(folder, first, { key: key.value, isTested: !values.untested });
-  say(`Two builds of ${first.commit.slice(0, 12)} are identical. The release is in ${folder}`);
-  say(`Public key: ${keyText(key.value.publicKey)}`);
+  print(`Two builds of ${first.commit.slice(0, 12)} are identical. The release is in ${folder}`);
+  print(`Public key: ${keyText(key.value.publicKey)}`);
 }
 
 await release().catch((thrown: unknown) => {
