@@ -1,5 +1,5 @@
 /** Compares a release's baseline with today's surface. Each function returns one line for each break. */
-import { breaksIn, schemaBreaks } from '../contract-breaks.ts';
+import { breaksIn, schemaBreaks } from '../../compatibility/contract-breaks.ts';
 import { commandBreaks } from './command-line.ts';
 import type { Surface } from './surface.ts';
 

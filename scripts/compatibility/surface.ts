@@ -3,7 +3,7 @@ import { existsSync, globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Command } from 'commander';
-import type { Contract, Schema } from '../contract-breaks.ts';
+import type { Contract, Schema } from '../../compatibility/contract-breaks.ts';
 import { type CommandLine, describeCommands } from './command-line.ts';
 import { type EntryPoint, readTypeGraph, type TypeGraph } from './type-graph.ts';
 
