@@ -69,15 +69,15 @@ describe('a planted break is found', () => {
   });
 
   it.each([
-    ['.requireSigned is gone', 'skein type NodeOptions', without('requireSigned')],
+    ['.requireSigned was removed', 'skein type NodeOptions', without('requireSigned')],
     ['.region is now required', 'skein type NodeOptions', withMember('region', 'string')],
     ['.threads can no longer be number', 'skein type NodeOptions', withMember('threads', 'string')],
-    ['.execute is gone', 'skein type SkeinNode', without('execute')],
+    ['.execute was removed', 'skein type SkeinNode', without('execute')],
     ['.id was string and is number', 'skein type SkeinNode', withMember('id', 'number')],
-    ['.fork is gone', 'skein/client type SkeinClient', without('fork')],
-    ['.kv is gone', 'skein/skill type SkillContext', without('kv')],
+    ['.fork was removed', 'skein/client type SkeinClient', without('fork')],
+    ['.kv was removed', 'skein/skill type SkillContext', without('kv')],
     ['needs 1 arguments, not 0', 'skein/testing value testSystem', withCall({ required: 1 })],
-    ['plan(0) is gone', 'skein/plan value plan', withCall({ parameters: [] })],
+    ['plan(0) was removed', 'skein/plan value plan', withCall({ parameters: [] })],
   ])('%s', (expected, exported, change) => {
     expect(breaksAfter(exported, change)).toContainEqual(expect.stringContaining(expected));
   });

@@ -17,7 +17,7 @@ export const ACCEPTED: Readonly<Record<string, readonly RegExp[]>> = {
     /^ClusterFileSchema\/groups\[\]\/limits\/jitless: maxItems none is 1000$/,
     // These members became optional in 7ea7b46b, for cases that the first release did not have.
     /^skein value planFor\(\)\.value\.steps<0>\.verify\.(replicas|quorum) was number and is undefined$/,
-    /\.error\.details\.(service is gone|limit was number and is undefined)$/,
+    /\.error\.details\.(service was removed|limit was number and is undefined)$/,
     // Virtual actors never call `room`, so an earlier implementation of the shared state still runs.
     /\.openState\(\)<0>\.value\.room is now required$/,
   ],

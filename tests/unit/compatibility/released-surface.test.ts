@@ -42,8 +42,8 @@ describe('a planted break is found', () => {
   );
 
   it.each<[string, keyof Surface, readonly (string | number)[], unknown]>([
-    ['skein skills add is gone', 'commands', ['skein skills add'], undefined],
-    ['skein up --threads is gone', 'commands', threads, undefined],
+    ['skein skills add was removed', 'commands', ['skein skills add'], undefined],
+    ['skein up --threads was removed', 'commands', threads, undefined],
     ['variable was SKEIN_THREADS', 'commands', [...threads, 'variable'], 'SKEIN_WORKERS'],
     ['takes was a value', 'commands', [...threads, 'takes'], 'nothing'],
     ['--threads refuses 16', 'commands', [...threads, 'accepts'], ['1']],
@@ -51,15 +51,15 @@ describe('a planted break is found', () => {
     ['short was -f', 'commands', ['skein up', 'flags', '--file', 'short'], undefined],
     ['--new is now required', 'commands', ['skein up', 'flags', '--new'], { isRequired: true }],
     ['argument 2 takes only one value', 'commands', ['skein run', 'arguments', 1], {}],
-    ['argument 1 is gone', 'commands', ['skein trace', 'arguments'], []],
+    ['argument 1 was removed', 'commands', ['skein trace', 'arguments'], []],
     ['needs another argument', 'commands', ['skein up', 'arguments'], [{ isRequired: true }]],
-    ['threads is gone', 'files', [...group, 'threads'], undefined],
-    ['maximum 16 is 8', 'files', [...group, 'threads', 'maximum'], 8],
-    ['llm/*: url is gone', 'files', [...model, anyName, 'properties', 'url'], undefined],
-    ['HALTED is gone', 'errors', ['HALTED'], undefined],
+    ['threads was removed', 'files', [...group, 'threads'], undefined],
+    ['maximum changed from 16 to 8', 'files', [...group, 'threads', 'maximum'], 8],
+    ['llm/*: url was removed', 'files', [...model, anyName, 'properties', 'url'], undefined],
+    ['HALTED was removed', 'errors', ['HALTED'], undefined],
     ['PLAN_INVALID: exitCode was 2', 'errors', ['PLAN_INVALID', 'exitCode'], 1],
-    ['skein_runs_total is gone', 'names', ['metrics'], []],
-    ['SKEIN_SECRET_ is gone', 'names', ['variables'], []],
+    ['skein_runs_total was removed', 'names', ['metrics'], []],
+    ['SKEIN_SECRET_ was removed', 'names', ['variables'], []],
   ])('%s', (expected, guard, path, value) => {
     expect(breaksAfter(guard, path, value)).toContainEqual(expect.stringContaining(expected));
   });
@@ -69,7 +69,7 @@ describe('a planted break is found', () => {
       for (const method of Object.keys(methods)) {
         const paths = { ...now.http.paths, [path]: {} };
         const breaks = GUARDS.http(baseline, { ...now, http: { ...now.http, paths } });
-        expect(breaks).toContain(`${method.toUpperCase()} ${path} is gone`);
+        expect(breaks).toContain(`${method.toUpperCase()} ${path} was removed`);
       }
   });
 });
