@@ -47,7 +47,13 @@ export function startMainThread(
     spans.add(batch);
     measure?.(batch);
   };
-  const tracing = ports.startTracing({ thread: 'main', ...ports, onSpans });
+  const tracing = ports.startTracing({
+    thread: 'main',
+    clock: ports.clock,
+    timers: ports.timers,
+    random: ports.random,
+    onSpans,
+  });
   const system = new ActorSystem({ node, epoch: firstEpoch, ports, log });
   ports.equip?.(system);
   const tree = treeOf(system, ports.restartLimit);

@@ -12,7 +12,9 @@ const main: ThreadMain = (start) => {
   const log = createLog({ ...logging, clock: ports.clock, bindings });
   const tracing = startTracing({
     thread,
-    ...ports,
+    clock: ports.clock,
+    timers: ports.timers,
+    random: ports.random,
     onSpans: (spans) => postControl(control, { kind: 'spans', spans }),
   });
   return runWorkerThread(start, {

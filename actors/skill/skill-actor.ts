@@ -120,7 +120,8 @@ export default skillActor;
 /** The real process implementation, subject to the faults injected into this process. */
 const PROCESSES = breakableProcesses(realProcesses);
 const HTTP = breakableServices(realHttpClient, {
-  ...realPorts,
+  timers: realPorts.timers,
+  random: realPorts.random,
   hit: faultHit,
   faults: () => activeFaults().services,
 });

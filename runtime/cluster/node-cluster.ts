@@ -33,7 +33,20 @@ export class NodeCluster {
     this.#cluster = cluster;
     this.#parts = parts;
     const members = () => this.members();
-    this.delegation = startDelegation({ ...parts, members, takesWork: () => this.#takesWork });
+    this.delegation = startDelegation({
+      kv: parts.kv,
+      policy: parts.policy,
+      key: parts.key,
+      system: parts.system,
+      pool: parts.pool,
+      registry: parts.registry,
+      capacity: parts.capacity,
+      tasksMax: parts.tasksMax,
+      guards: parts.guards,
+      operatorOf: parts.operatorOf,
+      members,
+      takesWork: () => this.#takesWork,
+    });
   }
 
   get name(): string {

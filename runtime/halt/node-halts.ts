@@ -120,7 +120,9 @@ export class NodeHalts implements HaltControl {
     this.#parts = parts;
     this.#killSwitch = new KillSwitch({
       key,
-      ...ports,
+      clock: ports.clock,
+      timers: ports.timers,
+      random: ports.random,
       log: system.log,
       dataDir: dataDir === 'memory' ? undefined : dataDir,
       audit: auditTo(journal, system.log),
@@ -160,7 +162,8 @@ export class NodeHalts implements HaltControl {
         trusts: this.#trusts,
         leaseMs,
         log: system.log,
-        ...ports,
+        clock: ports.clock,
+        timers: ports.timers,
         openState: () => cluster.openState('halts', system.log),
       });
       await this.#channel.firstRead();
@@ -226,7 +229,14 @@ export class NodeHalts implements HaltControl {
     const isLocal = record.order?.reach === 'local';
     const nodes = isLocal ? [self] : [...new Set([...known, ...named])];
     const trusts = this.#trusts;
-    const collecting = { system, killSwitch: this.#killSwitch, ...ports, timeoutMs, trusts };
+    const collecting = {
+      system,
+      killSwitch: this.#killSwitch,
+      clock: ports.clock,
+      timers: ports.timers,
+      timeoutMs,
+      trusts,
+    };
     const confirmations = await collectReceipts(record, nodes, collecting);
     return { record, confirmations };
   }

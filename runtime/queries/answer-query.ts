@@ -109,7 +109,12 @@ async function answer(query: Query, parts: QueryParts): Promise<Result<unknown>>
     case 'last-outcome':
     case 'audit':
     case 'audit-summary':
-      return answerFromJournal(query, { ...parts, pause: () => parts.runs.pause() });
+      return answerFromJournal(query, {
+        dataDir: parts.dataDir,
+        journal: parts.journal,
+        runs: parts.runs,
+        pause: () => parts.runs.pause(),
+      });
     case 'skills':
       return success(allowedSkills(parts, query.profile));
     case 'memories': {
@@ -123,7 +128,12 @@ async function answer(query: Query, parts: QueryParts): Promise<Result<unknown>>
     case 'agents':
       return parts.node.memories.agents(query.tenant);
     case 'explain':
-      return explain(query, { ...parts, pause: () => parts.runs.pause() });
+      return explain(query, {
+        journal: parts.journal,
+        rules: parts.rules,
+        node: parts.node,
+        pause: () => parts.runs.pause(),
+      });
     case 'simulate': {
       const request = readRequest(query.request);
       return request.ok ? forecast(request.value, parts.simulated) : request;

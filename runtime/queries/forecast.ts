@@ -133,11 +133,16 @@ export async function forecast(
       ...quoted(step, skill, prepared.value, parts.options),
       asks: [
         ...fails,
-        ...decisionsFor(skill, prepared.value, { ...parts, tenant: request.tenant }, step.input),
+        ...decisionsFor(
+          skill,
+          prepared.value,
+          { rules: parts.rules, tenant: request.tenant },
+          step.input,
+        ),
         ...toolsOf(step).flatMap((tool) => {
           const used = skills.get(tool.skill) as SkillPackage;
           const { name } = used.manifest;
-          const who = { ...parts, tenant: request.tenant };
+          const who = { rules: parts.rules, tenant: request.tenant };
           const asks = decisionsFor(used, prepared.value, who, tool.input);
           return asks.map(({ call, ...said }) => ({
             ...said,

@@ -11,15 +11,12 @@
  * into the keys. There is no forward secrecy: a cluster's leaked secret key exposes the requests
  * that it received earlier.
  */
-import { createHash, hkdfSync, timingSafeEqual } from 'node:crypto';
+
+import { hkdfSync, timingSafeEqual } from 'node:crypto';
 import type { Random } from '../../contracts/index.ts';
-import {
-  type ExchangeKey,
-  exchangeKeyOf,
-  newExchangeKey,
-  sharedSecret,
-} from '../sessions/session-keys.ts';
+import { type ExchangeKey, newExchangeKey, sharedSecret } from '../sessions/session-keys.ts';
 import { keyText, type NodeKey, nodeKeyOf, parseKeyText } from './node-key.ts';
+import { x25519KeyOf, x25519PublicKeyOf } from './x25519.ts';
 
 /**
  * The key that identifies a cluster to its peer clusters. It is used for signing and key agreement.
@@ -40,9 +37,7 @@ export interface Envelope {
 /** Derives a cluster's key from a secret 32-byte seed. */
 export function peerKeyOf(seed: Uint8Array): PeerKey {
   const key = nodeKeyOf(seed);
-  // The Ed25519 scalar (RFC 8032, 5.1.5) is also a valid X25519 private key.
-  const scalar = createHash('sha512').update(seed).digest().subarray(0, 32);
-  return { ...key, text: keyText(key.publicKey), exchange: exchangeKeyOf(scalar) };
+  return { ...key, text: keyText(key.publicKey), exchange: x25519KeyOf(seed) };
 }
 
 /**
@@ -95,18 +90,6 @@ function keysOf(context: string, shared: () => readonly Uint8Array[]) {
   }
 }
 
-const PRIME = 2n ** 255n - 19n;
-
-/**
- * Converts an Ed25519 public key to X25519: u = (1 + y) / (1 - y), RFC 7748, 4.1.
- * @throws if the key is invalid.
- */
-function toX25519(key: string): Uint8Array {
-  const bytes = Buffer.from(parseKeyText(key) ?? []).reverse();
-  const y = (BigInt(`0x${bytes.toString('hex')}`) % 2n ** 255n) % PRIME;
-  let [u, power] = [1n + y, PRIME + 1n - y];
-  // Division is multiplication by the divisor to the power p - 2.
-  for (let rest = PRIME - 2n; rest > 0n; rest >>= 1n, power = (power * power) % PRIME)
-    if (rest & 1n) u = (u * power) % PRIME;
-  return Buffer.from(u.toString(16).padStart(64, '0'), 'hex').reverse();
-}
+/** @throws if the text is not a key */
+const toX25519 = (key: string): Uint8Array =>
+  x25519PublicKeyOf(parseKeyText(key) ?? new Uint8Array());

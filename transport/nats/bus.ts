@@ -29,7 +29,9 @@ export async function connectNats(options: NatsOptions): Promise<Result<NatsBus>
 /** Applies the network faults that are injected into this process. */
 const withInjectedFaults = (bus: NatsBus, from: string): NatsBus =>
   toxicBus(bus, {
-    ...realPorts,
+    clock: realPorts.clock,
+    timers: realPorts.timers,
+    random: realPorts.random,
     from,
     toxics: () => activeFaults().links,
     hit: (what) => faultHit(`packets ${what}`),

@@ -86,7 +86,11 @@ export async function dialNats(options: NatsOptions): Promise<Result<Nats>> {
   const { url, name, isPatient = false, isEchoed = false } = options;
   const shown = withoutPassword(url);
   const key = options.keySeed && nodeKeyOf(options.keySeed);
-  const authenticator = credentialsOf({ ...options, ...(key ? { key } : {}) });
+  const authenticator = credentialsOf({
+    url: options.url,
+    credsFile: options.credsFile,
+    ...(key ? { key } : {}),
+  });
   if (!authenticator.ok) return authenticator;
   // A managed server may learn of a new member slightly later than the member does.
   const attempts = key && !options.credsFile && !isPatient ? AUTH_ATTEMPTS : 1;
