@@ -8,13 +8,13 @@ export const ACCEPTED: Readonly<Record<string, readonly RegExp[]>> = {
     /^skein node --label refuses (?!.*zone=a)/,
     /^skein runs --limit refuses 0 5000 65535 65536 99\.5$/,
     /^skein validate --dead-letters refuses 99\.5$/,
-    /^ClusterFileSchema\/groups\[\]\/labels: maxProperties none is 32$/,
-    /^PlanSchema\/steps\[\]\/place\/labels\/\*: another pattern$/,
+    /^ClusterFileSchema\/groups\[\]\/labels: maxProperties changed from none to 32$/,
+    /^PlanSchema\/steps\[\]\/place\/labels\/\*: the pattern changed$/,
     // A host that is empty or a URL never granted anything.
-    /^(Ceiling|Manifest|Plan)Schema\/\w+\/http\/hosts\[\]: (another pattern|minLength none is 1|maxLength none is 300)$/,
+    /^(Ceiling|Manifest|Plan)Schema\/\w+\/http\/hosts\[\]: (the pattern changed|minLength changed from none to 1|maxLength changed from none to 300)$/,
     // A name has one line of at most 4,096 characters, and there are at most 1,000.
-    /^ClusterFileSchema\/groups\[\]\/limits\/(policy|effects|secrets|jitless\[\]): another pattern$/,
-    /^ClusterFileSchema\/groups\[\]\/limits\/jitless: maxItems none is 1000$/,
+    /^ClusterFileSchema\/groups\[\]\/limits\/(policy|effects|secrets|jitless\[\]): the pattern changed$/,
+    /^ClusterFileSchema\/groups\[\]\/limits\/jitless: maxItems changed from none to 1000$/,
     // These members became optional in 7ea7b46b, for cases that the first release did not have.
     /^skein value planFor\(\)\.value\.steps<0>\.verify\.(replicas|quorum) was number and is undefined$/,
     /\.error\.details\.(service was removed|limit was number and is undefined)$/,
