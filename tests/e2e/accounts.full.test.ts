@@ -1,4 +1,6 @@
-/** Accounts, disputes and promotions as an operator has them: by commands, with real nodes, one of which lies. */
+/**
+ * Accounts, disputes and promotions through the CLI, on real nodes. One node returns false results.
+ */
 import { execFileSync } from 'node:child_process';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -25,7 +27,9 @@ const write = (name: string, value: unknown): string => {
   writeFileSync(at(name), JSON.stringify(value));
   return at(name);
 };
-/** What a command on that data directory prints last, as JSON. */
+/**
+ * Returns a function that runs a command on the data directory and parses its last line as JSON.
+ */
 const commandsOn = (data: string) => async (words: string) => {
   const { stdout } = await skein([...words.split(' '), '--json'], at(data));
   return JSON.parse(stdout.trim().split('\n').at(-1) ?? '');
@@ -37,7 +41,7 @@ const hledger = await findProgram({
 });
 
 withNats.it(
-  'a lie that is found late is taken back, charged once, and judged again by a stranger',
+  'a false result that is detected late is compensated, fined once, and verifiable by a third party',
   async () => {
     const [ask, stranger] = [commandsOn('keeper'), commandsOn('empty')];
     const terms = write('terms.json', {
@@ -73,7 +77,7 @@ withNats.it(
       );
     const [stake, earned] = [`stake:${eve.id}`, `earned:${eve.id}`];
 
-    expect((await ask(`run ${plan('Ada')}`)).error.message).toContain(`${stake} has 0`);
+    expect((await ask(`run ${plan('Ada')}`)).error.message).toContain(`${stake} holds 0`);
     expect(await ask('accounts')).toEqual([{ account: stake, balance: '0', operator: 'eve' }]);
     await ask(`accounts deposit ${stake} 200`);
     expect((await ask(`run ${plan('Ada')}`)).error.code).toBe('FUNDS_SHORT');
@@ -106,12 +110,12 @@ withNats.it(
     });
     expect((await ask(`run ${sure}`)).error.code).toBe('ANSWER_DOUBTED');
     const revoked = (run: string) =>
-      until('the run has failed after all', async () => {
+      until('the run has been revoked', async () => {
         const report = valueIn(await client.post<RunReport>('/v1/queries', { kind: 'run', run }));
         return report.run.code === 'ANSWER_REVOKED' && report;
       });
     await revoked(plain.runId);
-    await until('all lies are found', async () => (await ask('dispute')).length === 4);
+    await until('all false results are detected', async () => (await ask('dispute')).length === 4);
     expect(await client.post(`/v1/runs/${plain.runId}/fork`, { by: 'ada' })).toMatchObject({
       value: { kept: [] },
     });
@@ -180,7 +184,7 @@ withNats.it(
 );
 
 withNats.it(
-  'the nodes of a group share a transfer, and book it once',
+  'the nodes of a group share a transfer and post it once',
   async () => {
     const ask = commandsOn('group');
     const { up, ended } = await startSkeinUp(at('group'), [
@@ -216,22 +220,25 @@ withNats.it(
   400_000,
 );
 
-it.skipIf(!hledger.ok)('hledger accepts an export, and none with a transfer changed', async () => {
-  const ask = commandsOn('alone');
-  await ask('run hello --input {"name":"Ada"}');
-  await ask('accounts deposit tenant:a 9007199254740993 --note a;date:never|b');
-  await ask('accounts transfer tenant:a treasury 77');
-  const [{ file }] = await ask(`accounts export ${at('plain')}`);
-  const journal = readFileSync(file.replace(/books$/, 'journal'), 'utf8');
-  const check = (input: string) =>
-    execFileSync(valueIn(hledger), ['-f', '-', 'check', '--strict'], { input, stdio: 'pipe' });
-  check(journal);
-  expect(() => check(journal.replace('  77 ', '  78 ').replace('-77 ', '-78 '))).toThrow(
-    /assertion/,
-  );
-});
+it.skipIf(!hledger.ok)(
+  'hledger accepts an export, and rejects it after a transfer is changed',
+  async () => {
+    const ask = commandsOn('alone');
+    await ask('run hello --input {"name":"Ada"}');
+    await ask('accounts deposit tenant:a 9007199254740993 --note a;date:never|b');
+    await ask('accounts transfer tenant:a treasury 77');
+    const [{ file }] = await ask(`accounts export ${at('plain')}`);
+    const journal = readFileSync(file.replace(/books$/, 'journal'), 'utf8');
+    const check = (input: string) =>
+      execFileSync(valueIn(hledger), ['-f', '-', 'check', '--strict'], { input, stdio: 'pipe' });
+    check(journal);
+    expect(() => check(journal.replace('  77 ', '  78 ').replace('-77 ', '-78 '))).toThrow(
+      /assertion/,
+    );
+  },
+);
 
-it('a name stands for the version that receipts show to be better, and for any earlier one again', async () => {
+it('a skill name resolves to the version that run receipts show to be better, and can be rolled back', async () => {
   const ask = commandsOn('versions');
   const { up, ended } = await startSkeinUp(at('versions'), ['--threads', '1']);
   const sources = {

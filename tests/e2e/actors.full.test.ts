@@ -1,4 +1,6 @@
-/** What somebody types who has an actor in a package: asked while a node runs and without one, the same state each time. */
+/**
+ * An actor from a package keeps the same state whether or not a node is running when it is called.
+ */
 import { afterAll, expect, it } from 'vitest';
 import { dataDir, finished, skein, startSkein } from '../support/skein-command.ts';
 import { until } from '../support/until.ts';
@@ -8,7 +10,7 @@ afterAll(() => data.remove());
 
 const ask = (...args: readonly string[]) => skein(['actors', 'ask', 'basket', ...args], data.path);
 
-it('keeps the basket over commands, a node and its end', async () => {
+it('keeps actor state across commands, a running node and a kill of that node', async () => {
   expect((await skein(['skills', 'add', 'examples/skills/basket'], data.path)).code).toBe(0);
   const two = await ask('ada', 'add', '{"item":"tea","count":2}');
   expect(two).toMatchObject({ code: 0, stdout: '2\n' });

@@ -1,4 +1,7 @@
-/** An agent whose node is killed in the middle, twice: it goes on, asks its model nothing that it has answered, and sends one mail. */
+/**
+ * An agent's node is killed twice mid-run. The agent resumes, repeats no answered model request,
+ * and sends one mail.
+ */
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -13,10 +16,10 @@ const data = dataDir();
 afterAll(data.remove);
 const AGENT = ['examples/agents/weekly-report.yaml', 'examples/agents/figures/sales.csv'];
 
-it('writes the same report as one that nobody disturbs', async () => {
+it('writes the same report as an uninterrupted run', async () => {
   let { up }: Partial<Up> = {};
   const kill = (): void => void up?.kill('SIGKILL');
-  /** What is under way when it happens is lost. */
+  /** The node is killed once during each of these requests, which loses the response. */
   const troubles = new Set(['model', 'mail']);
   const model = await startModelServer((asked) => {
     if (asked.results.length > 0 && troubles.delete('model')) kill();
@@ -51,7 +54,7 @@ notify:\n  team: { url: 'http://127.0.0.1:${port}/', privateAddresses: true }\n`
   const disturbed = await run();
   for (const trouble of ['model', 'mail']) {
     await until(
-      `the node dies of its ${trouble}`,
+      `the node is killed during the ${trouble} request`,
       () => up?.exitCode !== null || up.signalCode !== null,
     );
     expect(troubles.has(trouble)).toBe(false);
@@ -59,7 +62,8 @@ notify:\n  team: { url: 'http://127.0.0.1:${port}/', privateAddresses: true }\n`
   }
   const value = await reportOf(disturbed);
   expect(value).toContain('Total sales: 766.');
-  // The first answer was on record; the second was under way.
+  // The first response was in the event history. The second was in flight, so it is requested
+  // again.
   expect(model.asked.map(({ results }) => results.length)).toEqual([0, 2, 2]);
   expect([mails.length, new Set(mails).size]).toEqual([2, 1]);
 

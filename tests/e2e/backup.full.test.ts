@@ -1,4 +1,7 @@
-/** `skein backup` of a data directory in use: what waited there goes on from the copy, on other ports and without the original. */
+/**
+ * `skein backup` of a data directory in use. A waiting run resumes from the copy, on other ports
+ * and without the original.
+ */
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
@@ -25,9 +28,9 @@ async function drill(name: string, more: readonly string[]): Promise<void> {
   const begun = await skein(['run', plan, '--detach', '--json'], data);
   const [run] = /run-\w+/.exec(begun.stdout) ?? [];
   if (run === undefined) throw new Error(begun.stderr);
-  await until('it waits', async () => {
+  await until('the run is waiting', async () => {
     const { stdout } = await skein(['runs', '--state', 'waiting'], data);
-    return stdout.includes(run) && stdout.includes('waits for signal go until');
+    return stdout.includes(run) && stdout.includes('waiting for signal go until');
   });
 
   const busy = Array.from({ length: 3 }, () =>
@@ -35,7 +38,7 @@ async function drill(name: string, more: readonly string[]): Promise<void> {
   );
   expect(await skein(['backup', copy], data)).toMatchObject({ code: 0 });
   const inside = await skein(['backup', join(data, 'copy')], data);
-  expect(inside.stderr).toContain('inside the folder');
+  expect(inside.stderr).toContain('the target is inside the data directory');
   const again = await skein(['backup', copy], data);
   expect(again.stderr).toContain('FILE_UNWRITABLE');
   await Promise.all(busy);
@@ -45,7 +48,7 @@ async function drill(name: string, more: readonly string[]): Promise<void> {
 
   const send = async () =>
     expect((await skein(['runs', 'signal', run, 'go', '1'], copy)).code).toBe(0);
-  // While nobody runs there, a node keeps it for its next start; a group does not.
+  // A stopped single node stores the signal for its next start. A stopped group does not.
   const isKept = more.length === 0;
   if (isKept) await send();
   const second = await startSkeinUp(copy, []);
@@ -53,11 +56,15 @@ async function drill(name: string, more: readonly string[]): Promise<void> {
   expect((await skein(['runs', 'follow', run], copy)).stdout).toContain('Hello, you!');
   second.up.kill('SIGINT');
   await second.ended;
-  // And of one that nobody uses.
+  // A stopped data directory can be backed up too.
   const stopped = join(home.path, `${name}-stopped`);
   expect(await skein(['backup', stopped], copy)).toMatchObject({ code: 0 });
   expect(readdirSync(stopped)).toContain('node.key');
 }
 
-it('of a node', () => drill('one', []), TEST_MS);
-withNats.it('of a group', () => drill('group', ['--nodes', '2', '--threads', '1']), TEST_MS);
+it('restores a node from a backup', () => drill('one', []), TEST_MS);
+withNats.it(
+  'restores a group from a backup',
+  () => drill('group', ['--nodes', '2', '--threads', '1']),
+  TEST_MS,
+);

@@ -1,4 +1,7 @@
-/** Every fault on a group of three real nodes: its symptom is absent before, seen by another process, and gone afterwards. */
+/**
+ * Injects every fault into a group of three real nodes. Its symptom must be absent before, visible
+ * to another process, and gone afterwards.
+ */
 import type { ChildProcess } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -47,10 +50,10 @@ withNats.describe('on a group of three nodes', { timeout: 240_000 }, () => {
     data.remove();
   });
 
-  it.each(names)('%s causes its symptom, and is undone', expectSymptom);
+  it.each(names)('%s causes its symptom and is reverted', expectSymptom);
 
   it('passes paused-nodes with no failed run, because the other nodes take the work', async () => {
-    await until('all is well', isWell, 60_000);
+    await until('the group is healthy', isWell, 60_000);
     const args = ['chaos', 'run', 'paused-nodes', '--yes', '--seed', '7', '--for', '7s', '--json'];
     expect(JSON.parse((await skein(args, data.path)).stdout)).toMatchObject({
       verdict: 'passed',
@@ -59,7 +62,7 @@ withNats.describe('on a group of three nodes', { timeout: 240_000 }, () => {
     });
   });
 
-  it('is named in the status of its node, and in the trace of a run that met it', async () => {
+  it("shows a fault in the node's status and in the trace of an affected run", async () => {
     const world = worldOf('status');
     world.disk('n-1' as NodeId).faults.stallMs = 100;
     await world.sync();
@@ -67,16 +70,16 @@ withNats.describe('on a group of three nodes', { timeout: 240_000 }, () => {
     expect((await skein(['status'], data.path)).stdout).toContain(
       'n1: faults are injected into its disk',
     );
-    const traced = await until('the trace is whole', async () => {
+    const traced = await until('the trace is complete', async () => {
       const { stdout } = await skein(['trace', correlationId], data.path);
-      return stdout.includes('Meanwhile') && stdout;
+      return stdout.includes('Faults were being injected') && stdout;
     });
     expect(traced.replaceAll('\n', ' ')).toContain(
-      'faults were injected on purpose into n1: its disk',
+      'Faults were being injected at the time: n1: its disk',
     );
     await world.end();
-    // Nodes tell their supervisor four times a second.
-    await until('the status says nothing of faults any more', async () => {
+    // Nodes report to their supervisor every 250 ms.
+    await until('the status shows no faults', async () => {
       const { stdout } = await skein(['status'], data.path);
       return stdout.includes('3 of 3 nodes ready') && !stdout.includes('faults');
     });
@@ -96,28 +99,28 @@ withNats.describe('on a group of three nodes', { timeout: 240_000 }, () => {
     );
   };
 
-  it('ends by itself when whoever began it is killed', async () => {
+  it('reverts the faults when the command that injected them is killed', async () => {
     const driver = await begin(
       '  - { fault: pause-node, target: { names: [n-3] }, forMs: 600000 }\n  - { fault: isolate, target: { names: [n-1] }, forMs: 600000 }',
     );
-    await until('a node stands still', () => stateOf(cluster.nodes[2]?.pid()) === 'T', 60_000);
-    await until('another is alone', isSilent);
+    await until('a node is paused', () => stateOf(cluster.nodes[2]?.pid()) === 'T', 60_000);
+    await until('another node is isolated', isSilent);
     driver.kill('SIGKILL');
-    await until('all is well', isWell, 60_000);
+    await until('the group is healthy', isWell, 60_000);
   });
 
-  it('is stopped by one command, which bars new faults until it is lifted', async () => {
+  it('`chaos stop` reverts all faults and blocks new ones until --unblock', async () => {
     const driver = await begin('  - { fault: isolate, target: { names: [n-1] }, forMs: 600000 }');
     const ended = finished(driver);
-    await until('a node is alone', isSilent, 60_000);
+    await until('a node is isolated', isSilent, 60_000);
     const stopped = await skein(['chaos', 'stop'], data.path);
     expect(stopped).toMatchObject({
       code: 0,
-      stdout: expect.stringContaining('has no faults now'),
+      stdout: expect.stringContaining('has no active faults'),
     });
-    await until('all is well', isWell, 60_000);
+    await until('the group is healthy', isWell, 60_000);
     const { code, stdout } = await ended;
-    expect([code, stdout]).toEqual([1, expect.stringContaining('has stopped them all')]);
+    expect([code, stdout]).toEqual([1, expect.stringContaining('stopped all experiments')]);
     const [refused] = cluster.nodes;
     const wish = {
       by: 'a test',
@@ -133,7 +136,7 @@ withNats.describe('on a group of three nodes', { timeout: 240_000 }, () => {
     expect(await refused?.inject({ ...wish, faults })).toMatchObject({
       error: { code: 'FAULTS_BARRED' },
     });
-    await skein(['chaos', 'stop', '--lift'], data.path);
+    await skein(['chaos', 'stop', '--unblock'], data.path);
     expect(await refused?.inject({ ...wish, faults })).toMatchObject({ ok: true });
   });
 });

@@ -40,6 +40,6 @@ it('has a case for every fault that a real node can have', () => {
 });
 
 it.each(['failing-services', 'lying-services', 'clock-jump', 'pause-node', 'kill-thread'])(
-  '%s causes its symptom, and is undone',
+  '%s causes its symptom and is reverted',
   expectSymptom,
 );

@@ -6,7 +6,7 @@ const data = dataDir();
 afterAll(() => data.remove());
 
 withNats.it(
-  'shows three processes, a node killed in the middle of a step, a run that completes, and an effect that happened once',
+  'completes a run on three processes with exactly one side effect, although a node is killed mid-step',
   async () => {
     const { code, stdout } = await skein(['demo', '--nodes', '3', '--once', '--json'], data.path);
     expect(code).toBe(0);
@@ -17,7 +17,7 @@ withNats.it(
       effects: { requests: 2, booked: 1 },
     });
     const { killed, nodesInTrace, spans } = shown;
-    // Earlier steps of the plan may have gone to the same node and back.
+    // Earlier steps of the plan may have been delegated to the same node and succeeded.
     expect(spans).toContainEqual(
       expect.objectContaining({
         name: `delegate http_call to ${killed.node}`,

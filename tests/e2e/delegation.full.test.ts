@@ -9,7 +9,9 @@ import { dataDir, finished, startSkein } from '../support/skein-command.ts';
 import { until } from '../support/until.ts';
 import { withNats } from '../support/with-nats.ts';
 
-/** A service that books an order once for each key, and does not answer whoever asks first. */
+/**
+ * Starts a service that places one order per idempotency key and never answers the first request.
+ */
 async function startOrders() {
   const keys: string[] = [];
   const booked = new Set<string>();
@@ -48,7 +50,7 @@ beforeAll(async () => {
     if (!invited.ok) throw new Error(invited.error.message);
     workers.push(startSkein(['up', '--json', '--join', invited.value], folder));
   }
-  await until('all know each other, and that they take work', async () => {
+  await until('all three members are ready', async () => {
     const { cluster: seen } = await front.status();
     const ready = seen?.members.filter(({ facts }) => facts.state === 'ready');
     return ready?.length === 3;
@@ -74,7 +76,7 @@ const statusIn = async (folder: string): Promise<NodeStatus | undefined> => {
 const elsewhere = (step: object) => ({ id: 'step', place: { elsewhere: true }, ...step });
 
 withNats.describe('a step on another node', () => {
-  it('is in one trace with the run, and counted', async () => {
+  it("appears in the run's trace and in the delegation counters", async () => {
     const step = elsewhere({ skill: 'hello', input: { name: 'you' } });
     const outcome = await front.execute({
       target: { kind: 'plan', plan: { plan: 'away', steps: [step] } },
@@ -90,7 +92,7 @@ withNats.describe('a step on another node', () => {
     expect((await front.status()).cluster?.delegation).toMatchObject({ completed: 1, failed: 0 });
   });
 
-  it('survives the death of its node in the middle: done by the other, under the same key', async () => {
+  it('fails over to another node with the same idempotency key when its node is killed', async () => {
     const orders = await startOrders();
     const plan = {
       plan: 'order',
@@ -103,8 +105,8 @@ withNats.describe('a step on another node', () => {
       ],
     };
     const running = front.execute({ target: { kind: 'plan', plan } });
-    await until('the order has come', () => orders.keys.length === 1);
-    const busy = await until('a worker says that it is at work', async () => {
+    await until('the order has arrived', () => orders.keys.length === 1);
+    const busy = await until('a worker reports the delegated call', async () => {
       const all = await Promise.all(folders.map(statusIn));
       return all.find((status) => status?.cluster?.delegation?.activeForOthers === 1);
     });

@@ -1,4 +1,4 @@
-/** `skein dev`, as an author has it beside the editor: each save is run with its log lines, and then tested. */
+/** `skein dev` runs each saved version of a skill, shows its log lines, and then tests it. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
@@ -8,7 +8,7 @@ import { until } from '../support/until.ts';
 const data = dataDir();
 afterAll(data.remove);
 
-it('runs what was saved, says where it fails, and grants what was agreed to', async () => {
+it('runs each save, shows where it fails, and grants the approved capabilities', async () => {
   const folder = join(data.path, 'greeter');
   expect((await skein(['skills', 'init', folder], data.path)).code).toBe(0);
   const dev = startSkein(['dev', folder, '--yes'], data.path);
@@ -19,7 +19,8 @@ it('runs what was saved, says where it fails, and grants what was agreed to', as
   };
   dev.stdout?.on('data', hear);
   dev.stderr?.on('data', hear);
-  const hears = (text: string) => until(`it says ${text}`, () => said.includes(text), 60_000);
+  const hears = (text: string) =>
+    until(`the output contains ${text}`, () => said.includes(text), 60_000);
   await hears('info greeting somebody {"name":"Ada"}');
   await hears('"greeting": "Hello, Ada!"');
   await hears('3 passed');

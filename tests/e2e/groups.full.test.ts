@@ -31,7 +31,7 @@ const status = async (): Promise<GroupStatus> => {
 const states = async () => (await status()).nodes.map(({ state }) => state).join(' ');
 const pids = async () => (await status()).nodes.map(({ pid }) => pid);
 
-/** What a node has heard of another: whether it takes work. */
+/** Returns the work state of `other` as the node `name` sees it. */
 const seenBy = async (name: string, other: string) => {
   const id = (await status()).nodes.find((node) => node.name === other)?.node;
   const node = new ControlClient(join(data.path, 'nodes', name));
@@ -41,7 +41,7 @@ const seenBy = async (name: string, other: string) => {
 };
 const oneRun = () => startLoad(data.path, 1).stop();
 
-/** The newest report of a command, checked. */
+/** Checks and returns the newest report of a command. */
 function reportOf(command: string) {
   const folder = join(data.path, 'reports');
   const file = readdirSync(folder)
@@ -79,7 +79,7 @@ afterAll(async () => {
 });
 
 withNats.describe('a group of three node processes', () => {
-  it('tells of its start while it lasts, sums it up, and reports it', async () => {
+  it('prints startup progress and a summary, and writes a report', async () => {
     expect(said).toMatch(/n2 phase +threads t1/);
     expect(said).toMatch(/cluster default: 3 nodes are ready after/);
     expect(reportOf('up')).toMatchObject({ command: 'up', outcome: 'done' });
@@ -89,7 +89,7 @@ withNats.describe('a group of three node processes', () => {
       expect(stdout).toMatch(new RegExp(`${name} +${node} +${pid} +ready`));
   });
 
-  it('is watched a line at a time, until Ctrl-C', async () => {
+  it('`status --watch` prints one line per update until Ctrl-C', async () => {
     const watch = startSkein(['status', '--watch', '--json'], data.path);
     const over = finished(watch);
     let lines = '';
@@ -103,7 +103,7 @@ withNats.describe('a group of three node processes', () => {
       expect(JSON.parse(line)).toMatchObject({ cluster: 'default', nodes: [{}, {}, {}] });
   });
 
-  it('runs what it is given on any node, and finds the run and its trace again', async () => {
+  it('executes a run on any node, and finds the run and its trace afterwards', async () => {
     const run = await skein(['run', 'hello', '--json', '--input', '{"name":"you"}'], data.path);
     const { runId, correlationId } = JSON.parse(run.stdout);
     expect((await skein(['runs'], data.path)).stdout).toContain(runId);
@@ -116,11 +116,11 @@ withNats.describe('a group of three node processes', () => {
     );
   });
 
-  it('is looked at with all its nodes by doctor and validate', async () => {
+  it('doctor and validate cover all nodes', async () => {
     const doctor = await skein(['doctor'], data.path);
     expect(doctor).toMatchObject({
       code: 0,
-      stdout: expect.stringContaining('3 nodes of a group are ready'),
+      stdout: expect.stringContaining('3 nodes of the group are ready'),
     });
     const { groupNodes, gates } = JSON.parse(
       (await skein(['validate', '--json'], data.path)).stdout,
@@ -131,7 +131,7 @@ withNats.describe('a group of three node processes', () => {
     );
   });
 
-  it('lets in nobody without an invitation, and puts out whose line is taken away', async () => {
+  it('admits only invited nodes, and evicts a node that is removed from member-keys', async () => {
     const { cluster: name, nats: natsUrl } = await status();
     const options = { dataDir: 'memory', threads: 1, warmHosts: 0 } as const;
     expect(await startNode({ ...options, cluster: { name, natsUrl } })).toMatchObject({
@@ -147,26 +147,26 @@ withNats.describe('a group of three node processes', () => {
       const answer = await node.get<NodeStatus>('/v1/status');
       return answer.ok ? answer.value.cluster?.members.map((member) => member.node) : [];
     };
-    await until('the guest is a member', async () => (await members())?.includes(id));
+    await until('the invited node is a member', async () => (await members())?.includes(id));
     expect(await startNode({ ...options, cluster })).toMatchObject({ ok: false });
     const list = join(data.path, 'member-keys');
     const lines = readFileSync(list, 'utf8').split('\n');
     writeFileSync(list, lines.filter((line) => !line.endsWith(' guest')).join('\n'));
-    await until('it is put out', async () => !(await statusOf()).cluster?.isConnected);
-    await until('nobody misses it', async () => (await members())?.length === 3);
+    await until('the node is evicted', async () => !(await statusOf()).cluster?.isConnected);
+    await until('the node has left the member list', async () => (await members())?.length === 3);
     await close();
   });
 
-  it('starts again a node that is killed with -9', async () => {
+  it('restarts a node that is killed with SIGKILL', async () => {
     const before = await status();
     process.kill(before.nodes[1]?.pid as number, 'SIGKILL');
-    await until('it is back', async () => (await status()).nodes[1]?.restarts === 1);
+    await until('the node has restarted', async () => (await status()).nodes[1]?.restarts === 1);
     await until('all are ready', async () => (await states()) === 'ready ready ready');
     expect((await status()).nodes[1]?.node).toBe(before.nodes[1]?.node);
   });
 
-  it('drains a node, which then takes no runs until it is told to', async () => {
-    // One for each node: that of the drained one goes on elsewhere, and is there all the time.
+  it('a drained node accepts no runs until the drain is undone', async () => {
+    // One run per node. The drained node's run moves to another node and stays visible throughout.
     const runs: string[] = [];
     for (const _ of '123') {
       const begun = await skein(['run', 'sleep', '--input', '{"for":"8s"}', '--detach'], data.path);
@@ -175,10 +175,13 @@ withNats.describe('a group of three node processes', () => {
     const drained = await skein(['drain', 'n3'], data.path);
     expect(drained).toMatchObject({ code: 0, stdout: expect.stringContaining('n3 drained') });
     expect(reportOf('drain')).toMatchObject({ outcome: 'done', facts: { node: 'n3' } });
-    await until('it says so', async () => (await states()) === 'ready ready drained');
-    await until('the cluster knows', async () => (await seenBy('n1', 'n3')) === 'draining');
+    await until(
+      'the status shows n3 as drained',
+      async () => (await states()) === 'ready ready drained',
+    );
+    await until('n1 sees n3 draining', async () => (await seenBy('n1', 'n3')) === 'draining');
     for (const run of runs)
-      await until('it is over', async () => {
+      await until('the run has succeeded', async () => {
         const shown = await skein(['runs', 'show', run, '--json'], data.path);
         expect(shown.code, shown.stdout).toBe(0);
         return JSON.parse(shown.stdout).run.state === 'succeeded';
@@ -190,15 +193,15 @@ withNats.describe('a group of three node processes', () => {
     });
     expect(await oneRun()).toMatchObject({ runs: 1, failed: [] });
     expect((await skein(['drain', 'n3', '--undo'], data.path)).code).toBe(0);
-    await until('it works again', async () => (await states()) === 'ready ready ready');
-    await until('the cluster knows', async () => (await seenBy('n1', 'n3')) === 'ready');
+    await until('all nodes are ready again', async () => (await states()) === 'ready ready ready');
+    await until('n1 sees n3 ready', async () => (await seenBy('n1', 'n3')) === 'ready');
     expect(await skein(['drain', 'n9'], data.path)).toMatchObject({ code: 2 });
     const nobody = await skein(['drain'], data.path);
     expect(nobody).toMatchObject({ code: 2, stdout: '' });
     expect(nobody.stderr).toContain('expected one of n1, n2, n3');
   });
 
-  it('halts one of its nodes by its name while the others go on, then each by itself, until released', async () => {
+  it('halts one node by name while the others keep working, then halts each locally until released', async () => {
     const halt = async (...args: readonly string[]) => {
       const { code, stdout } = await skein(
         ['halt', '--json', '--timeout', '60s', ...args],
@@ -210,7 +213,7 @@ withNats.describe('a group of three node processes', () => {
     expect(n2).toMatchObject({ code: 0, orders: [{ nodes: { length: 3 } }] });
     expect(n2.orders[0].record.order.scope.name).toBe((await status()).nodes[1]?.node);
     await until(
-      'the others give it no work',
+      'the other nodes stop delegating to n2',
       async () => (await seenBy('n1', 'n2')) === 'draining',
     );
     expect(await oneRun()).toMatchObject({ runs: 1, failed: [] });
@@ -223,16 +226,16 @@ withNats.describe('a group of three node processes', () => {
     expect(JSON.parse(stdout)).toMatchObject({ ok: false, error: { code: 'HALTED' } });
     const released = await halt('--release', 'all');
     expect(released).toMatchObject({ code: 0, orders: { length: 2 } });
-    await until('n2 takes work again', async () => (await seenBy('n1', 'n2')) === 'ready');
+    await until('n2 is ready again', async () => (await seenBy('n1', 'n2')) === 'ready');
   });
 
-  it('is redeployed under a load of runs, and none fails', { timeout: 240_000 }, async () => {
+  it('redeploys under load without a failed run', { timeout: 240_000 }, async () => {
     const before = await pids();
     const load = startLoad(data.path, 4);
-    await until('runs end', () => load.count() > 20);
+    await until('runs are completing', () => load.count() > 20);
     const redeploy = await skein(['redeploy', '--timeout', '90s'], data.path);
     const during = load.count();
-    await until('runs go on', () => load.count() > during + 20);
+    await until('runs complete after the redeploy', () => load.count() > during + 20);
     const { runs, failed } = await load.stop();
     expect(redeploy).toMatchObject({ code: 0 });
     expect({ failed, isLoad: runs > 40 }).toEqual({ failed: [], isLoad: true });
@@ -246,7 +249,7 @@ withNats.describe('a group of three node processes', () => {
     });
   });
 
-  it('works on while its supervisor is killed, or gives it to the next', async () => {
+  it('keeps working when its supervisor is killed, and is adopted by the next supervisor', async () => {
     const before = await pids();
     const wish = ['run', 'signal', '--detach', '--json', '--input', '{"name":"go"}'];
     const { runId: run, durability } = JSON.parse((await skein(wish, data.path)).stdout);
@@ -259,13 +262,13 @@ withNats.describe('a group of three node processes', () => {
     const hello = await skein(['run', 'hello', '--input', '{"name":"you"}'], data.path);
     expect(hello).toMatchObject({
       code: 0,
-      stderr: expect.stringMatching(/supervisor .* is gone/),
+      stderr: expect.stringMatching(/supervisor is not running/),
     });
     const shown = await skein(['status'], data.path);
-    expect(shown.stdout).toMatch(/its supervisor is gone.*\n.*\n +n1 .*\n +n2 .*\n +n3 /);
+    expect(shown.stdout).toMatch(/no supervisor.*\n.*\n +n1 .*\n +n2 .*\n +n3 /);
     const listed = await skein(['runs', '--state', 'waiting'], data.path);
     for (const each of all) {
-      expect(listed.stdout, 'what the other nodes have is not forgotten').toContain(each);
+      expect(listed.stdout, 'the runs of the other nodes are listed too').toContain(each);
       expect(await skein(['runs', 'show', each], data.path)).toMatchObject({ code: 0 });
     }
     for (const each of all.slice(1)) await skein(['runs', 'cancel', each], data.path);
@@ -280,7 +283,7 @@ withNats.describe('a group of three node processes', () => {
     up.kill('SIGSTOP');
     const answered = await skein(['runs', '--state', 'waiting'], data.path);
     expect(answered.stdout).toContain(run);
-    expect(answered.stderr).toMatch(/supervisor .* does not answer/);
+    expect(answered.stderr).toMatch(/supervisor .* is not responding/);
     await startGroup('--take-over');
     expect(await hung).toEqual([null, 'SIGKILL']);
     expect(await pids()).toEqual(before);
@@ -289,7 +292,7 @@ withNats.describe('a group of three node processes', () => {
     expect(followed).toMatchObject({ code: 0 });
   });
 
-  it('starts a node with damaged data when it is told to, and no run is missed or wakes from its pause', async () => {
+  it('--recover-journal starts a node with a damaged journal, and no run is lost or unpaused', async () => {
     const wish = ['run', 'signal', '--detach', '--quiet', '--input', '{"name":"go"}'];
     const runs: string[] = [];
     for (let at = 0; at < 3; at++) runs.push((await skein(wish, data.path)).stdout.trim());
@@ -297,7 +300,7 @@ withNats.describe('a group of three node processes', () => {
     const { pid, dataDir: folder } = (await status()).nodes[1] ?? {};
     process.kill(pid as number, 'SIGKILL');
     writeFileSync(join(folder ?? '', 'journal.db'), 'damaged');
-    await until('it stays down', async () => (await states()) === 'ready failed ready');
+    await until('the node stays down', async () => (await states()) === 'ready failed ready');
     const redeploy = await skein(['redeploy', '--recover-journal'], data.path);
     expect(redeploy).toMatchObject({
       code: 0,
@@ -309,7 +312,7 @@ withNats.describe('a group of three node processes', () => {
     expect(await skein(['redeploy', '--recover-journal'], data.path)).toMatchObject({ code: 2 });
   });
 
-  it('keeps what it has when a redeploy cannot start the first of its nodes', async () => {
+  it('leaves the nodes running when a redeploy names different nodes', async () => {
     const file = join(data.path, 'other.yaml');
     writeFileSync(file, 'cluster: default\ngroups: [{ name: other, count: 3 }]\n');
     const other = await skein(['redeploy', '-f', file], data.path);
@@ -319,7 +322,7 @@ withNats.describe('a group of three node processes', () => {
     expect(reportOf('redeploy')).toMatchObject({ outcome: 'failed' });
   });
 
-  it('ends with Ctrl-C, and leaves no process behind', async () => {
+  it('stops on Ctrl-C and leaves no process behind', async () => {
     expect((await skein(['up', '--nodes', '1'], data.path)).code).toBe(2);
     up.kill('SIGINT');
     expect((await ended).code).toBe(0);
@@ -331,7 +334,7 @@ withNats.describe('a group of three node processes', () => {
 });
 
 withNats.describe('skein node', () => {
-  it('joins a cluster with its labels, and says which of them is wrong', async () => {
+  it('joins a cluster with its labels, and rejects an invalid label', async () => {
     const folder = join(data.path, 'alone');
     const args = ['node', '--cluster', 'labelled', '--label', 'zone=a', '--label', 'rack=r/1'];
     const node = startSkein([...args, '--threads', '1', '--warm-hosts', '0', '--json'], folder);
@@ -358,7 +361,7 @@ withNats.describe('skein node', () => {
 });
 
 withNats.describe('skein up -f', () => {
-  it('says what is wrong with the file, where, and starts nothing', async () => {
+  it('reports the location of an error in the file, and starts nothing', async () => {
     const file = join(data.path, 'cluster.yaml');
     writeFileSync(file, 'cluster: shop\ngroups:\n  - name: workers\n    count: none\n');
     const refused = await skein(['up', '-f', file], data.path);
@@ -368,27 +371,24 @@ withNats.describe('skein up -f', () => {
   });
 });
 
-withNats.it(
-  'invites and examines by the password in the URL of its NATS, and tells it nobody',
-  async () => {
-    const own = dataDir();
-    const server = await startExternalNats(() => [
-      'authorization { users: [{ user: me, password: hunter2 }] }',
-    ]);
-    onTestFinished(async () => {
-      own.remove();
-      await server.close();
-    });
-    const nats = server.url.replace('//', '//me:hunter2@');
-    const group = await startSkeinUp(own.path, ['--nodes', '1', '--threads', '1', '--nats', nats]);
-    const invited = await skein(['invite', 'guest', '--json'], own.path);
-    const examined = await skein(['doctor', '--json'], own.path);
-    group.up.kill('SIGINT');
-    await group.ended;
-    expect(valueIn(readInvitation(JSON.parse(invited.stdout).invitation)).nats).toBe(server.url);
-    expect(JSON.parse(examined.stdout).checks).toContainEqual(
-      expect.objectContaining({ layer: 'credentials', verdict: 'ok' }),
-    );
-    expect(JSON.stringify([invited, examined])).not.toContain('hunter2');
-  },
-);
+withNats.it('invite and doctor use the password in the NATS URL without printing it', async () => {
+  const own = dataDir();
+  const server = await startExternalNats(() => [
+    'authorization { users: [{ user: me, password: hunter2 }] }',
+  ]);
+  onTestFinished(async () => {
+    own.remove();
+    await server.close();
+  });
+  const nats = server.url.replace('//', '//me:hunter2@');
+  const group = await startSkeinUp(own.path, ['--nodes', '1', '--threads', '1', '--nats', nats]);
+  const invited = await skein(['invite', 'guest', '--json'], own.path);
+  const examined = await skein(['doctor', '--json'], own.path);
+  group.up.kill('SIGINT');
+  await group.ended;
+  expect(valueIn(readInvitation(JSON.parse(invited.stdout).invitation)).nats).toBe(server.url);
+  expect(JSON.parse(examined.stdout).checks).toContainEqual(
+    expect.objectContaining({ layer: 'credentials', verdict: 'ok' }),
+  );
+  expect(JSON.stringify([invited, examined])).not.toContain('hunter2');
+});

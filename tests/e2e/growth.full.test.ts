@@ -25,8 +25,8 @@ const remember = (text: string, at: string) =>
   skein(['run', 'remember', '--yes', '--input', JSON.stringify({ agent: 'clerk', text })], at);
 const take = () => ok(['actors', 'ask', 'limiter', 'k', 'take', '{"perMinute":1}']);
 
-withNats.describe('a directory of one node', { timeout: 240_000 }, () => {
-  it('becomes that of a group: its runs go on, and its skills and actors know what they knew', async () => {
+withNats.describe('the data directory of a single node', { timeout: 240_000 }, () => {
+  it('grows into a group, keeping its runs, skill data and actor state', async () => {
     const one = await startSkeinUp(data.path, []);
     for (const skill of ['keep_count', 'limiter'])
       await ok(['skills', 'add', `examples/recipes/${skill}`]);
@@ -43,7 +43,7 @@ withNats.describe('a directory of one node', { timeout: 240_000 }, () => {
     expect(await take()).toBe('false');
     await ok(['runs', 'signal', run, 'go']);
     await ok(['runs', 'follow', run]);
-    // Whichever node is asked: all of them remember the same.
+    // Every node sees the same values.
     for (const [at, node] of ['n2', 'n1', 'n2'].entries()) {
       const there = join(data.path, 'nodes', node);
       const counted = await skein(['run', 'keep_count', '--yes', '--input', '"tea"'], there);
@@ -52,7 +52,7 @@ withNats.describe('a directory of one node', { timeout: 240_000 }, () => {
     const [n1, n2] = ['n1', 'n2'].map((node) => join(data.path, 'nodes', node)) as [string, string];
     expect((await skein(['memory', 'clerk'], n2)).stdout).toContain(FACT);
     expect((await remember('Gulls are no pets.', n1)).code).toBe(0);
-    await until('n2 knows what n1 was told', async () =>
+    await until('n2 has the fact that was stored on n1', async () =>
       /Gulls/.test((await skein(['memory', 'clerk'], n2)).stdout),
     );
     group.up.kill('SIGINT');

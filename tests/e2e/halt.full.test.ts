@@ -1,4 +1,4 @@
-/** `skein halt` as an operator types it: beside a node that runs, one that hangs, one that is not there. */
+/** `skein halt` against a node that is running, hung or stopped. */
 import type { ChildProcess } from 'node:child_process';
 import { afterAll, expect, it } from 'vitest';
 import type { NodeSnapshot } from '../../api/control/group-queries.ts';
@@ -47,7 +47,7 @@ const isComputing = async (): Promise<boolean> => {
 };
 const hello = () => skein(['run', 'hello', '--input', '{"name":"you"}', '--json'], data.path);
 
-it('stops a native loop, and stays in force over a killed node until it is released', async () => {
+it('stops a native loop, and stays in force across a node kill until it is released', async () => {
   await up();
   const running = skein(['run', busySkill(data.path, 'native', 'none.test'), '--json'], data.path);
   await until('the loop runs', isComputing);
@@ -83,7 +83,7 @@ it('stops a native loop, and stays in force over a killed node until it is relea
   });
 });
 
-it('reaches a node that hangs by its folder, says FAILED, and is released at last', async () => {
+it('reaches a hung node through its data directory, prints FAILED, and can be released later', async () => {
   node?.kill('SIGSTOP');
   const hanging = await skein(
     ['halt', '--local', '--tenant', 'acme', '--timeout', '100ms'],
@@ -91,7 +91,10 @@ it('reaches a node that hangs by its folder, says FAILED, and is released at las
   );
   expect(hanging).toMatchObject({ code: 1, stdout: expect.stringContaining('FAILED') });
   node?.kill('SIGCONT');
-  await until('the node has seen it', async () => (await status()).halts.standing.length === 3);
+  await until(
+    'the node has read the order',
+    async () => (await status()).halts.standing.length === 3,
+  );
   const released = await halt('--release', 'all', '--timeout', '60s');
   expect(released).toMatchObject({ code: 0, said: { orders: { length: 3 } } });
   expect(JSON.parse((await hello()).stdout)).toMatchObject({ ok: true });

@@ -6,7 +6,10 @@ import { startNode } from '../../start.ts';
 import { processesWith } from '../support/processes.ts';
 import { until } from '../support/until.ts';
 
-/** What an operator wants to see: threads and sandbox hosts die under load, every request has an outcome, the node lives. */
+/**
+ * Threads and sandbox hosts die under load. Every request must get an outcome, and the node must
+ * survive.
+ */
 const started = await startNode({ dataDir: 'memory', log: { level: 'silent', format: 'json' } });
 if (!started.ok) throw new Error(started.error.message);
 const node: SkeinNode = started.value;
@@ -28,15 +31,15 @@ async function underLoad(harm: () => void): Promise<readonly StructuredOutcome[]
   return outcomes;
 }
 
-it('answers every request when a thread is lost under load, and starts the thread again', async () => {
+it('answers every request when a thread is lost under load, and restarts the thread', async () => {
   const outcomes = await underLoad(() =>
-    node.threads.terminate('t1' as ThreadName, { kind: 'threw', message: 'shot in a test' }),
+    node.threads.terminate('t1' as ThreadName, { kind: 'threw', message: 'killed by the test' }),
   );
   const failed = outcomes.flatMap((outcome) => (outcome.ok ? [] : [outcome.error.code]));
   expect(outcomes.length).toBeGreaterThanOrEqual(CALLS);
-  // Work without effects that a lost thread took along is done again; what is left are refusals with a reason.
+  // Calls without side effects on the lost thread are retried. The rest fail with a typed error.
   expect(failed.filter((code) => code !== 'THREAD_LOST' && code !== 'LINK_CLOSED')).toEqual([]);
-  const status = await until('the thread lives again', async () => {
+  const status = await until('the thread has restarted', async () => {
     const seen = await node.status();
     return seen.threads.length === 2 && seen.threads.some(({ life }) => life === 2) && seen;
   });
@@ -47,7 +50,7 @@ it('answers every request when a thread is lost under load, and starts the threa
   );
 });
 
-it('loses no call when sandbox hosts are killed: each goes on in another', async () => {
+it('loses no call when sandbox hosts are killed, because each resumes in another host', async () => {
   let killed = 0;
   const outcomes = await underLoad(() => {
     for (const pid of processesWith('host-main')) {

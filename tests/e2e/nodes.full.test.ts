@@ -56,7 +56,7 @@ const launcher = defineActor({
   },
 });
 
-/** Starts an echo on a worker thread of `there`. @returns a ref to it for `here`. */
+/** Starts an echo actor on a worker thread of `there`, and returns a ref to it for `here`. */
 async function startWorker(here: SkeinNode, there: SkeinNode): Promise<ActorRef> {
   const started = await there.system.ask(
     there.system.spawn(launcher, undefined),
@@ -68,7 +68,7 @@ async function startWorker(here: SkeinNode, there: SkeinNode): Promise<ActorRef>
 }
 
 withNats.describe('nodes of one cluster', () => {
-  it('reach each other from thread to thread, and go direct on one machine', async () => {
+  it('exchange messages between threads, over a direct link on one machine', async () => {
     const { alpha, beta } = await pair();
     const worker = await startWorker(alpha, beta);
     expect(await alpha.system.ask(worker, 'say', 'hello')).toEqual({
@@ -79,7 +79,7 @@ withNats.describe('nodes of one cluster', () => {
       const { cluster } = await alpha.status();
       return cluster?.peers.some(({ path, thread }) => path === 'unix' && thread === 't1');
     };
-    // Tries grow rare where a busy machine has let some fail.
+    // Attempts back off, and some fail on a busy machine.
     await until('the link is direct', isDirect, 120_000);
     expect(await alpha.system.ask(worker, 'say', 'again')).toMatchObject({ value: 'again' });
     for (const part of ['kv', 'skills', 'delegator', 'effects', 'policy', 'audit']) {
@@ -95,7 +95,7 @@ withNats.describe('nodes of one cluster', () => {
     );
   });
 
-  it('keep out a node that found their NATS and was not invited, and obey it in nothing', async () => {
+  it('reject the messages and halt orders of an uninvited node on the same NATS', async () => {
     const nats = await startTestNats();
     servers.push(nats);
     const alpha = await begin({ name: 'list', natsUrl: nats.url });
@@ -116,7 +116,7 @@ withNats.describe('nodes of one cluster', () => {
     expect(await say(beta, 60_000)).toEqual({ kind: 'answered', value: 'hello' });
   });
 
-  it('keep their IDs when they begin again on the same data', async () => {
+  it('keep their IDs when they restart on the same data directory', async () => {
     const once = async () => {
       const folder = `${data.path}/again`;
       const node = unwrap(await startNode({ dataDir: folder, threads: 1, warmHosts: 0 }));
@@ -129,7 +129,7 @@ withNats.describe('nodes of one cluster', () => {
     expect(second.incarnation).toBeGreaterThan(first.incarnation + 2 ** 32);
   });
 
-  it('keep one trace over both', async () => {
+  it('propagate one trace across nodes', async () => {
     const { alpha, beta } = await pair();
     const worker = await startWorker(alpha, beta);
     const correlationId = 'a'.repeat(32) as CorrelationId;
@@ -142,7 +142,7 @@ withNats.describe('nodes of one cluster', () => {
     expect(far).toContain(`thread hop ${alpha.id}/main > t1`);
   });
 
-  it('know of the runs of all, and steer each from everywhere', async () => {
+  it("can query and control each other's runs", async () => {
     const { alpha, beta } = await pair();
     const begin = (node: SkeinNode, name: string) =>
       new Promise<RunId>((begun) => {
@@ -154,7 +154,7 @@ withNats.describe('nodes of one cluster', () => {
       });
     const [here, there] = [await begin(alpha, 'a'), await begin(beta, 'b')];
     for (const node of [alpha, beta]) {
-      const ids = await until('it has heard of the other', async () => {
+      const ids = await until('the node lists both runs', async () => {
         const runs = unwrap(await node.query({ kind: 'runs' }));
         return runs.length === 2 && runs.map(({ runId }) => runId);
       });
@@ -172,7 +172,7 @@ withNats.describe('nodes of one cluster', () => {
     expect(await alpha.runs.follow(here)).toMatchObject({ value: { ok: false } });
   });
 
-  it('tell a lost peer by its code, and a new one in its place is reached', async () => {
+  it('fail with PEER_LOST for an unreachable node, and reach a node that joins later', async () => {
     const { alpha } = await pair();
     const ghost = unwrap(alpha.system.refAt('skein://n-aaaaaaaaaaaaaaaa/main/root/echo'));
     const asked = await alpha.system.ask(ghost, 'say', 1, { timeoutMs: 20_000 });
@@ -183,7 +183,7 @@ withNats.describe('nodes of one cluster', () => {
     expect(await alpha.system.ask(ref, 'say', 2)).toMatchObject({ value: 2 });
   });
 
-  it('of another name do not hear each other', async () => {
+  it('do not receive messages from a cluster with another name', async () => {
     const nats = await startTestNats();
     servers.push(nats);
     const alpha = await begin({ name: 'pair', natsUrl: nats.url });
@@ -196,25 +196,22 @@ withNats.describe('nodes of one cluster', () => {
 });
 
 describe('skein up --cluster', () => {
-  withNats.it(
-    'starts a nats-server where none is named, and status shows the cluster',
-    async () => {
-      const node = startSkein(['up', '--json', '--cluster', 'shown', '--threads', '1'], data.path);
-      let said = '';
-      node.stdout?.on('data', (chunk) => {
-        said += chunk;
-      });
-      await until('the node is ready', () => said.includes('"ready"'));
-      expect(said).toMatch(/"name":"NATS at nats:\/\/127\.0\.0\.1:\d+"/);
-      const { stdout } = await skein(['status'], data.path);
-      expect(stdout).toMatch(/cluster shown {2}NATS connected at nats:\/\/127\.0\.0\.1:\d+/);
-      const ended = finished(node);
-      node.kill('SIGINT');
-      expect((await ended).code).toBe(0);
-    },
-  );
+  withNats.it('starts a nats-server when none is given, and status shows the cluster', async () => {
+    const node = startSkein(['up', '--json', '--cluster', 'shown', '--threads', '1'], data.path);
+    let said = '';
+    node.stdout?.on('data', (chunk) => {
+      said += chunk;
+    });
+    await until('the node is ready', () => said.includes('"ready"'));
+    expect(said).toMatch(/"name":"NATS at nats:\/\/127\.0\.0\.1:\d+"/);
+    const { stdout } = await skein(['status'], data.path);
+    expect(stdout).toMatch(/cluster shown {2}NATS connected at nats:\/\/127\.0\.0\.1:\d+/);
+    const ended = finished(node);
+    node.kill('SIGINT');
+    expect((await ended).code).toBe(0);
+  });
 
-  withNats.it('knows its members: who joins, who is killed, who leaves', async () => {
+  withNats.it('tracks members that join, are killed and leave', async () => {
     const alpha = await begin({ name: 'members' });
     const seen = async () => (await alpha.status()).cluster?.members ?? [];
     const other = dataDir();
@@ -225,25 +222,25 @@ describe('skein up --cluster', () => {
       said += chunk;
     });
     await until('the node is ready', () => said.includes('"ready"'));
-    await until('both know each other', async () => (await seen()).length === 2);
+    await until('both nodes are members', async () => (await seen()).length === 2);
     const { stdout } = await skein(['status'], other.path);
-    // On a busy machine it may be in doubt of itself, and says so behind it.
+    // On a busy machine, a warning about the node's own health can follow the count.
     expect(stdout).toMatch(/ 2 members\b/);
     expect(stdout).toMatch(/member n-\w+ {2}alive, load 0/);
     const killed = finished(node);
     node.kill('SIGKILL');
     await killed;
-    await until('it is known to be dead', async () => (await seen()).length === 1);
+    await until('the node is declared dead', async () => (await seen()).length === 1);
     other.remove();
 
     const beta = await begin({ join: unwrap(alpha.invite('beta')) });
-    await until('the next is there', async () => (await seen()).length === 2);
+    await until('the next node has joined', async () => (await seen()).length === 2);
     nodes.pop();
     await beta.close();
-    await until('it has left', async () => (await seen()).length === 1);
+    await until('the node has left', async () => (await seen()).length === 1);
   });
 
-  it('says which setting is wrong, and with which exit code', async () => {
+  it('names the invalid setting and exits with the matching code', async () => {
     const name = await skein(['up', '--cluster', 'no.dots'], data.path);
     expect(name).toMatchObject({ code: 2 });
     expect(name.stderr).toContain('cluster');
@@ -256,6 +253,6 @@ describe('skein up --cluster', () => {
     other.remove();
     const nats = await skein(['up', '--nats', `nats://${await refusingHost()}`], data.path);
     expect(nats).toMatchObject({ code: 3 });
-    expect(nats.stderr).toContain('NATS cannot be used');
+    expect(nats.stderr).toContain('NATS is unavailable');
   });
 });

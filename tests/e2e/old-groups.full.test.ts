@@ -1,4 +1,4 @@
-/** Data directories of groups that released commits wrote, opened with the command as an operator would. */
+/** Opens group data directories that were written by released commits, through the CLI. */
 import fs from 'node:fs';
 import { join } from 'node:path';
 import { jetstream } from '@nats-io/jetstream';
@@ -33,7 +33,8 @@ const SLOW_MS = 900_000;
 
 async function lines(fixture: Fixture, ...args: string[]): Promise<Answer[]> {
   const { code, stdout, stderr } = await skein([...args, '--json'], fixture.dataDir);
-  // On a busy machine a group can miss the first sign of life, before the command has done anything.
+  // On a busy machine a group can miss the initial liveness check, before the command has done
+  // anything.
   if (stdout.includes('NODE_UNRESPONSIVE')) return lines(fixture, ...args);
   expect(code, `${args.join(' ')}: ${stdout}${stderr}`).toBe(0);
   return stdout
@@ -44,7 +45,7 @@ async function lines(fixture: Fixture, ...args: string[]): Promise<Answer[]> {
 const ask = async (fixture: Fixture, ...args: string[]): Promise<Answer> =>
   (await lines(fixture, ...args)).at(-1);
 
-/** Starts `skein up` without naming the nodes: the directory has to know them. */
+/** Starts `skein up` without naming the nodes, so they must be read from the data directory. */
 function up({ dataDir }: Fixture, ...more: string[]) {
   const child = startSkein(['up', '--threads', '1', ...KEEP, ...more], dataDir);
   const ended = finished(child);
@@ -64,7 +65,7 @@ type Started = ReturnType<typeof up>;
 const isReady = ({ said }: Started): boolean => /Ctrl-C (ends|to stop)/.test(said);
 const settled = (started: Started) =>
   until(
-    'it is ready or has ended',
+    'the group is ready or has exited',
     () => isReady(started) || (started.child.exitCode ?? started.child.signalCode) !== null,
     SLOW_MS,
   );
@@ -133,11 +134,13 @@ async function expectWhole(fixture: Fixture, started: Started): Promise<void> {
     expected.actors.south,
     { ...expected.actors.alarm, rung: true },
   ]);
-  expect(started.said).not.toMatch(/not to be believed|index had lost|is not taken/);
+  expect(started.said).not.toMatch(
+    /acknowledgement is invalid|untrusted halt order|restored to the cluster index|published skill rejected|result of a delegated call rejected|was discarded/,
+  );
 }
 
 withNats.it(
-  'a group of format 1 opens whole after kill -9 at every step, and two starts at once',
+  'a group of format 1 opens intact after a kill at every migration step and two concurrent starts',
   async () => {
     const fixture = unpack(1, 'group');
     const { dataDir } = fixture;
@@ -212,7 +215,7 @@ withNats.it(
 );
 
 withNats.it(
-  'a group of format 1 on an external NATS opens whole once its old nodes have stopped',
+  'a group of format 1 on an external NATS opens intact once its old nodes have stopped',
   async () => {
     const fixture = unpack(1, 'group');
     const external = join(fixture.folder, 'external-nats');
@@ -250,7 +253,7 @@ withNats.it(
 );
 
 withNats.it(
-  'a group of format 2 opens whole, and resumes its runs',
+  'a group of format 2 opens intact and resumes its runs',
   async () => {
     const fixture = unpack(2, 'group');
     await expectHistory(fixture);

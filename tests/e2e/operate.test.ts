@@ -1,4 +1,4 @@
-/** What an operator types: doctor, validate, nuke, beside a node that runs and after it. */
+/** `skein doctor`, `validate` and `nuke`, while a node runs and after it has stopped. */
 import { spawnSync } from 'node:child_process';
 import {
   existsSync,
@@ -22,7 +22,7 @@ afterAll(() => data.remove());
 const reportsOf = (command: string): readonly string[] =>
   readdirSync(join(data.path, 'reports')).filter((file) => file.startsWith(`${command}-`));
 
-/** Of nats-server, as the configuration says that Skein wrote. */
+/** Reads the port of nats-server from the configuration that Skein wrote. */
 const natsPort = (): number => {
   const config = readFileSync(join(data.path, 'nats/nats-server.conf'), 'utf8');
   return Number(/^port: (\d+)$/m.exec(config)?.[1]);
@@ -48,7 +48,7 @@ async function withNode(
   }
 }
 
-/** At a terminal, with what is typed there. */
+/** Runs a command in a pseudo-terminal, and types a line into it. */
 const atTerminal = (args: readonly string[], typed: string) => {
   const words = [
     process.execPath,
@@ -65,15 +65,15 @@ const atTerminal = (args: readonly string[], typed: string) => {
   return { stdout, status };
 };
 
-withNats.describe('the operator’s commands', () => {
-  it('find a running node well, and keep their reports; it is not removed under its feet', async () => {
+withNats.describe('operator commands', () => {
+  it('doctor and validate pass on a running node and write reports, and nuke refuses it', async () => {
     await withNode(async () => {
       const doctor = await skein(['doctor', '--json'], data.path);
       expect(doctor.code, doctor.stdout).toBe(0);
       const { checks, failing, report } = JSON.parse(doctor.stdout);
       expect(failing).toBeNull();
       const bad = checks.filter((check: { verdict: string }) => check.verdict !== 'ok');
-      // The wall lacks what the machine lacks.
+      // The sandbox check warns when the machine lacks a confinement feature.
       expect(bad.filter((check: { layer: string }) => check.layer !== 'sandbox')).toEqual([]);
       expect(checks).toHaveLength(16);
       expect(readFileSync(report.md, 'utf8')).toContain('# skein doctor: done');
@@ -88,7 +88,7 @@ withNats.describe('the operator’s commands', () => {
     });
   });
 
-  it('name what fails, with the exit code that fits', async () => {
+  it('doctor and validate name the failing check and exit with the matching code', async () => {
     const away = await skein(['doctor', '--nats', `nats://${await refusingHost()}`], data.path);
     expect(away.code).toBe(3);
     expect(away.stdout).toMatch(/FAIL {4}server/);
@@ -99,18 +99,18 @@ withNats.describe('the operator’s commands', () => {
     expect(JSON.parse(broken.stdout).failed).toEqual(['journal']);
   });
 
-  it('a node that is killed takes its nats-server along', async () => {
+  it('nats-server exits when its node is killed', async () => {
     for (const name of readdirSync(data.path))
       if (/^journal\.db/.test(name)) rmSync(join(data.path, name));
     await withNode(async () => {
       expect((await readGreeting({ host: '127.0.0.1', port: natsPort() })).ok).toBe(true);
     }, 'SIGKILL');
-    await until('nobody listens any more', async () => {
+    await until('the port is closed', async () => {
       return !(await readGreeting({ host: '127.0.0.1', port: natsPort() })).ok;
     });
   });
 
-  it('nuke asks for the name of the directory, and takes no other answer', async () => {
+  it('nuke asks for the name of the directory and accepts no other answer', async () => {
     const before = readdirSync(data.path, { recursive: true });
     const unasked = await skein(['nuke'], data.path);
     expect(unasked).toMatchObject({ code: 2, stderr: expect.stringContaining('--yes') });
@@ -122,13 +122,13 @@ withNats.describe('the operator’s commands', () => {
     expect(readdirSync(data.path, { recursive: true })).toEqual(before);
   });
 
-  it('nuke removes what Skein made and leaves a foreign file alone', async () => {
+  it("nuke removes Skein's files and keeps all others", async () => {
     const mine = join(data.path, 'nats/mine.txt');
     writeFileSync(mine, 'mine');
     const name = data.path.split('/').at(-1) ?? '';
     const { status, stdout } = atTerminal(['nuke'], name);
     expect(status, stdout).toBe(0);
-    expect(stdout).toContain(`left alone, not made by Skein: ${mine}`);
+    expect(stdout).toContain(`kept (not created by Skein): ${mine}`);
     expect(stdout).toMatch(/removed \d+ files and \d+ folders, \d+ bytes/);
     expect(readdirSync(data.path, { recursive: true }).sort()).toEqual(['nats', 'nats/mine.txt']);
     const kept = dataDir();

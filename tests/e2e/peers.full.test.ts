@@ -1,4 +1,4 @@
-/** Operators make peers of two clusters by commands, and a run that goes from one to the other outlives both. */
+/** Two clusters are federated through the CLI, and a forwarded run survives a restart of both. */
 import { appendFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
@@ -9,7 +9,7 @@ import { withNats } from '../support/with-nats.ts';
 const folder = dataDir();
 afterAll(() => folder.remove());
 
-it('keeps the key and the comments of an operator, and writes nothing that is wrong', async () => {
+it('keeps the key and the comments in peers.yaml, and writes no invalid entry', async () => {
   const data = join(folder.path, 'alone');
   const file = join(data, 'peers.yaml');
   const { stdout: key } = await skein(['peers', 'init', 'alone'], data);
@@ -23,7 +23,7 @@ it('keeps the key and the comments of an operator, and writes nothing that is wr
 });
 
 withNats.it(
-  'tells a client each event once while both groups are killed, one after the other',
+  'delivers each event to a client once while both groups are killed in turn',
   async () => {
     const { home, mill, run } = await startPeerGroups(folder.path);
     const [seen] = JSON.parse(await home.said('peers', '--json')).peers;

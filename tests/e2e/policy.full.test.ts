@@ -1,4 +1,4 @@
-/** The commands of whoever answers for what skills may do, on a data directory where no node runs. */
+/** The policy and audit commands, on a data directory where no node is running. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';

@@ -19,7 +19,10 @@ const data = dataDir();
 const logLines: string[] = [];
 let node: ChildProcess;
 let metricsUrl = '';
-/** Strangers are refused by their key; the forger claims to be this member. */
+/**
+ * Unknown keys are rejected before the signature is checked, so the forger impersonates this
+ * member.
+ */
 const claimed = nodeKeyOf(newSeed(realRandom));
 
 interface Shown {
@@ -63,7 +66,7 @@ afterAll(async () => {
 });
 
 withNats.it(
-  'counts each bad signature once in the status and the metric, and tells of all in few lines',
+  'counts each bad signature once in the status and the metric, and aggregates the log lines',
   async () => {
     const shown = await status();
     const bus = await connectNats({
@@ -88,11 +91,14 @@ withNats.it(
       const head = { ...shortHead(PACKET.hello, { from: each, to: 0 }), seq: each };
       bus.value.publish(subject, writeHello(head, hello, { key: own, subject }));
     }
-    await until('all are counted', async () => (await status()).cluster.refused.forged === 25);
+    await until(
+      'all packets are counted',
+      async () => (await status()).cluster.refused.forged === 25,
+    );
     await bus.value.close();
     const scrape = await (await fetch(metricsUrl)).text();
     expect(scrape).toMatch(/^skein_refused_packets_total\{[^}]*reason="forged"[^}]*\} 25( |$)/m);
-    const told = await until('all are told of', () => {
+    const told = await until('all packets are logged', () => {
       const lines = logLines
         .filter((line) => line.includes('packets were refused'))
         .map((line) => JSON.parse(line) as { bySender?: Record<string, { forged?: number }> });

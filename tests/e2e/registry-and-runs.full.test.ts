@@ -15,7 +15,7 @@ const run = (...args: readonly string[]) => skein(args, data.path);
 const json = async (...args: readonly string[]) =>
   JSON.parse((await run(...args, '--json')).stdout);
 
-/** A skill folder of our own: word_count under another name. */
+/** Copies word_count to a new folder under another name. */
 function ownSkill(name: string, version = '1.0.0'): string {
   const folder = join(data.path, `${name}-${version}`);
   cpSync('examples/skills/word_count', folder, { recursive: true });
@@ -25,7 +25,7 @@ function ownSkill(name: string, version = '1.0.0'): string {
 }
 
 describe('skein skills add', () => {
-  it('registers a skill for good: later commands run it by name and range', async () => {
+  it('registers a skill permanently, so later commands run it by name and version range', async () => {
     expect((await run('skills', 'add', ownSkill('count_mine'))).code).toBe(0);
     const listed = await json('skills', 'ls');
     expect(listed).toContainEqual(expect.objectContaining({ name: 'count_mine' }));
@@ -38,7 +38,7 @@ describe('skein skills add', () => {
     expect(outcome).toMatchObject({ ok: true });
   });
 
-  it('refuses other content under the same version, with exit code 2', async () => {
+  it('rejects different content under the same version, with exit code 2', async () => {
     const folder = ownSkill('count_mine', '1.0.0');
     writeFileSync(join(folder, 'index.ts'), 'export default () => 0;');
     const { code, stderr } = await run('skills', 'add', folder);
@@ -47,8 +47,8 @@ describe('skein skills add', () => {
   });
 });
 
-describe('ceilings', () => {
-  it('tighten what a call is held to, and are enforced', async () => {
+describe('resource profiles', () => {
+  it('tighten the limits of a call, and are enforced', async () => {
     const profile = join(data.path, 'profile.yaml');
     writeFileSync(profile, 'name: careful\nskills: [count_mine]\nresources: { inputBytes: 20 }\n');
     const contract = await json('skills', 'contract', 'count_mine', '--profile', profile);
@@ -69,7 +69,7 @@ describe('ceilings', () => {
     expect(unlisted).toMatchObject({ ok: false, error: { code: 'CAPABILITY_DENIED' } });
   });
 
-  it('that are malformed are refused with file, pointer and what was found', async () => {
+  it('are rejected with the file, pointer and value when malformed', async () => {
     const profile = join(data.path, 'bad.yaml');
     writeFileSync(profile, 'name: x\nresources: { cpuMs: -1 }\n');
     const { code, stderr } = await run('run', 'hello', '--profile', profile);
@@ -79,7 +79,7 @@ describe('ceilings', () => {
 });
 
 describe('skein runs', () => {
-  it('lists what ran, newest first, and shows what one run has spent of its budget', async () => {
+  it('lists runs newest first, and shows the budget usage of one run', async () => {
     const { spans, ...outcome } = await json('run', 'examples/plans/hello.yaml');
     expect([outcome, checker(OutcomeSchema)(outcome).ok]).toEqual([outcome, true]);
     expect(spans.length).toBeGreaterThan(5);
@@ -98,13 +98,13 @@ describe('skein runs', () => {
   });
 });
 
-describe('runs that nobody waits for', () => {
-  it('need a node that stays', async () => {
+describe('detached runs', () => {
+  it('need a running node', async () => {
     const { code, stderr } = await run('run', 'hello', '--detach');
     expect([code, stderr]).toEqual([3, expect.stringContaining('skein up')]);
   });
 
-  it('begin, one or one for each line of a file, and are followed by their ID', async () => {
+  it('start singly or once per input line, and can be followed by ID', async () => {
     const up = startSkein(['up', '--threads', '1', '--log', 'error'], data.path);
     const ended = finished(up);
     await until('the node is ready', async () => (await run('status')).code === 0, 60_000);
@@ -176,7 +176,7 @@ describe('query', () => {
     });
   });
 
-  it('refuses what it cannot answer', async () => {
+  it('rejects invalid queries', async () => {
     const bad = [
       { kind: 'rums' },
       { kind: 'runs', limit: 0 },
@@ -187,7 +187,7 @@ describe('query', () => {
   });
 });
 
-it('skein plan makes a plan from words that skein run takes', async () => {
+it('skein plan turns a goal into a plan that skein run accepts', async () => {
   const planned = await run('plan', 'hello');
   expect(planned.code).toBe(0);
   const file = join(data.path, 'planned.yaml');

@@ -1,4 +1,7 @@
-/** From a run that failed to the line in the debugger, the mended skill, and the run that completes: as an author does it. */
+/**
+ * An author's debugging workflow: replay a failed run, stop at the line in a debugger, fix the
+ * skill, and fork the run.
+ */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
@@ -21,7 +24,7 @@ interface Said {
   };
 }
 
-/** What an editor does. @returns where the process stopped; it goes on then */
+/** Attaches a debugger as an editor would. Returns where the process paused, and resumes it. */
 async function attach(address: string): Promise<string> {
   const targets = await (await fetch(`http://${address}/json`)).json();
   const [{ webSocketDebuggerUrl }] = targets as [{ readonly webSocketDebuggerUrl: string }];
@@ -73,20 +76,23 @@ it('leads from a failed run to the line that threw, and to a run that completes'
     said += chunk;
   });
   const address = /inspect (127\.0\.0\.1:\d+)/;
-  await until('it waits for a debugger', () => address.test(said), 60_000);
+  await until('the process waits for a debugger', () => address.test(said), 60_000);
   const line = readFileSync(source, 'utf8').split('\n').indexOf(thrower.trimEnd()) + 1;
   expect(await attach(address.exec(said)?.[1] ?? '')).toBe(`index.ts:${line}`);
-  expect((await ended).stderr).toContain('it fails: ');
+  expect((await ended).stderr).toContain('fails: ');
 
   writeFileSync(source, good);
   const mended = await command('replay', run, '--with', folder, '--keep');
-  expect(mended).toMatchObject({ code: 0, stdout: expect.stringContaining('1 mended') });
+  expect(mended).toMatchObject({ code: 0, stdout: expect.stringContaining('1 fixed') });
   expect((await command('skills', 'test', folder)).stdout).toContain('4 passed');
 
   const file = join(data.path, 'night.json');
   expect((await command('export', run, file)).code).toBe(0);
   const alike = await command('diff', run, file);
-  expect(alike).toMatchObject({ code: 0, stdout: expect.stringContaining('Both did the same') });
+  expect(alike).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining('The runs are identical.'),
+  });
   const elsewhere = await skein(['replay', file], join(data.path, 'elsewhere'));
   expect(elsewhere).toMatchObject({ code: 0, stdout: expect.stringContaining('no Bob today') });
 

@@ -1,4 +1,7 @@
-/** What an operator tells others of a node: it has the counts of what happened there, and nothing of what was given to it. */
+/**
+ * Reports and diagnostics contain counts of what happened on a node, and none of the node's input
+ * data.
+ */
 import { rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -51,7 +54,7 @@ afterAll(async () => {
   skills.remove();
 });
 
-it('fills a transparency report from runs, audit and accounts', async () => {
+it('builds a transparency report from runs, the audit log and accounts', async () => {
   const { stdout, code } = await skein(['report'], data);
   expect(code).toBe(0);
   for (const line of ['succeeded: 1', 'with SKILL_THREW: 1', 'halt.ordered: 1', 'tenant: 700'])
@@ -63,7 +66,7 @@ it('fills a transparency report from runs, audit and accounts', async () => {
   expect(stdout).not.toContain(CANARY);
 });
 
-it('sends diagnostics with a yes alone: those that it shows, signed, and nothing that was given to the node', async () => {
+it('sends diagnostics only with consent, signed, exactly as shown, and without input data', async () => {
   const send = [
     'diagnose',
     '--send',
@@ -82,7 +85,7 @@ it('sends diagnostics with a yes alone: those that it shows, signed, and nothing
   expect(shown).toMatchObject({
     nodes: [{ halts: 1 }],
     runsOfLastDay: { OK: 1, SKILL_THREW: 1 },
-    warningsOfLastDay: { 'a run failed: SKILL_THREW': 1, 'of a skill or an actor': 1 },
+    warningsOfLastDay: { 'run failed: SKILL_THREW': 1, 'of a skill or an actor': 1 },
   });
   expect((await skein(['logs'], data)).stdout).toContain(CANARY);
   expect(stdout).not.toContain(CANARY);
@@ -91,10 +94,10 @@ it('sends diagnostics with a yes alone: those that it shows, signed, and nothing
 it.each([
   [['report', '--data', join(folder.path, 'none')], 'FILE_UNREADABLE'],
   [['report', '--since', '9999-01-01'], 'ARGUMENT_INVALID'],
-  [['report', '--since', '2026-02-30'], 'It takes a span of time'],
+  [['report', '--since', '2026-02-30'], 'Expected a duration'],
   [
     ['diagnose', '--yes', '--send', `http://me:${CANARY}@${await refusingHost()}/`],
-    'a user or a password',
+    'a URL with credentials',
   ],
 ])('refuses %j', async (args, why) => {
   const { code, stdout, stderr } = await skein(args, data);
@@ -103,7 +106,7 @@ it.each([
   expect(stderr).not.toContain(CANARY);
 });
 
-it('packs diagnostics of a node whose key and journal are damaged, and makes no report without a journal', async () => {
+it('collects diagnostics when the key and journal are damaged, and refuses a report without a journal', async () => {
   const broken = join(folder.path, 'broken');
   expect((await skein(['run', 'hello', '--input', '{"name":"Ada"}'], broken)).code).toBe(0);
   expect((await skein(['report'], broken)).stdout).toContain('- succeeded: 1\n');

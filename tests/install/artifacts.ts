@@ -1,4 +1,7 @@
-/** Global set-up of the install tests: builds what users install from, once, out of the working tree. */
+/**
+ * Global setup of the install tests. It builds the installable artifacts once from the working
+ * tree.
+ */
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -43,7 +43,7 @@ it('downloads nothing when the operator forbids it', async () => {
   expect(code).toBe(2);
 });
 
-it('lets two first commands download at the same time', async () => {
+it('lets two commands download Node concurrently', async () => {
   const results = await Promise.all([run([skein, '--version']), run([skein, '--version'])]);
   for (const { stdout } of results) expect(stdout).toMatch(/^\d+\.\d+\.\d+\n$/);
   expect((await run([skein, '--version'])).stderr).toBe('');

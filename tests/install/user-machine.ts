@@ -1,4 +1,7 @@
-/** What a new user has: one Node, npm, an empty cache and an empty folder. Nothing of the checkout is on the PATH. */
+/**
+ * A new user's machine: one Node, npm, an empty cache and an empty folder. Nothing from the
+ * checkout is on the PATH.
+ */
 import { spawn } from 'node:child_process';
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';

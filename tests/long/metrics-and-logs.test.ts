@@ -63,7 +63,7 @@ describe('metrics', () => {
     }
   });
 
-  it('reach a Prometheus: calls, errors, latency, cost and failures, by skill', async () => {
+  it('are scraped by Prometheus: calls, errors, latency, cost and failures, by skill', async () => {
     const series = (query: string) =>
       until(query, async () => {
         const found = await prometheus.query(query);
@@ -90,9 +90,9 @@ describe('metrics', () => {
     }
   });
 
-  it('lead to the traces that they were made of', async () => {
+  it('link to traces through exemplars', async () => {
     const [, , failed = ''] = correlationIds;
-    const found = await until('the trace of the run that failed', async () => {
+    const found = await until('the failed run has an exemplar', async () => {
       const traces = await prometheus.traces('skein_runs_total{code!="OK"}');
       return traces.length > 0 && traces;
     });
@@ -102,14 +102,14 @@ describe('metrics', () => {
     expect(new Set(slow)).toContain(failed);
   });
 
-  it('have rules that Prometheus takes', async () => {
+  it('have alerting rules that Prometheus accepts', async () => {
     const { stdout } = await skein(['slo', 'rules', '--objective', '99.9'], data.path);
     const file = join(data.path, 'rules.yml');
     writeFileSync(file, stdout);
     expect(await promtool(['check', 'rules', file])).toMatch(/SUCCESS: \d+ rules found/);
   });
 
-  it('have a port that is taken refused with the port named', async () => {
+  it('fail the start with the port number when the port is in use', async () => {
     const other = dataDir();
     const port = new URL(url).port;
     const { code, stdout } = await skein(['up', '--json', '--metrics-port', port], other.path);
@@ -139,7 +139,7 @@ const greetings = () =>
     .filter(({ message }) => message.includes('greeting'));
 
 withNats.it(
-  'are scraped from every node of a group',
+  'metrics are scraped from every node of a group',
   async () => {
     const own = dataDir();
     const port = await freePort();
@@ -150,7 +150,10 @@ withNats.it(
     await until('three nodes are ready', async () => (await sumOf('skein_ready')) === 3);
     for (const name of ['a', 'b', 'c', 'd'])
       await skein(['run', 'hello', '--input', JSON.stringify({ name })], own.path);
-    await until('the runs of all are counted', async () => (await sumOf('skein_runs_total')) === 4);
+    await until(
+      'the runs of all nodes are counted',
+      async () => (await sumOf('skein_runs_total')) === 4,
+    );
     await scraper.stop();
     up.kill('SIGINT');
     await ended;

@@ -1,4 +1,7 @@
-/** Leases on three nats-servers that keep three copies: one server may go; without a majority nobody owns anything, in time. */
+/**
+ * Leases on three nats-servers with three replicas. They survive the loss of one server, and expire
+ * on time without a majority.
+ */
 import { afterEach, expect } from 'vitest';
 import { acceptTerms, acquireLease, type Lease } from '../../cluster/index.ts';
 import type { Result, SharedState } from '../../contracts/index.ts';
@@ -34,7 +37,7 @@ async function stateAt(url: string): Promise<SharedState> {
 }
 
 withNats.it(
-  'outlives one server; without a majority the owner stops and nobody begins; with it again one does',
+  'a lease survives the loss of one server, cannot be held without a majority, and is acquired again afterwards',
   async () => {
     const servers = await startNatsCluster();
     open.push(servers.close);
@@ -46,7 +49,7 @@ withNats.it(
     expect(await take(two, 'two')).toMatchObject({ error: { code: 'LEASE_HELD' } });
 
     await servers.kill(2);
-    await until('a write goes through without the third server', async () => {
+    await until('a write succeeds without the third server', async () => {
       const written = await two.put('other', 1);
       return written.ok;
     });
@@ -67,11 +70,11 @@ withNats.it(
     });
 
     await servers.start(1);
-    const found = await until('the state answers again', async () => {
+    const found = await until('the shared state is available again', async () => {
       const entry = await two.get('lease');
       return entry.ok && entry;
     });
-    const second = await until('another owns it', async () => {
+    const second = await until('another node holds the lease', async () => {
       const taken = await take(two, 'two', found.value?.revision);
       return taken.ok && taken.value;
     });

@@ -1,4 +1,7 @@
-/** The trace of a run is one tree, whatever became of the run: 1,000 runs on two threads, not one span without its parent. */
+/**
+ * The trace of a run is one tree, whatever its outcome. 1,000 runs on two threads must leave no
+ * orphan span.
+ */
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,7 +14,10 @@ import type { SpanRecord } from '../../telemetry/index.ts';
 const RUNS = 1_000;
 const IN_FLIGHT = 8;
 
-/** The skill `hello` with limits that no loaded machine meets: what becomes of a run is up to its plan alone. */
+/**
+ * A copy of `hello` with limits that even a loaded machine stays within, so only the plan decides a
+ * run's outcome.
+ */
 const folder = mkdtempSync(join(tmpdir(), 'skein-traces-'));
 cpSync(fileURLToPath(new URL('../../skills/hello', import.meta.url)), folder, {
   recursive: true,
@@ -19,7 +25,7 @@ cpSync(fileURLToPath(new URL('../../skills/hello', import.meta.url)), folder, {
 const manifestFile = join(folder, 'skill.json');
 const manifest = JSON.parse(readFileSync(manifestFile, 'utf8'));
 const resources = { cpuMs: 30_000, wallMs: 60_000 };
-// Where its output is not described, what is wrong with a reference to it shows only in the run.
+// Without an output schema, a bad reference to the output is detected only at run time.
 const patient = { ...manifest, name: 'patient_hello', resources, output: {} };
 writeFileSync(manifestFile, JSON.stringify(patient));
 
@@ -48,14 +54,14 @@ const greet = (id: string, more: object = {}) => ({
 
 interface Kind {
   readonly request: ExecuteRequest;
-  /** What becomes of it: the code of the failure, or nothing. */
+  /** The expected error code, or undefined if the run succeeds. */
   readonly code?: string;
-  /** Spans of steps and of calls in the sandbox that the trace must hold. */
+  /** The expected numbers of step spans and sandbox call spans. */
   readonly steps: number;
   readonly calls: number;
 }
 
-/** The kinds of runs, taken in turn. */
+/** The runs cycle through these scenarios. */
 const KINDS: readonly Kind[] = [
   { request: plan(greet('one')), steps: 1, calls: 1 },
   {
@@ -102,7 +108,7 @@ const KINDS: readonly Kind[] = [
   },
 ];
 
-/** Spans that are neither the root nor under a span of their own trace. */
+/** Returns the spans whose parent is missing from the trace. */
 function orphansOf(spans: readonly SpanRecord[]): readonly SpanRecord[] {
   const ids = new Set(spans.map(({ spanId }) => spanId));
   return spans.filter(({ parentSpanId }) => parentSpanId !== null && !ids.has(parentSpanId));
@@ -118,7 +124,9 @@ interface Traced {
   readonly spans: readonly SpanRecord[];
 }
 
-/** Runs each kind in turn, some at once; a trace is read right after its run, while the store still holds it. */
+/**
+ * Runs the scenarios concurrently. Each trace is read right after its run, before it is evicted.
+ */
 async function runAll(): Promise<readonly Traced[]> {
   const traced: Traced[] = [];
   let next = 0;

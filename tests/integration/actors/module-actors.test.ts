@@ -1,4 +1,7 @@
-/** Actors of skill packages on a node of their own: state by key, typed refusals, reminders, versions; their code behind the wall. */
+/**
+ * Sandboxed actors from skill packages on a single node: state per key, typed errors, reminders and
+ * upgrades.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -28,8 +31,8 @@ afterAll(async () => node.close());
 const ask = (key: string, type: string, payload: Json = null): Promise<Result<Json>> =>
   node.actors.ask({ skill: 'counter', key, type, payload });
 
-describe('an actor of a package', () => {
-  it('keeps its state from message to message, each key its own', async () => {
+describe('an actor from a package', () => {
+  it('keeps separate state for each key across messages', async () => {
     expect(valueIn(await ask('a', 'add', 2))).toBe(2);
     expect(valueIn(await ask('a', 'add', 3))).toBe(5);
     expect(valueIn(await ask('b', 'add', 1))).toBe(1);
@@ -37,13 +40,13 @@ describe('an actor of a package', () => {
     expect(node.actors.active()).toContainEqual({ skill: 'counter', tenant: 'default', key: 'a' });
   });
 
-  it('has another state for another tenant', async () => {
+  it('keeps separate state for each tenant', async () => {
     valueIn(await ask('shared', 'add', 7));
     const message = { skill: 'counter', key: 'shared', type: 'read', tenant: 'acme' };
     expect(valueIn(await node.actors.ask(message))).toEqual({ count: 0, key: 'shared' });
   });
 
-  it('is left as it was by a turn that throws, runs for ever or gives a state that its schema does not have', async () => {
+  it('keeps its state when a turn throws, never ends, or returns state that violates the schema', async () => {
     valueIn(await ask('c', 'add', 4));
     expect(codeIn(await ask('c', 'fail'))).toBe('SKILL_THREW');
     expect(codeIn(await ask('c', 'spin'))).toBe('SKILL_CPU_EXCEEDED');
@@ -54,7 +57,7 @@ describe('an actor of a package', () => {
     expect(valueIn(await ask('c', 'add', 1))).toBe(5);
   });
 
-  it('refuses what its manifest does not list, before anything runs', async () => {
+  it('rejects a message that its manifest does not allow, before any code runs', async () => {
     expect(codeIn(await ask('d', 'multiply', 2))).toBe('MESSAGE_UNHANDLED');
     expect(codeIn(await ask('d', 'toString'))).toBe('MESSAGE_UNHANDLED');
     expect(await ask('d', 'add', 'two')).toMatchObject({
@@ -65,13 +68,13 @@ describe('an actor of a package', () => {
     expect(codeIn(await node.actors.ask(foreign))).toBe('ARGUMENT_INVALID');
   });
 
-  it('has the capabilities that it asked for and the operator gave', async () => {
+  it('has the capabilities that it requested and the operator granted', async () => {
     expect(valueIn(await ask('e', 'remember', { x: 1 }))).toEqual({ x: 1 });
   });
 
-  it('is woken by its reminders, and says which cannot be set', async () => {
+  it('is activated by its reminders, and rejects invalid ones', async () => {
     valueIn(await ask('f', 'add', 500));
-    await until('it was halved', async () => {
+    await until('the reminder has halved the count', async () => {
       const { count } = valueIn(await ask('f', 'read')) as { readonly count: number };
       return count === 250;
     });
@@ -82,13 +85,13 @@ describe('an actor of a package', () => {
     expect(valueIn(await ask('f', 'read'))).toMatchObject({ count: 250 });
   });
 
-  it('begins anew once it was erased', async () => {
+  it('restarts from its initial state after it is erased', async () => {
     valueIn(await ask('g', 'add', 9));
     valueIn(await ask('g', 'forget'));
     expect(valueIn(await ask('g', 'read'))).toMatchObject({ count: 0 });
   });
 
-  it('learns with whom it waits in a ring, when nobody answers', async () => {
+  it('fails with DEADLOCK and names the cycle when actors wait for each other', async () => {
     const source = `export const actor = { receive: {
       visit: (state, path, ctx) => path.length === 0 ? null
         : ctx.actor.ask('guest', path[0], 'visit', path.slice(1), { timeoutMs: 4_000 }),
@@ -112,7 +115,7 @@ describe('an actor of a package', () => {
     );
   });
 
-  it('is no skill: its package has nothing to call but the actor', async () => {
+  it('cannot be run as a skill, and a skill cannot be called as an actor', async () => {
     const target = { kind: 'skill', skill: 'counter' } as const;
     expect(await node.execute({ target, input: null })).toMatchObject({
       ok: false,
@@ -123,7 +126,7 @@ describe('an actor of a package', () => {
     );
   });
 
-  it('goes on with the next version, which may bring the state along', async () => {
+  it('upgrades to a new version, which can migrate the state', async () => {
     valueIn(await ask('h', 'add', 21));
     const source = COUNTER_SOURCE.replace(
       'initial:',
@@ -134,14 +137,14 @@ describe('an actor of a package', () => {
     expect(valueIn(await ask('h', 'add', 1))).toBe(43);
   });
 
-  it('is not found where nobody has it', async () => {
+  it('fails with SKILL_NOT_FOUND when no node has the package', async () => {
     const message = { skill: 'nowhere', key: 'k', type: 'x', timeoutMs: 500 };
     expect(codeIn(await node.actors.ask(message))).toBe('SKILL_NOT_FOUND');
   });
 });
 
 describe('on a node without a cluster', () => {
-  it('an actor has its state and its reminders after a restart', async () => {
+  it('an actor keeps its state and reminders across a restart', async () => {
     const data = mkdtempSync(join(tmpdir(), 'skein-actors-'));
     const options = { dataDir: data, threads: 1, warmHosts: 0, actorGrants: { log: true } };
     try {
@@ -151,7 +154,7 @@ describe('on a node without a cluster', () => {
       expect(valueIn(await first.actors.ask(message))).toBe(301);
       await first.close();
       const second = valueIn(await startNode(options));
-      await until('the reminder came', async () => {
+      await until('the reminder has fired', async () => {
         const read = await second.actors.ask({ skill: 'counter', key: 'kept', type: 'read' });
         return (valueIn(read) as { readonly count: number }).count === 150;
       });
@@ -161,7 +164,7 @@ describe('on a node without a cluster', () => {
     }
   });
 
-  it("an actor may do what the operator's policy permits, and no turn runs that it forbids", async () => {
+  it("the operator's policy governs an actor's host calls and whether its turns run", async () => {
     const data = mkdtempSync(join(tmpdir(), 'skein-actors-'));
     const policyFile = join(data, 'policy.cedar');
     const keeps = '@id("keep") permit (principal, action in Action::"kv", resource);';

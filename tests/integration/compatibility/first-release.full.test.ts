@@ -23,7 +23,7 @@ afterAll(() => {
   rmSync(scratch, { recursive: true, force: true, maxRetries: 10 });
 });
 
-withNats.it('a group started with the earlier options obeys each of them', async () => {
+withNats.it('a group honours each option of the first release', async () => {
   const nats = await startTestNats();
   const signersFile = join(scratch, 'signers.yaml');
   writeFileSync(signersFile, 'signers: []\n');
@@ -122,7 +122,7 @@ it('skein run warns of an input name that the plan does not read, and runs it', 
   expect(ran).toMatchObject({ code: 0, stdout: expect.stringContaining('you') });
 });
 
-it('skein skills dev tests a folder again at each save, until Ctrl-C', async () => {
+it('skein skills dev retests a folder at each save, until Ctrl-C', async () => {
   const examples = [{ input: {}, output: 1 }];
   const folder = folders.make({ examples }, { 'index.js': 'export default () => 1;' });
   const dev = startSkein(['skills', 'dev', folder, '--json'], join(scratch, 'dev'));

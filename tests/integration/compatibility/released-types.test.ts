@@ -13,7 +13,7 @@ import { withoutAccepted } from '../../unit/compatibility/accepted-differences.t
 const now = await readTypes(ROOT);
 const shapeOf = (graph: TypeGraph, ref: TypeRef = '') => graph.nodes[Number(ref.slice(1) || -1)];
 
-/** One value for each option of a type, nested ones too, that has that option alone. */
+/** Yields one value per option of a type, including nested options, with only that option set. */
 function* samplesOf(graph: TypeGraph, ref: TypeRef | undefined, depth = 5): Generator<unknown> {
   const shape = ref?.startsWith('#') && depth > 0 ? shapeOf(graph, ref) : undefined;
   yield true;
@@ -35,7 +35,7 @@ describe.each(RELEASES)('release %s', (release) => {
   it.each<[string, OptionCheck]>([
     ['NodeOptions', START_NODE_OPTIONS],
     ['StartGroupOptions', START_GROUP_OPTIONS],
-  ])('has no member of %s that is refused as unknown', (name, check) => {
+  ])('has no member of %s that is rejected as unknown', (name, check) => {
     const { types } = readBaseline(release);
     const samples = [...samplesOf(types, types.exports[`skein type ${name}`])];
     expect(samples.length).toBeGreaterThan(30);
@@ -52,7 +52,7 @@ describe('a planted break is found', () => {
     const nodes = now.nodes.map((each) =>
       each === target ? { ...target, ...change(target) } : each,
     );
-    // Only a function tells in which direction its options travel.
+    // Only a function's signature shows whether a type is an input or an output.
     const compared = [exported, 'skein value startNode'];
     const exports = Object.fromEntries(compared.map((name) => [name, before.exports[name] ?? '']));
     return typeBreaks({ ...before, exports }, { ...now, nodes });

@@ -73,7 +73,7 @@ withNats.describe('trustedKeys', () => {
     expect([a.admits(b), b.admits(a), a.admits(stranger)]).toEqual([true, true, false]);
   });
 
-  it('admits neither the nodes that a trusted node trusts nor a key that was taken off the list', async () => {
+  it('admits neither transitively trusted nodes nor a key that was removed from the list', async () => {
     const [a, b, c] = [member('chain'), member('chain'), member('chain')];
     valueIn(await b.enter(a, c));
     valueIn(await a.enter(b));
@@ -82,7 +82,7 @@ withNats.describe('trustedKeys', () => {
     expect([a.admits(b), a.admits(c)]).toEqual([false, true]);
   });
 
-  it('keeps the secret that has stored data, though another is older', async () => {
+  it('keeps the secret that has stored data, even if another is older', async () => {
     const [empty, used] = [member('used'), member('used')];
     valueIn(await empty.enter(used));
     valueIn(await used.enter());
@@ -103,7 +103,7 @@ withNats.describe('trustedKeys', () => {
     expect(b.secret()).toBe(secret);
   });
 
-  it('refuses a text that is no key, and a list that leaves out a member', async () => {
+  it('rejects a malformed key, and a list that omits a member', async () => {
     const [a, b] = [member('wrong'), member('wrong')];
     expect(await a.enter({ key: 'ssh-rsa' })).toMatchObject({
       error: { code: 'ARGUMENT_INVALID', details: { found: 'ssh-rsa' } },

@@ -1,4 +1,6 @@
-/** `skein top` and `skein profile` on a real node: a call that hangs, two actors that wait for each other, and a thread. */
+/**
+ * `skein top` and `skein profile` on a real node, with a hanging call and two deadlocked actors.
+ */
 import { readFileSync } from 'node:fs';
 import { afterAll, expect, it } from 'vitest';
 import { costsIn } from '../../../cli/observe/profile.ts';
@@ -25,7 +27,7 @@ const caller = defineActor({
   },
 });
 
-it('names what a skill waits for and a ring of actors, and profiles a thread', async () => {
+it('shows what a skill waits for and which actors are deadlocked, and profiles a thread', async () => {
   const log = { level: 'silent', format: 'json' } as const;
   const options = { dataDir: data.path, threads: 1, warmHosts: 0, log };
   const started = await startNode(options);
@@ -39,7 +41,7 @@ it('names what a skill waits for and a ring of actors, and profiles a thread', a
   });
   await until('the call hangs', () => arrivals.hanging() === 1);
   const [ada, ben] = ['ada', 'ben'].map((name) => node.system.spawn(caller, undefined, { name }));
-  if (!ada || !ben) throw new Error('two actors');
+  if (!ada || !ben) throw new Error('expected two actors');
   void node.system.ask(ada, 'call', ben);
   void node.system.ask(ben, 'call', ada);
   node.system.tell(ada, 'rest');
@@ -48,7 +50,7 @@ it('names what a skill waits for and a ring of actors, and profiles a thread', a
   const before = await look();
   const lines = topLines(await look(), before).join('\n');
   expect(lines).toMatch(
-    /busy_hung 1\.0\.0 +n1 .* waits\n {2}run-\w+\/wait\/0: http\.request http:\/\/127/,
+    /busy_hung 1\.0\.0 +n1 .* waiting\n {2}run-\w+\/wait\/0: http\.request http:\/\/127/,
   );
   expect(lines).toMatch(/n1\/main\/root\/ada +2 +call, for/);
   expect(lines.replaceAll(/\s+/g, ' ')).toContain(

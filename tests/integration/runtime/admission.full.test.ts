@@ -1,4 +1,7 @@
-/** Guests come to a cluster with cohorts, through its NATS: they are let in or told why not, and counted. */
+/**
+ * Nodes join a cluster with cohorts over its NATS. Each is admitted or given a reason, and is
+ * counted.
+ */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect } from 'vitest';
@@ -16,7 +19,7 @@ afterAll(async () => {
 });
 
 withNats.it(
-  'lets in as many as the open cohort and their device may have, and more when it has kept its levels',
+  'admits nodes up to the cohort and device limits, and more once the cohort meets its objectives',
   async () => {
     const data = join(folder.path, 'host');
     mkdirSync(data);
@@ -46,9 +49,9 @@ withNats.it(
 
     expect(await come('ada', ada, false)).toMatch(/nothing was sent.*--share-device/);
     expect(await come('ada', ada)).toBe('in');
-    expect(await come('bob', bob)).toMatch(/canary has room for 0 .* open is not open yet/);
+    expect(await come('bob', bob)).toMatch(/canary has capacity for 0 .* open is not open yet/);
     await until(
-      'the guest knows that it invites nobody',
+      'the invited node can no longer invite others',
       () => guests[0]?.invite('friend').ok === false,
     );
     expect(await status()).toMatchObject({ taken: 2, guests: 1, refused: { size: 1 } });
@@ -59,10 +62,10 @@ withNats.it(
     };
     await until('the next cohort opens', isOpen, 180_000);
     expect(await come('bob', bob)).toBe('in');
-    expect(await come('eve', eve)).toMatch(/one device may have 2 nodes/);
+    expect(await come('eve', eve)).toMatch(/the limit is 2 nodes per device/);
     expect(readFileSync(join(data, 'member-keys'), 'utf8')).toMatch(/^group \S+ bob 1$/m);
     const { stdout } = await skein(['cohort', 'status'], data);
-    expect(stdout).toMatch(/canary has kept its levels[\s\S]*3 of 4 [\s\S]*1 by size, 1 by device/);
+    expect(stdout).toMatch(/canary met its objectives[\s\S]*3 of 4 [\s\S]*1 by size, 1 by device/);
     await Promise.all(guests.splice(0).map((guest) => guest.close()));
     host.up.kill('SIGINT');
     await host.ended;

@@ -1,4 +1,7 @@
-/** Agents: steps whose skill asks a language model what to do, with tools that are skills, against servers that speak the protocols of real ones. */
+/**
+ * Agents are steps in which a language model calls skills as tools. The model servers here are
+ * fakes that speak the real protocols.
+ */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -123,7 +126,7 @@ const agent = (...how: Parameters<typeof planOf>) =>
   node.execute({ target: { kind: 'plan', plan: planOf(...how) } });
 
 it.each(['openai', 'anthropic'])(
-  'a step with tools does what %s wants, and gives its last word',
+  'a step makes the tool calls that %s requests, and returns its final answer',
   async (model) => {
     const stream = model === 'anthropic';
     says = ({ results, tools }) => {
@@ -151,13 +154,13 @@ it.each(['openai', 'anthropic'])(
     expect(JSON.parse(text.slice(6))).toEqual([
       { price: 3 },
       { error: { code: 'SKILL_THREW', message: expect.stringContaining('not for sale') } },
-      // What the plan has settled no model decides about.
+      // The model cannot override input that the plan sets.
       'tea for Ada',
     ]);
   },
 );
 
-/** `used`: tokens that count as spent. Of an answer that never came whole it is the most that it may have been. */
+/** `used` is the number of tokens charged. An incomplete response is charged the maximum. */
 const FAILURES: readonly (readonly [what: string, said: ModelSays, alone: string, used: string])[] =
   [
     ['an answer', 'tea', 'tea', 'as counted'],
@@ -174,7 +177,7 @@ const ADAPTERS = ['openai', 'anthropic', 'inference'].flatMap((model) =>
 );
 
 it.each(FAILURES)(
-  '%s: each adapter says the same of it, and another model is asked',
+  '%s: every adapter gives the same result, and a failure falls back to another model',
   async (_, said, alone, used) => {
     says = ({ model }) => (model === 'spare' ? 'from the spare' : said);
     const tried = ADAPTERS.map(async (how) => {
@@ -183,7 +186,7 @@ it.each(FAILURES)(
       expect(one.ok ? Object(one.value).text : one.error.code).toBe(alone);
       expect(other).toMatchObject({ value: { text: alone === 'tea' ? 'tea' : 'from the spare' } });
       const most = 'tea?'.length + 8 + 50;
-      // The third does not count: each four characters are taken for a token.
+      // Open Inference reports no usage, so four characters count as one token.
       const read = how.model === 'inference' ? 1 : 100;
       const tokens = { 'as counted': read + 1, 'the most': most, none: 0 }[used] ?? 0;
       expect([how, one.usage.tokens, one.usage.cost ?? 0]).toEqual([
@@ -201,7 +204,7 @@ it.each(FAILURES)(
 );
 
 it.each(ADAPTERS)(
-  'tells $model (stream: $stream) what was wrong with its answer, twice at most',
+  'sends $model (stream: $stream) the errors in its answer, at most twice',
   async (how) => {
     const schema = {
       type: 'object',
@@ -232,7 +235,7 @@ it.each([
   ['nummber is no type', { properties: { price: { type: 'nummber' } } }],
   ['prize is required, and is not', { required: ['prize'], additionalProperties: false }],
   ['Invalid regular expression', { properties: { day: { pattern: '(' } } }],
-])('asks no model for an answer whose schema cannot be followed: %s', async (message, schema) => {
+])('calls no model when the answer schema is invalid: %s', async (message, schema) => {
   const begun = models.asked.length;
   expect(await ask({ model: 'openai', prompt: 'When?', schema })).toMatchObject({
     error: { code: 'SKILL_THREW', message: expect.stringContaining(message) },
@@ -240,7 +243,7 @@ it.each([
   expect(models.asked).toHaveLength(begun);
 });
 
-it('a wrong tool, and an input that is no JSON, are asked for again; what goes on for too long ends', async () => {
+it('asks again after an unknown tool or invalid JSON, and fails at the limit of tool-call rounds', async () => {
   const calls = [{ tool: 'sell', input: {} }];
   says = ({ text, results }) => {
     if (results.length > 0) return 'done';
@@ -250,12 +253,12 @@ it('a wrong tool, and an input that is no JSON, are asked for again; what goes o
   };
   expect(await agent('openai')).toMatchObject({ ok: true, value: { text: 'done' } });
   says = () => ({ calls: [{ tool: 'price_of', input: { item: 'tea' } }] });
-  // In its last turn it may use nothing, and is told so.
+  // The model is told that it cannot use tools in the last round.
   expect(await agent('openai', { turns: 3 })).toMatchObject({ error: { code: 'TURNS_EXCEEDED' } });
   expect(models.asked.at(-1)?.text).toContain('No more tools can be used.');
 });
 
-it('what an agent did is repeated without a model, and begun anew in the middle of it', async () => {
+it("an agent's run replays without a model, and can be forked at a tool call", async () => {
   says = ({ results }) =>
     results.length < 2
       ? { calls: [{ tool: 'price_of', input: { item: 'tea'.repeat(results.length + 1) } }] }
@@ -277,11 +280,11 @@ it('what an agent did is repeated without a model, and begun anew in the middle 
 
   const fork = (from: string) => node.runs.fork(runId, { by: 'ada', from, mayRepeat: true });
   expect(await fork('shop/9')).toMatchObject({
-    error: { code: 'ARGUMENT_INVALID', message: expect.stringContaining('one of its 5 calls') },
+    error: { code: 'ARGUMENT_INVALID', message: expect.stringContaining("one of the step's 5 calls") },
   });
   const { runId: next } = valueIn(await fork('shop/3'));
   const again = valueIn(await node.runs.follow(next as RunId, () => undefined));
-  // With another prompt from there on: what was paid for stays.
+  // A fork with another prompt reuses the calls that were already paid for.
   const target = { kind: 'plan', plan: planOf('openai', {}, { prompt: 'Buy coffee.' }) } as const;
   const how = { by: 'ada', target, mayRepeat: true };
   const other = valueIn(await node.runs.fork(runId, { ...how, from: 'shop/4' }));
@@ -291,12 +294,12 @@ it('what an agent did is repeated without a model, and begun anew in the middle 
     value: { text: 'It costs 6.' },
   });
   expect(models.asked.at(-1)?.text).toContain('Buy coffee.');
-  // One price and the last word.
+  // The fork makes one price lookup and gets the final answer.
   expect(again).toMatchObject({ ok: true, attempts: 2, value: { text: 'It costs 6.' } });
   expect(models.asked.length).toBe(asked + 2);
 });
 
-it('what a model says that no record takes is asked for again, and long results leave room', async () => {
+it('asks again for tool input that cannot be recorded, and truncates long results', async () => {
   says = ({ text, results, before }) => {
     if (results.length === 0 && !text.includes('is no JSON')) {
       const deep = `${'[['.repeat(300)}${']]'.repeat(300)}`;
@@ -313,7 +316,7 @@ it('what a model says that no record takes is asked for again, and long results 
   expect(models.asked.at(-1)?.text).toMatch(/characters more, which are left out|is left out/);
 });
 
-it('a run that is cut off in the middle of a turn is forked with what was done', async () => {
+it('a run that is cancelled during a tool-call round is forked with the completed calls', async () => {
   let release = (): void => undefined;
   says = ({ results }) =>
     results.length > 0
@@ -339,28 +342,28 @@ it('a run that is cut off in the middle of a turn is forked with what was done',
   await waits;
   expect(await node.runs.cancel(run, 'ada')).toMatchObject({ ok: true });
   await over;
-  // The price was known; the signal never came.
+  // The price lookup had completed, but the signal had not arrived.
   const forked = valueIn(await node.runs.fork(run, { by: 'ada', from: 'shop/2', mayRepeat: true }));
   const next = node.runs.follow(forked.runId, () => undefined);
   await node.runs.signal(forked.runId, 'go', { by: 'ada', value: 'now' });
   expect(valueIn(await next)).toMatchObject({ ok: true, value: { text: '["now",{"price":3}]' } });
 });
 
-it('of a tool that may have done its work people say what it gave, in its own words', async () => {
+it("an operator can supply the output of a tool with an unknown outcome, if it fits the tool's schema", async () => {
   says = ({ results }) =>
     results.length === 0 ? { calls: [{ tool: 'pay', input: {} }] } : JSON.stringify(results);
   const { runId, ...failed } = await agent('openai', { tools: ['pay'] });
   expect(failed).toMatchObject({ error: { code: 'EFFECT_UNKNOWN' }, item: 1 });
   const retry = (output: Json) => node.runs.retry(runId, { by: 'ada', output });
   expect(await retry({ text: 'paid' })).toMatchObject({
-    error: { code: 'SKILL_OUTPUT_INVALID', message: expect.stringContaining('output of pay') },
+    error: { code: 'SKILL_OUTPUT_INVALID', message: expect.stringContaining('output from pay') },
   });
   valueIn(await retry({ paid: 7 }));
   const outcome = valueIn(await node.runs.follow(runId, () => undefined));
   expect(outcome).toMatchObject({ ok: true, value: { text: '[{"paid":7}]' } });
 });
 
-it('a call that may fail does not end its run, and a tool is given nothing that it does not take', async () => {
+it('a mayFail call does not fail its run, and a tool rejects unknown input fields', async () => {
   const step = (id: string, more: object) => ({ id, skill: 'price_of', ...more });
   const forEach = { items: ['tea', 'gold'] };
   const plan = {

@@ -1,4 +1,7 @@
-/** A node whose policy makes people decide: the run waits, the command of a person signs, the exact action passes once. */
+/**
+ * A policy requires approval: the run waits, an approver signs through the CLI, and exactly that
+ * action is allowed once.
+ */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -69,7 +72,7 @@ async function start() {
     return found.ok ? found.value.map(({ state }) => state) : [];
   };
   const waiting = (key: string) =>
-    until('it waits', async () => {
+    until('the action waits for approval', async () => {
       const listed = await running.approvals.list();
       return (
         listed.ok && listed.value.find(({ state, args }) => state === 'waiting' && args[0] === key)
@@ -78,7 +81,7 @@ async function start() {
   return { running, run, runs, waiting };
 }
 
-it('a run waits for a person, and the exact action passes once; a denial ends it; both are in the audit log', async () => {
+it('an approval allows the exact action once, a denial fails the run, and both are in the audit log', async () => {
   const { running, run, runs, waiting } = await start();
   const control = await startControlServer(running, dataDir);
   if (!control.ok) throw new Error(control.error.message);
@@ -92,7 +95,9 @@ it('a run waits for a person, and the exact action passes once; a denial ends it
     await until('the run is shown as waiting', async () => (await runs())[0] === 'waiting');
     const warn = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
     expect(await decide('approve', approval, 'ada', { key: keyFile('bob') })).not.toBe(0);
-    expect(warn.mock.calls.join('')).toMatch(/the signature is not ada’s/);
+    expect(warn.mock.calls.join('')).toMatch(
+      /the signature is not a valid signature by ada for this action/,
+    );
     warn.mockRestore();
     expect(await decide('approve', approval, 'ada')).toBe(0);
     expect(print.mock.calls.join('')).toContain('kv.set on Key a');
@@ -133,7 +138,7 @@ it('a run waits for a person, and the exact action passes once; a denial ends it
   }
 });
 
-it('a run that waits for a person outlives its node, and goes on when they approve', async () => {
+it('a run that waits for approval survives a restart and resumes when approved', async () => {
   const first = await start();
   const held = first.run('b', 1);
   const { approval } = await first.waiting('b');
@@ -148,11 +153,11 @@ it('a run that waits for a person outlives its node, and goes on when they appro
   expect(await voteCommand('approve', approval, said)).toBe(0);
   print.mockRestore();
   if (control.ok) await control.value.close();
-  await until('the run is over', async () => (await runs())[0] === 'succeeded');
+  await until('the run has succeeded', async () => (await runs())[0] === 'succeeded');
   expect(await running.query({ kind: 'last-outcome' })).toMatchObject({ value: { value: 1 } });
 });
 
-it('on a group: audit logs in one order, approvals and decisions wherever they are, and no log with a hole', async () => {
+it('a group merges audit logs in order, finds approvals on any node, and never returns a partial log', async () => {
   const { running, run } = await start();
   const otherDir = join(folder, 'other');
   mkdirSync(otherDir);
@@ -168,7 +173,7 @@ it('on a group: audit logs in one order, approvals and decisions wherever they a
   ];
   try {
     const clients = [otherDir, dataDir].map((each) => new ControlClient(each));
-    const audit = await until('both have written', async () => {
+    const audit = await until('both nodes have logged a denial', async () => {
       const found = await askAll(clients, { kind: 'audit', denied: true });
       if (!found.ok) throw new Error(found.error.message);
       const entries = found.value as readonly AuditEntry[];
@@ -194,7 +199,7 @@ it('on a group: audit logs in one order, approvals and decisions wherever they a
 });
 
 withNats.it(
-  'any node shows what waits for people and takes their votes, also for runs of a node that is gone',
+  "any node lists pending approvals and accepts votes, even after the run's owner node has stopped",
   FULL,
   async () => {
     const log = { level: 'silent', format: 'json' } as const;
@@ -210,7 +215,7 @@ withNats.it(
     const invitation = alpha.invite('beta');
     if (!invitation.ok) throw new Error(invitation.error.message);
     const beta = await begin('beta', { join: invitation.value });
-    await until('they know each other', () => alpha.facts().members.length === 2);
+    await until('both nodes are members', () => alpha.facts().members.length === 2);
     const runOn = (of: SkeinNode, key: string) =>
       of.execute({ target: { kind: 'skill', skill: 'writer' }, input: { key, value: 5 } });
     const waiting = async (of: SkeinNode) => {
@@ -227,7 +232,7 @@ withNats.it(
     };
 
     const near = runOn(alpha, 'near');
-    const [seen] = await until('the other node shows it', async () => {
+    const [seen] = await until('the other node lists the approval', async () => {
       const found = await waiting(beta);
       return found && found.length > 0 && found;
     });
@@ -235,22 +240,22 @@ withNats.it(
     expect(await near).toMatchObject({ ok: true, value: 5 });
 
     void runOn(alpha, 'moved');
-    const [asked] = await until('it waits', async () => {
+    const [asked] = await until('the action waits for approval', async () => {
       const found = await waiting(alpha);
       return found && found.length > 0 && found;
     });
-    await until('the run stands still', async () => {
+    await until('the run is suspended', async () => {
       const runs = await alpha.query({ kind: 'runs' });
       return runs.ok && runs.value[0]?.state === 'waiting';
     });
     await alpha.close();
-    const [taken] = await until('the other has it', async () => {
+    const [taken] = await until('the other node has taken over the approval', async () => {
       const found = await waiting(beta);
       return found && found.length > 0 && found;
     });
     expect(taken?.approval).toBe(asked?.approval);
     await approveOnBeta(taken?.approval);
-    await until('the run is over', async () => {
+    await until('the run has succeeded', async () => {
       const runs = await beta.query({ kind: 'runs' });
       return runs.ok && runs.value[0]?.state === 'succeeded';
     });

@@ -1,4 +1,6 @@
-/** Two real nodes, one of which does again what the other did: whatever a call saw there, it gives the same here. */
+/**
+ * One real node spot-checks the calls of another. Re-executing a call must give the same result.
+ */
 import { join } from 'node:path';
 import { afterAll, expect } from 'vitest';
 import { verifyReceipt } from '../../../bin/verify-receipt.mjs';
@@ -30,7 +32,7 @@ const PROBE = `export default async function probe(input, ctx) {
 }`;
 
 withNats.it(
-  'an honest node is right, though it allows less and chance, time and stores differ',
+  'an honest node passes spot checks, although its limits, randomness, time and stores differ',
   async () => {
     const probe = {
       name: 'probe',
@@ -52,7 +54,7 @@ withNats.it(
     const strict = { name: 'strict', grants: { kv: true, log: true }, resources: { hostCalls: 3 } };
     const invited = { join: valueIn(first.invite('second')) };
     const second = await start('second', invited, { policy: strict });
-    await until('they know each other', () => first.facts().members.length > 1);
+    await until('both nodes are members', () => first.facts().members.length > 1);
     const steps = [1, 2, 3].map((input) => ({
       id: `probe${input}`,
       skill: 'probe',

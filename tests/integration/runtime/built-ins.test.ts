@@ -1,4 +1,4 @@
-/** What comes with Skein does what its own examples say, on a node as users start it. */
+/** The built-in skills return what their examples show, on a node with default options. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { SkeinNode } from '../../../runtime/index.ts';
 import { loadBuiltIns } from '../../../skills/index.ts';
@@ -16,15 +16,18 @@ const examples = skills.flatMap(({ name, examples: given = [] }) =>
   given.map((example, at) => ({ name, at: at + 1, ...example })),
 );
 
-it.each(examples)('$name gives what its example $at says', async ({ name, input, output }) => {
-  const outcome = await node.execute({
-    target: { kind: 'skill', skill: name },
-    input: input as never,
-  });
-  expect(outcome).toMatchObject({ ok: true, value: output });
-});
+it.each(examples)(
+  '$name returns the output of its example $at',
+  async ({ name, input, output }) => {
+    const outcome = await node.execute({
+      target: { kind: 'skill', skill: name },
+      input: input as never,
+    });
+    expect(outcome).toMatchObject({ ok: true, value: output });
+  },
+);
 
-it('search and summary take texts of other scripts and of a million characters', async () => {
+it('search and summarize handle non-Latin text and a million characters', async () => {
   const run = (skill: string, input: never) =>
     node.execute({ target: { kind: 'skill', skill }, input });
   const texts = [

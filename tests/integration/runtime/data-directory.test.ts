@@ -1,4 +1,7 @@
-/** Rules belong to a data directory and bind everything that runs on it, whoever started it. */
+/**
+ * The policy and halt orders of a data directory apply to every node that runs on it, however it
+ * was started.
+ */
 
 import {
   chmodSync,
@@ -46,7 +49,7 @@ function folder(): string {
   return made;
 }
 
-/** As a group that was stopped leaves it. */
+/** Creates the data directory of a stopped group. */
 function stoppedGroup(): string {
   const data = folder();
   for (const name of ['n1', 'n2']) mkdirSync(join(data, 'nodes', name), { recursive: true });
@@ -68,7 +71,7 @@ async function own(data: string, flags: object = {}): Promise<SkeinNode> {
   return started.value;
 }
 
-it('what a node keeps is its owner’s alone, whoever made the folder and however openly', async () => {
+it("only the owner can access a node's files, whatever the directory mode and umask", async () => {
   const data = folder();
   chmodSync(data, 0o755);
   const open = process.umask(0);
@@ -81,8 +84,8 @@ it('what a node keeps is its owner’s alone, whoever made the folder and howeve
   expect(others).toEqual([]);
 });
 
-describe('where a group is stopped', FULL, () => {
-  it('no node stands in for it, unless the user asks for a local one', async () => {
+describe('on the directory of a stopped group', FULL, () => {
+  it('no temporary node starts, unless the user asks for a local one', async () => {
     const data = stoppedGroup();
     expect(await startTemporaryNode({ data })).toMatchObject({
       error: { code: 'NODE_UNREACHABLE' },
@@ -94,7 +97,7 @@ describe('where a group is stopped', FULL, () => {
     expect(audit).toMatchObject({ ok: false, error: { code: 'JOURNAL_UNAVAILABLE' } });
     const say = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
     expect(await askJournals(data, { kind: 'runs' })).toEqual({ ok: true, value: [] });
-    expect(say.mock.calls.join()).toContain('nodes/n1/journal.db: what it knows is missing here');
+    expect(say.mock.calls.join()).toMatch(/nodes\/n1\/journal\.db .*; results may be incomplete/);
     say.mockRestore();
     await nodes.pop()?.close();
     expect(await askJournals(data, { kind: 'runs' })).toMatchObject({
@@ -102,7 +105,7 @@ describe('where a group is stopped', FULL, () => {
     });
   });
 
-  it('an order is released where nothing runs, and not beside a node that does', async () => {
+  it('a halt order can be released offline only while no node is running', async () => {
     const data = stoppedGroup();
     const said = { reason: 'over', by: 'ada' };
     const node = await own(data, { local: true });
@@ -122,8 +125,8 @@ describe('where a group is stopped', FULL, () => {
   it.each([
     ['the node itself', 'nodes/n1'],
     ['another node of the group', 'nodes/n2'],
-    ['the directory of the group', '.'],
-  ])('an order that %s has holds for a local node', async (_who, place) => {
+    ['the group directory', '.'],
+  ])('a halt order stored by %s applies to a local node', async (_who, place) => {
     const data = stoppedGroup();
     const order = halt(join(data, place));
     const node = await own(data, { local: true });
@@ -132,14 +135,14 @@ describe('where a group is stopped', FULL, () => {
     });
   });
 
-  it('an order for another node alone does not', async () => {
+  it('a local halt order of another node does not apply', async () => {
     const data = stoppedGroup();
     halt(join(data, 'nodes/n2'), 'local');
     const node = await own(data, { local: true });
     expect(await node.execute(HELLO)).toMatchObject({ ok: true });
   });
 
-  it('the policy in its directory holds for each of its nodes', async () => {
+  it("the group's policy applies to each of its nodes", async () => {
     const data = stoppedGroup();
     writeFileSync(join(data, 'policy.cedar'), 'forbid(principal, action, resource);\n');
     const node = await own(data, { local: true });
@@ -148,7 +151,7 @@ describe('where a group is stopped', FULL, () => {
   });
 });
 
-describe('a start', FULL, () => {
+describe('skein up', FULL, () => {
   const started = async (args: readonly string[], data: string): Promise<string> => {
     const child = startSkein(['up', '--threads', '1', '--log', 'silent', ...args], data);
     const over = finished(child);
@@ -157,25 +160,28 @@ describe('a start', FULL, () => {
     return stderr + stdout;
   };
 
-  it('keeps the rules of the one before, unless it is told to forget them', FULL, async () => {
+  it('keeps the rules of the previous start, unless they are reset', FULL, async () => {
     const data = folder();
     const policy = join(folder(), 'ceiling.yaml');
     writeFileSync(policy, 'name: careful\n');
     writeLastStart(data, { policy });
-    expect(await started([], data)).toContain(`--policy ${policy} holds as at the last start`);
-    expect(await started(['--forget-rules'], data)).not.toContain('holds as');
+    expect(await started([], data)).toContain(`Keeping --policy ${policy} from the last start`);
+    expect(await started(['--forget-rules'], data)).not.toContain('from the last start');
   });
 
   it.each([
-    [{ nodes: ['n1', 'n2'] }, [], 'has a group of nodes: n1, n2'],
+    [{ nodes: ['n1', 'n2'] }, [], /Restarting the group in \S+: n1, n2/],
     [{ nodes: ['w-1'], file: '/etc/cluster.yaml' }, ['--nodes', '1'], '--file /etc/cluster.yaml'],
-  ])('on the directory of %j knows the group that has it', async (last, args, expected) => {
-    const data = folder();
-    writeLastStart(data, last);
-    expect(await started(args, data)).toContain(expected);
-  });
+  ])(
+    'recognises the group in a directory that was last started with %j',
+    async (last, args, expected) => {
+      const data = folder();
+      writeLastStart(data, last);
+      expect(await started(args, data)).toMatch(expected);
+    },
+  );
 
-  it('a moment after another finds that one, not a broken disk', async () => {
+  it('fails with NODE_RUNNING, not a disk error, when two starts race', async () => {
     const data = join(folder(), 'new');
     const [one, other] = [openStores(data, realPorts, false), openStores(data, realPorts, false)];
     const opened = await Promise.all([one, other]);
@@ -185,8 +191,8 @@ describe('a start', FULL, () => {
   });
 });
 
-describe('a node for one command', () => {
-  it('is held to the policy that the last node there was started with', async () => {
+describe('a temporary node', () => {
+  it('uses the policy of the last start', async () => {
     const data = folder();
     const policy = join(folder(), 'strict.cedar');
     writeFileSync(policy, 'forbid(principal, action, resource);\n');
@@ -194,14 +200,14 @@ describe('a node for one command', () => {
     expect(await (await own(data)).execute(HELLO)).toMatchObject({ ok: false });
   });
 
-  it('begins under the orders of a group that ran there before', async () => {
+  it('obeys the halt orders of a group that used the directory before', async () => {
     const data = folder();
     halt(join(data, 'nodes/n7'));
     const outcome = await (await own(data)).execute(HELLO);
     expect(outcome).toMatchObject({ error: { code: 'HALTED' } });
   });
 
-  it('leaves nothing behind for a question where nothing was kept', async () => {
+  it('creates no directory when a query finds no data', async () => {
     const data = join(folder(), 'none');
     expect(await askJournals(data, { kind: 'runs' })).toEqual({ ok: true, value: [] });
     const query = { kind: 'policy' } as const;
@@ -211,7 +217,7 @@ describe('a node for one command', () => {
   });
 });
 
-it('a run that is resumed while no node runs goes on with the next', FULL, async () => {
+it('a run that is resumed while no node is running continues at the next start', FULL, async () => {
   const dataDir = folder();
   const first = valueIn(await startNode({ dataDir, threads: 1 }));
   const begun = Promise.withResolvers<string>();
@@ -231,7 +237,7 @@ it('a run that is resumed while no node runs goes on with the next', FULL, async
   expect(valueIn(await next.runs.follow(run)).ok).toBe(true);
 });
 
-it('a forecast knows the earlier runs of its own tenant alone', FULL, async () => {
+it('a forecast uses only the earlier runs of its own tenant', FULL, async () => {
   const node = valueIn(await startNode({ dataDir: 'memory', threads: 1 }));
   nodes.push(node);
   const as = (tenant: string) => ({ ...HELLO, tenant: tenant as TenantId });

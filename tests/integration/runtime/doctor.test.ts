@@ -1,4 +1,4 @@
-/** Faults planted for real, one a test: the doctor names the layer of each, and of none other first. */
+/** Each test causes one real fault. The doctor must name its layer as the first that fails. */
 import { appendFile, chmod, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -63,7 +63,7 @@ async function startedNode(dataDir: string): Promise<SkeinNode> {
   return node;
 }
 
-/** As the command gets at it: from the status of the running node. */
+/** Gets the NATS access from the status of the running node, as the command does. */
 async function statusOf(node: SkeinNode, dataDir: string) {
   const status = await node.status();
   const key = valueIn(inspectNodeKey(dataDir));
@@ -71,30 +71,30 @@ async function statusOf(node: SkeinNode, dataDir: string) {
   return { status, access };
 }
 
-describe('the doctor names as failing', () => {
-  it('server: nobody listens', async () => {
+describe('the doctor finds the failing layer', () => {
+  it('server: nothing is listening', async () => {
     const diagnosis = await diagnose({ access: { url: `nats://${await refusingHost()}` } });
     expect(diagnosis).toMatchObject({ failing: { layer: 'server' }, exitCode: 3 });
     expect(verdictOf(diagnosis, 'credentials')).toBe('skipped');
   });
 
-  it('server: what listens is none of NATS', async () => {
+  it('server: the listener is not NATS', async () => {
     const web = createServer((_request, response) => response.end('hello'));
     await new Promise<void>((listening) => web.listen(0, '127.0.0.1', listening));
     open.push(() => new Promise((closed) => web.close(closed)));
     const { port } = web.address() as AddressInfo;
     const diagnosis = await diagnose({ access: { url: `nats://127.0.0.1:${port}` } });
     expect(diagnosis).toMatchObject({ failing: { layer: 'server' }, exitCode: 3 });
-    expect(diagnosis.failing?.found).toContain('does not speak');
+    expect(diagnosis.failing?.found).toContain('did not respond as a NATS server');
   });
 
-  withNats.it('tls: it is expected, and the server is plain', async () => {
+  withNats.it('tls: TLS is required, but the server is plaintext', async () => {
     const { url } = await server((data) => [jetStreamIn(data)]);
     const diagnosis = await diagnose({ access: { url: url.replace('nats:', 'tls:') } });
     expect(diagnosis).toMatchObject({ failing: { layer: 'tls' }, exitCode: 1 });
   });
 
-  withNats.it('tls: the certificate is not believed, unless its authority is named', async () => {
+  withNats.it('tls: the certificate is untrusted unless its authority is given', async () => {
     const { url } = await server((data) => [jetStreamIn(data), TLS]);
     const named = url.replace('127.0.0.1', 'localhost');
     const unknown = await diagnose({ access: { url: named } });
@@ -104,7 +104,7 @@ describe('the doctor names as failing', () => {
     expect(verdictOf(known, 'tls')).toBe('ok');
   });
 
-  withNats.it('credentials: none, those of another, or a file that holds none', FULL, async () => {
+  withNats.it('credentials: missing, wrong, or an invalid file', FULL, async () => {
     const data = await folder();
     const { access } = await statusOf(await startedNode(data), data);
     const { url } = access;
@@ -117,7 +117,7 @@ describe('the doctor names as failing', () => {
     }
   });
 
-  withNats.it('payload limit: the server takes less than a packet', async () => {
+  withNats.it("payload limit: the server's limit is smaller than a packet", async () => {
     const access = await server((data) => ['max_payload: 64KB', jetStreamIn(data)]);
     const diagnosis = await diagnose({ access });
     expect(diagnosis).toMatchObject({ failing: { layer: 'payload limit' }, exitCode: 1 });
@@ -126,7 +126,7 @@ describe('the doctor names as failing', () => {
   withNats.it.each([
     ['publish', '{ publish: { deny: ["skein.*.gossip.>"] } }', /publish on skein\.ill\.gossip/],
     ['subscribe', '{ subscribe: { allow: ["_INBOX.>"] } }', /subscribe on skein\.ill/],
-  ])('subjects: the server denies to %s', async (_what, permissions, found) => {
+  ])('subjects: the server denies %s', async (_what, permissions, found) => {
     const users = `authorization { users: [{ user: a, password: b, permissions: ${permissions} }] }`;
     const { url } = await server((data) => [jetStreamIn(data), users]);
     const access = { url: url.replace('//', '//a:b@') };
@@ -135,18 +135,18 @@ describe('the doctor names as failing', () => {
     expect(diagnosis.failing?.found).toMatch(found);
   });
 
-  withNats.it('jetstream: it is off', async () => {
+  withNats.it('jetstream: disabled', async () => {
     const diagnosis = await diagnose({ access: await server(() => []) });
     expect(diagnosis).toMatchObject({ failing: { layer: 'jetstream' }, exitCode: 1 });
   });
 
-  withNats.it('jetstream: it is on, and this node may not use it', async () => {
+  withNats.it('jetstream: enabled, but denied to this node', async () => {
     const permissions = '{ publish: { deny: ["$JS.API.STREAM.CREATE.>"] } }';
     const users = `authorization { users: [{ user: a, password: b, permissions: ${permissions} }] }`;
     const { url } = await server((data) => [jetStreamIn(data), users]);
     const diagnosis = await diagnose({ access: { url: url.replace('//', '//a:b@') } });
     expect(diagnosis).toMatchObject({ failing: { layer: 'jetstream' }, exitCode: 1 });
-    expect(diagnosis.failing?.found).toContain('making a bucket');
+    expect(diagnosis.failing?.found).toContain('creating a bucket');
   });
 
   withNats.it.each([
@@ -154,7 +154,7 @@ describe('the doctor names as failing', () => {
     [-10_000, 'fail', /behind/],
     [2_000, 'warn', /ahead of/],
     [0, 'ok', /./],
-  ])('clock: it goes wrong by %i ms (%s)', async (shiftMs, verdict, found) => {
+  ])('clock: skewed by %i ms (%s)', async (shiftMs, verdict, found) => {
     const access = await server((data) => [jetStreamIn(data)]);
     const clock = { ...realClock, wallMs: () => realClock.wallMs() + shiftMs };
     const diagnosis = await diagnose({ access, ports: { ...realPorts, clock } });
@@ -163,7 +163,7 @@ describe('the doctor names as failing', () => {
     expect(diagnosis.checks.find(({ layer }) => layer === 'clock')?.found).toMatch(found);
   });
 
-  withNats.it('wire version: a member speaks none that this node speaks', FULL, async () => {
+  withNats.it("wire version: a member supports none of this node's versions", FULL, async () => {
     const data = await folder();
     const node = await startedNode(data);
     const keySeed = newSeed(realPorts.random);
@@ -184,7 +184,7 @@ describe('the doctor names as failing', () => {
       identity: { key, book: new KnownKeys({ has: () => true }) },
       facts: { labels: {}, load: 0, state: 'ready', skills: '', wire },
     });
-    const failing = await until('the node has heard it', async () => {
+    const failing = await until('the node has seen the member', async () => {
       const diagnosis = await diagnose({ dataDir: data, ...(await statusOf(node, data)) });
       return diagnosis.failing ?? undefined;
     });
@@ -193,7 +193,7 @@ describe('the doctor names as failing', () => {
     peer.close();
   });
 
-  withNats.it('slow consumer: the server has just cut one off', FULL, async () => {
+  withNats.it('slow consumer: the server has just disconnected one', FULL, async () => {
     const data = await folder();
     await valueIn(await startNode({ dataDir: data, threads: 1, cluster: { name: 'ill' } })).close();
     const file = join(data, 'nats/nats-server.conf');
@@ -204,7 +204,7 @@ describe('the doctor names as failing', () => {
     const slow = await startSlowReader(access, 'skein.ill.gossip.all');
     const nats = valueIn(await dialNats({ ...access, name: 'flood', log }));
     const packet = new Uint8Array(512 * 1024);
-    await until('it is cut off', async () => {
+    await until('the slow consumer is disconnected', async () => {
       for (let each = 0; each < 8; each++) nats.connection.publish('skein.ill.gossip.all', packet);
       return ((await node.status()).cluster?.slowConsumers?.count ?? 0) > 0;
     });
@@ -213,7 +213,7 @@ describe('the doctor names as failing', () => {
     expect(diagnosis).toMatchObject({ failing: { layer: 'slow consumer' }, exitCode: 1 });
   });
 
-  it('data directory: others can read the key of the node', async () => {
+  it('data directory: other users can read the node key', async () => {
     const data = await folder();
     valueIn(keySeedOf(data, realPorts.random));
     expect((await diagnose({ dataDir: data })).failing).toBeNull();
@@ -222,13 +222,13 @@ describe('the doctor names as failing', () => {
     expect(diagnosis).toMatchObject({ failing: { layer: 'data directory' }, exitCode: 1 });
   });
 
-  withNats.it('nothing, of a node that is well, and leaves no trace with its members', async () => {
+  withNats.it('none on a healthy node, and the checks are invisible to the cluster', async () => {
     const data = await folder();
     const node = await startedNode(data);
     const diagnosis = await diagnose({ dataDir: data, ...(await statusOf(node, data)) });
     const bad = diagnosis.checks.filter(({ verdict }) => verdict !== 'ok');
     const { cluster, sandboxes } = await node.status();
-    // A machine may lack what some layers of the wall are made with; of that it warns.
+    // The doctor warns if the machine lacks a confinement feature of the sandbox.
     const isWallWhole = sandboxes[0]?.level.missing.length === 0;
     expect(bad.map(({ layer }) => layer)).toEqual(isWallWhole ? [] : ['sandbox']);
     expect(diagnosis).toMatchObject({ failing: null, exitCode: 0 });

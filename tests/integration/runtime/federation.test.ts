@@ -1,4 +1,7 @@
-/** Clusters hand work to each other: it is done once, ends as it would at home, and outlives either side. */
+/**
+ * Work that is forwarded to a peer cluster runs once, has the same outcome as it would locally, and
+ * survives a restart of either side.
+ */
 import { rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -21,7 +24,7 @@ import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
-/** A service that says which idempotency keys it has seen, fails while it is told to, and holds answers back. */
+/** A service that records idempotency keys, and can be made to fail or to hold its responses. */
 const service = { keys: [] as string[], failures: 0, held: Promise.resolve(), host: '' };
 const server = createServer(async (request, response) => {
   service.keys.push(`${request.url} ${request.headers['idempotency-key']}`);
@@ -90,14 +93,19 @@ afterAll(async () => {
 });
 
 const runIdIn = async (events: readonly RunEvent[]) =>
-  (await until('it has begun', () => events.find((each) => each.type === 'run.started'))).runId;
+  (await until('the run has started', () => events.find((each) => each.type === 'run.started')))
+    .runId;
 const runThere = async (events: readonly RunEvent[]) =>
-  (await until('the peer has begun', () => events.find((each) => each.type === 'peer.event'))).run;
+  (
+    await until('the peer cluster has started the run', () =>
+      events.find((each) => each.type === 'peer.event'),
+    )
+  ).run;
 const stateThere = async (run: string) => valueIn(await mill.node.query({ kind: 'run', run })).run;
-/** All that the record at home has of a run, once it is over. */
+/** Waits for a run to finish, and returns its event history on the forwarding cluster. */
 async function followed(runId: string) {
   const events: RunEvent[] = [];
-  const outcome = await until('it is over', async () => {
+  const outcome = await until('the run has finished', async () => {
     events.length = 0;
     const heard = await home.node.runs.follow(runId, (event) => events.push(event));
     return heard.ok && heard.value;
@@ -115,8 +123,8 @@ const TWICE = {
   ],
 };
 
-describe('work goes to a peer', () => {
-  it('as a step, and its events are heard at home in order', async () => {
+describe('forwarding to a peer cluster', () => {
+  it('forwards a step, and relays its events in order', async () => {
     const run = home.run(
       { steps: [{ ...TWICE.steps[0], place: { peer: 'mill' } }, TWICE.steps[1]] },
       { n: 3 },
@@ -136,7 +144,7 @@ describe('work goes to a peer', () => {
     });
   });
 
-  it('as a whole plan, as a plan in a plan, and by the name of its skill', async () => {
+  it('forwards a whole plan, a sub-plan, and a skill named as peer:skill', async () => {
     expect(await home.run({ ...TWICE, place: { peer: 'mill' } })).toMatchObject({
       value: 4,
       attempts: 2,
@@ -148,7 +156,7 @@ describe('work goes to a peer', () => {
     expect(await home.run('mill:double@^1', { n: 4 })).toMatchObject({ value: 8 });
   });
 
-  it('by a rule, for the tenants that the peer is for', async () => {
+  it('forwards by rule, only for the tenants that are listed for the peer', async () => {
     const peers = async (run: ReturnType<PeerCluster['run']>) => {
       expect(await run).toMatchObject({ value: 4 });
       return run.events.filter((each) => each.type === 'attempt.started' && each.peer).length;
@@ -164,14 +172,14 @@ describe('work goes to a peer', () => {
     ['double', { n: -1 }],
     ['hello', { nam: 'Ada' }],
     ['http_call', { url: REFUSING_URL }],
-  ])('and %s fails there of what it fails of at home', async (name, input) => {
+  ])('%s fails on the peer with the same code as it does locally', async (name, input) => {
     const [here, there] = [await home.run(name, input), await home.run(`mill:${name}`, input)];
-    if (here.ok || there.ok) throw new Error('it was to fail');
+    if (here.ok || there.ok) throw new Error('expected both runs to fail');
     expect(there.error.code).toBe(here.error.code);
     expect(there.error.message).toMatch(/^at peer mill\b/);
   });
 
-  it('and is tried again there, under one idempotency key, also when somebody says so later', async () => {
+  it('retries on the peer with one idempotency key, including a later manual retry', async () => {
     service.failures = 3;
     const retry = { attempts: 2, minMs: 0 };
     const run = home.run({
@@ -187,7 +195,7 @@ describe('work goes to a peer', () => {
     expect(isInOrder(events)).toBe(true);
   });
 
-  it('and no rule for failures has it done again', async () => {
+  it('does not apply failure rules to a forwarded call', async () => {
     const rules = [
       { id: 'again', when: { code: 'HTTP_STATUS' }, retry: { attempts: 3, minMs: 0 } },
     ];
@@ -200,7 +208,7 @@ describe('work goes to a peer', () => {
     expect(service.keys.map((each) => each.split(' ')[0]).join()).toBe('/here,/here,/here,/there');
   });
 
-  it('with no more attempts than are left, and with a new budget when it is tried again', async () => {
+  it('limits the peer to the remaining attempts, and renews the budget on a manual retry', async () => {
     service.failures = 4;
     const each = { forEach: { items: [1, 2] }, retry: { attempts: 9, minMs: 0 } };
     const steps = [
@@ -216,7 +224,7 @@ describe('work goes to a peer', () => {
     expect(service.keys).toHaveLength(3 + 4);
   });
 
-  it('and is taken back there', async () => {
+  it('compensates a step on the peer', async () => {
     const undo = { skill: 'http_call', input: post('/cancel') };
     const run = home.run({
       steps: [
@@ -229,7 +237,7 @@ describe('work goes to a peer', () => {
     expect(peerEventsIn(run.events).filter((each) => each.endsWith('run.started'))).toHaveLength(2);
   });
 
-  it('with no more than is left of the budget, and what it used counts', async () => {
+  it('limits the peer to the remaining budget, and counts its usage', async () => {
     const steps = [{ id: 'a', skill: 'mill:http_call', input: post('/a') }];
     const short = await home.run({ steps, budget: { egressBytes: 0 } });
     expect([short.ok || short.error.code, service.keys]).toEqual(['BUDGET_EXCEEDED', []]);
@@ -239,12 +247,12 @@ describe('work goes to a peer', () => {
     expect(valueIn(there).budget).toEqual({ egressBytes: 5_000, cpuMs: 9_000 });
   });
 
-  it('where people decide about each call by itself, though all have one correlation ID', async () => {
+  it('asks for a separate approval of each call, although they share a correlation ID', async () => {
     const forEach = { items: ['x', 'y'] };
     const run = home.run({
       steps: [{ id: 'a', skill: 'mill:note', forEach, input: { key: '${item}' } }],
     });
-    const asked = await until('both wait', async () => {
+    const asked = await until('both calls wait for approval', async () => {
       const all = valueIn(await mill.node.approvals.list(10));
       return all.length === 2 && all;
     });
@@ -256,22 +264,22 @@ describe('work goes to a peer', () => {
         (each) => events.push(each),
         left.signal,
       );
-      await until('its run knows', () =>
+      await until('the run has recorded the approval request', () =>
         events.some((each) => each.type === 'run.approval' && each.approval === approval),
       );
       left.abort();
     }
     const runId = await runIdIn(run.events);
-    await until('it needs no process', () => run.events.some(({ type }) => type === 'run.parked'));
+    await until('the run is suspended', () => run.events.some(({ type }) => type === 'run.parked'));
     valueIn(await home.node.runs.cancel(runId, 'ada'));
     for (const { askedBy = '' } of asked)
       await until(
-        'it is cancelled there',
+        'the run is cancelled on the peer',
         async () => (await stateThere(askedBy.split('/')[0] ?? '')).code === 'RUN_CANCELLED',
       );
   });
 
-  it('and a client follows it at home', async () => {
+  it('lets a client follow the run on the forwarding cluster', async () => {
     const wish = { name: 'shop', tenant: 'default', role: 'runner', expiresAtMs: null } as const;
     const client = new SkeinClient({ url: home.url, key: valueIn(home.keys.create(wish)) });
     const { id } = await client.run({ skill: 'mill:double', input: { n: 2 } });
@@ -286,11 +294,12 @@ describe('work goes to a peer', () => {
   });
 });
 
-describe('a run that was forwarded', FULL, () => {
+describe('a forwarded run', FULL, () => {
   const slow = () => home.run('mill:http_call', post('/slow'));
-  const isAsked = () => until('the service is asked', () => service.keys.length > 0);
+  const isAsked = () =>
+    until('the service has received the request', () => service.keys.length > 0);
 
-  it('goes on when its own node comes back, as the same attempt', async () => {
+  it('resumes the same attempt after its own node restarts', async () => {
     const release = hold();
     const run = slow();
     await Promise.all([runThere(run.events), isAsked()]);
@@ -308,11 +317,11 @@ describe('a run that was forwarded', FULL, () => {
     ]);
   });
 
-  it('waits for a peer that is away, and says so', async () => {
+  it('waits for an unavailable peer, and reports the wait', async () => {
     await mill.stop();
     const run = home.run('mill:double', { n: 5 });
     const runId = await runIdIn(run.events);
-    const waits = await until('it waits', async () => {
+    const waits = await until('the run is waiting', async () => {
       const report = await home.node.query({ kind: 'run', run: runId });
       return report.ok && report.value.waits[0];
     });
@@ -321,14 +330,14 @@ describe('a run that was forwarded', FULL, () => {
     expect(await run).toMatchObject({ value: 10, attempts: 1 });
   });
 
-  it('gives up after its patience, and finds the same run when it is tried again', async () => {
+  it("fails after the peer's timeout, and reattaches to the same run on a retry", async () => {
     const release = hold();
     const run = slow();
     await Promise.all([runThere(run.events), isAsked()]);
     const runId = await runIdIn(run.events);
     atHome({ url: REFUSING_URL, patience: '1ms' });
     valueIn(await home.node.runs.pause(runId, 'ada'));
-    await until('it goes on', async () => (await home.node.runs.goOn(runId)).ok);
+    await until('the resume is accepted', async () => (await home.node.runs.goOn(runId)).ok);
     expect((await followed(runId)).outcome).toMatchObject({ error: { code: 'FORWARD_UNKNOWN' } });
     release();
     atHome();
@@ -337,20 +346,23 @@ describe('a run that was forwarded', FULL, () => {
     expect(service.keys).toHaveLength(1);
   });
 
-  it('is cancelled there too, and goes on there when it is wanted again', async () => {
+  it('is cancelled on the peer too, and resumes there on a retry', async () => {
     const release = hold();
     const run = slow();
     const [there] = await Promise.all([runThere(run.events), isAsked()]);
     const runId = await runIdIn(run.events);
     valueIn(await home.node.runs.cancel(runId, 'ada'));
-    await until('it ends there', async () => (await stateThere(there)).code === 'RUN_CANCELLED');
+    await until(
+      'the run is cancelled on the peer',
+      async () => (await stateThere(there)).code === 'RUN_CANCELLED',
+    );
     release();
     valueIn(await home.node.runs.retry(runId, { by: 'ada' }));
     expect((await followed(runId)).outcome).toMatchObject({ ok: true });
     expect(new Set(service.keys).size).toBe(1);
   });
 
-  it('keeps its budget over a pause, and a cancel begins nothing of what waited for that', async () => {
+  it('keeps its budget across a pause, and starts no queued call after a cancellation', async () => {
     const release = hold();
     const undo = { skill: 'mill:http_call', input: post('/cancel') };
     const step = { id: 'a', skill: 'mill:http_call', input: post('/book'), undo };
@@ -359,25 +371,30 @@ describe('a run that was forwarded', FULL, () => {
     await Promise.all([runThere(run.events), isAsked()]);
     const runId = await runIdIn(run.events);
     valueIn(await home.node.runs.pause(runId, 'ada'));
-    await until('it goes on', async () => (await home.node.runs.goOn(runId)).ok);
-    await until('it has', () => run.events.some(({ type }) => type === 'run.resumed'));
+    await until('the resume is accepted', async () => (await home.node.runs.goOn(runId)).ok);
+    await until('the run has resumed', () => run.events.some(({ type }) => type === 'run.resumed'));
     valueIn(await home.node.runs.cancel(runId, 'ada'));
-    await until('it takes back', () => run.events.some(({ type }) => type === 'run.undoing'));
+    await until('the run is compensating', () =>
+      run.events.some(({ type }) => type === 'run.undoing'),
+    );
     release();
     expect((await followed(runId)).outcome).toMatchObject({ error: { code: 'RUN_CANCELLED' } });
     expect(service.keys.map((each) => each.split(' ')[0])).toEqual(['/book', '/cancel']);
   });
 
-  it('is cancelled there when it may no longer be there, though the run goes on without it', async () => {
+  it('is cancelled on the peer when forwarding is no longer allowed, while the local run continues', async () => {
     const steps = [{ id: 'a', skill: 'mill:sleep', input: { for: '1h' }, mayFail: true }];
     const run = home.run({ steps });
     const there = await runThere(run.events);
     atHome({ skills: ['hello'] });
     expect(await run).toMatchObject({ ok: true, value: { error: { code: 'FORWARD_BARRED' } } });
-    await until('it ends there', async () => (await stateThere(there)).code === 'RUN_CANCELLED');
+    await until(
+      'the run is cancelled on the peer',
+      async () => (await stateThere(there)).code === 'RUN_CANCELLED',
+    );
   });
 
-  it('is cancelled there by the next life of its node, when the last could not say so', async () => {
+  it('is cancelled on the peer after a restart, if the cancellation could not be delivered before', async () => {
     const run = home.run('mill:sleep', { for: '1h' });
     const there = await runThere(run.events);
     atHome({ url: REFUSING_URL });
@@ -386,10 +403,13 @@ describe('a run that was forwarded', FULL, () => {
     await home.stop();
     atHome();
     await home.start();
-    await until('it ends there', async () => (await stateThere(there)).code === 'RUN_CANCELLED');
+    await until(
+      'the run is cancelled on the peer',
+      async () => (await stateThere(there)).code === 'RUN_CANCELLED',
+    );
   });
 
-  it('has one trace on both sides, and receipts that name both', async () => {
+  it('has one trace across both clusters, and run receipts that name both', async () => {
     const run = home.run({
       steps: [
         { id: 'a', skill: 'mill:double', forEach: { items: [1, 2] }, input: { n: '${item}' } },
@@ -418,7 +438,7 @@ describe('a run that was forwarded', FULL, () => {
   });
 });
 
-describe('nothing is done', () => {
+describe('forwarding is refused', () => {
   const refusal = async (run: ReturnType<PeerCluster['run']>) => {
     const before = (await mill.runs()).length;
     const outcome = await run;
@@ -427,7 +447,7 @@ describe('nothing is done', () => {
   };
   const double = (more = {}) => refusal(home.run('mill:double', { n: 1 }, more));
 
-  it('that the operator at home keeps there', async () => {
+  it('when the local configuration forbids it', async () => {
     expect(await double({ tenant: 'acme' })).toMatch(/^FORWARD_BARRED.*`tenants` in peers.yaml/);
     expect(await double({ profile: { name: 'mine', skills: ['hello'] } })).toMatch(
       /mine does not list/,
@@ -446,46 +466,54 @@ describe('nothing is done', () => {
     expect(await refusal(home.run('mil:double'))).toMatch(/^FORWARD_BARRED/);
   });
 
-  it('that the peer does not offer, or not to this cluster', async () => {
+  it('when the peer does not offer the skill or does not know this cluster', async () => {
     atMill({}, { offers: ['hello'] });
     expect(await double()).toMatch(/^FORWARD_REFUSED.*does not offer double/);
     atMill({}, { peers: {} });
-    expect(await double()).toMatch(/^FORWARD_UNKNOWN.*does not know theirs/);
+    expect(await double()).toMatch(/^FORWARD_UNKNOWN.*does not know the sender's key/);
   });
 
   it.each<[object, RegExp]>([
-    [{ skill: 'mill:double', verify: { replicas: 2, quorum: 2 } }, /`verify` of a peer/],
+    [{ skill: 'mill:double', verify: { replicas: 2, quorum: 2 } }, /`verify` on a forwarded step/],
     [{ skill: 'mill:hello', place: { plan: { plan: 'p', ...TWICE } } }, /a plan for mill:hello/],
-    [{ skill: './double', place: { peer: 'mill' } }, /name of a skill that it offers/],
-    [{ skill: 'mill:signal', input: { name: 'go' } }, /a signal for a peer/],
-    [{ skill: 'double', place: { peer: 'mill', elsewhere: true } }, /nodes beside a peer/],
-  ])('of a step that cannot go: %j', async (step, why) => {
+    [
+      { skill: './double', place: { peer: 'mill' } },
+      /name of a skill that the peer cluster offers/,
+    ],
+    [{ skill: 'mill:signal', input: { name: 'go' } }, /a forwarded `signal` step/],
+    [
+      { skill: 'double', place: { peer: 'mill', elsewhere: true } },
+      /both nodes and a peer in `place`/,
+    ],
+  ])('for a step that cannot be forwarded: %j', async (step, why) => {
     expect(await refusal(home.run({ steps: [{ id: 'a', ...step }] }))).toMatch(why);
   });
 
-  it('of a plan in a plan that could not be taken back', async () => {
+  it('for a sub-plan that could not be compensated', async () => {
     const steps = [{ ...TWICE.steps[0], undo: { skill: 'hello' } }];
     writeFileSync(join(home.dataDir, 'book.yaml'), JSON.stringify({ ...TWICE, plan: 'p', steps }));
     const step = { id: 'a', skill: './book.yaml', place: { peer: 'mill' } };
-    expect(await refusal(home.run({ steps: [step] }))).toMatch(/an `undo` at this step/);
+    expect(await refusal(home.run({ steps: [step] }))).toMatch(/an `undo` on this step/);
   });
 
-  it('twice where rules send it round in a circle', async () => {
+  it('when routing rules form a cycle', async () => {
     atHome({}, { offers });
     atMill({ url: home.url, tenants: ['peer.home'], forward: { skills: ['double'] } });
     const outcome = await home.run('mill:double', { n: 1 });
-    expect(outcome).toMatchObject({ error: { message: expect.stringContaining('in a circle') } });
+    expect(outcome).toMatchObject({
+      error: { message: expect.stringContaining('the routing rules form a cycle') },
+    });
   });
 });
 
-describe('a peer is reached', FULL, () => {
-  it('by what was sound while peers.yaml is broken', async () => {
+describe('a peer cluster is reached', FULL, () => {
+  it('with the last valid settings while peers.yaml is broken', async () => {
     expect(await home.run('mill:double', { n: 1 })).toMatchObject({ value: 2 });
     for (const { dataDir } of [home, mill]) writeFileSync(join(dataDir, 'peers.yaml'), 'peers: [');
     expect(await home.run('mill:double', { n: 2 })).toMatchObject({ value: 4 });
   });
 
-  it('by TLS, with an authority of its own', async () => {
+  it('over TLS with a private certificate authority', async () => {
     const made = await makeAuthority([], Date.now());
     const tls = { cert: made['server.pem'], key: made['server.key'] };
     const far = await startPeerCluster('far', { tls });
@@ -500,7 +528,7 @@ describe('a peer is reached', FULL, () => {
     await far.close();
   });
 
-  withNats.it('through a NATS, which takes no more than it says', async () => {
+  withNats.it('through NATS, within its payload limit', async () => {
     const nats = await startTestNats();
     atMill({}, { gateway: nats.url });
     atHome({ url: nats.url });
@@ -511,7 +539,7 @@ describe('a peer is reached', FULL, () => {
   });
 });
 
-it('has a card that a client of A2A reads, and finds signed by its key', async () => {
+it('serves an agent card that an A2A client can read and verify', async () => {
   const card = (await (await fetch(`${mill.url}/.well-known/agent-card.json`)).json()) as AgentCard;
   expect(card.skills.map(({ id }) => id).sort()).toEqual(offers.toSorted());
   const check = verifyAgentCardSignature(async () => ({

@@ -1,4 +1,6 @@
-/** The kill switch of two nodes around one nats-server, which goes away and comes back in the middle. */
+/**
+ * The kill switch on two nodes, with a nats-server that is killed and restarted during the test.
+ */
 import { afterAll, beforeAll, expect } from 'vitest';
 import { isInCluster } from '../../../cluster/join/cluster-state.ts';
 import type { Result } from '../../../contracts/index.ts';
@@ -26,7 +28,7 @@ afterAll(async () => {
 });
 
 const SAID = { reason: 'a drill', by: 'alice' };
-/** Guards against a hang, far from what a busy machine takes. */
+/** This timeout catches hangs, and is far above what a busy machine needs. */
 const PATIENCE_MS = 100_000;
 const TEST_MS = 300_000;
 const until: typeof untilWithin = (what, look) => untilWithin(what, look, PATIENCE_MS);
@@ -71,7 +73,7 @@ const run = (node: SkeinNode, kind: 'native' | 'hung') =>
 const hello = (node: SkeinNode) =>
   node.execute({ target: { kind: 'skill', skill: 'hello' }, input: { name: 'you' } });
 
-/** What was stopped where, by receipts that are signed by their nodes. */
+/** Returns what each node stopped, according to its signed halt acknowledgement. */
 function stoppedBy({ record, confirmations }: HaltAnswer) {
   return Object.fromEntries(
     confirmations.map(({ node, receipt }) => {
@@ -82,13 +84,13 @@ function stoppedBy({ record, confirmations }: HaltAnswer) {
 }
 
 withNats.it(
-  'stops the skills of all nodes, outlasts restarts and outages, and converges until released',
+  'stops skills on all nodes, survives restarts and outages, and converges until released',
   async () => {
     const alpha = await start('alpha', 0);
     let beta = await start('beta', 0);
     for (const node of [alpha, beta]) {
       await until(
-        'they know each other',
+        'both nodes are members',
         async () => (await node.status()).cluster?.members.length === 2,
       );
     }
@@ -109,19 +111,19 @@ withNats.it(
         error: { code: 'HALTED', details: { by: 'alice' } },
       });
     }
-    await until('its socket is gone', () => arrivals.hanging() === 0);
+    await until("the call's socket is closed", () => arrivals.hanging() === 0);
     expect((await beta.status()).readiness).toMatchObject({ isReady: false });
 
     await beta.close();
     nodes.splice(nodes.indexOf(beta), 1);
     beta = await start('beta', 1_000);
-    await until('it is back under the order', () => {
+    await until('the restarted node is halted by the order', () => {
       const { haltedBy, channel } = beta.halts.status();
       return haltedBy === all.record.id && channel === 'heard';
     });
     expect(await hello(beta)).toMatchObject({ ok: false, error: { code: 'HALTED' }, attempts: 0 });
     await until(
-      'they know each other',
+      'both nodes are members',
       async () => (await alpha.status()).cluster?.members.length === 2,
     );
 
@@ -134,7 +136,7 @@ withNats.it(
     );
     expect(Object.keys(stoppedBy(local))).toEqual([alpha.id]);
     await until(
-      'it halts itself without word of the channel',
+      'beta halts itself when its control lease expires',
       () => beta.halts.status().haltedBy === 'lease',
     );
     expect(alpha.halts.status()).toMatchObject({ haltedBy: all.record.id, channel: 'away' });
@@ -147,7 +149,7 @@ withNats.it(
 
     await nats.start(0);
     const ids = (node: SkeinNode) => node.halts.status().standing.map(({ id }) => id);
-    await until('both hold the orders of both', () => {
+    await until('both nodes have the cluster-wide orders', () => {
       const shared = [all.record.id, unheard.record.id];
       return (
         ids(beta).join() === shared.join() &&
@@ -159,7 +161,7 @@ withNats.it(
     expect(
       released.flatMap(({ confirmations }) => confirmations.map(({ receipt }) => receipt?.act)),
     ).toEqual(Array(4).fill('release'));
-    await until('beta works', async () => (await hello(beta)).ok);
+    await until('beta runs skills again', async () => (await hello(beta)).ok);
     expect(await hello(alpha)).toMatchObject({
       ok: false,
       error: { details: { order: local.record.id } },
@@ -168,12 +170,15 @@ withNats.it(
     expect(await hello(alpha)).toMatchObject({ ok: true });
 
     const called = run(beta, 'hung');
-    await until('a run of beta calls somebody', () => arrivals.hanging() === 1);
+    await until('a run on beta has called the service', () => arrivals.hanging() === 1);
     await nats.kill(0);
-    await until('it stands still', () => arrivals.hanging() === 0);
+    await until('the call is aborted', () => arrivals.hanging() === 0);
     expect(beta.halts.status()).toMatchObject({ haltedBy: 'lease' });
     await nats.start(0);
-    await until('it goes on when the channel is back', () => arrivals.hanging() === 1);
+    await until(
+      'the call is retried once the control channel is back',
+      () => arrivals.hanging() === 1,
+    );
     const [begun] = unwrap(await beta.query({ kind: 'runs', plan: 'hung', state: 'running' }));
     unwrap(await beta.runs.cancel(begun?.runId ?? '', 'alice'));
     await called.catch(() => undefined);
@@ -181,7 +186,7 @@ withNats.it(
     await beta.close();
     nodes.splice(nodes.indexOf(beta), 1);
     beta = await start('beta', 0);
-    expect(await hello(beta), 'what was released stays so').toMatchObject({ ok: true });
+    expect(await hello(beta), 'a released order stays released').toMatchObject({ ok: true });
 
     const audited = unwrap(await alpha.query({ kind: 'audit' })).map(({ type }) => type);
     for (const type of ['halt.ordered', 'halt.confirmed', 'halt.released'])

@@ -1,4 +1,4 @@
-/** Notes as mail: to a real SMTP server, from a step of a plan. */
+/** A plan step sends notifications as mail to a real SMTP server. */
 import type { AddressInfo } from 'node:net';
 import { SMTPServer } from 'smtp-server';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -52,7 +52,7 @@ const tell = (subject: string) =>
     },
   });
 
-it('arrive with one name however often they are sent, and no header of their own', async () => {
+it('a mail has a stable Message-ID, and its subject cannot inject headers', async () => {
   const outcome = await tell('late\r\nBcc: eve@example.com');
   expect(outcome).toMatchObject({ ok: true });
   const [mail = ''] = inbox;
@@ -62,7 +62,7 @@ it('arrive with one name however often they are sent, and no header of their own
   expect(mail).toContain('order 7 is late');
 });
 
-it('that the server does not take now are worth another try', async () => {
+it('a temporary SMTP failure is retryable', async () => {
   isFull = true;
   expect(await tell('late')).toMatchObject({ error: { code: 'SERVICE_FAILED', retryable: true } });
 });

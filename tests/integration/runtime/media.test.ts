@@ -1,4 +1,4 @@
-/** What a recording is, read in the sandbox; the files are as a camera or a recorder writes them. */
+/** `media_probe` reads real audio and video containers in the sandbox. */
 import {
   BufferTarget,
   EncodedAudioPacketSource,
@@ -31,7 +31,7 @@ const probe = (name: string, file: Uint8Array) =>
 
 const SECONDS = 3;
 
-/** Pictures and sound of three seconds; nobody looks at them. */
+/** Builds a three-second file with a video and an audio track. Its packets are never decoded. */
 async function film(format: OutputFormat): Promise<Uint8Array> {
   const target = new BufferTarget();
   const output = new Output({ format, target });
@@ -58,7 +58,7 @@ async function film(format: OutputFormat): Promise<Uint8Array> {
 it.each([
   ['a.mp4', 'MP4', new Mp4OutputFormat()],
   ['a.webm', 'WebM', new WebMOutputFormat()],
-])('tells container, length and tracks of %s', async (name, format, how) => {
+])('reports the container, duration and tracks of %s', async (name, format, how) => {
   expect(await probe(name, await film(how))).toMatchObject({
     value: {
       name,
@@ -72,7 +72,7 @@ it.each([
   });
 });
 
-it('a damaged one comes to an answer or a typed error, and the next one is read', async () => {
+it('a damaged file gives a result or a typed error, and does not affect the next call', async () => {
   const whole = await film(new Mp4OutputFormat());
   const random = seededRandom('damaged films');
   for (let round = 0; round < 40; round++) {

@@ -8,7 +8,7 @@ import { expectDialoguesToReplace, memoryHarness } from '../../support/agent-mem
 
 const NO_FACT = { id: '', text: '' };
 
-it('60 people tell one agent what has changed: the model is shown every outdated fact', async () => {
+it('shows the model every outdated fact when 60 users update one agent', async () => {
   const world = memoryHarness();
   onTestFinished(world.end);
   await world.start();
@@ -16,14 +16,14 @@ it('60 people tell one agent what has changed: the model is shown every outdated
   process.stdout.write(`${outdated} outdated facts, each among the 20 shown to the model\n`);
 }, 480_000);
 
-it('finds most of what matters among ten facts, asked in other words; each part of the search helps', async () => {
+it('finds most relevant facts in the top ten for paraphrased questions, and hybrid search beats either part', async () => {
   const vectorsOf = async (texts: readonly string[]) =>
     ((await work({ kind: 'embed', texts })) as number[][]).map(packedVector);
   const { facts, questions } = memory;
   const index = new MemoryIndex();
   for (const [at, vector] of (await vectorsOf(facts.map(({ text }) => text))).entries())
     index.put({ ...(facts[at] ?? NO_FACT), atMs: 0, tokens: 0 }, vector);
-  // The other half was there when the figures of the search were chosen.
+  // The other half of the questions was used to tune the search parameters.
   const heldOut = questions.filter((_, at) => at % 2 === 1);
   const wanted = await vectorsOf(heldOut.map(({ question }) => question));
   const found = (parts: { readonly words: boolean; readonly meaning: boolean }, first: number) => {
@@ -39,8 +39,8 @@ it('finds most of what matters among ten facts, asked in other words; each part 
   };
   const rows = Object.entries({
     both: { words: true, meaning: true },
-    'words alone': { words: true, meaning: false },
-    'meaning alone': { words: false, meaning: true },
+    'keyword only': { words: true, meaning: false },
+    'semantic only': { words: false, meaning: true },
   }).map(([name, parts]) => [name, found(parts, 10), found(parts, 20)] as const);
   index.close();
   const line = (name: string, ...shares: readonly (string | number)[]) =>

@@ -1,4 +1,4 @@
-/** What agents remember, on a node as users start it: found again, kept apart, replaced, and gone for good. */
+/** Agent memory on a node with default options: recall, isolation, replacement and erasure. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -27,7 +27,7 @@ it(
   () => expectDialoguesToReplace(world, dialogues.slice(0, 2)),
 );
 
-it('replaces exactly the facts whose numbers the model gives', async () => {
+it('replaces exactly the facts whose numbers the model returns', async () => {
   const remember = (text: string, model?: string) =>
     run('remember', { agent: 'list', text, ...(model ? { model } : {}) }, ['list']);
   for (const text of ['Apples are red.', 'Buses are late.', 'Cats are asleep.'])
@@ -42,7 +42,7 @@ it('replaces exactly the facts whose numbers the model gives', async () => {
   expect((await recall('list', 'things')).toSorted()).toEqual([shown[1], 'Doors are open.']);
 });
 
-it('a fact about the same takes the place of the older one, and the same fact is one', async () => {
+it('replaces an older fact with the same subject, and stores a duplicate once', async () => {
   const remember = (text: string, about?: string) =>
     run('remember', { agent: 'support', text, ...(about ? { about } : {}) });
   await remember('Mill Road 4', 'Address of Acme');
@@ -56,7 +56,7 @@ it('a fact about the same takes the place of the older one, and the same fact is
   expect(await recall('support', 'Mill Road 4', 50)).not.toContain('Mill Road 4');
 });
 
-it('takes what models say around their answer, and keeps what is new whatever they say', async () => {
+it("tolerates extra text in the model's answer, and always stores the new fact", async () => {
   const tell = async (text: string, said: string) => {
     world.says = () => said;
     const outcome = await run('remember', { agent: 'chat', model: 'judge', text }, ['chat']);
@@ -86,7 +86,7 @@ it('takes what models say around their answer, and keeps what is new whatever th
   ]);
 });
 
-it('no other agent, tenant or skill without a grant knows it', async () => {
+it('hides a fact from other agents, other tenants and skills without a grant', async () => {
   await run('remember', { agent: 'support', text: 'The safe opens with 4711.' });
   expect(await recall('sales', 'safe')).toEqual([]);
   const other = { tenant: 'other' as TenantId, agent: 'support' };
@@ -96,7 +96,7 @@ it('no other agent, tenant or skill without a grant knows it', async () => {
   });
 });
 
-it('is there after a restart, and what was forgotten is nowhere in it', async () => {
+it('keeps facts across a restart, and erases forgotten facts from the database files', async () => {
   await run('remember', { agent: 'support', text: 'Quagmire is the word of the day.' });
   await world.restart();
   const { facts } = valueIn(
@@ -124,11 +124,11 @@ it('is there after a restart, and what was forgotten is nowhere in it', async ()
 });
 
 it(
-  'an operator’s own embeddings find it in any language, and have to be named rightly',
+  "uses the operator's embedding model across languages, and rejects an unknown model name",
   FULL,
   async () => {
     const asked: string[] = [];
-    // Of a model that knows two matters.
+    // This embedding model distinguishes only two topics.
     const server = createServer(async (request, response) => {
       const { input } = JSON.parse(await textOf(request)) as { readonly input: string[] };
       asked.push(...input);
@@ -177,7 +177,7 @@ async function textOf(request: AsyncIterable<unknown>): Promise<string> {
   return text;
 }
 
-it('vector_search finds what means the same, by the model that each node has', FULL, async () => {
+it('vector_search finds texts by meaning with the bundled model', FULL, async () => {
   const find = (texts: Json, query: string, offline = ['offline']) =>
     world.node.execute({
       target: { kind: 'skill', skill: 'vector_search' },

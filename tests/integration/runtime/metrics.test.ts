@@ -1,4 +1,4 @@
-/** What is wrong with a node shows in its metrics: each cause moves its own, and those of the others stand still. */
+/** Each problem on a node changes its own metric and no other. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ import { startNode } from '../../../start.ts';
 import { until } from '../../support/until.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-metrics-'));
-/** @returns its folder */
+/** Writes a skill and returns its folder. */
 function skill(name: string, body: string, more: object = {}): string {
   const own = join(folder, name);
   mkdirSync(own);
@@ -53,7 +53,7 @@ const plan = (...steps: readonly object[]): ExecuteRequest => ({
   target: { kind: 'plan', plan: { plan: 'planted', steps } },
 });
 
-/** Series that say that something is wrong, or waits; all threads together. */
+/** Series that indicate a problem or a wait, summed over all threads. */
 const SIGNS = [
   'skein_errors_total',
   'skein_policy_denials_total',
@@ -152,22 +152,22 @@ const CAUSES: readonly (readonly [sign: string, cause: () => Promise<unknown>])[
 it.each(CAUSES)('%s', async (sign, cause) => {
   const before = await signs();
   await cause();
-  // A thread that begins anew is away for a moment.
-  await until('the metric has moved, and no other', async () => {
+  // A restarting thread briefly makes the node unready.
+  await until('only the expected metric has changed', async () => {
     const now = await signs();
     return SIGNS.every((each) => (now[each] === before[each]) === (each !== sign));
   });
   node.resume();
 });
 
-it('the address of the metrics says too how the node is', async () => {
+it('the metrics port also serves liveness, readiness and the version', async () => {
   const at = async (path: string) => {
     const answer = await fetch(new URL(path, node.metricsUrl));
     return `${answer.status} ${(await answer.text()).trim()}`;
   };
   expect(await at('/livez')).toBe('200 ok');
   await node.drain({ timeoutMs: 100 });
-  expect(await at('/readyz')).toBe('503 it drains');
+  expect(await at('/readyz')).toBe('503 the node is draining');
   node.resume();
   expect(await at('/readyz')).toBe('200 ok');
   expect(await at('/version')).toMatch(/^200 \d+\.\d+\.\d+/);

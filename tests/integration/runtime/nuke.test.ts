@@ -28,7 +28,7 @@ afterEach(async () => {
   for (const close of open.splice(0).reverse()) await close();
 });
 
-/** What a node left, made once; each test has a copy. */
+/** The data directory of a used node. It is created once, and each test works on a copy. */
 let used = '';
 beforeAll(async () => {
   const { path, remove } = await tempFolder();
@@ -53,7 +53,7 @@ const filesIn = async (folder: string): Promise<readonly string[]> =>
     .map((entry) => join(entry.parentPath, entry.name));
 
 withNats.describe('nuke', () => {
-  it('knows everything that a real node makes, while it runs and after, and leaves nothing of it', async () => {
+  it('recognises every file that a real node creates, running or stopped, and removes them all', async () => {
     const { path, remove } = await tempFolder();
     open.push(remove);
     const data = join(path, 'data');
@@ -81,7 +81,7 @@ withNats.describe('nuke', () => {
     expect(await readdir(path)).toEqual([]);
   });
 
-  it('leaves foreign files alone, wherever they were put, with the folders that hold them', async () => {
+  it('keeps foreign files at any depth, and the folders that contain them', async () => {
     const data = await copy();
     const plan = valueIn(await planNuke(data));
     const folders = [data, ...plan.folders];
@@ -95,7 +95,7 @@ withNats.describe('nuke', () => {
     expect([...(await filesIn(data))].sort()).toEqual([...planted].sort());
   });
 
-  it('follows no symbolic link, neither inside nor to the data directory', async () => {
+  it('follows no symbolic link, whether inside the data directory or to it', async () => {
     const data = await copy();
     const elsewhere = await mkdtemp(join(tmpdir(), 'skein-elsewhere-'));
     open.push(() => rm(elsewhere, { recursive: true, force: true }));
@@ -115,7 +115,7 @@ withNats.describe('nuke', () => {
     expect(codeIn(await planNuke(link))).toBe('ARGUMENT_INVALID');
   });
 
-  it('leaves alone a configuration that the operator keeps', async () => {
+  it('keeps a NATS configuration that the operator maintains', async () => {
     const data = await copy();
     const config = join(data, 'nats/nats-server.conf');
     await writeFile(config, `# Ours.\n${await readFile(config, 'utf8')}`);
@@ -123,7 +123,7 @@ withNats.describe('nuke', () => {
     expect(await filesIn(data)).toEqual([config]);
   });
 
-  it('takes along what a recovery set aside', async () => {
+  it('removes the files that a recovery quarantined', async () => {
     const data = await copy();
     await truncate(join(data, 'journal.db'), 5_000);
     await truncate(join(data, 'kv.db'), 5_000);
@@ -137,7 +137,7 @@ withNats.describe('nuke', () => {
     expect(existsSync(data)).toBe(false);
   });
 
-  it('takes along the nodes of a group, each a data directory', async () => {
+  it("removes the data directories of a group's nodes", async () => {
     const data = await copy();
     await cp(used, join(data, 'nodes/n1'), { recursive: true });
     await writeFile(join(data, 'nodes/n1/mine.txt'), 'mine');
@@ -147,7 +147,7 @@ withNats.describe('nuke', () => {
     expect(await filesIn(data)).toEqual([join(data, 'nodes/n1/mine.txt')]);
   });
 
-  it('removes nothing where Skein made nothing', async () => {
+  it('removes nothing from a folder that Skein has not used', async () => {
     const { path, remove } = await tempFolder();
     open.push(remove);
     for (const name of ['skills', 'reports', 'nodes']) await mkdir(join(path, name));
@@ -158,7 +158,7 @@ withNats.describe('nuke', () => {
     expect(codeIn(await planNuke(join(path, 'nowhere')))).toBe('FILE_UNREADABLE');
   });
 
-  it('removes exactly what its plan names, whatever else lies there', async () => {
+  it('removes exactly the planned files, whatever else the directory contains', async () => {
     const places = ['', 'skills', 'nats', 'nats/jetstream', 'reports', 'nodes', 'nodes/n1', 'else'];
     const names = [
       'journal.db',

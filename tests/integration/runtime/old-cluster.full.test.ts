@@ -52,7 +52,10 @@ async function oldCluster() {
     return { key, start };
   }
 
-  /** The first node is asked first, so it must see the values of the second before that has used `ctx.kv`. */
+  /**
+   * The first node is asked first, so it must see the second node's values before that node has
+   * used `ctx.kv`.
+   */
   async function expectWhole(first: SkeinNode, second: SkeinNode): Promise<void> {
     const target = { kind: 'skill', skill: 'notes' } as const;
     for (const [at, key] of ['only-1', 'only-2'].entries())

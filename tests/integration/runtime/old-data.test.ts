@@ -137,7 +137,7 @@ it('has one migration from every earlier format', () => {
 });
 
 describe.each(FORMATS)('a stopped node of format %i', (format) => {
-  it('is read, examined and backed up without a change to its data', async () => {
+  it('is queried, checked and backed up without a change to its data', async () => {
     const fixture = unpack(format, 'node');
     const { dataDir, folder } = fixture;
     const before = digestsOf(dataDir);
@@ -156,7 +156,7 @@ describe.each(FORMATS)('a stopped node of format %i', (format) => {
 });
 
 describe('a node of format 1', () => {
-  it('opens whole, and ends the run that cannot be resumed', async () => {
+  it('opens intact, and fails the run that cannot be resumed', async () => {
     const fixture = unpack(1, 'node');
     const { dataDir, folder } = fixture;
     const phases: string[] = [];
@@ -243,7 +243,7 @@ describe('a node of format 1', () => {
     expect((await doctor(dataDir)).found).toContain('data format 1, migration');
   });
 
-  it('is migrated whole after a crash at any point', async () => {
+  it('is migrated intact after a crash at any point', async () => {
     const fixture = unpack(1, 'node');
     const images = await crashImages(fixture.dataDir, (snapshot) =>
       migrate(fixture.dataDir, snapshot),
@@ -264,7 +264,7 @@ describe('a node of format 1', () => {
     }
   });
 
-  it('is migrated once when two starts meet', async () => {
+  it('is migrated once when two starts race', async () => {
     const fixture = unpack(1, 'node');
     const lines: string[] = [];
     await Promise.all([1, 2].map(() => migrate(fixture.dataDir, (line) => lines.push(line))));
@@ -281,7 +281,7 @@ describe('a node of format 1', () => {
   });
 });
 
-it('a node of format 2 opens whole, and resumes its runs', async () => {
+it('a node of format 2 opens intact and resumes its runs', async () => {
   const fixture = unpack(2, 'node');
   const { dataDir, expected } = fixture;
   const node = await start(dataDir);

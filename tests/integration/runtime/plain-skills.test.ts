@@ -1,4 +1,7 @@
-/** Skills without the sandbox: plain modules of Node, which run where an operator has named them, and are held to the same terms. */
+/**
+ * Skills without the sandbox are plain Node modules. They run only if the operator lists them,
+ * under the same limits as other skills.
+ */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -76,14 +79,14 @@ afterAll(async () => {
 });
 
 describe('a skill without the sandbox', () => {
-  it('is a module of Node that stays from call to call, with the capabilities of any skill', async () => {
+  it('is a Node module that keeps its state between calls and has the usual capabilities', async () => {
     expect(await run(worker, 1)).toMatchObject({
       value: { calls: 1, callId: expect.stringMatching(/^run-\w+\/s\/0$/), last: 1, settings: [] },
     });
     expect(await run(worker, 2)).toMatchObject({ value: { calls: 2, last: 2 } });
   });
 
-  it('fails with its own file and line, and by what nobody waited for', async () => {
+  it('reports the file and line of an error, and fails on uncaught errors and unhandled rejections', async () => {
     expect(await run(worker, 'throw')).toMatchObject({
       error: { message: expect.stringContaining('TypeError: no good (index.ts:4:') },
     });
@@ -96,13 +99,13 @@ describe('a skill without the sandbox', () => {
     });
   });
 
-  it('is ended at its limits, and is not made again: nobody knows what it has done', async () => {
+  it('is killed at its limits and not retried, because its side effects are unknown', async () => {
     expect(codeOf(await run(worker, 'hang'))).toBe('EFFECT_UNKNOWN');
     expect(codeOf(await run(worker, 'end'))).toBe('EFFECT_UNKNOWN');
     expect(await run(worker, 3)).toMatchObject({ value: { calls: 1 } });
   });
 
-  it('does not run where nobody has named it, and says which line does', async () => {
+  it('does not run unless it is listed, and the error names the setting', async () => {
     const outcome = await run(stranger);
     expect(codeOf(outcome)).toBe('SIGNATURE_REFUSED');
     expect(outcome).toMatchObject({
@@ -110,7 +113,7 @@ describe('a skill without the sandbox', () => {
     });
   });
 
-  it('is not verified by doing it again', async () => {
+  it('cannot be verified by re-execution', async () => {
     const steps = [{ id: 's', skill: worker, verify: { replicas: 2, quorum: 2 } }];
     const outcome = await node.execute({ target: { kind: 'plan', plan: { plan: 'p', steps } } });
     expect(codeOf(outcome)).toBe('SKILL_REFUSED');

@@ -1,4 +1,6 @@
-/** A node under an operator's policy: what is decided, by whom, and how a change of the file takes effect. */
+/**
+ * A node with an operator's policy: how calls are decided, and how changes to the file take effect.
+ */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -65,7 +67,7 @@ afterAll(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** A node on a new data directory with `policy` as its file; no file without one. */
+/** Starts a node on a new data directory. It has a policy file only if `policy` is given. */
 async function nodeWith(policy: string | undefined, more: Partial<NodeOptions> = {}) {
   const { dataDir = join(folder, `data-${++count}`) } = more;
   const file = join(dataDir, 'policy.cedar');
@@ -90,7 +92,7 @@ const codeOf = (outcome: Awaited<ReturnType<SkeinNode['execute']>>) =>
   outcome.ok ? outcome.value : outcome.error.code;
 
 describe('without a policy file', () => {
-  it('what is granted is permitted, and nothing else', async () => {
+  it('permits exactly what is granted', async () => {
     const { node: running, run } = await nodeWith(undefined);
     expect(codeOf(await run('keeper', 7, { kv: true, log: true }))).toBe(7);
     expect(codeOf(await run('keeper', 7))).toBe('CAPABILITY_DENIED');
@@ -100,7 +102,7 @@ describe('without a policy file', () => {
 });
 
 describe('with a policy file', FULL, () => {
-  it('that is empty, everything is denied: grants alone permit nothing', async () => {
+  it('an empty file denies every host call, even a granted one', async () => {
     const { run } = await nodeWith('// nothing yet\n');
     const before = requests;
     expect(codeOf(await run('fetcher', { url: url() }, LOCAL()))).toBe('POLICY_DENIED');
@@ -109,7 +111,7 @@ describe('with a policy file', FULL, () => {
     expect(requests).toBe(before);
   });
 
-  it('it says who may inject faults, which, and how far', async () => {
+  it('the policy controls who may inject which faults, and on how many nodes', async () => {
     const { node: running } = await nodeWith(
       `@id("gentle") forbid (principal, action == Action::"fault.inject", resource)
          when { context.nodes > 1 || context.faults.contains("crash-node") };
@@ -126,7 +128,8 @@ describe('with a policy file', FULL, () => {
     expect(await inject('b', 'ada@ops', ['loss'], 2)).toMatchObject(denied('gentle'));
     expect(await inject('c', 'bob@ops', ['loss'])).toMatchObject(denied('not-bob'));
     expect(await inject('d', 'ada@ops', ['loss'])).toMatchObject({ ok: true });
-    // What is done at once is no way around it, nor is what calls itself the end.
+    // Neither a one-shot fault nor a request marked as the end of an experiment bypasses the
+    // policy.
     const blows = [{ kind: 'kill-thread', thread: 't1' }] as const;
     const wish = { by: 'bob@ops', faults: NO_FAULTS };
     expect(await running.faults.inject({ ...wish, blows })).toMatchObject(denied('not-bob'));
@@ -138,7 +141,7 @@ describe('with a policy file', FULL, () => {
     expect(await running.faults.inject(over)).toMatchObject({ ok: true });
   });
 
-  it('the file decides about what the manifest asks for, when the run brings no grants', async () => {
+  it("the policy decides on the manifest's capabilities when the run has no grants", async () => {
     const { run } = await nodeWith(
       'permit (principal == Skill::"keeper", action in Action::"kv", resource);',
     );
@@ -146,7 +149,7 @@ describe('with a policy file', FULL, () => {
     expect(codeOf(await run('hoarder', 7))).toBe('POLICY_DENIED');
   });
 
-  it('the file decides within the grants, when the run brings some', async () => {
+  it('the policy decides within the grants when the run has some', async () => {
     const { run } =
       await nodeWith(`permit (principal, action == Action::"http.request", resource == Host::"${origin()}");
       permit (principal, action in Action::"kv", resource);`);
@@ -154,7 +157,7 @@ describe('with a policy file', FULL, () => {
     expect(codeOf(await run('keeper', 7, LOCAL()))).toBe('CAPABILITY_DENIED');
   });
 
-  it('a forbid takes away running and logging', async () => {
+  it('a forbid can deny running and logging', async () => {
     const { run } =
       await nodeWith(`forbid (principal == Skill::"idle", action == Action::"run", resource);
       forbid (principal == Skill::"quiet", action == Action::"log", resource);`);
@@ -162,7 +165,7 @@ describe('with a policy file', FULL, () => {
     expect(codeOf(await run('quiet', null))).toBe('CAPABILITY_DENIED');
   });
 
-  it('that is broken at the start denies everything and says where', async () => {
+  it('a file that is invalid at startup denies everything, and the status gives the location', async () => {
     const {
       node: running,
       run,
@@ -174,12 +177,12 @@ describe('with a policy file', FULL, () => {
     expect(policy.problem).toContain(`${file}:2:9: `);
   });
 
-  it('that is named and is not there denies everything', async () => {
+  it('a missing file that was named explicitly denies everything', async () => {
     const { run } = await nodeWith(undefined, { policyFile: join(folder, 'nowhere.cedar') });
     expect(codeOf(await run('idle', null))).toBe('POLICY_DENIED');
   });
 
-  it('a change is in force for the next call, of a run that is under way too', async () => {
+  it('a change applies to the next call, even in an active run', async () => {
     const all = 'permit (principal, action, resource);';
     const { node: running, run, file } = await nodeWith(all);
     const under = run('twice', { first: url('/wait') }, { ...LOCAL(), kv: true });
@@ -194,7 +197,7 @@ describe('with a policy file', FULL, () => {
     expect(codeOf(await run('keeper', 7))).toBe('POLICY_DENIED');
   });
 
-  it('a broken edit is refused with its place, and the policy from before stays in force', async () => {
+  it('an invalid edit is rejected with its location, and the previous policy stays in force', async () => {
     const {
       node: running,
       run,
@@ -206,15 +209,21 @@ describe('with a policy file', FULL, () => {
     expect((await running.status()).policy.problem).toContain(`${file}:2:`);
     expect(codeOf(await run('keeper', 7))).toBe(7);
     writeFileSync(file, '');
-    await until('it was mended', async () => (await running.status()).policy.problem === null);
+    await until(
+      'the file is valid again',
+      async () => (await running.status()).policy.problem === null,
+    );
     expect(codeOf(await run('keeper', 7))).toBe('POLICY_DENIED');
   });
 
-  it('that comes while the node runs is in force from then on', async () => {
+  it('a file that is created while the node runs takes effect', async () => {
     const { node: running, run, file } = await nodeWith(undefined);
     expect(codeOf(await run('keeper', 7, { kv: true }))).toBe(7);
     writeFileSync(file, '');
-    await until('it was read', async () => (await running.status()).policy.decidedBy === 'file');
+    await until(
+      'the file was read',
+      async () => (await running.status()).policy.decidedBy === 'file',
+    );
     expect(codeOf(await run('keeper', 7, { kv: true }))).toBe('POLICY_DENIED');
   });
 });
@@ -228,14 +237,14 @@ const auditOf = async (running: SkeinNode, filter: object = {}) => {
 };
 
 describe('the audit log', () => {
-  it('keeps denials and effects with decision, tier, policy and correlation ID, across a restart; equal ones are counted', async () => {
+  it('keeps denials and side effects with their context across a restart, and aggregates duplicates', async () => {
     const text = `@id("keep") permit (principal == Skill::"keeper", action in Action::"kv", resource);`;
     const { node: running, run, dataDir, file } = await nodeWith(text);
     const kept = await run('keeper', 7);
     expect(codeOf(kept)).toBe(7);
     const stormy = await run('storm', null);
     expect(codeOf(stormy)).toBe(50);
-    await until('the flood is written', async () => {
+    await until('all denials are written', async () => {
       const storm = await auditOf(running, { skill: 'storm', denied: true });
       return storm.reduce((sum, { body }) => sum + (body as { count: number }).count, 0) === 50;
     });
@@ -300,7 +309,7 @@ describe('explain', () => {
     return { allowed, permits: idsOf(permits), forbids: idsOf(forbids), needed };
   };
 
-  it('names what permits, what forbids and what is missing, and a permit that it suggests is taken', async () => {
+  it('names the permits, the forbids and what is missing, and suggests a permit that works', async () => {
     const text = `@id("web") permit (principal, action == Action::"http.request", resource);
       @id("no-b") forbid (principal, action, resource == Host::"b.test");
       @id("write") @risk("medium") permit (principal, action == Action::"kv.set", resource);`;

@@ -31,7 +31,7 @@ const start = async (dataDir: string, more: object = {}) =>
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 describe('one node', () => {
-  it('runs a published package as long as its signer is trusted, and refuses a new one without restart', async () => {
+  it('runs a published package only while its signer is trusted, and reloads the signers without a restart', async () => {
     trust(signerLine('ann', ann));
     const node = await start(join(root, 'one'));
     expect(codeIn(await node.publish(says('1.0.0', 'no', ben)))).toBe('SIGNATURE_REFUSED');
@@ -51,7 +51,7 @@ describe('one node', () => {
     await node.close();
   });
 
-  it('starts no more on a package that another hand has changed, and names the file', async () => {
+  it('refuses to start when a stored package was modified, and names the file', async () => {
     const folder = join(root, 'one', 'skills');
     const [name = ''] = readdirSync(folder);
     const file = join(folder, name);
@@ -63,7 +63,7 @@ describe('one node', () => {
     });
   });
 
-  it('that requires signatures runs no folder, and still what comes with Skein', async () => {
+  it('runs built-in skills but no folder when signatures are required', async () => {
     trust(signerLine('ann', ann));
     const folders = skillFolders();
     const folder = folders.make({ name: 'mine' }, { 'index.ts': 'export default () => 1;' });
@@ -93,7 +93,9 @@ withNats.describe('nodes of a cluster', FULL, () => {
     });
     const cluster = { join: valueIn(a.invite('b')) };
     nodes = [a, await start(join(root, 'b'), { cluster, signersFile: signersOfB })];
-    await until('both follow', () => nodes.every((node) => node.registry().isFollowing));
+    await until('both nodes follow the registry', () =>
+      nodes.every((node) => node.registry().isFollowing),
+    );
   });
   afterAll(async () => {
     await Promise.all(nodes.map((node) => node.close()));
@@ -104,27 +106,32 @@ withNats.describe('nodes of a cluster', FULL, () => {
       name === 'says' ? [version] : [],
     );
 
-  it('all have and run what one of them is given, and go on doing so without NATS', async () => {
+  it('replicate and run what one node publishes, and keep running it without NATS', async () => {
     const [one, two] = nodes as [SkeinNode, SkeinNode];
     valueIn(await one.publish(says('1.0.0', 'first')));
     valueIn(await two.publish(says('1.1.0', 'second')));
     expect(codeIn(await one.publish(says('1.0.5', 'between')))).toBe('VERSION_REFUSED');
-    await until('both have both', () => nodes.every((node) => versionsAt(node).length === 2));
+    await until('both nodes have both versions', () =>
+      nodes.every((node) => versionsAt(node).length === 2),
+    );
     valueIn(await two.yank('says', '1.1.0', 'broken'));
-    await until('the yank is everywhere', async () => (await run(one, 'says')) === 'first');
+    await until('the yank has replicated', async () => (await run(one, 'says')) === 'first');
     expect(await run(one, 'says@1.1.0')).toBe('second');
     const step = { id: 'one', skill: 'says@1.0.0', place: { elsewhere: true } };
     const plan = { plan: 'there', steps: [step] };
     const there = () => one.execute({ target: { kind: 'plan', plan } });
-    await until('b does it for a', async () => (await there()).ok);
+    await until('b runs the step for a', async () => (await there()).ok);
     writeFileSync(signersOfB, signersFile());
-    await until('b refuses it', async () => (await run(two, 'says@1.0.0')) === 'SIGNATURE_REFUSED');
+    await until(
+      'b rejects the package',
+      async () => (await run(two, 'says@1.0.0')) === 'SIGNATURE_REFUSED',
+    );
     expect(await there()).toMatchObject({ ok: false, error: { code: 'DELEGATION_FAILED' } });
     expect(await run(one, 'says@1.0.0')).toBe('first');
     writeFileSync(signersOfB, signersFile(signerLine('ann', ann)));
-    await until('b runs it again', async () => (await run(two, 'says@1.0.0')) === 'first');
+    await until('b runs the package again', async () => (await run(two, 'says@1.0.0')) === 'first');
     await server.close();
-    await until('NATS is away', async () => {
+    await until('NATS is unavailable', async () => {
       const answer = await one.publish(says('2.0.0', 'third'));
       return !answer.ok && answer.error.code === 'STATE_UNAVAILABLE';
     });

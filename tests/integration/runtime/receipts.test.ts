@@ -1,4 +1,7 @@
-/** What a run did, signed: an outsider checks it with one file, or with openssl, and hears what was changed. */
+/**
+ * A run receipt is a signed record of a run. A third party can verify it with one script or with
+ * openssl, and is told what was changed.
+ */
 import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -50,7 +53,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-it('says what was done, by whom, and who agreed', () => {
+it('records the calls, the node that made them, and the verifications', () => {
   const { predicate, logSize } = verifyReceipt(receipt, { record, key: node.id });
   expect(predicate).toMatchObject({
     run,
@@ -69,7 +72,7 @@ it('says what was done, by whom, and who agreed', () => {
   expect(JSON.stringify(predicate)).not.toContain('Ada');
 });
 
-it('is checked by one file, in a folder where nothing else is', async () => {
+it('is verified by a standalone script in an otherwise empty folder', async () => {
   const alone = join(folder, 'alone');
   cpSync(packageFile('bin/verify-receipt.mjs'), join(alone, 'verify-receipt.mjs'));
   const write = (name: string, value: object) =>
@@ -85,13 +88,16 @@ it('is checked by one file, in a folder where nothing else is', async () => {
       timeoutMs: 60_000,
     });
   const good = await check('good.receipt', '--run', 'run.json');
-  expect(good).toMatchObject({ exitCode: 0, output: expect.stringContaining('as in the record') });
+  expect(good).toMatchObject({
+    exitCode: 0,
+    output: expect.stringContaining('matches the exported run'),
+  });
   expect(good.output.split('\n').filter((line) => line.length > 80)).toEqual([]);
   expect((await check('bad.receipt')).exitCode).not.toBe(0);
   expect((await check('none.receipt')).exitCode).toBe(2);
 });
 
-it('is checked by openssl', async () => {
+it('is verified by openssl', async () => {
   const payload = Buffer.from(receipt.payload, 'base64');
   const { publicKey } = JSON.parse(payload.toString()).predicate.node;
   const head = `DSSEv1 ${receipt.payloadType.length} ${receipt.payloadType} ${payload.length} `;
@@ -110,7 +116,7 @@ it('is checked by openssl', async () => {
   expect((await runProgram(run)).exitCode).not.toBe(0);
 });
 
-it('is refused whatever is changed in it', () => {
+it('is rejected after any single character is changed', () => {
   const random = seededRandom('changes');
   const text = JSON.stringify(receipt);
   let refused = 0;
@@ -125,34 +131,37 @@ it('is refused whatever is changed in it', () => {
   expect(refused).toBeGreaterThan(1_900);
 });
 
-it('tells what a record says otherwise', () => {
+it('names the part in which an exported run differs', () => {
   const [first, second] = record.calls;
-  if (!first || !second) throw new Error('there are two calls');
+  if (!first || !second) throw new Error('expected two calls');
   const withCall = (changes: object) => ({ ...record, calls: [{ ...first, ...changes }, second] });
   const others = {
-    'the input of the record': { ...record, input: { name: 'Eve' } },
-    'the plan of the record': { ...record, plan: { ...record.plan, plan: 'another' } },
-    'the policy of the record': { ...record, terms: { ...record.terms, ceilings: [{}] } },
+    'the input of the exported run': { ...record, input: { name: 'Eve' } },
+    'the plan of the exported run': { ...record, plan: { ...record.plan, plan: 'another' } },
+    'the policy of the exported run': { ...record, terms: { ...record.terms, ceilings: [{}] } },
     'the output of one\\[0\\]': withCall({ result: { ok: true, value: { greeting: 'Hi' } } }),
     'the input of one\\[0\\]': withCall({ input: { ok: true, value: { name: 'Eve' } } }),
     'the skill hello': {
       ...record,
       skills: record.skills.map((skill) => ({ ...skill, source: 'export default () => 1;' })),
     },
-    'record is that of': { ...record, runId: 'run-0' },
-    'how the run ended': { ...record, outcome: { ...record.outcome, value: 'all is paid' } },
-    'what people said': { ...record, waited: [{ ...first, result: { ok: true, value: 'send' } }] },
-    'or a call more': { ...record, calls: [...record.calls, { ...second, attempt: 2 }] },
-    'or of the record, is missing': { ...record, skills: undefined },
+    'the exported run is a different run': { ...record, runId: 'run-0' },
+    'in its outcome': { ...record, outcome: { ...record.outcome, value: 'all is paid' } },
+    'its approvals and signals': {
+      ...record,
+      waited: [{ ...first, result: { ok: true, value: 'send' } }],
+    },
+    'or an extra call': { ...record, calls: [...record.calls, { ...second, attempt: 2 }] },
+    'or the exported run is missing': { ...record, skills: undefined },
   };
   for (const [what, changed] of Object.entries(others))
     expect(() => verifyReceipt(receipt, { record: changed })).toThrow(new RegExp(what));
   for (const key of ['n-other', ''])
-    expect(() => verifyReceipt(receipt, { key })).toThrow(/signed it/);
+    expect(() => verifyReceipt(receipt, { key })).toThrow(/signed by a different node/);
   expect(() => verifyReceipt(receipt, { record: null })).toThrow();
 });
 
-it('is there for a run that failed, and for the step that did', async () => {
+it('exists for a failed run and for its failed step', async () => {
   const steps = [
     { id: 'good', skill: 'hello', input: { name: 'Ada' } },
     { id: 'bad', skill: 'file_parse', input: { name: 'a.pdf', text: 'x' }, needs: ['good'] },
@@ -167,7 +176,7 @@ it('is there for a run that failed, and for the step that did', async () => {
   expect(bad.predicate.calls).toMatchObject([{ step: 'bad', outcome: 'SKILL_THREW' }]);
 });
 
-it('is the same whenever it is asked for, and there for a step alone', async () => {
+it('is identical on every request, and exists for a single step', async () => {
   const step = valueIn(await node.query({ kind: 'receipt', run, step: 'two' }));
   expect(verifyReceipt(step)).toMatchObject({
     predicate: { calls: [{ step: 'two' }] },
@@ -187,7 +196,7 @@ it('is the same whenever it is asked for, and there for a step alone', async () 
 });
 
 withNats.it(
-  'is seen by the other nodes of a cluster, which sign for no second log',
+  'is witnessed by the other nodes of a cluster, which refuse to cosign a forked log',
   FULL,
   async () => {
     const begin = async (name: string, from?: SkeinNode) => {
@@ -204,7 +213,7 @@ withNats.it(
     };
     const first = await begin('first');
     const second = await begin('second', first);
-    await until('they know each other', () =>
+    await until('both nodes are members', () =>
       [first, second].every((each) => each.facts().members.length > 1),
     );
     const receiptOf = async (): Promise<Receipt> => {
@@ -216,13 +225,16 @@ withNats.it(
       expect(verifyReceipt(seen)).toMatchObject({ logSize: size, seenBy: [second.id] });
       const witnesses = [keyText(nodeKeyOf(newSeed(seededRandom('another'))).publicKey)];
       expect(() => verifyReceipt({ ...seen, witnesses })).toThrow(/did not sign/);
-      expect(() => verifyReceipt({ ...seen, witnesses: [] })).toThrow(/nobody knows who/);
+      expect(() => verifyReceipt({ ...seen, witnesses: [] })).toThrow(
+        /do not match the listed witnesses/,
+      );
     }
-    // Another log under the same name: first it is too short, then as long as the one that was seen.
+    // The node starts a new log under the same name. It is first shorter than the witnessed log,
+    // then as long.
     rmSync(join(folder, 'first', 'receipts'), { recursive: true });
     for (const size of [1, 2, 3, 4]) {
       const unseen = await receiptOf();
-      expect(unseen.lacks).toContain('no other node signs');
+      expect(unseen.lacks).toContain('no other node cosigned');
       expect(verifyReceipt(unseen)).toMatchObject({ logSize: size, seenBy: [] });
     }
   },

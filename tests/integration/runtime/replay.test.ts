@@ -1,4 +1,6 @@
-/** Runs that were, once more: repeated from their record without asking anything outside, and begun anew in the middle. */
+/**
+ * Replays finished runs from their event history without external calls, and forks them at a step.
+ */
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -106,7 +108,7 @@ const start = async () => valueIn(await startNode({ dataDir, threads: 2, slotsPe
 beforeAll(async () => {
   server = createServer((request, response) => {
     const item = Number(request.url?.slice(1));
-    // The third of each is refused at first.
+    // Every third request fails.
     response.statusCode = ++asked % 3 === 0 ? 503 : 200;
     response.end(JSON.stringify({ cost: item === 7 ? null : { amount: item * rate } }));
   });
@@ -126,7 +128,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-it('gives the same again: what failed, what was tried again, and what was verified; also after a restart, and from a file', async () => {
+it('reproduces failures, retries and verifications, also after a restart and from a file', async () => {
   const outcomes = [await run([1, 2, 3]), await run([5, 7]), await run([])];
   expect(outcomes.map(({ ok }) => ok)).toEqual([true, false, true]);
   const recordings = await Promise.all(outcomes.map(({ runId }) => recordingOf(runId)));
@@ -136,7 +138,7 @@ it('gives the same again: what failed, what was tried again, and what was verifi
     expect(recording.outcome).toMatchObject({ ok: recording !== recordings[1] });
   }
   const [whole] = recordings as [RunRecording];
-  // Two pieces of a file, a greeting, three prices, and one that was refused at first.
+  // There are two file chunks, a greeting, three prices, and one failed attempt.
   expect(whole.calls.length).toBeGreaterThanOrEqual(7);
 
   await node.close();
@@ -155,7 +157,7 @@ it('gives the same again: what failed, what was tried again, and what was verifi
   expect(asked).toBe(before);
 });
 
-it('shows where a skill that was changed does something else, and that one was mended', async () => {
+it('shows where a changed skill behaves differently, and that a failure is fixed', async () => {
   const { runId } = await run([4, 7]);
   const recording = await recordingOf(runId);
   const wrong = GIVES.replace('cost.amount', '(cost?.amount ?? 0) + 1');
@@ -167,7 +169,8 @@ it('shows where a skill that was changed does something else, and that one was m
   const calls = recording.calls.filter(({ step }) => step === 'fetch');
   const good = calls.find(({ result }) => result.ok);
   const bad = calls.find(({ result }) => !result.ok && result.error.message.includes('null'));
-  if (!good?.result.ok || !bad) throw new Error('one succeeds, and one fails');
+  if (!good?.result.ok || !bad)
+    throw new Error('expected one call that succeeded and one that failed');
   const replay = new Replay(recording, sandbox);
   const { verdict, now } = await replay.repeat(good, changed);
   expect(verdict).toBe('different');
@@ -181,13 +184,13 @@ it('shows where a skill that was changed does something else, and that one was m
   replay.close();
 });
 
-it('shows where two runs part: what they were given, or what they were told', async () => {
+it('shows where two runs diverge, in their input or in a response', async () => {
   const runs = [await run([8])];
   rate = 3;
   runs.push(await run([8]), await run([9]));
   rate = 2;
   const [one, dearer, other] = await Promise.all(runs.map(({ runId }) => recordingOf(runId)));
-  if (!one || !dearer || !other) throw new Error('there are three');
+  if (!one || !dearer || !other) throw new Error('expected three recordings');
   expect(runDifferences(one, one)).toEqual([]);
   expect(runDifferences(one, dearer)).toEqual([
     {
@@ -199,11 +202,11 @@ it('shows where two runs part: what they were given, or what they were told', as
   ]);
   expect(runDifferences(one, other)).toEqual([
     { what: 'the input', pointer: '/0', one: 8, other: 9 },
-    { what: 'fetch, item 0: what it was given', pointer: '/item', one: 8, other: 9 },
+    { what: 'fetch, item 0: input', pointer: '/item', one: 8, other: 9 },
   ]);
 });
 
-it('says what it cannot repeat: a piece of a file that is gone', async () => {
+it('reports a call that cannot be replayed because its input file was deleted', async () => {
   const { runId } = await run([1]);
   rmSync(join(folder, 'notes.txt'));
   const recording = await recordingOf(runId);
@@ -212,7 +215,7 @@ it('says what it cannot repeat: a piece of a file that is gone', async () => {
   expect(await repeated(recording)).toContain('not repeated');
 });
 
-it('keeps nothing of a call that was told a secret, and reads no file with a path for a name', async () => {
+it('recognises a recorded secret, and rejects a recording with a path as an ID', async () => {
   const { runId } = await run([1]);
   const recording = await recordingOf(runId);
   const [first] = recording.calls;
@@ -236,7 +239,7 @@ it('keeps nothing of a call that was told a secret, and reads no file with a pat
   expect(codeIn(await readRecording(file))).toBe('RECORDING_INVALID');
 });
 
-it('repeats also how a run was taken back', async () => {
+it('replays compensation steps', async () => {
   write('breaks', "export default () => { throw new Error('no seat is left'); }");
   const undo = { skill: join(folder, 'count'), input: { text: 'back', chunk: '${item}' } };
   const retry = { attempts: 3, minMs: 1, maxMs: 1 };
@@ -260,7 +263,7 @@ it('repeats also how a run was taken back', async () => {
   expect(valueIn(await readRecording(file))).toEqual(recording);
 });
 
-it('sees that a file is another one now', async () => {
+it('detects that an input file has changed', async () => {
   const { runId } = await run([1]);
   writeFileSync(join(folder, 'notes.txt'), 'two\n'.repeat(300));
   const { calls } = await recordingOf(runId);
@@ -269,13 +272,13 @@ it('sees that a file is another one now', async () => {
   });
 });
 
-it('begins a new run in the middle of one that was', async () => {
+it('forks a run at its failed step', async () => {
   const { runId } = await run([1, 7]);
   write('price', price(GIVES.replace('cost.amount', 'cost?.amount ?? null')), {
     capabilities: capabilities(),
   });
   const fork = (how: object) => node.runs.fork(runId, { by: 'a test', ...how });
-  // It keeps something in its store, a second time.
+  // The fork would repeat a write to the key-value store.
   expect(await fork({ skills: true })).toMatchObject({
     error: { code: 'EFFECT_REPEATED', details: { steps: ['fetch'] } },
   });
@@ -293,7 +296,7 @@ it('begins a new run in the middle of one that was', async () => {
 
 const RECORDINGS = join(import.meta.dirname, '../../fixtures/recordings');
 
-it.each(readdirSync(RECORDINGS))('gives the same as release %s did', async (name) => {
+it.each(readdirSync(RECORDINGS))('replays a recording of release %s identically', async (name) => {
   const recording = valueIn(await readRecording(join(RECORDINGS, name)));
   expect(new Set(await repeated(recording))).toEqual(new Set(['same']));
 });

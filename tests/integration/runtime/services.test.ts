@@ -1,4 +1,7 @@
-/** Models, channels and virtual actors as skills of a real node reach them, set up by a file, against a server that speaks the protocol. */
+/**
+ * Skills on a real node reach the models, channels and virtual actors in an effects file. A fake
+ * server speaks the providers' protocols.
+ */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -48,7 +51,7 @@ const server = createServer(async (request, response) => {
 });
 let node: SkeinNode;
 
-/** As https://docs.anthropic.com/en/api/messages has it, whole or as a stream. */
+/** Responds as https://docs.anthropic.com/en/api/messages specifies, streamed or not. */
 function sayMessage(
   { headers }: IncomingMessage,
   response: ServerResponse,
@@ -150,7 +153,7 @@ const run = (skill: string, input: Json) =>
   node.execute({ target: { kind: 'skill', skill }, input, grants: CAPABILITIES });
 const messages = [{ role: 'user', content: 'hello' }];
 
-it('completes by a model of the operator, with its key and its name', async () => {
+it("calls a configured model with the operator's key and model name", async () => {
   expect(await run('complete', { model: 'small', messages, temperature: 0 })).toMatchObject({
     ok: true,
     value: {
@@ -167,7 +170,7 @@ it('completes by a model of the operator, with its key and its name', async () =
   });
 });
 
-it('completes by a model that speaks messages, whole and word by word', async () => {
+it('calls a Messages API model, with and without streaming', async () => {
   for (const stream of [false, true])
     expect(await run('complete', { model: 'near', messages, stream })).toMatchObject({
       ok: true,
@@ -180,10 +183,10 @@ it('completes by a model that speaks messages, whole and word by word', async ()
     });
 });
 
-it('asks another model when one does not answer, and none when that is not the reason', async () => {
+it('falls back to another model when one is unavailable, but not when the call is denied', async () => {
   const ask = (otherwise: readonly string[]) =>
     run('ask_model', { model: 'gone', otherwise, prompt: 'hello', maxTokens: 100 });
-  // The second has no key of its provider.
+  // The model `large` has no provider key.
   expect(await ask(['large', 'near', 'small'])).toMatchObject({
     ok: true,
     value: { model: 'near', text: 'you said hello' },
@@ -195,13 +198,13 @@ it('asks another model when one does not answer, and none when that is not the r
 it.each([
   ['more tokens than granted', { model: 'small', messages, maxTokens: 101 }, 'CAPABILITY_DENIED'],
   ['a model that was not granted', { model: 'huge', messages }, 'CAPABILITY_DENIED'],
-  ['what is no request', { model: 'small', prompt: 'hello' }, 'HOST_CALL_INVALID'],
+  ['a malformed request', { model: 'small', prompt: 'hello' }, 'HOST_CALL_INVALID'],
   ['a provider that refuses', { model: 'large', messages }, 'SERVICE_REFUSED'],
-])('does not complete with %s', async (_what, input, code) => {
+])('fails a completion with %s', async (_what, input, code) => {
   expect(await run('complete', input)).toMatchObject({ ok: false, error: { code } });
 });
 
-it('asks a model no more than the budget of its run has tokens, or money, for', async () => {
+it("calls a model only within the run's token and cost budgets", async () => {
   const messages = [{ role: 'user', content: 'hi' }];
   const plan = {
     plan: 'chatting',
@@ -217,14 +220,14 @@ it('asks a model no more than the budget of its run has tokens, or money, for', 
   };
   const run = (budget: { readonly tokens: number } | { readonly cost: number }) =>
     node.execute({ target: { kind: 'plan', plan: { ...plan, budget } } });
-  // 13 each, as the provider counts them; 20 might be.
+  // The provider counts 13 tokens per call, and 20 are reserved.
   expect(await run({ tokens: 60 })).toMatchObject({ ok: true, usage: { tokens: 52 } });
   seen.length = 0;
   const short = await run({ tokens: 45 });
   expect(short).toMatchObject({ ok: false, error: { code: 'BUDGET_EXCEEDED' } });
   expect(short.usage.tokens).toBeLessThanOrEqual(45);
   expect(seen.length).toBe(3);
-  // 9 tokens read and 4 written: 0.049 each, of which 0.11 might have been.
+  // A call with 9 input and 4 output tokens costs 0.049, and 0.11 is reserved.
   const rich = await run({ cost: 0.3 });
   expect(rich).toMatchObject({ ok: true, usage: { cost: expect.closeTo(0.196, 9) } });
   const poor = await run({ cost: 0.105 });
@@ -235,7 +238,7 @@ it('asks a model no more than the budget of its run has tokens, or money, for', 
   });
 });
 
-it('sends a note to a channel that was set up, and says of another what to do', async () => {
+it('sends a notification to a configured channel, and names an unconfigured one', async () => {
   expect(await run('tell', 'ops')).toMatchObject({ ok: true, value: null });
   expect(seen.at(-1)?.body).toMatchObject({
     channel: 'ops',
@@ -247,17 +250,17 @@ it('sends a note to a channel that was set up, and says of another what to do', 
     ok: false,
     error: {
       code: 'SERVICE_UNKNOWN',
-      message: 'the operator of the node has set up no notify nowhere',
+      message: 'notify nowhere is not configured on this node',
     },
   });
 });
 
-it('reaches actors of packages by kind, key and message, and no actor of the node itself', async () => {
+it('reaches actors from packages by type, key and message, but no system actor', async () => {
   const args = ['basket', 'k1', 'add', { item: 'tea', count: 2 }];
   expect(await run('ask', { call: 'ask', args })).toMatchObject({ ok: true, value: 2 });
   expect(await run('ask', { call: 'tell', args })).toMatchObject({ ok: true, value: null });
   const listed = { call: 'ask', args: ['basket', 'k1', 'list'] };
-  await until('the told message arrived', async () => {
+  await until('the message has arrived', async () => {
     const outcome = await run('ask', listed);
     return outcome.ok && JSON.stringify(outcome.value) === '{"tea":4}';
   });

@@ -1,4 +1,4 @@
-/** What a plan would do is told without doing it, and comes out as told. */
+/** A forecast predicts what a plan would do without running it, and matches the real run. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -60,7 +60,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-it('says who may what, and that a budget is too small, and asks nobody', async () => {
+it('reports permissions and an insufficient budget without making a call', async () => {
   const forecast = await told(planWith({ budget: { attempts: 2, cpuMs: 10 } }));
   expect(forecast).toMatchObject({
     runs: 0,
@@ -87,7 +87,7 @@ it('says who may what, and that a budget is too small, and asks nobody', async (
   );
 });
 
-it('goes by earlier runs of the plan, and the next one comes out like that', async () => {
+it('predicts usage from earlier runs of the plan, and the next run is within the range', async () => {
   for (let run = 0; run < 3; run++)
     expect(await node.execute(requestOf(planWith()))).toMatchObject({ ok: true });
   expect(asked).toBe(9);
@@ -100,7 +100,7 @@ it('goes by earlier runs of the plan, and the next one comes out like that', asy
   expect(expected.egressBytes?.[1]).toBeGreaterThanOrEqual(outcome.usage.egressBytes);
 });
 
-it('knows that a plan within the plan gives no such thing', async () => {
+it('detects a reference to an output that a sub-plan does not have', async () => {
   const inner = join(folder, 'inner.yaml');
   writeFileSync(
     inner,
@@ -118,7 +118,7 @@ it('knows that a plan within the plan gives no such thing', async () => {
   expect(await told(plan('said'))).toMatchObject({ plan: 'outer' });
 });
 
-it('does not call denied what a skill can do without, and nobody gives it', async () => {
+it('does not report an optional capability as denied unless the step uses it', async () => {
   const plan = (input: object) => ({
     plan: 'remember',
     grants: { memory: { agents: ['clerk'] } },

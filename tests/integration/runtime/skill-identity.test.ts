@@ -1,4 +1,7 @@
-/** A skill is not who its manifest says: a folder that calls itself by another's name gets nothing of what is kept for that one. */
+/**
+ * A manifest does not establish a skill's identity. A folder that claims a registered name gets
+ * none of that skill's data or permissions.
+ */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -21,7 +24,7 @@ function vaultIn(folder: string, description: string): string {
   return path;
 }
 
-it('stored data is kept by registered name, and by folder for what no registry has', async () => {
+it('stored data is keyed by registered name, or by folder for an unregistered skill', async () => {
   const started = await startNode({ dataDir: 'memory', threads: 1 });
   if (!started.ok) throw new Error(started.error.message);
   const node = started.value;
@@ -41,7 +44,7 @@ it('stored data is kept by registered name, and by folder for what no registry h
   await node.close();
 });
 
-it('a policy that permits something to a name permits it to no folder of that name', async () => {
+it('a permit for a skill name does not apply to a folder that claims the name', async () => {
   const policy = join(base, 'policy.cedar');
   writeFileSync(policy, 'permit (principal == Skill::"vault", action in Action::"kv", resource);');
   const started = await startNode({ dataDir: 'memory', threads: 1, policyFile: policy });

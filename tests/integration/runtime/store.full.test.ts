@@ -1,4 +1,7 @@
-/** Nodes with a store of the operator's: what is large lives there, and they work without it. */
+/**
+ * Nodes keep large values and packages in the operator's blob store, and keep working while it is
+ * unavailable.
+ */
 
 import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -25,7 +28,7 @@ afterAll(async () => {
   folder.remove();
 });
 
-/** `isLater`: an hour has passed. */
+/** With `isLater`, the node's clock is one hour ahead. */
 async function start(options: NodeOptions, isLater = false): Promise<SkeinNode> {
   const { wallMs, monotonicMs } = realNode.clock;
   const clock = { monotonicMs, wallMs: () => wallMs() + (isLater ? 3_600_000 : 0) };
@@ -49,13 +52,13 @@ const PLAN = {
   output: '${steps.copy}',
 } as unknown as Plan;
 
-it('what runs that are over had is read from the store, and comes back for those that go on', async () => {
+it('moves the values of finished runs to the store, and restores them for a retry or a fork', async () => {
   const [data, store] = [join(folder.path, 'one'), join(folder.path, 'store')];
   mkdirSync(store);
   const options = { dataDir: data, store, metrics: { port: 0 } };
   let node = await start(options);
   const waits = (id: string) =>
-    until('it waits', async () => {
+    until('the run is waiting', async () => {
       const waiting = valueIn(await node.query({ kind: 'runs', state: 'waiting', limit: 9 }));
       return waiting.some(({ runId }) => runId === id);
     });
@@ -76,17 +79,20 @@ it('what runs that are over had is read from the store, and comes back for those
   await node.runs.follow(bad);
   await node.close();
 
-  // With a round that has found it away, one is over that has moved all.
+  // Once a later pass finds the store unavailable, the pass that moved all values has finished.
   node = await start(options, true);
-  await until('input and output of both move', () => filesIn(store, 'values').length >= 4);
+  await until(
+    'the input and output of both runs have moved',
+    () => filesIn(store, 'values').length >= 4,
+  );
   renameSync(store, `${store}-away`);
   const degraded = async () => (await node.status()).readiness.degraded;
-  await until('it is degraded', degraded);
+  await until('the node is degraded', degraded);
   const ready = await fetch(new URL('/readyz', node.metricsUrl));
   expect([ready.status, await ready.text()]).toEqual([200, expect.stringMatching(/^degraded: /)]);
   expect(await (await fetch(`${node.metricsUrl}`)).text()).toMatch(/^skein_degraded(\{.*\})? 1$/m);
   renameSync(`${store}-away`, store);
-  await until('it is no more', async () => !(await degraded()));
+  await until('the node is no longer degraded', async () => !(await degraded()));
   for (const file of filesIn(store, 'values'))
     expect(readFileSync(file).includes('canary')).toBe(false);
 
@@ -95,7 +101,9 @@ it('what runs that are over had is read from the store, and comes back for those
   expect(codeIn(await node.runs.retry(bad, { by: 'ada' }))).toBe('STORE_UNAVAILABLE');
   const control = valueIn(await startControlServer(node, data));
   expect((await skein(['runs', 'follow', good], data)).stderr).toContain('STORE_UNAVAILABLE');
-  expect((await skein(['failures'], data)).stdout).toMatch(/^1 run failed.*no more can be read/s);
+  expect((await skein(['failures'], data)).stdout).toMatch(
+    /^1 run failed.*details are unavailable/s,
+  );
   await control.close();
   expect(await finish(await begin(`new ${TEXT}`))).toContain(`new ${TEXT}`);
   renameSync(`${store}-away`, store);
@@ -112,14 +120,14 @@ it('what runs that are over had is read from the store, and comes back for those
 }, 240_000);
 
 withNats.it(
-  'a package goes from node to node by the store, once that has it as it was',
+  'a package reaches other nodes through the store, unless its stored copy was modified',
   async () => {
     const [store, signers] = [join(folder.path, 'packages'), join(folder.path, 'signers.yaml')];
     const key = signerKey(1);
     writeFileSync(signers, signersFile(signerLine('ann', key)));
     const both = { store, signersFile: signers };
     const a = await start({ ...both, dataDir: join(folder.path, 'a'), cluster: { name: 'store' } });
-    await until('it follows', () => a.registry().isFollowing);
+    await until('the node follows the registry', () => a.registry().isFollowing);
     const source = 'export default () => "canary";';
     const text = Buffer.from(encodePackage(signedPackage(key, 'says', '1.0.0', source))).toString();
     expect(codeIn(await a.publish(text))).toBe('STORE_UNAVAILABLE');
@@ -132,15 +140,15 @@ withNats.it(
     const cluster = { join: valueIn(a.invite('b')) };
     const b = await start({ ...both, dataDir: join(folder.path, 'b'), cluster });
     const entry = () => b.registry().entries.find(({ name }) => name === 'says');
-    await until('it is refused', () => entry()?.refused?.includes('has been changed'));
+    await until('the package is rejected', () => entry()?.refused?.includes('has been modified'));
     valueIn(await a.publish(text));
-    await until('it is taken', () => entry()?.refused === null);
+    await until('the package is accepted', () => entry()?.refused === null);
   },
   240_000,
 );
 
 withNats.it(
-  'a group without its store is ready, and says everywhere that it is degraded',
+  'a group without its store is ready, and reports everywhere that it is degraded',
   async () => {
     const data = join(folder.path, 'group');
     const host = await refusingHost();
@@ -148,8 +156,8 @@ withNats.it(
     const more = ['--nodes', '1', '--threads', '1', '--store', store];
     const { up, ended } = await startSkeinUp(data, more);
     const said = async (...args: string[]) => (await skein(args, data)).stdout.replace(/\s+/g, ' ');
-    const words = `degraded: the store ipfs+http://${host}/skein is away`;
-    await until('status says it', async () => (await said('status')).includes(words));
+    const words = `degraded: the blob store ipfs+http://${host}/skein is unavailable`;
+    await until('the status reports it', async () => (await said('status')).includes(words));
     expect(await said('status')).toContain('1 of 1 nodes ready');
     expect(await said('doctor')).toContain(words);
     expect(await said('alerts')).toContain(words);
@@ -165,7 +173,7 @@ withNats.it(
       }),
     );
     const health = async () => (await fetch(`${door.url}/v1/health`)).text();
-    await until('the door says it', async () =>
+    await until('the gateway reports it', async () =>
       /"ready":true,"degraded":true/.test(await health()),
     );
     await door.close();
@@ -175,7 +183,7 @@ withNats.it(
   240_000,
 );
 
-it('an address that is none is not repeated: it may have a password', async () => {
+it('an invalid store address is not echoed, because it may contain a password', async () => {
   const { stderr } = await skein(['up', '--store', 'nats:/ada:hunter2@host/a'], folder.path);
   expect(stderr).toMatch(/--store.*a folder/s);
   expect(stderr).not.toContain('hunter2');

@@ -1,4 +1,4 @@
-/** Two real nodes work for each other while their cluster actors are killed. */
+/** Two real nodes delegate to each other after their system actors have been killed. */
 import { afterAll, expect } from 'vitest';
 import { valueIn } from '../../../contracts/index.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
@@ -20,7 +20,7 @@ async function pair(): Promise<readonly [SkeinNode, SkeinNode]> {
   );
   nodes.push(beta);
   await until(
-    'the nodes have met',
+    'both nodes are members',
     () => nodes.every((node) => node.facts().members.length === 2),
     PATIENCE_MS,
   );
@@ -55,7 +55,7 @@ withNats.it(
     for (const node of [beta, alpha])
       for (const name of treeOf(node.system).names()) await kill(node, name);
     await until(
-      'the restarted gossip is heard',
+      'gossip from the restarted actor has arrived',
       async () => {
         const seen = await seenAs();
         return (

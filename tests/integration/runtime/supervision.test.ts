@@ -1,4 +1,7 @@
-/** Every actor of a real node fails, with and without work in flight, and the node keeps its promises. The tests share one node. */
+/**
+ * Every system actor of a real node fails, with and without work in flight, and the node's
+ * guarantees hold. The tests share one node.
+ */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -293,7 +296,7 @@ it('a run whose actor fails is resumed from its history', FULL, async () => {
   });
 });
 
-it('a verification survives the death of the thread that judges it', async () => {
+it('a verification survives the death of the thread that runs it', async () => {
   const verifier = node.system.cells.find('root/verifier') as NonNullable<
     ReturnType<typeof node.system.cells.find>
   >;
@@ -346,7 +349,9 @@ it('a node ends with a clear error when an actor keeps failing', FULL, async () 
   const own = valueIn(await startNode({ dataDir: 'memory', threads: 1, warmHosts: 0, log }));
   const kv = valueIn(own.system.refAt(`skein://${own.id}/main/root/kv`));
   for (let at = 0; at <= 20; at++) own.system.tell(kv, 'put', undefined);
-  const message = expect.stringMatching(/services gave up: more than 20 restarts.*\/kv failed/);
+  const message = expect.stringMatching(
+    /services gave up after more than 20 restarts.*\/kv failed/,
+  );
   expect(await own.ended).toMatchObject({
     reason: { error: { code: 'RESTART_INTENSITY_EXCEEDED', message } },
   });

@@ -1,4 +1,7 @@
-/** Each gate passes on what a real node left or is, and fails on its own when just that is broken. */
+/**
+ * Each validation check passes on a real node, and is the only one to fail when its subject is
+ * broken.
+ */
 
 import {
   chmod,
@@ -53,7 +56,7 @@ const pass = (
 const idsOf = (gates: readonly ValidationReport[], result: string): readonly string[] =>
   gates.filter((gate) => gate.result === result).map(({ id }) => id);
 
-withNats.describe('the gates of a data directory', () => {
+withNats.describe('the validation checks of a data directory', () => {
   let used = '';
   let removeUsed = async (): Promise<void> => undefined;
   beforeAll(async () => {
@@ -83,7 +86,7 @@ withNats.describe('the gates of a data directory', () => {
     return (await Promise.all(facts)).sort();
   }
 
-  it('pass on what a node left, and change nothing', async () => {
+  it('pass on the data of a stopped node, and change nothing', async () => {
     const data = await copy();
     const policy = join(data, 'policy.yaml');
     await writeFile(policy, 'name: house\nskills:\n  - hello\n');
@@ -103,7 +106,7 @@ withNats.describe('the gates of a data directory', () => {
     expect(await stateOf(data)).toEqual(before);
   });
 
-  it('read the state of actors that a node without a cluster kept, and find damage in it', async () => {
+  it('read the actor state of a standalone node, and detect damage in it', async () => {
     const data = await copy();
     const file = join(data, 'state.db');
     const state = valueIn(await openSqliteState({ file, timers: realPorts.timers }));
@@ -114,7 +117,9 @@ withNats.describe('the gates of a data directory', () => {
     expect(idsOf(await pass(data), 'fail')).toEqual(['actors']);
   });
 
-  /** Wherever it stands: pages of a database also hold what was there before, which nobody reads. */
+  /**
+   * Corrupts every occurrence, because database pages also hold stale copies that are never read.
+   */
   const flip = async (file: string, text: string): Promise<void> => {
     const bytes = await readFile(file);
     expect(bytes.indexOf(text)).toBeGreaterThan(0);
@@ -149,7 +154,7 @@ withNats.describe('the gates of a data directory', () => {
     ['nats-config', (data) => writeFile(join(data, 'nats/nats-server.conf'), 'port: {')],
     ['policy', (data) => writeFile(join(data, 'policy.yaml'), 'skilz: []')],
     ['cluster-file', (data) => writeFile(join(data, 'cluster.yaml'), 'cluster: shop\ngroups: 3')],
-  ])('%s alone fails when it is broken', async (id, spoil) => {
+  ])('only %s fails when its subject is broken', async (id, spoil) => {
     const data = await copy();
     const policyFile = join(data, 'policy.yaml');
     await writeFile(policyFile, 'name: house\nskills:\n  - hello\n');
@@ -164,7 +169,7 @@ withNats.describe('the gates of a data directory', () => {
     expect(failed?.advice).toMatch(/\.$/);
   });
 
-  it('journal and key-value fail while a process that answers no command holds them', async () => {
+  it('journal and key-value fail while an unreachable process has them locked', async () => {
     const data = await copy();
     const node = valueIn(await startNode({ dataDir: data, threads: 1, warmHosts: 0 }));
     open.push(node.close);
@@ -172,7 +177,7 @@ withNats.describe('the gates of a data directory', () => {
   });
 });
 
-withNats.describe('the gates of a running node', FULL, () => {
+withNats.describe('the validation checks of a running node', FULL, () => {
   let node: SkeinNode;
   let data = '';
   let server: Awaited<ReturnType<typeof startTestNats>>;
@@ -194,7 +199,7 @@ withNats.describe('the gates of a running node', FULL, () => {
     return { ...now, ...change(now) };
   };
 
-  it('pass while it is well', async () => {
+  it('pass on a healthy node', async () => {
     const gates = await pass(data, { status });
     expect(idsOf(gates, 'fail')).toEqual([]);
     const running = ['node', 'threads', 'sandboxes', 'nats', 'members', 'refused-packets'];
@@ -214,11 +219,11 @@ withNats.describe('the gates of a running node', FULL, () => {
         },
       }),
     ],
-  ])('%s alone fails by what the status says', async (id, change) => {
+  ])('only %s fails when the status shows its problem', async (id, change) => {
     expect(idsOf(await pass(data, { status: but(change) }), 'fail')).toEqual([id]);
   });
 
-  it('sandboxes alone fail when no host gets warm in five seconds', async () => {
+  it('only sandboxes fails when no host is warm within five seconds', async () => {
     const cold = but(({ sandboxes }) => ({ sandboxes: sandboxes.map((s) => ({ ...s, warm: 0 })) }));
     let nowMs = 0;
     const clock = { ...realPorts.clock, monotonicMs: () => nowMs };
@@ -233,12 +238,12 @@ withNats.describe('the gates of a running node', FULL, () => {
     expect(idsOf(await pass(data, { status: cold, ports }), 'fail')).toEqual(['sandboxes']);
   });
 
-  it('refused-packets alone fail when a stranger speaks on the node’s subjects', async () => {
+  it("only refused-packets fails when a non-member publishes on the node's subjects", async () => {
     const { log } = recordingLog();
     const nats = valueIn(await dialNats({ url: server.url, name: 'stranger', log }));
     nats.connection.publish(`skein.used.thread.${node.id}.main`, 'x'.repeat(200));
     await nats.connection.flush();
-    await until('it is refused', async () => {
+    await until('the packet is rejected', async () => {
       const { cluster } = await node.status();
       return Object.keys(cluster?.refused ?? {}).length > 0;
     });
@@ -246,9 +251,12 @@ withNats.describe('the gates of a running node', FULL, () => {
     expect(idsOf(await pass(data, { status }), 'fail')).toEqual(['refused-packets']);
   });
 
-  it('nats fails when the way to it is lost', async () => {
+  it('nats fails when the connection is lost', async () => {
     await server.close();
-    await until('it is noticed', async () => !(await node.status()).cluster?.isConnected);
+    await until(
+      'the node is disconnected',
+      async () => !(await node.status()).cluster?.isConnected,
+    );
     expect(idsOf(await pass(data, { status }), 'fail')).toContain('nats');
   });
 });

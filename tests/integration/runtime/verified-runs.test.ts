@@ -1,4 +1,6 @@
-/** Verification where there is little to verify on, and what the journal says of runs that ended otherwise than they should. */
+/**
+ * Verification on nodes with few threads, and the journal state of a run that exceeds its budget.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -34,13 +36,13 @@ const verified = (budget: object = {}): ExecuteRequest => ({
   },
 });
 
-it('a node with one thread verifies there, run after run', async () => {
+it('a node with one thread verifies on that thread, repeatedly', async () => {
   const node = await start(1);
   for (let round = 0; round < 3; round++)
     expect(await node.execute(verified())).toMatchObject({ ok: true });
 });
 
-it('a node with two threads verifies on the other', FULL, async () => {
+it('a node with two threads verifies on the other thread', FULL, async () => {
   const node = await start(2);
   for (let round = 0; round < 3; round++) {
     const threads: string[] = [];
@@ -55,7 +57,7 @@ it('a node with two threads verifies on the other', FULL, async () => {
   }
 });
 
-it('a run that its budget ended has ended in the journal too', async () => {
+it('a run that exceeds its budget is recorded as failed in the journal', async () => {
   const node = await start(1);
   const outcome = await node.execute(verified({ wallMs: 1 }));
   expect(outcome).toMatchObject({ ok: false, error: { code: 'BUDGET_EXCEEDED' } });

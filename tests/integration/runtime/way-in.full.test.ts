@@ -1,4 +1,4 @@
-/** Groups that begin a cluster, invite others to it, and come back to it, around a nats-server of the first. */
+/** Groups create a cluster, invite others, and rejoin it. The first group runs the nats-server. */
 
 import { once } from 'node:events';
 import {
@@ -66,7 +66,7 @@ const membersOf = (name: string): readonly string[] =>
 const keyOf = (name: string): string => memberEntryOf(valueIn(keySeedOf(at(name), realRandom))).key;
 
 withNats.it(
-  'let in whoever is invited, also by a guest, and find each other again without a word',
+  'any member can invite a group, and members rejoin after a restart without options',
   async () => {
     const one = valueIn(await start('one', { cluster: 'shop' }));
     const invited = (by: string, name: string): string =>
@@ -77,13 +77,13 @@ withNats.it(
     valueIn(await start('three', { join: invited('two', 'three') }));
     const all = ['one', 'three', 'two'];
     for (const name of all)
-      await until(`${name} knows all`, () =>
+      await until(`${name} lists all members`, () =>
         all.every((each) => membersOf(name).includes(keyOf(each))),
       );
     const secretOf = (name: string): string =>
       (JSON.parse(readFileSync(at(name, 'cluster.json'), 'utf8')) as { secret: string }).secret;
     expect(new Set(all.map(secretOf)).size).toBe(1);
-    // What was sent to the guest by another way does not tell it.
+    // The invitation is sent out of band, and must not contain the cluster secret.
     expect(Buffer.from(ticket.slice(17), 'base64url').toString()).not.toContain(secretOf('one'));
 
     expect(codeIn(await start('thief', { join: ticket }))).toBe('INVITATION_REFUSED');
@@ -108,7 +108,7 @@ withNats.it(
 );
 
 withNats.it(
-  'let in again whom they had put out, by a new invitation and without his halts',
+  'an evicted member can rejoin with a new invitation, but not with its own halt orders',
   async () => {
     const one = valueIn(await start('one', { cluster: 'shop' }));
     const invited = (): string => valueIn(one.members.invite('two', one.access.url));
@@ -119,7 +119,7 @@ withNats.it(
     const list = at('one', 'member-keys');
     const putOut = readFileSync(list, 'utf8').replace(/^group .*\n/m, '');
     writeFileSync(list, putOut);
-    await until('he is put out', () => !membersOf('one').includes(keyOf('two')));
+    await until('the member is evicted', () => !membersOf('one').includes(keyOf('two')));
     await close('two');
     const key = nodeKeyOf(valueIn(keySeedOf(at('two'), realRandom)));
     const wish = { id: 'h-0123456789abcdef', scope: { kind: 'all' }, reach: 'cluster' } as const;
@@ -130,12 +130,12 @@ withNats.it(
     });
     rmSync(at('two', 'halts'), { recursive: true });
     valueIn(await start('two', { join: invited() }));
-    await until('he is in again', () => membersOf('one').includes(keyOf('two')));
+    await until('the member has rejoined', () => membersOf('one').includes(keyOf('two')));
   },
 );
 
 withNats.it(
-  'are found where they were, or do not begin: nobody takes their port from them',
+  'a cluster restarts on the same NATS port, or fails if that port is taken',
   async () => {
     const one = valueIn(await start('one', { cluster: 'shop' }));
     const port = Number(new URL(one.access.url).port);
@@ -153,7 +153,7 @@ withNats.it(
   },
 );
 
-it('keep others from writing where their keys are', () => {
+it('other users cannot write to a data directory', () => {
   const mode = (path: string): number => statSync(path).mode & 0o7777;
   for (const before of [0o777, 0o775]) {
     const path = mkdtempSync(join(tmpdir(), 'skein-mode-'));
@@ -161,7 +161,7 @@ it('keep others from writing where their keys are', () => {
     makeDataDir(path);
     expect(mode(path)).toBe(0o755);
     chmodSync(path, 0o1777);
-    expect(() => makeDataDir(path)).toThrow('others can write there');
+    expect(() => makeDataDir(path)).toThrow('other users can write to this directory');
     expect(mode(path)).toBe(0o1777);
     rmSync(path, { recursive: true });
   }

@@ -1,4 +1,7 @@
-/** The workspace of a run on a real node: its steps share it across threads, and nothing of it stays. */
+/**
+ * A run's workspace on a real node is shared by its steps across threads, and is deleted
+ * afterwards.
+ */
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -26,7 +29,7 @@ function skillFolder(name: string, body: string): string {
   return path;
 }
 
-/** An actor that keeps a file beside its state, where it does not last. */
+/** Writes an actor that stores a file in its workspace, which is not part of its durable state. */
 function actorFolder(name: string): string {
   const path = skillFolder(name, '');
   const messages = { note: { input: true, output: true } };
@@ -76,11 +79,11 @@ afterAll(async () => {
   rmSync(base, { recursive: true, force: true });
 });
 
-it('was emptied of what an earlier life left', () => {
+it('deletes leftover workspaces at startup', () => {
   expect(existsSync(join(dataDir, 'workspaces'))).toBe(false);
 });
 
-it('is shared by the steps of a run and gone when it has ended', async () => {
+it('is shared by the steps of a run, and deleted when the run finishes', async () => {
   const plan = {
     plan: 'share',
     grants,
@@ -95,7 +98,7 @@ it('is shared by the steps of a run and gone when it has ended', async () => {
   await until('the workspace is gone', () => readdirSync(join(dataDir, 'workspaces')).length === 0);
 });
 
-it('is not seen by the next run', async () => {
+it('is not visible to the next run', async () => {
   const target = { kind: 'skill', skill: 'take' } as const;
   expect(await node.execute({ target, grants })).toMatchObject({
     ok: false,
@@ -103,7 +106,7 @@ it('is not seen by the next run', async () => {
   });
 });
 
-it('is only read by whom no more was granted', async () => {
+it('is read-only with a read grant', async () => {
   const target = { kind: 'skill', skill: 'put' } as const;
   const given = { target, input: { text: 'x' }, grants: { fs: 'read' } as const };
   expect(await node.execute(given)).toMatchObject({
@@ -112,7 +115,7 @@ it('is only read by whom no more was granted', async () => {
   });
 });
 
-it('takes as much as a call may carry, and gives it back', async () => {
+it('stores and returns a file as large as a call can carry', async () => {
   const text = 'x'.repeat(1_000_000);
   const steps = [
     { id: 'put', skill: 'put', input: { text } },
@@ -124,18 +127,20 @@ it('takes as much as a call may carry, and gives it back', async () => {
   expect(JSON.stringify(outcome)).toContain(text);
 });
 
-it('of an actor lasts for one turn', async () => {
+it('lasts for one turn in an actor', async () => {
   const turn = (payload: string) =>
     node.actors.ask({ skill: 'scribe', key: 'k', type: 'note', payload });
   const workspaces = () => readdirSync(join(dataDir, 'workspaces'));
-  // Those of runs that have failed stay for a while.
+  // The workspaces of failed runs are kept for a while.
   const before = workspaces();
   expect(await turn('one')).toEqual({ ok: true, value: [1, 0, 'one'] });
   expect(await turn('two')).toEqual({ ok: true, value: [2, 0, 'two'] });
-  await until('its workspaces are gone', () => workspaces().every((name) => before.includes(name)));
+  await until("the actor's workspaces are deleted", () =>
+    workspaces().every((name) => before.includes(name)),
+  );
 });
 
-it('outlives the node with its run', async () => {
+it('survives a node restart along with its run', async () => {
   const plan = {
     plan: 'wait between',
     grants,

@@ -1,4 +1,7 @@
-/** The client refuses the options that it would not send, and so no node could refuse. */
+/**
+ * The client rejects unknown options itself, because it would not send them and no node could
+ * reject them.
+ */
 import { expect, it } from 'vitest';
 import { SkeinClient } from '../../../client.ts';
 

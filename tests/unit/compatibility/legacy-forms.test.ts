@@ -1,4 +1,4 @@
-/** The forms of the first release reach the code behind the entry points as today's settings. */
+/** The option forms of the first release are translated into the current settings. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -87,7 +87,7 @@ describe('startNodeGroup', () => {
 });
 
 describe('NodeGroup', () => {
-  /** A group that is started as the first release did: with `launch` and `processes`. */
+  /** Starts a group as the first release did, with `launch` and `processes`. */
   function launchedGroup() {
     const world = simulatedGroup([]);
     const launched: ProcessSpec[] = [];
@@ -115,7 +115,7 @@ describe('NodeGroup', () => {
     expect(group.settingsOf('n1')?.settings).toMatchObject({ threads: 4, slots: 3 });
   });
 
-  it('starts a node again from a copy of its settings that was changed in either form', async () => {
+  it('restarts a node from a copy of its settings that was changed in either form', async () => {
     const { group, launched, settled } = launchedGroup();
     const shown = () => group.settingsOf('n1') ?? expect.unreachable();
     await settled(group.stopNode('n1'));
@@ -131,9 +131,9 @@ describe('NodeGroup', () => {
     ]);
   });
 
-  it('refuses start together with launch, and neither of them', () => {
+  it('rejects both start and launch together, and neither of them', () => {
     const launch = () => ({ file: 'node', args: [], env: {} });
-    expect(() => simulatedGroup(['n1'], { launch })).toThrow('found it together with launch');
+    expect(() => simulatedGroup(['n1'], { launch })).toThrow('found start together with launch');
     expect(() => simulatedGroup(['n1'], { start: undefined })).toThrow('argument start');
   });
 });

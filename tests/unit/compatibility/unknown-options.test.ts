@@ -1,4 +1,6 @@
-/** No entry point ignores an option: it names the unknown one and the nearest that it knows. */
+/**
+ * No entry point ignores an unknown option. The error names it and suggests the nearest known one.
+ */
 import { expect, it } from 'vitest';
 import { describeExit, errorOf } from '../../../contracts/index.ts';
 import * as skein from '../../../index.ts';
@@ -64,7 +66,7 @@ it('lists the known options when none is near', async () => {
   expect(await node({ metrics: { exporter: 'x' } })).toMatchObject({
     error: {
       message:
-        'argument metrics.exporter: found an option that startNode does not have, expected one of port, host',
+        'invalid argument metrics.exporter: found an option that startNode does not have, expected one of port, host',
     },
   });
 });
@@ -81,5 +83,5 @@ it('the earlier forms of ActorExit and ReplayDiffered still work', () => {
     /^sandbox host: .*it lied/,
   );
   const differed = new testing.ReplayDiffered({ recorded: '1', replayed: '2' });
-  expect(differed.message).toBe('the replay gave 2; recorded was 1');
+  expect(differed.message).toBe('the replay produced 2, but the recording has 1');
 });

@@ -19,7 +19,7 @@ const CALLS: readonly (readonly [string, string])[] = [
   ["import { randomBytes } from 'node:crypto';\nexport { randomBytes };", 'Random'],
 ];
 
-it('refuses ambient calls outside host/ and names the port to take instead', () => {
+it('the linter rejects ambient calls outside host/ and names the interface to use instead', () => {
   mkdirSync(folder);
   for (const [index, [code]] of CALLS.entries())
     writeFileSync(`${folder}/probe-${index}.ts`, `${code}\n`);

@@ -12,7 +12,7 @@ const OPERATIONS = operationsWith(await loadHttpExtensions());
 
 const now = JSON.parse(JSON.stringify(openApi('0.0.0', OPERATIONS))) as Contract;
 
-it.each(OPERATIONS)('$id has an example of what it takes and answers', ({ body, answer }) => {
+it.each(OPERATIONS)('$id has a valid example of its request and response', ({ body, answer }) => {
   for (const schema of [body, answer]) {
     if (!schema) continue;
     const example = exampleOf(schema);
@@ -20,7 +20,7 @@ it.each(OPERATIONS)('$id has an example of what it takes and answers', ({ body, 
   }
 });
 
-// biome-ignore lint/suspicious/noExplicitAny: a document is changed at any place.
+// biome-ignore lint/suspicious/noExplicitAny: the tests change arbitrary parts of a document.
 type Part = any;
 type Change = readonly [what: string, change: (document: Part) => void, path?: string];
 
@@ -33,13 +33,13 @@ for (const [path, method] of operations) {
   const plan = (list: Change[], what: string, change: (operation: Part) => void) =>
     list.push([`${method} ${path}: ${what}`, (document) => change(at(document)), path]);
   breaking.push([`${method} ${path} is gone`, ({ paths }) => delete paths[path][method]]);
-  plan(breaking, 'another parameter has to be there', (operation) => {
+  plan(breaking, 'a required parameter is added', (operation) => {
     operation.parameters = [
       ...(operation.parameters ?? []),
       { name: 'more', in: 'query', required: true, schema: { type: 'string' } },
     ];
   });
-  plan(harmless, 'another parameter may be there', (operation) => {
+  plan(harmless, 'an optional parameter is added', (operation) => {
     operation.parameters = [
       ...(operation.parameters ?? []),
       { name: 'more', in: 'query', schema: {} },
@@ -55,32 +55,36 @@ for (const [path, method] of operations) {
   for (const name of Object.keys(body(at(now))?.properties ?? {})) {
     plan(breaking, `${name} is refused`, (operation) => delete body(operation).properties[name]);
     if (!body(at(now)).required?.includes(name))
-      plan(breaking, `${name} has to be there`, (operation) => {
+      plan(breaking, `${name} becomes required`, (operation) => {
         body(operation).required = [...(body(operation).required ?? []), name];
       });
   }
   if (body(at(now)))
-    plan(harmless, 'another field may be there', (operation) => {
+    plan(harmless, 'an optional field is added', (operation) => {
       body(operation).properties.more = { type: 'string' };
     });
   const [status = ''] = Object.keys(at(now).responses);
   const answer = (operation: Part): Part =>
     operation.responses[status].content?.['application/json']?.schema;
   for (const name of Object.keys(answer(at(now))?.properties ?? {})) {
-    plan(breaking, `${name} is not told`, (operation) => delete answer(operation).properties[name]);
+    plan(
+      breaking,
+      `${name} is removed from the response`,
+      (operation) => delete answer(operation).properties[name],
+    );
     const { type, anyOf } = answer(at(now)).properties[name];
     if (type ?? anyOf)
-      plan(breaking, `${name} is told otherwise`, (operation) => {
+      plan(breaking, `${name} has another type in the response`, (operation) => {
         const mayBeList = JSON.stringify(type ?? anyOf).includes('"array"');
         answer(operation).properties[name] = { type: mayBeList ? 'boolean' : 'array' };
       });
-    plan(harmless, `beside ${name} more is told`, (operation) => {
+    plan(harmless, `a response field is added beside ${name}`, (operation) => {
       answer(operation).properties[`${name}More`] = { type: 'string' };
       answer(operation).required?.push(`${name}More`);
     });
   }
   if (answer(at(now)))
-    plan(breaking, 'nothing is sure to be told', (operation) => {
+    plan(breaking, 'no response field is required', (operation) => {
       answer(operation).required = [];
     });
 }
@@ -91,7 +95,7 @@ harmless.push([
   },
 ]);
 
-it('finds what would break a client, and lets it grow', () => {
+it('detects changes that would break a client, and allows additions', () => {
   const changed = ([, change, path]: Change): readonly string[] => {
     // Copying and comparing the whole document for each of hundreds of changes takes seconds.
     const before = path === undefined ? now : { paths: { [path]: now.paths[path] ?? {} } };

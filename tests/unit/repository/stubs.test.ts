@@ -5,7 +5,7 @@ import { ROOT, sourceFiles } from '../../support/sources.ts';
 
 const UNFINISHED = /\b(TODO|FIXME|XXX|HACK)\b|not[ -]?(yet[ -])?implemented|\bstub(bed|s)?\b/i;
 
-it('the sources hold nothing unfinished: no TODO, no stub, no "not implemented"', () => {
+it('the sources contain no TODO, stub or "not implemented"', () => {
   const found = sourceFiles().flatMap((file) =>
     readFileSync(join(ROOT, file), 'utf8')
       .split('\n')

@@ -5,12 +5,14 @@ import { ROOT, sourceFiles } from '../../support/sources.ts';
 
 /** The kernel implements spawning, and the simulator's workloads stand in for a user's actors. */
 const NOT_OF_THE_NODE = /^(kernel|chaos)\//;
+const DOC_COMMENT_LINE = /^ *\* .*$/gm;
 
 it('the root of the supervision tree is the only actor that a node spawns outside it', () => {
   const outside = sourceFiles()
     .filter((file) => !NOT_OF_THE_NODE.test(file))
     .flatMap((file) => {
-      const calls = readFileSync(`${ROOT}${file}`, 'utf8').matchAll(
+      const code = readFileSync(`${ROOT}${file}`, 'utf8').replaceAll(DOC_COMMENT_LINE, '');
+      const calls = code.matchAll(
         /(?<!treeOf\([\w.]+\)|\btree|\bctx|#root)\.spawn(?:Child)?\(\s*([\w.]+)/g,
       );
       return Array.from(calls, ([, definition]) => `${file}: ${definition}`);

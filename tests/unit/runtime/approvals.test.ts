@@ -1,4 +1,4 @@
-/** What other nodes have done with approvals while this one was away. */
+/** Approvals that other nodes used while this node was down. */
 import { expect, it } from 'vitest';
 import type { Json, RunId } from '../../../contracts/index.ts';
 import { runStream } from '../../../runs/history/run-log.ts';
@@ -9,7 +9,7 @@ import { valueIn } from '../../conformance/journal-suite.ts';
 import { testSystem } from '../../support/systems.ts';
 import { runOn } from '../../support/virtual-run.ts';
 
-it('are known after a start, from the records of the runs that have used them', async () => {
+it('approvals are reconciled at startup from the histories of the runs that used them', async () => {
   const { system, time } = testSystem();
   const journal = memoryJournal(time);
   const contents = new Contents(journal, time.clock);

@@ -17,8 +17,8 @@ const refused = (reason: string) => ({
   error: { code: 'NODE_KEY_UNUSABLE', details: { file: join(folder, 'node.key'), reason } },
 });
 
-describe('the file of the node key', () => {
-  it('keeps the key, counts the lives, and is for its owner alone', () => {
+describe('the node key file', () => {
+  it('keeps the key, counts incarnations, and is accessible only to its owner', () => {
     const [first, second] = [open('a'), open('b')];
     if (!first.ok || !second.ok) throw new Error('not opened');
     expect(Buffer.compare(second.value.seed, first.value.seed)).toBe(0);
@@ -26,13 +26,13 @@ describe('the file of the node key', () => {
     expect(statSync(join(folder, 'node.key')).mode & 0o777).toBe(0o600);
   });
 
-  it('is refused when others may read it', () => {
+  it('is rejected when other users can read it', () => {
     open();
     chmodSync(join(folder, 'node.key'), 0o640);
-    expect(open()).toMatchObject(refused('others may read or write it: its mode is 640'));
+    expect(open()).toMatchObject(refused('other users can read or write the file (mode 640)'));
   });
 
-  it('is refused when any character of it is another, or missing', () => {
+  it('is rejected when it is truncated or any character is changed', () => {
     open();
     const file = join(folder, 'node.key');
     const whole = readFileSync(file, 'latin1');
@@ -42,14 +42,14 @@ describe('the file of the node key', () => {
         `${whole.slice(0, at)}${whole[at] === '1' ? '2' : '1'}${whole.slice(at + 1)}`,
       ]) {
         writeFileSync(file, damaged);
-        expect(open()).toMatchObject(refused('it is damaged'));
+        expect(open()).toMatchObject(refused('the file is damaged'));
       }
     }
     writeFileSync(file, whole);
     expect(open()).toMatchObject({ ok: true, value: { life: 2 } });
   });
 
-  it('is not there in memory: the key is fresh', () => {
+  it('is not used by an in-memory node, which gets a new key each time', () => {
     const [one, two] = ['a', 'b'].map((seed) => openNodeKey('memory', seededRandom(seed)));
     expect(one).not.toEqual(two);
   });

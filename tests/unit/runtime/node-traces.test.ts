@@ -12,7 +12,7 @@ import { settled, testCluster } from '../../../testing.ts';
 
 const NAMES = ['n-1', 'n-2', 'n-3', 'n-4'];
 
-/** A span of a node that asked an actor of another. */
+/** Returns a span in which `node` asks an actor on the node `of`. */
 const span = (node: string, of: string): SpanRecord => ({
   traceId: 'c',
   spanId: `${node}>${of}`,
@@ -25,7 +25,7 @@ const span = (node: string, of: string): SpanRecord => ({
   error: null,
 });
 
-/** `kept`: by node, what its journal has. */
+/** `spans` is what each node has in memory, and `kept` is what it has in its journal. */
 function traceWorld(
   spans: Readonly<Record<string, readonly SpanRecord[]>>,
   kept: Readonly<Record<string, readonly SpanRecord[]>> = {},
@@ -63,7 +63,7 @@ function traceWorld(
   return { trace, collect, looked };
 }
 
-describe('a trace over nodes', () => {
+describe('a trace across nodes', () => {
   const spans = {
     'n-1': [span('n-1', 'n-2')],
     'n-2': [span('n-2', 'n-3')],
@@ -71,19 +71,19 @@ describe('a trace over nodes', () => {
   };
   const whole = ['main n-1>n-2', 'n-2/main n-2>n-3', 'n-3/main n-3>n-3'];
 
-  it('is asked of every node by whoever looks for it', async () => {
+  it('is collected from every node on a lookup', async () => {
     const { trace, looked } = traceWorld(spans);
     expect(await trace('n-1')).toEqual(whole);
     expect(looked.sort()).toEqual(NAMES);
   });
 
-  it('at the end of a run is asked of those nodes alone that it went to, and of those that they asked', async () => {
+  it('is collected at the end of a run only from the nodes that the run reached, transitively', async () => {
     const { trace, looked } = traceWorld(spans);
     expect(await trace('n-1', 'asked')).toEqual(whole);
     expect(looked).toEqual(['n-1', 'n-2', 'n-3']);
   });
 
-  it('has what the journals of nodes have that are no longer in memory, each span once', async () => {
+  it('includes spans that remain only in journals, each once', async () => {
     const { trace } = traceWorld({ 'n-1': spans['n-1'] }, { 'n-2': Object.values(spans).flat() });
     expect(await trace('n-3')).toEqual([
       'n-1/main n-1>n-2',
@@ -92,12 +92,12 @@ describe('a trace over nodes', () => {
     ]);
   });
 
-  it('is written down without what is in the journals already', async () => {
+  it('is stored without the spans that are already in journals', async () => {
     const { collect } = traceWorld(spans, { 'n-2': [span('n-4', 'n-4')] });
     expect(await collect('n-1')).toEqual(whole);
   });
 
-  it('has of a run that has moved what its last node says', () => {
+  it('prefers the finished span of a run that has moved to its open copy', () => {
     const ended = span('n-1', 'n-1');
     const open = { ...ended, endMs: 99, attributes: { 'skein.open': true } };
     expect(deduplicateSpans([open, ended])).toEqual([ended]);

@@ -1,4 +1,4 @@
-/** Which nodes may have virtual actors, by what the membership knows of them. */
+/** Which members are candidates for hosting virtual actors. */
 import { expect, it } from 'vitest';
 import type { MemberReport, MemberStatus } from '../../../cluster/index.ts';
 import { candidatesAmong } from '../../../cluster/ownership/candidates.ts';
@@ -16,7 +16,7 @@ const member = (
   facts: { labels: {}, load: 0, wire: [1, 1], state: 'ready', skills: '', ...facts },
 });
 
-it('takes everybody who is not gone, the busier for less, those who drain for nothing new', () => {
+it('includes every live member, with less weight for busy ones and none for draining ones', () => {
   const candidates = candidatesAmong([
     member('idle', 'alive', { labels: { zone: 'a' } }),
     member('busy', 'alive', { load: 0.75 }),

@@ -9,33 +9,33 @@ const WELL: ReadinessFacts = {
 
 describe('a node', () => {
   it.each<[string, Partial<ReadinessFacts>, readonly string[]]>([
-    ['is ready by itself', {}, []],
+    ['is ready without a cluster', {}, []],
     ['is ready with NATS', { isConnected: true }, []],
-    ['is not while NATS is away', { isConnected: false }, ['NATS is away']],
+    ['is not ready while NATS is unreachable', { isConnected: false }, ['NATS is unreachable']],
     [
-      'is not while JetStream stands still',
+      'is not ready while JetStream is unavailable',
       { isConnected: true, isStateAway: true },
-      ['the state that its cluster shares in NATS does not answer'],
+      ['the cluster state in JetStream is unavailable'],
     ],
-    ['is not while it drains', { work: 'draining' }, ['it drains']],
-    ['is not once it is drained', { work: 'drained' }, ['it is drained']],
+    ['is not ready while it is draining', { work: 'draining' }, ['the node is draining']],
+    ['is not ready once it is drained', { work: 'drained' }, ['the node is drained']],
     [
-      'says all that is wrong',
+      'lists every reason why it is not ready',
       { work: 'draining', isConnected: false, threads: { wanted: 4, linked: 1 } },
-      ['3 of 4 threads are away', 'NATS is away', 'it drains'],
+      ['3 of 4 worker threads are down', 'NATS is unreachable', 'the node is draining'],
     ],
     [
-      'is not while its journal takes nothing',
+      'is not ready while its journal is not writable',
       { journalProblem: 'database or disk is full' },
-      ['its journal takes nothing: database or disk is full'],
+      ['the journal is not writable: database or disk is full'],
     ],
     [
-      'is not while its policy denies everything',
+      'is not ready while its policy denies everything',
       { policy: { decidedBy: 'denied', problem: 'line 3' } },
       ['everything is denied: line 3'],
     ],
     [
-      'is while the policy from before is in force',
+      'is ready while the previous policy is in force',
       { policy: { decidedBy: 'file', problem: 'line 3' } },
       [],
     ],

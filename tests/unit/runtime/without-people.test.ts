@@ -1,4 +1,6 @@
-/** What people are told to write when they do not want to be asked again, put into a policy as it says. */
+/**
+ * Applies the policy snippet that Skein suggests for skipping an approval, exactly as instructed.
+ */
 import { expect, it } from 'vitest';
 import { policyToSkipApproval } from '../../../runtime/index.ts';
 import { PolicyEngine } from '../../../sandbox/policy/engine.ts';
@@ -12,7 +14,7 @@ const sending = (to: string): PolicyRequest => ({
   attributes: {},
 });
 
-it('lets exactly that action pass, and asks for all others as before', () => {
+it('allows exactly that action without approval, and still requires it for all others', () => {
   const [, unless = '', , permit = ''] = policyToSkipApproval(sending('on "call"')).split('\n');
   const text = `@risk("medium") permit (principal, action == Action::"notify.send", resource) ${unless};\n${permit}`;
   const { source, problems } = checkPolicies(text, 'policy.cedar');
