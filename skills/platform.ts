@@ -2,7 +2,7 @@
  * Provides the APIs that skills can use beyond the language: the globals common to server runtimes
  * (WinterTC) and the Node modules that do no I/O. The bundler injects only what a skill references,
  * so unused APIs cost nothing and other code cannot reach them. An npm package that imports a Node
- * I/O module gets a stub whose functions throw.
+ * I/O module gets a placeholder whose functions throw.
  *
  * The injected code is part of each skill's bundle, so changing it, even in an error message,
  * changes the content hash of the skills that use it.
@@ -205,8 +205,8 @@ export const platform: Plugin = {
       if (replacement !== undefined)
         return platformModule(kind === 'require-call' ? `${REQUIRED}${replacement}` : replacement);
       if (!isBuiltin(path)) return undefined;
-      // A skill's own import fails the build. Packages get a stub, because they often import more
-      // than they use.
+      // A skill's own import fails the build. Packages get a placeholder, because they often
+      // import more than they use.
       return importer.includes(PACKAGES)
         ? { path: name, namespace: STUB_NAMESPACE, sideEffects: false }
         : undefined;

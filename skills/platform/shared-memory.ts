@@ -1,5 +1,5 @@
 /**
- * The sandbox has no shared memory. This stub makes a package's SharedArrayBuffer checks return
+ * The sandbox has no shared memory. This shim makes a package's SharedArrayBuffer checks return
  * false.
  */
 class NoSharedMemory {
