@@ -21,7 +21,7 @@ withNats.it(
     expect(spans).toContainEqual(
       expect.objectContaining({
         name: `delegate http_call to ${killed.node}`,
-        error: expect.stringMatching(/dead|over/),
+        error: expect.stringMatching(/has died|was lost/),
       }),
     );
     expect(nodesInTrace.length).toBeGreaterThanOrEqual(1);

@@ -121,7 +121,7 @@ withNats.describe('a step on another node', () => {
     const spans = await front.trace(outcome.correlationId);
     expect(
       spans.find(({ name }) => name === `delegate http_call to ${busy.node}`)?.error,
-    ).toContain('dead');
+    ).toContain('the node has died');
     orders.close();
   });
 });

@@ -92,7 +92,7 @@ withNats.describe('operator commands', () => {
     const away = await skein(['doctor', '--nats', `nats://${await refusingHost()}`], data.path);
     expect(away.code).toBe(3);
     expect(away.stdout).toMatch(/FAIL {4}server/);
-    expect(away.stdout).toMatch(/failing server\. Start nats-server there/);
+    expect(away.stdout).toMatch(/failing server\. Start nats-server at that address/);
     truncateSync(join(data.path, 'journal.db'), 5_000);
     const broken = await skein(['validate', '--json'], data.path);
     expect(broken.code).toBe(1);

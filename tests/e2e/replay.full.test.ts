@@ -79,7 +79,7 @@ it('leads from a failed run to the line that threw, and to a run that completes'
   await until('the process waits for a debugger', () => address.test(said), 60_000);
   const line = readFileSync(source, 'utf8').split('\n').indexOf(thrower.trimEnd()) + 1;
   expect(await attach(address.exec(said)?.[1] ?? '')).toBe(`index.ts:${line}`);
-  expect((await ended).stderr).toContain('fails: ');
+  expect((await ended).stderr).toContain('The call fails: ');
 
   writeFileSync(source, good);
   const mended = await command('replay', run, '--with', folder, '--keep');

@@ -328,7 +328,7 @@ describe('explain', () => {
       needed: ['no-b forbids it'],
     });
     expect((await explained(running, 'keeper', 'kv.set', ['k', 1])).needed).toEqual([
-      'it is of medium risk: the approval of one person',
+      'the action has medium risk and needs one approver',
     ]);
     expect(await explained(running, 'keeper', 'run', [])).toMatchObject({
       allowed: true,

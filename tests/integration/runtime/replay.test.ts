@@ -194,7 +194,7 @@ it('shows where two runs diverge, in their input or in a response', async () => 
   expect(runDifferences(one, one)).toEqual([]);
   expect(runDifferences(one, dearer)).toEqual([
     {
-      what: 'fetch, item 0: what http.request answered',
+      what: 'fetch, item 0: response of http.request',
       pointer: '/body',
       one: '{"cost":{"amount":16}}',
       other: '{"cost":{"amount":24}}',

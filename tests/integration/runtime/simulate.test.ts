@@ -113,7 +113,10 @@ it('detects a reference to an output that a sub-plan does not have', async () =>
   });
   const refused = await node.query({ kind: 'simulate', request: requestOf(plan('sayd')) });
   expect(refused).toMatchObject({
-    error: { code: 'REFERENCE_UNRESOLVED', details: { reason: 'there is no sayd, but said' } },
+    error: {
+      code: 'REFERENCE_UNRESOLVED',
+      details: { reason: 'there is no sayd (did you mean said?)' },
+    },
   });
   expect(await told(plan('said'))).toMatchObject({ plan: 'outer' });
 });
