@@ -34,14 +34,7 @@ export {
   SIGNATURE_BYTES,
 } from './identity/node-key.ts';
 export { pairSecret } from './identity/pair-secret.ts';
-export {
-  type Envelope,
-  newEnvelope,
-  openEnvelope,
-  type PeerKey,
-  peerKeyOf,
-  senderOf,
-} from './identity/peer-envelope.ts';
+export { x25519KeyOf, x25519PublicKeyOf } from './identity/x25519.ts';
 export { betweenNodes } from './links/body-codec.ts';
 export { Link } from './links/link.ts';
 export type { Answer, OtherMessage, UserMessage } from './links/wire-message.ts';
@@ -76,5 +69,10 @@ export {
   RefusedPackets,
 } from './sessions/refused-packets.ts';
 export { type BroadcastUse, SealedDatagrams } from './sessions/sealed-datagrams.ts';
-export { type ExchangeKey, exchangeKeyOf, sharedSecret } from './sessions/session-keys.ts';
+export {
+  type ExchangeKey,
+  exchangeKeyOf,
+  newExchangeKey,
+  sharedSecret,
+} from './sessions/session-keys.ts';
 export { WIRE_VERSIONS, type WireRange } from './sessions/wire-versions.ts';

@@ -7,7 +7,7 @@ import Type, { type Static } from 'typebox';
 import { canonicalJson, checker, type Json, type Random } from '../../contracts/index.ts';
 import { BudgetSchema } from '../../contracts/schemas.ts';
 import { SealedValues } from '../../store/index.ts';
-import type { Envelope } from '../../transport/index.ts';
+import type { Envelope } from './envelope.ts';
 
 /** The gateway's path for requests from peer clusters. */
 export const PEER_PATH = '/v1/peer';

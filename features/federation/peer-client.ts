@@ -6,7 +6,8 @@ import { existsSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { type Log, type Ports, reasonOf } from '../../contracts/index.ts';
 import type { HttpClient } from '../../host/index.ts';
-import { dialNats, newEnvelope, withoutPassword } from '../../transport/index.ts';
+import { dialNats, withoutPassword } from '../../transport/index.ts';
+import { newEnvelope } from './envelope.ts';
 import {
   bodiesOf,
   checkAnswer,

@@ -20,7 +20,8 @@ import { PEER_NAME } from '../../contracts/schemas.ts';
 import { configIn, readConfigSync } from '../../host/config-file.ts';
 import { ConfigReloader } from '../../host/index.ts';
 import { groupDirOf, inspectNodeKey } from '../../runtime/index.ts';
-import { type PeerKey, parseKeyText, peerKeyOf } from '../../transport/index.ts';
+import { parseKeyText } from '../../transport/index.ts';
+import { type PeerKey, peerKeyOf } from './envelope.ts';
 
 /** The name of the federation configuration in the data directory. */
 export const PEERS_FILE = 'peers.yaml';

@@ -5,9 +5,14 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { hashOf } from '../../actors/execution.ts';
 import { type Json, valueIn } from '../../contracts/index.ts';
+import {
+  newEnvelope,
+  openEnvelope,
+  type PeerKey,
+  peerKeyOf,
+} from '../../features/federation/envelope.ts';
 import { bodiesOf, claimOf } from '../../features/federation/messages.ts';
 import { realPorts } from '../../host/index.ts';
-import { newEnvelope, openEnvelope, type PeerKey, peerKeyOf } from '../../transport/index.ts';
 import { refusingHost } from '../support/own-addresses.ts';
 import {
   type PeerCluster,

@@ -11,6 +11,7 @@ import { text } from 'node:stream/consumers';
 import { ApiKeys, type HttpTls, startHttpServer } from '../../api/http/index.ts';
 import { startControlServer } from '../../api/index.ts';
 import { type Json, valueIn } from '../../contracts/index.ts';
+import { peerKeyOf } from '../../features/federation/envelope.ts';
 import { PEER_KEY_FILE, PEERS_FILE } from '../../features/federation/peers-file.ts';
 import { loadHttpExtensions } from '../../features.ts';
 import { realPorts } from '../../host/index.ts';
@@ -19,7 +20,6 @@ import type { RunEvent } from '../../runs/history/events.ts';
 import { keySeedOf } from '../../runtime/index.ts';
 import { startNode } from '../../start.ts';
 import { writeFileDurably } from '../../store/index.ts';
-import { peerKeyOf } from '../../transport/index.ts';
 
 export type PeerCluster = Awaited<ReturnType<typeof startPeerCluster>>;
 

@@ -34,6 +34,7 @@ export interface ExchangeKey {
   readonly public: Uint8Array;
 }
 
+/** Generates an ephemeral X25519 key pair. */
 export const newExchangeKey = (random: Random): ExchangeKey =>
   exchangeKeyOf(random.bytes(KEY_BYTES));
 

@@ -23,7 +23,8 @@ import { realHttpClient, realPorts } from '../../../host/index.ts';
 import { groupDirOf, keySeedOf } from '../../../runtime/index.ts';
 import { writeFileDurably } from '../../../store/index.ts';
 import { silentLog } from '../../../telemetry/index.ts';
-import { newSeed, type PeerKey, peerKeyOf, withoutPassword } from '../../../transport/index.ts';
+import { newSeed, withoutPassword } from '../../../transport/index.ts';
+import { type PeerKey, peerKeyOf } from '../envelope.ts';
 import { askPeer } from '../peer-client.ts';
 import {
   type Federation,

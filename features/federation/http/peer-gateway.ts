@@ -20,13 +20,8 @@ import {
 } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
 import { silentLog } from '../../../telemetry/index.ts';
-import {
-  dialNats,
-  type Envelope,
-  type Nats,
-  openEnvelope,
-  senderOf,
-} from '../../../transport/index.ts';
+import { dialNats, type Nats } from '../../../transport/index.ts';
+import { type Envelope, openEnvelope, senderOf } from '../envelope.ts';
 import { bodiesOf, checkPeerRequest, type PeerAnswer, peerSubject } from '../messages.ts';
 import { type FederationReader, tenantOf, watchFederation } from '../peers-file.ts';
 import { cardOf } from './agent-card.ts';

@@ -14,9 +14,17 @@
 
 import { hkdfSync, timingSafeEqual } from 'node:crypto';
 import type { Random } from '../../contracts/index.ts';
-import { type ExchangeKey, newExchangeKey, sharedSecret } from '../sessions/session-keys.ts';
-import { keyText, type NodeKey, nodeKeyOf, parseKeyText } from './node-key.ts';
-import { x25519KeyOf, x25519PublicKeyOf } from './x25519.ts';
+import {
+  type ExchangeKey,
+  keyText,
+  type NodeKey,
+  newExchangeKey,
+  nodeKeyOf,
+  parseKeyText,
+  sharedSecret,
+  x25519KeyOf,
+  x25519PublicKeyOf,
+} from '../../transport/index.ts';
 
 /**
  * The key that identifies a cluster to its peer clusters. It is used for signing and key agreement.

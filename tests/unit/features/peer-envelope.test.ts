@@ -4,7 +4,8 @@
  */
 import { expect, it } from 'vitest';
 import { seededRandom } from '../../../chaos/environment/index.ts';
-import { keyText, newEnvelope, openEnvelope, peerKeyOf } from '../../../transport/index.ts';
+import { newEnvelope, openEnvelope, peerKeyOf } from '../../../features/federation/envelope.ts';
+import { keyText } from '../../../transport/index.ts';
 
 const random = seededRandom('envelopes');
 const newKey = () => peerKeyOf(random.bytes(32));
