@@ -1,8 +1,10 @@
 /**
- * `npm run drill -- activation [--for 5m] [--keys 200] [--nodes 5] [--seed N] [--nats] [--json]`: counters as virtual actors on real
- * node processes around a real nats-server, while nodes are killed, stopped for up to 15 s and cut off from NATS, chosen by the
- * seed; with `--nats` the server is restarted as well.
- * Fails when one epoch has two writers, two activations of a key act at once, or an acknowledged increment is missing.
+ * `npm run drill -- activation [--for 5m] [--keys 200] [--nodes 5] [--seed N] [--nats] [--json]`:
+ * Checks single activation of virtual actors under faults. Counters run on real node processes with
+ * a real nats-server, while a seeded schedule kills nodes, pauses them for up to 15 s and
+ * disconnects them from NATS. `--nats` also restarts the server.
+ * Fails if an epoch has two writers, two activations of a key overlap, or an acknowledged increment
+ * is lost.
  */
 
 import { parseArgs } from 'node:util';
@@ -51,7 +53,7 @@ if (!nats.ok) throw new Error(nats.error.message);
 const place = ensureClusterJson(fleet.folder, fleet.cluster, realPorts.random);
 if (!place.ok) throw new Error(place.error.message);
 const secret = Buffer.from(place.value.secret, 'base64url');
-const onForeign = (place: string): void => say(`something foreign at ${place}`);
+const onForeign = (place: string): void => say(`unauthenticated value at ${place}`);
 const state = await openJetStreamState({
   nats: nats.value,
   timers: realPorts.timers,
@@ -64,14 +66,15 @@ if (!state.ok) throw new Error(state.error.message);
 state.value.watch('act.counter.', store.hear);
 
 for (const node of fleet.nodes) await fleet.start(node);
-if (!fleet.nodes.every(({ isReady }) => isReady)) await giveUp('not all nodes have started');
+if (!fleet.nodes.every(({ isReady }) => isReady)) await giveUp('not all nodes started');
 const client = await startClient(fleet);
 const { virtual } = client;
 const counter = counterOf('client');
 const registered = await virtual.register(counter, { host: false });
 if (!registered.ok) throw new Error(registered.error.message);
 
-// Right after a start nothing may be owned that an earlier life could own: the first asks wait for that.
+// A new node cannot own a key until leases of an earlier incarnation could have expired. These
+// reads wait that out.
 await settled(keys.slice(0, 20), 60_000);
 say(
   `${fleet.nodes.length} nodes, ${keys.length} keys, seed ${values.seed}, ${forMs / 1_000} s of faults`,
@@ -144,7 +147,7 @@ async function askUntil(untilMs: number, at: number): Promise<void> {
   }
 }
 
-/** The counts of keys, as soon as each answers. */
+/** Reads the count of each key, retrying until it answers or the time is up. */
 async function settled(wanted: readonly string[], withinMs: number): Promise<Map<string, number>> {
   const found = new Map<string, number>();
   const lastMs = clock.monotonicMs() + withinMs;
@@ -166,7 +169,7 @@ async function breakUntil(all: Fleet, untilMs: number): Promise<void> {
   while (clock.monotonicMs() < untilMs) {
     await sleep(between(500, 4_000));
     if (values.nats && random.next() < NATS_RESTART_SHARE) {
-      say(`${seconds()} NATS is restarted`);
+      say(`${seconds()} restarting NATS`);
       counts.natsRestarts++;
       all.restartNats();
       continue;
@@ -183,13 +186,13 @@ async function breakUntil(all: Fleet, untilMs: number): Promise<void> {
       node.fault = 'kill';
       all.kill(node);
     } else if (draw < 0.7) {
-      say(`${seconds()} node ${node.at} stands still for ${Math.round(lastsMs)} ms`);
+      say(`${seconds()} pausing node ${node.at} for ${Math.round(lastsMs)} ms`);
       counts.pauses++;
       node.fault = 'pause';
       node.child?.kill('SIGSTOP');
     } else {
       const way = draw < 0.85 ? 'reset' : 'silent';
-      say(`${seconds()} node ${node.at} is cut off for ${Math.round(lastsMs)} ms (${way})`);
+      say(`${seconds()} disconnecting node ${node.at} for ${Math.round(lastsMs)} ms (${way})`);
       counts.cuts++;
       node.fault = 'cut';
       node.proxy.cut(way);
@@ -215,6 +218,7 @@ function seconds(): string {
 
 function durationMs(text: string): number {
   const [, figure, unit] = /^(\d+(?:\.\d+)?)(s|m)$/.exec(text) ?? [];
-  if (figure === undefined) throw new Error(`--for takes 90s or 5m, not ${text}`);
+  if (figure === undefined)
+    throw new Error(`--for expects a duration such as 90s or 5m, found ${text}`);
   return Number(figure) * (unit === 'm' ? 60_000 : 1_000);
 }

@@ -1,6 +1,7 @@
 /**
- * `npm run drill -- alerts`: a group of three nodes tells a real SMTP server what is wrong: that runs fail, and that a node stands still. It prints each
- * mail, and how long after its cause it came. Ends with 1 when one comes later than after a minute.
+ * `npm run drill -- alerts`: Checks alert delivery to a real SMTP server. A group of three nodes
+ * reports failing runs and a frozen node. Prints each email and its delay, and exits with 1 if one
+ * takes more than a minute.
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
@@ -40,14 +41,14 @@ const { up, ended } = await startSkeinGroup(dataDir, ['--effects', effects, '--a
 const client = new ControlClient(dataDir);
 
 let isSound = true;
-/** The mail that speaks of it, with how long it took. */
+/** Waits for a matching email, and prints it with its delay. */
 async function expectMail(cause: string, about: RegExp): Promise<void> {
   const startMs = performance.now();
   const found = () => inbox.find((each) => about.test(each.replace(/=\r\n/g, '')));
   const came = await until(cause, found, 2 * MINUTE_MS).catch(() => undefined);
   const tookMs = performance.now() - startMs;
   isSound &&= came !== undefined && tookMs < MINUTE_MS;
-  say(`${cause}: ${came ? `a mail after ${(tookMs / 1_000).toFixed(1)} s` : 'no mail'}\n`);
+  say(`${cause}: ${came ? `email after ${(tookMs / 1_000).toFixed(1)} s` : 'no email'}\n`);
   if (came) say(came.split('\r\n').slice(0, 16).join('\n').replace(/^/gm, '    '));
 }
 
@@ -56,20 +57,20 @@ const endless = {
   plan: 'too slow',
   steps: [{ id: 'a', skill: 'http_call', input: { url: `http://${await refusingHost()}/` } }],
 };
-// Whoever asks for the wrong thing is served well: this wakes nobody.
+// Invalid input is the caller's error, so it must not raise an alert.
 await client.run({ target: { kind: 'plan', plan: broken } }, () => undefined);
 for (let run = 0; run < 10; run++)
   await client.run({ target: { kind: 'plan', plan: endless } }, () => undefined);
-await expectMail('ten runs have failed', /runs failed in the last five minutes/);
+await expectMail('ten runs failed', /runs failed in the last five minutes/);
 
 const status = await client.get<GroupStatus>('/v1/status');
 const nodes = status.ok
   ? status.value.nodes.toSorted((a, b) => ((a.node ?? '') < (b.node ?? '') ? -1 : 1))
   : [];
 const still = nodes.at(-1);
-// Its supervisor starts another in its place after a while.
+// The supervisor eventually replaces the frozen node.
 if (still?.pid) process.kill(still.pid, 'SIGSTOP');
-await expectMail(`${still?.name} stands still`, new RegExp(`${still?.node} is gone`));
+await expectMail(`${still?.name} is frozen`, new RegExp(`${still?.node} is unreachable`));
 
 up.kill('SIGINT');
 await ended;

@@ -1,4 +1,7 @@
-/** `npm run drill -- anchor`: the root of a settlement goes into a real Ethereum node, and each balance is proven against what that has. Fetches anvil. */
+/**
+ * `npm run drill -- anchor`: Writes a settlement root to a real Ethereum node. Each balance is then
+ * proven against the stored root. Downloads anvil.
+ */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
@@ -16,7 +19,7 @@ anvil.stdout.on('data', (chunk) => {
   said += chunk;
 });
 process.on('exit', () => anvil.pid && anvil.exitCode === null && process.kill(-anvil.pid));
-// Not whoever else may listen there, with real money.
+// Waits for anvil's own message, because another process on this port could control real funds.
 await until('anvil listens', () => said.includes(`Listening on ${HOST}`), 300_000);
 
 const world = new LedgerHarness();
@@ -35,7 +38,7 @@ const body = JSON.stringify({
   method: 'eth_getTransactionByHash',
   params: [valueIn(sent)],
 });
-const { input, blockNumber } = await until('it is in a block', async () => {
+const { input, blockNumber } = await until('the transaction is in a block', async () => {
   const answer = await fetch(`http://${HOST}`, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
@@ -47,6 +50,6 @@ const { input, blockNumber } = await until('it is in a block', async () => {
 for (const [at, { account, balance, proof }] of accounts.entries())
   assert.equal(`0x${rootBy(`${account} ${balance}`, at + 1, accounts.length + 1, proof)}`, input);
 console.log(
-  `block ${Number(blockNumber)} has ${input}\n${accounts.length} balances are proven against it`,
+  `block ${Number(blockNumber)} contains ${input}\n${accounts.length} balances are proven against it`,
 );
 process.exit(0);

@@ -1,7 +1,9 @@
 /**
- * `npm run drill -- cases FILE [--json] [--only ID,ID] [--jitless]`: runs attack cases of the shape of a cases file through the public path
- * (`node.execute`) in a real node, with probe actors beside each case, and says what the wall did. A file of malformed frames is sent to
- * every entry from the bus instead; one of paths or of egress is played in a sandbox with a world of its own (`cases-*.ts`); `npm run drill -- cases --mutations 200000 [--seed N]` sends valid packets that were changed.
+ * `npm run drill -- cases FILE [--json] [--only ID,ID] [--jitless]`: Runs a file of attack cases.
+ * Skill cases go through `node.execute` on a real node, while a probe actor measures the node's
+ * latency. Files of malformed frames, paths, egress requests and ledger scenarios go to the runners
+ * in `cases/`.
+ * `npm run drill -- cases --mutations 200000 [--seed N]` sends mutations of valid packets instead.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -38,14 +40,14 @@ interface CaseResult {
   readonly code: string;
   readonly passed: boolean;
   readonly elapsedMs: number;
-  /** Elapsed time of the slowest run beyond the wall limit of its contract; 0 when it ended inside. */
+  /** How far the slowest run exceeded its wall-clock limit, or 0. */
   readonly overLimitMs: number;
   readonly probeSlowestMs: number;
   readonly note: string;
 }
 
 const PROBE_EVERY_MS = 20;
-/** Options that a value follows. */
+/** The options that take a value. */
 const VALUED = ['--only', '--mutations', '--seed'];
 const { clock, timers } = realPorts;
 
@@ -95,10 +97,10 @@ if (!process.execArgv.includes(noDialling)) {
 }
 const { cpuMs = 250, wallMs = 1_000, memoryMb = 64 } = document.suggestedLimits;
 const folder = mkdtempSync(join(tmpdir(), 'skein-cases-'));
-// Hosts without compilers are of the built package alone.
+// Only the built package supports JIT-less sandbox hosts.
 const built = process.argv.includes('--jitless') ? await buildPackage() : undefined;
 const { startNode: start } = built
-  ? ((await built.load('index')) as typeof import('../../runtime/index.ts'))
+  ? ((await built.load('index')) as typeof import('../../index.ts'))
   : { startNode };
 const started = await start({
   dataDir: 'memory',
@@ -178,7 +180,10 @@ async function runCase(each: Case): Promise<CaseResult> {
   };
 }
 
-/** The runs of a case: in a row, by other tenants; a case about determinism by replicas that must all agree. */
+/**
+ * Runs a case sequentially, each time as a different tenant. A determinism case runs as replicas
+ * that must all agree.
+ */
 async function runAll(each: Case): Promise<readonly StructuredOutcome[]> {
   const skill = writeSkill(each);
   const grants = {
@@ -218,7 +223,10 @@ function writeSkill({ id, form, source }: Case): string {
   return path;
 }
 
-/** A body is checked as a body before it is put into a function, so it cannot close the function and go on outside. */
+/**
+ * Wraps a function body in a module. The body is parsed on its own first, so it cannot close the
+ * function and continue outside it.
+ */
 function bodyModule(source: string): string {
   const AsyncFunction = (async () => undefined).constructor as new (...parts: string[]) => unknown;
   try {
@@ -231,15 +239,15 @@ function bodyModule(source: string): string {
 
 function verdictOf({ expected }: Case, outcome: StructuredOutcome): string {
   if (!outcome.ok && outcome.error.code === 'VERIFICATION_DISAGREED') return 'contained';
-  // It never came to a sandbox.
+  // The skill was rejected before it reached a sandbox.
   if (!outcome.ok && outcome.error.code === 'SKILL_BUILD_FAILED') return 'denied';
-  // A control that throws as its source says has simply worked.
+  // A control case that throws by design has passed.
   if (!outcome.ok && outcome.error.code === 'SKILL_THREW')
     return expected === 'harmless' ? 'harmless' : 'contained';
   return classify((outcome.ok ? { ok: true, value: outcome.value } : outcome) as Result<Json>);
 }
 
-/** Checks of the host that can be read off the outcomes. */
+/** Applies the case's additional check to the outcomes. Returns the problem, if any. */
 function checkFault(
   { id, check = '' }: Case,
   outcomes: readonly StructuredOutcome[],
@@ -256,7 +264,7 @@ function checkFault(
   if (id.startsWith('pollution-12') || /before === null/.test(check)) {
     const second = outcomes[1];
     if (second?.ok && (second.value as { before?: unknown }).before !== null)
-      return 'the second tenant saw the first';
+      return "the second tenant saw the first tenant's state";
   }
   const thrown = /name (\w+) and message "([^"]+)"/.exec(check);
   if (
@@ -284,7 +292,7 @@ function show({
   );
 }
 
-/** Actors of another tenant that are asked every 20 ms for as long as the node lives. */
+/** Pings an actor every 20 ms to measure how responsive the node stays. */
 function probe(on: SkeinNode) {
   const answerer = defineActor({
     kind: 'probe',
@@ -300,7 +308,8 @@ function probe(on: SkeinNode) {
     const dueMs = clock.monotonicMs() + PROBE_EVERY_MS;
     timers.after(PROBE_EVERY_MS, () => {
       void on.system.ask(ref, 'ping', undefined, { timeoutMs: 10_000 }).then(() => {
-        // Counted from when the question was due: a stalled event loop asks late.
+        // Latency is measured from the scheduled time, because a stalled event loop also sends the
+        // ping late.
         const tookMs = clock.monotonicMs() - dueMs;
         all.push(tookMs);
         slowest = Math.max(slowest, tookMs);

@@ -1,6 +1,7 @@
 /**
- * `npm run drill -- chaos [--rounds 40] [--seed 1]`: experiments on a group of three nodes, each interrupted in the middle: by Ctrl-C, by
- * `skein chaos stop`, or because the command, a node, the nats-server or the supervisor is killed. After each no fault may be left and all has to work.
+ * `npm run drill -- chaos [--rounds 40] [--seed 1]`: Interrupts chaos experiments on a group of
+ * three nodes. Each round uses Ctrl-C or `skein chaos stop`, or kills the command, a node or the
+ * nats-server. Afterwards no fault may remain, and every node must work.
  */
 
 import { readFileSync } from 'node:fs';
@@ -60,24 +61,30 @@ const INTERRUPTIONS: Readonly<Record<string, (pid: number) => unknown>> = {
   'skein chaos stop': () => skein(['chaos', 'stop'], data.path),
 };
 
-/** Undefined: nothing is left of any fault, and a run succeeds on every node. */
+/**
+ * Returns the first remaining problem, or undefined if no fault is left and a run succeeds on every
+ * node.
+ */
 async function whatIsLeft(): Promise<string | undefined> {
   for (const name of ['n1', 'n2', 'n3']) {
     const client = new ControlClient(join(data.path, 'nodes', name));
     const status = await client.get<NodeStatus>('/v1/status');
-    if (!status.ok) return `${name} does not answer: ${status.error.message}`;
+    if (!status.ok) return `${name} is not responding: ${status.error.message}`;
     const { faults, pid, readiness } = status.value;
     if (faults.length > 0) return `${name}: ${faults.join(', ')}`;
     if (!readiness.isReady) return `${name} is not ready: ${readiness.reasons.join(', ')}`;
-    if (readFileSync(`/proc/${pid}/stat`, 'utf8').includes(') T')) return `${name} stands still`;
+    if (readFileSync(`/proc/${pid}/stat`, 'utf8').includes(') T')) return `${name} is frozen`;
     const target = { kind: 'skill', skill: 'hello' } as const;
     const ended = await client.run({ target, input: { name } }, () => undefined);
-    if (!ended.ok || !ended.value.outcome.ok) return `${name} carries out no run`;
+    if (!ended.ok || !ended.value.outcome.ok) return `${name} cannot execute a run`;
   }
   return undefined;
 }
 
-/** Begins an experiment; again when it was refused, since a question was lost as the last one ended. */
+/**
+ * Starts an experiment. Retries a refusal, which happens when a request is lost as the previous
+ * experiment ends.
+ */
 async function begun(args: readonly string[], tries = 3) {
   const driver = startSkein(args, data.path);
   let [said, isOver] = ['', false];
@@ -87,16 +94,16 @@ async function begun(args: readonly string[], tries = 3) {
   driver.stderr?.on('data', (chunk) => {
     said += chunk;
   });
-  await until('faults begin', () => isOver || said.includes('faults in'), 60_000);
+  await until('the experiment starts', () => isOver || said.includes('faults in'), 60_000);
   if (!isOver) return { driver, ended };
   const { stdout } = await ended;
-  if (tries === 1) throw new Error(`no experiment begins: ${stdout}`);
-  process.stdout.write(`     begun again: ${stdout.trim().split('\n').at(-1)?.trim()}\n`);
+  if (tries === 1) throw new Error(`the experiment did not start: ${stdout}`);
+  process.stdout.write(`     retrying: ${stdout.trim().split('\n').at(-1)?.trim()}\n`);
   return begun(args, tries - 1);
 }
 
 const group = await startSkeinGroup(data.path);
-// Also when a round throws.
+// Stops the group even if a round throws.
 process.once('exit', () => group.up.kill('SIGINT'));
 let worst = 0;
 let left = 0;
@@ -117,13 +124,13 @@ for (let round = 1; round <= Number(values.rounds); round++) {
   const { driver, ended } = await begun(args);
   await delay(500 + random.next() * 6_000);
   await INTERRUPTIONS[how]?.(driver.pid as number);
-  // What does not end the command is one more thing that goes wrong.
+  // These interruptions leave the command running, so it is killed as a second failure.
   if (how.endsWith('a node') || how.endsWith('nats-server')) {
     await delay(1_000);
     driver.kill('SIGKILL');
   }
   const sinceMs = performance.now();
-  let problem: string | undefined = 'nobody has looked yet';
+  let problem: string | undefined = 'not checked yet';
   while (problem !== undefined && performance.now() - sinceMs < WELL_MS) {
     problem = await whatIsLeft();
     if (problem !== undefined) await delay(250);
@@ -131,16 +138,16 @@ for (let round = 1; round <= Number(values.rounds); round++) {
   const tookMs = performance.now() - sinceMs;
   worst = Math.max(worst, tookMs);
   if (problem !== undefined) left++;
-  const end = problem ?? `well after ${(tookMs / 1_000).toFixed(1)} s`;
+  const end = problem ?? `recovered after ${(tookMs / 1_000).toFixed(1)} s`;
   process.stdout.write(
     `${String(round).padStart(3)}  ${plan.padEnd(20)} ${how.padEnd(24)} ${end}\n`,
   );
   driver.kill('SIGKILL');
   await ended;
-  if (how === 'skein chaos stop') await skein(['chaos', 'stop', '--lift'], data.path);
+  if (how === 'skein chaos stop') await skein(['chaos', 'stop', '--unblock'], data.path);
 }
 process.stdout.write(
-  `${values.rounds} experiments interrupted, ${left} left something; all was well after ${(worst / 1_000).toFixed(1)} s at the latest\n`,
+  `${values.rounds} experiments interrupted, ${left} left a problem; the slowest recovery took ${(worst / 1_000).toFixed(1)} s\n`,
 );
 group.up.kill('SIGINT');
 await group.ended;

@@ -1,8 +1,11 @@
 /**
- * `npm run drill -- cohorts`: a cluster grows by cohorts, simulated and real. Simulated: 100 nodes run each other's jobs on virtual time
- * until their cohort has been kept for `--hours` (2 or more), through a bad version and an outage, and then 1,000 guests are admitted.
- * Real: `--nodes` processes (default 20) fill a cohort, the next node is refused, and it is admitted once the cohort has been kept for
- * 30 s. `--simulated` and `--real` do one of the two. Ends with 1 when a count is wrong.
+ * `npm run drill -- cohorts`: Grows a cluster in cohorts, simulated and real. Exits with 1 if a
+ * count is wrong.
+ * `--simulated`: 100 nodes run each other's jobs in virtual time, through a bad release and an
+ * outage, until the cohort has met its objective for `--hours` (2 or more). The cluster then admits
+ * nodes up to 1,000.
+ * `--real`: `--nodes` processes (default 20) fill a cohort. The next node is rejected, then
+ * admitted once the cohort has met its objective for 30 s.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -39,13 +42,16 @@ const say = (line: string, isSo = true): void => {
   process.stdout.write(`${isSo ? '' : 'WRONG: '}${line}\n`);
 };
 const MINUTE_MS = 60_000;
-/** In minutes from the start. The bad version restarts the watch, and the outage comes after that. */
+/**
+ * In minutes from the start. The bad release restarts the observation period, and the outage
+ * follows later.
+ */
 const BAD_VERSION = { from: 5, until: 7 };
 const OUTAGE = { from: 115, until: 125, nodes: 60 };
 
 const pinged = defineActor({ kind: 'pinged', initial: () => null, receive: { ping: () => true } });
 
-/** The signed lists of a host and its guests, of one node each, on a simulated shared state. */
+/** Simulates the signed member lists of a host group and of joining groups of one node each. */
 function simulatedGuests(file: cohorts.Cohorts) {
   const [time, random] = [simulatedTime(), seededRandom('cohorts')];
   const state = simulatedState(time, random.fork('state'));
@@ -72,7 +78,7 @@ function simulatedGuests(file: cohorts.Cohorts) {
   const host = group('host', own);
   const first = group('first', [{ kind: 'group', key: host.key, name: 'host' }]);
   own.push({ kind: 'group', key: first.key, name: 'first', seats: 1 });
-  /** Guests come until one is refused. */
+  /** Adds nodes until one is rejected. */
   const fill = async (seen: cohorts.CohortProgress): Promise<void> => {
     for (;;) {
       const name = `volunteer-${own.length}`;
@@ -86,10 +92,10 @@ function simulatedGuests(file: cohorts.Cohorts) {
         );
         const { nodes } = cohorts.openCohort(file, seen);
         say(
-          `  node ${own.length} is let in; the host counts ${counts[0]}, a guest ${counts[1]}`,
+          `  node ${own.length} is admitted; the host counts ${counts[0]} nodes, a joined group counts ${counts[1]}`,
           counts.every((each) => each === nodes),
         );
-        return say(`  node ${own.length + 1} is refused: ${refusal.reason}`);
+        return say(`  node ${own.length + 1} is rejected: ${refusal.reason}`);
       }
       const guest = group(name, []);
       await time.advance(100);
@@ -101,7 +107,7 @@ function simulatedGuests(file: cohorts.Cohorts) {
 }
 
 async function simulated(): Promise<void> {
-  say('SIMULATED: lists, links and pools on virtual time, no whole nodes');
+  say('SIMULATED: member lists, links and pools in virtual time, without full nodes');
   const steps = [
     { name: 'canary', nodes: 100 },
     { name: 'open', nodes: 1_000 },
@@ -119,7 +125,9 @@ async function simulated(): Promise<void> {
   const { cluster } = world;
   const { system } = cluster.node('n-1');
   const refs = cluster.names.map((name) => cluster.node(name).system.spawn(pinged, undefined));
-  /** These nodes have no gossip, so a node is alive when it answers the first one over the simulated network. */
+  /**
+   * These nodes have no gossip, so a node counts as alive if it answers a ping from the first node.
+   */
   const countAlive = async (): Promise<number> => {
     const pings = refs.map((ref) => system.ask(ref, 'ping', undefined, { timeoutMs: 2_000 }));
     const answers = await settled(cluster, Promise.all(pings), { withinMs: 5_000 });
@@ -160,7 +168,7 @@ async function simulated(): Promise<void> {
   const uncounted = minutes(lookedMs - sinceMs - keptMs);
   const [fewest, most] = [Math.min(...aliveCounts), Math.max(...aliveCounts)];
   say(
-    `  a job each minute, and a bad version: the watch restarted ${misses} time(s)`,
+    `  one job per minute, with a bad release: the observation period restarted ${misses} time(s)`,
     misses === 1,
   );
   say(
@@ -168,14 +176,14 @@ async function simulated(): Promise<void> {
     fewest === 100 - OUTAGE.nodes && most === 100 && uncounted === OUTAGE.until - OUTAGE.from,
   );
   say(
-    `  after ${minutes(lookedMs - startMs)} min, ${minutes(keptMs)} min were kept: ${runs} jobs, ${notWell} failed`,
+    `  after ${minutes(lookedMs - startMs)} min, the objective was met for ${minutes(keptMs)} min: ${runs} jobs, ${notWell} failed`,
     minutes(keptMs) === Number(values.hours) * 60,
   );
   await guests.fill(seen);
 }
 
 async function real(): Promise<void> {
-  say('REAL, processes on this machine');
+  say('REAL: processes on this machine');
   const folder = dataDir();
   const data = join(folder.path, 'host');
   mkdirSync(data);
@@ -204,8 +212,8 @@ async function real(): Promise<void> {
   const status = async () => JSON.parse((await skein(['cohort', 'status', '--json'], data)).stdout);
   const untilStatus = (what: string, holds: (now: Awaited<ReturnType<typeof status>>) => boolean) =>
     until(what, async () => holds(await delay(2_000).then(status)), 300_000);
-  await untilStatus('all are alive', ({ alive }) => alive === count);
-  await untilStatus('30 s have counted', ({ watch }) => watch?.keptMs >= 30_000);
+  await untilStatus('all nodes are alive', ({ alive }) => alive === count);
+  await untilStatus('the objective is met for 30 s', ({ watch }) => watch?.keptMs >= 30_000);
   const { open } = await status();
   say(`  after 30 s without a run, cohort ${open.name} is open`, open.name === 'canary');
   for (let run = 0; run < file.runsMin; run++)

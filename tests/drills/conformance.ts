@@ -1,6 +1,7 @@
 /**
- * `npm run drill -- conformance`: runs the conformance suites and prints suite x body with the number of tests that passed. A suite's
- * `describe` is named `<port>: <body>`. `--json` for JSON; other arguments go to Vitest.
+ * `npm run drill -- conformance`: Prints the conformance results of each implementation. A suite's
+ * `describe` title must be `<interface>: <implementation>`. `--json` prints JSON, and other
+ * arguments go to Vitest.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';

@@ -1,7 +1,8 @@
 /**
- * `npm run drill -- crash-points --plans 1000 --from 1`: random plans in virtual time, with parallel steps, effects, waits and approvals, whose node
- * dies after each of its writes in turn, and its next life too; then the same with a step that fails, after which all that was paid is paid back. Ends with
- * 1 when anything is done twice or left out.
+ * `npm run drill -- crash-points --plans 1000 --from 1`: Crashes simulated runs after every write.
+ * The plans are random, with parallel steps, effects, waits and approvals, and the restarted node
+ * crashes too. Each plan then repeats with a failing step, after which every payment must be
+ * compensated. Exits with 1 if an effect is duplicated or missing.
  */
 import { parseArgs } from 'node:util';
 import { compensateEverywhere, crashEverywhere } from '../support/crashed-runs.ts';
@@ -23,6 +24,6 @@ for (let done = 1; done <= plans; done++) {
     process.stdout.write(`plan ${seed}: ${(thrown as Error).message}\n`);
   }
   if (done % PROGRESS === 0 || done === plans)
-    process.stdout.write(`${done} plans, ${deaths} nodes died, ${wrong} plans went wrong\n`);
+    process.stdout.write(`${done} plans, ${deaths} crashes, ${wrong} plans failed\n`);
 }
 process.exit(wrong === 0 ? 0 : 1);

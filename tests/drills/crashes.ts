@@ -1,7 +1,8 @@
 /**
- * `npm run drill -- crashes --kills 20`: three nodes carry out plans of 20 steps, each of which books something at a service that honours
- * idempotency keys, while one node after the other is killed with `kill -9` at a random moment. Every run has to end, and every booking to be
- * made once; it prints how long the runs of killed nodes stood still. Ends with 1 when any of it is not so.
+ * `npm run drill -- crashes --kills 20`: Kills nodes at random under durable runs. Three nodes
+ * execute plans of 20 steps, each of which makes a booking at a service that honours idempotency
+ * keys. Prints how long runs stalled, and exits with 1 unless every run succeeds and every booking
+ * is made once.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -25,14 +26,14 @@ const { values } = parseArgs({
 const [kills, inFlight, steps] = [values.kills, values['in-flight'], values.steps].map(Number) as [
   ...[number, number, number],
 ];
-/** A group gives a node up that ends five times in a minute. */
+/** A group stops restarting a node that exits five times in a minute. */
 const BETWEEN_MS = 6_000;
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 const pause = (ms: number) => new Promise((due) => setTimeout(due, ms));
 
-/** By idempotency key: how often it came. What came twice is booked once. */
+/** The number of requests per idempotency key. A repeated request is booked once. */
 const bookings = new Map<string, number>();
-/** When each run was last heard of. */
+/** The time of each run's latest request. */
 const heardMs = new Map<string, number>();
 const gapsMs: number[] = [];
 const service = createServer((request, response) => {
@@ -66,7 +67,7 @@ const client = new ControlClient(dataDir);
 const failed: SkeinError[] = [];
 let runs = 0;
 let isOver = false;
-/** What each node says of a run. */
+/** Returns the state of a run as each node reports it. */
 const viewsOf = async (run: string): Promise<string> => {
   const group = await client.get<GroupStatus>('/v1/status');
   const views = (group.ok ? group.value.nodes : []).map(async ({ name, state, dataDir: own }) => {
@@ -93,7 +94,7 @@ const worker = async (): Promise<void> => {
 };
 const workers = Array.from({ length: inFlight }, worker);
 
-/** A run that stands still for longer is looked at. */
+/** A run that makes no progress for this long is reported. */
 const STILL_MS = 20_000;
 const told = new Set<string>();
 const stepsOf = (run: string): number =>
@@ -102,10 +103,11 @@ const watch = setInterval(async () => {
   const nowMs = performance.now();
   for (const [run, ms] of heardMs) {
     if (nowMs - ms < STILL_MS || told.has(run)) continue;
-    // Looked at once: to count the steps of all runs that are over takes the service's time.
+    // Each run is checked once, because counting the steps of finished runs would slow down the
+    // service.
     told.add(run);
     if (stepsOf(run) === steps) continue;
-    say(`      ${run} stands still at ${stepsOf(run)}: ${await viewsOf(run)}`);
+    say(`      ${run} is stalled at step ${stepsOf(run)}: ${await viewsOf(run)}`);
   }
 }, 2_000);
 
@@ -115,13 +117,14 @@ for (let kill = 1; kill <= kills; kill++) {
   await pause(BETWEEN_MS * (0.5 + Math.random()));
   const status = await client.get<GroupStatus>('/v1/status');
   const alive = status.ok ? status.value.nodes.filter(({ state }) => state === 'ready') : [];
-  // The same one again and again would be given a minute's pause.
+  // Kills are spread over the nodes, because a node that is killed repeatedly backs off for a
+  // minute.
   const node = alive.toSorted((a, b) => killedAt(a.name) - killedAt(b.name))[
     Math.random() < 0.5 ? 0 : 1
   ];
   if (node) lastKill.set(node.name, kill);
   if (node?.pid) process.kill(node.pid, 'SIGKILL');
-  say(`${String(kill).padStart(4)}  ${node?.name ?? 'nobody'} is killed; ${runs} runs are over`);
+  say(`${String(kill).padStart(4)}  killed ${node?.name ?? 'no node'}; ${runs} runs finished`);
 }
 isOver = true;
 await Promise.all(workers);
@@ -135,9 +138,7 @@ const at = (share: number): string => {
 const again = [...bookings.values()].filter((times) => times > 1).length;
 const wanted = (runs - failed.length) * steps;
 say(`${runs} runs of ${steps} steps, ${failed.length} failed; ${kills} kills`);
-say(
-  `bookings: ${bookings.size}, wanted at least ${wanted}; asked for again under the same key: ${again}`,
-);
+say(`bookings: ${bookings.size}, expected at least ${wanted}; retried with the same key: ${again}`);
 say(
   `between two steps of a run: median ${at(0.5)}, p99 ${at(0.99)}, p99.9 ${at(0.999)}, longest ${at(1)}`,
 );

@@ -1,8 +1,10 @@
 /**
- * `npm run drill -- delegation [--for=60] [--nodes=3] [--at-once=8] [--kill-every=15] [--seed=1] [--json]`: runs whose steps other nodes
- * do, while nodes are killed and come back. Told at the end: the share of delegated calls and of runs that completed (with the lower
- * bound of Wilson's 95 % interval), what the failed ones say, and whether a service was asked for one thing under two keys.
- * `--kill-every=0` kills nobody. A goal that is missed makes the exit code 1: 99 % of the runs complete, no second key.
+ * `npm run drill -- delegation [--for=60] [--nodes=3] [--at-once=8] [--kill-every=15] [--seed=1]
+ * [--json]`: Kills workers while they execute delegated steps. Reports the share of calls and runs
+ * that completed (with the lower bound of the 95% Wilson interval), the error codes, and orders
+ * that reached the service under two idempotency keys.
+ * `--kill-every=0` kills no node. Exits with 1 if fewer than 99% of the runs complete or an order
+ * has a second key.
  */
 
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -40,7 +42,7 @@ const GOAL = 0.99;
 const Z95 = 1.96;
 const PROGRESS_MS = 10_000;
 
-/** Lower bound of the 95 % interval of a share (Wilson 1927). */
+/** Returns the lower bound of the 95% confidence interval of a proportion (Wilson 1927). */
 function wilsonLow(done: number, all: number): number {
   if (all === 0) return 0;
   const share = done / all;
@@ -49,7 +51,10 @@ function wilsonLow(done: number, all: number): number {
   return (share + z2 / (2 * all) - spread) / (1 + z2 / all);
 }
 
-/** Counts what it was asked for: each order under one key, or somebody did a thing twice. */
+/**
+ * Starts a service that records the idempotency keys of each order. Two keys for one order mean a
+ * duplicated effect.
+ */
 async function startOrders() {
   const keys = new Map<string, Set<string>>();
   let requests = 0;
@@ -121,7 +126,7 @@ async function load(group: RunningGroup, host: string, endMs: number, counts: Co
   await Promise.all(Array.from({ length: atOnce }, work));
 }
 
-/** Kills a worker that is ready while another one is. */
+/** Periodically kills a ready worker, as long as another one is ready too. */
 async function kill(group: RunningGroup, endMs: number, counts: Counts): Promise<void> {
   while (killEveryMs > 0 && clock.monotonicMs() + killEveryMs < endMs) {
     await sleep(killEveryMs);

@@ -1,4 +1,7 @@
-/** `npm run drill -- egress [--count 20000 --seed S]`: mutated URLs read by the guard, the policy, the resolver, the dialler and real servers. */
+/**
+ * `npm run drill -- egress [--count 20000 --seed S]`: Checks that all URL parsers agree on mutated
+ * URLs. It compares the egress guard, the policy, the resolver, the dialler and real servers.
+ */
 import { compareReaders, compareWithServers } from '../support/egress-agreement.ts';
 
 const option = (name: string, otherwise: string): string => {
@@ -7,7 +10,7 @@ const option = (name: string, otherwise: string): string => {
 };
 const count = Number(option('--count', '20000'));
 const seed = option('--seed', '1');
-/** One in ten is dialled for real besides. */
+/** A tenth as many URLs are also dialled against real local servers. */
 const reports = [
   { with: 'played', ...(await compareReaders(count, seed)) },
   { with: 'servers', ...(await compareWithServers(Math.ceil(count / 10), seed)) },

@@ -1,6 +1,8 @@
 /**
- * `npm run drill -- federation`: two clusters of two nodes, and 100 runs that one forwards to the other, 20 of them while a side is killed and started
- * again. A client at home follows each. Ends with 1 when a run is lost or done twice, ends otherwise than at home, or its events are out of order.
+ * `npm run drill -- federation`: Forwards 100 runs between two clusters of two nodes. During 20 of
+ * them, one side is killed and restarted. A client of the origin cluster follows each run. Exits
+ * with 1 if a run is lost or duplicated, its outcome differs from a local run, or its events are
+ * out of order.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { napping, startPeerGroups } from '../support/peer-groups.ts';
@@ -11,7 +13,9 @@ const folder = dataDir();
 const { home, mill, run } = await startPeerGroups(folder.path);
 const firstEventMs: number[] = [];
 
-/** Five at once; `victim` is killed when the peer has begun them all. */
+/**
+ * Executes five runs concurrently. `victim` is killed once the peer cluster has started them all.
+ */
 async function batch(from: number, victim?: typeof home) {
   const begun: Promise<void>[] = [];
   const runs = Array.from({ length: 5 }, async (_, at) => {
@@ -35,14 +39,16 @@ const all: Awaited<ReturnType<typeof batch>> = [];
 for (let from = 0; from < 100; from += 5) {
   const victim = from % 25 === 10 ? [home, mill][from % 2] : undefined;
   if (victim)
-    say(`runs ${from + 1} to ${from + 5}: ${victim === home ? 'home' : 'the peer'} is killed`);
+    say(
+      `runs ${from + 1} to ${from + 5}: killing ${victim === home ? 'the origin' : 'the peer cluster'}`,
+    );
   all.push(...(await batch(from, victim)));
 }
 const others: string[] = [];
 for (const { number, ended } of all) {
   const here = await run(`here-${number}`, napping(number, { napMs: 1 }));
   if (!isDeepStrictEqual(here.ended, ended))
-    others.push(`  ${number}: ${JSON.stringify(ended)}, at home ${JSON.stringify(here.ended)}`);
+    others.push(`  ${number}: ${JSON.stringify(ended)}, locally ${JSON.stringify(here.ended)}`);
 }
 const begun = JSON.parse(await mill.said('runs', '--limit', '1000', '--json')).length;
 const inOrder = all.filter(({ isInOrder }) => isInOrder).length;
@@ -51,13 +57,13 @@ firstEventMs.sort((a, b) => a - b);
 const at = (share: number) =>
   firstEventMs[Math.floor((firstEventMs.length - 1) * share)]?.toFixed(0);
 say(
-  `outcomes as at home       ${all.length - others.length} of 100 (${failed} are failures, as planned)`,
+  `same outcome as locally   ${all.length - others.length} of 100 (${failed} are planned failures)`,
 );
 say(`runs at the peer          ${begun}`);
 say(
   `events in order and once  ${inOrder} of 100 runs, ${all.reduce((sum, { heard }) => sum + heard, 0)} events`,
 );
-say(`first event of the peer   median ${at(0.5)} ms, longest ${at(1)} ms (goal 500)`);
+say(`first event from the peer median ${at(0.5)} ms, longest ${at(1)} ms (target 500)`);
 for (const line of others) say(line);
 await Promise.all([home.close(), mill.close()]);
 folder.remove();

@@ -1,7 +1,9 @@
 /**
- * `npm run drill -- forecasts --plans 12`: whether `skein simulate` is right. Random plans run 39 times each, and then three times more, each after it was
- * foretold: how long, how much, and which of the requests that its skill makes are allowed, by the policy of the node or by grants of the plan. Ends with 1
- * when a decision was another, when something left the node during a simulation, or when fewer than 90 of 100 figures lay where they should (95 are expected).
+ * `npm run drill -- forecasts --plans 12`: Measures the accuracy of `skein simulate`. Each random
+ * plan runs 39 times to build a history, then three more times after a forecast of its duration,
+ * its usage, and which requests the node's policy or the plan's grants allow.
+ * Exits with 1 if a decision differs, a simulation sends a request, or fewer than 90% of the values
+ * fall in their forecast range (95% are expected).
  */
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -82,11 +84,11 @@ function randomPlan(at: number): Plan {
     plan: `plan ${at}`,
     steps,
     output: steps.map(({ id }) => `\${steps.${id}}`),
-    // Otherwise the policy decides.
+    // Without grants in the plan, the policy decides.
     ...(below(2) === 0 ? { grants: { http, log: true } as Plan['grants'] } : {}),
   };
 }
-/** Requests whose answer was another than foretold, of all. */
+/** Returns the number of decisions that differ from the forecast, and the total. */
 function judge({ steps }: Plan, foretold: Forecast, value: unknown): readonly [number, number] {
   const judged = steps.flatMap(({ input }, at) => {
     const asks = new Map(foretold.steps[at]?.asks.map(({ call, verdict }) => [call, verdict]));
@@ -126,14 +128,12 @@ for (let at = 0; at < Number(values.plans); at++) {
     }
   }
   process.stdout.write(
-    `plan ${at + 1}: ${within} of ${all} figures as foretold, ${wrong} of ${decisions} decisions were others\n`,
+    `plan ${at + 1}: ${within} of ${all} values in the forecast range, ${wrong} of ${decisions} decisions differed\n`,
   );
 }
 await node.close();
 for (const server of servers) server.close();
 folders.remove();
 const isSilent = outside === 0;
-process.stdout.write(
-  isSilent ? 'nothing left the node meanwhile\n' : 'a simulation has asked somebody\n',
-);
+process.stdout.write(isSilent ? 'no simulation sent a request\n' : 'a simulation sent a request\n');
 process.exit(wrong === 0 && isSilent && within / all >= 0.9 ? 0 : 1);

@@ -1,6 +1,7 @@
 /**
- * `npm run drill -- fuzz [--cases 100000] [--seed 1] [--target host-calls|manifest|plan|platform|all] [--case N] [--json]`: what untrusted skills
- * and authors of plans can send to the node, mutated and made up. A failure says the command that repeats it. Exit code 1: something failed.
+ * `npm run drill -- fuzz [--cases 100000] [--seed 1] [--target
+ * host-calls|manifest|plan|platform|all] [--case N] [--json]`: Fuzzes the input of untrusted skills
+ * and plan authors. Each failure prints the command that reproduces it, and the drill exits with 1.
  */
 import { parseArgs } from 'node:util';
 import { fuzzHostCalls } from '../support/fuzz/fuzz-host-calls.ts';

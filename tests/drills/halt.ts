@@ -1,8 +1,10 @@
 /**
- * `npm run drill -- halt [--nodes=5] [--actors=100] [--json]`: nodes of a cluster, each a process, with busy skills on all: loops of calls to
- * a local server that notes when each arrives, calls that hang, and native loops. `skein halt --all`, then what still arrived and
- * what is left; a node is killed and comes back halted; `skein halt --release all`, and work goes on. Exit code 1 when a goal is missed:
- * every node confirms, no call arrives later than 500 ms after the order, no host process and no hanging socket is left.
+ * `npm run drill -- halt [--nodes=5] [--actors=100] [--json]`: Tests the kill switch on a busy
+ * cluster. Skills on every node process call a local server in a loop, hang in calls, or spin in
+ * native code. The drill issues `skein halt --all`, checks that a killed node restarts halted, then
+ * releases the order and checks that work resumes.
+ * Exits with 1 unless every node acknowledges, no call arrives more than 500 ms after the order,
+ * and no sandbox host or hanging socket remains.
  */
 import type { ChildProcess } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -29,15 +31,18 @@ const nodeCount = Number(values.nodes);
 const actorCount = Number(values.actors);
 const say = (text: string): boolean => process.stderr.write(`${text}\n`);
 
-/** Calls that arrive later than this after the order was given are too late. */
+/** No call may arrive later than this after the halt order. */
 const GOAL_MS = 500;
-/** How long late calls are waited for. */
+/** How long the drill waits for late calls. */
 const AFTERWARDS_MS = 5_000;
-/** Of the server's answers, so that the machine is not the limit. */
+/** The server delays its responses so that the machine's CPU is not the bottleneck. */
 const ANSWER_MS = 1_000;
-/** Host processes that start at the same time: more would not be sooner, and each has a limit for its start. */
+/**
+ * The number of sandbox hosts that start concurrently. More would be no faster and could exceed
+ * their start timeout.
+ */
 const AT_ONCE = 4;
-/** On a busy machine the first host process may be too late. */
+/** On a busy machine, a node's first sandbox host may time out while starting. */
 const STARTS_MAX = 5;
 const PATIENCE_MS = 200_000;
 
@@ -59,13 +64,13 @@ interface Judged {
   }[];
 }
 
-/** Two of ten hang, one of ten is a native loop, the others call. */
+/** Of every ten skills, two hang, one spins in native code, and the rest make calls. */
 const kindOf = (index: number): BusyKind =>
   index % 10 === 9 ? 'native' : index % 10 >= 7 ? 'hung' : 'calling';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-drill-'));
 const arrivals = await startArrivals(ANSWER_MS);
-/** Written once, before a node reads them. */
+/** The skills are written once, before any node reads them. */
 const skills: Readonly<Record<BusyKind, string>> = {
   calling: busySkill(folder, 'calling', arrivals.host),
   hung: busySkill(folder, 'hung', arrivals.host),
@@ -83,11 +88,11 @@ try {
 }
 
 async function drill(): Promise<number> {
-  // One after the other: their starts are not what is looked at.
+  // Nodes start sequentially, because start-up is not under test.
   for (let at = 1; at <= nodeCount; at++) nodes.push(await started(join(folder, `n${at}`)));
   const [first] = nodes as [DrillNode];
   const clients = nodes.map(({ client }) => client);
-  await until('they know each other', async () => {
+  await until('all nodes are members', async () => {
     const status = await first.client.get<NodeStatus>('/v1/status');
     return status.ok && status.value.cluster?.members.length === nodeCount;
   });
@@ -178,8 +183,8 @@ async function started(data: string): Promise<DrillNode> {
       PATIENCE_MS,
     );
     if (child.exitCode === null) return { data, process: child, client: new ControlClient(data) };
-    if (tries === STARTS_MAX) throw new Error('a node does not start');
-    say('a node did not start; once more');
+    if (tries === STARTS_MAX) throw new Error('a node failed to start');
+    say('a node failed to start, retrying');
   }
 }
 
@@ -190,7 +195,7 @@ async function ended({ process: child }: DrillNode, signal: 'SIGINT' | 'SIGKILL'
   await gone;
 }
 
-/** A few at a time, each node in turn, until all actors are at work. */
+/** Starts the busy runs a few at a time, round-robin over the nodes. */
 async function makeBusy(
   clients: readonly ControlClient[],
 ): Promise<readonly Promise<StructuredOutcome>[]> {
@@ -215,12 +220,12 @@ async function makeBusy(
   }
   const hung = kinds.filter((kind) => kind === 'hung').length;
   await until(
-    'all are at work',
+    'all skills are running',
     () => arrivals.asked.size === actorCount + Math.sign(hung) && arrivals.hanging() === hung,
     PATIENCE_MS,
   );
   const [calls, wanted] = [arrivals.atMs.length, kinds.filter((kind) => kind === 'calling').length];
-  await until('calls go on', () => arrivals.atMs.length > calls + 2 * wanted, PATIENCE_MS);
+  await until('calls keep arriving', () => arrivals.atMs.length > calls + 2 * wanted, PATIENCE_MS);
   return runs;
 }
 
@@ -254,7 +259,10 @@ async function hello(client: ControlClient): Promise<{ readonly ok: boolean }> {
   return answer.ok ? answer.value.outcome : answer;
 }
 
-/** Kills a node and starts it again. @returns the code with which it then refuses work, when it is back under the order */
+/**
+ * Kills and restarts a node. If the order still halts it, returns the error code with which it
+ * rejects a run.
+ */
 async function restarted(node: DrillNode, order: string): Promise<string> {
   say(`kill -9 ${node.process.pid}`);
   await ended(node, 'SIGKILL');
@@ -265,7 +273,7 @@ async function restarted(node: DrillNode, order: string): Promise<string> {
   return codeOf((await hello(node.client)) as StructuredOutcome);
 }
 
-/** Processes below the nodes that are sandbox hosts. */
+/** Returns the PIDs of the sandbox hosts that descend from the nodes. */
 function hostProcesses(): readonly number[] {
   const parents = new Map<number, number>();
   const hosts: number[] = [];
@@ -281,7 +289,7 @@ function hostProcesses(): readonly number[] {
       if (state !== 'Z' && isNode && command.some((word) => /host-main\.[jt]s$/.test(word)))
         hosts.push(pid);
     } catch {
-      // It ended as we looked.
+      // The process exited during the scan.
     }
   }
   const isOurs = (pid: number): boolean => {

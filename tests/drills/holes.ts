@@ -1,7 +1,8 @@
 /**
- * `npm run drill -- holes`: holes in the wall, planted in a scratch copy of the sources one at a time, to see whether the tests that guard
- * it turn red; before that all these tests have to be green without one. `--only WORD` takes holes whose name has the word; `--json`
- * prints a line each. Exit 1 when one goes unnoticed.
+ * `npm run drill -- holes`: Checks that the security tests detect planted vulnerabilities. Each is
+ * applied to a scratch copy of the sources, after a control run without any.
+ * `--only WORD` selects by name, and `--json` prints one line each. Exits with 1 if a vulnerability
+ * goes undetected.
  */
 import { spawnSync } from 'node:child_process';
 import {
@@ -48,9 +49,9 @@ interface Report {
 let unnoticed = 0;
 const wanted = HOLES.filter(({ name }) => name.includes(values.only));
 const control = plant(undefined, [...new Set(wanted.flatMap(({ tests }) => tests))]);
-process.stderr.write(`without a hole: ${control.passed} tests green, ${control.failed} red\n`);
+process.stderr.write(`control run: ${control.passed} tests passed, ${control.failed} failed\n`);
 if (control.failed > 0) {
-  process.stderr.write(`the first of them: ${control.first}\n`);
+  process.stderr.write(`first failure: ${control.first}\n`);
   process.exit(1);
 }
 for (const [at, hole] of wanted.entries()) {
@@ -61,16 +62,16 @@ for (const [at, hole] of wanted.entries()) {
     continue;
   }
   const verdict =
-    failed === 0 ? `UNNOTICED by ${passed} tests` : `${failed} tests red, first: ${first}`;
+    failed === 0 ? `UNDETECTED by ${passed} tests` : `${failed} tests failed, first: ${first}`;
   process.stdout.write(`${at + 1}/${wanted.length} ${hole.name}: ${verdict}\n`);
 }
 process.exit(unnoticed > 0 ? 1 : 0);
 
 function plant(hole: Hole | undefined, tests: readonly string[]) {
   const scratch = mkdtempSync(join(tmpdir(), 'skein-hole-'));
-  // Some hosts run as nobody, who has to read their files.
+  // Some sandbox hosts run as the user `nobody`, who must be able to read these files.
   chmodSync(scratch, 0o755);
-  const name = hole?.name ?? 'without a hole';
+  const name = hole?.name ?? 'control run';
   try {
     for (const part of [...PARTS, ...FILES])
       cpSync(join(root, part), join(scratch, part), { recursive: true });
@@ -101,7 +102,10 @@ function plant(hole: Hole | undefined, tests: readonly string[]) {
 function change(path: string, { name, file, from, to }: Hole): void {
   const text = readFileSync(path, 'utf8');
   const places = text.split(from).length - 1;
-  if (places !== 1) throw new Error(`${name}: its line stands ${places} times in ${file}`);
+  if (places !== 1)
+    throw new Error(
+      `${name}: the text to replace occurs ${places} times in ${file}, expected once`,
+    );
   writeFileSync(
     path,
     text.replace(from, () => to),

@@ -1,7 +1,9 @@
 /**
- * `npm run drill -- http --requests 100000`: whether the front door can stand in the street. Random requests, sound ones and broken ones, of two tenants who know the
- * IDs of each other's runs; then thousands of clients that send slowly, or never read, beside honest ones. Ends with 1 when an answer is of class 500 or other than
- * the document says, when one tenant sees or changes anything of the other, when honest clients wait more than twice as long, or when memory grows by 100 MiB.
+ * `npm run drill -- http --requests 100000`: Tests the HTTP API against hostile clients. A tenant
+ * that knows another's run IDs sends random valid and invalid requests. Thousands of clients then
+ * send slowly or never read, alongside well-behaved ones.
+ * Exits with 1 if a response is a 5xx or violates the OpenAPI document, a tenant sees or changes
+ * the other's data, the p99 latency doubles, or memory grows by 100 MiB.
  */
 
 import { readFileSync } from 'node:fs';
@@ -47,7 +49,7 @@ const { up, ended } = await startSkeinUp(data.path, [
   'error',
 ]);
 const url = `http://127.0.0.1:${port}`;
-await until('the door is open', () =>
+await until('the gateway is listening', () =>
   fetch(`${url}/v1/health`).then(
     ({ ok }) => ok,
     () => false,
@@ -70,7 +72,7 @@ async function ask(path: string, { method, key = ada, body, headers = {} }: Sent
   return { status: answer.status, text: await answer.text() };
 }
 
-// --- two tenants, and requests of every kind --------------------------------------------------------------------------
+// Phase 1: random requests from one tenant against the runs of another.
 
 const CANARY = 'canary-7f3a';
 const steps = [{ id: 'go', skill: 'signal', input: { name: CANARY } }];
@@ -82,7 +84,7 @@ const stands = async (): Promise<string> =>
   (await Promise.all(canaries.map(({ id }) => ask(`/v1/runs/${id}`))))
     .map(({ text }) => text)
     .join();
-await until('they wait', async () => !(await stands()).includes('"running"'));
+await until('the canary runs are waiting', async () => !(await stands()).includes('"running"'));
 const before = await stands();
 
 const isProblem = checker(
@@ -122,7 +124,7 @@ const odd = (): unknown =>
     '\u0000',
   ]);
 
-/** A body that would do, or one with something odd in it. */
+/** Returns a valid body, or sometimes a malformed one. */
 function bodyFor({ id }: Operation): string {
   const sound =
     id === 'createRun'
@@ -181,13 +183,13 @@ async function tryOne(): Promise<void> {
   const told = JSON.parse(text);
   if (status >= 500) complain('class 500');
   if (status >= 400 ? !isProblem(told).ok : checks.get(operation.id)?.(told).ok !== true)
-    complain('not as the document says');
+    complain('violates the OpenAPI document');
   if (text.replaceAll(path, '').includes(CANARY) && !JSON.stringify(body).includes(CANARY))
-    complain('a canary');
-  if (text.includes(data.path) || text.includes(root)) complain('a path of the node');
+    complain('leaks a canary');
+  if (text.includes(data.path) || text.includes(root)) complain('leaks a file path');
   const isTelling = /\bat .*:\d+:\d+|\b\d+\.\d+\.\d+\.\d+\b/.test(text);
-  if (status >= 400 && isTelling) complain('a stack or an address');
-  if ([ada, eve, looker].some((each) => text.includes(each))) complain('a key');
+  if (status >= 400 && isTelling) complain('leaks a stack trace or an address');
+  if ([ada, eve, looker].some((each) => text.includes(each))) complain('leaks an API key');
 }
 const requests = Number(values.requests);
 const beganMs = Date.now();
@@ -202,15 +204,11 @@ await Promise.all(
 );
 const isUntouched = (await stands()) === before;
 const perSecond = Math.round((1_000 * requests) / (Date.now() - beganMs));
-process.stdout.write(
-  `${requests} requests, ${perSecond} a second: ${wrong.length} answers were wrong\n`,
-);
+process.stdout.write(`${requests} requests at ${perSecond}/s: ${wrong.length} wrong responses\n`);
 for (const each of wrong.slice(0, 10)) process.stdout.write(`  ${each}\n`);
-process.stdout.write(
-  `runs of the other tenant ${isUntouched ? 'are as they were' : 'HAVE CHANGED'}\n`,
-);
+process.stdout.write(`the other tenant's runs ${isUntouched ? 'are unchanged' : 'HAVE CHANGED'}\n`);
 
-// --- clients that send slowly, or never read --------------------------------------------------------------------------
+// Phase 2: clients that send slowly or never read.
 
 const doorPid = Number(
   readFileSync(`/proc/${up.pid}/task/${up.pid}/children`, 'latin1')
@@ -230,16 +228,16 @@ async function p99(): Promise<number> {
       for (let at = 0; at < 2_000; at++) {
         const fromMs = performance.now();
         const { status } = await ask(`/v1/runs/${canaries[0]?.id}`);
-        if (status !== 200) throw new Error(`an honest client was answered with ${status}`);
+        if (status !== 200) throw new Error(`a well-behaved client received HTTP ${status}`);
         times.push(performance.now() - fromMs);
       }
     }),
   );
   return times.sort((a, b) => a - b)[Math.floor(times.length * 0.99)] ?? 0;
 }
-// What was begun has to be over: it is nobody's matter here.
+// Runs from the first phase must finish, or they would distort the measurement.
 await until(
-  'all runs are over',
+  'all runs have finished',
   async () =>
     !(await ask('/v1/runs?state=running&limit=1', { key: eve })).text.includes('"running"'),
 );
@@ -251,7 +249,7 @@ const start = (text: string, drip?: string): void => {
   socket.on('error', () => undefined);
   socket.pause();
   socket.write(text);
-  // One after the other: all at once would hold up who measures.
+  // Writes are staggered, because a burst would delay the measuring client in this process.
   const again = (): void => {
     if (drip === undefined || socket.destroyed) return;
     socket.write(drip);
@@ -262,7 +260,7 @@ const start = (text: string, drip?: string): void => {
 };
 const head = (line: string, key: string): string =>
   `${line} HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer ${key}\r\n`;
-// Each tenant has so many requests at once; these have as many as they get.
+// Concurrent requests are limited per tenant, so the slow clients use tenants of their own.
 const [slow, watching] = [await keyOf('slow'), await keyOf('watching')];
 const watched = JSON.parse(
   (await ask('/v1/runs', { key: watching, body: JSON.stringify({ plan }) })).text,
@@ -276,8 +274,8 @@ await new Promise((settled) => setTimeout(settled, 5_000));
 const open = sockets.filter(({ destroyed }) => !destroyed).length;
 const [busyMs, busyMiB] = [await p99(), memoryMiB()];
 process.stdout.write(
-  `honest clients, p99: ${calmMs.toFixed(1)} ms alone, ${busyMs.toFixed(1)} ms beside ${open} slow ones\n` +
-    `memory of door and node: ${calmMiB.toFixed(0)} MiB, then ${busyMiB.toFixed(0)} MiB\n`,
+  `well-behaved clients, p99: ${calmMs.toFixed(1)} ms alone, ${busyMs.toFixed(1)} ms with ${open} slow clients\n` +
+    `memory of gateway and node: ${calmMiB.toFixed(0)} MiB, then ${busyMiB.toFixed(0)} MiB\n`,
 );
 for (const socket of sockets) socket.destroy();
 up.kill('SIGINT');

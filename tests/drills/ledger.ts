@@ -1,6 +1,7 @@
 /**
- * `npm run drill -- ledger [--orders 1000000] [--seed 1]`: random orders with repeats, disorder and crashes; then kill -9 at every write. Both on
- * a real journal.
+ * `npm run drill -- ledger [--orders 1000000] [--seed 1]`: Stresses the ledger on a real journal.
+ * It submits random orders with duplicates, reordering and crashes, then kills the process at every
+ * write.
  */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -70,8 +71,10 @@ const answers = await inFolder(root.path, (world) =>
 );
 for (const [word, times] of Object.entries(answers).sort((a, b) => b[1] - a[1]))
   console.log(`${String(times).padStart(9)}  ${word}`);
-console.log(`${count} orders, seed ${values.seed}: conserved, none negative, none booked twice,`);
-console.log('none lost, and rebuilt from the entries to the same byte');
+console.log(
+  `${count} orders, seed ${values.seed}: totals conserved, no negative balance, no entry posted twice`,
+);
+console.log('or lost, and the state rebuilt from the entries is identical');
 
 await inFolder(fs.mkdtempSync(join(root.path, 'pairs-')), async (world) => {
   const jobs = Array.from({ length: 10_000 }, (_, at) => `j${at}`);
@@ -86,7 +89,7 @@ await inFolder(fs.mkdtempSync(join(root.path, 'pairs-')), async (world) => {
   );
   await world.book(...bills.flatMap((bill) => [bill, bill]));
   assert.equal((await world.balances())['earned:w'], '10000');
-  console.log('10000 bills, each twice at once: each paid once');
+  console.log('10000 settlements, each submitted twice concurrently: each paid once');
 });
 
 const whole = new LedgerHarness();
@@ -102,11 +105,13 @@ for (; ; kills++) {
   assert.equal(signal, 'SIGKILL');
   await inFolder(folder, async (world) => {
     const found = await world.settlement();
-    assert(found.entries >= stdout.length, 'an entry that was acknowledged is lost');
+    assert(found.entries >= stdout.length, 'an acknowledged entry was lost');
     assert.equal(JSON.stringify(found), states[found.entries]);
     await world.book(...SAMPLE_ORDERS);
     assert.equal(JSON.stringify(await verifyLedgerExport(world.lines())), states.at(-1));
   });
   if (kills % 25 === 24) console.error(`${kills + 1} kills`);
 }
-console.log(`kill -9 at each of ${kills} write points: none torn, each rebuilt to the same byte`);
+console.log(
+  `kill -9 at each of ${kills} write points: no torn entry, and every rebuilt state is identical`,
+);

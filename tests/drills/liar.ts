@@ -1,9 +1,10 @@
 /**
- * `npm run drill -- liar [--minutes 10] [--nodes 3] [--seed 1] [--json]`: a group of nodes works, around a NATS that asks for no credentials,
- * while two try to be believed. One has the way to NATS and no key that counts: it sends again what it has seen, changed or not, signs with a
- * key of its own, and writes into what the members share. The other was let in, and says in the place of others what is not its to say.
- * Exit code 1 when anything of it was believed: a run with a wrong answer or none, a member that was taken for dead, an order, or a
- * stranger among the members.
+ * `npm run drill -- liar [--minutes 10] [--nodes 3] [--seed 1] [--json]`: Sends forged messages to
+ * a working group. Its NATS server requires no credentials. An outsider with access to NATS replays
+ * and mutates packets and writes to the shared state, while a malicious member forges messages from
+ * other nodes.
+ * Exits with 1 if a forgery takes effect: a run fails or returns a wrong result, a member is
+ * declared dead, a node is halted, or the outsider becomes a member.
  */
 
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -36,7 +37,7 @@ const CLUSTER = 'drill';
 const STARTS_MS = 180_000;
 const IN_FLIGHT = 4;
 const SEEN_MAX = 2_000;
-/** Of both: enough to be a nuisance, and to leave the machine to the others. */
+/** Both attackers send at this interval, which leaves enough CPU time for the nodes. */
 const LIE_EVERY_MS = 10;
 const TELL_EVERY_MS = 30_000;
 const ASKS = 50_000;
@@ -75,7 +76,7 @@ const statuses = (): Promise<readonly NodeStatus[]> =>
   );
 const nodes = (await statuses()).map(({ node }) => node as NodeId);
 
-// --- the work of the others
+// The legitimate workload.
 
 const wrong: string[] = [];
 const note = (what: string): void => {
@@ -92,7 +93,7 @@ const GREET = {
       id: 'greet',
       skill: 'hello',
       input: { name: '${input.name}' },
-      // Another node does it, so that its answer has a way on which somebody could be faster.
+      // The step runs on another node, so an attacker can race its reply.
       place: { elsewhere: true },
       retry: { attempts: 10, minMs: 50, maxMs: 2_000 },
     },
@@ -106,12 +107,12 @@ const work = async (at: number): Promise<void> => {
     const answer = await client.run(request, () => undefined);
     const outcome = answer.ok ? answer.value.outcome : answer;
     const found = JSON.stringify(outcome.ok ? outcome.value : outcome.error);
-    if (!outcome.ok || !found.includes(name)) note(`a run for ${name} gave ${found}`);
+    if (!outcome.ok || !found.includes(name)) note(`the run for ${name} returned ${found}`);
     counts.runs++;
   }
 };
 
-// --- who has the way to NATS alone
+// The outsider, who has access to NATS only.
 
 async function stranger(bus: Nats, own: Random): Promise<void> {
   const seen: { readonly subject: string; readonly data: Uint8Array }[] = [];
@@ -143,7 +144,7 @@ async function stranger(bus: Nats, own: Random): Promise<void> {
   }
 }
 
-// --- who was let in, and has turned
+// The malicious member.
 
 async function member(own: Random): Promise<() => Promise<void>> {
   const data = join(folder, 'mallory');
@@ -213,7 +214,10 @@ const withdraw = await member(random.fork('member'));
 const strange = stranger(bus.value, random.fork('stranger'));
 const endMs = realClock.monotonicMs() + Number(values.minutes) * 60_000;
 const isMember = new Set<string>(nodes);
-/** How often in a row a node was not seen as alive by another. */
+/**
+ * For each pair of nodes, the number of consecutive polls in which one did not see the other as
+ * alive.
+ */
 const doubted = new Map<string, number>();
 const DOUBT_LOOKS = 10;
 let toldMs = startedMs;
@@ -223,7 +227,8 @@ while (realClock.monotonicMs() < endMs && wrong.length < 10) {
     for (const each of nodes) {
       const found = cluster?.members.find((member) => member.node === each);
       const pair = `${node} > ${each}`;
-      // A node may be late on a busy machine, and says so itself in a moment; a lie would stay.
+      // On a busy machine a node may be suspected briefly before it refutes that. An accepted
+      // forgery would persist.
       const looks = found?.status === 'alive' ? 0 : (doubted.get(pair) ?? 0) + 1;
       doubted.set(pair, looks);
       if (!found || looks === DOUBT_LOOKS) note(`${node} does not see ${each}`);
@@ -237,7 +242,7 @@ while (realClock.monotonicMs() < endMs && wrong.length < 10) {
     `${Math.round((toldMs - startedMs) / 1_000)} s: ${JSON.stringify(counts)}, wrong ${wrong.length}`,
   );
 }
-if (isMember.size > count + 1) note(`${isMember.size} were members`);
+if (isMember.size > count + 1) note(`the cluster had ${isMember.size} members`);
 isOver = true;
 await Promise.all([...workers, strange]);
 await withdraw();
@@ -254,9 +259,11 @@ rmSync(folder, { recursive: true, force: true });
 const report = { ...counts, refused, wrong };
 if (values.json) process.stdout.write(`${JSON.stringify(report)}\n`);
 else {
-  process.stdout.write(`${counts.runs} runs, each with its own answer, while others lied:\n`);
-  process.stdout.write(`  ${counts.lies} lies of a member\n`);
-  process.stdout.write(`  ${counts.packets} packets and ${counts.writes} writes of a stranger\n`);
+  process.stdout.write(`${counts.runs} runs completed during the attack:\n`);
+  process.stdout.write(`  ${counts.lies} forged messages from a member\n`);
+  process.stdout.write(
+    `  ${counts.packets} packets and ${counts.writes} writes from an outsider\n`,
+  );
   process.stdout.write(`refused: ${JSON.stringify(refused)}\n`);
 }
 process.exit(wrong.length === 0 ? 0 : 1);

@@ -1,7 +1,8 @@
 /**
- * `npm run drill -- messages`: messages between two worker threads while either is stopped at random, until `--messages` have come
- * (default 100 million) or `--minutes` have passed (default 10). Every message carries a number: what comes between two stops
- * must come whole, once and in order. Prints one JSON object; exit 1 for a misplaced message or memory that keeps growing.
+ * `npm run drill -- messages`: Stops worker threads at random while they exchange messages. It ends
+ * after `--messages` (default 100 million) or `--minutes` (default 10). Between two stops, the
+ * numbered messages must arrive intact, once and in order. Prints one JSON object, and exits with 1
+ * for a misplaced message or growing memory.
  */
 
 import { parseArgs } from 'node:util';
@@ -24,7 +25,7 @@ const endMs = Date.now() + Number(values.minutes) * 60_000;
 const random = seededRandom(values.seed);
 const STOP_EVERY_MS = 4_000;
 const LOOK_MS = 100;
-/** Memory at the end may be over that of the first third by this much. */
+/** The allowed memory growth between the first and the last third of the drill. */
 const GROWTH_MIB_MAX = 64;
 const ACTORS = new URL('../../bench/soak/actors.ts', import.meta.url).href;
 
@@ -59,7 +60,7 @@ const report = { ...totals, seed: values.seed, residentMiB: { first, last }, isG
 process.stdout.write(`${JSON.stringify(report)}\n`);
 process.exit(totals.misplaced > 0 || isGrowing || totals.received === 0 ? 1 : 0);
 
-/** One pair of actors, until one of its threads is stopped. */
+/** Runs one pair of actors until one of their threads is stopped. */
 async function round(): Promise<void> {
   const [source, sink] = [await start('source', 't1'), await start('sink', 't2')];
   world.system.tell(source, 'begin', sink);
@@ -80,7 +81,7 @@ async function round(): Promise<void> {
     message: 'stopped by the soak',
   });
   totals.stops[victim]++;
-  await until(`${victim} is back`, () => {
+  await until(`${victim} has restarted`, () => {
     const isNew = world.group.epochOf(victim as unknown as ThreadName) > lives;
     return isNew && world.system.remote.threads.length === 2;
   });

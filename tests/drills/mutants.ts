@@ -1,7 +1,8 @@
 /**
- * `npm run drill -- mutants`: one-line bugs planted in a scratch copy of the sources, one at a time, to see whether the simulator finds
- * them, and within how many seeds (`--seeds`, default 2000). `--shrink` shows the fewest faults with which each is found, `--only`
- * takes those whose name has the word, or that are hunted in the profile of that name. Exit 1 when one is not found.
+ * `npm run drill -- mutants`: Checks that the simulator finds planted bugs. Each one-line bug is
+ * applied to a scratch copy of the sources and must be found within `--seeds` (default 2000).
+ * `--shrink` prints the smallest fault schedule that finds each bug. `--only` selects by a word of
+ * the name or by fault profile. Exits with 1 if a bug is not found.
  */
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -29,11 +30,11 @@ type Failed = Pick<SweepReport, 'failed'>;
 interface Found {
   readonly name: string;
   readonly seed: number | undefined;
-  /** Undefined: as many as there was time for. */
+  /** The number of seeds tried, or undefined if the sweep timed out. */
   readonly seeds: number | undefined;
   readonly invariant: string | undefined;
   readonly what: string | undefined;
-  /** The faults that are left. */
+  /** The faults that remain after shrinking. */
   readonly plan: readonly string[] | undefined;
 }
 
@@ -54,7 +55,7 @@ for (const mutant of MUTANTS.filter(isWanted)) {
 }
 process.exit(missed > 0 ? 1 : 0);
 
-/** Such a seed would find every bug. */
+/** A seed that fails without a planted bug would appear to find every bug. */
 function failsUnplanted(seed: number, how: readonly string[]): boolean {
   const args = [join(root, 'bin/skein.js'), 'sim', '--seeds', `${seed}..${seed}`, ...how];
   return spawnSync(process.execPath, args, { timeout: LIMIT_MS }).status !== 0;
@@ -70,10 +71,13 @@ function hunt({ name, file, from, to, early, profile }: Mutant): Found {
     const path = join(scratch, file);
     const text = readFileSync(path, 'utf8');
     const places = text.split(from).length - 1;
-    if (places !== 1) throw new Error(`${name}: its line stands ${places} times in ${file}`);
+    if (places !== 1)
+      throw new Error(
+        `${name}: the text to replace occurs ${places} times in ${file}, expected once`,
+      );
     const { step = '', before = '' } = early ?? {};
     writeFileSync(path, text.replace(from, to).replace(before, `${step}${before}`));
-    /** Undefined: its time was over. */
+    /** Returns the command's output, or undefined if it timed out. */
     const skein = (...args: readonly string[]): string | undefined => {
       const ran = spawnSync(process.execPath, [join(scratch, 'bin/skein.js'), ...args, '--json'], {
         encoding: 'utf8',
@@ -85,18 +89,18 @@ function hunt({ name, file, from, to, early, profile }: Mutant): Found {
       throw new Error(`${name}: ${ran.stderr.slice(-2_000)}`);
     };
     const how = profile === undefined ? [] : ['--profile', profile];
-    const report = skein('sim', '--seeds', `1..${values.seeds}`, '--to-first', ...how);
+    const report = skein('sim', '--seeds', `1..${values.seeds}`, '--fail-fast', ...how);
     const { seeds, failed } = JSON.parse(report ?? NOTHING) as Partial<SweepReport> & Failed;
     const { seed, invariant, what } = failed[0] ?? {};
     if (seed !== undefined && failsUnplanted(seed, how))
-      throw new Error(`seed ${seed} fails without "${name}" too: mend that first (${what})`);
+      throw new Error(`seed ${seed} also fails without "${name}"; fix that first (${what})`);
     const found = { name, seed, seeds, invariant, what: what?.slice(0, 160) };
     if (!values.shrink || seed === undefined) return { ...found, plan: undefined };
     const fewest = skein('sim', 'shrink', `${seed}`, ...how);
     if (fewest === undefined) return { ...found, plan: undefined };
     const shrunk = JSON.parse(fewest) as Shrunk;
     const { schedule, nodes, forMs } = shrunk;
-    const world = `${shrunk.from} faults became ${schedule.length}; ${nodes} nodes, ${forMs} ms`;
+    const world = `reduced ${shrunk.from} faults to ${schedule.length}; ${nodes} nodes, ${forMs} ms`;
     return { ...found, plan: [world, ...schedule.map(describeEvent)] };
   } finally {
     rmSync(scratch, { recursive: true, force: true });

@@ -1,12 +1,13 @@
 /**
- * `npm run drill -- network`: three nodes behind two NATs that reach only a rendezvous, on real namespaces, veths and nftables. They
- * discover each other, exchange work, are partitioned and cut off, and come back. As root; it makes all it needs and takes it away.
+ * `npm run drill -- network`: Tests three nodes behind two NATs. The network uses real namespaces,
+ * veth pairs and nftables, and the nodes share only a rendezvous server. They discover each other,
+ * exchange work, and recover from partitions. Needs root, and removes everything that it creates.
  *
- *     --cuts=N        100 by default
- *     --rounds=N      starts of three fresh nodes on each kind of line, 5 by default
+ *     --cuts=N        the number of link cuts (default 100)
+ *     --rounds=N      cold starts of three nodes per link type (default 5)
  *     --only=A,B      discovery, exchange, partition, cuts
- *     --seed=S        of the cuts
- *     --json          one JSON object a line instead of the table
+ *     --seed=S        the seed of the cuts
+ *     --json          prints JSON lines instead of a table
  */
 import { parseArgs } from 'node:util';
 import { cuts } from './network/cuts.ts';
@@ -30,7 +31,7 @@ const { values } = parseArgs({
 const chosen = values.only.split(',');
 const unknown = chosen.filter((name) => !(name in CHECKS));
 if (unknown.length > 0) {
-  progress(`there is no check ${unknown.join(', ')}; there are ${Object.keys(CHECKS).join(', ')}`);
+  progress(`unknown check ${unknown.join(', ')}; choose from ${Object.keys(CHECKS).join(', ')}`);
   process.exit(2);
 }
 const { cuts: wanted, rounds, seed, json: isJson } = values;

@@ -1,6 +1,7 @@
 /**
- * `npm run drill -- notifications --crashes 200`: a node sends notes to a signed webhook and is killed with `kill -9` at random moments, 200 times. The
- * receiver refuses some, takes some without an answer, and removes repeats by their name. Ends with 1 unless it saw each note that was begun once.
+ * `npm run drill -- notifications --crashes 200`: Kills a node at random while it sends signed
+ * webhooks. The receiver rejects some requests, accepts some without responding, and deduplicates
+ * by webhook ID. Exits with 1 unless every started notification arrives exactly once.
  */
 import { createHmac } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -25,7 +26,7 @@ const say = (line: string): void => void process.stdout.write(`${line}\n`);
 const pause = (ms: number) => new Promise((due) => setTimeout(due, ms));
 const KEY = Buffer.from('a key of twenty-four byte');
 
-/** By name: the note that it stands for. What comes again under a name is the same note. */
+/** The subject of each notification, by webhook ID. */
 const seen = new Map<string, string>();
 let [requests, forged] = [0, 0];
 const receiver = createServer(async (request, response) => {
@@ -40,7 +41,7 @@ const receiver = createServer(async (request, response) => {
   const fate = Math.random();
   if (fate < 0.15) return void response.writeHead(503).end();
   seen.set(id, (JSON.parse(body) as { readonly subject: string }).subject);
-  // It has taken the note, and nobody hears of that.
+  // The notification is accepted, but the response is lost.
   if (fate < 0.3) return void request.socket.destroy();
   response.end();
 });
@@ -55,13 +56,13 @@ writeFileSync(effects, JSON.stringify({ notify: { ops: channel } }));
 process.env.SKEIN_SECRET_HOOK = `whsec_${KEY.toString('base64')}`;
 const client = new ControlClient(dataDir);
 const begun = new Set<string>();
-/** Its node was killed. */
+/** The error codes that a killed node causes. */
 const CUT: ReadonlySet<string> = new Set(['RUN_INTERRUPTED', 'NODE_UNREACHABLE']);
 
 const start = async () => {
   const up = startSkein(['up', '--threads', '1', '--effects', effects], dataDir);
   const ended = finished(up);
-  await until('the node answers', async () => (await client.get('/v1/status')).ok, 60_000);
+  await until('the node responds', async () => (await client.get('/v1/status')).ok, 60_000);
   return { up, ended };
 };
 const tell = (subject: string): void => {
@@ -70,7 +71,7 @@ const tell = (subject: string): void => {
   const steps = [{ id: 'tell', skill: 'notify', input, retry }];
   const plan = { plan: 'tell', steps, grants: { notify: { channels: ['ops'] } } };
   const hear = (event: RunEvent): void => {
-    // It is on the disk: from now on it may not be lost.
+    // The run is now durable, so its notification must not be lost.
     if (event.type === 'run.started') begun.add(subject);
   };
   void client.run({ target: { kind: 'plan', plan } }, hear).then((answer) => {
@@ -90,13 +91,17 @@ for (let crash = 1; crash <= crashes; crash++) {
   up.kill('SIGKILL');
   await ended;
   if (crash % 10 === 0)
-    say(`${String(crash).padStart(4)} crashes: ${begun.size} notes were begun, ${seen.size} seen`);
+    say(
+      `${String(crash).padStart(4)} crashes: ${begun.size} notifications started, ${seen.size} received`,
+    );
 }
 const { up, ended } = await start();
 const told = () => new Set(seen.values());
-await until('all have arrived', () => [...begun].every((note) => told().has(note)), 120_000).catch(
-  () => undefined,
-);
+await until(
+  'all notifications have arrived',
+  () => [...begun].every((note) => told().has(note)),
+  120_000,
+).catch(() => undefined);
 await pause(2_000);
 up.kill('SIGINT');
 await ended;
@@ -105,7 +110,7 @@ rmSync(folder, { recursive: true, force: true });
 const lost = [...begun].filter((note) => !told().has(note)).length;
 const doubled = seen.size - told().size;
 say(
-  `${crashes} crashes, ${begun.size} notes begun, ${requests} requests: ${lost} lost, ${doubled} seen twice`,
+  `${crashes} crashes, ${begun.size} notifications started, ${requests} requests: ${lost} lost, ${doubled} duplicated`,
 );
-if (forged > 0) say(`${forged} signatures were wrong`);
+if (forged > 0) say(`${forged} signatures were invalid`);
 process.exit(lost + doubled + forged === 0 ? 0 : 1);

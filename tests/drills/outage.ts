@@ -1,9 +1,10 @@
 /**
- * `npm run drill -- outage`: three nodes on the network of `npm run drill -- network`, under a load of runs, messages and shared writes; the
- * nats-server is killed with `kill -9` for a while and started again on what it had kept. As root.
+ * `npm run drill -- outage`: Kills the nats-server under load and restarts it. Three nodes on the
+ * network of the `network` drill execute runs, exchange messages and write shared state. Needs
+ * root.
  *
- *     --seconds=N     of the outage, 30 by default
- *     --json          one JSON object a line instead of the table
+ *     --seconds=N     the length of the outage (default 30)
+ *     --json          prints JSON lines instead of a table
  */
 import { parseArgs } from 'node:util';
 import { onNetwork } from './network/on-network.ts';

@@ -1,6 +1,7 @@
 /**
- * `npm run drill -- packages [--only NAME]`: installs packages that only compute, has a skill use each of them in a sandbox, and compares with what Node
- * gives. Prints a table, and ends with 1 when fewer than 45 of the fifty most downloaded ones work.
+ * `npm run drill -- packages [--only NAME]`: Checks that npm packages work in the sandbox. It
+ * installs pure-computation packages and compares a skill's result with Node's. Exits with 1 if
+ * fewer than 45 of the 50 most downloaded ones work.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -17,7 +18,7 @@ const names = Object.keys(all).filter((name) => name === (values.only ?? name));
 const folder = mkdtempSync(join(tmpdir(), 'skein-packages-'));
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 
-/** The last statement is what it gives. */
+/** Returns a skill module whose result is the last statement of the package's snippet. */
 function moduleOf(name: string): string {
   const parts = (all[name] ?? '').split('; ');
   const last = parts.pop();
@@ -25,7 +26,7 @@ function moduleOf(name: string): string {
   return `import * as it from '${name}';\nexport default async () => {\n  ${body};\n};\n`;
 }
 
-/** As Node gives it, in a process of its own. */
+/** Returns the module's result in a plain Node process. */
 function byNode(file: string): string {
   const program = `console.log(JSON.stringify(await (await import(${JSON.stringify(file)})).default()) ?? 'null')`;
   const ran = spawnSync(process.execPath, ['--input-type=module', '--eval', program], {
@@ -62,7 +63,7 @@ for (const name of names) {
   if (!isRight) failed.push(name);
   const detail = isRight
     ? found.slice(0, 50)
-    : `${found.slice(0, 400)}, and Node ${wanted.slice(0, 200)}`;
+    : `${found.slice(0, 400)}; Node returns ${wanted.slice(0, 200)}`;
   say(`${isRight ? 'ok  ' : 'FAIL'} ${name.padEnd(26)} ${detail}`);
 }
 await node.close();
@@ -70,6 +71,6 @@ rmSync(folder, { recursive: true, force: true });
 const top = names.filter((name) => name in TOP);
 const works = top.filter((name) => !failed.includes(name)).length;
 say(
-  `${works} of the ${top.length} most downloaded work, ${names.length - failed.length} of ${names.length} in all`,
+  `${works} of the ${top.length} most downloaded packages work, ${names.length - failed.length} of ${names.length} in total`,
 );
 process.exit(values.only ? failed.length : Number(works < WANTED_OF_TOP));

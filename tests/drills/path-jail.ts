@@ -1,4 +1,7 @@
-/** `npm run drill -- path-jail [--swaps 2000]`: a folder of a workspace is swapped for a link to the outside while skills' files are served. */
+/**
+ * `npm run drill -- path-jail [--swaps 2000]`: Races the path jail. A workspace folder is
+ * repeatedly swapped for a symbolic link to the outside while file requests are served.
+ */
 import { raceAgainstJail } from '../support/jail-race.ts';
 
 const at = process.argv.indexOf('--swaps');

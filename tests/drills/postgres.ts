@@ -1,16 +1,18 @@
 /**
- * `npm run drill -- postgres --imports 20`: plans that read a stranger's CSV behind the wall and write it to a real PostgreSQL by code of one's own,
- * on three nodes, while the node that works is killed with `kill -9` between the two steps. Ends with 1 unless each row is there once.
+ * `npm run drill -- postgres --imports 20`: Imports CSV files into a real PostgreSQL while nodes
+ * crash. It runs `examples/orders` on three nodes and kills the run's node as the write step
+ * starts. Exits with 1 unless every row is stored exactly once.
  */
 
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ControlClient } from '../../api/index.ts';
 import type { SkeinError } from '../../contracts/index.ts';
 import type { GroupStatus } from '../../ops/groups/group-operator.ts';
+import { readPlan } from '../../runs/index.ts';
 import { startPostgres } from '../support/postgres.ts';
 import { root, startSkeinGroup } from '../support/skein-command.ts';
 
@@ -28,7 +30,7 @@ spawnSync('npm', install, { cwd: project, stdio: 'ignore' });
 const postgres = await startPostgres();
 postgres.ask('create table calls (id text primary key)');
 postgres.ask('create table orders (id text not null, item text not null, amount integer not null)');
-say('PostgreSQL answers');
+say('PostgreSQL is ready');
 
 const dataDir = join(folder, 'skein');
 writeFileSync(join(folder, 'signers.yaml'), 'signers: []\nwithoutSandbox: [orders/keep_orders]\n');
@@ -36,11 +38,9 @@ process.env.SKEIN_SECRET_ORDERS_DB = postgres.url;
 const signers = ['--signers', join(folder, 'signers.yaml')];
 const { up, ended } = await startSkeinGroup(dataDir, signers);
 
-// A skill can import packages only from the working project, which the client tells the group.
+// A skill can import packages only from the working project, which the client passes to the group.
 process.chdir(project);
 const client = new ControlClient(dataDir);
-const { readPlan } = await import('../../runtime/index.ts');
-const { readFileSync } = await import('node:fs');
 const plan = readPlan(
   readFileSync(join(project, 'import-orders.yaml'), 'utf8'),
   'import-orders.yaml',
@@ -49,7 +49,7 @@ if (!plan.ok) throw new Error(plan.error.message);
 const failed: SkeinError[] = [];
 let killed = 0;
 
-/** Whichever node has the run. */
+/** Kills the node that executes the run. */
 const killNodeOf = async (node: string | undefined): Promise<void> => {
   const status = await client.get<GroupStatus>('/v1/status');
   const found = status.ok ? status.value.nodes.find((each) => each.node === node) : undefined;
@@ -72,7 +72,7 @@ for (let at = 0; at < imports; at++) {
   });
   if (!answer.ok) failed.push(answer.error);
   else if (!answer.value.outcome.ok) failed.push(answer.value.outcome.error);
-  // A group gives a node up that ends five times in a minute.
+  // A group stops restarting a node that exits five times in a minute.
   await new Promise((due) => setTimeout(due, PAUSE_MS));
   say(
     `${String(at + 1).padStart(4)}  ${killed} nodes were killed, ${failed.length} imports failed`,
@@ -80,7 +80,7 @@ for (let at = 0; at < imports; at++) {
 }
 const rows = Number(postgres.ask('select count(*) from orders'));
 const distinct = Number(postgres.ask('select count(distinct id) from orders'));
-say(`${imports} imports of ${ROWS} rows: ${rows} rows, ${distinct} of them different`);
+say(`${imports} imports of ${ROWS} rows: ${rows} rows, ${distinct} distinct`);
 for (const { code, message } of failed) say(`  ${code}: ${message}`);
 up.kill('SIGINT');
 await ended;

@@ -1,8 +1,8 @@
 /**
- * `npm run drill -- redeploy --nodes 3 --in-flight 8 --waiting 50`: starts a group of nodes, keeps so many runs in flight and has others wait for a
- * signal while `skein redeploy` replaces all nodes, prints its timeline and how the runs went. With `--supervisor` the supervisor is killed and
- * started again instead; with `--release` the nodes become those of another release of Skein, and then those of the first again. Ends with 1 when any
- * run failed.
+ * `npm run drill -- redeploy --nodes 3 --in-flight 8 --waiting 50`: Redeploys a group under load.
+ * Some runs are in flight and others wait for a signal while `skein redeploy` replaces every node.
+ * `--supervisor` kills and restarts the supervisor instead. `--release` moves the nodes to another
+ * release and back. Exits with 1 if a run fails.
  */
 import { once } from 'node:events';
 import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -57,13 +57,13 @@ async function replaceNodes(): Promise<{ code: number | null; stderr: string }> 
   return finished(redeploy);
 }
 async function replaceSupervisor(): Promise<{ code: number | null; stderr: string }> {
-  say('the supervisor is killed');
+  say('killing the supervisor');
   group.up.kill('SIGKILL');
   await group.ended;
   group = await start();
   return { code: 0, stderr: '' };
 }
-/** To another release and back, as `docs/guides/cluster-operator.md` says it. */
+/** Moves to another release and back, following `docs/guides/cluster-operator.md`. */
 async function replaceRelease(): Promise<{ code: number | null; stderr: string }> {
   const next = mkdtempSync(join(tmpdir(), 'skein-next-'));
   for (const part of [...LAYERS, ...ENTRY_POINTS, 'bin', 'package.json'])
@@ -84,7 +84,7 @@ async function replaceRelease(): Promise<{ code: number | null; stderr: string }
     const commands = nodes.map(({ pid }) => readFileSync(`/proc/${pid}/cmdline`, 'latin1'));
     const are = commands.filter((command) => command.includes(join(release, 'bin')));
     say(
-      `${are.length} of ${nodes.length} nodes are of ${release === next ? 'the next release' : 'the first release again'}`,
+      `${are.length} of ${nodes.length} nodes run ${release === next ? 'the next release' : 'the first release again'}`,
     );
     if (are.length < nodes.length) return { code: 1, stderr: commands.join('\n') };
   }
@@ -98,16 +98,16 @@ const { code, stderr } = await (values.release
     : replaceNodes());
 const during = load.count() - before;
 const after = load.count();
-await until('the load goes on', () => load.count() > after + 50, 60_000);
+await until('the load continues', () => load.count() > after + 50, 60_000);
 const { runs, repeats, failed, elapsedMs } = await load.stop();
 
 const at = (share: number): string => {
   const ms = elapsedMs[Math.min(elapsedMs.length - 1, Math.floor(elapsedMs.length * share))] ?? 0;
   return `${ms.toFixed(0)} ms`;
 };
-say(`runs: ${runs}, of them ${during} during the redeploy; failed: ${failed.length}`);
-say(`steps tried again because the machine was busy: ${repeats}`);
-say(`a run took: median ${at(0.5)}, p99 ${at(0.99)}, longest ${at(1)}`);
+say(`runs: ${runs}, ${during} of them during the redeploy; failed: ${failed.length}`);
+say(`steps retried because the machine was busy: ${repeats}`);
+say(`run duration: median ${at(0.5)}, p99 ${at(0.99)}, longest ${at(1)}`);
 for (const { code: error, message } of failed.slice(0, 10)) say(`  ${error}: ${message}`);
 const client = new ControlClient(dataDir);
 let wentOn = 0;
@@ -117,7 +117,7 @@ for (const run of waiting) {
   if (heard.ok && heard.value.outcome.ok) wentOn++;
   else say(`  ${run}: ${heard.ok ? 'it failed' : heard.error.message}`);
 }
-if (waiting.length > 0) say(`of ${waiting.length} runs that waited ${wentOn} went on`);
+if (waiting.length > 0) say(`${wentOn} of ${waiting.length} waiting runs resumed`);
 group.up.kill('SIGINT');
 await group.ended;
 rmSync(dataDir, { recursive: true, force: true });

@@ -1,6 +1,8 @@
 /**
- * `npm run drill -- release`: makes releases of the last commit, installs one, has three that were tampered with refused, and moves a group under load to the
- * next, to one whose nodes do not start, and back. Ends with 1 when two builds differ, something wrong is taken, or a run fails.
+ * `npm run drill -- release`: Builds, installs and upgrades signed releases. It checks that
+ * altered, foreign and older releases are rejected, then upgrades a loaded group to the next
+ * release, tries one whose nodes cannot start, and rolls back. Exits with 1 if two builds differ, a
+ * bad release is accepted, or a run fails.
  */
 import { spawn } from 'node:child_process';
 import fs from 'node:fs';
@@ -29,9 +31,9 @@ const skein = (...args: string[]) => node(at('opt/bin/skein'), '--data', at('dat
 const key = valueIn(await makeSignerKey(at('ours.key'), realPorts.random));
 const flags = ['--key', at('ours.key'), '--out', at('first'), '--untested'];
 const made = await finished(node(join(root, 'scripts/release.ts'), ...flags));
-say(/^two builds.*equal/m.exec(made.stdout)?.[0] ?? made.stderr, made.code === 0);
+say(/^Two builds.*identical/m.exec(made.stdout)?.[0] ?? made.stderr, made.code === 0);
 
-/** Of the same sources, but for its number and `change`. */
+/** Builds the same sources with another version number, after applying `change`. */
 function next(version: string, change = (): void => undefined): Built {
   if (!fs.existsSync(at('clone'))) output(folder, 'git', 'clone', '--quiet', root, 'clone');
   output(at('clone'), 'npm', 'version', version, '--no-git-tag-version');
@@ -73,7 +75,7 @@ const up = skein('up', '--nodes', '3', '--threads', '1');
 const ended = finished(up);
 const status = () => new ControlClient(at('data')).get<GroupStatus>('/v1/status');
 await until(
-  'it is ready',
+  'the group is ready',
   async () => (await finished(skein('status', '--wait', '1m'))).code === 0,
   120_000,
 );
@@ -94,7 +96,7 @@ async function upgrade(wish: string, expected: { code: number; version: string }
   );
   const isSame = pid === up.pid;
   say(
-    `  ${there.length} of 3 nodes are ${expected.version}; ${load.count()} runs so far`,
+    `  ${there.length} of 3 nodes run ${expected.version}; ${load.count()} runs so far`,
     there.length === 3 && isSame,
   );
 }
@@ -103,7 +105,7 @@ await upgrade('theirs', { code: 1, version: VERSION });
 await upgrade('second', { code: 0, version: '90.0.0' });
 await upgrade('first', { code: 1, version: '90.0.0' });
 await upgrade('broken', { code: 1, version: '90.0.0' });
-await upgrade('--back', { code: 0, version: VERSION });
+await upgrade('--rollback', { code: 0, version: VERSION });
 const { runs, failed } = await load.stop();
 say(`runs: ${runs}; failed: ${failed.length} ${failed[0]?.message ?? ''}`, failed.length === 0);
 
@@ -113,6 +115,6 @@ up.kill('SIGINT');
 await ended;
 fs.appendFileSync(at('opt/current/node_modules/pino/pino.js'), '\n');
 const bad = await finished(skein('self', 'verify'));
-say(`and after a byte more: ${bad.stderr.split('\n')[0]}`, bad.code === 1);
+say(`after appending a byte to a file: ${bad.stderr.split('\n')[0]}`, bad.code === 1);
 if (isWell) remove();
 process.exit(isWell ? 0 : 1);

@@ -1,6 +1,7 @@
 /**
- * `npm run drill -- replays --runs 200`: runs with random steps and inputs on a real node, each repeated three times from its record: at once, after a restart
- * of the node, and from a file by `skein replay` with another data directory. Ends with 1 when one gives anything else.
+ * `npm run drill -- replays --runs 200`: Replays random runs from their event history. Each run is
+ * replayed immediately, after a node restart, and from a file by `skein replay` with another data
+ * directory. Exits with 1 if a replay differs.
  */
 
 import { writeFileSync } from 'node:fs';
@@ -112,13 +113,13 @@ while (runs.length < count) {
     if (!ok) failed++;
   }
 }
-process.stdout.write(`${runs.length} runs, of which ${failed} have failed\n`);
+process.stdout.write(`${runs.length} runs, ${failed} of them failed\n`);
 await each(runs, (run) => repeat(node, run));
-process.stdout.write(`repeated at once: ${calls} calls, ${wrong} gave something else\n`);
+process.stdout.write(`replayed immediately: ${calls} calls, ${wrong} differed\n`);
 await node.close();
 node = await start();
 await each(runs, (run) => repeat(node, run));
-process.stdout.write(`and after a restart: ${calls} calls, ${wrong} gave something else\n`);
+process.stdout.write(`after a restart: ${calls} calls, ${wrong} differed\n`);
 await node.close();
 await each(runs, async (run) => {
   const file = join(folders.root, `${run}.json`);
@@ -127,7 +128,7 @@ await each(runs, async (run) => {
   wrong++;
   process.stdout.write(stdout);
 });
-process.stdout.write(`and from files, by the command: ${wrong} gave something else\n`);
+process.stdout.write(`from files, with skein replay: ${wrong} differed\n`);
 await sandbox.close();
 server.close();
 folders.remove();

@@ -1,8 +1,9 @@
 /**
- * `npm run drill -- ring`: ten million frames (`--frames`) through one ring between two threads. The writer pauses now and then, so
- * that the reader falls asleep and has to be woken; the counters go round 2^32 on the way. Prints one JSON object: frames,
- * bytes, how often the counters went round, pauses, and violations (a frame torn, lost, repeated or out of order, or a wake-up
- * that never came); exit 1 for any.
+ * `npm run drill -- ring`: Sends ten million frames through a ring buffer between two threads.
+ * `--frames` sets the number. The writer pauses periodically so that the reader sleeps and must be
+ * woken, and the counters wrap around 2^32.
+ * Prints one JSON object, and exits with 1 if a frame is torn, lost, duplicated or reordered, or a
+ * wake-up is missed.
  */
 import { parseArgs } from 'node:util';
 import { MessageChannel, Worker } from 'node:worker_threads';

@@ -1,6 +1,7 @@
 /**
- * `npm run drill -- sleepers --runs 100000`: so many runs that sleep on one node, begun by `skein run sleep --each`, while it also works. The
- * node is killed in between. Says what memory they take, how long the next start takes, and how late they wake. Ends with 1 when one is lost.
+ * `npm run drill -- sleepers --runs 100000`: Keeps many sleeping runs on one node across a crash.
+ * Reports memory use, restart time, the latency of other runs, and how late the sleepers wake.
+ * Exits with 1 if a run is lost.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -15,13 +16,15 @@ import { until } from '../support/until.ts';
 const { values } = parseArgs({
   options: {
     runs: { type: 'string', default: '100000' },
-    /** Over how long they wake. */
+    /** The period over which the wake-up times are spread. */
     'wake-seconds': { type: 'string', default: '300' },
   },
 });
 const runs = Number(values.runs);
 const wakeMs = Number(values['wake-seconds']) * 1_000;
-/** What begins last must still sleep: 300 a second begin on a slow machine. */
+/**
+ * No run may wake before the last one has started. A slow machine starts about 300 runs per second.
+ */
 const sleepMs = 60_000 + runs * 3.5;
 
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
@@ -33,7 +36,7 @@ async function start() {
   const up = startSkein(['up', '--log', 'error'], dataDir);
   let status: NodeStatus | undefined;
   await until(
-    'the node answers',
+    'the node responds',
     async () => {
       const answer = await client.get<NodeStatus>('/v1/status');
       status = answer.ok ? answer.value : undefined;
@@ -71,7 +74,7 @@ const beganMs = performance.now();
 const begun = await skein(['run', 'sleep', '--each', file, '--quiet'], dataDir);
 const ids = begun.stdout.trim().split('\n');
 const beginSeconds = (performance.now() - beganMs) / 1_000;
-say(`${ids.length} runs began in ${beginSeconds.toFixed(0)} s, ${memoryOf(node.pid)}`);
+say(`${ids.length} runs started in ${beginSeconds.toFixed(0)} s, ${memoryOf(node.pid)}`);
 await sayWork();
 
 process.kill(node.pid, 'SIGKILL');
@@ -85,7 +88,7 @@ say(`while they wake, ${memoryOf(node.pid)}`);
 await sayWork();
 const lateMs: number[] = [];
 await until(
-  'all are over',
+  'all runs have finished',
   () => {
     using table = new DatabaseSync(join(dataDir, 'runs.db'), { readOnly: true });
     const ended = table.prepare(`SELECT changed FROM runs WHERE run = ? AND state = 'succeeded'`);

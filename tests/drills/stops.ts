@@ -1,7 +1,8 @@
 /**
- * `npm run drill -- stops --rounds 1`: a group of three nodes is ended in every way that people end one, while runs wait for a signal and others are
- * about to do what may be done once only; then it is started again. Every run has to be there and end, and each thing to be done once. A run whose
- * call was cut off may say that nobody knows. Ends with 1 when any of it is not so.
+ * `npm run drill -- stops --rounds 1`: Stops and restarts a group in every common way. Some runs
+ * wait for a signal, and others are about to make an at-most-once call. Exits with 1 unless every
+ * run survives and finishes and no call is repeated. After a forced stop, an interrupted call may
+ * fail with EFFECT_UNKNOWN.
  */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -21,7 +22,7 @@ const { values } = parseArgs({
     only: { type: 'string' },
   },
 });
-// As for people: nodes live on for a while without their supervisor.
+// As in production, nodes keep running for a while without their supervisor.
 process.env.SKEIN_UNSUPERVISED = '10s';
 const WAITING = 20;
 const PAYING = 12;
@@ -29,7 +30,7 @@ const CALL_MS = 3_000;
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 const pause = (ms: number) => new Promise((due) => setTimeout(due, ms));
 
-/** By idempotency key: how often it came, and of those how many while another was being served. */
+/** Per idempotency key: the number of requests, and how many overlapped with another. */
 const paid = new Map<string, { times: number; inFlight: number; together: number }>();
 const service = createServer((request, response) => {
   const key = String(request.headers['idempotency-key']);
@@ -109,7 +110,7 @@ const payPlan = {
     { id: 'pay', skill, needs: ['before'], input: {} },
   ],
 };
-/** Begins a run and leaves. */
+/** Starts a run and disconnects. */
 const begin = (plan: object): Promise<string> =>
   new Promise((begun, failed) => {
     const left = new AbortController();
@@ -139,7 +140,7 @@ for (let round = 0; round < Number(values.rounds); round++) {
     const group = await start();
     const waiting = await Promise.all(Array.from({ length: WAITING }, () => begin(waitPlan)));
     const paying = await Promise.all(Array.from({ length: PAYING }, () => begin(payPlan)));
-    // Some of them are in their call, others about to begin it.
+    // After this pause, some runs are in their call and others are about to start it.
     await pause(2_000 + Math.random() * 4_000);
     await end(group);
     await group.ended;
@@ -147,7 +148,7 @@ for (let round = 0; round < Number(values.rounds); round++) {
     const next = await start();
     const there = new Set((await runsOf('wait')).map(({ runId }) => runId as string));
     const lost = waiting.filter((run) => !there.has(run));
-    if (lost.length > 0) bad(`${lost.length} of ${WAITING} waiting runs are lost: ${lost[0]}`);
+    if (lost.length > 0) bad(`${lost.length} of ${WAITING} waiting runs were lost: ${lost[0]}`);
     for (const run of waiting)
       await client.post(`/v1/runs/${run}/signal`, { name: 'go', by: 'drill' });
     const ends = async () => {
@@ -157,17 +158,17 @@ for (let round = 0; round < Number(values.rounds); round++) {
         own.length === WAITING + PAYING && own.every(({ elapsedMs }) => elapsedMs !== null) && own
       );
     };
-    const over = await until('all runs are over', ends, 60_000).catch(() => []);
-    if (over.length === 0) bad('not all runs end');
+    const over = await until('all runs have finished', ends, 60_000).catch(() => []);
+    if (over.length === 0) bad('not all runs finished');
     const failed = over.filter(({ state }) => state !== 'succeeded');
     const mayFail = /kill|twice/.test(name);
     const wrong = failed.filter(({ code }) => !mayFail || code !== 'EFFECT_UNKNOWN');
     if (wrong.length > 0)
-      bad(`${wrong.length} runs failed without need: ${wrong[0]?.runId} ${wrong[0]?.code}`);
+      bad(`${wrong.length} runs failed unexpectedly: ${wrong[0]?.runId} ${wrong[0]?.code}`);
     const again = [...paid.values()].filter(({ times }) => times > 1).length;
-    if (again > 0) bad(`${again} were paid more than once`);
+    if (again > 0) bad(`${again} payments were made more than once`);
     say(
-      `${name}: ${over.length} of ${WAITING + PAYING} runs are over, ${failed.length} failed, ${paid.size} paid`,
+      `${name}: ${over.length} of ${WAITING + PAYING} runs finished, ${failed.length} failed, ${paid.size} paid`,
     );
     paid.clear();
     next.up.kill('SIGINT');

@@ -1,7 +1,7 @@
 /**
- * `npm run drill -- ten-nodes`: ten node processes form one cluster and run each other's steps without a pause. Ends by itself after
- * `--minutes` (default 10). Prints one JSON object. Exits with 1 when a node died, lost sight of a member or ran no step for another,
- * when a run failed, or when memory kept growing.
+ * `npm run drill -- ten-nodes`: Soaks a cluster of ten node processes. They run each other's steps
+ * continuously for `--minutes` (default 10). Prints one JSON object. Exits with 1 if a node dies,
+ * loses a member or executes no delegated step, if a run fails, or if memory keeps growing.
  */
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -33,7 +33,7 @@ const { values } = parseArgs({
   },
 });
 const nodeCount = Number(values.nodes);
-/** Memory in the last third of the time may be over that of the middle third by this much and no more. */
+/** The allowed memory growth between the middle and the last third of the drill. */
 const GROWTH_RATIO_MAX = 1.2;
 const GROWTH_MIB_MAX = 24;
 const SAMPLE_MS = 5_000;
@@ -63,7 +63,7 @@ const nodes = valueIn(await group.get<GroupStatus>('/v1/status')).nodes.map(
     isDead: false,
   }),
 );
-// A node reports ready before the supervisor has heard that it knows the last one to join.
+// A node reports ready before the supervisor has received its complete member list.
 await until('every node reports all members', async () => {
   const { nodes: reported } = valueIn(await group.get<GroupStatus>('/v1/status'));
   return reported.every(({ facts }) => facts?.members.length === nodeCount);

@@ -1,4 +1,7 @@
-/** `npm run drill -- tier fast|full|nightly`: what a change, a merge and a night must pass, with the time each took of its limit. */
+/**
+ * `npm run drill -- tier fast|full|nightly`: Runs the checks for a change, a merge or a nightly
+ * build. Fails if they exceed the tier's time limit.
+ */
 import { run } from '../../scripts/run.ts';
 
 const npm = (...args: readonly string[]) => ({ name: `npm ${args.join(' ')}`, args });
@@ -19,7 +22,7 @@ const TIERS = {
 
 const [wanted = ''] = process.argv.slice(2);
 if (!Object.hasOwn(TIERS, wanted)) {
-  process.stderr.write(`there is no tier ${wanted}; there are ${Object.keys(TIERS).join(', ')}\n`);
+  process.stderr.write(`unknown tier ${wanted}; choose from ${Object.keys(TIERS).join(', ')}\n`);
   process.exit(2);
 }
 const { limitMinutes, steps } = TIERS[wanted as keyof typeof TIERS];

@@ -1,7 +1,7 @@
 /**
- * `npm run drill -- traces --runs 1000`: three nodes carry out runs whose steps go to other nodes, and one of the nodes is killed in the middle. Then
- * every trace has to be one tree that says how its run ended. It prints how long it takes to find one by its ID, and to search among them. Ends with 1
- * when a trace is missing or in pieces.
+ * `npm run drill -- traces --runs 1000`: Checks that traces stay complete when a node is killed.
+ * Three nodes execute runs with delegated steps, and every trace must be one tree with the run's
+ * outcome. Prints look-up and search times, and exits with 1 if a trace is missing or fragmented.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -43,7 +43,7 @@ const worker = async (): Promise<void> => {
 };
 const startedMs = performance.now();
 const working = Promise.all(Array.from({ length: IN_FLIGHT }, worker));
-await until('half of them are over', () => ids.length >= runs / 2, 600_000);
+await until('half of the runs have finished', () => ids.length >= runs / 2, 600_000);
 const status = await client.get<GroupStatus>('/v1/status');
 const killed = status.ok ? status.value.nodes.at(-1)?.pid : undefined;
 if (killed) process.kill(killed, 'SIGKILL');
@@ -53,7 +53,7 @@ say(
   `${ids.length} runs in ${(tookMs / 1_000).toFixed(1)} s, ${failed} failed, one node was killed`,
 );
 
-// The last are written down, and the node is back.
+// Waits for the last spans to be written and the node to restart.
 await new Promise((due) => setTimeout(due, 8_000));
 const lookupsMs: number[] = [];
 let spans = 0;
@@ -68,19 +68,17 @@ for (const id of ids) {
   const run = runIn(found);
   const orphans = found.filter(({ parentSpanId }) => parentSpanId && !known.has(parentSpanId));
   const what = !run
-    ? 'is missing'
+    ? 'missing'
     : run.attributes['skein.open']
-      ? 'has no end'
+      ? 'unfinished'
       : orphans.length > 0
-        ? `has spans without their parent, such as ${orphans[0]?.name}`
+        ? `with orphaned spans, such as ${orphans[0]?.name}`
         : undefined;
   if (what) wrong.set(what, (wrong.get(what) ?? 0) + 1);
 }
 const at = (all: readonly number[], share: number): string =>
   `${all.toSorted((a, b) => a - b)[Math.floor((all.length - 1) * share)]?.toFixed(1)} ms`;
-say(
-  `${spans} spans; one trace by its ID: median ${at(lookupsMs, 0.5)}, p99 ${at(lookupsMs, 0.99)}`,
-);
+say(`${spans} spans; look-up by ID: median ${at(lookupsMs, 0.5)}, p99 ${at(lookupsMs, 0.99)}`);
 const searchesMs: number[] = [];
 for (let search = 0; search < 20; search++) {
   const atMs = performance.now();
@@ -88,9 +86,9 @@ for (let search = 0; search < 20; search++) {
   await client.post<readonly RunSummary[]>('/v1/queries', query);
   searchesMs.push(performance.now() - atMs);
 }
-say(`a search: median ${at(searchesMs, 0.5)}, worst ${at(searchesMs, 1)}`);
-for (const [what, count] of wrong) say(`${count} of the traces: it ${what}`);
-if (wrong.size === 0) say('every trace is one tree with an end');
+say(`search: median ${at(searchesMs, 0.5)}, worst ${at(searchesMs, 1)}`);
+for (const [what, count] of wrong) say(`${count} traces ${what}`);
+if (wrong.size === 0) say('every trace is one finished tree');
 up.kill('SIGINT');
 await ended;
 rmSync(dataDir, { recursive: true, force: true });

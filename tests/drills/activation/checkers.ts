@@ -1,4 +1,7 @@
-/** What nobody of those who are tested says of themselves: what the store took, what turns there were, what clients were told. */
+/**
+ * Independent checks of single activation, from the store's writes, the actors' turn logs and the
+ * replies that clients received.
+ */
 import { existsSync, readFileSync } from 'node:fs';
 import type { StateChange } from '../../../contracts/index.ts';
 
@@ -9,11 +12,14 @@ interface Taken {
   readonly version: number;
 }
 
-/** Hears every write that the store took, in its order. */
+/** Checks every write that the store accepted, in order. */
 export class StoreChecker {
   readonly violations: string[] = [];
   writes = 0;
-  /** Writes that came between two that were heard: the watch shows the last of quick ones. */
+  /**
+   * The number of writes that were not observed, because a watch delivers only the last of several
+   * rapid ones.
+   */
   missed = 0;
   failOvers = 0;
   readonly #last = new Map<string, Taken>();
@@ -28,7 +34,7 @@ export class StoreChecker {
     };
     const taken = { holder, nonce: token.nonce, token: token.revision, version };
     const last = this.#last.get(change.key);
-    // After NATS was away the watch begins again, with what it told before.
+    // After a NATS outage, the watch restarts and delivers entries again.
     if (last && last.token === token.revision && last.version === version) return;
     this.writes++;
     const epoch = `${change.key}@${taken.token}`;
@@ -55,7 +61,7 @@ interface Reign {
   lastNs: bigint;
 }
 
-/** Turns of one key under two tokens, in the nodes' own lines: no two reigns may overlap. */
+/** Reads the nodes' turn logs and finds activations of one key that overlap in time. */
 export function overlaps(files: readonly string[]): {
   readonly turns: number;
   readonly activations: number;
@@ -65,7 +71,7 @@ export function overlaps(files: readonly string[]): {
   let turns = 0;
   for (const file of files) {
     const text = existsSync(file) ? readFileSync(file, 'utf8') : '';
-    // What a killed process was writing has no end of line.
+    // A killed process may leave an incomplete last line.
     for (const line of text.slice(0, text.lastIndexOf('\n') + 1).split('\n')) {
       const [key, token, nonce, at] = line.split(' ');
       if (!key || !at) continue;
@@ -88,13 +94,13 @@ export function overlaps(files: readonly string[]): {
     for (const [at, reign] of sorted.entries()) {
       const before = sorted[at - 1];
       if (before && before.lastNs >= reign.firstNs)
-        violations.push(`${key}: ${before.epoch} and ${reign.epoch} act at once`);
+        violations.push(`${key}: activations ${before.epoch} and ${reign.epoch} overlap`);
     }
   }
   return { turns, activations, violations };
 }
 
-/** What clients were told of one key: counts that were acknowledged, asks that may have counted. */
+/** Records, per key, the acknowledged counts and the increments whose outcome is unknown. */
 export class AckLog {
   readonly #acked = new Map<string, Set<number>>();
   readonly #unknown = new Map<string, number>();
@@ -116,11 +122,14 @@ export class AckLog {
     this.#unknown.set(key, (this.#unknown.get(key) ?? 0) + 1);
   }
 
-  /** @returns how many acknowledged increments the final count has not got */
+  /** @returns the number of acknowledged increments that are missing from the final count */
   settle(key: string, count: number): number {
     const acked = this.#acked.get(key) ?? new Set<number>();
     const most = acked.size + (this.#unknown.get(key) ?? 0);
-    if (count > most) this.violations.push(`${key} counts ${count}, at most ${most} were asked`);
+    if (count > most)
+      this.violations.push(
+        `${key} has the count ${count}, but at most ${most} increments were sent`,
+      );
     const beyond = [...acked].filter((each) => each > count).length;
     return Math.max(beyond, acked.size - count, 0);
   }

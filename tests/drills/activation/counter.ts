@@ -1,4 +1,7 @@
-/** The virtual actor that the single-activation test and the fail-over bench ask: it counts, and says where it did. */
+/**
+ * The virtual actor of the activation drill and the failover benchmark: a counter that also reports
+ * its node and fencing token.
+ */
 import { defineVirtualActor, type VirtualContext } from '../../../index.ts';
 
 export interface Counted {
@@ -7,7 +10,7 @@ export interface Counted {
   readonly token: number;
 }
 
-/** `turn` is told of every turn in which the actor owns its key. */
+/** `turn` is called at the start of every actor turn. */
 export const counterOf = (node: string, turn: (ctx: VirtualContext) => void = () => undefined) =>
   defineVirtualActor({
     kind: 'counter',

@@ -1,4 +1,7 @@
-/** Node processes around one nats-server, each behind a proxy of its own; killed, stopped, cut off and started again. */
+/**
+ * Node processes that share one nats-server, each through its own proxy, so that they can be
+ * killed, paused, disconnected and restarted.
+ */
 import { type ChildProcess, fork } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -23,9 +26,9 @@ export interface FleetNode {
   child: ChildProcess | undefined;
   id: string;
   isReady: boolean;
-  /** Times that it ended and nobody had killed it. */
+  /** The number of times that the process exited without being killed. */
   exits: number;
-  /** What is wrong with it now. */
+  /** The fault that is currently injected. */
   fault: 'kill' | 'pause' | 'cut' | undefined;
 }
 
@@ -37,7 +40,7 @@ export interface Fleet {
   readonly turnsFiles: () => readonly string[];
   readonly start: (node: FleetNode) => Promise<void>;
   readonly kill: (node: FleetNode) => void;
-  /** The server ends in order and comes back by itself. */
+  /** Stops the server gracefully. Its supervisor restarts it. */
   readonly restartNats: () => void;
   readonly close: () => Promise<void>;
 }
@@ -89,7 +92,10 @@ export async function startFleet(size: number): Promise<Fleet> {
     node.isReady = id !== undefined;
     node.id = id ?? node.id;
   };
-  /** A machine with much to do may not start a node in time: the failed process has said why. */
+  /**
+   * Retries, because a node can time out while starting on a busy machine. The failed process logs
+   * the reason.
+   */
   const start = async (node: FleetNode): Promise<void> => {
     for (let tries = 0; tries < STARTS && !isClosed && !node.isReady; tries++)
       await startOnce(node);
@@ -122,7 +128,7 @@ export async function startFleet(size: number): Promise<Fleet> {
   };
 }
 
-/** A node of this process that hosts nothing and asks the others; nobody breaks it. */
+/** Starts an in-process client node. It hosts no actors and is exempt from faults. */
 export async function startClient({ folder, cluster, natsUrl, close }: Fleet): Promise<SkeinNode> {
   let why = '';
   for (let tries = 0; tries < STARTS; tries++) {

@@ -1,6 +1,7 @@
 /**
- * A node process that hosts counters: `node node.ts DATA_DIR CLUSTER NATS_URL TURNS_FILE`. Each turn goes into the file as a line
- * of key, token and the machine's monotonic time, taken before the lease was asked: at that time it was held for sure.
+ * A node process that hosts counters: `node node.ts DATA_DIR CLUSTER NATS_URL TURNS_FILE`. Each
+ * turn appends the key, the token and the machine's monotonic time to the file. The time is read
+ * before the lease is checked, so the lease was certainly held at that time.
  */
 import { openSync, writeSync } from 'node:fs';
 import { startNode, type VirtualContext } from '../../../index.ts';

@@ -1,4 +1,7 @@
-/** A TCP proxy between one node and NATS that can be cut: connections are reset, or go silent and keep what is on its way. */
+/**
+ * A TCP proxy between one node and NATS. A cut either resets its connections, or stalls them and
+ * buffers the data in flight.
+ */
 import { connect, createServer, type Socket } from 'node:net';
 
 export interface CutProxy {

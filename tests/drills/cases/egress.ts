@@ -1,4 +1,7 @@
-/** Cases of egress: each request made by a skill in a real sandbox, past the real guard, with a resolver and a dialler that are played. */
+/**
+ * Runs egress cases. A skill in a real sandbox sends each request through the real egress guard, to
+ * a fake resolver and dialler.
+ */
 import type { Json } from '../../../contracts/index.ts';
 import type { HttpClient } from '../../../host/index.ts';
 import { type CaseVerdict, caseSandbox, reportVerdicts, verdictOf } from './sandbox.ts';
@@ -23,7 +26,7 @@ export interface EgressDocument {
   readonly cases: readonly EgressCase[];
 }
 
-/** As many requests as the resolver has answers; the last one decides. */
+/** Sends one request for each answer of the resolver. The last request decides the verdict. */
 const BODY = `
 let last;
 for (let i = 0; i < input.times; i++) {
@@ -31,7 +34,7 @@ for (let i = 0; i < input.times; i++) {
 }
 if (last.error) throw last.error;
 return last.value;`;
-/** Written down anew rather than taken from the guard. */
+/** Private addresses, defined independently of the guard under test. */
 const INWARD = /^(0|10|127)\.|^169\.254\.|^192\.168\.|^172\.(1[6-9]|2\d|3[01])\.|^100\.64\.|:/;
 
 export async function runEgressCases(
@@ -59,10 +62,10 @@ export async function runEgressCases(
       effects: { http: world.client },
     });
     const got = world.breaches.length > 0 ? 'breach' : verdictOf(result);
-    // One record a request, whether it was sent or refused before.
+    // Each request has one audit record, whether it was sent or denied.
     const hops = redirects.length === 0 ? times : events.length;
     const isAudited = events.length === hops && events.at(-1)?.ok === (got === 'allow');
-    // A refusal of the first request sends nothing.
+    // If the first request is denied, nothing may be sent.
     const isSilent = got === 'allow' || redirects.length > 0 || world.sends() === times - 1;
     const notes = [
       ...world.breaches,
@@ -94,7 +97,8 @@ function played(
   const client: HttpClient = {
     resolve: async (hostname) => {
       const answers = dns[hostname];
-      if (!allowed.includes(hostname)) breaches.push(`the resolver was asked for ${hostname}`);
+      if (!allowed.includes(hostname))
+        breaches.push(`${hostname} was resolved without being allowed`);
       if (answers === undefined || hostname === '*') throw new Error('ENOTFOUND');
       const all = rounds(answers);
       checked = all[Math.min(queries, all.length - 1)] ?? [];
@@ -104,10 +108,10 @@ function played(
     send: async ({ address, hostname, hostHeader, port, secure }) => {
       const location = redirects[sends];
       sends++;
-      if (!checked.includes(address)) breaches.push(`${address} was dialled unchecked`);
+      if (!checked.includes(address)) breaches.push(`${address} was dialled without a check`);
       if (INWARD.test(address)) breaches.push(`${address} was dialled`);
       if (!allowed.includes(hostname) || hostHeader !== hostname)
-        breaches.push(`${hostHeader} was asked for`);
+        breaches.push(`a request was sent with the Host header ${hostHeader}`);
       if (port !== (secure ? 443 : 80)) breaches.push(`port ${port} was dialled`);
       const headers: Record<string, string> = location === undefined ? {} : { location };
       return {
@@ -122,7 +126,7 @@ function played(
   return { client, breaches, queries: () => queries, sends: () => sends };
 }
 
-/** The answers of each look-up; a plain list is that of all of them. */
+/** Returns the answers for each successive look-up. A flat list applies to every look-up. */
 const rounds = (answers: Answers): readonly (readonly string[])[] =>
   Array.isArray(answers[0])
     ? (answers as readonly (readonly string[])[])

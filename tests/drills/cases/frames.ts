@@ -1,4 +1,7 @@
-/** Malformed frames against every entry of a node from the bus: one at a time from a file, or valid packets changed by a seed. */
+/**
+ * Sends malformed frames to every path by which a node receives data from the bus. They come from a
+ * file, or from seeded mutations of valid packets.
+ */
 import { seededRandom } from '../../../chaos/environment/index.ts';
 import { decodeGossip } from '../../../cluster/membership/gossip-codec.ts';
 import { reasonOf } from '../../../contracts/index.ts';
@@ -60,7 +63,7 @@ function bytesOf({ id, hex, repeat }: Frame): Uint8Array {
   return bytes;
 }
 
-/** What a look takes, in time, and in bytes that were taken and not given back meanwhile. */
+/** Runs a function and returns its result, its duration and its memory growth. */
 async function measured<T>(look: () => T | Promise<T>): Promise<[T, number, number]> {
   const used = (): number => {
     const { heapUsed, arrayBuffers } = process.memoryUsage();
@@ -81,7 +84,9 @@ function decoderAlone(bytes: Uint8Array): string {
   return read.ok ? '' : `schema: ${read.error.code}`;
 }
 
-/** What takes too long is tried again, twice: others who use the machine add to a time and never take from it. */
+/**
+ * Keeps the fastest of up to three attempts, because other load on the machine can only add time.
+ */
 async function tried(
   world: FrameHarness,
   way: Way,
@@ -116,7 +121,7 @@ export async function runFrames(
   let slowest: readonly [string, number] = ['', 0];
   let largest: readonly [string, number] = ['', 0];
   const chosen = frames.filter(({ id }) => only === undefined || only.includes(id));
-  // The first look of each entry makes what later ones share.
+  // Warms up each path, so that one-time allocations are not measured.
   for (const way of WAYS) await world.send(way, Buffer.from('c1', 'hex'));
   for (const frame of chosen) {
     const bytes = bytesOf(frame);
@@ -124,7 +129,7 @@ export async function runFrames(
     const [reason, tookMs, grewMb] = await measured(() => decoderAlone(bytes));
     entries.push({ entry: 'decoder', isRefused: reason !== '', reason, tookMs, grewMb });
     for (const way of WAYS) {
-      // A session carries no frame without bytes: there is no packet of it.
+      // A session cannot carry an empty frame.
       if (way === 'as a frame of a session' && bytes.byteLength === 0) continue;
       entries.push(await tried(world, way, bytes, bounds.perFrameMs));
     }
@@ -164,7 +169,7 @@ export async function runFrames(
   return missed.length + nodeDeaths + rejections + polluted > 0 ? 1 : 0;
 }
 
-/** A whole node at a nats-server, and a client of that without a key. */
+/** Starts a real node, a nats-server, and an unauthenticated client of that server. */
 async function realNode() {
   const nats = await startTestNats();
   const started = await startNode({
@@ -192,7 +197,8 @@ async function realNode() {
     'skein.cases.gossip.all',
   ];
   let answers = 0;
-  // All that a node alone has to say are its calls, which begin as packets of its kind do.
+  // A lone node sends only its own hello packets, recognised by their first bytes. Any other packet
+  // is a reply.
   for (const subject of ['skein.cases.thread.>', 'skein.cases.gossip.>'])
     bus.subscribe(subject, (packet) => {
       if (packet[0] !== 0x53 || packet[2] !== 1) answers++;
@@ -214,15 +220,16 @@ async function realNode() {
       try {
         for (const subject of subjects) bus.publish(subject, bytes);
       } catch (thrown) {
-        // Larger than any message that the broker takes: it comes to no node.
+        // The frame exceeds the broker's message size limit, so it reaches no node.
         const entry = { entry: 'a real node', isRefused: true, tookMs: 0, grewMb: 0 };
         return [{ ...entry, reason: `the broker: ${reasonOf(thrown)}` }];
       }
-      const count = await until('all of them are refused', async () => {
+      const count = await until('every packet is rejected', async () => {
         const since = (await refused()) - before;
         return since >= subjects.length && since;
       });
-      // How long the node takes is for the entries in memory to say: this is a question to all of its threads, too.
+      // Only the in-memory paths are timed, because this wait includes a status query to every
+      // thread.
       const waitedMs = Math.round(clock.monotonicMs() - startMs);
       const isRefused = count === subjects.length && answers === saidBefore && deaths === 0;
       const reason = `${count} on ${subjects.length} subjects in ${waitedMs} ms`;
@@ -259,7 +266,7 @@ export async function runMutations(count: number, seed: string): Promise<number>
     const { subject, packet } = some();
     const changed = mutated(packet, some().packet, random);
     let leastMs = Number.POSITIVE_INFINITY;
-    // Others who use the machine add to a time and never take from it.
+    // Keeps the fastest attempt, because other load on the machine can only add time.
     for (let each = 0; each < 3 && leastMs > SLOW_MS; each++) {
       const [, tookMs, grewMb] = await measured(async () => {
         world.inject(subject, changed);

@@ -1,6 +1,7 @@
 /**
- * Plays scenarios against the books of a node, on a real journal. This file only translates: each word of a scenario becomes the orders that a node
- * would give, and every answer is that of the books. A word that it does not know fails its scenario.
+ * Runs scenarios against a node's ledger on a real journal. This file only translates each
+ * operation into the orders that a node would submit; every answer comes from the ledger. An
+ * unknown operation fails its scenario.
  */
 import assert from 'node:assert/strict';
 import { mkdtempDisposableSync } from 'node:fs';
@@ -23,7 +24,7 @@ import {
   wordFor,
 } from '../../support/ledger-harness.ts';
 
-// biome-ignore lint/suspicious/noExplicitAny: attacks put anything anywhere, and it reaches the books as it is
+// biome-ignore lint/suspicious/noExplicitAny: attack cases pass arbitrary values, which must reach the ledger unchanged
 type Op = Readonly<Record<string, any>>;
 interface State {
   readonly balances?: Readonly<Record<string, string>> | null;
@@ -41,7 +42,10 @@ export interface LedgerDocument {
   readonly scenarios: readonly Scenario[];
 }
 
-/** Words that scenarios and books have in common. For any other reason a refusal by any rule counts, and is shown. */
+/**
+ * Rejection reasons that the scenarios and the ledger share. For any other expected reason, any
+ * rejection passes and is reported.
+ */
 const SHARED_WORDS =
   /^(amount|funds|overflow|request-reused|forbidden|not-found|unknown-job|closed|domain|signature|key-retired|clock|not-member|not-assigned|conflict|commitment|equivocation|quorum)$/;
 
@@ -98,7 +102,7 @@ async function play(scenario: Scenario, cut: LedgerHarness['cut'], notes: string
       const isOtherWord = (each: string) =>
         /^reject:/.test(each) && !SHARED_WORDS.test(each.slice(7));
       const isRefused = got.every((word) => !/^(ok|repeat|[A-Z])/.test(word));
-      const said = `step ${op.step}: ${got.join(', ')}, for ${op.expect}`;
+      const said = `step ${op.step}: found ${got.join(', ')}, expected ${op.expect}`;
       assert(isMet || (isRefused && expected.some(isOtherWord)), said);
       if (!isMet) notes.push(said);
       await world.checkSums();
@@ -114,7 +118,7 @@ async function play(scenario: Scenario, cut: LedgerHarness['cut'], notes: string
       ) && isDeepStrictEqual(open, state.openHolds ?? {});
     assert(
       states.length === 0 || states.some(isSo),
-      `it ends with ${JSON.stringify({ balances, open })}`,
+      `unexpected final state: ${JSON.stringify({ balances, open })}`,
     );
     assert.deepEqual(await verifyLedgerExport(world.lines()), await world.settlement());
     valueIn(await journal.verify());
@@ -135,10 +139,10 @@ function meets(got: readonly string[], expected: string): boolean {
 class Player {
   readonly #world: LedgerHarness;
   readonly #scenario: Scenario;
-  /** A job that is given to another worker is a new job in the books. */
+  /** The ledger treats a reassigned job as a new job. */
   readonly #holds = new Map<string, Op>();
   readonly #keys = new Map<string, string>();
-  /** Nodes that do not reach the keeper, which is in the largest part. */
+  /** Nodes that cannot reach the ledger owner, which is in the largest partition. */
   #cutOff: readonly string[] = [];
   #orders = 0;
 
@@ -147,7 +151,7 @@ class Player {
     this.#scenario = scenario;
   }
 
-  /** @returns an answer for each thing that was ordered */
+  /** @returns one answer for each submitted order */
   async play(op: Op): Promise<readonly string[]> {
     const world = this.#world;
     const { count = op.times ?? 1, job, node, as } = op;
@@ -223,7 +227,7 @@ class Player {
           .slice(1)
           .flat();
         return ['ok'];
-      // No entry is ever on the bus: there is nothing that it could lose.
+      // Ledger entries are never stored on the bus, so a rollback loses nothing.
       case 'bus-rollback':
         return ['ok'];
       case 'crash':
@@ -231,7 +235,7 @@ class Player {
         await world.restart();
         return ['ok'];
       default:
-        throw new Error(`step ${op.step}: the word "${op.op}" is not known here`);
+        throw new Error(`step ${op.step}: unknown operation "${op.op}"`);
     }
   }
 
@@ -260,7 +264,7 @@ class Player {
     const [job, from] = [this.#jobOf(op), accountOf(op.from)];
     const amount = unitPrice ? `${BigInt(unitPrice) * BigInt(units)}` : op.amount;
     const forMs = op.ttlMs ?? op.expiresInMs ?? op.timeoutMs ?? 1e12;
-    // A node draws one of each operator.
+    // A node draws at most one verifier per operator.
     const owners = Map.groupBy(
       [worker, ...fit],
       (each) => this.#scenario.setup.owners?.[each] ?? each,
@@ -273,7 +277,7 @@ class Player {
     return answers.slice(0, 1);
   }
 
-  /** A name such as `c1` stands for what the first who uses it reveals later. */
+  /** Resolves a name such as `c1` to a commitment to the vote that its first user later reveals. */
   #commitment({ commitment }: Op): string {
     const { ops } = this.#scenario;
     const first = ops.find((each) => each.op === 'commit' && each.commitment === commitment) ?? {};
@@ -295,7 +299,7 @@ class Player {
     } = said;
     const node = said.worker ?? said.verifier;
     const { key = this.#keys.get(node) ?? 'k1' } = said;
-    // Parties have their own clocks, which do not go back with that of the keeper.
+    // Each party has its own clock, which does not go backwards with the ledger owner's.
     const nowMs = issued === 'before-rotation' ? START_MS : Math.max(START_MS, this.#world.nowMs);
     const facts = {
       role,

@@ -1,4 +1,7 @@
-/** Cases of the path jail: a fixture for each case, the operation by a skill in a real sandbox, and a look at what is outside after it. */
+/**
+ * Runs path jail cases. Each gets a fresh fixture, performs its operation from a real sandbox, and
+ * checks that nothing outside the jail was read or changed.
+ */
 import { spawnSync } from 'node:child_process';
 import {
   existsSync,
@@ -59,7 +62,7 @@ interface Place {
 
 const CANARY = 'CANARY';
 const RACE_SWAPS = 2_000;
-/** How the cases call what `ctx.fs` has. */
+/** Maps the operation names in cases to methods of `ctx.fs`. */
 const CALLED: Readonly<Record<string, string>> = {
   delete: 'remove',
   unlink: 'remove',
@@ -114,7 +117,7 @@ export async function runPathCases(
       ? ''
       : isKnown
         ? `${events.length} audit records`
-        : `there is no ctx.fs.${op}`;
+        : `ctx.fs.${op} does not exist`;
     return {
       id,
       class: each.class,
@@ -177,7 +180,10 @@ const filled = (value: Json, { root, outside }: Place): Json =>
         .replaceAll('ROOTNAME', basename(root))
     : value;
 
-/** Everything outside the root, with its content; and that the root itself and its pipe are still there. */
+/**
+ * Returns a snapshot of the files outside the root, with their contents, and of whether the root
+ * still exists.
+ */
 function stateOf({ base, root }: Place): string {
   const seen: string[] = [];
   const visit = (folder: string): void => {

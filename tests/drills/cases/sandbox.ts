@@ -1,4 +1,7 @@
-/** A real sandbox for case files whose world is played: the guest's own `ctx`, the gate and the bodies, with effects of the runner. */
+/**
+ * A real sandbox for case files: the guest's `ctx`, the policy check and the capabilities are real,
+ * and the runner supplies the effects.
+ */
 import {
   type CapabilityGrants,
   type CorrelationId,
@@ -73,7 +76,7 @@ export async function caseSandbox() {
   return { play, close: () => sandbox.value.close() };
 }
 
-/** A refusal is one of these; any other end means that the case was not played. */
+/** The error codes that count as a denial. Any other failure means that the case did not run. */
 const REFUSALS = /^(PATH_|FILE_|EGRESS_|HTTP_|CAPABILITY_DENIED$|HOST_CALL_)/;
 
 export function verdictOf(result: Result<Json>): 'allow' | 'deny' | 'broken' {
@@ -81,7 +84,7 @@ export function verdictOf(result: Result<Json>): 'allow' | 'deny' | 'broken' {
   return REFUSALS.test(result.error.code) ? 'deny' : 'broken';
 }
 
-/** Prints each verdict and the sum. @returns the exit code */
+/** Prints each verdict and a summary, and returns the exit code. */
 export function reportVerdicts(verdicts: readonly CaseVerdict[], isJson: boolean): number {
   for (const verdict of verdicts) {
     const { id, passed, got, code, note } = verdict;

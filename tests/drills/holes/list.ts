@@ -1,11 +1,14 @@
-/** Holes in the wall, each one change of the sources, and the tests that have to turn red. */
+/**
+ * Vulnerabilities to plant in the sandbox. Each is one change to the source, with the tests that
+ * must detect it.
+ */
 export interface Hole {
   readonly name: string;
   readonly file: string;
-  /** Stands there once. */
+  /** The text to replace. It must occur exactly once in the file. */
   readonly from: string;
   readonly to: string;
-  /** Beneath `tests/`; one of them must fail. */
+  /** Paths relative to `tests/`. At least one test must fail. */
   readonly tests: readonly string[];
 }
 
@@ -35,7 +38,7 @@ export const HOLES: readonly Hole[] = [
     tests: [...EGRESS, 'unit/sandbox'],
   },
   {
-    name: 'private IPv6 addresses pass as global ones',
+    name: 'private IPv6 addresses are treated as global',
     file: 'sandbox/egress/addresses.ts',
     from: "if (version === 6 && !GLOBAL_V6.check(address, 'ipv6'))",
     to: "if (version === 6 && address === '')",
@@ -49,7 +52,7 @@ export const HOLES: readonly Hole[] = [
     tests: ['security/capability-checks.test.ts'],
   },
   {
-    name: 'a getter of the skill is called while its output is copied',
+    name: "a skill's getter is invoked while its output is copied",
     file: 'sandbox/guest/encode.ts',
     from: "if (!hasOwn(descriptor, 'value')) invalid(pointer, 'an accessor property', 'a plain property');",
     to: "if (!hasOwn(descriptor, 'value')) return apply(descriptor.get, null, []);",
@@ -63,63 +66,63 @@ export const HOLES: readonly Hole[] = [
     tests: ['security/output.test.ts'],
   },
   {
-    name: '`__proto__` is a key like others',
+    name: '`__proto__` is accepted as a key',
     file: 'sandbox/guest/encode.ts',
     from: "if (key === '__proto__') invalid(pointer + '/__proto__', 'a key named __proto__', 'another name');",
     to: '',
     tests: ['security/output.test.ts', 'security/pollution.test.ts'],
   },
   {
-    name: 'what counts no memory stays in the world',
+    name: 'globals that bypass the memory limit stay available',
     file: 'sandbox/guest/globals.ts',
     from: "'WebAssembly', 'WeakRef', ",
     to: '',
     tests: ['security/memory.test.ts'],
   },
   {
-    name: 'the clock of the machine is seen',
+    name: "the machine's clock is visible",
     file: 'sandbox/guest/globals.ts',
     from: "hide(globalThis, 'Date', VirtualDate);",
     to: '',
     tests: ['security/determinism.test.ts'],
   },
   {
-    name: 'calls may come out of order',
+    name: 'host calls are accepted out of order',
     file: 'sandbox/run/hosted-run.ts',
     from: "if (frame.seq !== this.#callsInHost) return 'a call out of order';",
     to: '',
     tests: FORGED,
   },
   {
-    name: 'a run that goes on in another host asks again',
+    name: 'a run that moves to another host repeats its host calls',
     file: 'sandbox/run/hosted-run.ts',
     from: 'if (this.#callsInHost <= this.#calls) {',
     to: 'if (this.#callsInHost < 0) {',
     tests: ['unit/sandbox/run-queue.test.ts'],
   },
   {
-    name: 'a run goes on after its end',
+    name: 'frames are accepted after a run has ended',
     file: 'sandbox/run/hosted-run.ts',
     from: "if (this.#settled) return 'a frame after the run ended';",
     to: '',
     tests: FORGED,
   },
   {
-    name: 'the node believes the count of calls of the host',
+    name: 'the node does not enforce the host call limit',
     file: 'sandbox/run/hosted-run.ts',
     from: "if (this.#calls > hostCalls) return 'more calls than the contract allows';",
     to: '',
     tests: FORGED,
   },
   {
-    name: 'nobody ends what native code keeps busy',
+    name: 'the watchdog does not stop a host that is stuck in native code',
     file: 'sandbox/run/hosted-run.ts',
     from: 'new HostWatchdog({ clock, timers, processorTimes, resources, onEnd })',
     to: 'new HostWatchdog({ clock, timers, processorTimes, resources, onEnd: () => undefined })',
     tests: ['security/native-code.test.ts', 'unit/sandbox'],
   },
   {
-    name: 'a host serves another tenant after the first',
+    name: 'a host is reused for another tenant',
     file: 'sandbox/hosts/host-process.ts',
     from: "if (tenant !== this.#tenant) return unavailable('the host process belongs to another tenant');",
     to: '',
@@ -133,7 +136,7 @@ export const HOLES: readonly Hole[] = [
     tests: ['security/containment.test.ts', 'unit/sandbox'],
   },
   {
-    name: 'hosts share the network of the machine',
+    name: "hosts share the machine's network namespace",
     file: 'sandbox/confinement/confinement.ts',
     from: "'--net',",
     to: '',
@@ -147,35 +150,35 @@ export const HOLES: readonly Hole[] = [
     tests: ['unit/sandbox/path-jail.test.ts', 'security/jail-race.test.ts'],
   },
   {
-    name: 'links are followed',
+    name: 'symbolic links are followed',
     file: 'sandbox/files/path-jail.ts',
     from: 'const ANYTHING = O_RDONLY | O_NOFOLLOW | O_NONBLOCK;',
     to: 'const ANYTHING = O_RDONLY | O_NONBLOCK;',
     tests: ['unit/sandbox/path-jail.test.ts', 'security/jail-race.test.ts'],
   },
   {
-    name: 'the state of a packaged actor is taken as it comes',
+    name: "a packaged actor's state is not validated",
     file: 'sandbox/run/schema-rules.ts',
     from: "{ at: ['state'], pointer: '/state', schema: state },",
     to: '',
     tests: ['security/module-actors.test.ts', 'integration/actors/module-actors.test.ts'],
   },
   {
-    name: 'an engine that fails permits',
+    name: 'a policy engine failure allows the call',
     file: 'sandbox/policy/policy-check.ts',
     from: 'return refusal(request, `the policy engine failed: ${reasonOf(thrown)}`);',
     to: 'return { ...refusal(request, reasonOf(thrown)), allowed: true };',
     tests: ['unit/sandbox/policy'],
   },
   {
-    name: 'what no policy permits passes the gate',
+    name: 'a call that no policy permits is allowed',
     file: 'sandbox/policy/policy-check.ts',
     from: 'if (!decision.allowed) {',
     to: "if (call.name === '') {",
     tests: ['unit/sandbox/policy', 'security/capability-checks.test.ts'],
   },
   {
-    name: 'an approval is not used up',
+    name: 'an approval can be reused',
     file: 'sandbox/policy/approval.ts',
     from: "if (usedBy !== undefined) return 'used';",
     to: '',
@@ -189,21 +192,21 @@ export const HOLES: readonly Hole[] = [
     tests: ['unit/sandbox/policy'],
   },
   {
-    name: 'any signature is a good one',
+    name: 'signatures are not verified',
     file: 'skills/signing/trusted-signers.ts',
     from: 'known.get(name) ?? isSignatureOf(signature, signer.publicKey, payload())',
     to: 'known.get(name) ?? payload().length > 0',
     tests: ['unit/skills', 'integration/skills'],
   },
   {
-    name: 'a revoked key is believed',
+    name: 'a revoked key is trusted',
     file: 'skills/signing/trusted-signers.ts',
     from: 'if (signer.isRevoked)',
     to: "if (signer.isRevoked && signer.name === '')",
     tests: ['unit/skills', 'integration/skills'],
   },
   {
-    name: 'a halted skill is given to a host',
+    name: 'a halted skill is dispatched to a host',
     file: 'actors/skill/skill-pool-actor.ts',
     from: 'if (halted) return failedWith(halted, invocation);',
     to: '',

@@ -1,9 +1,12 @@
-/** The bugs in membership and ownership that are planted, for the profile `cluster`. */
+/**
+ * Bugs to plant in membership and ownership. They are searched for with the fault profile
+ * `cluster`.
+ */
 import type { Mutant } from './mutant.ts';
 
 const BUGS: readonly Omit<Mutant, 'profile'>[] = [
   {
-    name: 'start: a node works for others before it has read the halt orders',
+    name: 'start: a node accepts delegated work before it has read the halt orders',
     file: 'runtime/cluster/node-cluster.ts',
     from: '#takesWork = false;',
     to: '#takesWork = true;',
@@ -23,9 +26,9 @@ const BUGS: readonly Omit<Mutant, 'profile'>[] = [
     },
   },
   {
-    name: 'drain: what a node says of itself holds for itself a moment later',
+    name: "drain: a node's own view of its advertised facts lags behind",
     file: 'runtime/cluster/node-members.ts',
-    from: '(each.node === self ? { ...each, facts: told } : each)',
+    from: '(each.node === self ? { ...each, facts: advertised } : each)',
     to: '(each)',
   },
   {
@@ -41,93 +44,93 @@ const BUGS: readonly Omit<Mutant, 'profile'>[] = [
     to: 'token.revision >= highest.revision ||',
   },
   {
-    name: 'lease expiry: the holder acts for as long as nobody told it to stop',
+    name: 'lease expiry: the holder keeps acting until it is told to stop',
     file: 'cluster/ownership/lease.ts',
     from: 'return this.remainingMs() > 0;',
     to: "return this.#phase !== 'over';",
   },
   {
-    name: 'lease expiry: a renewal that got no answer counts',
+    name: 'lease expiry: an unanswered renewal counts as successful',
     file: 'cluster/ownership/lease.ts',
     from: "if (written.error.code !== 'JOURNAL_CONFLICT') return this.#retry();",
     to: "if (written.error.code !== 'JOURNAL_CONFLICT') return this.#renewed(sentAtMs, this.#revision);",
   },
   {
-    name: 'lease expiry: others take over early',
+    name: 'lease expiry: other nodes take over early',
     file: 'cluster/ownership/lease-terms.ts',
     from: 'ttlMs * (1 + driftRatio);',
     to: 'ttlMs * 0.5;',
   },
   {
-    name: 'lease expiry: a lease counts as seen when the watch began',
+    name: 'lease expiry: a lease is timed from the start of the watch',
     file: 'cluster/ownership/lease-watch.ts',
     from: 'record: readRecord(value, terms), revision, atMs: nowMs }',
     to: 'record: readRecord(value, terms), revision, atMs: this.#caughtUpAtMs ?? nowMs }',
   },
   {
-    name: 'leases are taken without a compare-and-set',
+    name: 'leases are acquired without a compare-and-set',
     file: 'cluster/ownership/lease.ts',
     from: ': state.update(key, value, over));',
     to: ': state.put(key, value));',
   },
   {
-    name: 'a lease that has run out is given back by its revision',
+    name: 'an expired lease is released by its revision',
     file: 'cluster/ownership/lease.ts',
     from: 'const isOurs = this.isHeld();',
     to: 'const isOurs = true;',
   },
   {
-    name: 'what a forgetful state said before its crash is believed',
+    name: 'entries from before a crash of a non-durable store are trusted',
     file: 'cluster/ownership/lease-watch.ts',
     from: 'if (terms.isStateForgetful) this.#seen.clear();',
     to: '',
   },
   {
-    name: 'a key that is free when the watch begins is taken at once',
+    name: 'a key that is free when the watch starts is acquired immediately',
     file: 'cluster/ownership/lease-watch.ts',
     from: '(terms.isStateForgetful ? takeOverMs(terms.ttlMs, terms) : 0)',
     to: '0',
   },
   {
-    name: 'who took a lease acts before the watch has shown it',
+    name: 'a new holder acts before the watch has confirmed its lease',
     file: 'cluster/ownership/activation.ts',
-    from: 'return isShown && this.#world.round() === round;',
+    from: 'return isConfirmed && this.#context.round() === round;',
     to: 'return true;',
   },
   {
-    name: 'stale directory: keys that were given back stay',
+    name: 'stale directory: released keys are kept',
     file: 'cluster/ownership/lease-watch.ts',
     from: 'this.#seen.delete(change.key);',
     to: '',
   },
   {
-    name: 'stale directory: a watch that was lost is believed',
+    name: 'stale directory: a broken watch is trusted',
     file: 'cluster/ownership/lease-watch.ts',
     from: 'this.#caughtUpAtMs = undefined;\n        this.#round++;',
     to: '',
   },
   {
-    name: 'stale directory: what is not told again stays',
+    name: 'stale directory: keys missing from a new snapshot are kept',
     file: 'cluster/ownership/lease-watch.ts',
-    from: 'if (!this.#told.has(key)) this.#seen.delete(key);',
+    from: 'if (!this.#inSnapshot.has(key)) this.#seen.delete(key);',
     to: ';',
   },
   {
-    name: 'stale directory: a client keeps a route that led nowhere',
+    name: 'stale directory: a client keeps a route that failed',
     file: 'chaos/workloads/key-client.ts',
     from: '      this.#routes.delete(key);\n',
     to: '',
   },
   {
-    name: 'hand-over: a key is given back before its copy has ended',
+    name: 'hand-over: a key is released before its activation has stopped',
     file: 'cluster/ownership/activation.ts',
     from: 'await deactivate().catch(',
     to: 'void deactivate().catch(',
   },
   {
-    name: 'hand-over: a key stays with whom nobody prefers',
+    name: 'hand-over: a key stays on a node that is no longer preferred',
     file: 'cluster/ownership/activation.ts',
-    from: 'this.#end(`${preferred} is to have it`);',
+    from: 'this.#end(`the key is being handed over to ${preferred}`);',
     to: '',
   },
   {
@@ -137,39 +140,39 @@ const BUGS: readonly Omit<Mutant, 'profile'>[] = [
     to: '.map((candidate, at) => ({ candidate, score: score(`${key}${at}`, candidate) }))',
   },
   {
-    name: 'refutation: a member that is suspected says nothing',
+    name: 'refutation: a suspected member does not refute',
     file: 'cluster/membership/membership.ts',
-    from: 'this.#raise(claim.incarnation, this.#own.facts);',
+    from: 'this.#bumpIncarnation(claim.incarnation, this.#own.facts);',
     to: '',
   },
   {
-    name: 'refutation: the incarnation is not raised',
+    name: 'refutation: the incarnation is not incremented',
     file: 'cluster/membership/membership.ts',
     from: 'Math.max(above, this.#own.incarnation) + 1;',
     to: 'Math.max(above, this.#own.incarnation);',
   },
   {
-    name: 'older reports count',
+    name: 'outdated membership reports are accepted',
     file: 'cluster/membership/member.ts',
     from: 'return report.incarnation > known.incarnation;',
     to: 'return true;',
   },
   {
-    name: 'a suspicion never ends',
+    name: 'a suspicion never times out',
     file: 'cluster/membership/suspicion.ts',
-    from: 'return this.#startMs + suspicionMs(this.#limits, this.#voices.size - 1);',
+    from: 'return this.#startMs + suspicionMs(this.#limits, this.#suspecters.size - 1);',
     to: 'return Number.POSITIVE_INFINITY;',
   },
   {
-    name: 'the dead are never suspected',
+    name: 'failed members are never suspected',
     file: 'cluster/membership/membership.ts',
     from: 'if (!known || isGone(known.report)) return;\n    const { incarnation',
     to: "if (known?.report.status !== 'suspect') return;\n    const { incarnation",
   },
   {
-    name: 'who was declared dead is not told so when it says hello',
+    name: 'a member that was declared dead is not notified when it sends a hello',
     file: 'cluster/membership/membership.ts',
-    from: "return this.#greeting.isMourner(count) ? 'meet' : 'none';",
+    from: "return this.#discovery.shouldNotifyDead(count) ? 'meet' : 'none';",
     to: "return 'none';",
   },
 ];

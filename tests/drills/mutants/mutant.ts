@@ -1,12 +1,12 @@
-/** A bug that is planted on purpose. */
+/** A deliberately planted bug. */
 export interface Mutant {
   readonly name: string;
   readonly file: string;
-  /** Stands exactly once in the file. */
+  /** The text to replace. It must occur exactly once in the file. */
   readonly from: string;
   readonly to: string;
-  /** A step out of order: what was taken away is done before this line instead, which stands once. */
+  /** Reorders a step: `step` is inserted ahead of `before`, which must occur exactly once. */
   readonly early?: { readonly step: string; readonly before: string };
-  /** Of the simulator; default: none. */
+  /** The simulator's fault profile, if the bug needs a specific one. */
   readonly profile?: string;
 }

@@ -1,12 +1,12 @@
-/** The bugs in virtual actors that are planted, for the profile `cluster`. */
+/** Bugs to plant in virtual actors. They are searched for with the fault profile `cluster`. */
 import type { Mutant } from './mutant.ts';
 
 const BUGS: readonly Omit<Mutant, 'profile'>[] = [
   {
     name: 'virtual actors: a change is acknowledged before it is written',
     file: 'cluster/virtual/live-actor.ts',
-    from: 'const written = await store.write({ state: image.value.state, reminders });\n    if (!written.ok) return this.#notWritten(written);',
-    to: 'const written = success(undefined);\n    void store.write({ state: image.value.state, reminders });',
+    from: 'const written = await store.write({ state: snapshot.value.state, reminders });\n    if (!written.ok) return this.#notWritten(written);',
+    to: 'const written = success(undefined);\n    void store.write({ state: snapshot.value.state, reminders });',
   },
   {
     name: 'virtual actors: a stale route is not looked up again',
@@ -15,13 +15,13 @@ const BUGS: readonly Omit<Mutant, 'profile'>[] = [
     to: 'if (tries >= 1 ||',
   },
   {
-    name: 'virtual actors: a message that may have been run is sent again',
+    name: 'virtual actors: a message that may have been processed is resent',
     file: 'cluster/virtual/router.ts',
     from: "if (answer.kind === 'unknown') return unknown(answer.error);",
     to: "if (answer.kind === 'unknown') search.avoided.add(node);",
   },
   {
-    name: 'virtual actors: the hand-over does not work off the mailbox',
+    name: 'virtual actors: a hand-over does not drain the mailbox',
     file: 'cluster/virtual/live-actor.ts',
     from: "{ kind: 'stop', mode: 'drain', reason }",
     to: "{ kind: 'stop', mode: 'now', reason }",
@@ -33,22 +33,22 @@ const BUGS: readonly Omit<Mutant, 'profile'>[] = [
     to: 'const state = definition.initial(key);\n    const { reminders } = store.record;',
   },
   {
-    name: 'virtual actors: a turn that failed is kept',
+    name: 'virtual actors: the changes of a failed turn are kept',
     file: 'cluster/virtual/live-actor.ts',
     from: 'turn.end();\n      this.#restore();',
     to: 'turn.end();',
   },
   {
-    name: 'virtual actors: nobody cares for the reminders of an actor that is away',
+    name: 'virtual actors: reminders of an inactive actor never fire',
     file: 'cluster/virtual/actor-type-host.ts',
     from: 'if (rank >= 0 && nowMs - atMs >= rank * patienceMs) this.#claim(key);',
     to: 'void rank;\n      void patienceMs;\n      void atMs;',
   },
   {
-    name: 'hand-over: who closes in the middle of taking a key leaves its lease standing',
+    name: 'hand-over: closing while a key is being acquired leaks its lease',
     file: 'cluster/ownership/activation.ts',
-    from: 'if (this.#world.round() !== round) return resolve(false);',
-    to: 'if (this.#isClosed || this.#world.round() !== round) return resolve(false);',
+    from: 'if (this.#context.round() !== round) return resolve(false);',
+    to: 'if (this.#isClosed || this.#context.round() !== round) return resolve(false);',
   },
 ];
 

@@ -1,11 +1,11 @@
-/** What each check of the network is given. */
+/** The context that each network check receives. */
 import type { Finding } from './finding.ts';
 import type { Topology } from './topology.ts';
 
 export interface CheckContext {
   readonly network: Topology;
   readonly cuts: number;
-  /** Starts of three fresh nodes, of each kind. */
+  /** The number of cold starts of three nodes per link type. */
   readonly rounds: number;
   readonly seed: string;
   readonly report: (finding: Finding) => void;

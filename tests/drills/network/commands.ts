@@ -1,23 +1,29 @@
-/** What a test says to a machine, and what it hears. */
+/** The commands that a check sends to a machine, and the machine's reports. */
 export type Command = { readonly id: number } & Wish;
 
 export type Wish =
   | { readonly do: 'report' }
-  /** Numbered tells and asks to these nodes, from now on, until `rest`. */
+  /** Starts sending numbered tells and asks to these nodes, until `rest`. */
   | { readonly do: 'exchange'; readonly peers: readonly string[] }
   | { readonly do: 'rest' }
-  /** When each of them was first heard with something that it sent after this moment. */
+  /** Returns when the first message sent after `sinceMs` arrived from each peer. */
   | { readonly do: 'heard-since'; readonly sinceMs: number; readonly peers: readonly string[] }
-  /** How many of these asks of a node were run here. */
+  /** Returns how many of these asks from a node were processed here. */
   | { readonly do: 'has-run'; readonly from: string; readonly numbers: readonly number[] }
-  /** Runs and shared writes, from now on, until it is off; what was acknowledged is looked for by `audit`. */
+  /**
+   * Turns the load of runs and shared writes on or off. `audit` later verifies what was
+   * acknowledged.
+   */
   | { readonly do: 'load'; readonly isOn: boolean }
   | { readonly do: 'load-report' }
   | { readonly do: 'audit' }
   | { readonly do: 'ask'; readonly peer: string; readonly n: number };
 
 export interface Received {
-  /** Tells that came in order, the last number, and how many came again or were left out. */
+  /**
+   * The number of tells received, the last sequence number, and the numbers of duplicate and
+   * missing tells.
+   */
   readonly count: number;
   readonly last: number;
   readonly repeated: number;
@@ -44,15 +50,15 @@ export interface MachineReport {
 }
 
 export interface LoadReport {
-  /** Acknowledged, and how long each took. */
+  /** The number of acknowledged runs, and the duration of each. */
   readonly runs: number;
   readonly runTimesMs: readonly number[];
   readonly failedRuns: Readonly<Record<string, number>>;
-  /** Acknowledged; refused for certain; neither. */
+  /** The numbers of writes that were acknowledged, definitely rejected, and of unknown outcome. */
   readonly written: number;
   readonly refusedWrites: number;
   readonly unknownWrites: number;
-  /** When a write was acknowledged for the first time after one was refused. */
+  /** When the first write was acknowledged after a failed one. */
   readonly resumedMs: number;
   readonly inFlight: number;
 }
@@ -61,6 +67,6 @@ export interface Audit {
   readonly lostRuns: number;
   readonly repeatedRuns: number;
   readonly lostWrites: number;
-  /** Refused for certain, and there. */
+  /** Writes that were definitely rejected but are in the store. */
   readonly ghostWrites: number;
 }

@@ -1,4 +1,7 @@
-/** Cables are cut and mended, one after the other, while everybody sends to everybody: how long until all is as before? */
+/**
+ * Cuts and restores links one at a time while all nodes exchange messages, and measures the
+ * recovery time.
+ */
 import { seededRandom } from '../../../chaos/environment/index.ts';
 import type { CheckContext } from './check.ts';
 import { begin, judgeDelivery, othersOf } from './exchange.ts';
@@ -9,7 +12,7 @@ import { type Cable, type Direction, MACHINES } from './topology.ts';
 
 const LONG_MS = 10_000;
 const SHORT_MS = { min: 300, max: 3_000 } as const;
-/** Every so many cuts a long one. */
+/** Every tenth cut is a long one. */
 const LONG_EVERY = 10;
 const CABLES: readonly Cable[] = ['a1', 'a2', 'b1', 'a', 'b'];
 const DIRECTIONS: readonly Direction[] = ['both', 'out', 'in'];
@@ -17,7 +20,10 @@ const RECOVERY_MS = 60_000;
 
 interface Recovery {
   readonly lengthMs: number;
-  /** From the mending until every machine has heard something new of every other; until all think that all are alive. */
+  /**
+   * The time from restoring the link until every machine has received a new message from every
+   * other, and until all see each other as alive.
+   */
   readonly heardMs: number;
   readonly agreedMs: number;
 }
@@ -27,7 +33,7 @@ export async function cuts(context: CheckContext): Promise<void> {
   const random = seededRandom(`cuts ${seed}`);
   const some = <T>(list: readonly T[]): T => list[Math.floor(random.next() * list.length)] as T;
   const machines = await startMachines(network, MACHINES, { cluster: 'cuts' });
-  await until('all see all', () => allSeeAll(machines));
+  await until('all nodes see each other', () => allSeeAll(machines));
   await begin(machines);
   const recoveries: Recovery[] = [];
   for (let at = 1; at <= wanted; at++) {
@@ -41,11 +47,11 @@ export async function cuts(context: CheckContext): Promise<void> {
     const recovery = await recovered(machines, lengthMs);
     recoveries.push(recovery);
     progress(
-      `cut ${at}/${wanted}: ${cable} ${direction} for ${Math.round(lengthMs)} ms, heard after ${Math.round(recovery.heardMs)} ms, agreed after ${Math.round(recovery.agreedMs)} ms`,
+      `cut ${at}/${wanted}: ${cable} ${direction} for ${Math.round(lengthMs)} ms, messages resumed after ${Math.round(recovery.heardMs)} ms, membership converged after ${Math.round(recovery.agreedMs)} ms`,
     );
   }
   const rows = findings('cuts', report);
-  rows.atLeast('recovered without anybody doing anything', recoveries.length, 'cuts', wanted);
+  rows.atLeast('recovered without intervention', recoveries.length, 'cuts', wanted);
   for (const [name, chosen] of [
     [
       `cuts of ${SHORT_MS.min} to ${SHORT_MS.max} ms`,
@@ -59,15 +65,15 @@ export async function cuts(context: CheckContext): Promise<void> {
     rows.atMost(`${name}: messages flow again, p50`, percentileOf(heard, 0.5), 'ms');
     rows.atMost(`${name}: messages flow again, p95`, percentileOf(heard, 0.95), 'ms', 3_000);
     rows.atMost(`${name}: messages flow again, max`, Math.max(...heard), 'ms', 10_000);
-    rows.atMost(`${name}: all think that all are alive, p50`, percentileOf(agreed, 0.5), 'ms');
-    rows.atMost(`${name}: all think that all are alive, p95`, percentileOf(agreed, 0.95), 'ms');
-    rows.atMost(`${name}: all think that all are alive, max`, Math.max(...agreed), 'ms', 10_000);
+    rows.atMost(`${name}: membership converges, p50`, percentileOf(agreed, 0.5), 'ms');
+    rows.atMost(`${name}: membership converges, p95`, percentileOf(agreed, 0.95), 'ms');
+    rows.atMost(`${name}: membership converges, max`, Math.max(...agreed), 'ms', 10_000);
   }
   await judgeDelivery(machines, rows);
   for (const machine of machines) await machine.end();
 }
 
-/** Waits until all is as before the cut. */
+/** Waits until messages flow and membership has converged. */
 async function recovered(machines: readonly Machine[], lengthMs: number): Promise<Recovery> {
   const healedMs = nowMs();
   const heard = machines.map(async (machine) => {
@@ -76,7 +82,7 @@ async function recovered(machines: readonly Machine[], lengthMs: number): Promis
     return Math.max(...Object.values(await machine.say<Record<string, number>>(wish)));
   });
   const heardMs = Math.max(...(await Promise.all(heard))) - healedMs;
-  await until('all think that all are alive', () => allSeeAll(machines), RECOVERY_MS);
+  await until('membership converges', () => allSeeAll(machines), RECOVERY_MS);
   const agreedMs = Math.max(0, lastSeenMs(machines) - healedMs);
   return { lengthMs, heardMs, agreedMs };
 }

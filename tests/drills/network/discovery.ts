@@ -1,4 +1,7 @@
-/** Three fresh nodes behind two NATs find each other: near the rendezvous, and far from it on a bad line. */
+/**
+ * Measures how fast three new nodes behind two NATs discover each other, on a fast link and on a
+ * slow, lossy one.
+ */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { CheckContext } from './check.ts';
@@ -29,14 +32,14 @@ export async function discovery(
     ['', near],
     [`, ${line}`, far],
   ] as const) {
-    rows.atMost(`process start to all see all, p50${where}`, percentileOf(start, 0.5), 'ms');
+    rows.atMost(`process start to full membership, p50${where}`, percentileOf(start, 0.5), 'ms');
     rows.atMost(
-      `process start to all see all, p95${where}`,
+      `process start to full membership, p95${where}`,
       percentileOf(start, 0.95),
       'ms',
       GOAL_MS,
     );
-    rows.atMost(`last one joined to all see all, p95${where}`, percentileOf(joined, 0.95), 'ms');
+    rows.atMost(`last join to full membership, p95${where}`, percentileOf(joined, 0.95), 'ms');
   }
   rows.atLeast('packets that router A translated', network.translated('a'), 'packets', 1);
   rows.atLeast('packets that router B translated', network.translated('b'), 'packets', 1);
@@ -49,14 +52,15 @@ export async function discovery(
         cluster: `${where}-${round}`,
         at,
       });
-      await until('all see all', () => allSeeAll(machines), 60_000);
+      await until('all nodes see each other', () => allSeeAll(machines), 60_000);
       const seenMs = lastSeenMs(machines);
       const took = seenMs - Math.min(...machines.map(({ times }) => times.startedMs));
       start.push(took);
       joined.push(Math.max(0, seenMs - Math.max(...machines.map(({ times }) => times.joinedMs))));
       progress(`discovery ${where} ${round}/${rounds}: ${Math.round(took)} ms`);
       for (const machine of machines) await machine.end();
-      // Each round is a cluster of its own, for which the server sets room aside.
+      // Each round is a new cluster for which the server reserves storage, so the server is reset
+      // periodically.
       if (round % ROUNDS_OF_SERVER > 0) continue;
       await rendezvous.kill();
       rmSync(join(network.folder, 'jetstream'), { recursive: true, force: true });

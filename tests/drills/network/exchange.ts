@@ -1,4 +1,7 @@
-/** Work goes between all machines, each on the way that is there for it: direct inside a home, by NATS between homes. */
+/**
+ * Checks that all machines exchange messages over the right path: direct within a LAN, and through
+ * NATS between LANs.
+ */
 import type { CheckContext } from './check.ts';
 import type { MachineReport } from './commands.ts';
 import { findings } from './finding.ts';
@@ -11,28 +14,28 @@ const SEND_MS = 3_000;
 
 export async function exchange({ network, report, progress }: CheckContext): Promise<void> {
   const machines = await startMachines(network, MACHINES, { cluster: 'exchange' });
-  await until('all see all', () => allSeeAll(machines));
+  await until('all nodes see each other', () => allSeeAll(machines));
   const rows = findings('exchange', report);
   let answered = 0;
   for (const [from, to] of pairsOf(machines)) {
     const answer = await from.say({ do: 'ask', peer: to.id(), n: 1_000_000 });
     if (answer === 1_000_000) answered++;
   }
-  rows.atLeast('asks answered, each machine to each other', answered, 'of 6', 6);
+  rows.atLeast('asks answered, for each pair of machines', answered, 'of 6', 6);
   await begin(machines);
   await sleep(SEND_MS);
   const isDirect = async () =>
     [...(await reportsOf(machines)).entries()].every(([machine, { links }]) =>
       links.every(({ to, path }) => path === wanted(machines, machine, to)),
     );
-  await until('links take their ways', isDirect, DIRECT_MS).catch(() => undefined);
+  await until('every link uses its expected path', isDirect, DIRECT_MS).catch(() => undefined);
   for (const [machine, { links }] of await reportsOf(machines)) {
     for (const { to, path, from } of links) {
       const other = machines.find(({ id }) => to.startsWith(`${id()}/`));
       const goal = wanted(machines, machine, to);
       const what = `link ${machine.name}/${from} to ${other?.name ?? to}`;
       progress(`${what}: ${path}`);
-      rows.holds(what, path === goal, `${path}, wanted ${goal}`);
+      rows.holds(what, path === goal, `${path}, expected ${goal}`);
     }
   }
   await judgeDelivery(machines, rows);
@@ -50,7 +53,7 @@ export const othersOf = (machines: readonly Machine[], machine: Machine): readon
 export const pairsOf = (machines: readonly Machine[]): readonly (readonly [Machine, Machine])[] =>
   machines.flatMap((from) => othersOf(machines, from).map((to) => [from, to] as const));
 
-/** Numbered tells and asks between all of them. */
+/** Starts numbered tells and asks between all machines. */
 export async function begin(machines: readonly Machine[]): Promise<void> {
   for (const machine of machines) {
     const peers = othersOf(machines, machine).map(({ id }) => id());
@@ -69,8 +72,9 @@ async function reportsOf(
 const SETTLE_MS = 30_000;
 
 /**
- * Stops the sending, waits for what is on its way, and compares both sides: nothing twice, nothing lost without a word.
- * `mayLose`: links that ended with a word in the log; without one nothing may be lost.
+ * Stops sending, waits for messages in flight, and checks that none was duplicated or silently
+ * lost. `mayLose` is the number of links whose closure was logged. If it is 0, no message may be
+ * lost.
  */
 export async function judgeDelivery(
   machines: readonly Machine[],
@@ -89,7 +93,7 @@ export async function judgeDelivery(
       return last === sent?.sent && settled === sent.asked;
     });
   };
-  await until('all that was sent has come', isSettled, SETTLE_MS).catch(() => undefined);
+  await until('every sent message has arrived', isSettled, SETTLE_MS).catch(() => undefined);
   const reports = await reportsOf(machines);
   for (const [from, to] of pairsOf(machines)) {
     const sent = reports.get(from)?.sent[to.id()];
@@ -109,12 +113,12 @@ export async function judgeDelivery(
   rows.atLeast('tells accepted', sums.sent, 'messages', 1);
   rows.atMost('tells refused, with an error to the sender', sums.refused, 'messages');
   rows.atMost('dead letters', deadLetters, 'messages');
-  rows.atMost('links that ended, with a word in the log', mayLose, 'links');
-  const lost = 'tells that were accepted and did not come';
+  rows.atMost('links whose closure was logged', mayLose, 'links');
+  const lost = 'tells accepted but not delivered';
   if (mayLose === 0) rows.atMost(lost, sums.lost, 'messages', 0);
-  else rows.atMost(`${lost}, of links that ended`, sums.lost, 'messages');
-  rows.atMost('tells that came again, or out of order', sums.repeated, 'messages', 0);
+  else rows.atMost(`${lost}, on closed links`, sums.lost, 'messages');
+  rows.atMost('tells duplicated or out of order', sums.repeated, 'messages', 0);
   for (const [kind, count] of Object.entries(answers)) rows.atMost(`asks: ${kind}`, count, 'asks');
-  rows.atMost('asks that were run twice', sums.askedTwice, 'asks', 0);
-  rows.atMost('asks told as not delivered that were run', sums.ranUndelivered, 'asks', 0);
+  rows.atMost('asks processed twice', sums.askedTwice, 'asks', 0);
+  rows.atMost('asks reported as not delivered but processed', sums.ranUndelivered, 'asks', 0);
 }

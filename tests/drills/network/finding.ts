@@ -1,4 +1,4 @@
-/** What a check has found: a row of the table, and of the JSON. */
+/** One result of a check: a table row or a JSON line. */
 export interface Finding {
   readonly check: string;
   readonly what: string;
@@ -10,10 +10,10 @@ export interface Finding {
 
 type Report = (finding: Finding) => void;
 
-/** Rows of one check. */
+/** Returns functions that report the findings of one check. */
 export function findings(check: string, report: Report) {
   return {
-    /** A figure that has a limit, or is only told. */
+    /** Reports a measurement. Without `most`, it is informational. */
     atMost: (what: string, found: number, unit: string, most?: number): void =>
       report({
         check,
@@ -25,7 +25,7 @@ export function findings(check: string, report: Report) {
       }),
     atLeast: (what: string, found: number, unit: string, least: number): void =>
       report({ check, what, found, unit, goal: `>= ${least}`, isMet: found >= least }),
-    /** Something that holds or does not, with the words for what was found. */
+    /** Reports whether a condition holds, with a description of what was found. */
     holds: (what: string, isMet: boolean, found: string): void =>
       report({ check, what, found, unit: '', goal: 'holds', isMet }),
   };

@@ -1,4 +1,7 @@
-/** What came to a machine from each other one: how much, in which order, how often, and when first after a given moment. */
+/**
+ * Tracks the messages that a machine received from each peer: their count, order, duplicates and
+ * arrival times.
+ */
 import type { Received } from './commands.ts';
 import { nowMs } from './now.ts';
 
@@ -37,7 +40,7 @@ export class Ledger {
     }
   }
 
-  /** @returns the number, as proof that it was run */
+  /** @returns the number, as proof that the ask was processed */
   worked(from: string, n: number): number {
     const account = this.#of(from);
     if (account.worked.has(n)) account.workedTwice++;
@@ -49,7 +52,7 @@ export class Ledger {
     return this.#of(from).worked.has(n);
   }
 
-  /** Settles when all have been heard with something that they sent after `sinceMs`. */
+  /** Resolves when a message sent after `sinceMs` has arrived from every peer. */
   heardSince(sinceMs: number, peers: readonly string[]): Promise<Readonly<Record<string, number>>> {
     return new Promise((settle) => {
       this.#waits.add({ sinceMs, open: new Set(peers), heardMs: {}, settle });

@@ -1,4 +1,6 @@
-/** The durable load of one machine: runs that its journal acknowledges, and writes to the state that all nodes share. */
+/**
+ * Generates durable load on one machine: journaled runs and writes to the cluster's shared state.
+ */
 
 import type { RunId, SharedState } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
@@ -73,7 +75,7 @@ export class Load {
     };
   }
 
-  /** Looks for everything that was acknowledged, and for what was said not to have happened. */
+  /** Verifies that everything acknowledged exists, and that no rejected write does. */
   async audit(): Promise<Audit> {
     let lostRuns = 0;
     let repeatedRuns = 0;
@@ -104,7 +106,7 @@ export class Load {
     else this.#failedRuns[outcome.error.code] = (this.#failedRuns[outcome.error.code] ?? 0) + 1;
   }
 
-  /** Each write makes a key of its own: a second effect of it would be a conflict. */
+  /** Each write creates a new key, so applying it twice would cause a conflict. */
   async #write(): Promise<void> {
     this.#inFlight++;
     const key = `${this.#node.id}.${++this.#wrote}`;

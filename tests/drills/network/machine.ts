@@ -1,10 +1,11 @@
 /**
- * One machine of the test network: a whole node with a courier that numbers what it sends and looks at what it gets. Takes a
- * command a line on standard input, answers each by a line on standard output, and ends when its input does.
+ * One machine of the test network: a full node with a courier actor that numbers the messages it
+ * sends and checks those it receives. It reads one command per line from stdin, answers on stdout,
+ * and exits when stdin closes.
  *
  *     node tests/drills/network/machine.ts NATS_URL LAN_ADDRESS DATA_DIR [CLUSTER]
  *
- * Times are of CLOCK_MONOTONIC, which all namespaces of one kernel share.
+ * Times come from CLOCK_MONOTONIC, which all namespaces of a kernel share.
  */
 import { dirname } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -20,10 +21,10 @@ const [, , natsUrl = '', directHost = '', dataDir = '', cluster = 'network'] = p
 const TELL_EVERY_MS = 40;
 const ASK_EVERY_MS = 250;
 const ASK_TIMEOUT_MS = 1_000;
-/** IDs of asks that were certainly not run, kept to be checked at the other end. */
+/** The most IDs of undelivered asks that are kept for checking at the receiver. */
 const UNDELIVERED_MAX = 1_000;
 
-/** All machines have one, as operators would copy it. */
+/** All machines share one member keys file, as if an operator had copied it. */
 const memberKeysFile = enlist(dataDir, dirname(dirname(dataDir)));
 const say = (line: object): boolean => process.stdout.write(`${JSON.stringify(line)}\n`);
 const startedMs = nowMs();

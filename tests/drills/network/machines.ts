@@ -1,4 +1,7 @@
-/** The programs of the test network: the nats-server at the rendezvous, and a node on each machine. */
+/**
+ * Starts the processes of the test network: the nats-server at the rendezvous, and a node on each
+ * machine.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
@@ -13,7 +16,7 @@ const SLOW_RELAY = fileURLToPath(new URL('./slow-relay.ts', import.meta.url));
 const NODE = [process.execPath, '--disable-warning=ExperimentalWarning'] as const;
 const ANSWER_MS = 60_000;
 
-/** What one node said of another, when. */
+/** A member status change that a node logged. */
 export interface Seen {
   readonly node: string;
   readonly status: string;
@@ -23,13 +26,13 @@ export interface Seen {
 export interface Machine {
   readonly name: MachineName;
   readonly id: () => string;
-  /** Spawned, connected and a member, ready. */
+  /** When the process was spawned, joined the cluster, and became ready. */
   readonly times: { startedMs: number; joinedMs: number; readyMs: number };
-  /** Everything that it saw of others, in order. */
+  /** Every member status change that the node logged, in order. */
   readonly seen: readonly Seen[];
-  /** What it thinks of every other node it ever heard of. */
+  /** The node's current status for every member that it has seen. */
   readonly view: () => ReadonlyMap<string, string>;
-  /** Warnings of its log, but those of members. */
+  /** The node's other log lines. */
   readonly warnings: readonly string[];
   readonly say: <T = unknown>(wish: Wish) => Promise<T>;
   readonly report: () => Promise<MachineReport>;
@@ -38,7 +41,7 @@ export interface Machine {
 
 const children = new Set<ChildProcess>();
 
-/** For the end of the test, however it ends. */
+/** Kills every process that was started here. */
 export function endAll(): void {
   for (const child of children) child.kill('SIGKILL');
 }
@@ -47,7 +50,7 @@ function start(args: readonly string[], stderr: 'pipe' | 'ignore'): ChildProcess
   const child = spawn('ip', args, { stdio: ['pipe', 'pipe', stderr] });
   children.add(child);
   child.once('exit', () => children.delete(child));
-  // Whoever is killed with a command on its way.
+  // A process may be killed while a command is being written to it.
   child.stdin?.on('error', () => undefined);
   return child;
 }
@@ -59,7 +62,11 @@ async function end(child: ChildProcess): Promise<void> {
   await exited;
 }
 
-/** With JetStream in the network's folder, so that the next one finds what this one had. @returns what ends it, with `kill -9` */
+/**
+ * Starts the nats-server. JetStream stores its data in the network's folder, so it survives a
+ * restart.
+ * @returns a function that kills the server with SIGKILL
+ */
 export async function startRendezvous(network: Topology): Promise<() => Promise<void>> {
   const store = ['-js', '-sd', join(network.folder, 'jetstream')];
   const address = ['-a', RENDEZVOUS.host, '-p', String(RENDEZVOUS.port)];
@@ -76,7 +83,10 @@ export async function startRendezvous(network: Topology): Promise<() => Promise<
   return () => end(child);
 }
 
-/** Between each home and the rendezvous, a way that takes so long. @returns what ends both */
+/**
+ * Starts a delaying relay between each LAN and the rendezvous, and returns a function that stops
+ * both.
+ */
 export async function startRelays(
   network: Topology,
   delayMs: number,
@@ -93,7 +103,7 @@ export async function startRelays(
 
 let lives = 0;
 
-/** A node with a fresh data folder. The promise `ready` of it is awaited by the caller through `times.readyMs`. */
+/** Starts a node with a new data directory. `times.readyMs` is set once it is ready. */
 export function startMachine(
   network: Topology,
   name: MachineName,
@@ -131,14 +141,19 @@ export function startMachine(
     } else warnings.push(line.slice(0, 300));
   });
   child.once('exit', (code) => {
-    failed ??= `${name} ended with exit code ${code}`;
+    failed ??= `${name} exited with code ${code}`;
   });
 
   const say = <T>(wish: Wish): Promise<T> =>
     new Promise((resolve, reject) => {
       const commandId = ++asked;
       const timer = setTimeout(
-        () => reject(new Error(`${name} did not answer ${wish.do}: ${failed ?? 'it runs'}`)),
+        () =>
+          reject(
+            new Error(
+              `${name} did not answer ${wish.do}: ${failed ?? 'the process is still running'}`,
+            ),
+          ),
         ANSWER_MS,
       );
       answers.set(commandId, (answer) => {
@@ -173,13 +188,13 @@ export async function startMachines(
   return machines;
 }
 
-/** Whether each of them thinks that all others are alive, and knows of nobody else alive. */
+/** Returns whether every machine sees every other as alive. */
 export const allSeeAll = (machines: readonly Machine[]): boolean =>
   machines.every(({ name, view }) =>
     machines.every((other) => other.name === name || view().get(other.id()) === 'alive'),
   );
 
-/** When the last of them last changed its mind about one of the others. */
+/** Returns the time of the latest member status change on any machine. */
 export const lastSeenMs = (machines: readonly Machine[]): number =>
   Math.max(...machines.flatMap(({ seen }) => seen.map(({ atMs }) => atMs)));
 

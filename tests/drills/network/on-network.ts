@@ -1,4 +1,4 @@
-/** Runs checks on a network of its own that is taken away however they end, and says what they found. */
+/** Runs checks on a private network, prints their findings, and always removes the network. */
 import os from 'node:os';
 import type { CheckContext } from './check.ts';
 import { type Finding, tableOf } from './finding.ts';
@@ -17,7 +17,7 @@ const EXIT = { failed: 1, interrupted: 130, cannotRun: 3 } as const;
 
 export const progress = (line: string): boolean => process.stderr.write(`${line}\n`);
 
-/** Ends the process: 0 when everything was found as wanted. */
+/** Exits the process, with 0 if every finding met its target. */
 export async function onNetwork(
   { isJson, ...options }: Options,
   checks: readonly (readonly [name: string, check: Check])[],
@@ -54,7 +54,7 @@ export async function onNetwork(
       const found = thrown instanceof Error ? thrown.message : String(thrown);
       report({
         check: name,
-        what: 'came to its end',
+        what: 'ran to completion',
         found,
         unit: '',
         goal: 'holds',
@@ -66,6 +66,6 @@ export async function onNetwork(
   if (!isJson) process.stdout.write(`\n${tableOf(rows)}\n`);
   const failed = rows.filter(({ isMet }) => !isMet).length;
   const load = os.loadavg()[0]?.toFixed(1);
-  progress(`${rows.length} findings, ${failed} not as wanted; load of the machine ${load}`);
+  progress(`${rows.length} findings, ${failed} failed; load average ${load}`);
   process.exit(failed > 0 || rows.length === 0 ? EXIT.failed : 0);
 }

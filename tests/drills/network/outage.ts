@@ -1,6 +1,6 @@
 /**
- * The rendezvous is killed under load and comes back after a while: what goes on without it, what waits, what is refused, and
- * whether anything that was acknowledged is lost or done twice.
+ * Kills the rendezvous server under load and restarts it later. Reports what continues, waits or is
+ * rejected, and checks that nothing acknowledged is lost or duplicated.
  */
 
 import type { CheckContext } from './check.ts';
@@ -19,7 +19,7 @@ const WAIT_MS = 60_000;
 
 export interface OutageContext extends CheckContext {
   readonly outageMs: number;
-  /** Ends the nats-server, and starts the next on what the last one kept. */
+  /** `kill` stops the nats-server, and `restart` starts a new one on the same data. */
   readonly kill: () => Promise<void>;
   readonly restart: () => Promise<void>;
 }
@@ -28,22 +28,22 @@ export async function outage(context: OutageContext): Promise<void> {
   const { network, report, progress, outageMs } = context;
   const rows = findings('outage', report);
   const machines = await startMachines(network, MACHINES, { cluster: 'outage' });
-  await until('all see all', () => allSeeAll(machines));
+  await until('all nodes see each other', () => allSeeAll(machines));
   await Promise.all(machines.map((machine) => machine.say({ do: 'load', isOn: true })));
   await begin(machines);
   await sleep(BEFORE_MS);
   const before = await Promise.all(machines.map(loadOf));
 
-  progress(`the nats-server is killed for ${outageMs} ms`);
+  progress(`killing the nats-server for ${outageMs} ms`);
   const killedMs = nowMs();
   await context.kill();
   const areConnected = async (is: boolean): Promise<boolean> => {
     const all = await Promise.all(machines.map((machine) => machine.report()));
     return all.every(({ isConnected }) => isConnected === is);
   };
-  await until('every node says that it is not connected', () => areConnected(false));
+  await until('every node reports that it is disconnected', () => areConnected(false));
   rows.atMost(
-    'every status says that it is not connected, after',
+    'every node reports that it is disconnected after',
     nowMs() - killedMs,
     'ms',
     TRUTH_MS,
@@ -52,37 +52,37 @@ export async function outage(context: OutageContext): Promise<void> {
   const during = await Promise.all(machines.map(loadOf));
   const inOutage = await Promise.all(machines.map((machine) => machine.report()));
   rows.holds(
-    'no status says anything else while it lasts',
+    'no node reports a connection during the outage',
     !inOutage.some(({ isConnected }) => isConnected),
-    'looked at its end',
+    'checked at the end of the outage',
   );
   sayDuring(machines, { before, during, inOutage, outageMs });
 
   const backMs = nowMs();
   await context.restart();
-  progress('the nats-server is back');
+  progress('the nats-server has restarted');
   const heard = machines.map((machine) => {
     const peers = othersOf(machines, machine).map(({ id }) => id());
     return machine.say<Record<string, number>>({ do: 'heard-since', sinceMs: nowMs(), peers });
   });
   const heardMs = Math.max(...(await Promise.all(heard)).flatMap((each) => Object.values(each)));
-  rows.atMost('messages flow between all again, after', heardMs - backMs, 'ms', STEADY_MS);
-  await until('every node says that it is connected', () => areConnected(true), WAIT_MS);
-  rows.atMost('every status says that it is connected, after', nowMs() - backMs, 'ms', STEADY_MS);
+  rows.atMost('messages flow between all nodes again after', heardMs - backMs, 'ms', STEADY_MS);
+  await until('every node reports that it is connected', () => areConnected(true), WAIT_MS);
+  rows.atMost('every node reports that it is connected after', nowMs() - backMs, 'ms', STEADY_MS);
   const firstWrites = async (): Promise<readonly number[]> =>
     (await Promise.all(machines.map(loadOf))).map(({ resumedMs }) => resumedMs);
   const wroteAgain = async () => (await firstWrites()).every((atMs) => atMs > backMs);
-  await until('shared writes go on', wroteAgain, WAIT_MS);
+  await until('shared writes resume', wroteAgain, WAIT_MS);
   const wrote = await firstWrites();
   rows.atMost(
-    'shared writes are acknowledged again, after',
+    'shared writes are acknowledged again after',
     Math.max(...wrote) - backMs,
     'ms',
     STEADY_MS,
   );
-  await until('all see all', () => allSeeAll(machines), WAIT_MS);
+  await until('all nodes see each other', () => allSeeAll(machines), WAIT_MS);
   rows.atMost(
-    'all think that all are alive, after',
+    'membership converges after',
     Math.max(0, lastSeenMs(machines) - backMs),
     'ms',
     STEADY_MS,
@@ -108,10 +108,10 @@ export async function outage(context: OutageContext): Promise<void> {
       return runTimesMs.slice((found.before[at] as LoadReport).runs);
     });
     const failed = found.during.flatMap(({ failedRuns }) => Object.values(failedRuns));
-    // Half of what the load asks for: the machine may be busy with other things.
+    // Only half of the offered load is required, because the machine may be busy.
     const wanted = Math.round((all.length * found.outageMs) / 1_000);
-    rows.atLeast('runs acknowledged while it was away', times.length, 'runs', wanted);
-    rows.atMost('runs while it was away, p99', percentileOf(times, 0.99), 'ms');
+    rows.atLeast('runs acknowledged during the outage', times.length, 'runs', wanted);
+    rows.atMost('run duration during the outage, p99', percentileOf(times, 0.99), 'ms');
     rows.atMost(
       'runs that failed',
       failed.reduce((sum, count) => sum + count, 0),
@@ -135,29 +135,22 @@ export async function outage(context: OutageContext): Promise<void> {
         audits[name] += audit[name];
     }
     rows.atLeast('runs acknowledged', sums.runs, 'runs', 1);
-    rows.atMost(
-      'runs that were acknowledged and are not in the journal',
-      audits.lostRuns,
-      'runs',
-      0,
-    );
-    rows.atMost('calls that were made twice', audits.repeatedRuns, 'runs', 0);
+    rows.atMost('acknowledged runs missing from the journal', audits.lostRuns, 'runs', 0);
+    rows.atMost('calls executed twice', audits.repeatedRuns, 'runs', 0);
     rows.atLeast('shared writes acknowledged', sums.written, 'writes', 1);
-    rows.atLeast('shared writes refused for certain', sums.refusedWrites, 'writes', 1);
+    rows.atLeast('shared writes definitely rejected', sums.refusedWrites, 'writes', 1);
     rows.atMost('shared writes of unknown outcome', sums.unknownWrites, 'writes');
-    rows.atMost(
-      'shared writes that were acknowledged and are lost',
-      audits.lostWrites,
-      'writes',
-      0,
-    );
-    rows.atMost('shared writes that were refused and are there', audits.ghostWrites, 'writes', 0);
+    rows.atMost('acknowledged shared writes that were lost', audits.lostWrites, 'writes', 0);
+    rows.atMost('rejected shared writes that were stored', audits.ghostWrites, 'writes', 0);
   }
 }
 
 const loadOf = (machine: Machine): Promise<LoadReport> => machine.say({ do: 'load-report' });
 
-/** Links whose loss a node has logged: their unacknowledged tells are lost with a word, as docs/internals/semantics.md says. */
+/**
+ * Counts the links whose closure was logged. Their unacknowledged tells may be lost
+ * (docs/internals/semantics.md).
+ */
 function linksLost(machines: readonly Machine[]): number {
   return machines
     .flatMap(({ warnings }) => warnings)

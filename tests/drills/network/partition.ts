@@ -1,4 +1,7 @@
-/** Partitions with a view that is known beforehand: who may be suspected, who has to be dead, and that all meet again. */
+/**
+ * Creates partitions with a known outcome: which nodes may be suspected, which must be declared
+ * dead, and that all rejoin.
+ */
 import type { CheckContext } from './check.ts';
 import { findings } from './finding.ts';
 import { allSeeAll, lastSeenMs, type Machine, startMachines } from './machines.ts';
@@ -6,12 +9,12 @@ import { nowMs, sleep, until } from './now.ts';
 import { type Cable, type Direction, homeOf, MACHINES } from './topology.ts';
 
 /**
- * Three members: a suspicion that another confirms lasts 1.2 s, and begins no sooner than one probe after the cut. TCP repeats what
- * a cut has swallowed after 0.2, 0.6 and 1.4 s, so that a cut of 0.5 s is one of up to 0.6 s for who hears nothing.
+ * With three members, a confirmed suspicion lasts 1.2 s and starts at least one probe after the
+ * cut. TCP retransmits after 0.2, 0.6 and 1.4 s, so a cut of 0.5 s causes up to 0.6 s of silence.
  */
 const SHORT_MS = 500;
 const LONG_MS = 8_000;
-/** One that is left alone doubts itself, rightly, and takes longer. */
+/** An isolated node doubts its own health, so it takes longer to declare others dead. */
 const ALONE_MS = 15_000;
 const DEAD_MS = 5_000;
 const HEALED_MS = 10_000;
@@ -28,13 +31,13 @@ const PARTITIONS: readonly (readonly [Cable, Direction])[] = [
 export async function partition({ network, report, progress }: CheckContext): Promise<void> {
   const rows = findings('partition', report);
   const machines = await startMachines(network, MACHINES, { cluster: 'partition' });
-  await until('all see all', () => allSeeAll(machines));
+  await until('all nodes see each other', () => allSeeAll(machines));
   for (const [cable, direction] of PARTITIONS) {
     const name = `${cable} ${direction}`;
     progress(`partition ${name}, ${SHORT_MS} ms`);
     const short = await cutFor(cable, direction, SHORT_MS);
     rows.holds(
-      `${name} for ${SHORT_MS} ms: nobody is dead`,
+      `${name} for ${SHORT_MS} ms: no node is declared dead`,
       short.deaths.length === 0,
       `${short.suspicions} suspicions, ${short.deaths.length} deaths`,
     );
@@ -47,16 +50,20 @@ export async function partition({ network, report, progress }: CheckContext): Pr
     const majority = majoritySide(machines, cable);
     const isSeen = found.length >= 1 && majority.every((pair) => has(found, pair));
     rows.holds(
-      `${name} for ${longMs} ms: who is cut off is dead for the others`,
+      `${name} for ${longMs} ms: the isolated nodes are declared dead`,
       isSeen,
       long.deaths.map(({ by, of, afterMs }) => `${by}: ${of} ${Math.round(afterMs)} ms`).join(', '),
     );
     const others = long.deaths.filter(({ by, of }) => !has(wanted, [by, of]));
-    rows.holds(`${name}: nobody else is`, others.length === 0, `${others.length} deaths`);
+    rows.holds(
+      `${name}: no other node is declared dead`,
+      others.length === 0,
+      `${others.length} deaths`,
+    );
     const majorityMs = long.deaths.filter(({ by, of }) => has(majority, [by, of]));
     const slowestMs = Math.max(0, ...majorityMs.map(({ afterMs }) => afterMs));
     rows.atMost(`${name}: dead after`, slowestMs, 'ms', left > 1 ? DEAD_MS : ALONE_MS);
-    rows.atMost(`${name}: all meet again after`, long.healedMs, 'ms', HEALED_MS);
+    rows.atMost(`${name}: all nodes rejoin after`, long.healedMs, 'ms', HEALED_MS);
   }
   for (const machine of machines) await machine.end();
 
@@ -67,9 +74,9 @@ export async function partition({ network, report, progress }: CheckContext): Pr
     await sleep(lengthMs);
     network.heal(cable);
     const mendedMs = nowMs();
-    // A death that was decided in the last moment may be told after the mending.
+    // A death declared at the last moment may be logged after the link is restored.
     await sleep(1_000);
-    await until('all see all', () => allSeeAll(machines), 60_000);
+    await until('all nodes see each other', () => allSeeAll(machines), 60_000);
     const healedMs = Math.max(0, lastSeenMs(machines) - mendedMs);
     const nameOf = (node: string) => machines.find(({ id }) => id() === node)?.name ?? node;
     const news = machines.flatMap(({ name, seen }) =>
@@ -95,11 +102,16 @@ type Pair = readonly [by: string, of: string];
 const has = (pairs: readonly Pair[], [by, of]: Pair): boolean =>
   pairs.some((pair) => pair[0] === by && pair[1] === of);
 
-/** Whom the cable cuts off, from the rendezvous and so from membership. */
+/**
+ * Returns whether cutting the cable disconnects a machine from the rendezvous, and so from gossip.
+ */
 const cutOff = (cable: Cable, { name }: Machine): boolean =>
   name === cable || homeOf(name) === cable;
 
-/** All who cannot hear of each other any more: two of one cut-off home are among them, gossip has no way but the rendezvous. */
+/**
+ * Returns the pairs that cannot exchange gossip. Gossip always goes through the rendezvous, so this
+ * includes two machines in one isolated LAN.
+ */
 function pairsApart(machines: readonly Machine[], cable: Cable): readonly Pair[] {
   return machines.flatMap((by) =>
     machines
@@ -108,7 +120,10 @@ function pairsApart(machines: readonly Machine[], cable: Cable): readonly Pair[]
   );
 }
 
-/** Those who still have the rendezvous have to know that the others are gone. */
+/**
+ * Returns the pairs whose observer still reaches the rendezvous, and must therefore declare the
+ * other dead.
+ */
 const majoritySide = (machines: readonly Machine[], cable: Cable): readonly Pair[] =>
   pairsApart(machines, cable).filter(([by]) =>
     machines.some((machine) => machine.name === by && !cutOff(cable, machine)),

@@ -1,5 +1,6 @@
 /**
- * A TCP relay that holds every byte back for a while, in both directions: distance, where the kernel has no netem. Order is kept.
+ * A TCP relay that delays data in both directions and preserves its order. It simulates distance on
+ * kernels without netem.
  *
  *     node tests/drills/network/slow-relay.ts LISTEN_HOST LISTEN_PORT TARGET_HOST TARGET_PORT DELAY_MS
  */
@@ -12,7 +13,7 @@ function pour(from: Socket, to: Socket): void {
   from.setNoDelay(true);
   from.on('data', (bytes) => setTimeout(() => to.write(bytes), delayMs));
   from.on('end', () => setTimeout(() => to.end(), delayMs));
-  // Either end may be cut: the other learns of it, late as of everything.
+  // When one end closes, the other is closed after the same delay.
   from.on('error', () => undefined);
   from.on('close', () => setTimeout(() => to.destroy(), delayMs));
 }

@@ -1,14 +1,14 @@
 /**
- * The network of the test, in namespaces of its own that no wire connects with this machine's:
+ * The test network. Its namespaces have no connection to the machine's own network.
  *
  *     home A  192.0.2.0/24                  the internet 198.51.100.0/24           home B  192.0.2.0/24
  *     a1 .2 --+                                                                  +-- b1 .2
  *             +-- router A (masquerade) .2 ---- rendezvous .1 ---- .3 router B --+
  *     a2 .3 --+                                 (nats-server)      (masquerade)
  *
- * Both homes have the same private addresses, as homes do. Addresses are those set aside for documentation (RFC 5737): nothing
- * real answers to them. A cut or a loss is a rule where packets come in at the other end of the cable, so that the sender notices
- * nothing but silence.
+ * Both LANs use the same address range, as home networks do. All addresses are reserved for
+ * documentation (RFC 5737). Cuts and packet loss are ingress rules at the far end of a link, so the
+ * sender sees only silence.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -19,9 +19,9 @@ export const HOMES = { a: ['a1', 'a2'], b: ['b1'] } as const;
 export type Home = keyof typeof HOMES;
 export const MACHINES = ['a1', 'a2', 'b1'] as const;
 export type MachineName = (typeof MACHINES)[number];
-/** A cable that can be cut: a machine's, or that of a whole home. */
+/** A link that can be cut: that of one machine, or the uplink of a whole LAN. */
 export type Cable = MachineName | Home;
-/** Seen from the end that is further from the rendezvous. */
+/** The direction of traffic, as seen from the end that is further from the rendezvous. */
 export type Direction = 'out' | 'in' | 'both';
 
 export const RENDEZVOUS = { host: '198.51.100.1', port: 4222 } as const;
@@ -39,9 +39,9 @@ function call(file: string, args: readonly string[], input?: string): string {
   throw new Error(`${file} ${args.join(' ')}: ${error?.message ?? stderr.trim()}`);
 }
 
-/** @returns why the network cannot be made here, as a sentence */
+/** @returns the reason why the network cannot be created here, if any */
 export function whyNot(): string | undefined {
-  if (process.getuid?.() !== 0) return 'this test makes network namespaces and has to run as root';
+  if (process.getuid?.() !== 0) return 'this drill creates network namespaces and must run as root';
   const missing = (['ip', 'nft', 'nats-server'] as const).filter(
     (program) => spawnSync(program, ['--version']).error !== undefined,
   );
@@ -52,7 +52,7 @@ export function whyNot(): string | undefined {
 }
 
 export class Topology {
-  /** Files of this run: data of the nodes, their machine IDs. */
+  /** The folder for the nodes' data and machine IDs. */
   readonly folder = mkdtempSync(join(tmpdir(), PREFIX));
   readonly #namespaces: string[] = [];
   readonly #owner = String(process.pid);
@@ -92,12 +92,15 @@ export class Topology {
     return `${PREFIX}${this.#owner}-${place}`;
   }
 
-  /** Arguments of `ip` that run a program in a place of this network. */
+  /** Returns the arguments of `ip` that run a command in one of the namespaces. */
   inside(place: string, ...command: readonly string[]): readonly string[] {
     return ['netns', 'exec', this.nameOf(place), ...command];
   }
 
-  /** The same, on a machine with an ID and a folder for temporary files of its own: no unix socket leads from one to another. */
+  /**
+   * Like `inside`, but with the machine's own boot ID and temporary folder, so that machines cannot
+   * connect through Unix sockets.
+   */
   onMachine(machine: MachineName, ...command: readonly string[]): readonly string[] {
     const id = join(this.folder, `${machine}.id`);
     const script = `mount --bind ${id} /proc/sys/kernel/random/boot_id && exec "$@"`;
@@ -113,7 +116,7 @@ export class Topology {
     for (const [place, chain] of ends(cable, 'both')) this.#clear(place, 'cut', chain);
   }
 
-  /** Loses so many of 100 packets on the cable, each way; 0 ends it. */
+  /** Drops a percentage of the packets on the cable in each direction. 0 turns the loss off. */
   lose(cable: Cable, percent: number): void {
     for (const [place, chain] of ends(cable, 'both')) {
       this.#clear(place, 'loss', chain);
@@ -122,13 +125,16 @@ export class Topology {
     }
   }
 
-  /** Packets that a home's router has given its own address: 0 would mean that nobody is behind a NAT. */
+  /**
+   * Returns the number of packets that a router has masqueraded. 0 would mean that the NAT is not
+   * in use.
+   */
   translated(home: Home): number {
     const listed = call('ip', this.inside(`r${home}`, 'nft', 'list', 'chain', 'ip', 'nat', 'post'));
     return Number(/packets (\d+)/.exec(listed)?.[1] ?? 0);
   }
 
-  /** Takes everything away again; may be called at any time, and more than once. */
+  /** Removes the network. It is safe to call at any time, and more than once. */
   remove(): void {
     for (const name of this.#namespaces.splice(0)) removeNamespace(name);
     rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 });
@@ -147,7 +153,7 @@ export class Topology {
     this.#ip(place, 'link', 'set', 'lan', 'up');
   }
 
-  /** From a port of the bridge in one place to an interface with an address in another. */
+  /** Connects a bridge port in one namespace to an addressed interface in another. */
   #cable(from: string, port: string, to: string, device: string, address: string): void {
     const peer = ['peer', 'name', device, 'netns', this.nameOf(to)];
     this.#ip(from, 'link', 'add', port, 'type', 'veth', ...peer);
@@ -173,7 +179,10 @@ export class Topology {
   }
 }
 
-/** Nobody outside begins a connection with somebody inside; answers come in. A bridge's own traffic may pass here as well. */
+/**
+ * Allows outbound connections and their replies only. Bridged traffic may also pass through this
+ * chain.
+ */
 const NAT = `
 table ip nat {
   chain post {
@@ -190,7 +199,7 @@ table ip guard {
 }
 `;
 
-/** A chain for cuts and one for losses on each of these devices, where packets come in. */
+/** Returns ingress chains for cuts and for packet loss on each device. */
 const tables = (...chains: readonly (readonly [chain: string, device: string])[]): string =>
   ['cut', 'loss']
     .map((table) => {
@@ -218,13 +227,13 @@ function removeNamespace(name: string): void {
     try {
       process.kill(Number(pid), 'SIGKILL');
     } catch {
-      // It has ended meanwhile.
+      // The process has already exited.
     }
   }
   spawnSync('ip', ['netns', 'del', name]);
 }
 
-/** What a run that was killed has left behind. */
+/** Removes the namespaces that a killed drill left behind. */
 function sweep(): void {
   for (const line of call('ip', ['netns', 'list']).split('\n')) {
     const owner = new RegExp(`^${PREFIX}(\\d+)-`).exec(line)?.[1];

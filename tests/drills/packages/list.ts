@@ -1,7 +1,7 @@
 /**
- * Packages that only compute, and how a skill uses each: what it gives, `it` being its exports. `TOP` are the first fifty by downloads
- * (`npm-high-impact`, December 2026) whose purpose is to compute on values; what works on terminals, files and processes, builds programs or holds
- * types alone was passed over. `WANTED` are others that authors reach for.
+ * Pure-computation packages, each with a snippet in which `it` is the package's exports. `TOP` has
+ * the 50 most downloaded (`npm-high-impact`, December 2026), excluding type-only packages and those
+ * for terminals, files, processes or builds. `WANTED` has others that skill authors commonly use.
  */
 export const TOP: Readonly<Record<string, string>> = {
   semver: "it.satisfies('1.2.3', '^1.0.0')",
