@@ -1,8 +1,9 @@
 /**
- * `npm run drill -- author-session`: from an empty folder to a signed skill that runs on every node of a cluster, then what is refused and a node
- * that is killed, each with its time. Ends with 1 at the first step that does not do what it should.
+ * `npm run drill -- author-session` times each step from an empty folder to a signed skill that runs
+ * on every node. It then publishes invalid packages and kills a node. It exits with 1 at the first
+ * step that fails.
  *
- *     --nodes=N     of the cluster, 3 by default
+ *     --nodes=N     the number of nodes (default 3)
  */
 import { parseArgs } from 'node:util';
 import { authorSession } from '../support/author-session.ts';

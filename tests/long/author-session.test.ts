@@ -3,7 +3,7 @@ import { authorSession } from '../support/author-session.ts';
 import { withNats } from '../support/with-nats.ts';
 
 withNats.it(
-  'an author gets from an empty folder to a signed skill that runs on every node',
+  'publishes a signed skill that runs on every node, starting from an empty folder',
   async () => {
     const steps = await authorSession({ nodes: 2, isShort: true });
     expect(steps.filter(({ what }) => what.startsWith('run on'))).toHaveLength(2);

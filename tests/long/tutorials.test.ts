@@ -1,0 +1,20 @@
+/** Runs the commands of every tutorial and of the README, and checks the output that they quote. */
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { root } from '../support/skein-command.ts';
+import { followPage } from '../support/tutorial.ts';
+import { withNats } from '../support/with-nats.ts';
+
+const NEED_NATS = ['chaos-test-a-skill.md', 'small-cluster.md'];
+
+for (const page of readdirSync(join(root, 'docs/tutorials'))) {
+  const test = NEED_NATS.includes(page) ? withNats.it : it;
+  test(`the tutorial ${page} works as written`, async () => {
+    expect(await followPage(`docs/tutorials/${page}`)).toBeGreaterThan(5);
+  });
+}
+
+it('the example in the README works as written', async () => {
+  expect(await followPage('README.md', { copy: ['examples/checkout'] })).toBeGreaterThan(0);
+});
