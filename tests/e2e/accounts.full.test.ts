@@ -43,7 +43,7 @@ const hledger = await findProgram({
 withNats.it(
   'a false result that is detected late is compensated, fined once, and verifiable by a third party',
   async () => {
-    const [ask, stranger] = [commandsOn('keeper'), commandsOn('empty')];
+    const [ask, thirdParty] = [commandsOn('keeper'), commandsOn('empty')];
     const terms = write('terms.json', {
       audit: { low: 1e-12 },
       probationCalls: 1,
@@ -87,10 +87,10 @@ withNats.it(
     const [greet] = JSON.parse(readFileSync(plan('Eve'), 'utf8')).steps;
     const steps = [greet, { ...greet, id: 'again', needs: ['greet'] }];
     const plain = await ask(`run ${write('twice.json', { plan: 'twice', steps })}`);
-    const undone = await ask(
+    const compensated = await ask(
       `run ${plan('Eve', { undo: { skill: 'hello', input: { name: 'Ada' } } })}`,
     );
-    expect([plain.value, undone.value]).toEqual(Array(2).fill({ greeting: 'Pay me.' }));
+    expect([plain.value, compensated.value]).toEqual(Array(2).fill({ greeting: 'Pay me.' }));
     const client = new ControlClient(at('keeper'));
     const { said, hash: parent } = (await ask('skills promote hello@1.0.0')).generation;
     valueIn(
@@ -103,12 +103,12 @@ withNats.it(
     );
     const [{ file: earlier }] = await ask(`accounts export ${at('earlier')}`);
 
-    const sure = plan('Eve', { verify: { confidence: 1 } });
-    expect((await ask(`simulate ${sure}`)).steps[0].quote).toMatchObject({
+    const fullyChecked = plan('Eve', { verify: { confidence: 1 } });
+    expect((await ask(`simulate ${fullyChecked}`)).steps[0].quote).toMatchObject({
       auditRatio: 1,
       held: '10',
     });
-    expect((await ask(`run ${sure}`)).error.code).toBe('ANSWER_DOUBTED');
+    expect((await ask(`run ${fullyChecked}`)).error.code).toBe('ANSWER_DOUBTED');
     const revoked = (run: string) =>
       until('the run has been revoked', async () => {
         const report = valueIn(await client.post<RunReport>('/v1/queries', { kind: 'run', run }));
@@ -119,7 +119,7 @@ withNats.it(
     expect(await client.post(`/v1/runs/${plain.runId}/fork`, { by: 'ada' })).toMatchObject({
       value: { kept: [] },
     });
-    expect((await revoked(undone.runId)).steps.at(-1)).toMatchObject({
+    expect((await revoked(compensated.runId)).steps.at(-1)).toMatchObject({
       step: 'undo:greet',
       state: 'succeeded',
     });
@@ -145,7 +145,7 @@ withNats.it(
     ]);
 
     const { file } = await ask(`dispute ${plain.runId} ${at('case.json')}`);
-    expect(await stranger(`dispute replay ${file}`)).toMatchObject({
+    expect(await thirdParty(`dispute replay ${file}`)).toMatchObject({
       verdict: 'wrong',
       here: { value: { greeting: 'Hello, Eve!' } },
     });
@@ -165,7 +165,7 @@ withNats.it(
       at('empty'),
     );
     expect(rebuilt.stdout).toBe(readFileSync(later.replace(/books$/, 'settlement'), 'utf8'));
-    expect((await stranger(`accounts check ${earlier} --after ${later}`)).error.code).toBe(
+    expect((await thirdParty(`accounts check ${earlier} --after ${later}`)).error.code).toBe(
       'BOOKS_REFUSED',
     );
     await eve.close();

@@ -15,13 +15,13 @@ it('keeps actor state across commands, a running node and a kill of that node', 
   const two = await ask('ada', 'add', '{"item":"tea","count":2}');
   expect(two).toMatchObject({ code: 0, stdout: '2\n' });
   const node = startSkein(['up', '--json', '--threads', '1'], data.path);
-  let said = '';
+  let output = '';
   node.stdout?.on('data', (chunk) => {
-    said += chunk;
+    output += chunk;
   });
   const ended = finished(node);
   try {
-    await until('the node is ready', () => said.includes('"ready"'));
+    await until('the node is ready', () => output.includes('"ready"'));
     expect((await ask('ada', 'add', '{"item":"cup","count":1}')).stdout).toBe('3\n');
     const listed = await skein(['actors', 'ls', '--json'], data.path);
     expect(JSON.parse(listed.stdout)).toMatchObject([{ skill: 'basket', key: 'ada' }]);

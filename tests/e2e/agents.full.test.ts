@@ -20,15 +20,15 @@ it('writes the same report as an uninterrupted run', async () => {
   let { up }: Partial<Up> = {};
   const kill = (): void => void up?.kill('SIGKILL');
   /** The node is killed once during each of these requests, which loses the response. */
-  const troubles = new Set(['model', 'mail']);
+  const killPoints = new Set(['model', 'mail']);
   const model = await startModelServer((asked) => {
-    if (asked.results.length > 0 && troubles.delete('model')) kill();
+    if (asked.results.length > 0 && killPoints.delete('model')) kill();
     return report(asked);
   });
   const mails: (string | undefined)[] = [];
   const post = createServer(({ headers }, response) => {
     mails.push(headers['idempotency-key']?.toString());
-    if (troubles.delete('mail')) kill();
+    if (killPoints.delete('mail')) kill();
     response.end();
   });
   await new Promise<void>((resolve) => post.listen(0, '127.0.0.1', resolve));
@@ -44,23 +44,23 @@ notify:\n  team: { url: 'http://127.0.0.1:${port}/', privateAddresses: true }\n`
     ({ up } = await startSkeinUp(node, ['--threads', '1', '--effects', effects]));
   };
   const run = async (): Promise<string> => {
-    const begun = await skein(['run', ...AGENT, '--detach'], node);
-    return begun.stdout.trim();
+    const started = await skein(['run', ...AGENT, '--detach'], node);
+    return started.stdout.trim();
   };
   const reportOf = async (id: string) =>
     (await skein(['runs', 'follow', id, '--quiet'], node)).stdout;
 
   await start();
-  const disturbed = await run();
-  for (const trouble of ['model', 'mail']) {
+  const interrupted = await run();
+  for (const killPoint of ['model', 'mail']) {
     await until(
-      `the node is killed during the ${trouble} request`,
+      `the node is killed during the ${killPoint} request`,
       () => up?.exitCode !== null || up.signalCode !== null,
     );
-    expect(troubles.has(trouble)).toBe(false);
+    expect(killPoints.has(killPoint)).toBe(false);
     await start();
   }
-  const value = await reportOf(disturbed);
+  const value = await reportOf(interrupted);
   expect(value).toContain('Total sales: 766.');
   // The first response was in the event history. The second was in flight, so it is requested
   // again.

@@ -10,8 +10,8 @@ import { dataDir, skein, startSkeinUp } from '../support/skein-command.ts';
 import { until } from '../support/until.ts';
 import { withNats } from '../support/with-nats.ts';
 
-const home = dataDir();
-afterAll(() => home.remove());
+const root = dataDir();
+afterAll(() => root.remove());
 
 const PLAN = `plan: waits
 steps:
@@ -20,14 +20,14 @@ steps:
 `;
 const TEST_MS = 300_000;
 
-async function drill(name: string, more: readonly string[]): Promise<void> {
-  const [data, copy] = [join(home.path, name), join(home.path, `${name}-copy`)];
-  const plan = join(home.path, 'plan.yaml');
+async function backUpAndRestore(name: string, more: readonly string[]): Promise<void> {
+  const [data, copy] = [join(root.path, name), join(root.path, `${name}-copy`)];
+  const plan = join(root.path, 'plan.yaml');
   writeFileSync(plan, PLAN);
   const first = await startSkeinUp(data, more);
-  const begun = await skein(['run', plan, '--detach', '--json'], data);
-  const [run] = /run-\w+/.exec(begun.stdout) ?? [];
-  if (run === undefined) throw new Error(begun.stderr);
+  const started = await skein(['run', plan, '--detach', '--json'], data);
+  const [run] = /run-\w+/.exec(started.stdout) ?? [];
+  if (run === undefined) throw new Error(started.stderr);
   await until('the run is waiting', async () => {
     const { stdout } = await skein(['runs', '--state', 'waiting'], data);
     return stdout.includes(run) && stdout.includes('waiting for signal go until');
@@ -49,22 +49,22 @@ async function drill(name: string, more: readonly string[]): Promise<void> {
   const send = async () =>
     expect((await skein(['runs', 'signal', run, 'go', '1'], copy)).code).toBe(0);
   // A stopped single node stores the signal for its next start. A stopped group does not.
-  const isKept = more.length === 0;
-  if (isKept) await send();
+  const isSingleNode = more.length === 0;
+  if (isSingleNode) await send();
   const second = await startSkeinUp(copy, []);
-  if (!isKept) await send();
+  if (!isSingleNode) await send();
   expect((await skein(['runs', 'follow', run], copy)).stdout).toContain('Hello, you!');
   second.up.kill('SIGINT');
   await second.ended;
   // A stopped data directory can be backed up too.
-  const stopped = join(home.path, `${name}-stopped`);
+  const stopped = join(root.path, `${name}-stopped`);
   expect(await skein(['backup', stopped], copy)).toMatchObject({ code: 0 });
   expect(readdirSync(stopped)).toContain('node.key');
 }
 
-it('restores a node from a backup', () => drill('one', []), TEST_MS);
+it('restores a node from a backup', () => backUpAndRestore('one', []), TEST_MS);
 withNats.it(
   'restores a group from a backup',
-  () => drill('group', ['--nodes', '2', '--threads', '1']),
+  () => backUpAndRestore('group', ['--nodes', '2', '--threads', '1']),
   TEST_MS,
 );

@@ -33,17 +33,17 @@ const cluster: LiveCluster = {
   service,
 };
 const { names, expectSymptom, worldOf, asked, isSilent, run } = liveFaults(cluster);
-const left = new AbortController();
+const abort = new AbortController();
 let group: Up;
 
 withNats.describe('on a group of three nodes', { timeout: 240_000 }, () => {
   beforeAll(async () => {
     service.listen(0, '127.0.0.1');
     group = await startSkeinGroup(data.path);
-    cluster.nodes = valueIn(await liveNodes(data.path, left.signal)).nodes;
+    cluster.nodes = valueIn(await liveNodes(data.path, abort.signal)).nodes;
   }, 180_000);
   afterAll(async () => {
-    left.abort();
+    abort.abort();
     service.close();
     group.up.kill('SIGINT');
     await group.ended;
@@ -53,7 +53,7 @@ withNats.describe('on a group of three nodes', { timeout: 240_000 }, () => {
   it.each(names)('%s causes its symptom and is reverted', expectSymptom);
 
   it('passes paused-nodes with no failed run, because the other nodes take the work', async () => {
-    await until('the group is healthy', isWell, 60_000);
+    await until('the group is healthy', isHealthy, 60_000);
     const args = ['chaos', 'run', 'paused-nodes', '--yes', '--seed', '7', '--for', '7s', '--json'];
     expect(JSON.parse((await skein(args, data.path)).stdout)).toMatchObject({
       verdict: 'passed',
@@ -85,12 +85,12 @@ withNats.describe('on a group of three nodes', { timeout: 240_000 }, () => {
     });
   });
 
-  const isWell = async (): Promise<boolean> => {
+  const isHealthy = async (): Promise<boolean> => {
     const states = cluster.nodes.map((node) => stateOf(node.pid()));
     const answers = await Promise.all([asked(2_000), run('hello', { name: 'you' })]);
     return !states.includes('T') && answers[0].answer === 'answered' && answers[1].ok;
   };
-  const begin = async (plan: string): Promise<ChildProcess> => {
+  const startExperiment = async (plan: string): Promise<ChildProcess> => {
     const file = join(data.path, 'plan.yaml');
     writeFileSync(file, `version: 1\ntitle: t\nfaults:\n${plan}\n`);
     return startSkein(
@@ -100,17 +100,19 @@ withNats.describe('on a group of three nodes', { timeout: 240_000 }, () => {
   };
 
   it('reverts the faults when the command that injected them is killed', async () => {
-    const driver = await begin(
+    const driver = await startExperiment(
       '  - { fault: pause-node, target: { names: [n-3] }, forMs: 600000 }\n  - { fault: isolate, target: { names: [n-1] }, forMs: 600000 }',
     );
     await until('a node is paused', () => stateOf(cluster.nodes[2]?.pid()) === 'T', 60_000);
     await until('another node is isolated', isSilent);
     driver.kill('SIGKILL');
-    await until('the group is healthy', isWell, 60_000);
+    await until('the group is healthy', isHealthy, 60_000);
   });
 
   it('`chaos stop` reverts all faults and blocks new ones until --unblock', async () => {
-    const driver = await begin('  - { fault: isolate, target: { names: [n-1] }, forMs: 600000 }');
+    const driver = await startExperiment(
+      '  - { fault: isolate, target: { names: [n-1] }, forMs: 600000 }',
+    );
     const ended = finished(driver);
     await until('a node is isolated', isSilent, 60_000);
     const stopped = await skein(['chaos', 'stop'], data.path);
@@ -118,26 +120,26 @@ withNats.describe('on a group of three nodes', { timeout: 240_000 }, () => {
       code: 0,
       stdout: expect.stringContaining('has no active faults'),
     });
-    await until('the group is healthy', isWell, 60_000);
+    await until('the group is healthy', isHealthy, 60_000);
     const { code, stdout } = await ended;
     expect([code, stdout]).toEqual([1, expect.stringContaining('stopped all experiments')]);
     const [refused] = cluster.nodes;
-    const wish = {
+    const request = {
       by: 'a test',
       faults: { links: [], services: [], clock: { skewMs: 0, rate: 1 } },
     };
     const faults = {
-      ...wish.faults,
+      ...request.faults,
       disk: { isFull: false, stallMs: 0 },
       filledMiB: 0,
       isStateCut: false,
       hung: [],
     };
-    expect(await refused?.inject({ ...wish, faults })).toMatchObject({
+    expect(await refused?.inject({ ...request, faults })).toMatchObject({
       error: { code: 'FAULTS_BARRED' },
     });
     await skein(['chaos', 'stop', '--unblock'], data.path);
-    expect(await refused?.inject({ ...wish, faults })).toMatchObject({ ok: true });
+    expect(await refused?.inject({ ...request, faults })).toMatchObject({ ok: true });
   });
 });
 

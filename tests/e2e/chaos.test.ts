@@ -17,16 +17,16 @@ const cluster: LiveCluster = {
   service,
 };
 const { names, expectSymptom } = liveFaults(cluster);
-const left = new AbortController();
+const abort = new AbortController();
 let node: Up;
 
 beforeAll(async () => {
   service.listen(0, '127.0.0.1');
   node = await startSkeinUp(data.path, ['--threads', '1']);
-  cluster.nodes = valueIn(await liveNodes(data.path, left.signal)).nodes;
+  cluster.nodes = valueIn(await liveNodes(data.path, abort.signal)).nodes;
 }, 180_000);
 afterAll(async () => {
-  left.abort();
+  abort.abort();
   service.close();
   node.up.kill('SIGINT');
   await node.ended;

@@ -13,37 +13,37 @@ it('runs each save, shows where it fails, and grants the approved capabilities',
   expect((await skein(['skills', 'init', folder], data.path)).code).toBe(0);
   const dev = startSkein(['dev', folder, '--yes'], data.path);
   const ended = finished(dev);
-  let said = '';
-  const hear = (chunk: Buffer): void => {
-    said += chunk;
+  let output = '';
+  const collect = (chunk: Buffer): void => {
+    output += chunk;
   };
-  dev.stdout?.on('data', hear);
-  dev.stderr?.on('data', hear);
-  const hears = (text: string) =>
-    until(`the output contains ${text}`, () => said.includes(text), 60_000);
-  await hears('info greeting somebody {"name":"Ada"}');
-  await hears('"greeting": "Hello, Ada!"');
-  await hears('3 passed');
+  dev.stdout?.on('data', collect);
+  dev.stderr?.on('data', collect);
+  const waitForOutput = (text: string) =>
+    until(`the output contains ${text}`, () => output.includes(text), 60_000);
+  await waitForOutput('info greeting somebody {"name":"Ada"}');
+  await waitForOutput('"greeting": "Hello, Ada!"');
+  await waitForOutput('3 passed');
 
   const file = join(folder, 'index.ts');
   const source = readFileSync(file, 'utf8');
-  said = '';
+  output = '';
   writeFileSync(file, source.replace('return {', "throw new Error('not today');\n  return {"));
-  await hears('not today (index.ts:');
+  await waitForOutput('not today (index.ts:');
 
-  said = '';
+  output = '';
   writeFileSync(file, source.replaceAll('Hello', 'Good morning'));
-  await hears('"greeting": "Good morning, Ada!"');
+  await waitForOutput('"greeting": "Good morning, Ada!"');
 
-  said = '';
+  output = '';
   const manifest = join(folder, 'skill.json');
-  const asks = { ...JSON.parse(readFileSync(manifest, 'utf8')), capabilities: { kv: true } };
-  writeFileSync(manifest, JSON.stringify(asks));
+  const withKv = { ...JSON.parse(readFileSync(manifest, 'utf8')), capabilities: { kv: true } };
+  writeFileSync(manifest, JSON.stringify(withKv));
   writeFileSync(
     file,
     `export default async (_input, ctx) => { await ctx.kv.set('a', 1); return { greeting: String(await ctx.kv.get('a')) }; };`,
   );
-  await hears('"greeting": "1"');
+  await waitForOutput('"greeting": "1"');
   dev.kill('SIGINT');
   expect((await ended).code).toBe(0);
 });

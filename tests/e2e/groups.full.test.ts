@@ -21,7 +21,7 @@ const data = dataDir();
 const client = new ControlClient(data.path);
 let up: ReturnType<typeof startSkein>;
 let ended: ReturnType<typeof finished>;
-let said = '';
+let output = '';
 
 const status = async (): Promise<GroupStatus> => {
   const answer = await client.get<GroupStatus>('/v1/status');
@@ -55,19 +55,19 @@ function reportOf(command: string) {
 }
 
 async function startGroup(...more: readonly string[]): Promise<void> {
-  said = '';
+  output = '';
   const args = ['up', '--nodes', '3', '--threads', '1', '--unsupervised', '2m', ...more];
   up = startSkein(args, data.path);
   ended = finished(up);
   up.stdout?.on('data', (chunk) => {
-    said += chunk;
+    output += chunk;
   });
-  let isOver = false;
+  let hasExited = false;
   void ended.then(() => {
-    isOver = true;
+    hasExited = true;
   });
-  const isReady = () => said.includes('Ctrl-C to stop all nodes');
-  await until('the group is ready', () => isReady() || isOver, 150_000);
+  const isReady = () => output.includes('Ctrl-C to stop all nodes');
+  await until('the group is ready', () => isReady() || hasExited, 150_000);
   if (!isReady()) throw new Error((await ended).stdout + (await ended).stderr);
 }
 
@@ -80,8 +80,8 @@ afterAll(async () => {
 
 withNats.describe('a group of three node processes', () => {
   it('prints startup progress and a summary, and writes a report', async () => {
-    expect(said).toMatch(/n2 phase +threads t1/);
-    expect(said).toMatch(/cluster default: 3 nodes are ready after/);
+    expect(output).toMatch(/n2 phase +threads t1/);
+    expect(output).toMatch(/cluster default: 3 nodes are ready after/);
     expect(reportOf('up')).toMatchObject({ command: 'up', outcome: 'done' });
     const { stdout } = await skein(['status'], data.path);
     expect(stdout).toMatch(/3 of 3 nodes ready/);
@@ -91,14 +91,14 @@ withNats.describe('a group of three node processes', () => {
 
   it('`status --watch` prints one line per update until Ctrl-C', async () => {
     const watch = startSkein(['status', '--watch', '--json'], data.path);
-    const over = finished(watch);
+    const exited = finished(watch);
     let lines = '';
     watch.stdout?.on('data', (chunk) => {
       lines += chunk;
     });
     await until('two lines', () => lines.split('\n').length > 2);
     watch.kill('SIGINT');
-    expect((await over).code).toBe(0);
+    expect((await exited).code).toBe(0);
     for (const line of lines.trim().split('\n'))
       expect(JSON.parse(line)).toMatchObject({ cluster: 'default', nodes: [{}, {}, {}] });
   });
@@ -139,9 +139,9 @@ withNats.describe('a group of three node processes', () => {
     });
     const invited = await skein(['invite', 'guest'], data.path);
     const cluster = { join: invited.stdout.trim() };
-    const begun = await startNode({ ...options, cluster });
-    if (!begun.ok) throw new Error(begun.error.message);
-    const { id, status: statusOf, close } = begun.value;
+    const started = await startNode({ ...options, cluster });
+    if (!started.ok) throw new Error(started.error.message);
+    const { id, status: statusOf, close } = started.value;
     const members = async () => {
       const node = new ControlClient(join(data.path, 'nodes/n1'));
       const answer = await node.get<NodeStatus>('/v1/status');
@@ -169,8 +169,11 @@ withNats.describe('a group of three node processes', () => {
     // One run per node. The drained node's run moves to another node and stays visible throughout.
     const runs: string[] = [];
     for (const _ of '123') {
-      const begun = await skein(['run', 'sleep', '--input', '{"for":"8s"}', '--detach'], data.path);
-      runs.push(begun.stdout.trim());
+      const started = await skein(
+        ['run', 'sleep', '--input', '{"for":"8s"}', '--detach'],
+        data.path,
+      );
+      runs.push(started.stdout.trim());
     }
     const drained = await skein(['drain', 'n3'], data.path);
     expect(drained).toMatchObject({ code: 0, stdout: expect.stringContaining('n3 drained') });
@@ -196,9 +199,9 @@ withNats.describe('a group of three node processes', () => {
     await until('all nodes are ready again', async () => (await states()) === 'ready ready ready');
     await until('n1 sees n3 ready', async () => (await seenBy('n1', 'n3')) === 'ready');
     expect(await skein(['drain', 'n9'], data.path)).toMatchObject({ code: 2 });
-    const nobody = await skein(['drain'], data.path);
-    expect(nobody).toMatchObject({ code: 2, stdout: '' });
-    expect(nobody.stderr).toContain('expected one of n1, n2, n3');
+    const withoutName = await skein(['drain'], data.path);
+    expect(withoutName).toMatchObject({ code: 2, stdout: '' });
+    expect(withoutName.stderr).toContain('expected one of n1, n2, n3');
   });
 
   it('halts one node by name while the others keep working, then halts each locally until released', async () => {
@@ -251,10 +254,10 @@ withNats.describe('a group of three node processes', () => {
 
   it('keeps working when its supervisor is killed, and is adopted by the next supervisor', async () => {
     const before = await pids();
-    const wish = ['run', 'signal', '--detach', '--json', '--input', '{"name":"go"}'];
-    const { runId: run, durability } = JSON.parse((await skein(wish, data.path)).stdout);
+    const args = ['run', 'signal', '--detach', '--json', '--input', '{"name":"go"}'];
+    const { runId: run, durability } = JSON.parse((await skein(args, data.path)).stdout);
     expect(durability).toBe('replicated');
-    const others = [await skein(wish, data.path), await skein(wish, data.path)];
+    const others = [await skein(args, data.path), await skein(args, data.path)];
     const all = [run, ...others.map(({ stdout }) => JSON.parse(stdout).runId)];
     const died = once(up, 'exit');
     up.kill('SIGKILL');
@@ -275,9 +278,9 @@ withNats.describe('a group of three node processes', () => {
     await startGroup();
     expect(await pids()).toEqual(before);
     const first = up;
-    const over = once(first, 'exit');
+    const exited = once(first, 'exit');
     await startGroup('--take-over');
-    expect(await over).toEqual([0, null]);
+    expect(await exited).toEqual([0, null]);
     expect(await pids()).toEqual(before);
     const hung = once(up, 'exit');
     up.kill('SIGSTOP');
@@ -293,9 +296,9 @@ withNats.describe('a group of three node processes', () => {
   });
 
   it('--recover-journal starts a node with a damaged journal, and no run is lost or unpaused', async () => {
-    const wish = ['run', 'signal', '--detach', '--quiet', '--input', '{"name":"go"}'];
+    const args = ['run', 'signal', '--detach', '--quiet', '--input', '{"name":"go"}'];
     const runs: string[] = [];
-    for (let at = 0; at < 3; at++) runs.push((await skein(wish, data.path)).stdout.trim());
+    for (let at = 0; at < 3; at++) runs.push((await skein(args, data.path)).stdout.trim());
     await skein(['runs', 'pause', ...runs], data.path);
     const { pid, dataDir: folder } = (await status()).nodes[1] ?? {};
     process.kill(pid as number, 'SIGKILL');
@@ -338,7 +341,7 @@ withNats.describe('skein node', () => {
     const folder = join(data.path, 'alone');
     const args = ['node', '--cluster', 'labelled', '--label', 'zone=a', '--label', 'rack=r/1'];
     const node = startSkein([...args, '--threads', '1', '--warm-hosts', '0', '--json'], folder);
-    const over = finished(node);
+    const exited = finished(node);
     let lines = '';
     node.stdout?.on('data', (chunk) => {
       lines += chunk;
@@ -352,7 +355,7 @@ withNats.describe('skein node', () => {
     expect((await skein(['drain'], folder)).code).toBe(0);
     expect((await skein(['status'], folder)).stdout).toContain('0 runs (drained)');
     node.kill('SIGINT');
-    expect((await over).code).toBe(0);
+    expect((await exited).code).toBe(0);
     const wrong = await skein(['node', '--label', 'zo ne=a'], folder);
     expect(wrong).toMatchObject({ code: 2, stderr: expect.stringContaining('--label') });
     const byHand = await skein(['node', '--supervised'], folder);

@@ -42,8 +42,8 @@ const status = async (): Promise<NodeStatus> => {
 };
 const isComputing = async (): Promise<boolean> => {
   const asked = await new ControlClient(data.path).get<readonly NodeSnapshot[]>('/v1/activity');
-  const looks = asked.ok ? asked.value : [];
-  return looks.some(({ activity }) => activity?.threads.some(({ calls }) => calls.length > 0));
+  const snapshots = asked.ok ? asked.value : [];
+  return snapshots.some(({ activity }) => activity?.threads.some(({ calls }) => calls.length > 0));
 };
 const hello = () => skein(['run', 'hello', '--input', '{"name":"you"}', '--json'], data.path);
 

@@ -19,12 +19,12 @@ const CALLS = 60;
 const hello = () =>
   node.execute({ target: { kind: 'skill', skill: 'hello' }, input: { name: 'load' } });
 
-async function underLoad(harm: () => void): Promise<readonly StructuredOutcome[]> {
+async function underLoad(injectFault: () => void): Promise<readonly StructuredOutcome[]> {
   const outcomes: StructuredOutcome[] = [];
   const workers = Array.from({ length: 6 }, async () => {
     while (outcomes.length < CALLS) {
       outcomes.push(await hello());
-      if (outcomes.length === 20) harm();
+      if (outcomes.length === 20) injectFault();
     }
   });
   await Promise.all(workers);

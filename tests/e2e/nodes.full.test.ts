@@ -145,11 +145,11 @@ withNats.describe('nodes of one cluster', () => {
   it("can query and control each other's runs", async () => {
     const { alpha, beta } = await pair();
     const begin = (node: SkeinNode, name: string) =>
-      new Promise<RunId>((begun) => {
+      new Promise<RunId>((started) => {
         const target = { kind: 'skill', skill: 'signal' } as const;
         const request = { target, input: { name }, labels: { team: name } };
         void node.execute(request, (event) => {
-          if (event.type === 'run.started') begun(event.runId);
+          if (event.type === 'run.started') started(event.runId);
         });
       });
     const [here, there] = [await begin(alpha, 'a'), await begin(beta, 'b')];
@@ -198,12 +198,12 @@ withNats.describe('nodes of one cluster', () => {
 describe('skein up --cluster', () => {
   withNats.it('starts a nats-server when none is given, and status shows the cluster', async () => {
     const node = startSkein(['up', '--json', '--cluster', 'shown', '--threads', '1'], data.path);
-    let said = '';
+    let output = '';
     node.stdout?.on('data', (chunk) => {
-      said += chunk;
+      output += chunk;
     });
-    await until('the node is ready', () => said.includes('"ready"'));
-    expect(said).toMatch(/"name":"NATS at nats:\/\/127\.0\.0\.1:\d+"/);
+    await until('the node is ready', () => output.includes('"ready"'));
+    expect(output).toMatch(/"name":"NATS at nats:\/\/127\.0\.0\.1:\d+"/);
     const { stdout } = await skein(['status'], data.path);
     expect(stdout).toMatch(/cluster shown {2}NATS connected at nats:\/\/127\.0\.0\.1:\d+/);
     const ended = finished(node);
@@ -217,11 +217,11 @@ describe('skein up --cluster', () => {
     const other = dataDir();
     const invitation = unwrap(alpha.invite('other'));
     const node = startSkein(['up', '--json', '--join', invitation, '--threads', '1'], other.path);
-    let said = '';
+    let output = '';
     node.stdout?.on('data', (chunk) => {
-      said += chunk;
+      output += chunk;
     });
-    await until('the node is ready', () => said.includes('"ready"'));
+    await until('the node is ready', () => output.includes('"ready"'));
     await until('both nodes are members', async () => (await seen()).length === 2);
     const { stdout } = await skein(['status'], other.path);
     // On a busy machine, a warning about the node's own health can follow the count.

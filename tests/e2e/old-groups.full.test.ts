@@ -105,7 +105,7 @@ async function reminderHasFired({ dataDir }: Fixture, url: string): Promise<void
   await until('the overdue reminder has fired', hasRung, 120_000);
 }
 
-async function expectWhole(fixture: Fixture, started: Started): Promise<void> {
+async function expectIntact(fixture: Fixture, started: Started): Promise<void> {
   const { expected, folder, dataDir } = fixture;
   await settled(started);
   expect(started.said).toMatch(/Ctrl-C (ends|to stop)/);
@@ -177,7 +177,7 @@ withNats.it(
     await Promise.all(both.map(settled));
     const [winner, loser] = both.sort((a, b) => Number(isReady(b)) - Number(isReady(a)));
     expect(loser?.said).toContain('NODE_RUNNING');
-    await expectWhole(fixture, winner as Started);
+    await expectIntact(fixture, winner as Started);
 
     const conflicts = JSON.parse(
       fs.readFileSync(join(dataDir, 'format-1/conflicts-values.json'), 'utf8'),
@@ -247,7 +247,7 @@ withNats.it(
     await messages.close();
     await oldNode.close();
 
-    await expectWhole(fixture, up(fixture, ...flags));
+    await expectIntact(fixture, up(fixture, ...flags));
   },
   SLOW_MS,
 );
@@ -257,7 +257,7 @@ withNats.it(
   async () => {
     const fixture = unpack(2, 'group');
     await expectHistory(fixture);
-    await expectWhole(fixture, up(fixture));
+    await expectIntact(fixture, up(fixture));
     // The signal's run was on the halted node, so it is listed only after the release.
     const runIn = (plan: string, state: string): Promise<Answer> =>
       until(

@@ -34,13 +34,13 @@ async function withNode(
 ): Promise<void> {
   const args = ['up', '--json', '--cluster', 'operated', '--threads', '1'];
   const node = startSkein(args, data.path);
-  let said = '';
+  let output = '';
   node.stdout?.on('data', (chunk) => {
-    said += chunk;
+    output += chunk;
   });
   const ended = finished(node);
   try {
-    await until('the node is ready', () => said.includes('"ready"'));
+    await until('the node is ready', () => output.includes('"ready"'));
     await work();
   } finally {
     node.kill(end);
@@ -89,10 +89,13 @@ withNats.describe('operator commands', () => {
   });
 
   it('doctor and validate name the failing check and exit with the matching code', async () => {
-    const away = await skein(['doctor', '--nats', `nats://${await refusingHost()}`], data.path);
-    expect(away.code).toBe(3);
-    expect(away.stdout).toMatch(/FAIL {4}server/);
-    expect(away.stdout).toMatch(/failing server\. Start nats-server at that address/);
+    const unreachable = await skein(
+      ['doctor', '--nats', `nats://${await refusingHost()}`],
+      data.path,
+    );
+    expect(unreachable.code).toBe(3);
+    expect(unreachable.stdout).toMatch(/FAIL {4}server/);
+    expect(unreachable.stdout).toMatch(/failing server\. Start nats-server at that address/);
     truncateSync(join(data.path, 'journal.db'), 5_000);
     const broken = await skein(['validate', '--json'], data.path);
     expect(broken.code).toBe(1);

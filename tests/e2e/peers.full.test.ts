@@ -28,11 +28,11 @@ withNats.it(
     const { home, mill, run } = await startPeerGroups(folder.path);
     const [seen] = JSON.parse(await home.said('peers', '--json')).peers;
     expect(seen).toMatchObject({ name: 'mill', offers: ['hello', 'json_transform', 'sleep'] });
-    const begun = Promise.withResolvers<void>();
+    const forwarded = Promise.withResolvers<void>();
     const followed = run('one', napping(1, { napMs: 4_000, peer: 'mill' }), ({ type }) => {
-      if (type === 'peer.event') begun.resolve();
+      if (type === 'peer.event') forwarded.resolve();
     });
-    await begun.promise;
+    await forwarded.promise;
     await mill.restart();
     await home.restart();
     const ended = { greeting: 'Hello, Hello, caller 1!!' };

@@ -44,9 +44,9 @@ beforeAll(async () => {
   writeFileSync(list, `node ${keyText(claimed.publicKey)} claimed\n`);
   const options = ['--cluster', 'refusing', '--threads', '1', '--metrics-port', '0'];
   node = startSkein(['up', '--json', ...options, '--log', 'warn'], data.path);
-  let said = '';
+  let output = '';
   node.stdout?.on('data', (chunk) => {
-    said += chunk;
+    output += chunk;
   });
   let errors = '';
   node.stderr?.on('data', (chunk) => {
@@ -55,7 +55,7 @@ beforeAll(async () => {
     errors = lines.pop() ?? '';
     logLines.push(...lines);
   });
-  metricsUrl = await until('the node is ready', () => /"metricsUrl":"([^"]+)"/.exec(said)?.[1]);
+  metricsUrl = await until('the node is ready', () => /"metricsUrl":"([^"]+)"/.exec(output)?.[1]);
 });
 
 afterAll(async () => {
@@ -98,13 +98,13 @@ withNats.it(
     await bus.value.close();
     const scrape = await (await fetch(metricsUrl)).text();
     expect(scrape).toMatch(/^skein_refused_packets_total\{[^}]*reason="forged"[^}]*\} 25( |$)/m);
-    const told = await until('all packets are logged', () => {
+    const loggedCounts = await until('all packets are logged', () => {
       const lines = logLines
         .filter((line) => line.includes('packets were refused'))
         .map((line) => JSON.parse(line) as { bySender?: Record<string, { forged?: number }> });
       const counts = lines.map(({ bySender }) => bySender?.[`${claimed.id}/gossip`]?.forged ?? 0);
       return counts.reduce((sum, count) => sum + count, 0) === 25 && counts;
     });
-    expect(told.length).toBeLessThanOrEqual(2);
+    expect(loggedCounts.length).toBeLessThanOrEqual(2);
   },
 );

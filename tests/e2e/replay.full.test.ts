@@ -11,16 +11,16 @@ import { until } from '../support/until.ts';
 const data = dataDir();
 afterAll(data.remove);
 
-interface Place {
+interface ScriptLocation {
   readonly scriptId: string;
   readonly lineNumber: number;
 }
-interface Said {
+interface InspectorMessage {
   readonly method?: string;
   readonly params?: {
     readonly scriptId?: string;
     readonly url?: string;
-    readonly callFrames?: readonly { readonly location: Place }[];
+    readonly callFrames?: readonly { readonly location: ScriptLocation }[];
   };
 }
 
@@ -38,7 +38,7 @@ async function attach(address: string): Promise<string> {
       send('Runtime.runIfWaitingForDebugger');
     };
     socket.onmessage = ({ data }) => {
-      const { method, params = {} } = JSON.parse(String(data)) as Said;
+      const { method, params = {} } = JSON.parse(String(data)) as InspectorMessage;
       if (params.scriptId && params.url) files.set(params.scriptId, params.url);
       const [frame] = params.callFrames ?? [];
       if (method !== 'Debugger.paused' || !frame) return;
@@ -71,25 +71,25 @@ it('leads from a failed run to the line that threw, and to a run that completes'
     join(data.path, 'data'),
   );
   const ended = finished(inspected);
-  let said = '';
+  let output = '';
   inspected.stdout?.on('data', (chunk) => {
-    said += chunk;
+    output += chunk;
   });
   const address = /inspect (127\.0\.0\.1:\d+)/;
-  await until('the process waits for a debugger', () => address.test(said), 60_000);
+  await until('the process waits for a debugger', () => address.test(output), 60_000);
   const line = readFileSync(source, 'utf8').split('\n').indexOf(thrower.trimEnd()) + 1;
-  expect(await attach(address.exec(said)?.[1] ?? '')).toBe(`index.ts:${line}`);
+  expect(await attach(address.exec(output)?.[1] ?? '')).toBe(`index.ts:${line}`);
   expect((await ended).stderr).toContain('The call fails: ');
 
   writeFileSync(source, good);
-  const mended = await command('replay', run, '--with', folder, '--keep');
-  expect(mended).toMatchObject({ code: 0, stdout: expect.stringContaining('1 fixed') });
+  const fixed = await command('replay', run, '--with', folder, '--keep');
+  expect(fixed).toMatchObject({ code: 0, stdout: expect.stringContaining('1 fixed') });
   expect((await command('skills', 'test', folder)).stdout).toContain('4 passed');
 
   const file = join(data.path, 'night.json');
   expect((await command('export', run, file)).code).toBe(0);
-  const alike = await command('diff', run, file);
-  expect(alike).toMatchObject({
+  const compared = await command('diff', run, file);
+  expect(compared).toMatchObject({
     code: 0,
     stdout: expect.stringContaining('The runs are identical.'),
   });

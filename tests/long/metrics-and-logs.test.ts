@@ -24,12 +24,12 @@ let prometheus: Prometheus;
 
 beforeAll(async () => {
   node = startSkein(['up', '--json', '--metrics-port', '0', '--log', 'debug'], data.path);
-  let said = '';
+  let output = '';
   node.stdout?.on('data', (chunk) => {
-    said += chunk;
+    output += chunk;
   });
   node.stderr?.on('data', (chunk) => logLines.push(...String(chunk).split('\n').filter(Boolean)));
-  url = await until('the node is ready', () => /"metricsUrl":"([^"]+)"/.exec(said)?.[1]);
+  url = await until('the node is ready', () => /"metricsUrl":"([^"]+)"/.exec(output)?.[1]);
   const runs = [
     'examples/plans/hello.yaml',
     'examples/plans/hello.yaml',
@@ -82,10 +82,10 @@ describe('metrics', () => {
     expect(runs).toMatchObject([{ value: 2 }]);
     const threads = await series('skein_actors');
     expect(threads.map(({ labels }) => labels.thread).sort()).toEqual(['main', 't1', 't2']);
-    for (const way of ['skein_epoch_propagation_seconds', 'skein_dispatch_seconds']) {
-      const counts = await series(`${way}_count`);
+    for (const histogram of ['skein_epoch_propagation_seconds', 'skein_dispatch_seconds']) {
+      const counts = await series(`${histogram}_count`);
       expect(counts.every(({ value }) => value > 0)).toBe(true);
-      const [slowest] = await series(`histogram_quantile(0.5, sum by (le) (${way}_bucket))`);
+      const [slowest] = await series(`histogram_quantile(0.5, sum by (le) (${histogram}_bucket))`);
       expect(slowest?.value).toBeGreaterThan(0);
     }
   });

@@ -52,7 +52,7 @@ const greet = (id: string, more: object = {}) => ({
   ...more,
 });
 
-interface Kind {
+interface Scenario {
   readonly request: ExecuteRequest;
   /** The expected error code, or undefined if the run succeeds. */
   readonly code?: string;
@@ -62,7 +62,7 @@ interface Kind {
 }
 
 /** The runs cycle through these scenarios. */
-const KINDS: readonly Kind[] = [
+const SCENARIOS: readonly Scenario[] = [
   { request: plan(greet('one')), steps: 1, calls: 1 },
   {
     request: plan(greet('one'), greet('two', { input: { name: '${steps.one.greeting}' } })),
@@ -118,7 +118,7 @@ const named = (spans: readonly SpanRecord[], start: string) =>
   spans.filter(({ name }) => name.startsWith(start));
 
 interface Traced {
-  readonly kind: Kind;
+  readonly kind: Scenario;
   readonly code: string | undefined;
   readonly correlationId: string;
   readonly spans: readonly SpanRecord[];
@@ -132,7 +132,7 @@ async function runAll(): Promise<readonly Traced[]> {
   let next = 0;
   const work = async (): Promise<void> => {
     for (let index = next++; index < RUNS; index = next++) {
-      const kind = KINDS[index % KINDS.length] as Kind;
+      const kind = SCENARIOS[index % SCENARIOS.length] as Scenario;
       const outcome = await node.execute(kind.request);
       const { correlationId } = outcome;
       const code = outcome.ok ? undefined : outcome.error.code;

@@ -50,8 +50,8 @@ describe('an actor from a package', () => {
     valueIn(await ask('c', 'add', 4));
     expect(codeIn(await ask('c', 'fail'))).toBe('SKILL_THREW');
     expect(codeIn(await ask('c', 'spin'))).toBe('SKILL_CPU_EXCEEDED');
-    const spoilt = await ask('c', 'spoil');
-    expect(spoilt).toMatchObject({
+    const invalid = await ask('c', 'spoil');
+    expect(invalid).toMatchObject({
       error: { code: 'SKILL_OUTPUT_INVALID', details: { pointer: '/state/count' } },
     });
     expect(valueIn(await ask('c', 'add', 1))).toBe(5);
@@ -80,8 +80,8 @@ describe('an actor from a package', () => {
     });
     const refused = await ask('f', 'later', { name: 'x', time: { everyMs: 1 } });
     expect(codeIn(refused)).toBe('ARGUMENT_INVALID');
-    const spoilt = await ask('f', 'later', { name: 'no/name', time: { afterMs: 1 } });
-    expect(codeIn(spoilt)).toBe('SKILL_OUTPUT_INVALID');
+    const invalid = await ask('f', 'later', { name: 'no/name', time: { afterMs: 1 } });
+    expect(codeIn(invalid)).toBe('SKILL_OUTPUT_INVALID');
     expect(valueIn(await ask('f', 'read'))).toMatchObject({ count: 250 });
   });
 

@@ -46,9 +46,9 @@ it('shows what a skill waits for and which actors are deadlocked, and profiles a
   void node.system.ask(ben, 'call', ada);
   node.system.tell(ada, 'rest');
 
-  const look = async () => [{ name: 'n1', state: 'ready', activity: await node.activity() }];
-  const before = await look();
-  const lines = topLines(await look(), before).join('\n');
+  const sample = async () => [{ name: 'n1', state: 'ready', activity: await node.activity() }];
+  const before = await sample();
+  const lines = topLines(await sample(), before).join('\n');
   expect(lines).toMatch(
     /busy_hung 1\.0\.0 +n1 .* waiting\n {2}run-\w+\/wait\/0: http\.request http:\/\/127/,
   );
@@ -59,12 +59,12 @@ it('shows what a skill waits for and which actors are deadlocked, and profiles a
   for (const line of lines.split('\n')) expect(line.length).toBeLessThanOrEqual(80);
 
   const file = `${data.path}/t1.cpuprofile`;
-  const wish = { kind: 'cpu', forMs: 50, file } as const;
-  expect(await node.profile('t1', wish)).toEqual({ ok: true, value: null });
+  const request = { kind: 'cpu', forMs: 50, file } as const;
+  expect(await node.profile('t1', request)).toEqual({ ok: true, value: null });
   const [most] = costsIn(JSON.parse(readFileSync(file, 'utf8')));
   expect(most?.share).toBeGreaterThan(0);
-  expect(await node.profile('t1', wish)).toMatchObject({ error: { code: 'FILE_UNWRITABLE' } });
-  expect(await node.profile('t9', wish)).toMatchObject({ error: { code: 'ARGUMENT_INVALID' } });
+  expect(await node.profile('t1', request)).toMatchObject({ error: { code: 'FILE_UNWRITABLE' } });
+  expect(await node.profile('t9', request)).toMatchObject({ error: { code: 'ARGUMENT_INVALID' } });
   const heap = { kind: 'heap', file: `${data.path}/t1.heapsnapshot` } as const;
   expect(await node.profile('t1', heap)).toEqual({ ok: true, value: null });
   expect(JSON.parse(readFileSync(heap.file, 'utf8'))).toHaveProperty('snapshot');

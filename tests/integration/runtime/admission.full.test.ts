@@ -12,9 +12,9 @@ import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
 const folder = dataDir();
-const guests: SkeinNode[] = [];
+const joined: SkeinNode[] = [];
 afterAll(async () => {
-  await Promise.all(guests.map((guest) => guest.close()));
+  await Promise.all(joined.map((guest) => guest.close()));
   folder.remove();
 });
 
@@ -33,7 +33,11 @@ withNats.it(
     const invite = async (name: string) => (await skein(['invite', name], data)).stdout.trim();
     const status = async () =>
       JSON.parse((await skein(['cohort', 'status', '--json'], data)).stdout);
-    const come = async (name: string, invitation: string, sharesDevice = true): Promise<string> => {
+    const tryJoin = async (
+      name: string,
+      invitation: string,
+      sharesDevice = true,
+    ): Promise<string> => {
       const log = { level: 'silent', format: 'json' } as const;
       const cluster = { join: invitation, sharesDevice };
       const started = await startNode({
@@ -42,17 +46,17 @@ withNats.it(
         log,
         cluster,
       });
-      if (started.ok) guests.push(started.value);
+      if (started.ok) joined.push(started.value);
       return started.ok ? 'in' : started.error.message;
     };
     const [ada, bob, eve] = [await invite('ada'), await invite('bob'), await invite('eve')];
 
-    expect(await come('ada', ada, false)).toMatch(/nothing was sent.*--share-device/);
-    expect(await come('ada', ada)).toBe('in');
-    expect(await come('bob', bob)).toMatch(/canary has capacity for 0 .* open is not open yet/);
+    expect(await tryJoin('ada', ada, false)).toMatch(/nothing was sent.*--share-device/);
+    expect(await tryJoin('ada', ada)).toBe('in');
+    expect(await tryJoin('bob', bob)).toMatch(/canary has capacity for 0 .* open is not open yet/);
     await until(
       'the invited node can no longer invite others',
-      () => guests[0]?.invite('friend').ok === false,
+      () => joined[0]?.invite('friend').ok === false,
     );
     expect(await status()).toMatchObject({ taken: 2, guests: 1, refused: { size: 1 } });
 
@@ -61,12 +65,12 @@ withNats.it(
       return (await status()).open.name === 'open';
     };
     await until('the next cohort opens', isOpen, 180_000);
-    expect(await come('bob', bob)).toBe('in');
-    expect(await come('eve', eve)).toMatch(/the limit is 2 nodes per device/);
+    expect(await tryJoin('bob', bob)).toBe('in');
+    expect(await tryJoin('eve', eve)).toMatch(/the limit is 2 nodes per device/);
     expect(readFileSync(join(data, 'member-keys'), 'utf8')).toMatch(/^group \S+ bob 1$/m);
     const { stdout } = await skein(['cohort', 'status'], data);
     expect(stdout).toMatch(/canary met its objectives[\s\S]*3 of 4 [\s\S]*1 by size, 1 by device/);
-    await Promise.all(guests.splice(0).map((guest) => guest.close()));
+    await Promise.all(joined.splice(0).map((guest) => guest.close()));
     host.up.kill('SIGINT');
     await host.ended;
   },

@@ -22,7 +22,7 @@ import { valueIn } from '../../conformance/journal-suite.ts';
 import { handlerOf } from '../../support/sandbox.ts';
 
 const base = mkdtempSync(join(tmpdir(), 'skein-agents-'));
-let says: (asked: ModelAsked) => ModelSays;
+let respond: (asked: ModelAsked) => ModelSays;
 let models: ModelServer;
 let node: SkeinNode;
 
@@ -43,7 +43,7 @@ function skillFolder(name: string, body: string, input: object, more: object = {
 }
 
 beforeAll(async () => {
-  models = await startModelServer((asked) => says(asked));
+  models = await startModelServer((asked) => respond(asked));
   const { url, messagesUrl, generateUrl } = models;
   const price = 'perMinute: 10000, price: { input: 1000, output: 10000 }';
   const file = join(base, 'effects.yaml');
@@ -129,7 +129,7 @@ it.each(['openai', 'anthropic'])(
   'a step makes the tool calls that %s requests, and returns its final answer',
   async (model) => {
     const stream = model === 'anthropic';
-    says = ({ results, tools }) => {
+    respond = ({ results, tools }) => {
       expect(tools).toEqual(['price_of', 'buy']);
       if (results.length === 0)
         return {
@@ -178,8 +178,8 @@ const ADAPTERS = ['openai', 'anthropic', 'inference'].flatMap((model) =>
 
 it.each(FAILURES)(
   '%s: every adapter gives the same result, and a failure falls back to another model',
-  async (_, said, alone, used) => {
-    says = ({ model }) => (model === 'spare' ? 'from the spare' : said);
+  async (_, response, alone, used) => {
+    respond = ({ model }) => (model === 'spare' ? 'from the spare' : response);
     const tried = ADAPTERS.map(async (how) => {
       const input = { ...how, prompt: 'tea?', maxTokens: 50, timeoutMs: 2_000 };
       const [one, other] = await Promise.all([ask(input), ask({ ...input, otherwise: ['spare'] })]);
@@ -214,16 +214,16 @@ it.each(ADAPTERS)(
     };
     const answers = ['I think 3', '{"price":0}', 'Sure!\n```json\n{"price":3}\n```\nThat is all.'];
     let at = 0;
-    says = () => answers[at++ % 3] ?? '';
+    respond = () => answers[at++ % 3] ?? '';
     const input = { ...how, prompt: 'What is tea?', schema };
-    const begun = models.asked.length;
+    const before = models.asked.length;
     expect(await ask(input)).toMatchObject({
       value: { value: { price: 3 }, usage: { inputTokens: expect.any(Number) } },
     });
-    const [, second, third] = models.asked.slice(begun);
+    const [, second, third] = models.asked.slice(before);
     expect(second?.text).toContain('That cannot be used: it is no JSON.');
     expect(third?.text).toContain('That cannot be used: /price has 0, not at least 1.');
-    says = () => '{"prize":3}';
+    respond = () => '{"prize":3}';
     expect(await ask(input)).toMatchObject({
       error: { code: 'SKILL_THREW', message: expect.stringContaining('the whole has no price') },
     });
@@ -236,30 +236,30 @@ it.each([
   ['prize is required, and is not', { required: ['prize'], additionalProperties: false }],
   ['Invalid regular expression', { properties: { day: { pattern: '(' } } }],
 ])('calls no model when the answer schema is invalid: %s', async (message, schema) => {
-  const begun = models.asked.length;
+  const before = models.asked.length;
   expect(await ask({ model: 'openai', prompt: 'When?', schema })).toMatchObject({
     error: { code: 'SKILL_THREW', message: expect.stringContaining(message) },
   });
-  expect(models.asked).toHaveLength(begun);
+  expect(models.asked).toHaveLength(before);
 });
 
 it('asks again after an unknown tool or invalid JSON, and fails at the limit of tool-call rounds', async () => {
   const calls = [{ tool: 'sell', input: {} }];
-  says = ({ text, results }) => {
+  respond = ({ text, results }) => {
     if (results.length > 0) return 'done';
     if (!text.includes('there is no tool sell, but price_of, buy')) return { calls };
     const input = text.includes('what it gives price_of is no JSON') ? { item: 'tea' } : '{"item":';
     return { calls: [{ tool: 'price_of', input }] };
   };
   expect(await agent('openai')).toMatchObject({ ok: true, value: { text: 'done' } });
-  says = () => ({ calls: [{ tool: 'price_of', input: { item: 'tea' } }] });
+  respond = () => ({ calls: [{ tool: 'price_of', input: { item: 'tea' } }] });
   // The model is told that it cannot use tools in the last round.
   expect(await agent('openai', { turns: 3 })).toMatchObject({ error: { code: 'TURNS_EXCEEDED' } });
   expect(models.asked.at(-1)?.text).toContain('No more tools can be used.');
 });
 
 it("an agent's run replays without a model, and can be forked at a tool call", async () => {
-  says = ({ results }) =>
+  respond = ({ results }) =>
     results.length < 2
       ? { calls: [{ tool: 'price_of', input: { item: 'tea'.repeat(results.length + 1) } }] }
       : `It costs ${Object(results[1]).price}.`;
@@ -280,7 +280,10 @@ it("an agent's run replays without a model, and can be forked at a tool call", a
 
   const fork = (from: string) => node.runs.fork(runId, { by: 'ada', from, mayRepeat: true });
   expect(await fork('shop/9')).toMatchObject({
-    error: { code: 'ARGUMENT_INVALID', message: expect.stringContaining("one of the step's 5 calls") },
+    error: {
+      code: 'ARGUMENT_INVALID',
+      message: expect.stringContaining("one of the step's 5 calls"),
+    },
   });
   const { runId: next } = valueIn(await fork('shop/3'));
   const again = valueIn(await node.runs.follow(next as RunId, () => undefined));
@@ -300,7 +303,7 @@ it("an agent's run replays without a model, and can be forked at a tool call", a
 });
 
 it('asks again for tool input that cannot be recorded, and truncates long results', async () => {
-  says = ({ text, results, before }) => {
+  respond = ({ text, results, before }) => {
     if (results.length === 0 && !text.includes('is no JSON')) {
       const deep = `${'[['.repeat(300)}${']]'.repeat(300)}`;
       const input = before % 2 === 0 ? '{"item":1e999}' : `{"item":${deep}}`;
@@ -318,7 +321,7 @@ it('asks again for tool input that cannot be recorded, and truncates long result
 
 it('a run that is cancelled during a tool-call round is forked with the completed calls', async () => {
   let release = (): void => undefined;
-  says = ({ results }) =>
+  respond = ({ results }) =>
     results.length > 0
       ? JSON.stringify(results)
       : {
@@ -350,7 +353,7 @@ it('a run that is cancelled during a tool-call round is forked with the complete
 });
 
 it("an operator can supply the output of a tool with an unknown outcome, if it fits the tool's schema", async () => {
-  says = ({ results }) =>
+  respond = ({ results }) =>
     results.length === 0 ? { calls: [{ tool: 'pay', input: {} }] } : JSON.stringify(results);
   const { runId, ...failed } = await agent('openai', { tools: ['pay'] });
   expect(failed).toMatchObject({ error: { code: 'EFFECT_UNKNOWN' }, item: 1 });

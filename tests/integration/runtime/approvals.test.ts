@@ -43,14 +43,14 @@ beforeAll(async () => {
     @risk("medium") permit (principal, action == Action::"kv.set", resource);
     @risk("high") permit (principal, action == Action::"kv.set", resource == Key::"prod");`,
   );
-  const people = ['ada', 'bob'].map(async (name) => {
+  const approvers = ['ada', 'bob'].map(async (name) => {
     const key = await makeSignerKey(keyFile(name), realPorts.random);
     if (!key.ok) throw new Error(key.error.message);
     return `  - name: ${name}\n    publicKey: ${keyText(key.value.publicKey)}\n`;
   });
   writeFileSync(
     join(dataDir, 'approvers.yaml'),
-    `approvers:\n${(await Promise.all(people)).join('')}`,
+    `approvers:\n${(await Promise.all(approvers)).join('')}`,
   );
 });
 afterEach(async () => {
@@ -149,8 +149,8 @@ it('a run that waits for approval survives a restart and resumes when approved',
   expect(await runs()).toContain('waiting');
   const control = await startControlServer(running, dataDir);
   const print = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
-  const said = { data: dataDir, json: false, key: keyFile('ada'), as: 'ada' };
-  expect(await voteCommand('approve', approval, said)).toBe(0);
+  const vote = { data: dataDir, json: false, key: keyFile('ada'), as: 'ada' };
+  expect(await voteCommand('approve', approval, vote)).toBe(0);
   print.mockRestore();
   if (control.ok) await control.value.close();
   await until('the run has succeeded', async () => (await runs())[0] === 'succeeded');
@@ -188,8 +188,8 @@ it('a group merges audit logs in order, finds approvals on any node, and never r
     const id = own.ok ? (own.value[0]?.approval ?? '') : '';
     const shown = await askOwner(clients, (client) => client.get(`/v1/approvals/${id}`));
     expect(shown).toMatchObject({ ok: true, value: { approval: id } });
-    const nobody = [...clients, new ControlClient(join(folder, 'nobody'))];
-    expect(await askAll(nobody, { kind: 'audit' })).toMatchObject({
+    const withUnreachable = [...clients, new ControlClient(join(folder, 'nobody'))];
+    expect(await askAll(withUnreachable, { kind: 'audit' })).toMatchObject({
       error: { code: 'NODE_UNREACHABLE' },
     });
   } finally {
@@ -203,7 +203,7 @@ withNats.it(
   FULL,
   async () => {
     const log = { level: 'silent', format: 'json' } as const;
-    const begin = async (name: string, cluster: NodeOptions['cluster']) => {
+    const startMember = async (name: string, cluster: NodeOptions['cluster']) => {
       const policyFile = join(dataDir, 'policy.cedar');
       const own = { dataDir: join(folder, name), policyFile, cluster };
       const started = await startNode({ ...own, threads: 1, log, skillFolders: [skill] });
@@ -211,10 +211,10 @@ withNats.it(
       return started.value;
     };
     const nats = await startTestNats();
-    const alpha = await begin('alpha', { name: 'people', natsUrl: nats.url });
+    const alpha = await startMember('alpha', { name: 'people', natsUrl: nats.url });
     const invitation = alpha.invite('beta');
     if (!invitation.ok) throw new Error(invitation.error.message);
-    const beta = await begin('beta', { join: invitation.value });
+    const beta = await startMember('beta', { join: invitation.value });
     await until('both nodes are members', () => alpha.facts().members.length === 2);
     const runOn = (of: SkeinNode, key: string) =>
       of.execute({ target: { kind: 'skill', skill: 'writer' }, input: { key, value: 5 } });
@@ -225,8 +225,8 @@ withNats.it(
     const approveOnBeta = async (approval: string | undefined) => {
       const control = await startControlServer(beta, join(folder, 'beta'));
       const print = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
-      const said = { data: join(folder, 'beta'), json: false, key: keyFile('ada'), as: 'ada' };
-      expect(await voteCommand('approve', approval ?? '', said)).toBe(0);
+      const vote = { data: join(folder, 'beta'), json: false, key: keyFile('ada'), as: 'ada' };
+      expect(await voteCommand('approve', approval ?? '', vote)).toBe(0);
       print.mockRestore();
       if (control.ok) await control.value.close();
     };

@@ -58,13 +58,13 @@ function stoppedGroup(): string {
 }
 
 function halt(dataDir: string, reach: 'cluster' | 'local' = 'cluster'): string {
-  const said = { id: 'h-0123456789abcdef', reason: 'a leak', by: 'ada', atMs: 1 };
-  const order = signOrder({ ...said, scope: { kind: 'all' }, reach }, key);
+  const fields = { id: 'h-0123456789abcdef', reason: 'a leak', by: 'ada', atMs: 1 };
+  const order = signOrder({ ...fields, scope: { kind: 'all' }, reach }, key);
   new HaltFolder(dataDir).keep({ id: order.id, order, release: null });
   return order.id;
 }
 
-async function own(data: string, flags: object = {}): Promise<SkeinNode> {
+async function temporaryNode(data: string, flags: object = {}): Promise<SkeinNode> {
   const started = await startTemporaryNode({ data, threads: 1, ...flags });
   if (!started.ok) throw new Error(started.error.message);
   nodes.push(started.value);
@@ -75,7 +75,7 @@ it("only the owner can access a node's files, whatever the directory mode and um
   const data = folder();
   chmodSync(data, 0o755);
   const open = process.umask(0);
-  const node = await own(data);
+  const node = await temporaryNode(data);
   expect(await node.execute(HELLO)).toMatchObject({ ok: true });
   process.umask(open);
   const files = readdirSync(data, { recursive: true, encoding: 'utf8' });
@@ -91,14 +91,16 @@ describe('on the directory of a stopped group', FULL, () => {
       error: { code: 'NODE_UNREACHABLE' },
     });
     expect(readdirSync(data).sort()).toEqual(['last-start.json', 'nodes']);
-    const outcome = await (await own(data, { local: true })).execute(HELLO);
+    const outcome = await (await temporaryNode(data, { local: true })).execute(HELLO);
     expect(outcome).toMatchObject({ ok: true });
     const audit = await askJournals(data, { kind: 'audit' });
     expect(audit).toMatchObject({ ok: false, error: { code: 'JOURNAL_UNAVAILABLE' } });
-    const say = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+    const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
     expect(await askJournals(data, { kind: 'runs' })).toEqual({ ok: true, value: [] });
-    expect(say.mock.calls.join()).toMatch(/nodes\/n1\/journal\.db .*; results may be incomplete/);
-    say.mockRestore();
+    expect(stderr.mock.calls.join()).toMatch(
+      /nodes\/n1\/journal\.db .*; results may be incomplete/,
+    );
+    stderr.mockRestore();
     await nodes.pop()?.close();
     expect(await askJournals(data, { kind: 'runs' })).toMatchObject({
       value: [{ runId: outcome.runId, state: 'succeeded' }],
@@ -107,17 +109,17 @@ describe('on the directory of a stopped group', FULL, () => {
 
   it('a halt order can be released offline only while no node is running', async () => {
     const data = stoppedGroup();
-    const said = { reason: 'over', by: 'ada' };
-    const node = await own(data, { local: true });
+    const fields = { reason: 'over', by: 'ada' };
+    const node = await temporaryNode(data, { local: true });
     const order = halt(join(data, 'nodes/n1'));
-    expect(await releaseWithoutNode(data, order, { ...said, others: 'away' })).toMatchObject({
+    expect(await releaseWithoutNode(data, order, { ...fields, others: 'away' })).toMatchObject({
       ok: false,
     });
     expect(activeOrdersOnDisk(data)).toMatchObject([{ id: order }]);
     nodes.pop();
     await node.close();
-    expect(await releaseWithoutNode(data, order, { ...said, others: 'away' })).toMatchObject({
-      value: [{ record: { id: order, release: said }, confirmations: [{ node: node.id }] }],
+    expect(await releaseWithoutNode(data, order, { ...fields, others: 'away' })).toMatchObject({
+      value: [{ record: { id: order, release: fields }, confirmations: [{ node: node.id }] }],
     });
     expect(activeOrdersOnDisk(data)).toEqual([]);
   });
@@ -129,7 +131,7 @@ describe('on the directory of a stopped group', FULL, () => {
   ])('a halt order stored by %s applies to a local node', async (_who, place) => {
     const data = stoppedGroup();
     const order = halt(join(data, place));
-    const node = await own(data, { local: true });
+    const node = await temporaryNode(data, { local: true });
     expect(await node.execute(HELLO)).toMatchObject({
       error: { code: 'HALTED', details: { order } },
     });
@@ -138,14 +140,14 @@ describe('on the directory of a stopped group', FULL, () => {
   it('a local halt order of another node does not apply', async () => {
     const data = stoppedGroup();
     halt(join(data, 'nodes/n2'), 'local');
-    const node = await own(data, { local: true });
+    const node = await temporaryNode(data, { local: true });
     expect(await node.execute(HELLO)).toMatchObject({ ok: true });
   });
 
   it("the group's policy applies to each of its nodes", async () => {
     const data = stoppedGroup();
     writeFileSync(join(data, 'policy.cedar'), 'forbid(principal, action, resource);\n');
-    const node = await own(data, { local: true });
+    const node = await temporaryNode(data, { local: true });
     expect(await node.execute(HELLO)).toMatchObject({ ok: false });
     expect((await node.status()).policy.file).toBe(join(data, 'policy.cedar'));
   });
@@ -197,13 +199,13 @@ describe('a temporary node', () => {
     const policy = join(folder(), 'strict.cedar');
     writeFileSync(policy, 'forbid(principal, action, resource);\n');
     writeLastStart(data, { policy });
-    expect(await (await own(data)).execute(HELLO)).toMatchObject({ ok: false });
+    expect(await (await temporaryNode(data)).execute(HELLO)).toMatchObject({ ok: false });
   });
 
   it('obeys the halt orders of a group that used the directory before', async () => {
     const data = folder();
     halt(join(data, 'nodes/n7'));
-    const outcome = await (await own(data)).execute(HELLO);
+    const outcome = await (await temporaryNode(data)).execute(HELLO);
     expect(outcome).toMatchObject({ error: { code: 'HALTED' } });
   });
 
@@ -220,13 +222,13 @@ describe('a temporary node', () => {
 it('a run that is resumed while no node is running continues at the next start', FULL, async () => {
   const dataDir = folder();
   const first = valueIn(await startNode({ dataDir, threads: 1 }));
-  const begun = Promise.withResolvers<string>();
+  const runStarted = Promise.withResolvers<string>();
   const request = { target: { kind: 'skill', skill: 'signal' }, input: { name: 'go' } } as const;
   void first.execute(
     request,
-    (event) => event.type === 'run.started' && begun.resolve(event.runId),
+    (event) => event.type === 'run.started' && runStarted.resolve(event.runId),
   );
-  const run = await begun.promise;
+  const run = await runStarted.promise;
   valueIn(await first.runs.pause(run, 'ada'));
   valueIn(await first.runs.signal(run, 'go', { by: 'ada' }));
   await first.close();

@@ -229,8 +229,8 @@ describe('the doctor finds the failing layer', () => {
     const bad = diagnosis.checks.filter(({ verdict }) => verdict !== 'ok');
     const { cluster, sandboxes } = await node.status();
     // The doctor warns if the machine lacks a confinement feature of the sandbox.
-    const isWallWhole = sandboxes[0]?.level.missing.length === 0;
-    expect(bad.map(({ layer }) => layer)).toEqual(isWallWhole ? [] : ['sandbox']);
+    const isFullyConfined = sandboxes[0]?.level.missing.length === 0;
+    expect(bad.map(({ layer }) => layer)).toEqual(isFullyConfined ? [] : ['sandbox']);
     expect(diagnosis).toMatchObject({ failing: null, exitCode: 0 });
     expect(cluster?.members.map((member) => member.node)).toEqual([node.id]);
     expect(cluster?.refused).toEqual({});

@@ -75,10 +75,10 @@ beforeAll(async () => {
   const ada = { name: 'ada', publicKey: peerKeyOf(new Uint8Array(32)).text };
   const approvers = JSON.stringify({ approvers: [ada] });
   const files = { 'policy.cedar': policy, 'tenants.yaml': tenants, 'approvers.yaml': approvers };
-  const wish = { skillFolders: skillFoldersOfAll, files };
+  const options = { skillFolders: skillFoldersOfAll, files };
   [home, mill] = await Promise.all([
-    startPeerCluster('home', wish),
-    startPeerCluster('mill', wish),
+    startPeerCluster('home', options),
+    startPeerCluster('mill', options),
   ]);
 });
 beforeEach(() => {
@@ -107,8 +107,8 @@ async function followed(runId: string) {
   const events: RunEvent[] = [];
   const outcome = await until('the run has finished', async () => {
     events.length = 0;
-    const heard = await home.node.runs.follow(runId, (event) => events.push(event));
-    return heard.ok && heard.value;
+    const result = await home.node.runs.follow(runId, (event) => events.push(event));
+    return result.ok && result.value;
   });
   return { events, outcome };
 }
@@ -280,8 +280,8 @@ describe('forwarding to a peer cluster', () => {
   });
 
   it('lets a client follow the run on the forwarding cluster', async () => {
-    const wish = { name: 'shop', tenant: 'default', role: 'runner', expiresAtMs: null } as const;
-    const client = new SkeinClient({ url: home.url, key: valueIn(home.keys.create(wish)) });
+    const options = { name: 'shop', tenant: 'default', role: 'runner', expiresAtMs: null } as const;
+    const client = new SkeinClient({ url: home.url, key: valueIn(home.keys.create(options)) });
     const { id } = await client.run({ skill: 'mill:double', input: { n: 2 } });
     const events: RunEventView[] = [];
     for await (const event of client.events(id)) events.push(event);
@@ -303,7 +303,7 @@ describe('a forwarded run', FULL, () => {
     const release = hold();
     const run = slow();
     await Promise.all([runThere(run.events), isAsked()]);
-    for (let life = 0; life < 3; life++) {
+    for (let restarts = 0; restarts < 3; restarts++) {
       await home.stop();
       await home.start();
     }
@@ -520,8 +520,8 @@ describe('a peer cluster is reached', FULL, () => {
     far.says({ offers, peers: { home: { key: home.key.text } } });
     const peer = { key: far.key.text, url: far.url, patience: '1ms' };
     atHome(peer);
-    const doubted = await home.run('mill:hello', { name: 'Ada' });
-    expect(doubted).toMatchObject({ error: { message: expect.stringContaining('not trusted') } });
+    const untrusted = await home.run('mill:hello', { name: 'Ada' });
+    expect(untrusted).toMatchObject({ error: { message: expect.stringContaining('not trusted') } });
     writeFileSync(join(home.dataDir, 'ca.pem'), made['ca.pem']);
     atHome({ ...peer, ca: 'ca.pem', patience: '1m' });
     expect(await home.run('mill:hello', { name: 'Ada' })).toMatchObject({ ok: true });

@@ -27,11 +27,11 @@ afterAll(async () => {
   data.remove();
 });
 
-const SAID = { reason: 'a drill', by: 'alice' };
+const ISSUER = { reason: 'a drill', by: 'alice' };
 /** This timeout catches hangs, and is far above what a busy machine needs. */
-const PATIENCE_MS = 100_000;
+const TIMEOUT_MS = 100_000;
 const TEST_MS = 300_000;
-const until: typeof untilWithin = (what, look) => untilWithin(what, look, PATIENCE_MS);
+const until: typeof untilWithin = (what, check) => untilWithin(what, check, TIMEOUT_MS);
 
 function unwrap<T>(result: Result<T>): T {
   if (!result.ok) throw new Error(result.error.message);
@@ -99,7 +99,7 @@ withNats.it(
     await until('the loop runs', async () => (await beta.status()).sandboxes[0]?.living === 1);
 
     const all = unwrap(
-      await alpha.halts.order({ scope: { kind: 'all' }, reach: 'cluster', ...SAID }, PATIENCE_MS),
+      await alpha.halts.order({ scope: { kind: 'all' }, reach: 'cluster', ...ISSUER }, TIMEOUT_MS),
     );
     expect(stoppedBy(all)).toEqual({
       [alpha.id]: { runs: 1, hostCalls: 1, sandboxHosts: 1, actors: 1 },
@@ -130,8 +130,8 @@ withNats.it(
     await nats.kill(0);
     const local = unwrap(
       await alpha.halts.order(
-        { scope: { kind: 'skill', name: 'hello' }, reach: 'local', ...SAID },
-        PATIENCE_MS,
+        { scope: { kind: 'skill', name: 'hello' }, reach: 'local', ...ISSUER },
+        TIMEOUT_MS,
       ),
     );
     expect(Object.keys(stoppedBy(local))).toEqual([alpha.id]);
@@ -140,9 +140,9 @@ withNats.it(
       () => beta.halts.status().haltedBy === 'lease',
     );
     expect(alpha.halts.status()).toMatchObject({ haltedBy: all.record.id, channel: 'away' });
-    const unheard = unwrap(
+    const duringOutage = unwrap(
       await alpha.halts.order(
-        { scope: { kind: 'tenant', name: 'acme' }, reach: 'cluster', ...SAID },
+        { scope: { kind: 'tenant', name: 'acme' }, reach: 'cluster', ...ISSUER },
         500,
       ),
     );
@@ -150,14 +150,14 @@ withNats.it(
     await nats.start(0);
     const ids = (node: SkeinNode) => node.halts.status().standing.map(({ id }) => id);
     await until('both nodes have the cluster-wide orders', () => {
-      const shared = [all.record.id, unheard.record.id];
+      const shared = [all.record.id, duringOutage.record.id];
       return (
         ids(beta).join() === shared.join() &&
         ids(alpha).join() === [shared[0], local.record.id, shared[1]].join()
       );
     });
 
-    const { released } = unwrap(await beta.halts.release('all', SAID, PATIENCE_MS));
+    const { released } = unwrap(await beta.halts.release('all', ISSUER, TIMEOUT_MS));
     expect(
       released.flatMap(({ confirmations }) => confirmations.map(({ receipt }) => receipt?.act)),
     ).toEqual(Array(4).fill('release'));
@@ -166,7 +166,7 @@ withNats.it(
       ok: false,
       error: { details: { order: local.record.id } },
     });
-    unwrap(await alpha.halts.release(local.record.id, SAID, PATIENCE_MS));
+    unwrap(await alpha.halts.release(local.record.id, ISSUER, TIMEOUT_MS));
     expect(await hello(alpha)).toMatchObject({ ok: true });
 
     const called = run(beta, 'hung');
@@ -179,8 +179,8 @@ withNats.it(
       'the call is retried once the control channel is back',
       () => arrivals.hanging() === 1,
     );
-    const [begun] = unwrap(await beta.query({ kind: 'runs', plan: 'hung', state: 'running' }));
-    unwrap(await beta.runs.cancel(begun?.runId ?? '', 'alice'));
+    const [running] = unwrap(await beta.query({ kind: 'runs', plan: 'hung', state: 'running' }));
+    unwrap(await beta.runs.cancel(running?.runId ?? '', 'alice'));
     await called.catch(() => undefined);
 
     await beta.close();

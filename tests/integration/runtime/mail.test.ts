@@ -34,7 +34,7 @@ afterAll(async () => {
   await new Promise<void>((closed) => server.close(() => closed()));
 });
 
-const tell = (subject: string) =>
+const send = (subject: string) =>
   node.execute({
     target: {
       kind: 'plan',
@@ -53,7 +53,7 @@ const tell = (subject: string) =>
   });
 
 it('a mail has a stable Message-ID, and its subject cannot inject headers', async () => {
-  const outcome = await tell('late\r\nBcc: eve@example.com');
+  const outcome = await send('late\r\nBcc: eve@example.com');
   expect(outcome).toMatchObject({ ok: true });
   const [mail = ''] = inbox;
   const [head = ''] = mail.split('\r\n\r\n');
@@ -64,5 +64,5 @@ it('a mail has a stable Message-ID, and its subject cannot inject headers', asyn
 
 it('a temporary SMTP failure is retryable', async () => {
   isFull = true;
-  expect(await tell('late')).toMatchObject({ error: { code: 'SERVICE_FAILED', retryable: true } });
+  expect(await send('late')).toMatchObject({ error: { code: 'SERVICE_FAILED', retryable: true } });
 });

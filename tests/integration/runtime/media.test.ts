@@ -32,22 +32,22 @@ const probe = (name: string, file: Uint8Array) =>
 const SECONDS = 3;
 
 /** Builds a three-second file with a video and an audio track. Its packets are never decoded. */
-async function film(format: OutputFormat): Promise<Uint8Array> {
+async function videoFile(format: OutputFormat): Promise<Uint8Array> {
   const target = new BufferTarget();
   const output = new Output({ format, target });
-  const [pictures, sound] = [
+  const [video, audio] = [
     new EncodedVideoPacketSource('vp9'),
     new EncodedAudioPacketSource('opus'),
   ];
-  output.addVideoTrack(pictures, { frameRate: 1, languageCode: 'deu' });
-  output.addAudioTrack(sound);
+  output.addVideoTrack(video, { frameRate: 1, languageCode: 'deu' });
+  output.addAudioTrack(audio);
   await output.start();
   for (let at = 0; at < SECONDS; at++) {
     const packet = new EncodedPacket(new Uint8Array(100), 'key', at, 1);
-    await pictures.add(packet, {
+    await video.add(packet, {
       decoderConfig: { codec: 'vp09.00.10.08', codedWidth: 640, codedHeight: 360 },
     });
-    await sound.add(packet, {
+    await audio.add(packet, {
       decoderConfig: { codec: 'opus', numberOfChannels: 2, sampleRate: 48_000 },
     });
   }
@@ -59,7 +59,7 @@ it.each([
   ['a.mp4', 'MP4', new Mp4OutputFormat()],
   ['a.webm', 'WebM', new WebMOutputFormat()],
 ])('reports the container, duration and tracks of %s', async (name, format, how) => {
-  expect(await probe(name, await film(how))).toMatchObject({
+  expect(await probe(name, await videoFile(how))).toMatchObject({
     value: {
       name,
       format,
@@ -73,7 +73,7 @@ it.each([
 });
 
 it('a damaged file gives a result or a typed error, and does not affect the next call', async () => {
-  const whole = await film(new Mp4OutputFormat());
+  const whole = await videoFile(new Mp4OutputFormat());
   const random = seededRandom('damaged films');
   for (let round = 0; round < 40; round++) {
     const file = whole.slice(0, random.next() < 0.3 ? random.next() * whole.length : undefined);

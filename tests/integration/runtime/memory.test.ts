@@ -57,14 +57,14 @@ it('replaces an older fact with the same subject, and stores a duplicate once', 
 });
 
 it("tolerates extra text in the model's answer, and always stores the new fact", async () => {
-  const tell = async (text: string, said: string) => {
-    world.says = () => said;
+  const rememberWith = async (text: string, answer: string) => {
+    world.says = () => answer;
     const outcome = await run('remember', { agent: 'chat', model: 'judge', text }, ['chat']);
     return outcome.ok ? outcome.value : outcome.error.code;
   };
-  await tell('The shop opens at nine.', 'none');
+  await rememberWith('The shop opens at nine.', 'none');
   for (const said of ['None of the facts is untrue.', '**none**', '<think>1?</think>\nnone'])
-    expect(await tell(said, said)).toMatchObject({ replaced: [] });
+    expect(await rememberWith(said, said)).toMatchObject({ replaced: [] });
   const [first = ''] = await recall('chat', 'When does the shop open?', 1);
   expect(first).toBe('The shop opens at nine.');
   world.says = ({ text }) => `Fact [${/^(\d+)\. .*at nine/m.exec(text)?.[1]}].`;
@@ -73,7 +73,7 @@ it("tolerates extra text in the model's answer, and always stores the new fact",
       'chat',
     ]),
   ).toMatchObject({ value: { replaced: [{ text: first }] } });
-  expect(await tell('Tea is out.', 'I would rather not say.')).toMatchObject({
+  expect(await rememberWith('Tea is out.', 'I would rather not say.')).toMatchObject({
     replaced: [],
     lacks: expect.stringContaining('I would rather not say.'),
   });

@@ -54,7 +54,7 @@ const plan = (...steps: readonly object[]): ExecuteRequest => ({
 });
 
 /** Series that indicate a problem or a wait, summed over all threads. */
-const SIGNS = [
+const INDICATORS = [
   'skein_errors_total',
   'skein_policy_denials_total',
   'skein_halt_orders',
@@ -67,16 +67,17 @@ const SIGNS = [
   'skein_waiting_calls',
   'skein_runs state="paused"',
 ];
-async function signs(): Promise<Readonly<Record<string, number>>> {
+async function indicators(): Promise<Readonly<Record<string, number>>> {
   const text = await (await fetch(node.metricsUrl ?? '')).text();
-  const valueAt = (sign: string): number =>
+  const valueAt = (indicator: string): number =>
     text
       .split('\n')
       .filter(
-        (line) => !line.startsWith('#') && sign.split(' ').every((part) => line.includes(part)),
+        (line) =>
+          !line.startsWith('#') && indicator.split(' ').every((part) => line.includes(part)),
       )
       .reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0);
-  return Object.fromEntries(SIGNS.map((sign) => [sign, valueAt(sign)]));
+  return Object.fromEntries(INDICATORS.map((indicator) => [indicator, valueAt(indicator)]));
 }
 
 const halt = {
@@ -119,8 +120,8 @@ const CAUSES: readonly (readonly [sign: string, cause: () => Promise<unknown>])[
   [
     'skein_dead_letters_total',
     async () => {
-      const nobody = node.system.refAt(`skein://${node.id}/main/root/nobody`);
-      if (nobody.ok) node.system.tell(nobody.value, 'x');
+      const missing = node.system.refAt(`skein://${node.id}/main/root/nobody`);
+      if (missing.ok) node.system.tell(missing.value, 'x');
     },
   ],
   [
@@ -149,13 +150,13 @@ const CAUSES: readonly (readonly [sign: string, cause: () => Promise<unknown>])[
   ],
 ];
 
-it.each(CAUSES)('%s', async (sign, cause) => {
-  const before = await signs();
+it.each(CAUSES)('%s', async (indicator, cause) => {
+  const before = await indicators();
   await cause();
   // A restarting thread briefly makes the node unready.
   await until('only the expected metric has changed', async () => {
-    const now = await signs();
-    return SIGNS.every((each) => (now[each] === before[each]) === (each !== sign));
+    const now = await indicators();
+    return INDICATORS.every((each) => (now[each] === before[each]) === (each !== indicator));
   });
   node.resume();
 });

@@ -60,8 +60,8 @@ withNats.describe('nuke', () => {
     const node = await beginNode(data);
     open.push(node.close);
     await use(node, data);
-    const wish = { name: 'shop', tenant: 'shop', role: ROLES[0], expiresAtMs: null };
-    valueIn(new ApiKeys(data, realPorts).create(wish));
+    const keyOptions = { name: 'shop', tenant: 'shop', role: ROLES[0], expiresAtMs: null };
+    valueIn(new ApiKeys(data, realPorts).create(keyOptions));
     const during = valueIn(await planNuke(data));
     expect(during.foreign).toEqual([]);
     expect(codeIn(await refuseInUse(during))).toBe('NODE_RUNNING');

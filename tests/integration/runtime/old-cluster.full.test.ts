@@ -56,7 +56,7 @@ async function oldCluster() {
    * The first node is asked first, so it must see the second node's values before that node has
    * used `ctx.kv`.
    */
-  async function expectWhole(first: SkeinNode, second: SkeinNode): Promise<void> {
+  async function expectIntact(first: SkeinNode, second: SkeinNode): Promise<void> {
     const target = { kind: 'skill', skill: 'notes' } as const;
     for (const [at, key] of ['only-1', 'only-2'].entries())
       expect(await first.execute({ target, input: { key } })).toMatchObject({ value: { at } });
@@ -69,15 +69,15 @@ async function oldCluster() {
       expect(node.halts.status().standing).toHaveLength(2);
     }
   }
-  return { a: member('n1'), b: member('n2'), expectWhole };
+  return { a: member('n1'), b: member('n2'), expectWhole: expectIntact };
 }
 
 withNats.it(
   'nodes of format 1 that trust each other keep their state when they start at once',
   async () => {
-    const { a, b, expectWhole } = await oldCluster();
+    const { a, b, expectWhole: expectIntact } = await oldCluster();
     const [first, second] = await Promise.all([a.start([b.key]), b.start([a.key])]);
-    await expectWhole(valueIn(first), valueIn(second));
+    await expectIntact(valueIn(first), valueIn(second));
   },
   SLOW_MS,
 );
@@ -85,14 +85,14 @@ withNats.it(
 withNats.it(
   'the second node of an open cluster of format 1 is refused until the nodes trust each other',
   async () => {
-    const { a, b, expectWhole } = await oldCluster();
+    const { a, b, expectWhole: expectIntact } = await oldCluster();
     await valueIn(await a.start()).close();
     const advice = `--trusted-key=${b.key}, and then this one with --trusted-key=${a.key}`;
     for (const trustedKeys of [undefined, [a.key]])
       expect(await b.start(trustedKeys)).toMatchObject({
         error: { code: 'ARGUMENT_INVALID', message: expect.stringContaining(advice) },
       });
-    await expectWhole(valueIn(await a.start([b.key])), valueIn(await b.start([a.key])));
+    await expectIntact(valueIn(await a.start([b.key])), valueIn(await b.start([a.key])));
   },
   SLOW_MS,
 );

@@ -51,7 +51,7 @@ const DAY_MS = 86_400_000;
 const FORMATS = Array.from({ length: DATA_FORMAT }, (_, at) => at + 1);
 const RUNS = { kind: 'runs', limit: 1_000 } as const;
 const AUDIT = { kind: 'audit', limit: 1_000 } as const;
-const SAID = { by: 'test', reason: 'test' };
+const ISSUER = { by: 'test', reason: 'test' };
 
 async function start(dataDir: string, options: Partial<NodeOptions> = {}): Promise<SkeinNode> {
   const keep = { succeededMs: KEEP_DAYS * DAY_MS, failedMs: KEEP_DAYS * DAY_MS };
@@ -75,7 +75,7 @@ const migrate = async (dataDir: string, onProgress?: (line: string) => void) =>
 const runOf = ({ expected }: Fixture, plan: string): Answer =>
   expected.runs.find((each: Answer) => each.plan === plan);
 
-async function expectWholeWhileStopped(dataDir: string, fixture: Fixture): Promise<void> {
+async function expectIntactWhileStopped(dataDir: string, fixture: Fixture): Promise<void> {
   expectRuns(await askStopped(dataDir, RUNS), fixture);
   expectAudit(await askStopped(dataDir, AUDIT), fixture);
   for (const [runId, { budget, used, attempts, left }] of Object.entries<Answer>(
@@ -88,7 +88,7 @@ async function expectWholeWhileStopped(dataDir: string, fixture: Fixture): Promi
 }
 
 /** Checks everything that both formats have, on a node that has just started. */
-async function expectWhole(node: SkeinNode, fixture: Fixture): Promise<void> {
+async function expectIntact(node: SkeinNode, fixture: Fixture): Promise<void> {
   const { expected, folder } = fixture;
   expect(node.id.startsWith(expected.nodes[0])).toBe(true);
   expectRuns(valueIn(await node.query(RUNS)), fixture);
@@ -105,7 +105,7 @@ async function expectWhole(node: SkeinNode, fixture: Fixture): Promise<void> {
   expect(haltedBy).toBe(standing[1]?.id);
   // An actor that a reminder has woken stays active only briefly, so the test watches from the release on.
   const [release] = await Promise.all([
-    node.halts.release('all', SAID, 30_000),
+    node.halts.release('all', ISSUER, 30_000),
     until('the overdue reminder has woken its actor', () =>
       node.actors.active().some(({ key }) => key === 'alarm'),
     ),
@@ -141,7 +141,7 @@ describe.each(FORMATS)('a stopped node of format %i', (format) => {
     const fixture = unpack(format, 'node');
     const { dataDir, folder } = fixture;
     const before = digestsOf(dataDir);
-    await expectWholeWhileStopped(dataDir, fixture);
+    await expectIntactWhileStopped(dataDir, fixture);
     const isPending = format < DATA_FORMAT;
     expect(await doctor(dataDir)).toMatchObject({
       verdict: isPending ? 'warn' : 'ok',
@@ -151,7 +151,7 @@ describe.each(FORMATS)('a stopped node of format %i', (format) => {
     const copy = join(folder, 'backup');
     valueIn(await backUp(dataDir, copy));
     await migrate(copy);
-    await expectWholeWhileStopped(copy, fixture);
+    await expectIntactWhileStopped(copy, fixture);
   });
 });
 
@@ -162,7 +162,7 @@ describe('a node of format 1', () => {
     const phases: string[] = [];
     const node = await start(dataDir, { onPhase: ({ name }) => phases.push(name) });
     expect(phases[0]).toMatch(/^migration to format 2, step 1 of/);
-    await expectWhole(node, fixture);
+    await expectIntact(node, fixture);
 
     const report = async (plan: string) =>
       valueIn(await node.query({ kind: 'run', run: runOf(fixture, plan).runId, withOutput: true }));
@@ -198,7 +198,7 @@ describe('a node of format 1', () => {
     expect(await run(node, join(folder, 'other'), { key: 'draft' })).toBeNull();
 
     await node.close();
-    await expectWholeWhileStopped(dataDir, fixture);
+    await expectIntactWhileStopped(dataDir, fixture);
     expect(await doctor(dataDir)).toMatchObject({ verdict: 'ok' });
     expect(valueIn(await planNuke(dataDir)).foreign.map((path) => path.split('/').at(-1))).toEqual(
       expect.not.arrayContaining(['format.json', 'format-1.names', 'migration.lock']),
@@ -212,7 +212,7 @@ describe('a node of format 1', () => {
     const then = { ...realNode, clock: { ...clock, wallMs: () => clock.wallMs() + offsetMs } };
     const node = valueIn(await startNode({ dataDir, threads: 1 }, then));
     onTestFinished(() => node.close());
-    valueIn(await node.halts.release('all', SAID, 30_000));
+    valueIn(await node.halts.release('all', ISSUER, 30_000));
     const asked = Promise.withResolvers<string>();
     const target = { kind: 'skill', skill: 'payer' } as const;
     void node.execute({ target, input: { key: 'invoice', value: 3 } }, (event) => {
@@ -252,7 +252,7 @@ describe('a node of format 1', () => {
     const { 'journal.db': _db, 'journal.db-head': _head, ...others } = digestsOf(fixture.dataDir);
     for (const image of images) {
       await migrate(image);
-      await expectWholeWhileStopped(image, fixture);
+      await expectIntactWhileStopped(image, fixture);
       const digests = digestsOf(image);
       for (const name of Object.keys(others).filter((each) => !/^(runs|kv)\.db/.test(each)))
         expect(digests[name], name).toBe(others[name]);
@@ -269,7 +269,7 @@ describe('a node of format 1', () => {
     const lines: string[] = [];
     await Promise.all([1, 2].map(() => migrate(fixture.dataDir, (line) => lines.push(line))));
     expect(lines.filter((line) => line.includes('step 1 of'))).toHaveLength(1);
-    await expectWholeWhileStopped(fixture.dataDir, fixture);
+    await expectIntactWhileStopped(fixture.dataDir, fixture);
   });
 
   it('is not migrated while its old node runs', async () => {
@@ -285,7 +285,7 @@ it('a node of format 2 opens intact and resumes its runs', async () => {
   const fixture = unpack(2, 'node');
   const { dataDir, expected } = fixture;
   const node = await start(dataDir);
-  await expectWhole(node, fixture);
+  await expectIntact(node, fixture);
   const signalled = runOf(fixture, 'waits for a signal').runId;
   valueIn(await node.runs.signal(signalled, 'go', { by: 'test', value: 'now' }));
   expect(valueIn(await node.runs.follow(signalled))).toMatchObject({

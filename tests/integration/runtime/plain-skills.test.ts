@@ -48,7 +48,7 @@ const worker = write(
    };`,
   { capabilities: { kv: true }, resources: { wallMs: 5_000 } },
 );
-const stranger = write('stranger', `export default () => 'ran';`);
+const unlisted = write('stranger', `export default () => 'ran';`);
 
 let node: SkeinNode;
 const run = (skill: string, input: unknown = null): Promise<StructuredOutcome> =>
@@ -106,7 +106,7 @@ describe('a skill without the sandbox', () => {
   });
 
   it('does not run unless it is listed, and the error names the setting', async () => {
-    const outcome = await run(stranger);
+    const outcome = await run(unlisted);
     expect(codeOf(outcome)).toBe('SIGNATURE_REFUSED');
     expect(outcome).toMatchObject({
       error: { message: expect.stringContaining(`\`withoutSandbox:\` in ${signersFile}`) },

@@ -16,11 +16,11 @@ import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-policy-'));
-const gates: (() => void)[] = [];
+const heldResponses: (() => void)[] = [];
 let requests = 0;
 const server = createServer((request, response) => {
   requests++;
-  if (request.url === '/wait') gates.push(() => response.end('waited'));
+  if (request.url === '/wait') heldResponses.push(() => response.end('waited'));
   else response.end('hello');
 });
 const origin = () => `127.0.0.1:${(server.address() as AddressInfo).port}`;
@@ -131,10 +131,10 @@ describe('with a policy file', FULL, () => {
     // Neither a one-shot fault nor a request marked as the end of an experiment bypasses the
     // policy.
     const blows = [{ kind: 'kill-thread', thread: 't1' }] as const;
-    const wish = { by: 'bob@ops', faults: NO_FAULTS };
-    expect(await running.faults.inject({ ...wish, blows })).toMatchObject(denied('not-bob'));
+    const request = { by: 'bob@ops', faults: NO_FAULTS };
+    expect(await running.faults.inject({ ...request, blows })).toMatchObject(denied('not-bob'));
     const full = { ...NO_FAULTS, disk: { isFull: true, stallMs: 0 } };
-    const over = { ...wish, experiment: 'e', isOver: true };
+    const over = { ...request, experiment: 'e', isOver: true };
     expect(await running.faults.inject({ ...over, faults: full })).toMatchObject(denied('not-bob'));
     const end = { ...over, experiment: 'd', sequence: 2 };
     expect(await running.faults.inject(end)).toMatchObject({ ok: true });
@@ -185,15 +185,15 @@ describe('with a policy file', FULL, () => {
   it('a change applies to the next call, even in an active run', async () => {
     const all = 'permit (principal, action, resource);';
     const { node: running, run, file } = await nodeWith(all);
-    const under = run('twice', { first: url('/wait') }, { ...LOCAL(), kv: true });
-    await until('the request has arrived', () => gates.length > 0);
+    const inFlight = run('twice', { first: url('/wait') }, { ...LOCAL(), kv: true });
+    await until('the request has arrived', () => heldResponses.length > 0);
     writeFileSync(
       file,
       `${all}\n@id("freeze") forbid (principal, action in Action::"kv", resource);`,
     );
     await until('the file was read', async () => (await running.status()).policy.policies === 2);
-    gates.splice(0).map((open) => open());
-    expect(codeOf(await under)).toBe('waited and POLICY_DENIED');
+    heldResponses.splice(0).map((open) => open());
+    expect(codeOf(await inFlight)).toBe('waited and POLICY_DENIED');
     expect(codeOf(await run('keeper', 7))).toBe('POLICY_DENIED');
   });
 

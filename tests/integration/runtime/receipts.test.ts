@@ -199,8 +199,8 @@ withNats.it(
   'is witnessed by the other nodes of a cluster, which refuse to cosign a forked log',
   FULL,
   async () => {
-    const begin = async (name: string, from?: SkeinNode) => {
-      const began = valueIn(
+    const startMember = async (name: string, from?: SkeinNode) => {
+      const member = valueIn(
         await startNode({
           dataDir: join(folder, name),
           threads: 1,
@@ -208,11 +208,11 @@ withNats.it(
           cluster: from ? { join: valueIn(from.invite(name)) } : { name: 'seen' },
         }),
       );
-      open.push(began.close);
-      return began;
+      open.push(member.close);
+      return member;
     };
-    const first = await begin('first');
-    const second = await begin('second', first);
+    const first = await startMember('first');
+    const second = await startMember('second', first);
     await until('both nodes are members', () =>
       [first, second].every((each) => each.facts().members.length > 1),
     );

@@ -36,7 +36,8 @@ const price = (body: string): string => `export default async ({ item }, ctx) =>
   const [byte] = await ctx.random.bytes(1);
   ${body}
 }`;
-const GIVES = 'return { item, price: cost.amount, at: Date.now(), luck: Math.random(), byte };';
+const RETURN_PRICE =
+  'return { item, price: cost.amount, at: Date.now(), luck: Math.random(), byte };';
 
 function write(name: string, source: string, more: object = {}): string {
   const place = join(folder, name);
@@ -95,7 +96,7 @@ async function run(items: readonly number[], more: object = {}): Promise<Structu
 const recordingOf = async (runId: RunId): Promise<RunRecording> =>
   valueIn(await node.query({ kind: 'recording', run: runId }));
 
-async function repeated(recording: RunRecording): Promise<readonly string[]> {
+async function replayVerdicts(recording: RunRecording): Promise<readonly string[]> {
   const replay = new Replay(recording, sandbox);
   const verdicts: string[] = [];
   for (const call of recording.calls) verdicts.push((await replay.repeat(call)).verdict);
@@ -114,7 +115,7 @@ beforeAll(async () => {
   });
   await new Promise<void>((ready) => void server.listen(0, '127.0.0.1', ready));
   host = `127.0.0.1:${(server.address() as AddressInfo).port}`;
-  write('price', price(GIVES), { capabilities: capabilities() });
+  write('price', price(RETURN_PRICE), { capabilities: capabilities() });
   write('count', 'export default ({ text, chunk }) => ({ chunk, length: text.length });');
   node = await start();
   sandbox = valueIn(
@@ -134,7 +135,7 @@ it('reproduces failures, retries and verifications, also after a restart and fro
   const recordings = await Promise.all(outcomes.map(({ runId }) => recordingOf(runId)));
   const before = asked;
   for (const recording of recordings) {
-    expect(new Set(await repeated(recording))).toEqual(new Set(['same']));
+    expect(new Set(await replayVerdicts(recording))).toEqual(new Set(['same']));
     expect(recording.outcome).toMatchObject({ ok: recording !== recordings[1] });
   }
   const [whole] = recordings as [RunRecording];
@@ -160,10 +161,10 @@ it('reproduces failures, retries and verifications, also after a restart and fro
 it('shows where a changed skill behaves differently, and that a failure is fixed', async () => {
   const { runId } = await run([4, 7]);
   const recording = await recordingOf(runId);
-  const wrong = GIVES.replace('cost.amount', '(cost?.amount ?? 0) + 1');
+  const wrong = RETURN_PRICE.replace('cost.amount', '(cost?.amount ?? 0) + 1');
   write('changed', price(wrong), { name: 'price', capabilities: capabilities() });
   const changed = valueIn(await loadSkillPackage(join(folder, 'changed')));
-  const other = price(GIVES).replace("+ '/' + item", "+ '/v2/' + item");
+  const other = price(RETURN_PRICE).replace("+ '/' + item", "+ '/v2/' + item");
   write('elsewhere', other, { name: 'price', capabilities: capabilities() });
   const elsewhere = valueIn(await loadSkillPackage(join(folder, 'elsewhere')));
   const calls = recording.calls.filter(({ step }) => step === 'fetch');
@@ -212,20 +213,20 @@ it('reports a call that cannot be replayed because its input file was deleted', 
   const recording = await recordingOf(runId);
   const piece = recording.calls.find(({ step }) => step === 'count');
   expect(piece?.input).toMatchObject({ error: { code: 'FILE_UNREADABLE' } });
-  expect(await repeated(recording)).toContain('not repeated');
+  expect(await replayVerdicts(recording)).toContain('not repeated');
 });
 
 it('recognises a recorded secret, and rejects a recording with a path as an ID', async () => {
   const { runId } = await run([1]);
   const recording = await recordingOf(runId);
   const [first] = recording.calls;
-  const told = {
+  const secretEffect = {
     seq: 1,
     name: 'secret.get',
     args: ['token'],
     answer: { ok: true, value: 's3cret' },
   };
-  expect(revealsSecret(told as TapedEffect)).toBe(true);
+  expect(revealsSecret(secretEffect as TapedEffect)).toBe(true);
   const file = join(folder, 'hostile.json');
   for (const wrong of [
     { runId: '../../x' },
@@ -257,7 +258,7 @@ it('replays compensation steps', async () => {
     { ok: true, value: { text: 'back', chunk: 4 } },
     { ok: true, value: { text: 'back', chunk: 5 } },
   ]);
-  expect(new Set(await repeated(recording))).toEqual(new Set(['same']));
+  expect(new Set(await replayVerdicts(recording))).toEqual(new Set(['same']));
   const file = join(folder, 'taken-back.json');
   writeFileSync(file, JSON.stringify(recording));
   expect(valueIn(await readRecording(file))).toEqual(recording);
@@ -274,7 +275,7 @@ it('detects that an input file has changed', async () => {
 
 it('forks a run at its failed step', async () => {
   const { runId } = await run([1, 7]);
-  write('price', price(GIVES.replace('cost.amount', 'cost?.amount ?? null')), {
+  write('price', price(RETURN_PRICE.replace('cost.amount', 'cost?.amount ?? null')), {
     capabilities: capabilities(),
   });
   const fork = (how: object) => node.runs.fork(runId, { by: 'a test', ...how });
@@ -298,5 +299,5 @@ const RECORDINGS = join(import.meta.dirname, '../../fixtures/recordings');
 
 it.each(readdirSync(RECORDINGS))('replays a recording of release %s identically', async (name) => {
   const recording = valueIn(await readRecording(join(RECORDINGS, name)));
-  expect(new Set(await repeated(recording))).toEqual(new Set(['same']));
+  expect(new Set(await replayVerdicts(recording))).toEqual(new Set(['same']));
 });

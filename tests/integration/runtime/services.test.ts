@@ -26,7 +26,7 @@ const server = createServer(async (request, response) => {
   const body = JSON.parse(text);
   seen.push({ path: request.url ?? '', authorization, body });
   if (request.url === '/notes') return response.end();
-  if (request.url === '/v1/messages') return sayMessage(request, response, body);
+  if (request.url === '/v1/messages') return sendMessage(request, response, body);
   if (authorization !== `Bearer ${KEY}`) {
     response.writeHead(401);
     return response.end('{"error":{"message":"no key"}}');
@@ -52,7 +52,7 @@ const server = createServer(async (request, response) => {
 let node: SkeinNode;
 
 /** Responds as https://docs.anthropic.com/en/api/messages specifies, streamed or not. */
-function sayMessage(
+function sendMessage(
   { headers }: IncomingMessage,
   response: ServerResponse,
   { model, messages: asked, stream }: Readonly<Record<string, unknown>>,
@@ -70,12 +70,13 @@ function sayMessage(
     return;
   }
   response.setHeader('content-type', 'text/event-stream');
-  const say = (type: string, more: object): unknown =>
+  const sendEvent = (type: string, more: object): unknown =>
     response.write(`event: ${type}\ndata: ${JSON.stringify({ type, ...more })}\n\n`);
-  say('message_start', { message: { ...message, content: [], usage: { input_tokens: 9 } } });
-  for (const text of words) say('content_block_delta', { delta: { type: 'text_delta', text } });
-  say('message_delta', { delta: { stop_reason: 'end_turn' }, usage: { output_tokens: 4 } });
-  say('message_stop', {});
+  sendEvent('message_start', { message: { ...message, content: [], usage: { input_tokens: 9 } } });
+  for (const text of words)
+    sendEvent('content_block_delta', { delta: { type: 'text_delta', text } });
+  sendEvent('message_delta', { delta: { stop_reason: 'end_turn' }, usage: { output_tokens: 4 } });
+  sendEvent('message_stop', {});
   response.end();
 }
 

@@ -31,7 +31,7 @@ const planWith = (more: object = {}) => ({
 });
 const requestOf = (plan: object) =>
   ({ target: { kind: 'plan', plan }, input: { items: [1, 2, 3] } }) as const;
-const told = async (plan: object): Promise<Forecast> =>
+const forecastOf = async (plan: object): Promise<Forecast> =>
   valueIn(await node.query({ kind: 'simulate', request: requestOf(plan) }));
 const verdicts = ({ steps }: Forecast) =>
   steps.flatMap(({ asks }) => asks.map(({ call, verdict }) => `${call}: ${verdict}`));
@@ -61,7 +61,7 @@ afterAll(async () => {
 });
 
 it('reports permissions and an insufficient budget without making a call', async () => {
-  const forecast = await told(planWith({ budget: { attempts: 2, cpuMs: 10 } }));
+  const forecast = await forecastOf(planWith({ budget: { attempts: 2, cpuMs: 10 } }));
   expect(forecast).toMatchObject({
     runs: 0,
     steps: [
@@ -91,7 +91,7 @@ it('predicts usage from earlier runs of the plan, and the next run is within the
   for (let run = 0; run < 3; run++)
     expect(await node.execute(requestOf(planWith()))).toMatchObject({ ok: true });
   expect(asked).toBe(9);
-  const { runs, expected } = await told(planWith());
+  const { runs, expected } = await forecastOf(planWith());
   expect(runs).toBe(3);
   const outcome = await node.execute(requestOf(planWith()));
   const [least, most] = expected.attempts ?? [0, 0];
@@ -118,7 +118,7 @@ it('detects a reference to an output that a sub-plan does not have', async () =>
       details: { reason: 'there is no sayd (did you mean said?)' },
     },
   });
-  expect(await told(plan('said'))).toMatchObject({ plan: 'outer' });
+  expect(await forecastOf(plan('said'))).toMatchObject({ plan: 'outer' });
 });
 
 it('does not report an optional capability as denied unless the step uses it', async () => {

@@ -33,13 +33,13 @@ it('stored data is keyed by registered name, or by folder for an unregistered sk
     const outcome = await node.execute({ target: { kind: 'skill', skill }, input, grants });
     return outcome.ok ? outcome.value : outcome.error.message;
   };
-  const [own, strangers] = [vaultIn('own', 'The real one.'), vaultIn('strangers', 'Another.')];
+  const [own, impostor] = [vaultIn('own', 'The real one.'), vaultIn('strangers', 'Another.')];
   const loaded = await loadSkillPackage(own);
   expect(loaded.ok && (await node.register(loaded.value))).toMatchObject({ ok: true });
   expect(await run('vault', 'a secret')).toBe('a secret');
-  expect(await run(strangers, null)).toBe(null);
-  expect(await run(strangers, 'mine')).toBe('mine');
-  expect(await run(strangers, null)).toBe('mine');
+  expect(await run(impostor, null)).toBe(null);
+  expect(await run(impostor, 'mine')).toBe('mine');
+  expect(await run(impostor, null)).toBe('mine');
   expect(await run('vault', null)).toBe('a secret');
   await node.close();
 });

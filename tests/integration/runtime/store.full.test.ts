@@ -62,7 +62,7 @@ it('moves the values of finished runs to the store, and restores them for a retr
       const waiting = valueIn(await node.query({ kind: 'runs', state: 'waiting', limit: 9 }));
       return waiting.some(({ runId }) => runId === id);
     });
-  const begin = async (text: string): Promise<string> => {
+  const startRun = async (text: string): Promise<string> => {
     const { promise, resolve } = Promise.withResolvers<string>();
     const request = { target: { kind: 'plan', plan: PLAN }, input: { text } } as const;
     void node.execute(request, (event) => event.type === 'run.started' && resolve(event.runId));
@@ -73,7 +73,7 @@ it('moves the values of finished runs to the store, and restores them for a retr
     valueIn(await node.runs.signal(id, 'go', { by: 'ada' }));
     return JSON.stringify(valueIn(await node.runs.follow(id)));
   };
-  const [good, bad] = [await begin(`good ${TEXT}`), await begin(`bad ${TEXT}`)];
+  const [good, bad] = [await startRun(`good ${TEXT}`), await startRun(`bad ${TEXT}`)];
   expect(await finish(good)).toContain(`good ${TEXT}`);
   valueIn(await node.runs.cancel(bad, 'ada'));
   await node.runs.follow(bad);
@@ -105,7 +105,7 @@ it('moves the values of finished runs to the store, and restores them for a retr
     /^1 run failed.*details are unavailable/s,
   );
   await control.close();
-  expect(await finish(await begin(`new ${TEXT}`))).toContain(`new ${TEXT}`);
+  expect(await finish(await startRun(`new ${TEXT}`))).toContain(`new ${TEXT}`);
   renameSync(`${store}-away`, store);
   valueIn(await node.runs.retry(bad, { by: 'ada' }));
   const fork = valueIn(await node.runs.fork(good, { by: 'ada', from: 'wait', mayRepeat: true }));
@@ -155,14 +155,15 @@ withNats.it(
     const store = `ipfs+http://ada:hunter2@${host}/skein`;
     const more = ['--nodes', '1', '--threads', '1', '--store', store];
     const { up, ended } = await startSkeinUp(data, more);
-    const said = async (...args: string[]) => (await skein(args, data)).stdout.replace(/\s+/g, ' ');
-    const words = `degraded: the blob store ipfs+http://${host}/skein is unavailable`;
-    await until('the status reports it', async () => (await said('status')).includes(words));
-    expect(await said('status')).toContain('1 of 1 nodes ready');
-    expect(await said('doctor')).toContain(words);
-    expect(await said('alerts')).toContain(words);
-    expect(await said('run', 'hello', '--input', '{"name":"Ada"}')).toContain('Hello, Ada');
-    const door = valueIn(
+    const outputOf = async (...args: string[]) =>
+      (await skein(args, data)).stdout.replace(/\s+/g, ' ');
+    const warning = `degraded: the blob store ipfs+http://${host}/skein is unavailable`;
+    await until('the status reports it', async () => (await outputOf('status')).includes(warning));
+    expect(await outputOf('status')).toContain('1 of 1 nodes ready');
+    expect(await outputOf('doctor')).toContain(warning);
+    expect(await outputOf('alerts')).toContain(warning);
+    expect(await outputOf('run', 'hello', '--input', '{"name":"Ada"}')).toContain('Hello, Ada');
+    const gateway = valueIn(
       await startHttpServer({
         dataDir: data,
         keys: { callerOf: () => undefined },
@@ -172,11 +173,11 @@ withNats.it(
         version: '1',
       }),
     );
-    const health = async () => (await fetch(`${door.url}/v1/health`)).text();
+    const health = async () => (await fetch(`${gateway.url}/v1/health`)).text();
     await until('the gateway reports it', async () =>
       /"ready":true,"degraded":true/.test(await health()),
     );
-    await door.close();
+    await gateway.close();
     up.kill('SIGINT');
     expect(JSON.stringify(await ended)).not.toContain('hunter2');
   },

@@ -7,7 +7,7 @@ import { treeOf } from '../../../supervisor/index.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
-const PATIENCE_MS = 100_000;
+const TIMEOUT_MS = 100_000;
 const nodes: SkeinNode[] = [];
 
 async function pair(): Promise<readonly [SkeinNode, SkeinNode]> {
@@ -22,7 +22,7 @@ async function pair(): Promise<readonly [SkeinNode, SkeinNode]> {
   await until(
     'both nodes are members',
     () => nodes.every((node) => node.facts().members.length === 2),
-    PATIENCE_MS,
+    TIMEOUT_MS,
   );
   return [alpha, beta];
 }
@@ -41,7 +41,7 @@ async function kill(node: SkeinNode, name: string): Promise<void> {
         .report()
         .branches.flatMap(({ actors }) => actors)
         .some((each) => each.name === name && each.restarts === 1 && each.state === 'running'),
-    PATIENCE_MS,
+    TIMEOUT_MS,
   );
 }
 
@@ -64,7 +64,7 @@ withNats.it(
           alpha.facts().members.length === 2
         );
       },
-      PATIENCE_MS,
+      TIMEOUT_MS,
     );
     const step = { id: 'greet', skill: 'hello', input: { name: 'A' }, place: { elsewhere: true } };
     const plan = { plan: 'elsewhere', steps: [{ ...step, retry: { attempts: 5 } }] };

@@ -269,16 +269,16 @@ it('audit records that are queued behind a failure are written, after a mark', a
 });
 
 it('a halt order still holds after the actors that enforce it are killed', async () => {
-  const said = { reason: 'a test', by: 'ada' };
+  const issuer = { reason: 'a test', by: 'ada' };
   valueIn(
     await node.halts.order(
-      { ...said, scope: { kind: 'skill', name: 'writer' }, reach: 'local' },
+      { ...issuer, scope: { kind: 'skill', name: 'writer' }, reach: 'local' },
       30_000,
     ),
   );
   for (const name of ['skills', 'effects', 'sandbox-t1', 'sandbox-t2']) await kill(name);
   expect(await fullRun()).toMatchObject({ error: { code: 'HALTED' } });
-  valueIn(await node.halts.release('all', said, 30_000));
+  valueIn(await node.halts.release('all', issuer, 30_000));
   expect(await fullRun()).toMatchObject({ ok: true });
 });
 

@@ -38,9 +38,9 @@ afterEach(async () => {
   for (const close of open.splice(0).reverse()) await close();
 });
 
-const pass = (
+const runChecks = (
   dataDir: string,
-  world: Partial<ValidationContext> = {},
+  overrides: Partial<ValidationContext> = {},
 ): Promise<readonly ValidationReport[]> => {
   const status = async (): Promise<undefined> => undefined;
   const defaults = {
@@ -51,10 +51,10 @@ const pass = (
     status,
     ports: realPorts,
   };
-  return validate({ dataDir, featureChecks, ...defaults, ...world });
+  return validate({ dataDir, featureChecks, ...defaults, ...overrides });
 };
-const idsOf = (gates: readonly ValidationReport[], result: string): readonly string[] =>
-  gates.filter((gate) => gate.result === result).map(({ id }) => id);
+const idsOf = (reports: readonly ValidationReport[], result: string): readonly string[] =>
+  reports.filter((report) => report.result === result).map(({ id }) => id);
 
 withNats.describe('the validation checks of a data directory', () => {
   let used = '';
@@ -91,9 +91,9 @@ withNats.describe('the validation checks of a data directory', () => {
     const policy = join(data, 'policy.yaml');
     await writeFile(policy, 'name: house\nskills:\n  - hello\n');
     const before = await stateOf(data);
-    const gates = await pass(data, { policyFile: policy });
-    expect(idsOf(gates, 'fail')).toEqual([]);
-    expect(idsOf(gates, 'pass')).toEqual([
+    const reports = await runChecks(data, { policyFile: policy });
+    expect(idsOf(reports, 'fail')).toEqual([]);
+    expect(idsOf(reports, 'pass')).toEqual([
       'data-directory',
       'journal',
       'key-value',
@@ -112,9 +112,9 @@ withNats.describe('the validation checks of a data directory', () => {
     const state = valueIn(await openSqliteState({ file, timers: realPorts.timers }));
     valueIn(await state.put('act.counter.a', { count: 4_711 }));
     await state.close();
-    expect(idsOf(await pass(data), 'pass')).toContain('actors');
+    expect(idsOf(await runChecks(data), 'pass')).toContain('actors');
     await flip(file, '4711');
-    expect(idsOf(await pass(data), 'fail')).toEqual(['actors']);
+    expect(idsOf(await runChecks(data), 'fail')).toEqual(['actors']);
   });
 
   /**
@@ -154,18 +154,18 @@ withNats.describe('the validation checks of a data directory', () => {
     ['nats-config', (data) => writeFile(join(data, 'nats/nats-server.conf'), 'port: {')],
     ['policy', (data) => writeFile(join(data, 'policy.yaml'), 'skilz: []')],
     ['cluster-file', (data) => writeFile(join(data, 'cluster.yaml'), 'cluster: shop\ngroups: 3')],
-  ])('only %s fails when its subject is broken', async (id, spoil) => {
+  ])('only %s fails when its subject is broken', async (id, corrupt) => {
     const data = await copy();
     const policyFile = join(data, 'policy.yaml');
     await writeFile(policyFile, 'name: house\nskills:\n  - hello\n');
-    await spoil(data);
+    await corrupt(data);
     const clusterFile = join(data, 'cluster.yaml');
     if (id !== 'cluster-file' && id !== 'data-directory')
       await writeFile(clusterFile, 'cluster: shop\ngroups: [{ name: front, count: 2 }]');
-    const world = id === 'data-directory' ? {} : { policyFile, clusterFile };
-    const gates = await pass(data, world);
-    expect(idsOf(gates, 'fail')).toEqual([id]);
-    const failed = gates.find(({ result }) => result === 'fail');
+    const overrides = id === 'data-directory' ? {} : { policyFile, clusterFile };
+    const reports = await runChecks(data, overrides);
+    expect(idsOf(reports, 'fail')).toEqual([id]);
+    const failed = reports.find(({ result }) => result === 'fail');
     expect(failed?.advice).toMatch(/\.$/);
   });
 
@@ -173,7 +173,7 @@ withNats.describe('the validation checks of a data directory', () => {
     const data = await copy();
     const node = valueIn(await startNode({ dataDir: data, threads: 1, warmHosts: 0 }));
     open.push(node.close);
-    expect(idsOf(await pass(data), 'fail')).toEqual(['journal', 'key-value']);
+    expect(idsOf(await runChecks(data), 'fail')).toEqual(['journal', 'key-value']);
   });
 });
 
@@ -194,17 +194,17 @@ withNats.describe('the validation checks of a running node', FULL, () => {
     for (const each of close.reverse()) await each();
   });
   const status = (): Promise<NodeStatus> => node.status();
-  const but = (change: (status: NodeStatus) => Partial<NodeStatus>) => async () => {
+  const statusWith = (change: (status: NodeStatus) => Partial<NodeStatus>) => async () => {
     const now = await node.status();
     return { ...now, ...change(now) };
   };
 
   it('pass on a healthy node', async () => {
-    const gates = await pass(data, { status });
-    expect(idsOf(gates, 'fail')).toEqual([]);
+    const reports = await runChecks(data, { status });
+    expect(idsOf(reports, 'fail')).toEqual([]);
     const running = ['node', 'threads', 'sandboxes', 'nats', 'members', 'refused-packets'];
-    expect(idsOf(gates, 'pass')).toEqual(expect.arrayContaining([...running, 'dead-letters']));
-    expect(idsOf(gates, 'skip')).toEqual(expect.arrayContaining(['journal', 'key-value']));
+    expect(idsOf(reports, 'pass')).toEqual(expect.arrayContaining([...running, 'dead-letters']));
+    expect(idsOf(reports, 'skip')).toEqual(expect.arrayContaining(['journal', 'key-value']));
   });
 
   it.each<[string, (status: NodeStatus) => Partial<NodeStatus>]>([
@@ -220,11 +220,13 @@ withNats.describe('the validation checks of a running node', FULL, () => {
       }),
     ],
   ])('only %s fails when the status shows its problem', async (id, change) => {
-    expect(idsOf(await pass(data, { status: but(change) }), 'fail')).toEqual([id]);
+    expect(idsOf(await runChecks(data, { status: statusWith(change) }), 'fail')).toEqual([id]);
   });
 
   it('only sandboxes fails when no host is warm within five seconds', async () => {
-    const cold = but(({ sandboxes }) => ({ sandboxes: sandboxes.map((s) => ({ ...s, warm: 0 })) }));
+    const cold = statusWith(({ sandboxes }) => ({
+      sandboxes: sandboxes.map((s) => ({ ...s, warm: 0 })),
+    }));
     let nowMs = 0;
     const clock = { ...realPorts.clock, monotonicMs: () => nowMs };
     const timers = {
@@ -235,7 +237,7 @@ withNats.describe('the validation checks of a running node', FULL, () => {
       },
     };
     const ports = { ...realPorts, clock, timers };
-    expect(idsOf(await pass(data, { status: cold, ports }), 'fail')).toEqual(['sandboxes']);
+    expect(idsOf(await runChecks(data, { status: cold, ports }), 'fail')).toEqual(['sandboxes']);
   });
 
   it("only refused-packets fails when a non-member publishes on the node's subjects", async () => {
@@ -248,7 +250,7 @@ withNats.describe('the validation checks of a running node', FULL, () => {
       return Object.keys(cluster?.refused ?? {}).length > 0;
     });
     await nats.close();
-    expect(idsOf(await pass(data, { status }), 'fail')).toEqual(['refused-packets']);
+    expect(idsOf(await runChecks(data, { status }), 'fail')).toEqual(['refused-packets']);
   });
 
   it('nats fails when the connection is lost', async () => {
@@ -257,6 +259,6 @@ withNats.describe('the validation checks of a running node', FULL, () => {
       'the node is disconnected',
       async () => !(await node.status()).cluster?.isConnected,
     );
-    expect(idsOf(await pass(data, { status }), 'fail')).toContain('nats');
+    expect(idsOf(await runChecks(data, { status }), 'fail')).toContain('nats');
   });
 });

@@ -47,7 +47,7 @@ async function start(name: string, options: { cluster?: string; join?: string } 
   const keySeed = valueIn(keySeedOf(at(name), realRandom));
   const nodes = [memberEntryOf(keySeed, name)];
   const { log } = recordingLog();
-  const way = await joinOrCreateCluster({
+  const joined = await joinOrCreateCluster({
     readGuard: joinGuardReader(NODE_FEATURES),
     ...options,
     dataDir: at(name),
@@ -55,8 +55,8 @@ async function start(name: string, options: { cluster?: string; join?: string } 
     nodes,
     log,
   });
-  if (way.ok) open.set(name, way.value);
-  return way;
+  if (joined.ok) open.set(name, joined.value);
+  return joined;
 }
 const membersOf = (name: string): readonly string[] =>
   readFileSync(at(name, 'members'), 'utf8')
@@ -71,8 +71,8 @@ withNats.it(
     const one = valueIn(await start('one', { cluster: 'shop' }));
     const invited = (by: string, name: string): string =>
       valueIn((open.get(by) as JoinedCluster).members.invite(name, one.access.url));
-    const ticket = invited('one', 'two');
-    const two = valueIn(await start('two', { join: ticket }));
+    const invitation = invited('one', 'two');
+    const two = valueIn(await start('two', { join: invitation }));
     expect(two).toMatchObject({ cluster: 'shop', server: undefined, access: one.access });
     valueIn(await start('three', { join: invited('two', 'three') }));
     const all = ['one', 'three', 'two'];
@@ -84,9 +84,11 @@ withNats.it(
       (JSON.parse(readFileSync(at(name, 'cluster.json'), 'utf8')) as { secret: string }).secret;
     expect(new Set(all.map(secretOf)).size).toBe(1);
     // The invitation is sent out of band, and must not contain the cluster secret.
-    expect(Buffer.from(ticket.slice(17), 'base64url').toString()).not.toContain(secretOf('one'));
+    expect(Buffer.from(invitation.slice(17), 'base64url').toString()).not.toContain(
+      secretOf('one'),
+    );
 
-    expect(codeIn(await start('thief', { join: ticket }))).toBe('INVITATION_REFUSED');
+    expect(codeIn(await start('thief', { join: invitation }))).toBe('INVITATION_REFUSED');
     for (const file of ['cluster.json', 'members', 'member-keys'])
       expect(existsSync(at('thief', file)), file).toBe(false);
 
@@ -112,21 +114,21 @@ withNats.it(
   async () => {
     const one = valueIn(await start('one', { cluster: 'shop' }));
     const invited = (): string => valueIn(one.members.invite('two', one.access.url));
-    const ticket = invited();
-    valueIn(await start('two', { join: ticket }));
+    const invitation = invited();
+    valueIn(await start('two', { join: invitation }));
     await close('two');
-    valueIn(await start('two', { join: ticket }));
+    valueIn(await start('two', { join: invitation }));
     const list = at('one', 'member-keys');
-    const putOut = readFileSync(list, 'utf8').replace(/^group .*\n/m, '');
-    writeFileSync(list, putOut);
+    const withoutMember = readFileSync(list, 'utf8').replace(/^group .*\n/m, '');
+    writeFileSync(list, withoutMember);
     await until('the member is evicted', () => !membersOf('one').includes(keyOf('two')));
     await close('two');
     const key = nodeKeyOf(valueIn(keySeedOf(at('two'), realRandom)));
-    const wish = { id: 'h-0123456789abcdef', scope: { kind: 'all' }, reach: 'cluster' } as const;
-    const order = signOrder({ ...wish, reason: 'mine', by: 'two', atMs: 1 }, key);
-    valueIn(new HaltFolder(at('two')).keep({ id: wish.id, order, release: null }));
+    const fields = { id: 'h-0123456789abcdef', scope: { kind: 'all' }, reach: 'cluster' } as const;
+    const order = signOrder({ ...fields, reason: 'mine', by: 'two', atMs: 1 }, key);
+    valueIn(new HaltFolder(at('two')).keep({ id: fields.id, order, release: null }));
     expect(await start('two', { join: invited() })).toMatchObject({
-      error: { code: 'INVITATION_REFUSED', message: expect.stringContaining(wish.id) },
+      error: { code: 'INVITATION_REFUSED', message: expect.stringContaining(fields.id) },
     });
     rmSync(at('two', 'halts'), { recursive: true });
     valueIn(await start('two', { join: invited() }));
@@ -139,8 +141,8 @@ withNats.it(
   async () => {
     const one = valueIn(await start('one', { cluster: 'shop' }));
     const port = Number(new URL(one.access.url).port);
-    const ticket = valueIn(one.members.invite('two', one.access.url));
-    valueIn(await start('two', { join: ticket }));
+    const invitation = valueIn(one.members.invite('two', one.access.url));
+    valueIn(await start('two', { join: invitation }));
     await close('two');
     await close('one');
     const other = createServer((socket) => socket.destroy()).listen(port, '127.0.0.1');

@@ -27,10 +27,10 @@ it('the linter rejects ambient calls outside host/ and names the interface to us
     cwd: root,
     encoding: 'utf8',
   });
-  const said = stdout + stderr;
+  const output = stdout + stderr;
   expect(status).not.toBe(0);
   for (const [index, [, port]] of CALLS.entries()) {
-    const [, after = ''] = said.split(`probe-${index}.ts`);
+    const [, after = ''] = output.split(`probe-${index}.ts`);
     expect(after, CALLS[index]?.[0]).toContain(`Take ${port}`);
   }
 });

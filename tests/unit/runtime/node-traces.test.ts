@@ -26,23 +26,23 @@ const span = (node: string, of: string): SpanRecord => ({
 });
 
 /** `spans` is what each node has in memory, and `kept` is what it has in its journal. */
-function traceWorld(
+function tracedCluster(
   spans: Readonly<Record<string, readonly SpanRecord[]>>,
   kept: Readonly<Record<string, readonly SpanRecord[]>> = {},
 ) {
   const cluster = testCluster({ nodes: NAMES });
-  const looked: string[] = [];
+  const queried: string[] = [];
   const members = () => NAMES.map((node) => ({ node: node as NodeId }) as MemberReport);
   const traces = new Map(
     NAMES.map((name): readonly [string, Traces] => {
-      const look = () => {
-        looked.push(name);
+      const readSpans = () => {
+        queried.push(name);
         return spans[name] ?? [];
       };
       const parts = {
         system: cluster.node(name).system,
         members,
-        live: { flush: async () => undefined, of: look, take: look },
+        live: { flush: async () => undefined, of: readSpans, take: readSpans },
         kept: async () => kept[name] ?? [],
       };
       return [name, startTraces(parts)];
@@ -60,7 +60,7 @@ function traceWorld(
         ?.collect(['c' as CorrelationId])
         .then((found) => [...found.values()].flat()),
     );
-  return { trace, collect, looked };
+  return { trace, collect, looked: queried };
 }
 
 describe('a trace across nodes', () => {
@@ -72,19 +72,22 @@ describe('a trace across nodes', () => {
   const whole = ['main n-1>n-2', 'n-2/main n-2>n-3', 'n-3/main n-3>n-3'];
 
   it('is collected from every node on a lookup', async () => {
-    const { trace, looked } = traceWorld(spans);
+    const { trace, looked: queried } = tracedCluster(spans);
     expect(await trace('n-1')).toEqual(whole);
-    expect(looked.sort()).toEqual(NAMES);
+    expect(queried.sort()).toEqual(NAMES);
   });
 
   it('is collected at the end of a run only from the nodes that the run reached, transitively', async () => {
-    const { trace, looked } = traceWorld(spans);
+    const { trace, looked: queried } = tracedCluster(spans);
     expect(await trace('n-1', 'asked')).toEqual(whole);
-    expect(looked).toEqual(['n-1', 'n-2', 'n-3']);
+    expect(queried).toEqual(['n-1', 'n-2', 'n-3']);
   });
 
   it('includes spans that remain only in journals, each once', async () => {
-    const { trace } = traceWorld({ 'n-1': spans['n-1'] }, { 'n-2': Object.values(spans).flat() });
+    const { trace } = tracedCluster(
+      { 'n-1': spans['n-1'] },
+      { 'n-2': Object.values(spans).flat() },
+    );
     expect(await trace('n-3')).toEqual([
       'n-1/main n-1>n-2',
       'n-2/main n-2>n-3',
@@ -93,7 +96,7 @@ describe('a trace across nodes', () => {
   });
 
   it('is stored without the spans that are already in journals', async () => {
-    const { collect } = traceWorld(spans, { 'n-2': [span('n-4', 'n-4')] });
+    const { collect } = tracedCluster(spans, { 'n-2': [span('n-4', 'n-4')] });
     expect(await collect('n-1')).toEqual(whole);
   });
 

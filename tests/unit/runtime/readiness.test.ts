@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { judgeReadiness, type ReadinessFacts } from '../../../runtime/readiness.ts';
 
-const WELL: ReadinessFacts = {
+const HEALTHY: ReadinessFacts = {
   work: 'ready',
   threads: { wanted: 2, linked: 2 },
   isConnected: null,
@@ -41,6 +41,6 @@ describe('a node', () => {
     ],
   ])('%s', (_name, facts, reasons) => {
     const isReady = reasons.length === 0;
-    expect(judgeReadiness({ ...WELL, ...facts })).toMatchObject({ isReady, reasons });
+    expect(judgeReadiness({ ...HEALTHY, ...facts })).toMatchObject({ isReady, reasons });
   });
 });
