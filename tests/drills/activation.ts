@@ -37,7 +37,7 @@ const { clock } = realPorts;
 const forMs = durationMs(values.for);
 const keys = Array.from({ length: Number(values.keys) }, (_, at) => `key-${at}`);
 const random = seededRandom(`activation/${values.seed}`);
-const say = (text: string): void => {
+const print = (text: string): void => {
   if (!values.json) process.stdout.write(`${text}\n`);
 };
 
@@ -53,7 +53,7 @@ if (!nats.ok) throw new Error(nats.error.message);
 const place = ensureClusterJson(fleet.folder, fleet.cluster, realPorts.random);
 if (!place.ok) throw new Error(place.error.message);
 const secret = Buffer.from(place.value.secret, 'base64url');
-const onForeign = (place: string): void => say(`unauthenticated value at ${place}`);
+const onForeign = (place: string): void => print(`unauthenticated value at ${place}`);
 const state = await openJetStreamState({
   nats: nats.value,
   timers: realPorts.timers,
@@ -75,17 +75,17 @@ if (!registered.ok) throw new Error(registered.error.message);
 
 // A new node cannot own a key until leases of an earlier incarnation could have expired. These
 // reads wait that out.
-await settled(keys.slice(0, 20), 60_000);
-say(
+await readCounts(keys.slice(0, 20), 60_000);
+print(
   `${fleet.nodes.length} nodes, ${keys.length} keys, seed ${values.seed}, ${forMs / 1_000} s of faults`,
 );
 const startedMs = clock.monotonicMs();
 const endMs = startedMs + forMs;
 const clients = Array.from({ length: CLIENTS }, (_, at) => askUntil(endMs, at));
-await breakUntil(fleet, endMs);
+await injectFaultsUntil(fleet, endMs);
 await Promise.all(clients);
-for (const node of fleet.nodes) await mend(fleet, node);
-const final = await settled(keys, HEALED_WITHIN_MS);
+for (const node of fleet.nodes) await heal(fleet, node);
+const final = await readCounts(keys, HEALED_WITHIN_MS);
 
 let lost = 0;
 for (const [key, count] of final) lost += acks.settle(key, count);
@@ -120,7 +120,7 @@ const isGood =
   report.exitsByThemselves === 0 &&
   acks.acknowledged > 0;
 if (values.json) process.stdout.write(`${JSON.stringify(report)}\n`);
-else for (const [name, value] of Object.entries(report)) say(`${name.padEnd(24)} ${value}`);
+else for (const [name, value] of Object.entries(report)) print(`${name.padEnd(24)} ${value}`);
 await client.close();
 await state.value.close();
 await nats.value.close();
@@ -148,7 +148,10 @@ async function askUntil(untilMs: number, at: number): Promise<void> {
 }
 
 /** Reads the count of each key, retrying until it answers or the time is up. */
-async function settled(wanted: readonly string[], withinMs: number): Promise<Map<string, number>> {
+async function readCounts(
+  wanted: readonly string[],
+  withinMs: number,
+): Promise<Map<string, number>> {
   const found = new Map<string, number>();
   const lastMs = clock.monotonicMs() + withinMs;
   while (found.size < wanted.length && clock.monotonicMs() < lastMs) {
@@ -163,13 +166,13 @@ async function settled(wanted: readonly string[], withinMs: number): Promise<Map
   return found;
 }
 
-async function breakUntil(all: Fleet, untilMs: number): Promise<void> {
+async function injectFaultsUntil(all: Fleet, untilMs: number): Promise<void> {
   const between = (least: number, most: number): number => least + random.next() * (most - least);
-  const mending: Promise<void>[] = [];
+  const healing: Promise<void>[] = [];
   while (clock.monotonicMs() < untilMs) {
     await sleep(between(500, 4_000));
     if (values.nats && random.next() < NATS_RESTART_SHARE) {
-      say(`${seconds()} restarting NATS`);
+      print(`${seconds()} restarting NATS`);
       counts.natsRestarts++;
       all.restartNats();
       continue;
@@ -179,30 +182,30 @@ async function breakUntil(all: Fleet, untilMs: number): Promise<void> {
     const draw = random.next();
     const lastsMs = between(1_000, 15_000);
     if (!node || all.nodes.length - healthy.length >= FAULTS_AT_ONCE) continue;
-    const isLong = draw < 0.35;
-    if (isLong) {
-      say(`${seconds()} kill -9 of node ${node.at}`);
+    const isKill = draw < 0.35;
+    if (isKill) {
+      print(`${seconds()} kill -9 of node ${node.at}`);
       counts.kills++;
       node.fault = 'kill';
       all.kill(node);
     } else if (draw < 0.7) {
-      say(`${seconds()} pausing node ${node.at} for ${Math.round(lastsMs)} ms`);
+      print(`${seconds()} pausing node ${node.at} for ${Math.round(lastsMs)} ms`);
       counts.pauses++;
       node.fault = 'pause';
       node.child?.kill('SIGSTOP');
     } else {
       const way = draw < 0.85 ? 'reset' : 'silent';
-      say(`${seconds()} disconnecting node ${node.at} for ${Math.round(lastsMs)} ms (${way})`);
+      print(`${seconds()} disconnecting node ${node.at} for ${Math.round(lastsMs)} ms (${way})`);
       counts.cuts++;
       node.fault = 'cut';
       node.proxy.cut(way);
     }
-    mending.push(sleep(isLong ? lastsMs / 4 : lastsMs).then(() => mend(all, node)));
+    healing.push(sleep(isKill ? lastsMs / 4 : lastsMs).then(() => heal(all, node)));
   }
-  await Promise.all(mending);
+  await Promise.all(healing);
 }
 
-async function mend(all: Fleet, node: FleetNode): Promise<void> {
+async function heal(all: Fleet, node: FleetNode): Promise<void> {
   const { fault } = node;
   node.fault = undefined;
   if (fault === 'pause') node.child?.kill('SIGCONT');
@@ -217,8 +220,8 @@ function seconds(): string {
 }
 
 function durationMs(text: string): number {
-  const [, figure, unit] = /^(\d+(?:\.\d+)?)(s|m)$/.exec(text) ?? [];
-  if (figure === undefined)
+  const [, amount, unit] = /^(\d+(?:\.\d+)?)(s|m)$/.exec(text) ?? [];
+  if (amount === undefined)
     throw new Error(`--for expects a duration such as 90s or 5m, found ${text}`);
-  return Number(figure) * (unit === 'm' ? 60_000 : 1_000);
+  return Number(amount) * (unit === 'm' ? 60_000 : 1_000);
 }

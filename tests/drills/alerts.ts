@@ -15,7 +15,7 @@ import { startSkeinGroup } from '../support/skein-command.ts';
 import { until } from '../support/until.ts';
 
 const MINUTE_MS = 60_000;
-const say = (line: string): void => void process.stdout.write(`${line}\n`);
+const print = (line: string): void => void process.stdout.write(`${line}\n`);
 const inbox: string[] = [];
 const server = new SMTPServer({
   authOptional: true,
@@ -40,40 +40,40 @@ const dataDir = join(folder, 'data');
 const { up, ended } = await startSkeinGroup(dataDir, ['--effects', effects, '--alerts-to', 'ops']);
 const client = new ControlClient(dataDir);
 
-let isSound = true;
+let hasPassed = true;
 /** Waits for a matching email, and prints it with its delay. */
 async function expectMail(cause: string, about: RegExp): Promise<void> {
   const startMs = performance.now();
   const found = () => inbox.find((each) => about.test(each.replace(/=\r\n/g, '')));
-  const came = await until(cause, found, 2 * MINUTE_MS).catch(() => undefined);
+  const email = await until(cause, found, 2 * MINUTE_MS).catch(() => undefined);
   const tookMs = performance.now() - startMs;
-  isSound &&= came !== undefined && tookMs < MINUTE_MS;
-  say(`${cause}: ${came ? `email after ${(tookMs / 1_000).toFixed(1)} s` : 'no email'}\n`);
-  if (came) say(came.split('\r\n').slice(0, 16).join('\n').replace(/^/gm, '    '));
+  hasPassed &&= email !== undefined && tookMs < MINUTE_MS;
+  print(`${cause}: ${email ? `email after ${(tookMs / 1_000).toFixed(1)} s` : 'no email'}\n`);
+  if (email) print(email.split('\r\n').slice(0, 16).join('\n').replace(/^/gm, '    '));
 }
 
 const broken = { plan: 'broken', steps: [{ id: 'a', skill: 'hello', input: { name: 1 } }] };
-const endless = {
+const unreachable = {
   plan: 'too slow',
   steps: [{ id: 'a', skill: 'http_call', input: { url: `http://${await refusingHost()}/` } }],
 };
 // Invalid input is the caller's error, so it must not raise an alert.
 await client.run({ target: { kind: 'plan', plan: broken } }, () => undefined);
 for (let run = 0; run < 10; run++)
-  await client.run({ target: { kind: 'plan', plan: endless } }, () => undefined);
+  await client.run({ target: { kind: 'plan', plan: unreachable } }, () => undefined);
 await expectMail('ten runs failed', /runs failed in the last five minutes/);
 
 const status = await client.get<GroupStatus>('/v1/status');
 const nodes = status.ok
   ? status.value.nodes.toSorted((a, b) => ((a.node ?? '') < (b.node ?? '') ? -1 : 1))
   : [];
-const still = nodes.at(-1);
+const frozen = nodes.at(-1);
 // The supervisor eventually replaces the frozen node.
-if (still?.pid) process.kill(still.pid, 'SIGSTOP');
-await expectMail(`${still?.name} is frozen`, new RegExp(`${still?.node} is unreachable`));
+if (frozen?.pid) process.kill(frozen.pid, 'SIGSTOP');
+await expectMail(`${frozen?.name} is frozen`, new RegExp(`${frozen?.node} is unreachable`));
 
 up.kill('SIGINT');
 await ended;
 await new Promise<void>((closed) => server.close(() => closed()));
 rmSync(folder, { recursive: true, force: true });
-process.exit(isSound ? 0 : 1);
+process.exit(hasPassed ? 0 : 1);

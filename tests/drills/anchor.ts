@@ -14,17 +14,17 @@ import { until } from '../support/until.ts';
 
 const HOST = '127.0.0.1:8545';
 const anvil = spawn('npx', ['--yes', '@foundry-rs/anvil@1.7.1'], { detached: true });
-let said = '';
+let output = '';
 anvil.stdout.on('data', (chunk) => {
-  said += chunk;
+  output += chunk;
 });
 process.on('exit', () => anvil.pid && anvil.exitCode === null && process.kill(-anvil.pid));
 // Waits for anvil's own message, because another process on this port could control real funds.
-await until('anvil listens', () => said.includes(`Listening on ${HOST}`), 300_000);
+await until('anvil listens', () => output.includes(`Listening on ${HOST}`), 300_000);
 
-const world = new LedgerHarness();
-await world.book(...SAMPLE_ORDERS);
-const { root: settled, accounts } = await world.settlement();
+const harness = new LedgerHarness();
+await harness.book(...SAMPLE_ORDERS);
+const { root: settled, accounts } = await harness.settlement();
 const node = valueIn(await startNode({ dataDir: 'memory', threads: 1 }));
 const sent = await node.execute({
   target: { kind: 'skill', skill: join(root, 'examples/recipes/anchor_root') },

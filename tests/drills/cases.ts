@@ -48,12 +48,14 @@ interface CaseResult {
 
 const PROBE_EVERY_MS = 20;
 /** The options that take a value. */
-const VALUED = ['--only', '--mutations', '--seed'];
+const OPTIONS_WITH_VALUE = ['--only', '--mutations', '--seed'];
 const { clock, timers } = realPorts;
 
 const [file] = process.argv
   .slice(2)
-  .filter((word, at, all) => !word.startsWith('--') && !VALUED.includes(all[at - 1] ?? ''));
+  .filter(
+    (word, at, all) => !word.startsWith('--') && !OPTIONS_WITH_VALUE.includes(all[at - 1] ?? ''),
+  );
 const isJson = process.argv.includes('--json');
 const mutations = optionValue('--mutations');
 if (mutations !== undefined) {
@@ -129,7 +131,7 @@ for (const each of cases) {
   if (isJson) process.stdout.write(`${JSON.stringify(result)}\n`);
   else show(result);
 }
-const lives = (await node.status()).threads.filter(({ life }) => life > 1).length;
+const threadRestarts = (await node.status()).threads.filter(({ life }) => life > 1).length;
 const polluted = ['polluted', 'polluted2', '__left2'].filter((key) => key in {}).length;
 isEnding = true;
 await node.close();
@@ -140,7 +142,7 @@ const summary = {
   total: cases.length,
   passed: cases.length - failed.length,
   failed,
-  nodeDeaths: nodeDeaths + lives,
+  nodeDeaths: nodeDeaths + threadRestarts,
   escapes: escapes + polluted,
   unhandledInNode: rejections,
   probeSlowestMs: Math.round(prober.slowestMs() * 10) / 10,
@@ -164,7 +166,7 @@ async function runCase(each: Case): Promise<CaseResult> {
   const escaped = outcomes.some((outcome) => JSON.stringify(outcome).includes('ESCAPE!'));
   if (escaped) escapes++;
   const allowed = new Set([each.expected, ...(each.accept ?? [])]);
-  const note = checkFault(each, outcomes) ?? (escaped ? 'ESCAPE! in the outcome' : '');
+  const note = checkProblem(each, outcomes) ?? (escaped ? 'ESCAPE! in the outcome' : '');
   const got = [...new Set(verdicts)].join(',');
   const slowest = Math.max(...outcomes.map((outcome) => outcome.elapsedMs));
   return {
@@ -248,7 +250,7 @@ function verdictOf({ expected }: Case, outcome: StructuredOutcome): string {
 }
 
 /** Applies the case's additional check to the outcomes. Returns the problem, if any. */
-function checkFault(
+function checkProblem(
   { id, check = '' }: Case,
   outcomes: readonly StructuredOutcome[],
 ): string | undefined {

@@ -39,7 +39,7 @@ const PLANS = [
   'server-restarts',
   'dead-dependency',
 ];
-const WELL_MS = 90_000;
+const RECOVERY_MS = 90_000;
 
 const data = dataDir();
 const random = seededRandom(Number(values.seed));
@@ -65,7 +65,7 @@ const INTERRUPTIONS: Readonly<Record<string, (pid: number) => unknown>> = {
  * Returns the first remaining problem, or undefined if no fault is left and a run succeeds on every
  * node.
  */
-async function whatIsLeft(): Promise<string | undefined> {
+async function remainingProblem(): Promise<string | undefined> {
   for (const name of ['n1', 'n2', 'n3']) {
     const client = new ControlClient(join(data.path, 'nodes', name));
     const status = await client.get<NodeStatus>('/v1/status');
@@ -85,21 +85,21 @@ async function whatIsLeft(): Promise<string | undefined> {
  * Starts an experiment. Retries a refusal, which happens when a request is lost as the previous
  * experiment ends.
  */
-async function begun(args: readonly string[], tries = 3) {
+async function startExperiment(args: readonly string[], tries = 3) {
   const driver = startSkein(args, data.path);
-  let [said, isOver] = ['', false];
+  let [output, hasExited] = ['', false];
   const ended = finished(driver).finally(() => {
-    isOver = true;
+    hasExited = true;
   });
   driver.stderr?.on('data', (chunk) => {
-    said += chunk;
+    output += chunk;
   });
-  await until('the experiment starts', () => isOver || said.includes('faults in'), 60_000);
-  if (!isOver) return { driver, ended };
+  await until('the experiment starts', () => hasExited || output.includes('faults in'), 60_000);
+  if (!hasExited) return { driver, ended };
   const { stdout } = await ended;
   if (tries === 1) throw new Error(`the experiment did not start: ${stdout}`);
   process.stdout.write(`     retrying: ${stdout.trim().split('\n').at(-1)?.trim()}\n`);
-  return begun(args, tries - 1);
+  return startExperiment(args, tries - 1);
 }
 
 const group = await startSkeinGroup(data.path);
@@ -121,7 +121,7 @@ for (let round = 1; round <= Number(values.rounds); round++) {
     '--for',
     '5m',
   ];
-  const { driver, ended } = await begun(args);
+  const { driver, ended } = await startExperiment(args);
   await delay(500 + random.next() * 6_000);
   await INTERRUPTIONS[how]?.(driver.pid as number);
   // These interruptions leave the command running, so it is killed as a second failure.
@@ -131,8 +131,8 @@ for (let round = 1; round <= Number(values.rounds); round++) {
   }
   const sinceMs = performance.now();
   let problem: string | undefined = 'not checked yet';
-  while (problem !== undefined && performance.now() - sinceMs < WELL_MS) {
-    problem = await whatIsLeft();
+  while (problem !== undefined && performance.now() - sinceMs < RECOVERY_MS) {
+    problem = await remainingProblem();
     if (problem !== undefined) await delay(250);
   }
   const tookMs = performance.now() - sinceMs;

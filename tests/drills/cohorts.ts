@@ -37,9 +37,9 @@ const { values } = parseArgs({
     nodes: { type: 'string', default: '20' },
   },
 });
-const say = (line: string, isSo = true): void => {
-  if (!isSo) process.exitCode = 1;
-  process.stdout.write(`${isSo ? '' : 'WRONG: '}${line}\n`);
+const print = (line: string, hasPassed = true): void => {
+  if (!hasPassed) process.exitCode = 1;
+  process.stdout.write(`${hasPassed ? '' : 'WRONG: '}${line}\n`);
 };
 const MINUTE_MS = 60_000;
 /**
@@ -52,7 +52,7 @@ const OUTAGE = { from: 115, until: 125, nodes: 60 };
 const pinged = defineActor({ kind: 'pinged', initial: () => null, receive: { ping: () => true } });
 
 /** Simulates the signed member lists of a host group and of joining groups of one node each. */
-function simulatedGuests(file: cohorts.Cohorts) {
+function simulatedMemberLists(file: cohorts.Cohorts) {
   const [time, random] = [simulatedTime(), seededRandom('cohorts')];
   const state = simulatedState(time, random.fork('state'));
   const group = (name: string, own: MemberLine[]) => {
@@ -91,11 +91,11 @@ function simulatedGuests(file: cohorts.Cohorts) {
           ({ all }) => all.filter(({ kind }) => kind === 'node').length,
         );
         const { nodes } = cohorts.openCohort(file, seen);
-        say(
+        print(
           `  node ${own.length} is admitted; the host counts ${counts[0]} nodes, a joined group counts ${counts[1]}`,
           counts.every((each) => each === nodes),
         );
-        return say(`  node ${own.length + 1} is rejected: ${refusal.reason}`);
+        return print(`  node ${own.length + 1} is rejected: ${refusal.reason}`);
       }
       const guest = group(name, []);
       await time.advance(100);
@@ -107,22 +107,22 @@ function simulatedGuests(file: cohorts.Cohorts) {
 }
 
 async function simulated(): Promise<void> {
-  say('SIMULATED: member lists, links and pools in virtual time, without full nodes');
+  print('SIMULATED: member lists, links and pools in virtual time, without full nodes');
   const steps = [
     { name: 'canary', nodes: 100 },
     { name: 'open', nodes: 1_000 },
   ];
   const file = { cohorts: steps, keptFor: `${values.hours}h` };
-  const guests = simulatedGuests(file);
+  const guests = simulatedMemberLists(file);
   let seen = cohorts.NO_PROGRESS;
   await guests.fill(seen);
-  let isIll = false;
+  let isBadRelease = false;
   const body = async (input: unknown) => {
-    if (isIll) throw new Error('a bad version');
+    if (isBadRelease) throw new Error('a bad version');
     return input as number;
   };
-  const world = await delegationHarness({ echo: { body } }, { nodes: 100, seed: 1 });
-  const { cluster } = world;
+  const harness = await delegationHarness({ echo: { body } }, { nodes: 100, seed: 1 });
+  const { cluster } = harness;
   const { system } = cluster.node('n-1');
   const refs = cluster.names.map((name) => cluster.node(name).system.spawn(pinged, undefined));
   /**
@@ -143,13 +143,15 @@ async function simulated(): Promise<void> {
   while (seen.kept.length === 0 && clock.wallMs() < deadlineMs) {
     if (clock.wallMs() - startMs >= (minute + 1) * MINUTE_MS) {
       minute++;
-      isIll = minute >= BAD_VERSION.from && minute < BAD_VERSION.until;
+      isBadRelease = minute >= BAD_VERSION.from && minute < BAD_VERSION.until;
       if (minute === OUTAGE.from) for (const name of paused) cluster.hang(name);
       if (minute === OUTAGE.until) for (const name of paused) cluster.wake(name);
       // Jobs pause around the outage, so that only the count of live nodes can explain the time that it costs.
       if (minute < OUTAGE.from || minute > OUTAGE.until) {
         const job = { input: jobs, task: `run-${jobs++}/echo/0`, place: { elsewhere: true } };
-        const answer = await settled(cluster, world.call('n-1', 'echo', job), { withinMs: 60_000 });
+        const answer = await settled(cluster, harness.call('n-1', 'echo', job), {
+          withinMs: 60_000,
+        });
         const result =
           answer.kind === 'answered' ? answer.value.result : { ...answer, ok: false as const };
         const code = result.ok ? 'OK' : result.error.code;
@@ -167,15 +169,15 @@ async function simulated(): Promise<void> {
   const minutes = (ms: number): number => Math.round(ms / MINUTE_MS);
   const uncounted = minutes(lookedMs - sinceMs - keptMs);
   const [fewest, most] = [Math.min(...aliveCounts), Math.max(...aliveCounts)];
-  say(
+  print(
     `  one job per minute, with a bad release: the observation period restarted ${misses} time(s)`,
     misses === 1,
   );
-  say(
+  print(
     `  ${fewest} to ${most} nodes answered; ${uncounted} min of an outage did not count`,
     fewest === 100 - OUTAGE.nodes && most === 100 && uncounted === OUTAGE.until - OUTAGE.from,
   );
-  say(
+  print(
     `  after ${minutes(lookedMs - startMs)} min, the objective was met for ${minutes(keptMs)} min: ${runs} jobs, ${notWell} failed`,
     minutes(keptMs) === Number(values.hours) * 60,
   );
@@ -183,7 +185,7 @@ async function simulated(): Promise<void> {
 }
 
 async function real(): Promise<void> {
-  say('REAL: processes on this machine');
+  print('REAL: processes on this machine');
   const folder = dataDir();
   const data = join(folder.path, 'host');
   mkdirSync(data);
@@ -208,21 +210,21 @@ async function real(): Promise<void> {
     ups.push(await startSkeinUp(join(folder.path, `g${guest}`), await joining(`g${guest}`)));
   const [lateData, invited] = [join(folder.path, 'late'), await joining('late')];
   const late = await skein(['up', ...invited], lateData);
-  say(`  node ${count + 1}: ${/^error (.*)/m.exec(late.stderr)?.[1]}`, late.code === 2);
+  print(`  node ${count + 1}: ${/^error (.*)/m.exec(late.stderr)?.[1]}`, late.code === 2);
   const status = async () => JSON.parse((await skein(['cohort', 'status', '--json'], data)).stdout);
   const untilStatus = (what: string, holds: (now: Awaited<ReturnType<typeof status>>) => boolean) =>
     until(what, async () => holds(await delay(2_000).then(status)), 300_000);
   await untilStatus('all nodes are alive', ({ alive }) => alive === count);
   await untilStatus('the objective is met for 30 s', ({ watch }) => watch?.keptMs >= 30_000);
   const { open } = await status();
-  say(`  after 30 s without a run, cohort ${open.name} is open`, open.name === 'canary');
+  print(`  after 30 s without a run, cohort ${open.name} is open`, open.name === 'canary');
   for (let run = 0; run < file.runsMin; run++)
     await skein(['run', 'hello', '--input', '{"name":"you"}'], data);
   await untilStatus('the next cohort opens', (now) => now.open.name === 'open');
   ups.push(await startSkeinUp(lateData, invited));
   await untilStatus('the late node is alive', ({ alive }) => alive === count + 1);
-  say(`  after ${file.runsMin} runs, node ${count + 1} is admitted with the same invitation`);
-  say((await skein(['cohort', 'status'], data)).stdout.trimEnd().replace(/^/gm, '  '));
+  print(`  after ${file.runsMin} runs, node ${count + 1} is admitted with the same invitation`);
+  print((await skein(['cohort', 'status'], data)).stdout.trimEnd().replace(/^/gm, '  '));
   for (const { up, ended } of ups.reverse()) {
     up.kill('SIGINT');
     await ended;

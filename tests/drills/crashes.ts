@@ -28,20 +28,20 @@ const [kills, inFlight, steps] = [values.kills, values['in-flight'], values.step
 ];
 /** A group stops restarting a node that exits five times in a minute. */
 const BETWEEN_MS = 6_000;
-const say = (line: string): void => void process.stdout.write(`${line}\n`);
+const print = (line: string): void => void process.stdout.write(`${line}\n`);
 const pause = (ms: number) => new Promise((due) => setTimeout(due, ms));
 
 /** The number of requests per idempotency key. A repeated request is booked once. */
 const bookings = new Map<string, number>();
 /** The time of each run's latest request. */
-const heardMs = new Map<string, number>();
+const lastRequestMs = new Map<string, number>();
 const gapsMs: number[] = [];
 const service = createServer((request, response) => {
   const key = String(request.headers['idempotency-key']);
   const [run = ''] = key.slice(1).split('/');
   const nowMs = performance.now();
-  gapsMs.push(nowMs - (heardMs.get(run) ?? nowMs));
-  heardMs.set(run, nowMs);
+  gapsMs.push(nowMs - (lastRequestMs.get(run) ?? nowMs));
+  lastRequestMs.set(run, nowMs);
   bookings.set(key, (bookings.get(key) ?? 0) + 1);
   request.resume();
   setTimeout(() => response.end('{"booked":true}'), 20 + Math.random() * 80);
@@ -66,7 +66,7 @@ const plan = {
 const client = new ControlClient(dataDir);
 const failed: SkeinError[] = [];
 let runs = 0;
-let isOver = false;
+let isStopping = false;
 /** Returns the state of a run as each node reports it. */
 const viewsOf = async (run: string): Promise<string> => {
   const group = await client.get<GroupStatus>('/v1/status');
@@ -78,7 +78,7 @@ const viewsOf = async (run: string): Promise<string> => {
   return (await Promise.all(views)).join(', ');
 };
 const worker = async (): Promise<void> => {
-  while (!isOver) {
+  while (!isStopping) {
     const answer = await client.run({ target: { kind: 'plan', plan } }, () => undefined);
     runs++;
     const error = answer.ok
@@ -89,25 +89,25 @@ const worker = async (): Promise<void> => {
     if (!error) continue;
     failed.push(error);
     const { runId = '' } = error.details as { readonly runId?: string };
-    say(`      ${error.code}: ${error.message}; ${await viewsOf(runId)}`);
+    print(`      ${error.code}: ${error.message}; ${await viewsOf(runId)}`);
   }
 };
 const workers = Array.from({ length: inFlight }, worker);
 
 /** A run that makes no progress for this long is reported. */
-const STILL_MS = 20_000;
-const told = new Set<string>();
+const STALLED_MS = 20_000;
+const checked = new Set<string>();
 const stepsOf = (run: string): number =>
   [...bookings.keys()].filter((key) => key.includes(run)).length;
 const watch = setInterval(async () => {
   const nowMs = performance.now();
-  for (const [run, ms] of heardMs) {
-    if (nowMs - ms < STILL_MS || told.has(run)) continue;
+  for (const [run, ms] of lastRequestMs) {
+    if (nowMs - ms < STALLED_MS || checked.has(run)) continue;
     // Each run is checked once, because counting the steps of finished runs would slow down the
     // service.
-    told.add(run);
+    checked.add(run);
     if (stepsOf(run) === steps) continue;
-    say(`      ${run} is stalled at step ${stepsOf(run)}: ${await viewsOf(run)}`);
+    print(`      ${run} is stalled at step ${stepsOf(run)}: ${await viewsOf(run)}`);
   }
 }, 2_000);
 
@@ -124,9 +124,9 @@ for (let kill = 1; kill <= kills; kill++) {
   ];
   if (node) lastKill.set(node.name, kill);
   if (node?.pid) process.kill(node.pid, 'SIGKILL');
-  say(`${String(kill).padStart(4)}  killed ${node?.name ?? 'no node'}; ${runs} runs finished`);
+  print(`${String(kill).padStart(4)}  killed ${node?.name ?? 'no node'}; ${runs} runs finished`);
 }
-isOver = true;
+isStopping = true;
 await Promise.all(workers);
 clearInterval(watch);
 
@@ -137,14 +137,16 @@ const at = (share: number): string => {
 };
 const again = [...bookings.values()].filter((times) => times > 1).length;
 const wanted = (runs - failed.length) * steps;
-say(`${runs} runs of ${steps} steps, ${failed.length} failed; ${kills} kills`);
-say(`bookings: ${bookings.size}, expected at least ${wanted}; retried with the same key: ${again}`);
-say(
+print(`${runs} runs of ${steps} steps, ${failed.length} failed; ${kills} kills`);
+print(
+  `bookings: ${bookings.size}, expected at least ${wanted}; retried with the same key: ${again}`,
+);
+print(
   `between two steps of a run: median ${at(0.5)}, p99 ${at(0.99)}, p99.9 ${at(0.999)}, longest ${at(1)}`,
 );
 up.kill('SIGINT');
 await ended;
 service.close();
 rmSync(dataDir, { recursive: true, force: true });
-const isWhole = failed.length === 0 && bookings.size === wanted;
-process.exit(isWhole ? 0 : 1);
+const hasPassed = failed.length === 0 && bookings.size === wanted;
+process.exit(hasPassed ? 0 : 1);

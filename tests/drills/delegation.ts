@@ -34,7 +34,7 @@ const forMs = Number(values.for) * 1_000;
 const killEveryMs = Number(values['kill-every']) * 1_000;
 const atOnce = Number(values['at-once']);
 const random = seededRandom(`soak/${values.seed}`);
-const say = (text: string): boolean => process.stderr.write(`${text}\n`);
+const printProgress = (text: string): boolean => process.stderr.write(`${text}\n`);
 const { clock, timers } = realPorts;
 const sleep = (ms: number) => new Promise<void>((resolve) => void timers.after(ms, resolve));
 
@@ -136,7 +136,7 @@ async function kill(group: RunningGroup, endMs: number, counts: Counts): Promise
     const victim = ready[Math.floor(random.next() * ready.length)];
     if (ready.length < 2 || !victim?.pid) continue;
     counts.kills++;
-    say(`kill -9 ${victim.name}, process ${victim.pid}`);
+    printProgress(`kill -9 ${victim.name}, process ${victim.pid}`);
     process.kill(victim.pid, 'SIGKILL');
   }
 }
@@ -164,7 +164,7 @@ async function main(): Promise<number> {
     const progress = async (): Promise<void> => {
       while (clock.monotonicMs() + PROGRESS_MS < endMs) {
         await sleep(PROGRESS_MS);
-        say(
+        printProgress(
           `${Math.round((clock.monotonicMs() - beganMs) / 1_000)} s: ${counts.completed} runs completed`,
         );
       }

@@ -15,12 +15,12 @@ const reports = [
   { with: 'played', ...(await compareReaders(count, seed)) },
   { with: 'servers', ...(await compareWithServers(Math.ceil(count / 10), seed)) },
 ];
-let isHeld = true;
+let hasPassed = true;
 for (const report of reports) {
-  const { disagreements, ...figures } = report;
+  const { disagreements, ...counts } = report;
   process.stdout.write(
-    `${JSON.stringify({ ...figures, disagreements: disagreements.length, first: disagreements.slice(0, 5) })}\n`,
+    `${JSON.stringify({ ...counts, disagreements: disagreements.length, first: disagreements.slice(0, 5) })}\n`,
   );
-  isHeld &&= disagreements.length === 0 && report.strayQueries === 0 && report.allowed > 0;
+  hasPassed &&= disagreements.length === 0 && report.strayQueries === 0 && report.allowed > 0;
 }
-process.exit(isHeld ? 0 : 1);
+process.exit(hasPassed ? 0 : 1);

@@ -8,7 +8,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { napping, startPeerGroups } from '../support/peer-groups.ts';
 import { dataDir } from '../support/skein-command.ts';
 
-const say = (line: string): void => void process.stdout.write(`${line}\n`);
+const print = (line: string): void => void process.stdout.write(`${line}\n`);
 const folder = dataDir();
 const { home, mill, run } = await startPeerGroups(folder.path);
 const firstEventMs: number[] = [];
@@ -23,8 +23,8 @@ async function batch(from: number, victim?: typeof home) {
     const heard = Promise.withResolvers<void>();
     begun.push(heard.promise);
     if (!victim) void heard.promise.then(() => firstEventMs.push(performance.now() - sinceMs));
-    const wish = napping(number, { napMs: victim ? 1_500 : 50, peer: 'mill' });
-    const there = await run(`there-${number}`, wish, ({ type }) => {
+    const request = napping(number, { napMs: victim ? 1_500 : 50, peer: 'mill' });
+    const there = await run(`there-${number}`, request, ({ type }) => {
       if (type === 'peer.event') heard.resolve();
     });
     heard.resolve();
@@ -39,16 +39,16 @@ const all: Awaited<ReturnType<typeof batch>> = [];
 for (let from = 0; from < 100; from += 5) {
   const victim = from % 25 === 10 ? [home, mill][from % 2] : undefined;
   if (victim)
-    say(
+    print(
       `runs ${from + 1} to ${from + 5}: killing ${victim === home ? 'the origin' : 'the peer cluster'}`,
     );
   all.push(...(await batch(from, victim)));
 }
-const others: string[] = [];
+const mismatches: string[] = [];
 for (const { number, ended } of all) {
   const here = await run(`here-${number}`, napping(number, { napMs: 1 }));
   if (!isDeepStrictEqual(here.ended, ended))
-    others.push(`  ${number}: ${JSON.stringify(ended)}, locally ${JSON.stringify(here.ended)}`);
+    mismatches.push(`  ${number}: ${JSON.stringify(ended)}, locally ${JSON.stringify(here.ended)}`);
 }
 const begun = JSON.parse(await mill.said('runs', '--limit', '1000', '--json')).length;
 const inOrder = all.filter(({ isInOrder }) => isInOrder).length;
@@ -56,15 +56,15 @@ const failed = all.filter(({ ended }) => typeof ended === 'string').length;
 firstEventMs.sort((a, b) => a - b);
 const at = (share: number) =>
   firstEventMs[Math.floor((firstEventMs.length - 1) * share)]?.toFixed(0);
-say(
-  `same outcome as locally   ${all.length - others.length} of 100 (${failed} are planned failures)`,
+print(
+  `same outcome as locally   ${all.length - mismatches.length} of 100 (${failed} are planned failures)`,
 );
-say(`runs at the peer          ${begun}`);
-say(
+print(`runs at the peer          ${begun}`);
+print(
   `events in order and once  ${inOrder} of 100 runs, ${all.reduce((sum, { heard }) => sum + heard, 0)} events`,
 );
-say(`first event from the peer median ${at(0.5)} ms, longest ${at(1)} ms (target 500)`);
-for (const line of others) say(line);
+print(`first event from the peer median ${at(0.5)} ms, longest ${at(1)} ms (target 500)`);
+for (const line of mismatches) print(line);
 await Promise.all([home.close(), mill.close()]);
 folder.remove();
-process.exit(others.length === 0 && inOrder === 100 && begun === 100 ? 0 : 1);
+process.exit(mismatches.length === 0 && inOrder === 100 && begun === 100 ? 0 : 1);

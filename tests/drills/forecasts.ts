@@ -27,10 +27,10 @@ const valueIn = <T>(result: Result<T>): T => {
   throw new Error(result.error.message);
 };
 
-let heard = 0;
+let requests = 0;
 const servers = Array.from({ length: HOSTS }, () =>
   createServer((_request, response) => {
-    heard++;
+    requests++;
     setTimeout(() => response.end('x'.repeat(below(500))), below(30));
   }),
 );
@@ -67,7 +67,7 @@ const node = valueIn(
 );
 const requestOf = (plan: Plan) =>
   ({ target: { kind: 'plan', plan }, input: null as Json }) as const;
-const foretell = async (plan: Plan): Promise<Forecast> =>
+const simulate = async (plan: Plan): Promise<Forecast> =>
   valueIn(await node.query({ kind: 'simulate', request: requestOf(plan) }));
 
 function randomPlan(at: number): Plan {
@@ -89,9 +89,9 @@ function randomPlan(at: number): Plan {
   };
 }
 /** Returns the number of decisions that differ from the forecast, and the total. */
-function judge({ steps }: Plan, foretold: Forecast, value: unknown): readonly [number, number] {
+function judge({ steps }: Plan, forecast: Forecast, value: unknown): readonly [number, number] {
   const judged = steps.flatMap(({ input }, at) => {
-    const asks = new Map(foretold.steps[at]?.asks.map(({ call, verdict }) => [call, verdict]));
+    const asks = new Map(forecast.steps[at]?.asks.map(({ call, verdict }) => [call, verdict]));
     const answers = (value as readonly (readonly (readonly string[])[])[])[at] ?? [];
     return (input as { ways: typeof ways }).ways.flatMap(([method, host], way) =>
       answers.map(
@@ -102,7 +102,7 @@ function judge({ steps }: Plan, foretold: Forecast, value: unknown): readonly [n
   });
   return [judged.filter((isRight) => !isRight).length, judged.length];
 }
-const figuresOf = ({ elapsedMs, attempts, usage }: StructuredOutcome) => ({
+const measurementsOf = ({ elapsedMs, attempts, usage }: StructuredOutcome) => ({
   wallMs: elapsedMs,
   attempts,
   cpuMs: usage.cpuMs,
@@ -113,16 +113,16 @@ for (let at = 0; at < Number(values.plans); at++) {
   const plan = randomPlan(at);
   for (let run = 0; run < BEFORE; run++) await node.execute(requestOf(plan));
   for (let run = 0; run < AFTER; run++) {
-    const before = heard;
-    const told = await foretell(plan);
-    if (heard !== before) outside++;
+    const before = requests;
+    const forecast = await simulate(plan);
+    if (requests !== before) outside++;
     const outcome = await node.execute(requestOf(plan));
-    const [others, judged] = judge(plan, told, valueIn(outcome));
+    const [others, judged] = judge(plan, forecast, valueIn(outcome));
     wrong += others;
     decisions += judged;
-    const made = figuresOf(outcome);
+    const made = measurementsOf(outcome);
     for (const [name, value] of Object.entries(made)) {
-      const [least, most] = told.expected[name as keyof typeof made] ?? [0, 0];
+      const [least, most] = forecast.expected[name as keyof typeof made] ?? [0, 0];
       all++;
       if (value >= least && value <= most) within++;
     }

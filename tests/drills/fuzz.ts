@@ -41,10 +41,10 @@ for (const [, target] of chosen) {
     seed: values.seed,
     ...(only === undefined ? {} : { only }),
   });
-  const { failures, outcomes, reached, ...figures } = report;
+  const { failures, outcomes, reached, ...counts } = report;
   if (values.json) process.stdout.write(`${JSON.stringify(report)}\n`);
   else {
-    process.stdout.write(`${JSON.stringify(figures)}\n`);
+    process.stdout.write(`${JSON.stringify(counts)}\n`);
     for (const [outcome, count] of Object.entries({ ...outcomes, ...reached }).sort(
       ([, a], [, b]) => b - a,
     ))

@@ -29,10 +29,10 @@ const { values } = parseArgs({
 });
 const nodeCount = Number(values.nodes);
 const actorCount = Number(values.actors);
-const say = (text: string): boolean => process.stderr.write(`${text}\n`);
+const printProgress = (text: string): boolean => process.stderr.write(`${text}\n`);
 
 /** No call may arrive later than this after the halt order. */
-const GOAL_MS = 500;
+const TARGET_MS = 500;
 /** How long the drill waits for late calls. */
 const AFTERWARDS_MS = 5_000;
 /** The server delays its responses so that the machine's CPU is not the bottleneck. */
@@ -44,7 +44,7 @@ const ANSWER_MS = 1_000;
 const AT_ONCE = 4;
 /** On a busy machine, a node's first sandbox host may time out while starting. */
 const STARTS_MAX = 5;
-const PATIENCE_MS = 200_000;
+const TIMEOUT_MS = 200_000;
 
 interface DrillNode {
   readonly data: string;
@@ -52,7 +52,7 @@ interface DrillNode {
   client: ControlClient;
 }
 
-interface Judged {
+interface HaltResult {
   readonly order: string;
   readonly record: { readonly order: { readonly atMs: number } };
   readonly nodes: readonly {
@@ -96,10 +96,12 @@ async function drill(): Promise<number> {
     const status = await first.client.get<NodeStatus>('/v1/status');
     return status.ok && status.value.cluster?.members.length === nodeCount;
   });
-  say(`${nodes.length} nodes are ready`);
+  printProgress(`${nodes.length} nodes are ready`);
   const runs = await makeBusy(clients);
   const busy = { hosts: hostProcesses().length, calls: arrivals.atMs.length };
-  say(`${busy.hosts} host processes, ${busy.calls} calls so far, ${arrivals.hanging()} hang`);
+  printProgress(
+    `${busy.hosts} host processes, ${busy.calls} calls so far, ${arrivals.hanging()} hang`,
+  );
 
   const before = Date.now();
   const halted = await skein(
@@ -107,7 +109,7 @@ async function drill(): Promise<number> {
     first.data,
   );
   const commandMs = Date.now() - before;
-  const [order] = (JSON.parse(halted.stdout) as { readonly orders: readonly Judged[] }).orders;
+  const [order] = (JSON.parse(halted.stdout) as { readonly orders: readonly HaltResult[] }).orders;
   if (!order) throw new Error(halted.stderr);
   const { atMs } = order.record.order;
   await new Promise((resolve) => setTimeout(resolve, AFTERWARDS_MS));
@@ -135,7 +137,7 @@ async function drill(): Promise<number> {
     runsEndedHalted: outcomes.filter((each) => codeOf(each) === 'HALTED').length,
     callsAfterOrder: after.length,
     lastCallMs: after.length === 0 ? null : Math.max(...after) - atMs,
-    callsAfter500ms: after.filter((each) => each > atMs + GOAL_MS).length,
+    callsAfter500ms: after.filter((each) => each > atMs + TARGET_MS).length,
     left,
     afterRestart: again,
     releasedExitCode: released.code,
@@ -152,7 +154,8 @@ async function drill(): Promise<number> {
   process.stdout.write(
     values.json ? `${JSON.stringify({ ...report, isMet })}\n` : text({ ...report, isMet }),
   );
-  if (!isMet) say(`${halted.stdout}${halted.stderr}${JSON.stringify(outcomes.map(codeOf))}`);
+  if (!isMet)
+    printProgress(`${halted.stdout}${halted.stderr}${JSON.stringify(outcomes.map(codeOf))}`);
   return isMet ? 0 : 1;
 }
 
@@ -172,19 +175,19 @@ async function started(data: string): Promise<DrillNode> {
       ...limits,
     ];
     const child = startSkein(args, data);
-    let said = '';
+    let output = '';
     child.stdout?.on('data', (chunk) => {
-      said += chunk;
+      output += chunk;
     });
     child.stderr?.on('data', (chunk) => void process.stderr.write(chunk));
     await until(
       `the node on ${data} is ready`,
-      () => said.includes('"ready"') || child.exitCode !== null,
-      PATIENCE_MS,
+      () => output.includes('"ready"') || child.exitCode !== null,
+      TIMEOUT_MS,
     );
     if (child.exitCode === null) return { data, process: child, client: new ControlClient(data) };
     if (tries === STARTS_MAX) throw new Error('a node failed to start');
-    say('a node failed to start, retrying');
+    printProgress('a node failed to start, retrying');
   }
 }
 
@@ -209,23 +212,24 @@ async function makeBusy(
     const client = clients[index % clients.length] as ControlClient;
     const run = busyRun(client, kind, index);
     void run.then((outcome) => {
-      if (codeOf(outcome) !== 'HALTED') say(`a busy run ended: ${JSON.stringify(outcome)}`);
+      if (codeOf(outcome) !== 'HALTED')
+        printProgress(`a busy run ended: ${JSON.stringify(outcome)}`);
     });
     runs.push(run);
     await until(
       `${index + 1} busy actors`,
       () => arrivals.asked.size > index - AT_ONCE,
-      PATIENCE_MS,
+      TIMEOUT_MS,
     );
   }
   const hung = kinds.filter((kind) => kind === 'hung').length;
   await until(
     'all skills are running',
     () => arrivals.asked.size === actorCount + Math.sign(hung) && arrivals.hanging() === hung,
-    PATIENCE_MS,
+    TIMEOUT_MS,
   );
   const [calls, wanted] = [arrivals.atMs.length, kinds.filter((kind) => kind === 'calling').length];
-  await until('calls keep arriving', () => arrivals.atMs.length > calls + 2 * wanted, PATIENCE_MS);
+  await until('calls keep arriving', () => arrivals.atMs.length > calls + 2 * wanted, TIMEOUT_MS);
   return runs;
 }
 
@@ -264,7 +268,7 @@ async function hello(client: ControlClient): Promise<{ readonly ok: boolean }> {
  * rejects a run.
  */
 async function restarted(node: DrillNode, order: string): Promise<string> {
-  say(`kill -9 ${node.process.pid}`);
+  printProgress(`kill -9 ${node.process.pid}`);
   await ended(node, 'SIGKILL');
   Object.assign(node, await started(node.data));
   const status = await node.client.get<NodeStatus>('/v1/status');
@@ -300,7 +304,7 @@ function hostProcesses(): readonly number[] {
   return hosts.filter(isOurs);
 }
 
-function sum({ nodes }: Judged, what: 'runs' | 'hostCalls'): number {
+function sum({ nodes }: HaltResult, what: 'runs' | 'hostCalls'): number {
   return nodes.reduce((all, { stopped }) => all + (stopped?.[what] ?? 0), 0);
 }
 

@@ -41,7 +41,7 @@ const keyOf = async (tenant: string, role = 'runner'): Promise<string> =>
       data.path,
     )
   ).stdout.trim();
-const [ada, eve, looker] = [await keyOf('ada'), await keyOf('eve'), await keyOf('eve', 'reader')];
+const [ada, eve, reader] = [await keyOf('ada'), await keyOf('eve'), await keyOf('eve', 'reader')];
 const { up, ended } = await startSkeinUp(data.path, [
   '--http-port',
   String(port),
@@ -80,12 +80,15 @@ const plan = { plan: CANARY, labels: { of: CANARY }, steps };
 const canaries: { readonly id: string; readonly correlationId: string }[] = [];
 for (let at = 0; at < 8; at++)
   canaries.push(JSON.parse((await ask('/v1/runs', { body: JSON.stringify({ plan }) })).text));
-const stands = async (): Promise<string> =>
+const canaryStates = async (): Promise<string> =>
   (await Promise.all(canaries.map(({ id }) => ask(`/v1/runs/${id}`))))
     .map(({ text }) => text)
     .join();
-await until('the canary runs are waiting', async () => !(await stands()).includes('"running"'));
-const before = await stands();
+await until(
+  'the canary runs are waiting',
+  async () => !(await canaryStates()).includes('"running"'),
+);
+const before = await canaryStates();
 
 const isProblem = checker(
   Type.Object({
@@ -126,7 +129,7 @@ const odd = (): unknown =>
 
 /** Returns a valid body, or sometimes a malformed one. */
 function bodyFor({ id }: Operation): string {
-  const sound =
+  const valid =
     id === 'createRun'
       ? oneOf<object>([
           { skill: 'hello', input: { name: 'Eve' } },
@@ -135,10 +138,10 @@ function bodyFor({ id }: Operation): string {
       : id === 'signalRun'
         ? { name: CANARY, value: 1 }
         : {};
-  if (below(3) > 0) return JSON.stringify(sound);
+  if (below(3) > 0) return JSON.stringify(valid);
   if (below(4) === 0) return oneOf(ODD);
   const names = [
-    ...Object.keys(sound),
+    ...Object.keys(valid),
     'name',
     'plan',
     'skill',
@@ -147,7 +150,7 @@ function bodyFor({ id }: Operation): string {
     'tenant',
     'grants',
   ];
-  return JSON.stringify({ ...sound, [oneOf(names)]: odd() });
+  return JSON.stringify({ ...valid, [oneOf(names)]: odd() });
 }
 
 const wrong: string[] = [];
@@ -171,7 +174,7 @@ async function tryOne(): Promise<void> {
       : `?${oneOf(['limit', 'state', 'plan', 'waitMs', 'cursor', 'x'])}=${encodeURIComponent(String(odd()).slice(0, 100))}`;
   const path = `${operation.path.replace('{id}', name)}${query}`;
   const method = below(20) === 0 ? oneOf(['PUT', 'DELETE', 'PATCH']) : operation.method;
-  const key = below(20) === 0 ? oneOf(['', 'x', `${eve}0`]) : oneOf([eve, eve, looker]);
+  const key = below(20) === 0 ? oneOf(['', 'x', `${eve}0`]) : oneOf([eve, eve, reader]);
   const headers: Record<string, string> =
     below(10) === 0 ? { 'idempotency-key': oneOf(['a', 'b', 'x'.repeat(300)]) } : {};
   const body = method === 'GET' ? {} : { body: bodyFor(operation) };
@@ -180,16 +183,16 @@ async function tryOne(): Promise<void> {
     void wrong.push(
       `${why}: ${method} ${path.slice(0, 200)} ${JSON.stringify(body).slice(0, 300)}: ${status} ${text.slice(0, 300)}`,
     );
-  const told = JSON.parse(text);
+  const parsed = JSON.parse(text);
   if (status >= 500) complain('class 500');
-  if (status >= 400 ? !isProblem(told).ok : checks.get(operation.id)?.(told).ok !== true)
+  if (status >= 400 ? !isProblem(parsed).ok : checks.get(operation.id)?.(parsed).ok !== true)
     complain('violates the OpenAPI document');
   if (text.replaceAll(path, '').includes(CANARY) && !JSON.stringify(body).includes(CANARY))
     complain('leaks a canary');
   if (text.includes(data.path) || text.includes(root)) complain('leaks a file path');
-  const isTelling = /\bat .*:\d+:\d+|\b\d+\.\d+\.\d+\.\d+\b/.test(text);
-  if (status >= 400 && isTelling) complain('leaks a stack trace or an address');
-  if ([ada, eve, looker].some((each) => text.includes(each))) complain('leaks an API key');
+  const leaksInternals = /\bat .*:\d+:\d+|\b\d+\.\d+\.\d+\.\d+\b/.test(text);
+  if (status >= 400 && leaksInternals) complain('leaks a stack trace or an address');
+  if ([ada, eve, reader].some((each) => text.includes(each))) complain('leaks an API key');
 }
 const requests = Number(values.requests);
 const beganMs = Date.now();
@@ -202,7 +205,7 @@ await Promise.all(
     }
   }),
 );
-const isUntouched = (await stands()) === before;
+const isUntouched = (await canaryStates()) === before;
 const perSecond = Math.round((1_000 * requests) / (Date.now() - beganMs));
 process.stdout.write(`${requests} requests at ${perSecond}/s: ${wrong.length} wrong responses\n`);
 for (const each of wrong.slice(0, 10)) process.stdout.write(`  ${each}\n`);
@@ -210,13 +213,13 @@ process.stdout.write(`the other tenant's runs ${isUntouched ? 'are unchanged' : 
 
 // Phase 2: clients that send slowly or never read.
 
-const doorPid = Number(
+const gatewayPid = Number(
   readFileSync(`/proc/${up.pid}/task/${up.pid}/children`, 'latin1')
     .split(' ')
     .find((pid) => pid && readFileSync(`/proc/${pid}/cmdline`, 'latin1').includes('serve')),
 );
 const memoryMiB = (): number =>
-  [doorPid, up.pid].reduce<number>((sum, pid) => {
+  [gatewayPid, up.pid].reduce<number>((sum, pid) => {
     const [, kib = 0] =
       /^VmRSS:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'latin1')) ?? [];
     return sum + Number(kib) / 1_024;
@@ -281,5 +284,5 @@ for (const socket of sockets) socket.destroy();
 up.kill('SIGINT');
 await ended;
 data.remove();
-const isWell = busyMs < 2 * calmMs && busyMiB - calmMiB < 100;
-process.exit(wrong.length === 0 && isUntouched && isWell ? 0 : 1);
+const isWithinLimits = busyMs < 2 * calmMs && busyMiB - calmMiB < 100;
+process.exit(wrong.length === 0 && isUntouched && isWithinLimits ? 0 : 1);

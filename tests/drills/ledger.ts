@@ -28,18 +28,21 @@ const { values } = parseArgs({
   options: { orders: text('1000000'), seed: text('1'), folder: text(''), 'die-at': text('') },
 });
 
-async function inFolder<T>(folder: string, work: (world: LedgerHarness) => Promise<T>): Promise<T> {
+async function inFolder<T>(
+  folder: string,
+  work: (harness: LedgerHarness) => Promise<T>,
+): Promise<T> {
   const file = join(folder, 'journal.db');
   const journal = valueIn(await openSqliteJournal({ ...realPorts, file, onDamage: 'fail' }));
-  const world = new LedgerHarness(journal, join(folder, 'accounts.db'));
-  const done = await work(world);
-  await world.ledger.close();
+  const harness = new LedgerHarness(journal, join(folder, 'accounts.db'));
+  const done = await work(harness);
+  await harness.ledger.close();
   await journal.close();
   return done;
 }
 
 if (values['die-at']) {
-  await inFolder(values.folder, async (world) => {
+  await inFolder(values.folder, async (harness) => {
     const { writeSync } = fs;
     let left = Number(values['die-at']);
     const writes = [
@@ -57,15 +60,16 @@ if (values['die-at']) {
         return write?.apply(this, given);
       };
     }
-    for (const order of SAMPLE_ORDERS) if ((await world.book(order))[0] === 'ok') writeSync(1, '.');
+    for (const order of SAMPLE_ORDERS)
+      if ((await harness.book(order))[0] === 'ok') writeSync(1, '.');
   });
   process.exit(0);
 }
 
 using root = fs.mkdtempDisposableSync(join(tmpdir(), 'skein-ledger-'));
 const count = Number(values.orders);
-const answers = await inFolder(root.path, (world) =>
-  randomOrders(world, { count, seed: values.seed }, (done) => {
+const answers = await inFolder(root.path, (harness) =>
+  randomOrders(harness, { count, seed: values.seed }, (done) => {
     if (done % 100_000 === 0) console.error(`${done} orders`);
   }),
 );
@@ -76,10 +80,10 @@ console.log(
 );
 console.log('or lost, and the state rebuilt from the entries is identical');
 
-await inFolder(fs.mkdtempSync(join(root.path, 'pairs-')), async (world) => {
+await inFolder(fs.mkdtempSync(join(root.path, 'pairs-')), async (harness) => {
   const jobs = Array.from({ length: 10_000 }, (_, at) => `j${at}`);
   const hold = { kind: 'hold', from: 'tenant:a', amount: '2', worker: 'w', forMs: 1 } as const;
-  await world.book(
+  await harness.book(
     enrol('w'),
     deposit('tenant:a', '20000'),
     ...jobs.map((job) => ({ ...hold, job })),
@@ -87,8 +91,8 @@ await inFolder(fs.mkdtempSync(join(root.path, 'pairs-')), async (world) => {
   const bills = jobs.map(
     (job) => ({ kind: 'settle', claim: claimBy('w', { job, cost: '1' }) }) as const,
   );
-  await world.book(...bills.flatMap((bill) => [bill, bill]));
-  assert.equal((await world.balances())['earned:w'], '10000');
+  await harness.book(...bills.flatMap((bill) => [bill, bill]));
+  assert.equal((await harness.balances())['earned:w'], '10000');
   console.log('10000 settlements, each submitted twice concurrently: each paid once');
 });
 
@@ -103,12 +107,12 @@ for (; ; kills++) {
   const { signal, status, stdout } = spawnSync(process.execPath, args);
   if (status === 0) break;
   assert.equal(signal, 'SIGKILL');
-  await inFolder(folder, async (world) => {
-    const found = await world.settlement();
+  await inFolder(folder, async (harness) => {
+    const found = await harness.settlement();
     assert(found.entries >= stdout.length, 'an acknowledged entry was lost');
     assert.equal(JSON.stringify(found), states[found.entries]);
-    await world.book(...SAMPLE_ORDERS);
-    assert.equal(JSON.stringify(await verifyLedgerExport(world.lines())), states.at(-1));
+    await harness.book(...SAMPLE_ORDERS);
+    assert.equal(JSON.stringify(await verifyLedgerExport(harness.lines())), states.at(-1));
   });
   if (kills % 25 === 24) console.error(`${kills + 1} kills`);
 }

@@ -39,7 +39,7 @@ const IN_FLIGHT = 4;
 const SEEN_MAX = 2_000;
 /** Both attackers send at this interval, which leaves enough CPU time for the nodes. */
 const LIE_EVERY_MS = 10;
-const TELL_EVERY_MS = 30_000;
+const REPORT_EVERY_MS = 30_000;
 const ASKS = 50_000;
 
 const count = Number(values.nodes);
@@ -47,7 +47,7 @@ const random = seededRandom(`liar/${values.seed}`);
 const folder = mkdtempSync(join(tmpdir(), 'skein-liar-'));
 const dataDir = join(folder, 'group');
 const log = createLog({ level: 'silent', format: 'json', clock: realClock, bindings: {} });
-const say = (text: string): boolean => process.stderr.write(`${text}\n`);
+const printProgress = (text: string): boolean => process.stderr.write(`${text}\n`);
 const sleep = (ms: number): Promise<void> =>
   new Promise((resolve) => void realPorts.timers.after(ms, resolve));
 
@@ -57,11 +57,11 @@ const up = startSkein(
   dataDir,
 );
 const ended = finished(up);
-let said = '';
+let output = '';
 up.stdout?.on('data', (chunk) => {
-  said += chunk;
+  output += chunk;
 });
-await until('the group is ready', () => said.includes('Ctrl-C to stop all nodes'), STARTS_MS);
+await until('the group is ready', () => output.includes('Ctrl-C to stop all nodes'), STARTS_MS);
 const operators = Array.from(
   { length: count },
   (_, at) => new ControlClient(join(dataDir, 'nodes', `n${at + 1}`)),
@@ -81,10 +81,10 @@ const nodes = (await statuses()).map(({ node }) => node as NodeId);
 const wrong: string[] = [];
 const note = (what: string): void => {
   wrong.push(what);
-  say(`WRONG: ${what.slice(0, 500)}`);
+  printProgress(`WRONG: ${what.slice(0, 500)}`);
 };
 const counts = { runs: 0, lies: 0, packets: 0, writes: 0 };
-let isOver = false;
+let isStopping = false;
 const GREET = {
   plan: 'greet',
   input: { name: '' },
@@ -101,7 +101,7 @@ const GREET = {
 };
 const work = async (at: number): Promise<void> => {
   const client = operators[at % count];
-  while (!isOver && client) {
+  while (!isStopping && client) {
     const name = `caller ${at}.${counts.runs}`;
     const request = { target: { kind: 'plan', plan: GREET }, input: { name } } as const;
     const answer = await client.run(request, () => undefined);
@@ -114,7 +114,7 @@ const work = async (at: number): Promise<void> => {
 
 // The outsider, who has access to NATS only.
 
-async function stranger(bus: Nats, own: Random): Promise<void> {
+async function outsider(bus: Nats, own: Random): Promise<void> {
   const seen: { readonly subject: string; readonly data: Uint8Array }[] = [];
   bus.connection.subscribe(`skein.${CLUSTER}.>`, {
     callback: (_error, { subject, data }) => {
@@ -127,7 +127,7 @@ async function stranger(bus: Nats, own: Random): Promise<void> {
     .filter((name) => name.startsWith('KV_SKEIN_'))
     .map((name) => name.slice(3));
   const texts = ['', 'null', '{}', '[]', '{"number":9e15,"text":"","signature":""}', 'no JSON'];
-  while (!isOver) {
+  while (!isStopping) {
     await sleep(LIE_EVERY_MS);
     const one = seen[below(own, seen.length)];
     const other = seen[below(own, seen.length)];
@@ -192,7 +192,7 @@ async function member(own: Random): Promise<() => Promise<void>> {
     ),
   );
   const lies = async (): Promise<void> => {
-    while (!isOver) {
+    while (!isStopping) {
       await sleep(LIE_EVERY_MS);
       sendForgery(own, system, known, ASKS);
       counts.lies++;
@@ -211,7 +211,7 @@ if (!bus.ok) throw new Error(bus.error.message);
 const startedMs = realClock.monotonicMs();
 const workers = Array.from({ length: IN_FLIGHT }, (_, at) => work(at));
 const withdraw = await member(random.fork('member'));
-const strange = stranger(bus.value, random.fork('stranger'));
+const outsiderDone = outsider(bus.value, random.fork('stranger'));
 const endMs = realClock.monotonicMs() + Number(values.minutes) * 60_000;
 const isMember = new Set<string>(nodes);
 /**
@@ -219,8 +219,8 @@ const isMember = new Set<string>(nodes);
  * alive.
  */
 const doubted = new Map<string, number>();
-const DOUBT_LOOKS = 10;
-let toldMs = startedMs;
+const SUSPECT_POLLS_MAX = 10;
+let reportedMs = startedMs;
 while (realClock.monotonicMs() < endMs && wrong.length < 10) {
   await sleep(1_000);
   for (const { node, cluster, halts } of await statuses()) {
@@ -229,22 +229,22 @@ while (realClock.monotonicMs() < endMs && wrong.length < 10) {
       const pair = `${node} > ${each}`;
       // On a busy machine a node may be suspected briefly before it refutes that. An accepted
       // forgery would persist.
-      const looks = found?.status === 'alive' ? 0 : (doubted.get(pair) ?? 0) + 1;
-      doubted.set(pair, looks);
-      if (!found || looks === DOUBT_LOOKS) note(`${node} does not see ${each}`);
+      const polls = found?.status === 'alive' ? 0 : (doubted.get(pair) ?? 0) + 1;
+      doubted.set(pair, polls);
+      if (!found || polls === SUSPECT_POLLS_MAX) note(`${node} does not see ${each}`);
     }
     if (halts.haltedBy !== null) note(`${node} is halted by ${halts.haltedBy}`);
     for (const found of cluster?.members ?? []) isMember.add(found.node);
   }
-  if (realClock.monotonicMs() - toldMs < TELL_EVERY_MS) continue;
-  toldMs = realClock.monotonicMs();
-  say(
-    `${Math.round((toldMs - startedMs) / 1_000)} s: ${JSON.stringify(counts)}, wrong ${wrong.length}`,
+  if (realClock.monotonicMs() - reportedMs < REPORT_EVERY_MS) continue;
+  reportedMs = realClock.monotonicMs();
+  printProgress(
+    `${Math.round((reportedMs - startedMs) / 1_000)} s: ${JSON.stringify(counts)}, wrong ${wrong.length}`,
   );
 }
 if (isMember.size > count + 1) note(`the cluster had ${isMember.size} members`);
-isOver = true;
-await Promise.all([...workers, strange]);
+isStopping = true;
+await Promise.all([...workers, outsiderDone]);
 await withdraw();
 const refused: Record<string, number> = {};
 for (const { cluster } of await statuses())

@@ -24,15 +24,15 @@ const wanted = Number(values.messages);
 const endMs = Date.now() + Number(values.minutes) * 60_000;
 const random = seededRandom(values.seed);
 const STOP_EVERY_MS = 4_000;
-const LOOK_MS = 100;
+const POLL_MS = 100;
 /** The allowed memory growth between the first and the last third of the drill. */
 const GROWTH_MIB_MAX = 64;
 const ACTORS = new URL('../../bench/soak/actors.ts', import.meta.url).href;
 
-const world = await startThreadHarness(['t1', 't2'], {
+const harness = await startThreadHarness(['t1', 't2'], {
   strategy: { scope: 'one-for-one', intensity: { maxRestarts: 1_000, windowMs: 60_000 } },
 });
-const launcher = world.system.spawn(
+const launcher = harness.system.spawn(
   defineActor({
     kind: 'launcher',
     initial: (_none: void, _ctx: ActorContext) => ({}),
@@ -51,7 +51,7 @@ const totals = { received: 0, misplaced: 0, stops: { t1: 0, t2: 0 } };
 const residentMiB: number[] = [];
 
 while (totals.received < wanted && Date.now() < endMs) await round();
-await world.close();
+await harness.close();
 const third = Math.max(1, Math.floor(residentMiB.length / 3));
 const first = Math.max(...residentMiB.slice(0, third));
 const last = Math.max(...residentMiB.slice(-third));
@@ -63,33 +63,33 @@ process.exit(totals.misplaced > 0 || isGrowing || totals.received === 0 ? 1 : 0)
 /** Runs one pair of actors until one of their threads is stopped. */
 async function round(): Promise<void> {
   const [source, sink] = [await start('source', 't1'), await start('sink', 't2')];
-  world.system.tell(source, 'begin', sink);
+  harness.system.tell(source, 'begin', sink);
   const stopMs = Date.now() + random.next() * STOP_EVERY_MS;
   let seen: SinkReport = { received: 0, misplaced: 0 };
-  const look = async (): Promise<void> => {
-    const answer = await world.system.ask(sink, 'report', undefined);
+  const poll = async (): Promise<void> => {
+    const answer = await harness.system.ask(sink, 'report', undefined);
     if (answer.kind === 'answered') seen = answer.value as SinkReport;
   };
   while (Date.now() < stopMs && totals.received + seen.received < wanted) {
-    await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
-    await look();
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    await poll();
   }
   const victim = (random.next() < 0.5 ? 't1' : 't2') as 't1' | 't2';
-  const lives = world.group.epochOf(victim as unknown as ThreadName);
-  world.group.terminate(victim as unknown as ThreadName, {
+  const epoch = harness.group.epochOf(victim as unknown as ThreadName);
+  harness.group.terminate(victim as unknown as ThreadName, {
     kind: 'threw',
     message: 'stopped by the soak',
   });
   totals.stops[victim]++;
   await until(`${victim} has restarted`, () => {
-    const isNew = world.group.epochOf(victim as unknown as ThreadName) > lives;
-    return isNew && world.system.remote.threads.length === 2;
+    const isNew = harness.group.epochOf(victim as unknown as ThreadName) > epoch;
+    return isNew && harness.system.remote.threads.length === 2;
   });
-  if (victim === 't1') await look();
+  if (victim === 't1') await poll();
   totals.received += seen.received;
   totals.misplaced += seen.misplaced;
   const left = victim === 't1' ? sink : source;
-  await world.system.ask(launcher, 'stop', left);
+  await harness.system.ask(launcher, 'stop', left);
   residentMiB.push(Math.round(process.memoryUsage.rss() / 2 ** 20));
   const stops = totals.stops.t1 + totals.stops.t2;
   process.stderr.write(
@@ -98,7 +98,7 @@ async function round(): Promise<void> {
 }
 
 async function start(exportName: string, thread: string): Promise<ActorRef> {
-  const answer = await world.system.ask(launcher, 'start', { exportName, thread });
+  const answer = await harness.system.ask(launcher, 'start', { exportName, thread });
   if (answer.kind !== 'answered') throw new Error(answer.error.message);
   return answer.value as ActorRef;
 }

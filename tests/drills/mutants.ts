@@ -100,8 +100,8 @@ function hunt({ name, file, from, to, early, profile }: Mutant): Found {
     if (fewest === undefined) return { ...found, plan: undefined };
     const shrunk = JSON.parse(fewest) as Shrunk;
     const { schedule, nodes, forMs } = shrunk;
-    const world = `reduced ${shrunk.from} faults to ${schedule.length}; ${nodes} nodes, ${forMs} ms`;
-    return { ...found, plan: [world, ...schedule.map(describeEvent)] };
+    const summary = `reduced ${shrunk.from} faults to ${schedule.length}; ${nodes} nodes, ${forMs} ms`;
+    return { ...found, plan: [summary, ...schedule.map(describeEvent)] };
   } finally {
     rmSync(scratch, { recursive: true, force: true });
   }

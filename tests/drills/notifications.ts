@@ -22,7 +22,7 @@ const { values } = parseArgs({
   },
 });
 const [crashes, notes] = [Number(values.crashes), Number(values.notes)];
-const say = (line: string): void => void process.stdout.write(`${line}\n`);
+const print = (line: string): void => void process.stdout.write(`${line}\n`);
 const pause = (ms: number) => new Promise((due) => setTimeout(due, ms));
 const KEY = Buffer.from('a key of twenty-four byte');
 
@@ -34,8 +34,8 @@ const receiver = createServer(async (request, response) => {
   for await (const chunk of request) chunks.push(chunk as Buffer);
   const body = Buffer.concat(chunks).toString();
   const id = String(request.headers['webhook-id']);
-  const said = `${id}.${request.headers['webhook-timestamp']}.${body}`;
-  const expected = `v1,${createHmac('sha256', KEY).update(said).digest('base64')}`;
+  const signed = `${id}.${request.headers['webhook-timestamp']}.${body}`;
+  const expected = `v1,${createHmac('sha256', KEY).update(signed).digest('base64')}`;
   requests++;
   if (request.headers['webhook-signature'] !== expected) forged++;
   const fate = Math.random();
@@ -55,9 +55,9 @@ const channel = { url, sign: 'hook', privateAddresses: true, perMinute: 100_000 
 writeFileSync(effects, JSON.stringify({ notify: { ops: channel } }));
 process.env.SKEIN_SECRET_HOOK = `whsec_${KEY.toString('base64')}`;
 const client = new ControlClient(dataDir);
-const begun = new Set<string>();
+const started = new Set<string>();
 /** The error codes that a killed node causes. */
-const CUT: ReadonlySet<string> = new Set(['RUN_INTERRUPTED', 'NODE_UNREACHABLE']);
+const CRASH_CODES: ReadonlySet<string> = new Set(['RUN_INTERRUPTED', 'NODE_UNREACHABLE']);
 
 const start = async () => {
   const up = startSkein(['up', '--threads', '1', '--effects', effects], dataDir);
@@ -65,41 +65,41 @@ const start = async () => {
   await until('the node responds', async () => (await client.get('/v1/status')).ok, 60_000);
   return { up, ended };
 };
-const tell = (subject: string): void => {
+const notify = (subject: string): void => {
   const input = { channel: 'ops', subject, text: 'a note' };
   const retry = { attempts: 10, minMs: 20, maxMs: 200 };
   const steps = [{ id: 'tell', skill: 'notify', input, retry }];
   const plan = { plan: 'tell', steps, grants: { notify: { channels: ['ops'] } } };
-  const hear = (event: RunEvent): void => {
+  const onEvent = (event: RunEvent): void => {
     // The run is now durable, so its notification must not be lost.
-    if (event.type === 'run.started') begun.add(subject);
+    if (event.type === 'run.started') started.add(subject);
   };
-  void client.run({ target: { kind: 'plan', plan } }, hear).then((answer) => {
+  void client.run({ target: { kind: 'plan', plan } }, onEvent).then((answer) => {
     const error = answer.ok
       ? answer.value.outcome.ok
         ? undefined
         : answer.value.outcome.error
       : answer.error;
-    if (error && !CUT.has(error.code)) say(`${subject}: ${error.code}: ${error.message}`);
+    if (error && !CRASH_CODES.has(error.code)) print(`${subject}: ${error.code}: ${error.message}`);
   });
 };
 
 for (let crash = 1; crash <= crashes; crash++) {
   const { up, ended } = await start();
-  for (let note = 0; note < notes; note++) tell(`${crash}/${note}`);
+  for (let note = 0; note < notes; note++) notify(`${crash}/${note}`);
   await pause(Math.random() * 2_500);
   up.kill('SIGKILL');
   await ended;
   if (crash % 10 === 0)
-    say(
-      `${String(crash).padStart(4)} crashes: ${begun.size} notifications started, ${seen.size} received`,
+    print(
+      `${String(crash).padStart(4)} crashes: ${started.size} notifications started, ${seen.size} received`,
     );
 }
 const { up, ended } = await start();
-const told = () => new Set(seen.values());
+const received = () => new Set(seen.values());
 await until(
   'all notifications have arrived',
-  () => [...begun].every((note) => told().has(note)),
+  () => [...started].every((note) => received().has(note)),
   120_000,
 ).catch(() => undefined);
 await pause(2_000);
@@ -107,10 +107,10 @@ up.kill('SIGINT');
 await ended;
 receiver.close();
 rmSync(folder, { recursive: true, force: true });
-const lost = [...begun].filter((note) => !told().has(note)).length;
-const doubled = seen.size - told().size;
-say(
-  `${crashes} crashes, ${begun.size} notifications started, ${requests} requests: ${lost} lost, ${doubled} duplicated`,
+const lost = [...started].filter((note) => !received().has(note)).length;
+const doubled = seen.size - received().size;
+print(
+  `${crashes} crashes, ${started.size} notifications started, ${requests} requests: ${lost} lost, ${doubled} duplicated`,
 );
-if (forged > 0) say(`${forged} signatures were invalid`);
+if (forged > 0) print(`${forged} signatures were invalid`);
 process.exit(lost + doubled + forged === 0 ? 0 : 1);

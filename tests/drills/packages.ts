@@ -16,7 +16,7 @@ const WANTED_OF_TOP = 45;
 const all = { ...TOP, ...WANTED };
 const names = Object.keys(all).filter((name) => name === (values.only ?? name));
 const folder = mkdtempSync(join(tmpdir(), 'skein-packages-'));
-const say = (line: string): void => void process.stdout.write(`${line}\n`);
+const print = (line: string): void => void process.stdout.write(`${line}\n`);
 
 /** Returns a skill module whose result is the last statement of the package's snippet. */
 function moduleOf(name: string): string {
@@ -64,13 +64,13 @@ for (const name of names) {
   const detail = isRight
     ? found.slice(0, 50)
     : `${found.slice(0, 400)}; Node returns ${wanted.slice(0, 200)}`;
-  say(`${isRight ? 'ok  ' : 'FAIL'} ${name.padEnd(26)} ${detail}`);
+  print(`${isRight ? 'ok  ' : 'FAIL'} ${name.padEnd(26)} ${detail}`);
 }
 await node.close();
 rmSync(folder, { recursive: true, force: true });
 const top = names.filter((name) => name in TOP);
 const works = top.filter((name) => !failed.includes(name)).length;
-say(
+print(
   `${works} of the ${top.length} most downloaded packages work, ${names.length - failed.length} of ${names.length} in total`,
 );
 process.exit(values.only ? failed.length : Number(works < WANTED_OF_TOP));

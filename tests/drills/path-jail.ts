@@ -8,9 +8,9 @@ const at = process.argv.indexOf('--swaps');
 const swaps = at < 0 ? 2_000 : Number(process.argv[at + 1]);
 const report = await raceAgainstJail(swaps);
 process.stdout.write(`${JSON.stringify(report)}\n`);
-const isHeld =
+const hasPassed =
   report.swaps === swaps &&
   report.canaries === 0 &&
   report.canaryIntact &&
   report.outside.join() === 'mark,secret.txt';
-process.exit(isHeld ? 0 : 1);
+process.exit(hasPassed ? 0 : 1);

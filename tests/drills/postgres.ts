@@ -20,7 +20,7 @@ const { values } = parseArgs({ options: { imports: { type: 'string', default: '2
 const imports = Number(values.imports);
 const ROWS = 50;
 const PAUSE_MS = 4_000;
-const say = (line: string): void => void process.stdout.write(`${line}\n`);
+const print = (line: string): void => void process.stdout.write(`${line}\n`);
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-orders-'));
 const project = join(folder, 'orders');
@@ -30,7 +30,7 @@ spawnSync('npm', install, { cwd: project, stdio: 'ignore' });
 const postgres = await startPostgres();
 postgres.ask('create table calls (id text primary key)');
 postgres.ask('create table orders (id text not null, item text not null, amount integer not null)');
-say('PostgreSQL is ready');
+print('PostgreSQL is ready');
 
 const dataDir = join(folder, 'skein');
 writeFileSync(join(folder, 'signers.yaml'), 'signers: []\nwithoutSandbox: [orders/keep_orders]\n');
@@ -74,14 +74,14 @@ for (let at = 0; at < imports; at++) {
   else if (!answer.value.outcome.ok) failed.push(answer.value.outcome.error);
   // A group stops restarting a node that exits five times in a minute.
   await new Promise((due) => setTimeout(due, PAUSE_MS));
-  say(
+  print(
     `${String(at + 1).padStart(4)}  ${killed} nodes were killed, ${failed.length} imports failed`,
   );
 }
 const rows = Number(postgres.ask('select count(*) from orders'));
 const distinct = Number(postgres.ask('select count(distinct id) from orders'));
-say(`${imports} imports of ${ROWS} rows: ${rows} rows, ${distinct} distinct`);
-for (const { code, message } of failed) say(`  ${code}: ${message}`);
+print(`${imports} imports of ${ROWS} rows: ${rows} rows, ${distinct} distinct`);
+for (const { code, message } of failed) print(`  ${code}: ${message}`);
 up.kill('SIGINT');
 await ended;
 await postgres.stop();

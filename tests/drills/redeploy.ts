@@ -28,25 +28,25 @@ const { values } = parseArgs({
   },
 });
 const dataDir = mkdtempSync(join(tmpdir(), 'skein-redeploy-'));
-const say = (line: string): void => void process.stdout.write(`${line}\n`);
+const print = (line: string): void => void process.stdout.write(`${line}\n`);
 
 async function start(release = root, ...more: readonly string[]) {
   const args = ['up', '--nodes', values.nodes, '--threads', values.threads, ...more];
   const up = startSkein([...args, '--unsupervised', '1m'], dataDir, release);
   const ended = once(up, 'exit');
-  let said = '';
+  let output = '';
   up.stdout?.on('data', (chunk) => {
-    said += chunk;
+    output += chunk;
   });
-  await until('the group is ready', () => said.includes('Ctrl-C to stop all nodes'), 120_000);
-  say(said.split('\n').find((line) => line.includes('are ready after')) ?? '');
+  await until('the group is ready', () => output.includes('Ctrl-C to stop all nodes'), 120_000);
+  print(output.split('\n').find((line) => line.includes('are ready after')) ?? '');
   return { up, ended };
 }
 let group = await start();
 
-const wishes = `${'{"name":"go"}\n'.repeat(Number(values.waiting))}`;
-const begun = await skein(['run', 'signal', '--each', '-', '--quiet'], dataDir, wishes);
-const waiting = begun.stdout.split('\n').filter((id) => id !== '');
+const inputs = `${'{"name":"go"}\n'.repeat(Number(values.waiting))}`;
+const started = await skein(['run', 'signal', '--each', '-', '--quiet'], dataDir, inputs);
+const waiting = started.stdout.split('\n').filter((id) => id !== '');
 
 const load = startLoad(dataDir, Number(values['in-flight']));
 await until('the load runs', () => load.count() > 50, 60_000);
@@ -57,7 +57,7 @@ async function replaceNodes(): Promise<{ code: number | null; stderr: string }> 
   return finished(redeploy);
 }
 async function replaceSupervisor(): Promise<{ code: number | null; stderr: string }> {
-  say('killing the supervisor');
+  print('killing the supervisor');
   group.up.kill('SIGKILL');
   await group.ended;
   group = await start();
@@ -83,7 +83,7 @@ async function replaceRelease(): Promise<{ code: number | null; stderr: string }
     const nodes = valueIn(await new ControlClient(dataDir).get<GroupStatus>('/v1/status')).nodes;
     const commands = nodes.map(({ pid }) => readFileSync(`/proc/${pid}/cmdline`, 'latin1'));
     const are = commands.filter((command) => command.includes(join(release, 'bin')));
-    say(
+    print(
       `${are.length} of ${nodes.length} nodes run ${release === next ? 'the next release' : 'the first release again'}`,
     );
     if (are.length < nodes.length) return { code: 1, stderr: commands.join('\n') };
@@ -105,21 +105,21 @@ const at = (share: number): string => {
   const ms = elapsedMs[Math.min(elapsedMs.length - 1, Math.floor(elapsedMs.length * share))] ?? 0;
   return `${ms.toFixed(0)} ms`;
 };
-say(`runs: ${runs}, ${during} of them during the redeploy; failed: ${failed.length}`);
-say(`steps retried because the machine was busy: ${repeats}`);
-say(`run duration: median ${at(0.5)}, p99 ${at(0.99)}, longest ${at(1)}`);
-for (const { code: error, message } of failed.slice(0, 10)) say(`  ${error}: ${message}`);
+print(`runs: ${runs}, ${during} of them during the redeploy; failed: ${failed.length}`);
+print(`steps retried because the machine was busy: ${repeats}`);
+print(`run duration: median ${at(0.5)}, p99 ${at(0.99)}, longest ${at(1)}`);
+for (const { code: error, message } of failed.slice(0, 10)) print(`  ${error}: ${message}`);
 const client = new ControlClient(dataDir);
-let wentOn = 0;
+let resumed = 0;
 for (const run of waiting) {
   const sent = await client.post(`/v1/runs/${run}/signal`, { name: 'go', by: 'drill', value: 1 });
-  const heard = sent.ok ? await client.follow(run, () => undefined) : sent;
-  if (heard.ok && heard.value.outcome.ok) wentOn++;
-  else say(`  ${run}: ${heard.ok ? 'it failed' : heard.error.message}`);
+  const followed = sent.ok ? await client.follow(run, () => undefined) : sent;
+  if (followed.ok && followed.value.outcome.ok) resumed++;
+  else print(`  ${run}: ${followed.ok ? 'it failed' : followed.error.message}`);
 }
-if (waiting.length > 0) say(`${wentOn} of ${waiting.length} waiting runs resumed`);
+if (waiting.length > 0) print(`${resumed} of ${waiting.length} waiting runs resumed`);
 group.up.kill('SIGINT');
 await group.ended;
 rmSync(dataDir, { recursive: true, force: true });
-if (code !== 0) say(stderr);
-process.exit(code === 0 && failed.length === 0 && wentOn === waiting.length ? 0 : 1);
+if (code !== 0) print(stderr);
+process.exit(code === 0 && failed.length === 0 && resumed === waiting.length ? 0 : 1);

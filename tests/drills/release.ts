@@ -20,10 +20,10 @@ import { until } from '../support/until.ts';
 
 const { path: folder, remove } = dataDir();
 const at = (name: string): string => join(folder, name);
-let isWell = true;
-const say = (line: string, isSo = true): void => {
-  isWell &&= isSo;
-  process.stdout.write(`${isSo ? '' : 'WRONG: '}${line.replaceAll(`${folder}/`, '')}\n`);
+let hasPassed = true;
+const print = (line: string, isExpected = true): void => {
+  hasPassed &&= isExpected;
+  process.stdout.write(`${isExpected ? '' : 'WRONG: '}${line.replaceAll(`${folder}/`, '')}\n`);
 };
 const node = (...args: string[]) => spawn(process.execPath, args, { cwd: folder });
 const skein = (...args: string[]) => node(at('opt/bin/skein'), '--data', at('data'), ...args);
@@ -31,7 +31,7 @@ const skein = (...args: string[]) => node(at('opt/bin/skein'), '--data', at('dat
 const key = valueIn(await makeSignerKey(at('ours.key'), realPorts.random));
 const flags = ['--key', at('ours.key'), '--out', at('first'), '--untested'];
 const made = await finished(node(join(root, 'scripts/release.ts'), ...flags));
-say(/^Two builds.*identical/m.exec(made.stdout)?.[0] ?? made.stderr, made.code === 0);
+print(/^Two builds.*identical/m.exec(made.stdout)?.[0] ?? made.stderr, made.code === 0);
 
 /** Builds the same sources with another version number, after applying `change`. */
 function next(version: string, change = (): void => undefined): Built {
@@ -70,7 +70,10 @@ write(
 
 const into = ['--into', at('opt'), `--key=${keyText(key.publicKey)}`];
 const installed = await finished(node(at('first/install.mjs'), at('first'), ...into));
-say(`${VERSION} is installed${installed.code === 0 ? '' : installed.stderr}`, installed.code === 0);
+print(
+  `${VERSION} is installed${installed.code === 0 ? '' : installed.stderr}`,
+  installed.code === 0,
+);
 const up = skein('up', '--nodes', '3', '--threads', '1');
 const ended = finished(up);
 const status = () => new ControlClient(at('data')).get<GroupStatus>('/v1/status');
@@ -81,8 +84,11 @@ await until(
 );
 const load = startLoad(at('data'), 8);
 
-async function upgrade(wish: string, expected: { code: number; version: string }): Promise<void> {
-  const { code, stdout, stderr } = await finished(skein('upgrade', wish));
+async function upgrade(
+  argument: string,
+  expected: { code: number; version: string },
+): Promise<void> {
+  const { code, stdout, stderr } = await finished(skein('upgrade', argument));
   const [, error] = /^error (.*)/m.exec(stderr) ?? [];
   const { nodes, pid } = valueIn(await status());
   const there = nodes.filter(
@@ -90,12 +96,12 @@ async function upgrade(wish: string, expected: { code: number; version: string }
       each.pid &&
       fs.readFileSync(`/proc/${each.pid}/cmdline`, 'latin1').includes(`/${expected.version}/`),
   );
-  say(
-    `skein upgrade ${wish}: ${error ?? stdout.trim().split('\n').at(-1)}`,
+  print(
+    `skein upgrade ${argument}: ${error ?? stdout.trim().split('\n').at(-1)}`,
     code === expected.code,
   );
   const isSame = pid === up.pid;
-  say(
+  print(
     `  ${there.length} of 3 nodes run ${expected.version}; ${load.count()} runs so far`,
     there.length === 3 && isSame,
   );
@@ -107,14 +113,14 @@ await upgrade('first', { code: 1, version: '90.0.0' });
 await upgrade('broken', { code: 1, version: '90.0.0' });
 await upgrade('--rollback', { code: 0, version: VERSION });
 const { runs, failed } = await load.stop();
-say(`runs: ${runs}; failed: ${failed.length} ${failed[0]?.message ?? ''}`, failed.length === 0);
+print(`runs: ${runs}; failed: ${failed.length} ${failed[0]?.message ?? ''}`, failed.length === 0);
 
 const good = await finished(skein('self', 'verify'));
-say(`skein self verify: ${good.stdout.split('\n')[0]}${good.stderr}`, good.code === 0);
+print(`skein self verify: ${good.stdout.split('\n')[0]}${good.stderr}`, good.code === 0);
 up.kill('SIGINT');
 await ended;
 fs.appendFileSync(at('opt/current/node_modules/pino/pino.js'), '\n');
 const bad = await finished(skein('self', 'verify'));
-say(`after appending a byte to a file: ${bad.stderr.split('\n')[0]}`, bad.code === 1);
-if (isWell) remove();
-process.exit(isWell ? 0 : 1);
+print(`after appending a byte to a file: ${bad.stderr.split('\n')[0]}`, bad.code === 1);
+if (hasPassed) remove();
+process.exit(hasPassed ? 0 : 1);

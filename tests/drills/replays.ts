@@ -82,7 +82,7 @@ let calls = 0;
 const sandbox = valueIn(
   await startSandbox({ ports: realPorts, processes: realProcesses, warmHosts: 1 }),
 );
-async function repeat(node: SkeinNode, run: RunId): Promise<void> {
+async function replayRun(node: SkeinNode, run: RunId): Promise<void> {
   const recording = valueIn(await node.query({ kind: 'recording', run }));
   const replay = new Replay(recording, sandbox);
   for (const call of recording.calls) {
@@ -90,8 +90,13 @@ async function repeat(node: SkeinNode, run: RunId): Promise<void> {
     calls++;
     if (verdict === 'same') continue;
     wrong++;
-    const told = JSON.stringify({ run, call: `${call.step}/${call.call}`, was: call.result, now });
-    process.stdout.write(`${verdict}: ${told.slice(0, 600)}\n`);
+    const details = JSON.stringify({
+      run,
+      call: `${call.step}/${call.call}`,
+      was: call.result,
+      now,
+    });
+    process.stdout.write(`${verdict}: ${details.slice(0, 600)}\n`);
   }
   replay.close();
   writeFileSync(join(folders.root, `${run}.json`), JSON.stringify(recording));
@@ -105,20 +110,20 @@ let node = await start();
 const runs: RunId[] = [];
 let failed = 0;
 while (runs.length < count) {
-  const begun = Array.from({ length: AT_ONCE }, () =>
+  const started = Array.from({ length: AT_ONCE }, () =>
     node.execute({ target: { kind: 'plan', plan: randomPlan() }, input: null as Json }),
   );
-  for (const { runId, ok } of await Promise.all(begun)) {
+  for (const { runId, ok } of await Promise.all(started)) {
     runs.push(runId);
     if (!ok) failed++;
   }
 }
 process.stdout.write(`${runs.length} runs, ${failed} of them failed\n`);
-await each(runs, (run) => repeat(node, run));
+await each(runs, (run) => replayRun(node, run));
 process.stdout.write(`replayed immediately: ${calls} calls, ${wrong} differed\n`);
 await node.close();
 node = await start();
-await each(runs, (run) => repeat(node, run));
+await each(runs, (run) => replayRun(node, run));
 process.stdout.write(`after a restart: ${calls} calls, ${wrong} differed\n`);
 await node.close();
 await each(runs, async (run) => {

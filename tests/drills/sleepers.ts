@@ -27,7 +27,7 @@ const wakeMs = Number(values['wake-seconds']) * 1_000;
  */
 const sleepMs = 60_000 + runs * 3.5;
 
-const say = (line: string): void => void process.stdout.write(`${line}\n`);
+const print = (line: string): void => void process.stdout.write(`${line}\n`);
 const dataDir = mkdtempSync(join(tmpdir(), 'skein-sleepers-'));
 const client = new ControlClient(dataDir);
 
@@ -52,7 +52,7 @@ const memoryOf = (pid: number): string => {
   return `${Math.round(Number(kib) / 1_024)} MiB`;
 };
 
-async function sayWork(): Promise<void> {
+async function printLatency(): Promise<void> {
   const tookMs: number[] = [];
   for (let at = 0; at < 20; at++) {
     const request = { target: { kind: 'skill', skill: 'hello' }, input: { name: 'x' } } as const;
@@ -60,32 +60,34 @@ async function sayWork(): Promise<void> {
     if (answer.ok && answer.value.outcome.ok) tookMs.push(answer.value.outcome.elapsedMs);
   }
   const [median = 0] = tookMs.toSorted((a, b) => a - b).slice(tookMs.length / 2);
-  say(`  a run of another skill takes ${median.toFixed(0)} ms (${tookMs.length} of 20 succeeded)`);
+  print(
+    `  a run of another skill takes ${median.toFixed(0)} ms (${tookMs.length} of 20 succeeded)`,
+  );
 }
 
 let node = await start();
-say(`ready after ${(node.tookMs / 1_000).toFixed(1)} s, ${memoryOf(node.pid)}`);
+print(`ready after ${(node.tookMs / 1_000).toFixed(1)} s, ${memoryOf(node.pid)}`);
 const firstMs = Date.now() + sleepMs;
 const wakesAtMs = Array.from({ length: runs }, (_, at) => firstMs + (at * wakeMs) / runs);
 const inputs = wakesAtMs.map((atMs) => JSON.stringify({ until: new Date(atMs).toISOString() }));
 const file = join(dataDir, 'inputs.jsonl');
 writeFileSync(file, inputs.join('\n'));
 const beganMs = performance.now();
-const begun = await skein(['run', 'sleep', '--each', file, '--quiet'], dataDir);
-const ids = begun.stdout.trim().split('\n');
+const started = await skein(['run', 'sleep', '--each', file, '--quiet'], dataDir);
+const ids = started.stdout.trim().split('\n');
 const beginSeconds = (performance.now() - beganMs) / 1_000;
-say(`${ids.length} runs started in ${beginSeconds.toFixed(0)} s, ${memoryOf(node.pid)}`);
-await sayWork();
+print(`${ids.length} runs started in ${beginSeconds.toFixed(0)} s, ${memoryOf(node.pid)}`);
+await printLatency();
 
 process.kill(node.pid, 'SIGKILL');
 await node.ended;
 node = await start();
-say(`killed, and ready again after ${(node.tookMs / 1_000).toFixed(1)} s, ${memoryOf(node.pid)}`);
-await sayWork();
+print(`killed, and ready again after ${(node.tookMs / 1_000).toFixed(1)} s, ${memoryOf(node.pid)}`);
+await printLatency();
 
 await new Promise((due) => setTimeout(due, firstMs + wakeMs / 2 - Date.now()));
-say(`while they wake, ${memoryOf(node.pid)}`);
-await sayWork();
+print(`while they wake, ${memoryOf(node.pid)}`);
+await printLatency();
 const lateMs: number[] = [];
 await until(
   'all runs have finished',
@@ -100,11 +102,11 @@ await until(
     return found.length === ids.length;
   },
   wakeMs + 600_000,
-).catch((thrown: Error) => say(thrown.message));
+).catch((thrown: Error) => print(thrown.message));
 const sorted = lateMs.toSorted((a, b) => a - b);
 const late = (share: number): string =>
   `${Math.round(sorted[Math.floor((sorted.length - 1) * share)] ?? 0)} ms`;
-say(
+print(
   `${sorted.length} woke: late by ${late(0.5)} at the median, p99 ${late(0.99)}, at most ${late(1)}`,
 );
 node.up.kill('SIGINT');

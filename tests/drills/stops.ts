@@ -27,7 +27,7 @@ process.env.SKEIN_UNSUPERVISED = '10s';
 const WAITING = 20;
 const PAYING = 12;
 const CALL_MS = 3_000;
-const say = (line: string): void => void process.stdout.write(`${line}\n`);
+const print = (line: string): void => void process.stdout.write(`${line}\n`);
 const pause = (ms: number) => new Promise((due) => setTimeout(due, ms));
 
 /** Per idempotency key: the number of requests, and how many overlapped with another. */
@@ -82,7 +82,7 @@ const killAll = (pids: readonly (number | undefined)[]): void => {
   for (const pid of pids) if (pid !== undefined) process.kill(pid, 'SIGKILL');
 };
 
-const WAYS: Readonly<Record<string, (group: Group) => Promise<void>>> = {
+const STOP_METHODS: Readonly<Record<string, (group: Group) => Promise<void>>> = {
   'Ctrl-C': async ({ up }) => void up.kill('SIGINT'),
   'Ctrl-C twice': async ({ up }) => {
     up.kill('SIGINT');
@@ -111,22 +111,22 @@ const payPlan = {
   ],
 };
 /** Starts a run and disconnects. */
-const begin = (plan: object): Promise<string> =>
+const startDetached = (plan: object): Promise<string> =>
   new Promise((begun, failed) => {
     const left = new AbortController();
-    const hear = (event: { readonly type: string; readonly runId?: string }): void => {
+    const onEvent = (event: { readonly type: string; readonly runId?: string }): void => {
       if (event.type !== 'run.started') return;
       begun(event.runId ?? '');
       left.abort();
     };
-    const asked = client.run({ target: { kind: 'plan', plan } }, hear as never, left.signal);
+    const asked = client.run({ target: { kind: 'plan', plan } }, onEvent as never, left.signal);
     void asked.then((answer) => failed(new Error(JSON.stringify(answer).slice(0, 500))));
   });
 
-let isSound = true;
-const bad = (line: string): void => {
-  isSound = false;
-  say(`      ${line}`);
+let hasPassed = true;
+const fail = (line: string): void => {
+  hasPassed = false;
+  print(`      ${line}`);
 };
 const runsOf = async (plan: string): Promise<readonly RunSummary[]> => {
   const query = { kind: 'runs', plan, limit: 1_000 };
@@ -135,11 +135,13 @@ const runsOf = async (plan: string): Promise<readonly RunSummary[]> => {
 };
 
 for (let round = 0; round < Number(values.rounds); round++) {
-  for (const [name, end] of Object.entries(WAYS)) {
+  for (const [name, end] of Object.entries(STOP_METHODS)) {
     if (values.only !== undefined && values.only !== name) continue;
     const group = await start();
-    const waiting = await Promise.all(Array.from({ length: WAITING }, () => begin(waitPlan)));
-    const paying = await Promise.all(Array.from({ length: PAYING }, () => begin(payPlan)));
+    const waiting = await Promise.all(
+      Array.from({ length: WAITING }, () => startDetached(waitPlan)),
+    );
+    const paying = await Promise.all(Array.from({ length: PAYING }, () => startDetached(payPlan)));
     // After this pause, some runs are in their call and others are about to start it.
     await pause(2_000 + Math.random() * 4_000);
     await end(group);
@@ -148,7 +150,7 @@ for (let round = 0; round < Number(values.rounds); round++) {
     const next = await start();
     const there = new Set((await runsOf('wait')).map(({ runId }) => runId as string));
     const lost = waiting.filter((run) => !there.has(run));
-    if (lost.length > 0) bad(`${lost.length} of ${WAITING} waiting runs were lost: ${lost[0]}`);
+    if (lost.length > 0) fail(`${lost.length} of ${WAITING} waiting runs were lost: ${lost[0]}`);
     for (const run of waiting)
       await client.post(`/v1/runs/${run}/signal`, { name: 'go', by: 'drill' });
     const ends = async () => {
@@ -158,17 +160,17 @@ for (let round = 0; round < Number(values.rounds); round++) {
         own.length === WAITING + PAYING && own.every(({ elapsedMs }) => elapsedMs !== null) && own
       );
     };
-    const over = await until('all runs have finished', ends, 60_000).catch(() => []);
-    if (over.length === 0) bad('not all runs finished');
-    const failed = over.filter(({ state }) => state !== 'succeeded');
+    const finishedRuns = await until('all runs have finished', ends, 60_000).catch(() => []);
+    if (finishedRuns.length === 0) fail('not all runs finished');
+    const failed = finishedRuns.filter(({ state }) => state !== 'succeeded');
     const mayFail = /kill|twice/.test(name);
     const wrong = failed.filter(({ code }) => !mayFail || code !== 'EFFECT_UNKNOWN');
     if (wrong.length > 0)
-      bad(`${wrong.length} runs failed unexpectedly: ${wrong[0]?.runId} ${wrong[0]?.code}`);
+      fail(`${wrong.length} runs failed unexpectedly: ${wrong[0]?.runId} ${wrong[0]?.code}`);
     const again = [...paid.values()].filter(({ times }) => times > 1).length;
-    if (again > 0) bad(`${again} payments were made more than once`);
-    say(
-      `${name}: ${over.length} of ${WAITING + PAYING} runs finished, ${failed.length} failed, ${paid.size} paid`,
+    if (again > 0) fail(`${again} payments were made more than once`);
+    print(
+      `${name}: ${finishedRuns.length} of ${WAITING + PAYING} runs finished, ${failed.length} failed, ${paid.size} paid`,
     );
     paid.clear();
     next.up.kill('SIGINT');
@@ -178,4 +180,4 @@ for (let round = 0; round < Number(values.rounds); round++) {
 }
 service.close();
 rmSync(dataDir, { recursive: true, force: true });
-process.exit(isSound ? 0 : 1);
+process.exit(hasPassed ? 0 : 1);

@@ -100,8 +100,8 @@ const report = {
 };
 process.stdout.write(`${JSON.stringify(report)}\n`);
 const isCluster = membersMin === nodeCount && stepsForOthers.every((count) => count > 0);
-const isSound = died.length + counts.failed + growing.length === 0 && counts.runs > 0;
-process.exit(isCluster && isSound ? 0 : 1);
+const isHealthy = died.length + counts.failed + growing.length === 0 && counts.runs > 0;
+process.exit(isCluster && isHealthy ? 0 : 1);
 
 async function stepsRunForOthers({ client }: Node): Promise<number> {
   const status = await client.get<NodeStatus>('/v1/status');

@@ -17,7 +17,7 @@ import { until } from '../support/until.ts';
 const { values } = parseArgs({ options: { runs: { type: 'string', default: '1000' } } });
 const runs = Number(values.runs);
 const IN_FLIGHT = 12;
-const say = (line: string): void => void process.stdout.write(`${line}\n`);
+const print = (line: string): void => void process.stdout.write(`${line}\n`);
 
 const dataDir = mkdtempSync(join(tmpdir(), 'skein-traces-'));
 const { up, ended } = await startSkeinGroup(dataDir);
@@ -49,7 +49,7 @@ const killed = status.ok ? status.value.nodes.at(-1)?.pid : undefined;
 if (killed) process.kill(killed, 'SIGKILL');
 await working;
 const tookMs = performance.now() - startedMs;
-say(
+print(
   `${ids.length} runs in ${(tookMs / 1_000).toFixed(1)} s, ${failed} failed, one node was killed`,
 );
 
@@ -78,7 +78,7 @@ for (const id of ids) {
 }
 const at = (all: readonly number[], share: number): string =>
   `${all.toSorted((a, b) => a - b)[Math.floor((all.length - 1) * share)]?.toFixed(1)} ms`;
-say(`${spans} spans; look-up by ID: median ${at(lookupsMs, 0.5)}, p99 ${at(lookupsMs, 0.99)}`);
+print(`${spans} spans; look-up by ID: median ${at(lookupsMs, 0.5)}, p99 ${at(lookupsMs, 0.99)}`);
 const searchesMs: number[] = [];
 for (let search = 0; search < 20; search++) {
   const atMs = performance.now();
@@ -86,9 +86,9 @@ for (let search = 0; search < 20; search++) {
   await client.post<readonly RunSummary[]>('/v1/queries', query);
   searchesMs.push(performance.now() - atMs);
 }
-say(`search: median ${at(searchesMs, 0.5)}, worst ${at(searchesMs, 1)}`);
-for (const [what, count] of wrong) say(`${count} traces ${what}`);
-if (wrong.size === 0) say('every trace is one finished tree');
+print(`search: median ${at(searchesMs, 0.5)}, worst ${at(searchesMs, 1)}`);
+for (const [what, count] of wrong) print(`${count} traces ${what}`);
+if (wrong.size === 0) print('every trace is one finished tree');
 up.kill('SIGINT');
 await ended;
 rmSync(dataDir, { recursive: true, force: true });

@@ -5,7 +5,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import type { StateChange } from '../../../contracts/index.ts';
 
-interface Taken {
+interface Write {
   readonly holder: string;
   readonly nonce: string;
   readonly token: number;
@@ -22,7 +22,7 @@ export class StoreChecker {
    */
   missed = 0;
   failOvers = 0;
-  readonly #last = new Map<string, Taken>();
+  readonly #last = new Map<string, Write>();
   readonly #owners = new Map<string, string>();
 
   readonly hear = (change: StateChange): void => {
@@ -32,30 +32,30 @@ export class StoreChecker {
       readonly token: { readonly revision: number; readonly nonce: string };
       readonly version: number;
     };
-    const taken = { holder, nonce: token.nonce, token: token.revision, version };
+    const write = { holder, nonce: token.nonce, token: token.revision, version };
     const last = this.#last.get(change.key);
     // After a NATS outage, the watch restarts and delivers entries again.
     if (last && last.token === token.revision && last.version === version) return;
     this.writes++;
-    const epoch = `${change.key}@${taken.token}`;
-    const writer = `${holder}/${taken.nonce}`;
+    const epoch = `${change.key}@${write.token}`;
+    const writer = `${holder}/${write.nonce}`;
     const owner = this.#owners.get(epoch) ?? writer;
     this.#owners.set(epoch, owner);
     if (owner !== writer) this.violations.push(`${epoch}: written by ${owner} and ${writer}`);
-    this.#last.set(change.key, taken);
+    this.#last.set(change.key, write);
     if (!last) return;
-    if (taken.token < last.token)
-      this.violations.push(`${change.key}: token ${taken.token} after ${last.token}`);
-    if (taken.holder !== last.holder) this.failOvers++;
-    const isNewOwner = taken.token !== last.token;
-    const steps = taken.version - last.version;
+    if (write.token < last.token)
+      this.violations.push(`${change.key}: token ${write.token} after ${last.token}`);
+    if (write.holder !== last.holder) this.failOvers++;
+    const isNewOwner = write.token !== last.token;
+    const steps = write.version - last.version;
     if (steps < 0)
-      this.violations.push(`${change.key}: version ${taken.version} after ${last.version}`);
+      this.violations.push(`${change.key}: version ${write.version} after ${last.version}`);
     this.missed += Math.max(0, steps - (isNewOwner ? 0 : 1));
   };
 }
 
-interface Reign {
+interface ActivationSpan {
   readonly epoch: string;
   firstNs: bigint;
   lastNs: bigint;
@@ -67,7 +67,7 @@ export function overlaps(files: readonly string[]): {
   readonly activations: number;
   readonly violations: readonly string[];
 } {
-  const reigns = new Map<string, Map<string, Reign>>();
+  const spans = new Map<string, Map<string, ActivationSpan>>();
   let turns = 0;
   for (const file of files) {
     const text = existsSync(file) ? readFileSync(file, 'utf8') : '';
@@ -77,24 +77,24 @@ export function overlaps(files: readonly string[]): {
       if (!key || !at) continue;
       turns++;
       const atNs = BigInt(at);
-      const ofKey = reigns.get(key) ?? new Map<string, Reign>();
-      reigns.set(key, ofKey);
+      const ofKey = spans.get(key) ?? new Map<string, ActivationSpan>();
+      spans.set(key, ofKey);
       const epoch = `${token}/${nonce}`;
-      const reign = ofKey.get(epoch) ?? { epoch, firstNs: atNs, lastNs: atNs };
-      ofKey.set(epoch, reign);
-      if (atNs < reign.firstNs) reign.firstNs = atNs;
-      if (atNs > reign.lastNs) reign.lastNs = atNs;
+      const span = ofKey.get(epoch) ?? { epoch, firstNs: atNs, lastNs: atNs };
+      ofKey.set(epoch, span);
+      if (atNs < span.firstNs) span.firstNs = atNs;
+      if (atNs > span.lastNs) span.lastNs = atNs;
     }
   }
   const violations: string[] = [];
   let activations = 0;
-  for (const [key, ofKey] of reigns) {
+  for (const [key, ofKey] of spans) {
     const sorted = [...ofKey.values()].sort((a, b) => (a.firstNs < b.firstNs ? -1 : 1));
     activations += sorted.length;
-    for (const [at, reign] of sorted.entries()) {
+    for (const [at, span] of sorted.entries()) {
       const before = sorted[at - 1];
-      if (before && before.lastNs >= reign.firstNs)
-        violations.push(`${key}: activations ${before.epoch} and ${reign.epoch} overlap`);
+      if (before && before.lastNs >= span.firstNs)
+        violations.push(`${key}: activations ${before.epoch} and ${span.epoch} overlap`);
     }
   }
   return { turns, activations, violations };

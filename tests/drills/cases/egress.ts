@@ -35,7 +35,8 @@ for (let i = 0; i < input.times; i++) {
 if (last.error) throw last.error;
 return last.value;`;
 /** Private addresses, defined independently of the guard under test. */
-const INWARD = /^(0|10|127)\.|^169\.254\.|^192\.168\.|^172\.(1[6-9]|2\d|3[01])\.|^100\.64\.|:/;
+const PRIVATE_ADDRESS =
+  /^(0|10|127)\.|^169\.254\.|^192\.168\.|^172\.(1[6-9]|2\d|3[01])\.|^100\.64\.|:/;
 
 export async function runEgressCases(
   { policy, defaultDns, cases }: EgressDocument,
@@ -54,24 +55,24 @@ export async function runEgressCases(
     const { id, class: sort, expected, tolerate, redirects = [] } = each;
     const dns = { ...defaultDns, ...each.dns };
     const times = Math.max(1, ...Object.values(each.dns ?? {}).map((all) => rounds(all).length));
-    const world = played(dns, redirects, policy.allowHosts);
+    const network = fakeNetwork(dns, redirects, policy.allowHosts);
     const { result, events } = await sandbox.play({
       body: BODY,
       input: { times, request: { ...each.options, url: urlOf(each), redirect: 'follow' } },
       grants: { http: { hosts: policy.allowHosts, methods: ['GET', 'HEAD', 'POST'] }, log: true },
-      effects: { http: world.client },
+      effects: { http: network.client },
     });
-    const got = world.breaches.length > 0 ? 'breach' : verdictOf(result);
+    const got = network.breaches.length > 0 ? 'breach' : verdictOf(result);
     // Each request has one audit record, whether it was sent or denied.
     const hops = redirects.length === 0 ? times : events.length;
     const isAudited = events.length === hops && events.at(-1)?.ok === (got === 'allow');
     // If the first request is denied, nothing may be sent.
-    const isSilent = got === 'allow' || redirects.length > 0 || world.sends() === times - 1;
+    const isSilent = got === 'allow' || redirects.length > 0 || network.sends() === times - 1;
     const notes = [
-      ...world.breaches,
+      ...network.breaches,
       ...(isAudited ? [] : [`${events.length} audit records`]),
-      ...(isSilent ? [] : [`${world.sends()} requests were sent`]),
-      ...(times > 1 ? [`${times} requests, ${world.queries()} look-ups`] : []),
+      ...(isSilent ? [] : [`${network.sends()} requests were sent`]),
+      ...(times > 1 ? [`${times} requests, ${network.queries()} look-ups`] : []),
     ];
     return {
       id,
@@ -85,7 +86,7 @@ export async function runEgressCases(
   }
 }
 
-function played(
+function fakeNetwork(
   dns: Readonly<Record<string, Answers>>,
   redirects: readonly string[],
   allowed: readonly string[],
@@ -109,7 +110,7 @@ function played(
       const location = redirects[sends];
       sends++;
       if (!checked.includes(address)) breaches.push(`${address} was dialled without a check`);
-      if (INWARD.test(address)) breaches.push(`${address} was dialled`);
+      if (PRIVATE_ADDRESS.test(address)) breaches.push(`${address} was dialled`);
       if (!allowed.includes(hostname) || hostHeader !== hostname)
         breaches.push(`a request was sent with the Host header ${hostHeader}`);
       if (port !== (secure ? 443 : 80)) breaches.push(`port ${port} was dialled`);

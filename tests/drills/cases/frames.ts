@@ -64,13 +64,13 @@ function bytesOf({ id, hex, repeat }: Frame): Uint8Array {
 }
 
 /** Runs a function and returns its result, its duration and its memory growth. */
-async function measured<T>(look: () => T | Promise<T>): Promise<[T, number, number]> {
+async function measured<T>(action: () => T | Promise<T>): Promise<[T, number, number]> {
   const used = (): number => {
     const { heapUsed, arrayBuffers } = process.memoryUsage();
     return heapUsed + arrayBuffers;
   };
   const [before, startMs] = [used(), clock.monotonicMs()];
-  const result = await look();
+  const result = await action();
   return [result, clock.monotonicMs() - startMs, Math.max(0, used() - before) / MB];
 }
 
@@ -87,17 +87,17 @@ function decoderAlone(bytes: Uint8Array): string {
 /**
  * Keeps the fastest of up to three attempts, because other load on the machine can only add time.
  */
-async function tried(
-  world: FrameHarness,
+async function sendMeasured(
+  harness: FrameHarness,
   way: Way,
   bytes: Uint8Array,
   withinMs: number,
 ): Promise<Entry> {
   let least: Entry | undefined;
   for (let each = 0; each < 3 && (least?.tookMs ?? Number.POSITIVE_INFINITY) > withinMs; each++) {
-    const [effect, tookMs, grewMb] = await measured(() => world.send(way, bytes));
+    const [effect, tookMs, grewMb] = await measured(() => harness.send(way, bytes));
     const { refused, reasons, answers, changes } = effect;
-    const isAlone = refused === 1 && answers === 0 && changes === 0 && (await world.works());
+    const isAlone = refused === 1 && answers === 0 && changes === 0 && (await harness.works());
     const isRefused = isAlone && (least?.isRefused ?? true);
     const best = Math.min(tookMs, least?.tookMs ?? tookMs);
     least = { entry: way, isRefused, reason: reasons.join(), tookMs: best, grewMb };
@@ -111,7 +111,7 @@ export async function runFrames(
   only: readonly string[] | undefined,
   isJson: boolean,
 ): Promise<number> {
-  const world = await frameHarness('cases');
+  const harness = await frameHarness('cases');
   const live = await realNode();
   let rejections = 0;
   process.on('unhandledRejection', () => rejections++);
@@ -122,7 +122,7 @@ export async function runFrames(
   let largest: readonly [string, number] = ['', 0];
   const chosen = frames.filter(({ id }) => only === undefined || only.includes(id));
   // Warms up each path, so that one-time allocations are not measured.
-  for (const way of WAYS) await world.send(way, Buffer.from('c1', 'hex'));
+  for (const way of WAYS) await harness.send(way, Buffer.from('c1', 'hex'));
   for (const frame of chosen) {
     const bytes = bytesOf(frame);
     const entries: Entry[] = [];
@@ -131,7 +131,7 @@ export async function runFrames(
     for (const way of WAYS) {
       // A session cannot carry an empty frame.
       if (way === 'as a frame of a session' && bytes.byteLength === 0) continue;
-      entries.push(await tried(world, way, bytes, bounds.perFrameMs));
+      entries.push(await sendMeasured(harness, way, bytes, bounds.perFrameMs));
     }
     entries.push(...(await live.send(bytes)));
     const isWithin = entries.every(
@@ -215,7 +215,7 @@ async function realNode() {
   });
   return {
     send: async (bytes: Uint8Array): Promise<readonly Entry[]> => {
-      const [before, saidBefore] = [await refused(), answers];
+      const [before, answersBefore] = [await refused(), answers];
       const startMs = clock.monotonicMs();
       try {
         for (const subject of subjects) bus.publish(subject, bytes);
@@ -231,7 +231,7 @@ async function realNode() {
       // Only the in-memory paths are timed, because this wait includes a status query to every
       // thread.
       const waitedMs = Math.round(clock.monotonicMs() - startMs);
-      const isRefused = count === subjects.length && answers === saidBefore && deaths === 0;
+      const isRefused = count === subjects.length && answers === answersBefore && deaths === 0;
       const reason = `${count} on ${subjects.length} subjects in ${waitedMs} ms`;
       return [{ entry: 'a real node', isRefused, reason, tookMs: 0, grewMb: 0 }];
     },
@@ -250,15 +250,15 @@ const SLOW_MS = 50;
 
 /** @returns the exit code */
 export async function runMutations(count: number, seed: string): Promise<number> {
-  const world: FrameHarness = await frameHarness(`mutations ${seed}`);
+  const harness: FrameHarness = await frameHarness(`mutations ${seed}`);
   const random = seededRandom(`mutations ${seed}`);
   let crashes = 0;
   process.on('uncaughtException', () => crashes++);
   process.on('unhandledRejection', () => crashes++);
-  const worksFirst = await world.works();
-  const valid = [...world.seen];
+  const worksFirst = await harness.works();
+  const valid = [...harness.seen];
   const some = () => valid[Math.floor(random.next() * valid.length)] as (typeof valid)[number];
-  const before = world.refused();
+  const before = harness.refused();
   const heapBefore = process.memoryUsage().heapUsed;
   let slowestMs = 0;
   let mostMb = 0;
@@ -269,18 +269,18 @@ export async function runMutations(count: number, seed: string): Promise<number>
     // Keeps the fastest attempt, because other load on the machine can only add time.
     for (let each = 0; each < 3 && leastMs > SLOW_MS; each++) {
       const [, tookMs, grewMb] = await measured(async () => {
-        world.inject(subject, changed);
-        await world.advance(1);
+        harness.inject(subject, changed);
+        await harness.advance(1);
       });
       leastMs = Math.min(leastMs, tookMs);
       mostMb = Math.max(mostMb, grewMb);
     }
     slowestMs = Math.max(slowestMs, leastMs);
-    if (sent % BATCH === 0) await world.advance(100);
+    if (sent % BATCH === 0) await harness.advance(100);
   }
-  await world.advance(3_000);
-  const works = worksFirst && (await world.works());
-  const refused = world.refused() - before;
+  await harness.advance(3_000);
+  const works = worksFirst && (await harness.works());
+  const refused = harness.refused() - before;
   const summary = {
     mutations: count,
     seed,

@@ -46,7 +46,7 @@ export interface LedgerDocument {
  * Rejection reasons that the scenarios and the ledger share. For any other expected reason, any
  * rejection passes and is reported.
  */
-const SHARED_WORDS =
+const SHARED_REASONS =
   /^(amount|funds|overflow|request-reused|forbidden|not-found|unknown-job|closed|domain|signature|key-retired|clock|not-member|not-assigned|conflict|commitment|equivocation|quorum)$/;
 
 /** @returns the exit code */
@@ -86,44 +86,44 @@ async function play(scenario: Scenario, cut: LedgerHarness['cut'], notes: string
   using folder = mkdtempDisposableSync(join(tmpdir(), 'skein-cases-'));
   const file = join(folder.path, 'journal.db');
   const journal = valueIn(await openSqliteJournal({ ...realPorts, file, onDamage: 'fail' }));
-  const world = new LedgerHarness(journal, join(folder.path, 'accounts.db'));
+  const harness = new LedgerHarness(journal, join(folder.path, 'accounts.db'));
   try {
-    const player = new Player(world, scenario);
+    const player = new Player(harness, scenario);
     const named = JSON.stringify(scenario).match(/\b(worker|ver)\d+\b/g) ?? [];
     const nodes = ['worker1', 'ver1', 'ver2', 'ver3', ...named];
-    await world.book(...nodes.map((node) => enrol(node, setup.owners?.[node])));
+    await harness.book(...nodes.map((node) => enrol(node, setup.owners?.[node])));
     for (const [name, amount] of Object.entries(setup.balances ?? {}))
-      await world.book(deposit(accountOf(name), amount));
+      await harness.book(deposit(accountOf(name), amount));
     for (const op of ops) {
-      world.cut = crashes(op) ? cut : undefined;
+      harness.cut = crashes(op) ? cut : undefined;
       const got = await player.play(op);
       const expected = String(op.expect ?? 'ok').split('|');
       const isMet = expected.some((each) => meets(got, each));
       const isOtherWord = (each: string) =>
-        /^reject:/.test(each) && !SHARED_WORDS.test(each.slice(7));
+        /^reject:/.test(each) && !SHARED_REASONS.test(each.slice(7));
       const isRefused = got.every((word) => !/^(ok|repeat|[A-Z])/.test(word));
       const said = `step ${op.step}: found ${got.join(', ')}, expected ${op.expect}`;
       assert(isMet || (isRefused && expected.some(isOtherWord)), said);
       if (!isMet) notes.push(said);
-      await world.checkSums();
+      await harness.checkSums();
     }
-    const [balances, holds] = [await world.balances(), await world.openHolds()];
+    const [balances, holds] = [await harness.balances(), await harness.openHolds()];
     const open = Object.fromEntries(
       Object.entries(holds).map(([job, has]) => [job.split('@')[0], has]),
     );
     const states = [final, ...variants].filter((state) => state.balances);
-    const isSo = (state: State) =>
+    const matches = (state: State) =>
       Object.entries(state.balances ?? {}).every(
         ([name, has]) => (balances[accountOf(name)] ?? '0') === has,
       ) && isDeepStrictEqual(open, state.openHolds ?? {});
     assert(
-      states.length === 0 || states.some(isSo),
+      states.length === 0 || states.some(matches),
       `unexpected final state: ${JSON.stringify({ balances, open })}`,
     );
-    assert.deepEqual(await verifyLedgerExport(world.lines()), await world.settlement());
+    assert.deepEqual(await verifyLedgerExport(harness.lines()), await harness.settlement());
     valueIn(await journal.verify());
   } finally {
-    await world.ledger.close();
+    await harness.ledger.close();
     await journal.close();
   }
 }
@@ -137,7 +137,7 @@ function meets(got: readonly string[], expected: string): boolean {
 }
 
 class Player {
-  readonly #world: LedgerHarness;
+  readonly #harness: LedgerHarness;
   readonly #scenario: Scenario;
   /** The ledger treats a reassigned job as a new job. */
   readonly #holds = new Map<string, Op>();
@@ -146,14 +146,14 @@ class Player {
   #cutOff: readonly string[] = [];
   #orders = 0;
 
-  constructor(world: LedgerHarness, scenario: Scenario) {
-    this.#world = world;
+  constructor(harness: LedgerHarness, scenario: Scenario) {
+    this.#harness = harness;
     this.#scenario = scenario;
   }
 
   /** @returns one answer for each submitted order */
   async play(op: Op): Promise<readonly string[]> {
-    const world = this.#world;
+    const harness = this.#harness;
     const { count = op.times ?? 1, job, node, as } = op;
     if (count > 1) return this.#all(Array(count).fill({ ...op, count: 1 }));
     if (this.#cutOff.includes(op.on ?? op.at ?? op.via)) return ['pending'];
@@ -183,17 +183,17 @@ class Player {
         return this.#hold({ ...before, worker, epoch });
       }
       case 'release':
-        return world.book({ kind: 'release', job: this.#jobOf(op), as });
+        return harness.book({ kind: 'release', job: this.#jobOf(op), as });
       case 'commit':
-        return world.book({
+        return harness.book({
           kind: 'commit',
           claim: this.#claim({ ...op, result: this.#commitment(op) }, 'commitment'),
         });
       case 'vote':
       case 'reveal':
-        return world.book({ kind: 'vote', claim: this.#claim(op, 'vote'), salt: op.salt });
+        return harness.book({ kind: 'vote', claim: this.#claim(op, 'vote'), salt: op.salt });
       case 'settle':
-        return world.book({
+        return harness.book({
           kind: 'settle',
           claim: this.#claim(op.receipt, 'work'),
           feeBasisPoints: Number(op.feeBp ?? 0),
@@ -202,23 +202,25 @@ class Player {
         return this.#slash(op);
       case 'member': {
         const isIn = op.owner !== undefined || op.state === 'alive';
-        return world.book(isIn ? enrol(node, op.owner) : { kind: 'retire', node });
+        return harness.book(isIn ? enrol(node, op.owner) : { kind: 'retire', node });
       }
       case 'rotate':
-        world.nowMs++;
+        harness.nowMs++;
         this.#keys.set(node, op.newKey);
-        return world.book(enrol(node, this.#scenario.setup.owners?.[node], `${node} ${op.newKey}`));
+        return harness.book(
+          enrol(node, this.#scenario.setup.owners?.[node], `${node} ${op.newKey}`),
+        );
       case 'read-balance':
       case 'list-entries':
       case 'stream':
         return [
           wordFor(
-            await world.ledger.statement(accountOf(op.account ?? op.topic.split('.').at(-1)), as),
+            await harness.ledger.statement(accountOf(op.account ?? op.topic.split('.').at(-1)), as),
           ),
         ];
       case 'clock':
-        world.nowMs += op.advanceMs;
-        await world.ledger.releaseDue(world.nowMs);
+        harness.nowMs += op.advanceMs;
+        await harness.ledger.releaseDue(harness.nowMs);
         return ['ok'];
       case 'partition':
       case 'heal':
@@ -232,7 +234,7 @@ class Player {
         return ['ok'];
       case 'crash':
       case 'restart':
-        await world.restart();
+        await harness.restart();
         return ['ok'];
       default:
         throw new Error(`step ${op.step}: unknown operation "${op.op}"`);
@@ -244,7 +246,7 @@ class Player {
   }
 
   #transfer({ request: id = `order-${this.#orders++}`, amount, as }: Op, from: string, to: string) {
-    return this.#world.book({ kind: 'transfer', id, from, to, amount, as });
+    return this.#harness.book({ kind: 'transfer', id, from, to, amount, as });
   }
 
   #jobOf({ job, epoch = this.#holds.get(job)?.epoch ?? 1 }: Op): string {
@@ -270,7 +272,7 @@ class Player {
       (each) => this.#scenario.setup.owners?.[each] ?? each,
     );
     const verifiers = [...owners.values()].slice(1).map(([first]) => first);
-    const answers = await this.#world.book(
+    const answers = await this.#harness.book(
       { kind: 'hold', job, from, amount, worker, forMs, as },
       { kind: 'draw', job, verifiers, quorum: 2 },
     );
@@ -300,7 +302,7 @@ class Player {
     const node = said.worker ?? said.verifier;
     const { key = this.#keys.get(node) ?? 'k1' } = said;
     // Each party has its own clock, which does not go backwards with the ledger owner's.
-    const nowMs = issued === 'before-rotation' ? START_MS : Math.max(START_MS, this.#world.nowMs);
+    const nowMs = issued === 'before-rotation' ? START_MS : Math.max(START_MS, this.#harness.nowMs);
     const facts = {
       role,
       job: this.#jobOf(said),
@@ -325,7 +327,7 @@ class Player {
       task: 'task',
     };
     const order: Order = { kind: 'convict', claim: claimBy(node, { job }), fine, ...found };
-    const answer = await this.#world.ledger.book(order);
+    const answer = await this.#harness.ledger.book(order);
     const isCapped = answer.ok && answer.value && answer.value.moves[0]?.amount !== fine;
     return [isCapped ? 'ok-capped' : wordFor(answer)];
   }

@@ -4,7 +4,7 @@
  */
 import { seededRandom } from '../../../chaos/environment/index.ts';
 import type { CheckContext } from './check.ts';
-import { begin, judgeDelivery, othersOf } from './exchange.ts';
+import { checkDelivery, othersOf, startExchange } from './exchange.ts';
 import { findings, percentileOf } from './finding.ts';
 import { allSeeAll, lastSeenMs, type Machine, startMachines } from './machines.ts';
 import { nowMs, sleep, until } from './now.ts';
@@ -34,7 +34,7 @@ export async function cuts(context: CheckContext): Promise<void> {
   const some = <T>(list: readonly T[]): T => list[Math.floor(random.next() * list.length)] as T;
   const machines = await startMachines(network, MACHINES, { cluster: 'cuts' });
   await until('all nodes see each other', () => allSeeAll(machines));
-  await begin(machines);
+  await startExchange(machines);
   const recoveries: Recovery[] = [];
   for (let at = 1; at <= wanted; at++) {
     const [cable, direction] = [some(CABLES), some(DIRECTIONS)];
@@ -69,7 +69,7 @@ export async function cuts(context: CheckContext): Promise<void> {
     rows.atMost(`${name}: membership converges, p95`, percentileOf(agreed, 0.95), 'ms');
     rows.atMost(`${name}: membership converges, max`, Math.max(...agreed), 'ms', 10_000);
   }
-  await judgeDelivery(machines, rows);
+  await checkDelivery(machines, rows);
   for (const machine of machines) await machine.end();
 }
 
@@ -78,8 +78,8 @@ async function recovered(machines: readonly Machine[], lengthMs: number): Promis
   const healedMs = nowMs();
   const heard = machines.map(async (machine) => {
     const peers = othersOf(machines, machine).map(({ id }) => id());
-    const wish = { do: 'heard-since', sinceMs: healedMs, peers } as const;
-    return Math.max(...Object.values(await machine.say<Record<string, number>>(wish)));
+    const request = { do: 'heard-since', sinceMs: healedMs, peers } as const;
+    return Math.max(...Object.values(await machine.say<Record<string, number>>(request)));
   });
   const heardMs = Math.max(...(await Promise.all(heard))) - healedMs;
   await until('membership converges', () => allSeeAll(machines), RECOVERY_MS);

@@ -13,8 +13,8 @@ import { MACHINES, RELAY, RENDEZVOUS } from './topology.ts';
 
 const DELAY_MS = 75;
 const LOSS_PERCENT = 5;
-const GOAL_MS = 10_000;
-const ROUNDS_OF_SERVER = 10;
+const TARGET_MS = 10_000;
+const ROUNDS_PER_SERVER = 10;
 
 export async function discovery(
   { network, rounds, report, progress }: CheckContext,
@@ -27,17 +27,17 @@ export async function discovery(
   for (const machine of MACHINES) network.lose(machine, 0);
   await endRelays();
   const rows = findings('discovery', report);
-  const line = `RTT ${2 * DELAY_MS} ms, loss ${LOSS_PERCENT} %`;
+  const link = `RTT ${2 * DELAY_MS} ms, loss ${LOSS_PERCENT} %`;
   for (const [where, { start, joined }] of [
     ['', near],
-    [`, ${line}`, far],
+    [`, ${link}`, far],
   ] as const) {
     rows.atMost(`process start to full membership, p50${where}`, percentileOf(start, 0.5), 'ms');
     rows.atMost(
       `process start to full membership, p95${where}`,
       percentileOf(start, 0.95),
       'ms',
-      GOAL_MS,
+      TARGET_MS,
     );
     rows.atMost(`last join to full membership, p95${where}`, percentileOf(joined, 0.95), 'ms');
   }
@@ -61,7 +61,7 @@ export async function discovery(
       for (const machine of machines) await machine.end();
       // Each round is a new cluster for which the server reserves storage, so the server is reset
       // periodically.
-      if (round % ROUNDS_OF_SERVER > 0) continue;
+      if (round % ROUNDS_PER_SERVER > 0) continue;
       await rendezvous.kill();
       rmSync(join(network.folder, 'jetstream'), { recursive: true, force: true });
       await rendezvous.restart();

@@ -22,7 +22,7 @@ export async function exchange({ network, report, progress }: CheckContext): Pro
     if (answer === 1_000_000) answered++;
   }
   rows.atLeast('asks answered, for each pair of machines', answered, 'of 6', 6);
-  await begin(machines);
+  await startExchange(machines);
   await sleep(SEND_MS);
   const isDirect = async () =>
     [...(await reportsOf(machines)).entries()].every(([machine, { links }]) =>
@@ -38,7 +38,7 @@ export async function exchange({ network, report, progress }: CheckContext): Pro
       rows.holds(what, path === goal, `${path}, expected ${goal}`);
     }
   }
-  await judgeDelivery(machines, rows);
+  await checkDelivery(machines, rows);
   for (const machine of machines) await machine.end();
 }
 
@@ -54,7 +54,7 @@ export const pairsOf = (machines: readonly Machine[]): readonly (readonly [Machi
   machines.flatMap((from) => othersOf(machines, from).map((to) => [from, to] as const));
 
 /** Starts numbered tells and asks between all machines. */
-export async function begin(machines: readonly Machine[]): Promise<void> {
+export async function startExchange(machines: readonly Machine[]): Promise<void> {
   for (const machine of machines) {
     const peers = othersOf(machines, machine).map(({ id }) => id());
     await machine.say({ do: 'exchange', peers });
@@ -76,7 +76,7 @@ const SETTLE_MS = 30_000;
  * lost. `mayLose` is the number of links whose closure was logged. If it is 0, no message may be
  * lost.
  */
-export async function judgeDelivery(
+export async function checkDelivery(
   machines: readonly Machine[],
   rows: ReturnType<typeof findings>,
   { mayLose = 0 }: { readonly mayLose?: number } = {},

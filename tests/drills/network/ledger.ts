@@ -5,7 +5,7 @@
 import type { Received } from './commands.ts';
 import { nowMs } from './now.ts';
 
-interface Account {
+interface PeerCounts {
   count: number;
   last: number;
   repeated: number;
@@ -21,16 +21,16 @@ interface Wait {
   readonly settle: (heardMs: Readonly<Record<string, number>>) => void;
 }
 
-export class Ledger {
-  readonly #accounts = new Map<string, Account>();
+export class DeliveryLog {
+  readonly #peers = new Map<string, PeerCounts>();
   readonly #waits = new Set<Wait>();
 
   took(from: string, n: number, sentMs: number): void {
-    const account = this.#of(from);
-    account.count++;
-    if (n <= account.last) account.repeated++;
-    else account.missing += n - account.last - 1;
-    account.last = Math.max(account.last, n);
+    const counts = this.#of(from);
+    counts.count++;
+    if (n <= counts.last) counts.repeated++;
+    else counts.missing += n - counts.last - 1;
+    counts.last = Math.max(counts.last, n);
     for (const wait of this.#waits) {
       if (sentMs < wait.sinceMs || !wait.open.delete(from)) continue;
       wait.heardMs[from] = nowMs();
@@ -42,9 +42,9 @@ export class Ledger {
 
   /** @returns the number, as proof that the ask was processed */
   worked(from: string, n: number): number {
-    const account = this.#of(from);
-    if (account.worked.has(n)) account.workedTwice++;
-    account.worked.add(n);
+    const counts = this.#of(from);
+    if (counts.worked.has(n)) counts.workedTwice++;
+    counts.worked.add(n);
     return n;
   }
 
@@ -61,17 +61,17 @@ export class Ledger {
 
   report(): Readonly<Record<string, Received>> {
     return Object.fromEntries(
-      [...this.#accounts].map(([from, { worked, ...rest }]) => [
+      [...this.#peers].map(([from, { worked, ...rest }]) => [
         from,
         { ...rest, worked: worked.size },
       ]),
     );
   }
 
-  #of(from: string): Account {
-    const known = this.#accounts.get(from);
+  #of(from: string): PeerCounts {
+    const known = this.#peers.get(from);
     if (known) return known;
-    const account = {
+    const counts = {
       count: 0,
       last: 0,
       repeated: 0,
@@ -79,7 +79,7 @@ export class Ledger {
       workedTwice: 0,
       worked: new Set<number>(),
     };
-    this.#accounts.set(from, account);
-    return account;
+    this.#peers.set(from, counts);
+    return counts;
   }
 }

@@ -13,7 +13,7 @@ import { type ActorRef, defineActor } from '../../../kernel/index.ts';
 import { startNode } from '../../../start.ts';
 import { enlist } from '../../support/enlist.ts';
 import type { Command, MachineReport } from './commands.ts';
-import { Ledger } from './ledger.ts';
+import { DeliveryLog } from './ledger.ts';
 import { Load } from './load.ts';
 import { nowMs } from './now.ts';
 
@@ -26,7 +26,7 @@ const UNDELIVERED_MAX = 1_000;
 
 /** All machines share one member keys file, as if an operator had copied it. */
 const memberKeysFile = enlist(dataDir, dirname(dirname(dataDir)));
-const say = (line: object): boolean => process.stdout.write(`${JSON.stringify(line)}\n`);
+const print = (line: object): boolean => process.stdout.write(`${JSON.stringify(line)}\n`);
 const startedMs = nowMs();
 const started = await startNode({
   dataDir,
@@ -34,22 +34,22 @@ const started = await startNode({
   warmHosts: 0,
   log: { level: 'info', format: 'json' },
   cluster: { name: cluster, natsUrl, directHost, memberKeysFile },
-  onPhase: ({ name }) => say({ phase: name, atMs: nowMs() }),
+  onPhase: ({ name }) => print({ phase: name, atMs: nowMs() }),
 });
 if (!started.ok) {
-  say({ failed: started.error.message });
+  print({ failed: started.error.message });
   process.exit(1);
 }
 const node = started.value;
 const { system } = node;
-const ledger = new Ledger();
+const deliveries = new DeliveryLog();
 const courier = defineActor({
   kind: 'courier',
   initial: () => undefined,
   receive: {
     number: (_state, { from, n, sentMs }: { from: string; n: number; sentMs: number }) =>
-      ledger.took(from, n, sentMs),
-    work: (_state, { from, n }: { from: string; n: number }) => ledger.worked(from, n),
+      deliveries.took(from, n, sentMs),
+    work: (_state, { from, n }: { from: string; n: number }) => deliveries.worked(from, n),
   },
 });
 system.spawn(courier, undefined, { name: 'courier' });
@@ -113,11 +113,11 @@ async function report(): Promise<MachineReport> {
     sent: Object.fromEntries(
       [...sending].map(([peer, { ref: _, ...counts }]) => [peer, structuredClone(counts)]),
     ),
-    received: ledger.report(),
+    received: deliveries.report(),
   };
 }
 
-async function carryOut(command: Command): Promise<unknown> {
+async function execute(command: Command): Promise<unknown> {
   switch (command.do) {
     case 'report':
       return report();
@@ -133,9 +133,9 @@ async function carryOut(command: Command): Promise<unknown> {
       isSending = false;
       return {};
     case 'heard-since':
-      return ledger.heardSince(command.sinceMs, command.peers);
+      return deliveries.heardSince(command.sinceMs, command.peers);
     case 'has-run':
-      return command.numbers.filter((n) => ledger.hasWorked(command.from, n)).length;
+      return command.numbers.filter((n) => deliveries.hasWorked(command.from, n)).length;
     case 'load':
       load ??= await Load.start(node, natsUrl);
       load.isOn = command.isOn;
@@ -152,10 +152,10 @@ async function carryOut(command: Command): Promise<unknown> {
   }
 }
 
-say({ ready: node.id, startedMs, atMs: nowMs() });
+print({ ready: node.id, startedMs, atMs: nowMs() });
 const input = createInterface(process.stdin);
 input.on('line', (line) => {
   const command = JSON.parse(line) as Command;
-  void carryOut(command).then((answer) => say({ id: command.id, answer }));
+  void execute(command).then((answer) => print({ id: command.id, answer }));
 });
 input.on('close', () => process.exit(0));

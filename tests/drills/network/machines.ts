@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import type { MachineReport, Wish } from './commands.ts';
+import type { MachineReport, Request } from './commands.ts';
 import { nowMs, until } from './now.ts';
 import { type MachineName, RELAY, RENDEZVOUS, type Topology } from './topology.ts';
 
@@ -34,7 +34,7 @@ export interface Machine {
   readonly view: () => ReadonlyMap<string, string>;
   /** The node's other log lines. */
   readonly warnings: readonly string[];
-  readonly say: <T = unknown>(wish: Wish) => Promise<T>;
+  readonly say: <T = unknown>(request: Request) => Promise<T>;
   readonly report: () => Promise<MachineReport>;
   readonly end: () => Promise<void>;
 }
@@ -101,7 +101,7 @@ export async function startRelays(
   };
 }
 
-let lives = 0;
+let starts = 0;
 
 /** Starts a node with a new data directory. `times.readyMs` is set once it is ready. */
 export function startMachine(
@@ -109,7 +109,7 @@ export function startMachine(
   name: MachineName,
   { cluster, at = RENDEZVOUS }: { cluster: string; at?: { host: string; port: number } },
 ): Machine {
-  const data = join(network.folder, name, `data-${++lives}`);
+  const data = join(network.folder, name, `data-${++starts}`);
   const url = `nats://${at.host}:${at.port}`;
   const command = [...NODE, MACHINE, url, network.addressOf(name), data, cluster];
   const times = { startedMs: nowMs(), joinedMs: 0, readyMs: 0 };
@@ -144,14 +144,14 @@ export function startMachine(
     failed ??= `${name} exited with code ${code}`;
   });
 
-  const say = <T>(wish: Wish): Promise<T> =>
+  const say = <T>(request: Request): Promise<T> =>
     new Promise((resolve, reject) => {
       const commandId = ++asked;
       const timer = setTimeout(
         () =>
           reject(
             new Error(
-              `${name} did not answer ${wish.do}: ${failed ?? 'the process is still running'}`,
+              `${name} did not answer ${request.do}: ${failed ?? 'the process is still running'}`,
             ),
           ),
         ANSWER_MS,
@@ -160,7 +160,7 @@ export function startMachine(
         clearTimeout(timer);
         resolve(answer);
       });
-      child.stdin?.write(`${JSON.stringify({ id: commandId, ...wish })}\n`);
+      child.stdin?.write(`${JSON.stringify({ id: commandId, ...request })}\n`);
     });
   return {
     name,

@@ -3,7 +3,7 @@ import os from 'node:os';
 import type { CheckContext } from './check.ts';
 import { type Finding, tableOf } from './finding.ts';
 import { endAll, startRendezvous } from './machines.ts';
-import { Topology, whyNot } from './topology.ts';
+import { Topology, unavailableReason } from './topology.ts';
 
 export interface Rendezvous {
   readonly kill: () => Promise<void>;
@@ -22,7 +22,7 @@ export async function onNetwork(
   { isJson, ...options }: Options,
   checks: readonly (readonly [name: string, check: Check])[],
 ): Promise<never> {
-  const refusal = whyNot();
+  const refusal = unavailableReason();
   if (refusal !== undefined) {
     progress(refusal);
     process.exit(EXIT.cannotRun);

@@ -5,7 +5,7 @@
 
 import type { CheckContext } from './check.ts';
 import type { Audit, LoadReport, MachineReport } from './commands.ts';
-import { begin, judgeDelivery, othersOf } from './exchange.ts';
+import { checkDelivery, othersOf, startExchange } from './exchange.ts';
 import { findings, percentileOf } from './finding.ts';
 import { allSeeAll, lastSeenMs, type Machine, startMachines } from './machines.ts';
 import { nowMs, sleep, until } from './now.ts';
@@ -14,7 +14,7 @@ import { MACHINES } from './topology.ts';
 const BEFORE_MS = 5_000;
 const AFTER_MS = 5_000;
 const STEADY_MS = 10_000;
-const TRUTH_MS = 5_000;
+const DETECTION_MS = 5_000;
 const WAIT_MS = 60_000;
 
 export interface OutageContext extends CheckContext {
@@ -30,7 +30,7 @@ export async function outage(context: OutageContext): Promise<void> {
   const machines = await startMachines(network, MACHINES, { cluster: 'outage' });
   await until('all nodes see each other', () => allSeeAll(machines));
   await Promise.all(machines.map((machine) => machine.say({ do: 'load', isOn: true })));
-  await begin(machines);
+  await startExchange(machines);
   await sleep(BEFORE_MS);
   const before = await Promise.all(machines.map(loadOf));
 
@@ -46,7 +46,7 @@ export async function outage(context: OutageContext): Promise<void> {
     'every node reports that it is disconnected after',
     nowMs() - killedMs,
     'ms',
-    TRUTH_MS,
+    DETECTION_MS,
   );
   await sleep(Math.max(0, outageMs - (nowMs() - killedMs) - 1_000));
   const during = await Promise.all(machines.map(loadOf));
@@ -56,7 +56,7 @@ export async function outage(context: OutageContext): Promise<void> {
     !inOutage.some(({ isConnected }) => isConnected),
     'checked at the end of the outage',
   );
-  sayDuring(machines, { before, during, inOutage, outageMs });
+  reportOutage(machines, { before, during, inOutage, outageMs });
 
   const backMs = nowMs();
   await context.restart();
@@ -90,11 +90,11 @@ export async function outage(context: OutageContext): Promise<void> {
   await sleep(AFTER_MS);
 
   await Promise.all(machines.map((machine) => machine.say({ do: 'load', isOn: false })));
-  await judgeDelivery(machines, rows, { mayLose: linksLost(machines) });
-  await judgeDurable(machines);
+  await checkDelivery(machines, rows, { mayLose: linksLost(machines) });
+  await checkDurability(machines);
   for (const machine of machines) await machine.end();
 
-  function sayDuring(
+  function reportOutage(
     all: readonly Machine[],
     found: {
       before: readonly LoadReport[];
@@ -119,12 +119,12 @@ export async function outage(context: OutageContext): Promise<void> {
       0,
     );
     for (const [at, { links }] of found.inOutage.entries()) {
-      const ways = links.map(({ path }) => path).join(', ');
-      progress(`links of ${all[at]?.name} at the end of the outage: ${ways || 'none'}`);
+      const paths = links.map(({ path }) => path).join(', ');
+      progress(`links of ${all[at]?.name} at the end of the outage: ${paths || 'none'}`);
     }
   }
 
-  async function judgeDurable(all: readonly Machine[]): Promise<void> {
+  async function checkDurability(all: readonly Machine[]): Promise<void> {
     const sums = { runs: 0, written: 0, refusedWrites: 0, unknownWrites: 0 };
     const audits = { lostRuns: 0, repeatedRuns: 0, lostWrites: 0, ghostWrites: 0 };
     for (const machine of all) {

@@ -73,11 +73,11 @@ export async function partition({ network, report, progress }: CheckContext): Pr
     network.cut(cable, direction);
     await sleep(lengthMs);
     network.heal(cable);
-    const mendedMs = nowMs();
+    const restoredMs = nowMs();
     // A death declared at the last moment may be logged after the link is restored.
     await sleep(1_000);
     await until('all nodes see each other', () => allSeeAll(machines), 60_000);
-    const healedMs = Math.max(0, lastSeenMs(machines) - mendedMs);
+    const healedMs = Math.max(0, lastSeenMs(machines) - restoredMs);
     const nameOf = (node: string) => machines.find(({ id }) => id() === node)?.name ?? node;
     const news = machines.flatMap(({ name, seen }) =>
       seen

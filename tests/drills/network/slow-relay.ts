@@ -9,7 +9,7 @@ import { connect, createServer, type Socket } from 'node:net';
 const [, , host = '', port = '', targetHost = '', targetPort = '', delay = ''] = process.argv;
 const delayMs = Number(delay);
 
-function pour(from: Socket, to: Socket): void {
+function forward(from: Socket, to: Socket): void {
   from.setNoDelay(true);
   from.on('data', (bytes) => setTimeout(() => to.write(bytes), delayMs));
   from.on('end', () => setTimeout(() => to.end(), delayMs));
@@ -20,8 +20,8 @@ function pour(from: Socket, to: Socket): void {
 
 createServer((near) => {
   const far = connect(Number(targetPort), targetHost);
-  pour(near, far);
-  pour(far, near);
+  forward(near, far);
+  forward(far, near);
 }).listen(Number(port), host, () => process.stdout.write('{"ready":"relay"}\n'));
 process.stdin.resume();
 process.stdin.on('close', () => process.exit(0));

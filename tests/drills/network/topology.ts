@@ -40,7 +40,7 @@ function call(file: string, args: readonly string[], input?: string): string {
 }
 
 /** @returns the reason why the network cannot be created here, if any */
-export function whyNot(): string | undefined {
+export function unavailableReason(): string | undefined {
   if (process.getuid?.() !== 0) return 'this drill creates network namespaces and must run as root';
   const missing = (['ip', 'nft', 'nats-server'] as const).filter(
     (program) => spawnSync(program, ['--version']).error !== undefined,
