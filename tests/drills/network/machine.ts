@@ -13,7 +13,7 @@ import { type ActorRef, defineActor } from '../../../kernel/index.ts';
 import { startNode } from '../../../start.ts';
 import { enlist } from '../../support/enlist.ts';
 import type { Command, MachineReport } from './commands.ts';
-import { DeliveryLog } from './ledger.ts';
+import { DeliveryLog } from './delivery-log.ts';
 import { Load } from './load.ts';
 import { nowMs } from './now.ts';
 
