@@ -28,6 +28,7 @@ import { CallInputs } from '../history/recording.ts';
 import type { RunIndex } from '../history/run-index.ts';
 import type { RunState, RunSummary } from '../history/run-summary.ts';
 import { acceptedInput, mergeInput } from '../plan/plan-file.ts';
+import { nameIn } from '../plan/remote-steps.ts';
 import { pendingCompensation } from './compensation.ts';
 import type { NodeRuns } from './node-runs.ts';
 import { findSkills, type PrepareParts, planOf, prepare } from './prepare-run.ts';
@@ -323,7 +324,7 @@ export class RunController implements RunControl {
       .flatMap((step) => [step, ...toolsOf(step)])
       .flatMap(({ skill, input }) => {
         const given = Object(input === '${input}' ? all : input) as { readonly name?: unknown };
-        return skill === 'signal' ? [given.name] : [];
+        return nameIn(skill) === 'signal' ? [given.name] : [];
       });
     // A name that contains a reference is only known when its step starts.
     const isOpen = names.some((each) => typeof each !== 'string' || each.includes('${'));
