@@ -474,7 +474,7 @@ export const ERROR_TABLE = {
     'retryable',
   )<{ skill: string; reason: string }>(
     (d) => `no other node can run ${d.skill}: ${d.reason}`,
-    'Check `skein status`: another node must be ready, have the skill, and match the step’s labels. `skein audit --denied` shows nodes that are excluded by stakes, limits or disputes.',
+    'Check `skein status`: another node must be ready, have the skill, and match the step’s labels. `skein audit --denied` shows nodes that are excluded by stakes, limits or disputes. Built-in skills can differ between releases: upgrade every node, and continue a run of the old release with `skein runs retry ID --new-skills`.',
   ),
   DELEGATION_UNKNOWN: runError<{ skill: string; node: string; reason: string }>(
     (d) =>

@@ -122,7 +122,7 @@ async function tryNodes(
     if (node === system.node) return context.here();
     if (++asked > NODES_MAX) continue;
     if (!(await peers.holds(node, task.skill))) {
-      why.push(`${node} does not have the skill`);
+      why.push(peers.whyNotHeld(node, task.skill));
       continue;
     }
     // A call that has already drawn one wrong result may draw another, so the next is always

@@ -40,6 +40,15 @@ export class PeerSkills {
     return current?.skills.has(skillKey(skill)) ?? false;
   }
 
+  /** Explains why `holds` has just returned false. */
+  whyNotHeld(node: NodeId, { name, version }: SkillName): string {
+    const prefix = skillKey({ name, version, contentHash: '' });
+    const held = [...(this.#known.get(node)?.skills ?? [])];
+    return held.some((key) => key.startsWith(prefix))
+      ? `${node} has ${name}@${version} with different content`
+      : `${node} does not have the skill`;
+  }
+
   /**
    * Finds a skill on another node. The package has no source, because it is executed there. Fails
    * with SKILL_NOT_FOUND.

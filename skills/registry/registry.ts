@@ -14,6 +14,7 @@ import {
   type SkillPackage,
   success,
 } from '../../contracts/index.ts';
+import { BUILT_IN_HASHES, isBuiltInHash } from '../built-in-hashes.ts';
 import type { SignedPackage } from '../packages/package-file.ts';
 import { folderIdOf, loadSkillPackage, packageOf } from '../packages/skill-package.ts';
 import { type TrustedSigner, validSignersOf, verifySignatures } from '../signing/index.ts';
@@ -309,7 +310,8 @@ export class SkillRegistry {
       return failure('PACKAGE_TAMPERED', { package: skill.manifest.name, reason });
     }
     const entry = this.#stored.get(skill.contentHash);
-    if (entry?.isBuiltIn) return undefined;
+    // A run that an earlier release started brings that release's built-in skills with it.
+    if (entry?.isBuiltIn || isBuiltInHash(skill.contentHash)) return undefined;
     const signed = entry && signedOf(entry);
     if (skill.manifest.sandbox === false)
       return this.#checkUnsandboxed(skill, signed, entry?.place);
@@ -379,12 +381,21 @@ export class SkillRegistry {
     return skill ? success(skill) : failure('LINEAGE_BROKEN', { skill: name, reason });
   }
 
-  /** Returns exactly the promoted package, unless it is missing or yanked. */
+  /**
+   * Returns exactly the promoted package, unless it is missing or yanked. A built-in skill that was
+   * promoted under an earlier release resolves to this release's package of the same version.
+   */
   offered({ name, version, contentHash }: Promotion): SkillPackage | undefined {
-    const { skill } = this.#stored.get(contentHash) ?? {};
-    return skill && idOf(skill) === `${name}@${version}` && !this.#yanked(skill)
-      ? skill
-      : undefined;
+    const id = `${name}@${version}`;
+    const { skill } = this.#stored.get(contentHash) ?? this.#currentBuiltIn(id, contentHash) ?? {};
+    return skill && idOf(skill) === id && !this.#yanked(skill) ? skill : undefined;
+  }
+
+  #currentBuiltIn(id: string, earlierHash: string): StoredSkill | undefined {
+    if (!BUILT_IN_HASHES[id]?.includes(earlierHash)) return undefined;
+    return [...this.#stored.values()].find(
+      ({ skill, isBuiltIn }) => isBuiltIn && idOf(skill) === id,
+    );
   }
 
   list(): readonly SkillPackage[] {
@@ -398,8 +409,10 @@ export class SkillRegistry {
       const signed = entry && signedOf(entry);
       const verdict = signed && this.verify(signed);
       const lineage = this.lineages?.of(name);
+      const promoted = lineage?.ok ? lineage.value.at(-1)?.said : undefined;
       const isPromoted =
-        lineage?.ok && lineage.value.at(-1)?.said.contentHash === skill.contentHash;
+        promoted !== undefined &&
+        (this.offered(promoted) ?? promoted).contentHash === skill.contentHash;
       return {
         ...(isPromoted ? { isPromoted } : {}),
         name,

@@ -28,17 +28,23 @@ function temporaryFolder(): string {
   return folder;
 }
 
-/** The copy is removed when the test has finished. */
-export function unpack(format: number, kind: 'node' | 'group'): Fixture {
-  const name = join(FIXTURES, `format-${format}-${kind}`);
+/** Returns a folder with the archive's files. It is removed when the test has finished. */
+export function unzip(archive: string): string {
   const folder = temporaryFolder();
-  for (const [path, bytes] of Object.entries(unzipSync(fs.readFileSync(`${name}.zip`)))) {
+  for (const [path, bytes] of Object.entries(unzipSync(fs.readFileSync(archive)))) {
     const target = join(folder, path);
     fs.mkdirSync(path.endsWith('/') ? target : dirname(target), { recursive: true, mode: 0o700 });
     // Each start writes this file again, and would reuse the port in it, which another test may have.
     if (path.endsWith('/') || path.endsWith('nats-server.conf')) continue;
     fs.writeFileSync(target, bytes, { mode: 0o600 });
   }
+  return folder;
+}
+
+/** The copy is removed when the test has finished. */
+export function unpack(format: number, kind: 'node' | 'group'): Fixture {
+  const name = join(FIXTURES, `format-${format}-${kind}`);
+  const folder = unzip(`${name}.zip`);
   const expected = JSON.parse(fs.readFileSync(`${name}.json`, 'utf8'));
   return { format, folder, dataDir: join(folder, 'data'), expected };
 }

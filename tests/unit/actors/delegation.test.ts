@@ -7,6 +7,7 @@ import type { MemberReport } from '../../../cluster/index.ts';
 import { type Json, LIMITS, type NodeId } from '../../../contracts/index.ts';
 import { DEFAULT_RESOURCES } from '../../../contracts/schemas.ts';
 import type { ActorRef } from '../../../kernel/index.ts';
+import { packageOf } from '../../../skills/index.ts';
 import { settled } from '../../../testing.ts';
 import { delegationHarness, only } from '../../support/delegation-harness.ts';
 
@@ -82,6 +83,21 @@ describe('a skill call', () => {
     expect(skill.source).toBe('');
     const done = await outcome(harness, harness.call('n-1', 'add', { skill, input: 4 }));
     expect(done).toEqual({ value: 5, thread: 'n-2/main' });
+  });
+
+  it('is not sent to a node that has the same version with different content', async () => {
+    const harness = await delegationHarness({ add: { body: add, on: ['n-1', 'n-2'] } });
+    const { system } = harness.cluster.node('n-3');
+    const found = system.ask(harness.node('n-3').delegator, 'find', 'add');
+    const answer = await settled(harness.cluster, found, { withinMs: 5_000 });
+    if (answer.kind !== 'answered' || !answer.value.ok) throw new Error('not found');
+    const skill = packageOf(answer.value.value.manifest, 'source of another release');
+    const asked = harness.call('n-1', 'add', { skill, input: 1, place: { elsewhere: true } });
+    const refused = JSON.stringify(await settled(harness.cluster, asked, { withinMs: 60_000 }));
+    expect(refused).toContain('DELEGATION_FAILED');
+    expect(refused).toContain('n-2 has add@1.0.0 with different content');
+    expect(refused).toContain('n-3 does not have the skill');
+    expect(await countsOf(harness, 'n-1')).toMatchObject({ offered: 0 });
   });
 
   it('goes to a node with capacity when its own is busy', async () => {
