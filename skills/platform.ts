@@ -4,8 +4,9 @@
  * so unused APIs cost nothing and other code cannot reach them. An npm package that imports a Node
  * I/O module gets a placeholder whose functions throw.
  *
- * The injected code is part of each skill's bundle, so changing it, even in an error message,
- * changes the content hash of the skills that use it.
+ * The code in `platform/` is bundled into users' skills. Any change to its code or strings, even an
+ * error message, changes their content hashes, and adding an unchanged skill again under the same
+ * version then fails with VERSION_REFUSED. Only its comments are safe to edit.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';

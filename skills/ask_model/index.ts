@@ -4,26 +4,26 @@ type Answer = CompletionResponse & { value?: unknown };
 
 interface Input {
   model: string;
-  /** Are asked in its place, one after the other, when it does not answer. */
+  /** Fallback models, tried in order if the previous model's service fails. */
   otherwise?: string[];
   prompt?: string;
   messages?: ModelMessage[];
-  /** The answer is to be JSON that fits it, and is given as `value`. */
+  /** The JSON Schema that the answer must match. The parsed answer is returned as `value`. */
   schema?: Schema;
   maxTokens?: number;
   temperature?: number;
   stream?: boolean;
-  /** For each model that is asked. */
+  /** The timeout for each model. */
   timeoutMs?: number;
-  /** What the model may ask for: a step with `tools` does it, and gives the rest. */
+  /** The tools that the model may call. A step with `tools` sets this and the fields below. */
   tools?: { name: string; description: string; input: object }[];
   turns?: { said: Answer; gave: unknown[] }[];
   turnsLeft?: number;
-  /** False: it knows the tools, and is to answer without them. */
+  /** If false, the model sees the tools but must answer without calling them. */
   mayCall?: boolean;
 }
 
-/** As much of JSON Schema as is read here. */
+/** The supported subset of JSON Schema. */
 interface Schema {
   type?: string | string[];
   enum?: unknown[];
@@ -42,15 +42,15 @@ interface Schema {
   pattern?: string;
 }
 
-/** Of a run, for one turn. */
+/** The most tool calls that a run executes in one round. */
 const CALLS_MAX = 32;
-/** How often a model is told what was wrong with its answer. */
+/** How many times the model is asked to correct an invalid answer. */
 const REPAIRS = 2;
-/** Of what one call of a tool gave, and of all of them as a model is told of them. */
+/** Limits on the tool results sent to the model: each result, and all of them together. */
 const RESULT_CHARACTERS = 40_000;
 const RESULTS_BYTES = 600_000;
 
-/** One answer that can be used, with what it took. */
+/** Returns a valid answer, with the token usage of all requests made for it. */
 export default async function askModel(
   { model, otherwise = [], ...input }: Input,
   ctx: ContextOf<'llm'>,
@@ -73,7 +73,7 @@ export default async function askModel(
     let answering = ask(model);
     for (const next of otherwise)
       answering = answering.catch((thrown: { code?: string }) => {
-        // A budget that is spent, or a model that nobody granted, is no reason to ask another.
+        // Only a service failure falls back. An exhausted budget or a missing grant does not.
         if (thrown.code?.startsWith('SERVICE_')) return ask(next);
         throw thrown;
       });
@@ -85,14 +85,14 @@ export default async function askModel(
       return { ...answer, ...(schema && !answer.calls ? { value } : {}), usage };
     if (answer.finishReason === 'length')
       throw new Error(
-        `the answer was cut off after ${answer.usage.outputTokens} tokens: give it more maxTokens`,
+        `the answer was cut off after ${answer.usage.outputTokens} tokens: increase maxTokens`,
       );
     if (repairs === REPAIRS) {
-      // Its run says that there are no more turns.
+      // The run itself reports that no tool-call rounds are left.
       if (turnsLeft === 0 && answer.calls) return { ...answer, usage };
       const said = answer.text ? `: ${answer.text.slice(0, 500)}` : '';
-      // Another time it may say something else.
-      throw Object.assign(new Error(`the answer cannot be used: ${fault}${said}`), {
+      // The model may answer differently on a retry.
+      throw Object.assign(new Error(`the model's answer is invalid: ${fault}${said}`), {
         retryable: true,
       });
     }
@@ -108,18 +108,20 @@ const KEYWORDS =
 
 const TYPES = ['object', 'array', 'string', 'number', 'integer', 'boolean', 'null'];
 
-/** @throws for what would be passed over, or no answer could fit */
+/** Throws if the schema has a keyword that would be ignored, or if no answer could match it. */
 function requireKnown(schema: Schema): void {
   const unknown = Object.keys(schema).find((name) => !KEYWORDS.includes(name));
   if (unknown !== undefined)
-    throw new TypeError(`schema: ${unknown} is not one of ${KEYWORDS.join(', ')}`);
+    throw new TypeError(
+      `schema: the keyword ${unknown} is not supported; use ${KEYWORDS.join(', ')}`,
+    );
   const { properties = {}, items, anyOf = [], additionalProperties: others, pattern } = schema;
   const type = [schema.type ?? []].flat().find((each) => !TYPES.includes(each));
   if (type !== undefined)
-    throw new TypeError(`schema: ${type} is no type, but ${TYPES.join(', ')}`);
+    throw new TypeError(`schema: the type ${type} is unknown; use one of ${TYPES.join(', ')}`);
   const absent = schema.required?.find((name) => !Object.hasOwn(properties, name));
   if (others === false && absent !== undefined)
-    throw new TypeError(`schema: ${absent} is required, and is not among its properties`);
+    throw new TypeError(`schema: ${absent} is required, but is not listed in properties`);
   if (pattern !== undefined) new RegExp(pattern, 'u');
   for (const part of [...Object.values(properties), ...anyOf, items, others])
     if (typeof part === 'object') requireKnown(part);
@@ -131,13 +133,13 @@ const LAST_TURN =
 const wish = (schema: Schema): string =>
   `Your answer is read by a program: it is JSON, without any other text, that fits this schema: ${JSON.stringify(schema)}`;
 
-/** What was said and done, as the model is reminded of it: the newest results whole, the oldest cut first. */
+/** Turns earlier tool-call rounds into messages. The oldest results are truncated first. */
 function conversation(turns: { said: Answer; gave: unknown[] }[]): ModelMessage[] {
   let left = RESULTS_BYTES;
   const used = new Set<string>();
   const messages: ModelMessage[][] = [];
   for (const { said, gave } of turns.toReversed()) {
-    // Some providers count anew in each turn, and some take no ID twice.
+    // Some providers reuse call IDs in each round, and others reject duplicate IDs.
     const calls = (said.calls ?? []).map((call) => {
       let { id } = call;
       while (used.has(id)) id = `${id}_`;
@@ -163,7 +165,7 @@ function textOf(result: unknown, characters: number): string {
     : `${text.slice(0, characters)}\n(and ${more} characters more, which are left out)`;
 }
 
-/** As it goes to the node, at most. */
+/** Returns an upper bound on the size of the text in the request to the node. */
 const bytesOf = (text: string): number =>
   JSON.stringify(text).length + 2 * (text.match(/[^ -~]/g)?.length ?? 0);
 
@@ -181,7 +183,7 @@ function read(
     if (input === undefined) return { fault: `what it gives ${tool} is no JSON` };
   }
   if (calls || !schema) return {};
-  // Many say something before and after it.
+  // Many models put prose before and after the JSON.
   const fenced = /```\w*\n([\s\S]*?)\n```/.exec(text)?.[1];
   for (const part of [text, fenced ?? '', text.slice(text.indexOf('{'), text.lastIndexOf('}') + 1)])
     try {
@@ -189,12 +191,12 @@ function read(
       const fault = misfit(value, schema, '');
       return fault === undefined ? { value } : { fault };
     } catch {
-      // Then the next.
+      // Try the next candidate.
     }
   return { fault: 'it is no JSON' };
 }
 
-/** What is wrong first, and where; undefined: nothing. */
+/** Describes the first schema violation for the model, or returns undefined if there is none. */
 function misfit(value: unknown, schema: Schema, at: string): string | undefined {
   const place = at || 'the whole';
   const type = typeOf(value);

@@ -43,7 +43,7 @@ export default async function parseFile({ name, data = '', text, page }: Input):
     }
     if (kind === 'docx') return { name, kind, text: await docx(bytes ?? noBytes(kind)) };
   } catch (thrown) {
-    const { message = 'nobody knows why' } = Object(thrown) as { message?: string };
+    const { message = 'unknown error' } = Object(thrown) as { message?: string };
     // The call hit its memory limit, which is not an error in the file.
     if (message.includes('allocation failed'))
       throw new RangeError('Array buffer allocation failed');
@@ -66,7 +66,10 @@ async function tableOf(text: string): Promise<Pick<Parsed, 'rows' | 'lacks'>> {
     // In a file with decimal commas, 1.234 is ambiguous: the dot may separate thousands.
     const isDoubtful = delimiter !== ',' && /(?:^|[;\t])-?\d[\d.]*,\d+(?:[;\t\r]|$)/m.test(text);
     const rows: { [column: string]: string | number }[] = parse(text, {
-      ...{ bom: true, delimiter, relax_column_count_less: true, columns: namesOf },
+      bom: true,
+      delimiter,
+      relax_column_count_less: true,
+      columns: namesOf,
     });
     const columns = Object.keys(rows.reduce((all, row) => Object.assign(all, row), {}));
     for (const column of columns) countIn(rows, column, isDoubtful);
@@ -131,7 +134,7 @@ const bytesOf = (data: string): Uint8Array => {
 };
 
 const noBytes = (kind: string): never => {
-  throw new TypeError(`a ${kind} is no text: it comes as base64 in data`);
+  throw new TypeError(`a ${kind} file is binary: pass it as base64 in data, not in text`);
 };
 
 /**
@@ -160,9 +163,13 @@ function kindOf(name: string, bytes?: Uint8Array): Parsed['kind'] {
   const isText = !bytes?.includes(0) || isWide(bytes);
   if (kind && isText) return kind;
   if (/^(pdf|docx|png|jpe?g|webp|gif|tiff?|bmp)$/.test(ending))
-    throw new TypeError(`${name} is no ${ending}, whatever its name`);
+    throw new TypeError(
+      `${name} has the extension .${ending}, but its content is not in that format`,
+    );
   if (!isText)
-    throw new TypeError(`${name} is neither a picture nor pdf, docx, html, csv, md or text`);
+    throw new TypeError(
+      `${name} has an unsupported format: expected an image, pdf, docx, html, csv, md or plain text`,
+    );
   return 'txt';
 }
 
@@ -188,7 +195,8 @@ const SCANNED_MAX = 10;
 async function pdf(bytes: Uint8Array, first = 1): Promise<Omit<Parsed, 'name' | 'kind'>> {
   const { extractText, getDocumentProxy } = await import('unpdf');
   const source = await getDocumentProxy(bytes, {
-    ...{ isOffscreenCanvasSupported: false, isImageDecoderSupported: false },
+    isOffscreenCanvasSupported: false,
+    isImageDecoderSupported: false,
   });
   const { text: written } = await extractText(source, { mergePages: false });
   const pages: string[] = [];
@@ -210,7 +218,8 @@ async function pdf(bytes: Uint8Array, first = 1): Promise<Omit<Parsed, 'name' | 
   const next = first + pages.length;
   const confidence = Math.round(sum(sure) / sure.length);
   return {
-    ...{ text: pages.join('\n\n'), pages },
+    text: pages.join('\n\n'),
+    pages,
     ...(sure.length > 0 ? { confidence, ...hardToRead(confidence) } : {}),
     ...(next <= written.length
       ? { lacks: `pages ${next} to ${written.length}: go on with { "page": ${next} }` }

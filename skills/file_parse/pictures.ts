@@ -33,7 +33,8 @@ const unpacked = (packed: string): Uint8Array =>
 
 export async function openReader(): Promise<Reader> {
   const { FS, TessBaseAPI } = await startTesseract({
-    ...{ print: () => {}, printErr: () => {} },
+    print: () => {},
+    printErr: () => {},
     instantiateWasm: (imports, done) => {
       const instance = new WebAssembly.Instance(new WebAssembly.Module(unpacked(program)), imports);
       done(instance);
@@ -46,7 +47,9 @@ export async function openReader(): Promise<Reader> {
   const read = (picture: Uint8Array, orientation: number): Words => {
     FS.writeFile('/input', picture);
     if (api.SetImageFile(orientation, 0) !== 0)
-      throw new Error('it is damaged, too large, or none of png, jpg, webp, gif, tiff and bmp');
+      throw new Error(
+        'the image is corrupt, too large, or not a png, jpg, webp, gif, tiff or bmp file',
+      );
     api.Recognize(null);
     return { text: api.GetUTF8Text().trim(), confidence: api.MeanTextConf() };
   };
@@ -54,7 +57,9 @@ export async function openReader(): Promise<Reader> {
     picture: (bytes) => {
       const megapixels = Math.ceil(megapixelsOf(bytes));
       if (megapixels > MEGAPIXELS_MAX)
-        throw new Error(`it has ${megapixels} megapixels, and ${MEGAPIXELS_MAX} are the most`);
+        throw new Error(
+          `the image has ${megapixels} megapixels, and the limit is ${MEGAPIXELS_MAX}`,
+        );
       return read(bytes, orientationOf(bytes));
     },
     page: async (pdf, at) => {

@@ -5,7 +5,7 @@ interface Input {
   ids: string[];
 }
 
-/** For good. Gives how many there were. */
+/** Deletes facts permanently, and returns how many existed. */
 export default async function forget(input: Input, ctx: ContextOf<'memory'>): Promise<number> {
   return ctx.memory.forget(input);
 }

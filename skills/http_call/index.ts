@@ -15,7 +15,9 @@ interface Output {
   body: unknown;
 }
 
-/** One request. The answer of a service that is unwell (429, 5xx) fails retryably, so that a plan can try again. */
+/**
+ * Makes one request. Status 429 or 5xx fails with a retryable error, so a step's `retry` applies.
+ */
 export default async function httpCall(input: Input, ctx: ContextOf<'http'>): Promise<Output> {
   const { json, ...request } = input;
   const headers = {

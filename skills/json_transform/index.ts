@@ -1,12 +1,12 @@
 type Json = null | boolean | number | string | Json[] | { [key: string]: Json };
 type Op = { [name: string]: Json };
 interface Input {
-  /** JSON, whatever it is. */
+  /** Any JSON value. */
   value: unknown;
   ops: unknown[];
 }
 
-/** Applies the operations in order: each takes what the one before gave. Same input, same bytes. */
+/** Applies the operations in order, each to the result of the previous one. It is deterministic. */
 export default function jsonTransform({ value, ops }: Input): Json {
   return (ops as Op[]).reduce((before, op, index) => apply(before, op, index), value as Json);
 }
@@ -16,7 +16,7 @@ function apply(value: Json, op: Op, index: number): Json {
   const operation = OPERATIONS[name];
   if (!operation)
     throw new TypeError(
-      `/ops/${index}: unknown operation ${name}; there are ${Object.keys(OPERATIONS).join(', ')}`,
+      `/ops/${index}: unknown operation ${name}; use one of ${Object.keys(OPERATIONS).join(', ')}`,
     );
   try {
     return operation(value, argument);
@@ -52,7 +52,10 @@ const OPERATIONS: { [name: string]: (value: Json, argument: Json) => Json } = {
   round: (value, digits) => Number(number(value).toFixed(number(digits))),
 };
 
-/** `a.b[0].c`; an empty path or null is the value itself. A missing part gives null. */
+/**
+ * Reads a path such as `a.b[0].c`, or null if it is missing. An empty or null path is the value
+ * itself.
+ */
 function at(value: Json, path: Json): Json {
   if (path === null || path === '') return value;
   let found: Json | undefined = value;
@@ -65,7 +68,7 @@ function at(value: Json, path: Json): Json {
   return found ?? null;
 }
 
-/** A template: strings that start with `$.` are paths into the item, the rest is taken as it is. */
+/** Fills a template. `$` is the item, `$.path` is a part of it, and everything else is literal. */
 function fill(template: Json, item: Json): Json {
   if (typeof template === 'string' && template.startsWith('$.')) return at(item, template.slice(2));
   if (template === '$') return item;
@@ -85,7 +88,7 @@ function holds(item: Json, test: Json): boolean {
 const each = (value: Json, change: (item: Json) => Json): Json =>
   Array.isArray(value) ? value.map(change) : change(value);
 
-/** In the order in which the groups first come. */
+/** Returns the groups in order of first appearance. */
 function group(items: Json[], how: Json): Json {
   const { by = null, sum } = (how ?? {}) as { [key: string]: Json };
   const groups = new Map<string, { group: Json; count: number; sum?: number }>();

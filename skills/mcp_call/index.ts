@@ -1,9 +1,9 @@
 import type { ContextOf } from 'skein/skill';
 
-/** Where a server of the Model Context Protocol is, by Streamable HTTP (https://modelcontextprotocol.io). */
+/** Calls a tool of an MCP server over Streamable HTTP (https://modelcontextprotocol.io). */
 interface Server {
   url: string;
-  /** Sent as `Authorization: Bearer`. */
+  /** The name of a secret that is sent as a bearer token. */
   secret?: string;
 }
 
@@ -31,7 +31,10 @@ interface Message {
 
 const VERSION = '2025-06-18';
 
-/** Calls one tool. What it says of itself is its output; of text alone `text` has it together. */
+/**
+ * Calls one tool. Returns its structured content if it has any. Otherwise returns its text parts
+ * joined as `text`, plus all parts as `content` if some are not text.
+ */
 export default async function callTool(
   { tool, arguments: given = {}, ...server }: Input,
   ctx: ContextOf<'http'>,
@@ -44,7 +47,7 @@ export default async function callTool(
   return parts.every(({ type }) => type === 'text') ? { text } : { text, content: parts };
 }
 
-/** Asks a server for one thing, in a session of its own. */
+/** Sends one request to a server, in a new session. */
 export async function ask(
   { url, secret }: Server,
   method: string,
@@ -58,13 +61,17 @@ export async function ask(
   };
   const post = async (message: object, more: object = {}) => {
     const response = await ctx.http.request({
-      ...{ url, method: 'POST', headers: { ...base, ...more }, failWhenUnwell: true },
-      ...{ body: JSON.stringify({ jsonrpc: '2.0', ...message }), timeoutMs: 60_000 },
+      url,
+      method: 'POST',
+      headers: { ...base, ...more },
+      failWhenUnwell: true,
+      body: JSON.stringify({ jsonrpc: '2.0', ...message }),
+      timeoutMs: 60_000,
     });
     if (response.status < 300) return response;
-    // What is for people to look at says nothing here.
+    // An HTML error page would only clutter the message.
     const said = response.body.startsWith('<') ? '' : `: ${response.body.slice(0, 300)}`;
-    throw new Error(`the server answered ${response.status}${said}`);
+    throw new Error(`the server responded with HTTP ${response.status}${said}`);
   };
   const clientInfo = { name: 'skein', version: '1' };
   const hello = { protocolVersion: VERSION, capabilities: {}, clientInfo };
@@ -77,7 +84,7 @@ export async function ask(
   };
   await post({ method: 'notifications/initialized' }, own);
   const answer = answerIn((await post({ id: 2, method, params }, own)).body, 2);
-  // Whether it ends the session at once or later is its own matter.
+  // Ending the session is best effort, because the server can also expire it.
   if (session !== undefined)
     await ctx.http
       .request({ url, method: 'DELETE', headers: { ...base, ...own } })
@@ -85,7 +92,11 @@ export async function ask(
   return answer;
 }
 
-/** Of JSON, or of server-sent events, among which there may be others. */
+/**
+ * Finds the response with this ID in a JSON body or among server-sent events.
+ * This does not use `eventsource-parser`: `skein skills import` copies this file into skill folders
+ * that have no npm dependencies, and a bundled copy would be unreadable.
+ */
 function answerIn(body: string, id: number): object {
   const texts = body.trimStart().startsWith('{')
     ? [body]
@@ -97,7 +108,7 @@ function answerIn(body: string, id: number): object {
       );
   const messages = texts.flatMap((text): Message[] => (text === '' ? [] : [JSON.parse(text)]));
   const found = messages.find((message) => message.id === id);
-  if (found?.error) throw new Error(`the server refused: ${found.error.message}`);
-  if (!found?.result) throw new Error('the server gave no answer');
+  if (found?.error) throw new Error(`the server returned an error: ${found.error.message}`);
+  if (!found?.result) throw new Error("the server's response has no result for the request");
   return found.result;
 }

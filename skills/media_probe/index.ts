@@ -33,8 +33,8 @@ export default async function probe(asked: { name: string; data: string }): Prom
     const seconds = Math.round((await input.computeDuration()) * 1_000) / 1_000;
     return { name, format, seconds, tracks };
   } catch (thrown) {
-    const { message = 'nobody knows why' } = Object(thrown) as { message?: string };
-    throw new Error(`${name} cannot be read as sound or film: ${message}`);
+    const { message = 'unknown error' } = Object(thrown) as { message?: string };
+    throw new Error(`${name} cannot be read as audio or video: ${message}`);
   }
 }
 

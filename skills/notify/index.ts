@@ -6,7 +6,10 @@ interface Input {
   text: string;
 }
 
-/** One note. In a plan with `retry` it is the outbox: what was recorded is sent, whatever becomes of its node. */
+/**
+ * Sends one notification. In a step with `retry` this acts as an outbox: once the step is recorded,
+ * the notification is sent even if its node fails.
+ */
 export default async function notify(input: Input, ctx: ContextOf<'notify'>): Promise<null> {
   return ctx.notify.send(input);
 }

@@ -7,7 +7,7 @@ interface Input {
   limit?: number;
 }
 
-/** What an agent remembers that matters for a goal. */
+/** Returns the facts in an agent's memory that are relevant to a goal. */
 export default async function recall(input: Input, ctx: ContextOf<'memory'>): Promise<Recalled> {
   return ctx.memory.recall(input);
 }

@@ -1,4 +1,4 @@
-/** A run does this itself: nothing is called for it. */
+/** The workflow engine implements this step itself, and never calls this function. */
 export default function sleep(): null {
-  throw new Error('sleep is a step of a plan, and nothing else');
+  throw new Error('sleep can only be used as a step of a plan');
 }

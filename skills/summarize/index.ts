@@ -10,10 +10,13 @@ interface Output {
 
 const sentencesIn = new Intl.Segmenter(undefined, { granularity: 'sentence' });
 const wordsIn = new Intl.Segmenter(undefined, { granularity: 'word' });
-/** Shorter ones hold a language together, and say little. */
+/** Shorter words are mostly stop words. */
 const WORD_LENGTH_MIN = 4;
 
-/** Each sentence counts by the words that the text comes back to (Luhn, 1958); what is long has no advantage by that alone. */
+/**
+ * Scores each sentence by the words that recur in the text (Luhn, 1958). Scores are normalised, so
+ * that length alone is no advantage.
+ */
 export default function summarize({ text, sentences: wanted = 3 }: Input): Output {
   const sentences = [...sentencesIn.segment(text)]
     .map(({ segment }) => segment.trim().replace(/\s+/g, ' '))
@@ -34,7 +37,10 @@ export default function summarize({ text, sentences: wanted = 3 }: Input): Outpu
   return { summary, sentences: sentences.length };
 }
 
-/** Of a script without small words each counts. */
+/**
+ * Returns the significant words. In scripts without letter case, such as Chinese, short words count
+ * too.
+ */
 function wordsOf(sentence: string): string[] {
   return [...wordsIn.segment(sentence)].flatMap(({ segment, isWordLike }) =>
     isWordLike && (segment.length >= WORD_LENGTH_MIN || /\p{Lo}/u.test(segment))

@@ -6,7 +6,7 @@ interface Input {
   dimensions?: number;
 }
 
-/** One vector for each text. */
+/** Returns one embedding for each text. */
 export default async function textEmbed(input: Input, ctx: ContextOf<'llm'>) {
   return ctx.llm.embed({ ...input, timeoutMs: 110_000 });
 }

@@ -11,11 +11,11 @@ interface Found {
   excerpt: string;
 }
 
-/** How much a word that comes again counts, and how much a long text is held back. */
+/** The BM25 parameters: term frequency saturation and length normalisation. */
 const [K, B] = [1.2, 0.75];
 const words = new Intl.Segmenter(undefined, { granularity: 'word' });
 
-/** Okapi BM25 (Robertson and Zaragoza, 2009) over words without case and accents. */
+/** Ranks by Okapi BM25 (Robertson and Zaragoza, 2009), ignoring case and accents. */
 export default function textSearch({
   texts,
   query,
@@ -23,7 +23,7 @@ export default function textSearch({
   excerptCharacters = 160,
 }: Input): Found[] {
   const wanted = new Set(wordsOf(query).map(({ word }) => word));
-  // A document that could not be read has none.
+  // A document that could not be parsed has no `text`.
   const counted = texts.map(({ name = '', id = name, text = '' }) => {
     const all = wordsOf(text);
     const counts = new Map<string, number>();
@@ -64,7 +64,7 @@ const plain = (word: string): string =>
     .replace(/\p{M}+/gu, '')
     .toLowerCase();
 
-/** So much of the text, around a place in it. */
+/** Returns an excerpt of this many characters around a position. */
 function excerptOf(text: string, at: number, characters: number): string {
   if (text.length <= characters) return text.trim();
   const from = Math.max(0, Math.min(at - Math.floor(characters / 4), text.length - characters));

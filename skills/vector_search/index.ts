@@ -3,16 +3,16 @@ import type { ContextOf } from 'skein/skill';
 interface Input {
   texts: { id?: string; name?: string; text?: string }[];
   query: string;
-  /** Default: the node's own, which needs no network and knows English. */
+  /** Default: the built-in English embedding model, which needs no network. */
   model?: string;
   limit?: number;
 }
 
 interface Found {
   id: string;
-  /** From 0 to 1. */
+  /** The similarity, from 0 to 1. */
   score: number;
-  /** The passage that is nearest to the query. */
+  /** The passage that is most similar to the query. */
   excerpt: string;
 }
 
@@ -20,7 +20,7 @@ const PASSAGE_CHARACTERS = 600;
 const PASSAGES_MAX = 1_000;
 const AT_ONCE = 100;
 
-/** Compares passages by what they mean: other words for the same are found, too. */
+/** Ranks texts by the embeddings of their passages, so synonyms match too. */
 export default async function vectorSearch(
   { texts, query, model = 'offline', limit = 10 }: Input,
   ctx: ContextOf<'llm'>,
@@ -30,7 +30,7 @@ export default async function vectorSearch(
   );
   if (passages.length > PASSAGES_MAX)
     throw new RangeError(
-      `the texts have ${passages.length} passages, and ${PASSAGES_MAX} are the most: an agent that remembers them finds them in 20,000`,
+      `the texts have ${passages.length} passages, and the limit is ${PASSAGES_MAX}: for up to 20,000, store them with remember and search them with recall`,
     );
   const vectorsOf = async (some: string[]): Promise<number[][]> =>
     (await ctx.llm.embed({ model, texts: some })).vectors;
@@ -49,7 +49,7 @@ export default async function vectorSearch(
     .slice(0, limit);
 }
 
-/** Sentences, as many together as have room. */
+/** Groups consecutive sentences into passages of at most `PASSAGE_CHARACTERS`. */
 function passagesOf(text: string): string[] {
   const passages: string[] = [];
   for (const part of text.split(/\n\s*\n|(?<=[.!?])\s+/)) {
@@ -61,7 +61,7 @@ function passagesOf(text: string): string[] {
   return passages.filter((passage) => passage !== '');
 }
 
-/** The cosine of what lies between two vectors. */
+/** Returns the cosine similarity of two vectors. */
 function likeness(one: number[], other: number[]): number {
   let [product, left, right] = [0, 0, 0];
   for (const [at, value] of one.entries()) {

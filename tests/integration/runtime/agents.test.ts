@@ -231,8 +231,8 @@ it.each(ADAPTERS)(
 );
 
 it.each([
-  ['format is not one of', { type: 'string', format: 'date' }],
-  ['nummber is no type', { properties: { price: { type: 'nummber' } } }],
+  ['the keyword format is not supported', { type: 'string', format: 'date' }],
+  ['the type nummber is unknown', { properties: { price: { type: 'nummber' } } }],
   ['prize is required, and is not', { required: ['prize'], additionalProperties: false }],
   ['Invalid regular expression', { properties: { day: { pattern: '(' } } }],
 ])('calls no model when the answer schema is invalid: %s', async (message, schema) => {
