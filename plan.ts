@@ -7,7 +7,9 @@ import type { Plan, Step } from './contracts/index.ts';
 
 /** The type of a skill: its default export, or `Handler` from its `skill-types.d.ts`. */
 type Work = (input: never, ctx: never) => unknown;
+/** The input type of a skill's handler. */
 type InputOf<W> = W extends (input: infer I, ...rest: never[]) => unknown ? I : never;
+/** The awaited output type of a skill's handler. */
 type OutputOf<W> = W extends (...args: never[]) => infer O ? Awaited<O> : never;
 
 declare const later: unique symbol;
@@ -67,6 +69,7 @@ export interface PlanParts<I> {
 export interface PlanTerms<I> extends Omit<Plan, 'plan' | 'input' | 'steps' | 'output'> {
   /** The default input. The caller's input overrides it. */
   readonly input?: I;
+  /** Declares the steps, and returns the plan's output. It runs once, when the plan is built. */
   readonly steps: (parts: PlanParts<I>) => unknown;
 }
 

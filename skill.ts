@@ -166,9 +166,13 @@ export interface Recalled {
 
 /** Writes structured lines to the node's log, with the run's correlation ID. */
 export interface SkillLog {
+  /** Logs at the `debug` level. */
   readonly debug: (message: string, fields?: object) => void;
+  /** Logs at the `info` level. */
   readonly info: (message: string, fields?: object) => void;
+  /** Logs at the `warn` level. */
   readonly warn: (message: string, fields?: object) => void;
+  /** Logs at the `error` level. */
   readonly error: (message: string, fields?: object) => void;
 }
 
@@ -410,6 +414,7 @@ export interface ActorsOf<Kinds extends Readonly<Record<string, ActorMessages>>>
     message: Type,
     ...body: BodyOf<Kinds[Kind][Type]['input']>
   ) => Promise<null>;
+  /** Sends a message and returns the actor's reply. */
   readonly ask: <Kind extends keyof Kinds & string, Type extends keyof Kinds[Kind] & string>(
     kind: Kind,
     key: string,

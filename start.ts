@@ -23,7 +23,10 @@ declare module './runtime/features/hooks.ts' {
  * const started = await startNode({ dataDir: '.skein' });
  * if (!started.ok) throw new Error(started.error.message);
  * const node = started.value;
- * const outcome = await node.execute({ target: { kind: 'skill', skill: 'hello' }, input: {} });
+ * const outcome = await node.execute({
+ *   target: { kind: 'skill', skill: 'hello' },
+ *   input: { name: 'Ada' },
+ * });
  * await node.close();
  */
 export const startNode = (options: NodeOptions, ports?: NodePorts): Promise<Result<SkeinNode>> =>

@@ -59,6 +59,7 @@ export type { ThreadMain, ThreadStart } from './thread-entry.ts';
 export { type RealThreadsOptions, realThreads } from './threads.ts';
 export { realClock, realRandom, realTimers };
 
+/** The machine's clock, timers and randomness, for an `ActorSystem` that runs without a node. */
 export const realPorts: Ports = { clock: realClock, timers: realTimers, random: realRandom };
 
 export { ConfigReloader, FileChanges } from './config-reloader.ts';

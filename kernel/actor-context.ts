@@ -47,11 +47,13 @@ export interface AskOptions {
   readonly timeoutMs?: number;
 }
 
+/** The options of `spawn`. */
 export interface SpawnOptions {
   /** A name that is unique among the siblings. Default: a generated name. */
   readonly name?: string;
 }
 
+/** The options of `spawnOn`. */
 export interface SpawnOnOptions extends SpawnOptions {
   /** The name of a thread, or `anywhere` to choose the worker threads round-robin. */
   readonly thread: ThreadName | 'anywhere';
@@ -83,6 +85,7 @@ export interface Detached {
 export class ActorContext {
   readonly #cell: Cell;
 
+  /** @internal */
   constructor(cell: Cell) {
     this.#cell = cell;
   }
@@ -220,7 +223,8 @@ export class ActorContext {
    * messages meanwhile. Return the result from the handler. If `reply` rejects, the caller gets an
    * `unknown` result and the actor does not fail.
    * @example
-   * load: (state, id: string, ctx: ActorContext) => ctx.replyLater(state.database.get(id)),
+   * const load = (_state: object, url: string, ctx: ActorContext) =>
+   *   ctx.replyLater(fetch(url).then((response) => response.text()));
    */
   replyLater<R>(reply: Promise<R>): DeferredReply<R> {
     const cell = this.#cell;

@@ -30,12 +30,16 @@ export class ActorRef<P extends Protocol = any> {
    * there now.
    */
   readonly incarnation: number;
-  /** Caches the local actor, so that the path is resolved at most once per ref. */
+  /**
+   * Caches the local actor, so that the path is resolved at most once per ref.
+   * @internal
+   */
   cell: Cell | undefined = undefined;
 
   /** Set on refs that were spawned on this thread, whose path is built only when it is read. */
   readonly parent: ActorRef | undefined;
 
+  /** @internal */
   constructor(
     node: NodeId,
     thread: ThreadName,
@@ -68,10 +72,12 @@ export class ActorRef<P extends Protocol = any> {
     return this.parent ? label : label.slice(label.lastIndexOf('/') + 1);
   }
 
+  /** Returns the address. */
   toString(): string {
     return this.address;
   }
 
+  /** Returns the address, so that a ref appears in JSON as a string. */
   toJSON(): string {
     return this.address;
   }

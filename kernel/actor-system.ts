@@ -113,13 +113,17 @@ export class ActorSystem {
   readonly timers: Timers;
   readonly random: Random;
   readonly log: Log;
+  /** @internal */
   readonly dispatcher: Dispatcher;
   /** The latest messages that could not be delivered. */
   readonly deadLetters = new DeadLetters();
+  /** @internal */
   readonly counters = new Counters();
+  /** @internal */
   readonly passivation: Passivation;
   /** Resolves when every actor of this system has stopped. */
   readonly terminated: Promise<SystemEnd>;
+  /** @internal */
   readonly cells = new CellRegistry();
   readonly #asks: PendingAsks;
   readonly #remote: Remote;
@@ -298,6 +302,7 @@ export class ActorSystem {
 
   // Threads and nodes.
 
+  /** @internal */
   get remote(): Remote {
     return this.#remote;
   }
@@ -305,6 +310,7 @@ export class ActorSystem {
   /**
    * Handles the loss of a thread: notifies local parents and watchers of its actors, and ends
    * pending asks to it as `unknown`.
+   * @internal
    */
   threadLost(
     thread: ThreadName,
@@ -321,6 +327,7 @@ export class ActorSystem {
 
   /**
    * Handles the loss of the link to a thread of another node. Pending asks to it end as `unknown`.
+   * @internal
    */
   peerLost(peer: Peer, why: string): void {
     const error = skeinError('PEER_LOST', { peer: `${peer.node}/${peer.thread}`, reason: why });
@@ -333,7 +340,10 @@ export class ActorSystem {
     for (const cell of this.cells.list()) cell.signal(signal);
   }
 
-  /** Starts an actor for a parent on another thread. */
+  /**
+   * Starts an actor for a parent on another thread.
+   * @internal
+   */
   spawnFor(parent: ActorRef, child: ActorRef, origin: ModuleOrigin): void {
     const taken = this.cells.find(child.path);
     if (taken && taken.lifecycle !== 'stopped') taken.kill({ kind: 'normal' });
@@ -342,12 +352,14 @@ export class ActorSystem {
     cell.start(() => loadActor(origin.module));
   }
 
+  /** @internal */
   get asks(): PendingAsks {
     return this.#asks;
   }
 
   // Methods for cells and contexts.
 
+  /** @internal */
   deliver(envelope: Envelope, sender: Cell | undefined): SendResult {
     const { target } = envelope;
     const known = target.cell;
@@ -365,6 +377,7 @@ export class ActorSystem {
 
   /**
    * `notAfterMs` is the deadline of the message being handled, which caps the deadline of this ask.
+   * @internal
    */
   askFrom(
     ref: ActorRef,
@@ -395,11 +408,13 @@ export class ActorSystem {
     return promise;
   }
 
+  /** @internal */
   answer({ asker, target, type }: Envelope, result: AskResult<unknown>): void {
     if (asker instanceof PendingAsk) this.#asks.settle(asker, result);
     else if (asker) this.#remote.answer(asker, result, target, type);
   }
 
+  /** @internal */
   answerLater(envelope: Envelope, reply: Promise<unknown>, answering?: () => void): void {
     reply.then(
       (value) => {
@@ -422,6 +437,7 @@ export class ActorSystem {
 
   /**
    * Reports a message that will not be processed: an ask fails, and a tell becomes a dead letter.
+   * @internal
    */
   undelivered(envelope: Envelope, error: SkeinError): void {
     if (envelope.asker) return this.answer(envelope, notDelivered(error));
@@ -429,6 +445,7 @@ export class ActorSystem {
     this.log.debug('dead letter', { ...letter, reason: error.code });
   }
 
+  /** @internal */
   signal(ref: ActorRef, signal: Signal): void {
     if (ref.thread !== this.thread || ref.node !== this.node)
       return this.#remote.signal(ref, signal);
@@ -439,6 +456,7 @@ export class ActorSystem {
     this.signal(signal.watcher, { kind: 'terminated', ref, reason });
   }
 
+  /** @internal */
   spawnChild(
     parent: Cell,
     origin: Origin,
@@ -454,7 +472,10 @@ export class ActorSystem {
     return ref;
   }
 
-  /** Restarts a child whose thread was lost, as soon as the thread is back. */
+  /**
+   * Restarts a child whose thread was lost, as soon as the thread is back.
+   * @internal
+   */
   respawn(parent: Cell, child: RemoteChild): void {
     this.#remote.whenConnected(child.ref.thread, () => {
       if (!child.isLost || !parent.children.find(child.ref)) return;
@@ -463,25 +484,30 @@ export class ActorSystem {
     });
   }
 
+  /** @internal */
   reportLostChild(parent: Cell, child: ActorRef): void {
     const exit: ChildExit = { child, reason: { kind: 'normal' }, escalated: false };
     parent.signal({ kind: 'child-stopped', exit });
   }
 
+  /** @internal */
   forget(cell: Cell): void {
     this.cells.remove(cell);
     if (cell.definition?.passivateAfterIdleMs) this.passivation.remove(cell);
   }
 
+  /** @internal */
   rootFailed(reason: ExitReason): void {
     this.#isStopping = true;
     this.#killAll(reason);
   }
 
+  /** @internal */
   rootStopped(reason: ExitReason): void {
     void this.#finish(reason);
   }
 
+  /** @internal */
   logExit(message: string, exit: ChildExit): void {
     const { kind } = exit.reason;
     const error = exit.reason.kind === 'failed' ? exit.reason.error : undefined;

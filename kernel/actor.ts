@@ -44,6 +44,7 @@ export type ProtocolOf<H> = {
  */
 export type OverflowPolicy = 'refuse' | 'drop-oldest' | 'block-sender';
 
+/** The size of an actor's mailbox, and what happens when it is full. */
 export interface MailboxOptions {
   /** The maximum number of waiting messages; default 1,000. */
   readonly capacity?: number;

@@ -199,6 +199,7 @@ export class ScheduledRuns {
     }
   }
 
+  /** Returns each schedule with its next due time and its last run. */
   async list(): Promise<Result<readonly ScheduleView[]>> {
     const views: ScheduleView[] = [];
     for (const name of this.#parts.schedules.keys()) {

@@ -165,6 +165,7 @@ export interface SkeinNode {
    * const failed = await node.query({ kind: 'runs', state: 'failed', limit: 10 });
    */
   readonly query: <Q extends Query>(query: Q) => Promise<Result<QueryAnswers[Q['kind']]>>;
+  /** Returns the skill packages that the node holds. */
   readonly skills: () => readonly SkillPackage[];
   /**
    * Returns the spans of a correlation ID by start time, from all threads and from every node that
@@ -184,6 +185,7 @@ export interface SkeinNode {
    * FILE_UNWRITABLE.
    */
   readonly profile: (thread: string, wish: ProfileRequest) => Promise<Result<null>>;
+  /** Returns the latest messages that could not be delivered. */
   readonly deadLetters: () => readonly DeadLetter[];
   /** Resends a dead letter by its number. Returns false when it is no longer kept. */
   readonly resend: (letter: number) => boolean;

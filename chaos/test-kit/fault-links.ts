@@ -6,6 +6,7 @@ import type { Toxic } from '../../contracts/index.ts';
 import type { SimulatedBus } from '../environment/index.ts';
 import { requireArgument } from './expectation.ts';
 
+/** The faults that a test cluster injects into the links between its nodes. */
 export interface LinkFaults {
   /**
    * The fraction of packets dropped, from 0 to 1. Links retransmit them, so actors see delay rather

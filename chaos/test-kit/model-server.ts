@@ -47,6 +47,7 @@ export interface ModelServer {
   /** The `generate` endpoint of the Open Inference Protocol. */
   readonly generateUrl: string;
   readonly asked: readonly ModelAsked[];
+  /** Stops the server. */
   readonly close: () => Promise<void>;
 }
 

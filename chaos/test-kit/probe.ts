@@ -54,6 +54,7 @@ export class Probe<T extends string = string> {
   #context: ActorContext | undefined;
   #taken = 0;
 
+  /** @internal */
   constructor(kit: TestSystem, types: readonly T[], options: ProbeOptions) {
     assertKnownOptions('probe', PROBE_OPTIONS, options);
     this.#kit = kit;

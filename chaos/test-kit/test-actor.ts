@@ -116,6 +116,7 @@ export class ActorTest {
   #kv: Readonly<Record<string, Json>> = {};
   #wantsPassivation = false;
 
+  /** @internal */
   constructor(options: ActorTestOptions, manifest: SkillManifest, store: KeyValue) {
     const { kept = { state: null, version: null }, key = 'key' } = options;
     this.#options = options;

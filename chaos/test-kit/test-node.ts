@@ -35,6 +35,7 @@ export class TestNode implements TestSystem {
   readonly #life = new SimulatedLife();
   readonly #sessions: PeerSessions;
 
+  /** @internal */
   constructor(name: string, lifeNumber: number, { time, random, bus, log }: TestNodeWorld) {
     this.name = name;
     this.lifeNumber = lifeNumber;

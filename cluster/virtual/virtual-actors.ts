@@ -65,6 +65,7 @@ export interface VirtualActorsOptions extends Partial<ClaimDelays> {
   readonly halted?: () => SkeinError | undefined;
 }
 
+/** The options of `VirtualActors.register`. */
 export interface RegisterOptions {
   /**
    * Whether this node may host actors of the type. Defaults to true. If false, the node only sends
@@ -119,8 +120,8 @@ const ASK_OPTIONS = knownOptions<VirtualAskOptions>({ timeoutMs: true, trace: tr
  *
  * @example
  * await node.virtual.register(cart);
- * const result = await node.virtual.get(cart, 'customer/7').ask('add', 'tea', { timeoutMs: 10_000
- * });
+ * const handle = node.virtual.get(cart, 'customer/7');
+ * const result = await handle.ask('add', 'tea', { timeoutMs: 10_000 });
  * if (result.kind === 'answered') console.log(result.value);
  */
 export class VirtualActors {

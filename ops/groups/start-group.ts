@@ -72,6 +72,7 @@ export interface RunningGroup {
   readonly nats: string;
   /** Returns null if the group does not manage the NATS server. */
   readonly isNatsAnswering: () => boolean | null;
+  /** Returns the slow consumers that the NATS server has reported, or null if the group does not manage it. */
   readonly slowConsumers: () => SlowConsumerCount | null;
   readonly dataDir: string;
   readonly ports: Ports;

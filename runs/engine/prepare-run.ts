@@ -41,7 +41,10 @@ import { ambiguousTool, skillsOf } from './tool-calls.ts';
  * request is copied and validated first. An invalid request yields a failed outcome with
  * ARGUMENT_INVALID, and no run starts.
  * @example
- * const outcome = await node.execute({ target: { kind: 'skill', skill: 'hello' }, input: {} });
+ * const outcome = await node.execute({
+ *   target: { kind: 'skill', skill: 'hello' },
+ *   input: { name: 'Ada' },
+ * });
  */
 export interface ExecuteRequest {
   /**

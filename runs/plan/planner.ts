@@ -47,8 +47,8 @@ const FILLER = new Set([
  * Fails with ARGUMENT_INVALID if the goal has no clause or more than 20, and with SKILL_NOT_FOUND
  * if no skill matches a clause.
  * @example
- * const plan = planFor({ goal: 'fetch the page, then count the words', input: { url } },
- * manifests);
+ * const goal = 'fetch the page, then count the words';
+ * const plan = planFor({ goal, input: { url } }, manifests);
  * if (plan.ok) await node.execute({ target: { kind: 'plan', plan: plan.value } });
  */
 export function planFor(given: Goal, skills: readonly SkillManifest[]): Result<Plan> {

@@ -1,36 +1,100 @@
+/** Checks every Markdown file of the repository against the source. */
 import { existsSync, readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import type { Command } from 'commander';
 import { describe, expect, it } from 'vitest';
 import { buildProgram } from '../../../cli/commands.ts';
 import { ERROR_TABLE } from '../../../contracts/index.ts';
-import {
-  errorsPage,
-  faultsPage,
-  metricsPage,
-  PAGES_WITH_FILES,
-  settingsPage,
-  withFiles,
-} from '../../../scripts/pages.ts';
+import { GENERATED_PAGES, markdownFiles, withFiles } from '../../../scripts/pages.ts';
+import { root } from '../../../scripts/run.ts';
 import { WIRE_VERSIONS } from '../../../transport/index.ts';
 import { PACKET_VERSION } from '../../../transport/sessions/packet.ts';
+import { brokenLinks, missingPaths, unknownCommands } from './markdown-checks.ts';
 
-const root = fileURLToPath(new URL('../../../', import.meta.url));
-const read = (file: string) => readFileSync(`${root}${file}`, 'utf8');
+const read = (file: string): string => readFileSync(join(root, file), 'utf8');
+const program = await buildProgram();
+const pages = markdownFiles();
+const problemsOf = (check: (text: string, page: string) => readonly string[]): readonly string[] =>
+  pages.flatMap((page) => check(read(page), page).map((problem) => `${page}: ${problem}`));
+
+describe('generated text (`npm run docs` updates it)', () => {
+  it.each(Object.entries(GENERATED_PAGES))('%s is current', async (page, generate) => {
+    expect(read(page)).toBe(await generate());
+  });
+
+  it('every included file is current', () => {
+    const including = pages.filter((page) => /^<!-- file examples\//m.test(read(page)));
+    expect(including).toEqual(expect.arrayContaining(['README.md', 'docs/reference/accounts.md']));
+    for (const page of pages) expect(read(page), page).toBe(withFiles(read(page), read));
+  });
+});
+
+describe('every Markdown file', () => {
+  it('is found', () => {
+    expect(pages).toEqual(
+      expect.arrayContaining(['README.md', 'docs/reference/api/skein.md', 'runbooks/partition.md']),
+    );
+  });
+
+  it('links only to files and headings that exist', () => {
+    expect(problemsOf(brokenLinks)).toEqual([]);
+  });
+
+  it('names only source paths that exist', () => {
+    expect(problemsOf(missingPaths)).toEqual([]);
+  });
+
+  it('shows only commands and flags that the CLI has', () => {
+    expect(problemsOf((text) => unknownCommands(text, program))).toEqual([]);
+  });
+});
+
+describe('the Markdown checks', () => {
+  it('report a missing file or heading, and ignore code', () => {
+    const text = [
+      '# A `title`',
+      '[a](#a-title) [b](#other) [c](runs.md#retention) [d](runs.md#nothing) [e](nothing.md)',
+      '`[f](code.md)` [g](https://example.com/#x) <img src="nothing.png">',
+    ].join('\n');
+    expect(brokenLinks(text, 'docs/reference/new.md')).toEqual([
+      '#other',
+      'runs.md#nothing',
+      'nothing.md',
+      'nothing.png',
+    ]);
+  });
+
+  it('report a missing source path, and ignore placeholders and data files', () => {
+    const text =
+      '`kernel/actor.ts` `kernel/nothing.ts` `runs/nothing/` `nowhere/a.ts` `skills/NAME/` `out/a.txt`';
+    expect(missingPaths(text, 'README.md')).toEqual([
+      'kernel/nothing.ts',
+      'runs/nothing/',
+      'nowhere/a.ts',
+    ]);
+  });
+
+  it('report an unknown command, subcommand or flag', () => {
+    const text = [
+      '```sh',
+      'npx skein --data d run hello --input \'{"a":"--b"}\' --json | jq --raw-output . # --c',
+      'skein rnu hello',
+      'A=$(skein skills nothing)',
+      'skein runs retry ID \\',
+      '  --nothing',
+      '```',
+      'Prose has `skein up --nodez 3`, and skein is a word.',
+    ].join('\n');
+    expect(unknownCommands(text, program)).toEqual([
+      'skein rnu',
+      'skein skills nothing',
+      'skein runs retry --nothing',
+      'skein up --nodez',
+    ]);
+  });
+});
 
 describe('documents', () => {
-  it('has docs/reference/errors.md in step with the table; npm run docs mends it', () => {
-    expect(read('docs/reference/errors.md')).toBe(errorsPage());
-    expect(read('docs/reference/faults.md')).toBe(faultsPage());
-    expect(read('docs/reference/metrics.md')).toBe(metricsPage());
-    expect(read('docs/reference/settings.md')).toBe(settingsPage());
-  });
-
-  it.each(PAGES_WITH_FILES)('shows files in %s as they are run', (page) => {
-    expect(read(page)).toContain('<!-- file examples/');
-    expect(withFiles(read(page), read)).toBe(read(page));
-  });
-
   it('names a test that exists for each implemented row of docs/status.md', () => {
     const rows = read('docs/status.md')
       .split('\n')
@@ -41,24 +105,24 @@ describe('documents', () => {
         row.matchAll(/(tests\/[\w./-]+|examples\/[\w./-]+)/g),
         (match) => match[1] ?? '',
       );
-      return tests.length === 0 || tests.some((file) => !existsSync(`${root}${file}`));
+      return tests.length === 0 || tests.some((file) => !existsSync(join(root, file)));
     });
     expect(broken).toEqual([]);
   });
 
-  it('names for each rule of docs/reference/trust-and-consent.md a test, and only settings that a command has', async () => {
+  it('trust-and-consent.md names a test for each rule, and only flags that exist', () => {
     const flagsOf = (command: Command): readonly string[] => [
       ...command.options.map(({ long = '' }) => long),
       ...command.commands.flatMap(flagsOf),
     ];
-    const known = flagsOf(await buildProgram());
+    const known = flagsOf(program);
     const rules = Array.from(
-      read('docs/reference/trust-and-consent.md').matchAll(/^\| [A-Z`[].* \| (.*) \|$/gm),
+      read('docs/reference/trust-and-consent.md').matchAll(/^\| (?!Rule )[A-Z`[].* \| (.*) \|$/gm),
     );
     expect(rules.length).toBeGreaterThan(25);
-    for (const [rule, held = ''] of rules) {
-      expect(held, rule).toMatch(/\(\.\.\/tests\/.*\.test\.ts\)/);
-      for (const [flag] of held.matchAll(/--[\w-]+/g)) expect(known, rule).toContain(flag);
+    for (const [rule, evidence = ''] of rules) {
+      expect(evidence, rule).toMatch(/\(\.\.\/\.\.\/tests\/.*\.test\.ts\)/);
+      for (const [flag] of evidence.matchAll(/--[\w-]+/g)) expect(known, rule).toContain(flag);
     }
   });
 
@@ -70,65 +134,10 @@ describe('documents', () => {
       `The version of the packet is ${PACKET_VERSION}; of what is in it, ${spoken}`,
     );
   });
-
-  it('names in docs/internals/architecture.md and docs/internals/cluster.md only files that exist', () => {
-    const named = ['docs/internals/architecture.md', 'docs/internals/cluster.md'].flatMap((page) =>
-      Array.from(
-        read(page).matchAll(/`([\w-]+(?:\/[\w-]+)+(?:\.ts|\/))`/g),
-        (match) => match[1] ?? '',
-      ),
-    );
-    expect(named.length).toBeGreaterThan(40);
-    expect(named.filter((file) => !existsSync(`${root}${file}`))).toEqual([]);
-  });
-
-  it('links only to files that exist', () => {
-    const pages = [
-      'README.md',
-      'CONTRIBUTING.md',
-      'docs/internals/architecture.md',
-      'docs/internals/cluster.md',
-      'docs/reference/settings.md',
-      'docs/internals/semantics.md',
-      'docs/status.md',
-      'docs/reference/plans.md',
-      'docs/reference/skills.md',
-      'docs/reference/capabilities.md',
-      'docs/guides/testing.md',
-      'docs/internals/simulation.md',
-      'docs/guides/cluster-operator.md',
-      'docs/guides/troubleshooting.md',
-      'docs/guides/kill-switch.md',
-      'docs/internals/network.md',
-      'docs/internals/security.md',
-      'docs/reference/virtual-actors.md',
-      'docs/internals/wire.md',
-      'docs/reference/accounts.md',
-      'docs/reference/spot-checks.md',
-      'docs/reference/promotion.md',
-      'docs/reference/federation.md',
-      'docs/reference/cohorts.md',
-      'docs/reference/trust-and-consent.md',
-      'docs/guides/releases.md',
-    ];
-    const broken = pages.flatMap((page) => {
-      const links = Array.from(
-        read(page).matchAll(/\]\(([^)#\s]+)[^)]*\)/g),
-        (match) => match[1] ?? '',
-      );
-      const folder = page.includes('/') ? 'docs/' : '';
-      return links
-        .filter(
-          (link) => !/^[a-z]+:/.test(link) && !existsSync(new URL(link, `file://${root}${folder}`)),
-        )
-        .map((link) => `${page}: ${link}`);
-    });
-    expect(broken).toEqual([]);
-  });
 });
 
 describe('the error table', () => {
-  it.each(Object.entries(ERROR_TABLE))('says of %s what to do, in a sentence', (_code, row) => {
+  it.each(Object.entries(ERROR_TABLE))('gives advice for %s in a whole sentence', (_code, row) => {
     expect(row.advice).toMatch(/[.]$/);
     expect(row.httpStatus).toBeGreaterThanOrEqual(400);
   });
