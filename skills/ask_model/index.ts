@@ -45,7 +45,7 @@ interface Schema {
 /** The most tool calls that a run executes in one round. */
 const CALLS_MAX = 32;
 /** How many times the model is asked to correct an invalid answer. */
-const REPAIRS = 2;
+const REPAIRS_MAX = 2;
 /** Limits on the tool results sent to the model: each result, and all of them together. */
 const RESULT_CHARACTERS = 40_000;
 const RESULTS_BYTES = 600_000;
@@ -57,17 +57,17 @@ export default async function askModel(
 ): Promise<Answer> {
   const { prompt, messages = [], schema, tools = [], turns = [], turnsLeft = 1, ...more } = input;
   const { mayCall = turnsLeft > 0, ...rest } = more;
-  if (schema) requireKnown(schema);
-  const asked: ModelMessage[] = [
-    ...(schema ? [{ role: 'system' as const, content: wish(schema) }] : []),
+  if (schema) checkSchema(schema);
+  const history: ModelMessage[] = [
+    ...(schema ? [{ role: 'system' as const, content: schemaPrompt(schema) }] : []),
     ...messages,
     ...(prompt === undefined ? [] : [{ role: 'user' as const, content: prompt }]),
     ...conversation(turns),
   ];
-  if (tools.length > 0 && turnsLeft === 0) asked.push({ role: 'user', content: LAST_TURN });
+  if (tools.length > 0 && turnsLeft === 0) history.push({ role: 'user', content: LAST_TURN });
   const timeoutMs = input.timeoutMs ?? Math.floor(280_000 / (otherwise.length + 1));
   const ask = (each: string) =>
-    ctx.llm.complete({ ...rest, model: each, messages: asked, tools, mayCall, timeoutMs });
+    ctx.llm.complete({ ...rest, model: each, messages: history, tools, mayCall, timeoutMs });
   const usage = { inputTokens: 0, outputTokens: 0 };
   for (let repairs = 0; ; repairs++) {
     let answering = ask(model);
@@ -80,14 +80,18 @@ export default async function askModel(
     const answer = await answering;
     usage.inputTokens += answer.usage.inputTokens;
     usage.outputTokens += answer.usage.outputTokens;
-    const { value, fault } = read(answer, schema, mayCall ? tools.map(({ name }) => name) : []);
+    const { value, fault } = parseAnswer(
+      answer,
+      schema,
+      mayCall ? tools.map(({ name }) => name) : [],
+    );
     if (fault === undefined)
       return { ...answer, ...(schema && !answer.calls ? { value } : {}), usage };
     if (answer.finishReason === 'length')
       throw new Error(
         `the answer was cut off after ${answer.usage.outputTokens} tokens: increase maxTokens`,
       );
-    if (repairs === REPAIRS) {
+    if (repairs === REPAIRS_MAX) {
       // The run itself reports that no tool-call rounds are left.
       if (turnsLeft === 0 && answer.calls) return { ...answer, usage };
       const said = answer.text ? `: ${answer.text.slice(0, 500)}` : '';
@@ -96,8 +100,8 @@ export default async function askModel(
         retryable: true,
       });
     }
-    if (answer.text) asked.push({ role: 'assistant', content: answer.text });
-    asked.push({ role: 'user', content: `That cannot be used: ${fault}. Answer once more.` });
+    if (answer.text) history.push({ role: 'assistant', content: answer.text });
+    history.push({ role: 'user', content: `That cannot be used: ${fault}. Answer once more.` });
   }
 }
 
@@ -109,7 +113,7 @@ const KEYWORDS =
 const TYPES = ['object', 'array', 'string', 'number', 'integer', 'boolean', 'null'];
 
 /** Throws if the schema has a keyword that would be ignored, or if no answer could match it. */
-function requireKnown(schema: Schema): void {
+function checkSchema(schema: Schema): void {
   const unknown = Object.keys(schema).find((name) => !KEYWORDS.includes(name));
   if (unknown !== undefined)
     throw new TypeError(
@@ -124,13 +128,13 @@ function requireKnown(schema: Schema): void {
     throw new TypeError(`schema: ${absent} is required, but is not listed in properties`);
   if (pattern !== undefined) new RegExp(pattern, 'u');
   for (const part of [...Object.values(properties), ...anyOf, items, others])
-    if (typeof part === 'object') requireKnown(part);
+    if (typeof part === 'object') checkSchema(part);
 }
 
 const LAST_TURN =
   'No more tools can be used. Answer now with what you know, and say what was left undone.';
 
-const wish = (schema: Schema): string =>
+const schemaPrompt = (schema: Schema): string =>
   `Your answer is read by a program: it is JSON, without any other text, that fits this schema: ${JSON.stringify(schema)}`;
 
 /** Turns earlier tool-call rounds into messages. The oldest results are truncated first. */
@@ -169,7 +173,7 @@ function textOf(result: unknown, characters: number): string {
 const bytesOf = (text: string): number =>
   JSON.stringify(text).length + 2 * (text.match(/[^ -~]/g)?.length ?? 0);
 
-function read(
+function parseAnswer(
   { text, calls }: Answer,
   schema: Schema | undefined,
   tools: string[],
@@ -188,7 +192,7 @@ function read(
   for (const part of [text, fenced ?? '', text.slice(text.indexOf('{'), text.lastIndexOf('}') + 1)])
     try {
       const value = JSON.parse(part);
-      const fault = misfit(value, schema, '');
+      const fault = findViolation(value, schema, '');
       return fault === undefined ? { value } : { fault };
     } catch {
       // Try the next candidate.
@@ -197,7 +201,7 @@ function read(
 }
 
 /** Describes the first schema violation for the model, or returns undefined if there is none. */
-function misfit(value: unknown, schema: Schema, at: string): string | undefined {
+function findViolation(value: unknown, schema: Schema, at: string): string | undefined {
   const place = at || 'the whole';
   const type = typeOf(value);
   const types = [schema.type ?? []].flat();
@@ -206,11 +210,11 @@ function misfit(value: unknown, schema: Schema, at: string): string | undefined 
     !types.some((each) => each === type || (each === 'number' && type === 'integer'))
   )
     return `${place} is of type ${type}, not ${types.join(' or ')}`;
-  const words = schema.const === undefined ? schema.enum : [schema.const];
+  const allowed = schema.const === undefined ? schema.enum : [schema.const];
   const text = JSON.stringify(value);
-  if (words && !words.some((each) => JSON.stringify(each) === text))
-    return `${place} is ${text.slice(0, 100)}, not one of ${JSON.stringify(words)}`;
-  if (schema.anyOf && !schema.anyOf.some((each) => misfit(value, each, at) === undefined))
+  if (allowed && !allowed.some((each) => JSON.stringify(each) === text))
+    return `${place} is ${text.slice(0, 100)}, not one of ${JSON.stringify(allowed)}`;
+  if (schema.anyOf && !schema.anyOf.some((each) => findViolation(value, each, at) === undefined))
     return `${place} fits none of the schemas in anyOf`;
   if (typeof value === 'string' && schema.pattern && !new RegExp(schema.pattern, 'u').test(value))
     return `${place} does not match ${schema.pattern}`;
@@ -225,7 +229,7 @@ function misfit(value: unknown, schema: Schema, at: string): string | undefined 
   if (size < least) return `${place} has ${size}, not at least ${least}`;
   if (size > most) return `${place} has ${size}, not at most ${most}`;
   if (Array.isArray(value))
-    return first(value, (each, index) => misfit(each, schema.items ?? {}, `${at}/${index}`));
+    return first(value, (each, index) => findViolation(each, schema.items ?? {}, `${at}/${index}`));
   if (type !== 'object') return undefined;
   const { properties = {}, required = [], additionalProperties: others = true } = schema;
   const fields = value as { [name: string]: unknown };
@@ -234,7 +238,7 @@ function misfit(value: unknown, schema: Schema, at: string): string | undefined 
   return first(Object.keys(fields), (name) => {
     const own = Object.hasOwn(properties, name) ? properties[name] : others;
     if (own === false) return `${place} has an unknown field ${name}`;
-    return typeof own === 'object' ? misfit(fields[name], own, `${at}/${name}`) : undefined;
+    return typeof own === 'object' ? findViolation(fields[name], own, `${at}/${name}`) : undefined;
   });
 }
 

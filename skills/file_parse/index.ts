@@ -49,10 +49,10 @@ export default async function parseFile({ name, data = '', text, page }: Input):
       throw new RangeError('Array buffer allocation failed');
     throw new Error(`${name} cannot be read as ${kind}: ${message}`);
   }
-  const said = text ?? textOf(bytes ?? new Uint8Array());
-  if (kind === 'html') return { name, kind, text: await markdown(said) };
-  if (kind !== 'csv') return { name, kind, text: said };
-  return { name, kind, text: said, ...(await tableOf(said)) };
+  const content = text ?? textOf(bytes ?? new Uint8Array());
+  if (kind === 'html') return { name, kind, text: await markdown(content) };
+  if (kind !== 'csv') return { name, kind, text: content };
+  return { name, kind, text: content, ...(await tableOf(content)) };
 }
 
 /** A table with more values would exceed the output limit of a skill. */
@@ -64,7 +64,8 @@ async function tableOf(text: string): Promise<Pick<Parsed, 'rows' | 'lacks'>> {
   try {
     const delimiter = delimiterOf(text);
     // In a file with decimal commas, 1.234 is ambiguous: the dot may separate thousands.
-    const isDoubtful = delimiter !== ',' && /(?:^|[;\t])-?\d[\d.]*,\d+(?:[;\t\r]|$)/m.test(text);
+    const hasDecimalCommas =
+      delimiter !== ',' && /(?:^|[;\t])-?\d[\d.]*,\d+(?:[;\t\r]|$)/m.test(text);
     const rows: { [column: string]: string | number }[] = parse(text, {
       bom: true,
       delimiter,
@@ -72,7 +73,7 @@ async function tableOf(text: string): Promise<Pick<Parsed, 'rows' | 'lacks'>> {
       columns: namesOf,
     });
     const columns = Object.keys(rows.reduce((all, row) => Object.assign(all, row), {}));
-    for (const column of columns) countIn(rows, column, isDoubtful);
+    for (const column of columns) convertNumbers(rows, column, hasDecimalCommas);
     const values = rows.length * (1 + Object.keys(rows[0] ?? {}).length);
     return values <= VALUES_MAX ? { rows } : lacks(`${rows.length} are too many`);
   } catch (thrown) {
@@ -84,10 +85,10 @@ async function tableOf(text: string): Promise<Pick<Parsed, 'rows' | 'lacks'>> {
  * Converts a column's values to numbers. Amounts such as 412.50 and 18.75 convert, but versions
  * such as 1.9 and 1.10 do not. Values with a leading zero or too many digits also stay strings.
  */
-function countIn(
+function convertNumbers(
   rows: { [column: string]: string | number }[],
   column: string,
-  isDoubtful: boolean,
+  hasDecimalCommas: boolean,
 ): void {
   const decimalsOf = (row: { [column: string]: string | number }): string | undefined =>
     /^-?(?:0|[1-9]\d*)(?:\.(\d+))?$/.exec(String(row[column]))?.[1];
@@ -99,7 +100,7 @@ function countIn(
     const decimals = decimalsOf(row);
     const isPlain = String(Number(value)) === value && Number.isFinite(Number(value));
     const isWritten = isPlain || (decimals && value.length < 16);
-    if (isWritten && !(isDoubtful && decimals)) row[column] = Number(value);
+    if (isWritten && !(hasDecimalCommas && decimals)) row[column] = Number(value);
   }
 }
 
@@ -145,12 +146,12 @@ const PICTURES = ['\x89PNG', '\xff\xd8\xff', 'GIF8', 'RIFF', 'II*\0', 'MM\0*', '
 
 /** Detects the format. Magic bytes take precedence over the extension. */
 function kindOf(name: string, bytes?: Uint8Array): Parsed['kind'] {
-  const begins = (text: string): boolean =>
+  const startsWith = (text: string): boolean =>
     [...text].every((letter, at) => bytes?.[at] === letter.charCodeAt(0));
-  if (bytes && begins('%PDF-')) return 'pdf';
-  if (bytes?.includes(0) && PICTURES.some(begins)) return 'picture';
-  const ending = /\.(\w+)$/.exec(name.toLowerCase())?.[1] ?? '';
-  if (bytes && begins('PK') && (ending === 'docx' || isWord(bytes))) return 'docx';
+  if (bytes && startsWith('%PDF-')) return 'pdf';
+  if (bytes?.includes(0) && PICTURES.some(startsWith)) return 'picture';
+  const extension = /\.(\w+)$/.exec(name.toLowerCase())?.[1] ?? '';
+  if (bytes && startsWith('PK') && (extension === 'docx' || isWord(bytes))) return 'docx';
   const known = {
     htm: 'html',
     html: 'html',
@@ -159,12 +160,12 @@ function kindOf(name: string, bytes?: Uint8Array): Parsed['kind'] {
     md: 'md',
     txt: 'txt',
   } as const;
-  const kind = known[ending as keyof typeof known];
-  const isText = !bytes?.includes(0) || isWide(bytes);
+  const kind = known[extension as keyof typeof known];
+  const isText = !bytes?.includes(0) || isUtf16(bytes);
   if (kind && isText) return kind;
-  if (/^(pdf|docx|png|jpe?g|webp|gif|tiff?|bmp)$/.test(ending))
+  if (/^(pdf|docx|png|jpe?g|webp|gif|tiff?|bmp)$/.test(extension))
     throw new TypeError(
-      `${name} has the extension .${ending}, but its content is not in that format`,
+      `${name} has the extension .${extension}, but its content is not in that format`,
     );
   if (!isText)
     throw new TypeError(
@@ -175,12 +176,12 @@ function kindOf(name: string, bytes?: Uint8Array): Parsed['kind'] {
 
 /** A zip archive stores its file names uncompressed. */
 const isWord = (bytes: Uint8Array): boolean => Buffer.from(bytes).includes('word/document.xml');
-const isWide = ([first, second]: Uint8Array): boolean =>
+const isUtf16 = ([first, second]: Uint8Array): boolean =>
   (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff);
 
 /** Decodes UTF-16 with a byte order mark, UTF-8, or else Windows-1252. */
 function textOf(bytes: Uint8Array): string {
-  if (isWide(bytes))
+  if (isUtf16(bytes))
     return new TextDecoder(bytes[0] === 0xff ? 'utf-16le' : 'utf-16be').decode(bytes);
   try {
     return new TextDecoder('utf-8', { fatal: true }).decode(bytes);
@@ -200,7 +201,7 @@ async function pdf(bytes: Uint8Array, first = 1): Promise<Omit<Parsed, 'name' | 
   });
   const { text: written } = await extractText(source, { mergePages: false });
   const pages: string[] = [];
-  const sure: number[] = [];
+  const confidences: number[] = [];
   let reader: Reader | undefined;
   let left = SCANNED_MAX;
   for (const [at, text] of written.entries()) {
@@ -213,14 +214,14 @@ async function pdf(bytes: Uint8Array, first = 1): Promise<Omit<Parsed, 'name' | 
     reader ??= await (await import('./pictures.ts')).openReader();
     const words = await reader.page(source, at + 1);
     pages.push(words.map((each) => each.text).join('\n\n'));
-    sure.push(...words.map(({ confidence }) => confidence));
+    confidences.push(...words.map(({ confidence }) => confidence));
   }
   const next = first + pages.length;
-  const confidence = Math.round(sum(sure) / sure.length);
+  const confidence = Math.round(sum(confidences) / confidences.length);
   return {
     text: pages.join('\n\n'),
     pages,
-    ...(sure.length > 0 ? { confidence, ...hardToRead(confidence) } : {}),
+    ...(confidences.length > 0 ? { confidence, ...hardToRead(confidence) } : {}),
     ...(next <= written.length
       ? { lacks: `pages ${next} to ${written.length}: go on with { "page": ${next} }` }
       : {}),
@@ -239,7 +240,7 @@ async function docx(bytes: Uint8Array): Promise<string> {
 }
 
 /** Content that a human reader cannot see is dropped, because it may be a prompt injection. */
-const UNSEEN = 'script, style, noscript, template, [hidden], [aria-hidden="true"]';
+const INVISIBLE = 'script, style, noscript, template, [hidden], [aria-hidden="true"]';
 const HIDDEN =
   /display\s*:\s*none|visibility\s*:\s*hidden|font-size\s*:\s*0|opacity\s*:\s*0(?![.\d])/i;
 
@@ -251,7 +252,7 @@ async function markdown(html: string): Promise<string> {
   const bodyOf = (text: string) =>
     parseHTML(`<!doctype html><html><body>${text}</body></html>`).document;
   const page = /<body[\s>]/i.test(html) ? parseHTML(html).document : bodyOf(html);
-  for (const part of page.querySelectorAll(UNSEEN)) part.remove();
+  for (const part of page.querySelectorAll(INVISIBLE)) part.remove();
   for (const part of page.querySelectorAll('[style]'))
     if (HIDDEN.test(part.getAttribute('style') ?? '')) part.remove();
   const article = isProbablyReaderable(page) ? new Readability(page).parse() : null;

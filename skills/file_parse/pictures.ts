@@ -26,7 +26,7 @@ const PIXELS_MIN = 20_000;
 /** Larger images exceed the memory limit. */
 const MEGAPIXELS_MAX = 60;
 /** The EXIF orientation for each quarter turn. */
-const TURNED = [1, 6, 3, 8];
+const ORIENTATIONS = [1, 6, 3, 8];
 
 const unpacked = (packed: string): Uint8Array =>
   gunzipSync(new Uint8Array(Buffer.from(packed, 'base64')));
@@ -63,10 +63,10 @@ export async function openReader(): Promise<Reader> {
       return read(bytes, orientationOf(bytes));
     },
     page: async (pdf, at) => {
-      const turned = TURNED[(await pdf.getPage(at)).rotate / 90] ?? 1;
+      const orientation = ORIENTATIONS[(await pdf.getPage(at)).rotate / 90] ?? 1;
       return (await extractImages(pdf, at))
         .filter(({ width, height }) => width * height >= PIXELS_MIN)
-        .map((picture) => read(greyOf(picture), turned));
+        .map((picture) => read(greyOf(picture), orientation));
     },
   };
 }
@@ -99,12 +99,12 @@ function orientationOf(bytes: Uint8Array): number {
 /** Converts an image to greyscale PGM. Transparent pixels become white. */
 function greyOf({ data, width, height }: Awaited<ReturnType<typeof extractImages>>[number]) {
   const head = Buffer.from(`P5 ${width} ${height} 255\n`);
-  const made = new Uint8Array(head.length + width * height);
-  made.set(head);
-  for (let at = 0, to = head.length; to < made.length; at += 4, to++) {
+  const pgm = new Uint8Array(head.length + width * height);
+  pgm.set(head);
+  for (let at = 0, to = head.length; to < pgm.length; at += 4, to++) {
     const [red = 0, green = 0, blue = 0] = [data[at], data[at + 1], data[at + 2]];
     const dark = 255 - ((red * 77 + green * 151 + blue * 28) >> 8);
-    made[to] = 255 - ((dark * (data[at + 3] ?? 0)) >> 8);
+    pgm[to] = 255 - ((dark * (data[at + 3] ?? 0)) >> 8);
   }
-  return made;
+  return pgm;
 }

@@ -33,7 +33,7 @@ const OPERATIONS: { [name: string]: (value: Json, argument: Json) => Json } = {
     each(value, (item) =>
       Object.fromEntries(list(names).map((name) => [String(name), at(item, name)])),
     ),
-  filter: (value, test) => list(value).filter((item) => holds(item, test)),
+  filter: (value, test) => list(value).filter((item) => matches(item, test)),
   sortBy: (value, path) => [...list(value)].sort((a, b) => order(at(a, path), at(b, path))),
   slice: (value, range) => list(value).slice(...(list(range) as [number, number])),
   map: (value, template) => each(value, (item) => fill(template, item)),
@@ -77,7 +77,7 @@ function fill(template: Json, item: Json): Json {
   return Object.fromEntries(Object.entries(template).map(([key, part]) => [key, fill(part, item)]));
 }
 
-function holds(item: Json, test: Json): boolean {
+function matches(item: Json, test: Json): boolean {
   const { path = null, is = null, above, below } = (test ?? {}) as { [key: string]: Json };
   const found = at(item, path);
   if (above !== undefined) return number(found) > number(above);

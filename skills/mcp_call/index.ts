@@ -17,7 +17,7 @@ interface Part {
   text?: string;
 }
 
-interface Called {
+interface ToolResult {
   structuredContent?: object;
   content?: Part[];
   isError?: boolean;
@@ -39,7 +39,7 @@ export default async function callTool(
   { tool, arguments: given = {}, ...server }: Input,
   ctx: ContextOf<'http'>,
 ) {
-  const called: Called = await ask(server, 'tools/call', { name: tool, arguments: given }, ctx);
+  const called: ToolResult = await ask(server, 'tools/call', { name: tool, arguments: given }, ctx);
   const parts = called.content ?? [];
   const text = parts.flatMap((part) => part.text ?? []).join('\n');
   if (called.isError) throw new Error(text || `${tool} failed`);
@@ -70,24 +70,24 @@ export async function ask(
     });
     if (response.status < 300) return response;
     // An HTML error page would only clutter the message.
-    const said = response.body.startsWith('<') ? '' : `: ${response.body.slice(0, 300)}`;
-    throw new Error(`the server responded with HTTP ${response.status}${said}`);
+    const detail = response.body.startsWith('<') ? '' : `: ${response.body.slice(0, 300)}`;
+    throw new Error(`the server responded with HTTP ${response.status}${detail}`);
   };
   const clientInfo = { name: 'skein', version: '1' };
   const hello = { protocolVersion: VERSION, capabilities: {}, clientInfo };
   const opened = await post({ id: 1, method: 'initialize', params: hello });
-  const { protocolVersion = VERSION } = answerIn(opened.body, 1) as { protocolVersion?: string };
+  const { protocolVersion = VERSION } = resultIn(opened.body, 1) as { protocolVersion?: string };
   const session = opened.headers['mcp-session-id'];
-  const own = {
+  const sessionHeaders = {
     'mcp-protocol-version': protocolVersion,
     ...(session === undefined ? {} : { 'mcp-session-id': session }),
   };
-  await post({ method: 'notifications/initialized' }, own);
-  const answer = answerIn((await post({ id: 2, method, params }, own)).body, 2);
+  await post({ method: 'notifications/initialized' }, sessionHeaders);
+  const answer = resultIn((await post({ id: 2, method, params }, sessionHeaders)).body, 2);
   // Ending the session is best effort, because the server can also expire it.
   if (session !== undefined)
     await ctx.http
-      .request({ url, method: 'DELETE', headers: { ...base, ...own } })
+      .request({ url, method: 'DELETE', headers: { ...base, ...sessionHeaders } })
       .catch(() => undefined);
   return answer;
 }
@@ -97,7 +97,7 @@ export async function ask(
  * This does not use `eventsource-parser`: `skein skills import` copies this file into skill folders
  * that have no npm dependencies, and a bundled copy would be unreadable.
  */
-function answerIn(body: string, id: number): object {
+function resultIn(body: string, id: number): object {
   const texts = body.trimStart().startsWith('{')
     ? [body]
     : body.split(/\r?\n\r?\n/).map((event) =>

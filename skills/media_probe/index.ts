@@ -23,8 +23,8 @@ interface Probed {
  * Reads the container metadata of an audio or video file in the sandbox, without decoding any
  * media.
  */
-export default async function probe(asked: { name: string; data: string }): Promise<Probed> {
-  const { name, data } = asked;
+export default async function probe(file: { name: string; data: string }): Promise<Probed> {
+  const { name, data } = file;
   const source = new BufferSource(Buffer.from(data, 'base64'));
   const input = new Input({ source, formats: ALL_FORMATS });
   try {

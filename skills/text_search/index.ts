@@ -42,8 +42,8 @@ export default function textSearch({
     .flatMap(({ id, text, length, counts, first }): Found[] => {
       let score = 0;
       for (const [word, count] of counts) {
-        const held = K * (1 - B + (B * length) / (meanLength || 1));
-        score += ((rarity.get(word) ?? 0) * count * (K + 1)) / (count + held);
+        const lengthNorm = K * (1 - B + (B * length) / (meanLength || 1));
+        score += ((rarity.get(word) ?? 0) * count * (K + 1)) / (count + lengthNorm);
       }
       const excerpt = excerptOf(text, first, excerptCharacters);
       return score > 0 ? [{ id, score: Math.round(score * 100) / 100, excerpt }] : [];
@@ -54,11 +54,11 @@ export default function textSearch({
 
 function wordsOf(text: string): { word: string; at: number }[] {
   return [...words.segment(text)].flatMap(({ segment, index, isWordLike }) =>
-    isWordLike ? [{ word: plain(segment), at: index }] : [],
+    isWordLike ? [{ word: normalise(segment), at: index }] : [],
   );
 }
 
-const plain = (word: string): string =>
+const normalise = (word: string): string =>
   word
     .normalize('NFKD')
     .replace(/\p{M}+/gu, '')

@@ -18,7 +18,7 @@ interface Found {
 
 const PASSAGE_CHARACTERS = 600;
 const PASSAGES_MAX = 1_000;
-const AT_ONCE = 100;
+const BATCH_SIZE = 100;
 
 /** Ranks texts by the embeddings of their passages, so synonyms match too. */
 export default async function vectorSearch(
@@ -36,11 +36,11 @@ export default async function vectorSearch(
     (await ctx.llm.embed({ model, texts: some })).vectors;
   const [wanted = []] = await vectorsOf([query]);
   const best = new Map<string, Found>();
-  for (let at = 0; at < passages.length; at += AT_ONCE) {
-    const some = passages.slice(at, at + AT_ONCE);
+  for (let at = 0; at < passages.length; at += BATCH_SIZE) {
+    const some = passages.slice(at, at + BATCH_SIZE);
     const vectors = await vectorsOf(some.map(({ excerpt }) => excerpt));
     for (const [place, { id, excerpt }] of some.entries()) {
-      const score = Math.round(likeness(wanted, vectors[place] ?? []) * 100) / 100;
+      const score = Math.round(cosineSimilarity(wanted, vectors[place] ?? []) * 100) / 100;
       if (score > (best.get(id)?.score ?? 0)) best.set(id, { id, score, excerpt });
     }
   }
@@ -62,7 +62,7 @@ function passagesOf(text: string): string[] {
 }
 
 /** Returns the cosine similarity of two vectors. */
-function likeness(one: number[], other: number[]): number {
+function cosineSimilarity(one: number[], other: number[]): number {
   let [product, left, right] = [0, 0, 0];
   for (const [at, value] of one.entries()) {
     const beside = other[at] ?? 0;
