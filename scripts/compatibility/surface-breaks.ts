@@ -1,6 +1,7 @@
 /** Compares a release's baseline with today's surface. Each function returns one line for each break. */
-import { breaksIn, schemaBreaks } from '../../compatibility/contract-breaks.ts';
+
 import { commandBreaks } from './command-line.ts';
+import { breaksIn, schemaBreaks } from './contract-breaks.ts';
 import type { Surface } from './surface.ts';
 
 type Guard = (before: Surface, now: Surface) => readonly string[];

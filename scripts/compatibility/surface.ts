@@ -3,8 +3,8 @@ import { existsSync, globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Command } from 'commander';
-import type { Contract, Schema } from '../../compatibility/contract-breaks.ts';
 import { type CommandLine, describeCommands } from './command-line.ts';
+import type { Contract, Schema } from './contract-breaks.ts';
 import { type EntryPoint, readTypeGraph, type TypeGraph } from './type-graph.ts';
 
 interface ErrorFacts {

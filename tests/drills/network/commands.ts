@@ -1,7 +1,7 @@
 /** The commands that a check sends to a machine, and the machine's reports. */
-export type Command = { readonly id: number } & Request;
+export type Command = { readonly id: number } & MachineRequest;
 
-export type Request =
+export type MachineRequest =
   | { readonly do: 'report' }
   /** Starts sending numbered tells and asks to these nodes, until `rest`. */
   | { readonly do: 'exchange'; readonly peers: readonly string[] }

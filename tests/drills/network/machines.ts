@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import type { MachineReport, Request } from './commands.ts';
+import type { MachineReport, MachineRequest } from './commands.ts';
 import { nowMs, until } from './now.ts';
 import { type MachineName, RELAY, RENDEZVOUS, type Topology } from './topology.ts';
 
@@ -34,7 +34,7 @@ export interface Machine {
   readonly view: () => ReadonlyMap<string, string>;
   /** The node's other log lines. */
   readonly warnings: readonly string[];
-  readonly say: <T = unknown>(request: Request) => Promise<T>;
+  readonly say: <T = unknown>(request: MachineRequest) => Promise<T>;
   readonly report: () => Promise<MachineReport>;
   readonly end: () => Promise<void>;
 }
@@ -144,7 +144,7 @@ export function startMachine(
     failed ??= `${name} exited with code ${code}`;
   });
 
-  const say = <T>(request: Request): Promise<T> =>
+  const say = <T>(request: MachineRequest): Promise<T> =>
     new Promise((resolve, reject) => {
       const commandId = ++asked;
       const timer = setTimeout(

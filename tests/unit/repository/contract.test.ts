@@ -4,9 +4,9 @@ import { expect, it } from 'vitest';
 import { exampleOf } from '../../../api/http/examples.ts';
 import { openApi } from '../../../api/http/openapi.ts';
 import { operationsWith } from '../../../api/http/operations.ts';
-import { breaksIn, type Contract } from '../../../compatibility/contract-breaks.ts';
 import { checker } from '../../../contracts/index.ts';
 import { loadHttpExtensions } from '../../../features.ts';
+import { breaksIn, type Contract } from '../../../scripts/compatibility/contract-breaks.ts';
 
 const OPERATIONS = operationsWith(await loadHttpExtensions());
 
