@@ -46,7 +46,13 @@ Measured on ${machines}. Each suite names the commit at which it was measured.
 
 Results are medians, and the range is Skein's lowest and highest sample. Skein and its baselines alternate within one
 run. Higher is better for rates, and lower for times and sizes. Results vary by 10 to 40% between runs.
-[Performance](performance.md) explains the costs, and [drills](drills.md) has the results under failure.`;
+
+| For | See |
+| --- | --- |
+| memory and disk sizing, and what the costs consist of | [performance](performance.md) |
+| failure detection, failover and partitions | [network tests](network.md) |
+| crashes, redeploys, halts, attacks and spot checks | [drills](drills.md) |
+| simulator speed and planted bugs | [simulation](simulation.md) |`;
 }
 
 function section(suite: string, description: string, lines: readonly Recorded[]): string {

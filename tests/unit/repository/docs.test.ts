@@ -126,12 +126,11 @@ describe('documents', () => {
     }
   });
 
-  it('names in docs/internals/wire.md the versions of the wire that are spoken', () => {
+  it('states the supported protocol versions in docs/internals/wire.md', () => {
     const [min, max] = WIRE_VERSIONS;
-    const spoken =
-      min === max ? `version ${max} is spoken.` : `the versions ${min} and ${max} are spoken.`;
+    const supported = min === max ? `version is ${max}.` : `versions are ${min} to ${max}.`;
     expect(read('docs/internals/wire.md').replace(/\s+/g, ' ')).toContain(
-      `The version of the packet is ${PACKET_VERSION}; of what is in it, ${spoken}`,
+      `The packet version is ${PACKET_VERSION}, and the supported wire ${supported}`,
     );
   });
 });
