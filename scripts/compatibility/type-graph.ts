@@ -62,6 +62,8 @@ const PRIMITIVES: readonly (readonly [TypeFlags, TypeRef])[] = [
 /** Types that public classes and actors only share with each other. No entry point exports them and no page describes them. */
 const INTERNAL = new Set([
   'Cell',
+  'CellRegistry',
+  // The name of `CellRegistry` in earlier releases.
   'Cells',
   'DeathWatch',
   'Dispatcher',
