@@ -143,7 +143,7 @@ class DeclarationReader {
   /** The inferred type of a schema or an actor definition is too long to help a reader. */
   #constantOf(name: string, symbol: TypeSymbol): string {
     const type = this.#print(this.#checker.getTypeOfSymbol(symbol));
-    return type === '' ? '' : `const ${name}: ${type}`;
+    return type === '' || type.length > 80 ? '' : `const ${name}: ${type}`;
   }
 
   #isRecord(type: Type): boolean {
