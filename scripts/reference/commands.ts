@@ -8,6 +8,15 @@ import { anchorOf, blocks, code, codeBlock, generatedPage, prose, table } from '
 const SCOPES: readonly Scope[] = ['rules', 'node', 'cluster'];
 const SETTINGS = SCOPES.flatMap((scope) => settingNames(scope).map((name) => settingOf(name)));
 
+const INTRODUCTION = `\`skein COMMAND --help\` prints the same information. In a project that depends on Skein, use \`npx skein\`.
+
+- A command works on one data directory (\`--data\`). Its policy, halt orders, journal and audit log apply to everything that
+  runs there.
+- \`skein run\` sends its work to the node or group that is running in that directory. If there is none, it starts a temporary
+  node. In the directory of a stopped group, that needs \`--local\`.
+- Results go to stdout, and everything else to stderr.
+- The exit code is 0 for success, 1 for a failed outcome, 2 for invalid usage or input, and 3 if no node was reached.`;
+
 export async function commandsPage(): Promise<string> {
   const program = await buildProgram();
   const groups = Object.values(HELP_GROUPS).map((heading) => ({
@@ -18,8 +27,7 @@ export async function commandsPage(): Promise<string> {
   return generatedPage(
     'Command reference',
     'the command definitions in cli/ and features/',
-    `\`skein COMMAND --help\` prints the same information. In a project that depends on Skein, run the commands with \`npx skein\`. Logs go
-to stderr. The exit code is 0 for success, 1 for a failed outcome, 2 for invalid usage or input, and 3 if no node was reached.`,
+    INTRODUCTION,
     table(
       ['Task', 'Commands'],
       groups.map(({ title, commands }) => [title, commands.map(link).join(', ')]),
