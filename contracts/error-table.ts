@@ -284,7 +284,7 @@ export const ERROR_TABLE = {
     status?: number;
   }>(
     (d) => `${d.skill} threw ${d.name}: ${d.message}${d.at === undefined ? '' : ` (${d.at})`}`,
-    'The skill’s own code threw this error. `skein replay ID` reproduces it locally, in a debugger if you wish. A step’s `retry` policy applies if the error has `retryable: true`, or a `status` of 429 or at least 500.',
+    'The skill’s own code threw this error. `skein replay ID` reproduces it locally, optionally in a debugger. A step’s `retry` policy applies if the error has `retryable: true`, or a `status` of 429 or at least 500.',
   ),
   SKILL_REFUSED: skillError<{ skill: string; reason: string }>(
     (d) => `skill ${d.skill} could not be loaded: ${d.reason}`,

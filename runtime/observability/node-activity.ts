@@ -108,7 +108,7 @@ export async function profileThread(
       ? await writeProfile(wish, wish.file, system.timers).then(() => null, reasonOf)
       : await group.excuse(
           thread as ThreadName,
-          writeThreadProfile(system, keepers, { thread, wish }),
+          writeThreadProfile(system, keepers, { thread, request: wish }),
         );
   return reason === null ? success(null) : failure('FILE_UNWRITABLE', { file: wish.file, reason });
 }

@@ -246,7 +246,7 @@ export class NodeFaults {
     try {
       const by = fs.readFileSync(join(this.#dataDir, FAULTS_BARRED_FILE), 'utf8').trim();
       // The file is empty when the disk was full.
-      return by || 'somebody';
+      return by || 'an operator';
     } catch {
       return undefined;
     }

@@ -62,12 +62,12 @@ export async function threadActivityOf(
 export async function writeThreadProfile(
   system: ActorSystem,
   managers: ActorRef,
-  { thread, wish }: { readonly thread: string; readonly wish: ProfileRequest },
+  { thread, request }: { readonly thread: string; readonly request: ProfileRequest },
 ): Promise<string | null> {
   const ref = managerRef(system, managers, thread);
   if (!ref.ok) return ref.error.message;
-  const timeoutMs = PROFILE_MS + (wish.kind === 'cpu' ? wish.forMs : 0);
-  const answer = await system.ask(ref.value, 'profile', wish, { timeoutMs });
+  const timeoutMs = PROFILE_MS + (request.kind === 'cpu' ? request.forMs : 0);
+  const answer = await system.ask(ref.value, 'profile', request, { timeoutMs });
   return answer.kind === 'answered' ? (answer.value as string | null) : answer.error.message;
 }
 

@@ -21,7 +21,7 @@ it('runs each save, shows where it fails, and grants the approved capabilities',
   dev.stderr?.on('data', collect);
   const waitForOutput = (text: string) =>
     until(`the output contains ${text}`, () => output.includes(text), 60_000);
-  await waitForOutput('info greeting somebody {"name":"Ada"}');
+  await waitForOutput('info greeting {"name":"Ada"}');
   await waitForOutput('"greeting": "Hello, Ada!"');
   await waitForOutput('3 passed');
 
