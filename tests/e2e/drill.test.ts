@@ -21,7 +21,7 @@ it.each([
     false,
     { details: { expected: 'full-disk' } },
   ],
-  ['a runbook without a load', [withoutLoad], false, { details: { pointer: '## Practise' } }],
+  ['a runbook without a load', [withoutLoad], false, { details: { pointer: '## Drill' } }],
 ])('refuses %s', async (_what, names, all, error) => {
   const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
   const code = await drillCommand({ data: data.path, json: true, all }, names);

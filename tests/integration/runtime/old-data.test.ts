@@ -68,8 +68,7 @@ async function run(node: SkeinNode, skill: string, input: Json = {}): Promise<un
 
 const askStopped = async (dataDir: string, query: JournalQuery): Promise<Answer> =>
   valueIn(await askStoppedNode(dataDir, query, timers));
-const doctor = (dataDir: string) =>
-  storesCheck.look({ dataDir, ports: realPorts } as DoctorContext);
+const doctor = (dataDir: string) => storesCheck.run({ dataDir, ports: realPorts } as DoctorContext);
 const migrate = async (dataDir: string, onProgress?: (line: string) => void) =>
   valueIn(await prepareDataDir(dataDir, { ports: realPorts, onProgress }));
 const runOf = ({ expected }: Fixture, plan: string): Answer =>
