@@ -7,63 +7,80 @@
  * from that code: nodes that require signatures then refuse it in the runs that they resume.
  */
 
-/** The hashes of each `name@version`, oldest first. The comments name the release. */
+/** The hashes of each `name@version`, oldest first. A comment names the release that shipped one. */
 export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
   'ask_model@1.3.0': [
     '8976b214a10b4708150df6e6d2ba1a5a4699a5c51b37f1535ae55a62869425a9', // 7ea7b46b
+    '94a7c58c170d46017a2308a0a111bb714668314bce7ac47f5de7345f4519e6dd',
   ],
   'file_parse@1.0.0': [
     '83ad0675be00266483b8ee20fbb55c2ef2b1f4ab10ce82911baa8882102d438d', // 7ea7b46b
+    'c991cff2e0721d8cf8c8e618dfa032700f61fc8501771f1dee2649a3d58a5c69',
   ],
   'forget@1.0.0': [
     'a72c7ec311b00cc5ce0f37e0784fb7b638514c03d5c10b62c4f242e4230f94d8', // 7ea7b46b
+    'd0b7d801c1c1be7ef51e2756ecbc98ea81e1552c76bec37b9c5e6c575a04ebcf',
   ],
   'hello@1.0.0': [
     '486bd2c47408c6d0e71e4816bf303e6fa3fe8c62a570001a157f0d324d6be6aa', // 10e3ca1
     'c2cfd88d561669474a3be5e85e3a2230fbfedc786786ddd97b5a489f912bf036', // 7ea7b46b
+    'ee71864a34f4b240f8855a838dca86a34f3b80da98a863dd4158bcf9609c6017',
   ],
   'http_call@1.0.0': [
     '85a23ec5334d431a8421755857f47a3b6a71d696b63cdac00c483ed60ba9594e', // 10e3ca1
     'fdff18739bb2fd31878ec9dc4ea9323038c99ea18dccf64f2acf8d5e9b5ddff0', // 7ea7b46b
+    'db240a304bbeaa26f8b0d8c3456439fa9d8c4823d7bbecd7f58e4de2efb6db13',
   ],
   'json_transform@1.0.0': [
     'b7afff7588f929f67fb5dd78809d238dff80642fb2485db86b0c60c2308163de', // 10e3ca1
   ],
   'json_transform@1.1.0': [
     '766a5f103a222e1089d78c72b3ce5f1a263b7e713f0083472fa08d1b78a5c6f6', // 7ea7b46b
+    'eea9b9c9323bd68c50576bce34c3dde85eaa820cc82fd70a1531396ab31ffe64',
   ],
   'mcp_call@1.0.0': [
     '1dff0ed355fc0a6b112c96762f4edee53b8cde6ba89bcbad0b627f9ef04b4cad', // 7ea7b46b
+    'bb83d7d3d890336ced1df82cca6add125e4c16441205a7f344f552d9a4986c9f',
   ],
   'media_probe@1.0.0': [
     '7a6ad74f067268e62b7115f53ef241da3491c3b23cd9ee6d9fdb1db168a669aa', // 7ea7b46b
+    '52468a465ee1034e851c6b23fcd962933ebc123bbfaf8776ee17103f59a9e7ab',
   ],
   'notify@1.0.0': [
     '82c0f1c048b9b35fa2754c81540d97ddfed6d615af3140754f9f263f2ca07d32', // 7ea7b46b
+    '0adb5a26dcfef9d58e931028e34416bbdd0da9ef94bda648aee25fcf6b1f6808',
   ],
   'recall@1.0.0': [
     '756292080061d534fd07393f143250b17bd9738e826509cb5c34f3138707299d', // 7ea7b46b
+    '57011687272045361565191296e719ce19fe76799e3c52f759af96c4bf2cd5c2',
   ],
   'remember@1.0.0': [
     '6a4f3d7ecf394ee4289d1f1d37a6385354e65024b4bac8d98c3f7eca24a43a93', // 7ea7b46b
+    'c99dc8ddf8b50e0e19d9a009d3ccc3c33c779ac20082c320bf83aaa86776850d',
   ],
   'signal@1.1.0': [
     'cfe122196fae825350e9f7cb4f89827d247493cf0d437893f74b27ca0be3332a', // 7ea7b46b
+    '3c407a2d85cddb4ea343541b0f7ec945aadf087deee8618a1cb6cd0ab5c18193',
   ],
   'sleep@1.0.0': [
     '66aaa594eecafc94cb0eb9420873638c567ac4abab156317e5386f8341a30bf4', // 7ea7b46b
+    '8220941014f022bbf9e49923e963da3273c9e4698d5b97606d3ba0932310dc94',
   ],
   'summarize@1.0.0': [
     'be8539cce3be9dd6832b2724183237efd6829bc41d855ef9742e2966f27e9e98', // 7ea7b46b
+    'f9482e0aa4fab203b828b8aaed0b52351bc2ad6336f81697ab3e4e48875b3acf',
   ],
   'text_embed@1.0.0': [
     '6f89dff66b2a1378d60cadc4c883a5430bf4ded3d6b4051ce59f1b9978e3563f', // 7ea7b46b
+    '19b7a1faa8f04e5cded20b9d592d86101fcb91fc2b4a4c97708ba79bca112dfd',
   ],
   'text_search@1.1.0': [
     '7b344fe71bd48825638ce1f101e97d375d5ba0b91b59e4670d9e1fcf4d97efb9', // 7ea7b46b
+    'c34acfec85f860e72b8710c0d2b1531f638e0ba4fee1bd52205775a4ae11e937',
   ],
   'vector_search@1.0.0': [
     '5c9bfbbdb5f5dcd743e03fcbf42e3dc9b4426643685d915d98b00edb952158b0', // 7ea7b46b
+    '1203ed6abe243af8c9fe93366ba25d83e4532eda652f9e1128e4b3a910fbe4be',
   ],
 };
 

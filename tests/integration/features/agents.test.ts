@@ -233,7 +233,7 @@ it.each(ADAPTERS)(
 it.each([
   ['the keyword format is not supported', { type: 'string', format: 'date' }],
   ['the type nummber is unknown', { properties: { price: { type: 'nummber' } } }],
-  ['prize is required, and is not', { required: ['prize'], additionalProperties: false }],
+  ['prize is required, but is not', { required: ['prize'], additionalProperties: false }],
   ['Invalid regular expression', { properties: { day: { pattern: '(' } } }],
 ])('calls no model when the answer schema is invalid: %s', async (message, schema) => {
   const before = models.asked.length;
