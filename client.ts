@@ -192,14 +192,14 @@ export class SkeinClient {
    * if (run.state === 'succeeded') console.log(run.output);
    */
   async run(
-    wish: RunWish,
+    request: RunWish,
     options: { readonly waitMs?: number; readonly idempotencyKey?: string } = {},
   ): Promise<RunView> {
     refuseUnknown('run', options, ['waitMs', 'idempotencyKey']);
     const { waitMs = 0, idempotencyKey } = options;
     const headers: Record<string, string> =
       idempotencyKey === undefined ? {} : { 'idempotency-key': idempotencyKey };
-    return this.#request(`/v1/runs?waitMs=${waitMs}`, wish, headers);
+    return this.#request(`/v1/runs?waitMs=${waitMs}`, request, headers);
   }
 
   /**
@@ -383,8 +383,8 @@ export class SkeinClient {
     return this.#request(`/v1/nodes/${encodeURIComponent(node)}/resend`, { letter });
   }
   /** Drains a node, or lets a drained node accept work again. Requires the operator role. */
-  steerNode(name: string, wish: 'drain' | 'resume'): Promise<unknown> {
-    return this.#request(`/v1/nodes/${encodeURIComponent(name)}/${wish}`, {});
+  steerNode(name: string, request: 'drain' | 'resume'): Promise<unknown> {
+    return this.#request(`/v1/nodes/${encodeURIComponent(name)}/${request}`, {});
   }
   /** Lists the active alerts. Requires the operator role. */
   async alerts(): Promise<readonly AlertView[]> {
@@ -421,15 +421,15 @@ export class SkeinClient {
    * Previews the faults and targets of an experiment without injecting anything. Requires the
    * operator role.
    */
-  checkExperiment(wish: ExperimentWish): Promise<ExperimentCheckView> {
-    return this.#request('/v1/experiments/check', wish);
+  checkExperiment(request: ExperimentWish): Promise<ExperimentCheckView> {
+    return this.#request('/v1/experiments/check', request);
   }
   /**
    * Starts a chaos experiment: injects the plan's faults while `skill` runs as load, then reverts
    * them. Only one experiment runs at a time. Requires the operator role.
    */
   beginExperiment(
-    wish: ExperimentWish & {
+    request: ExperimentWish & {
       readonly skill?: string;
       readonly input?: unknown;
       readonly expected?: unknown;
@@ -437,7 +437,7 @@ export class SkeinClient {
       readonly rate?: number;
     },
   ): Promise<{ readonly id: string }> {
-    return this.#request('/v1/experiments', wish);
+    return this.#request('/v1/experiments', request);
   }
   /** Lists experiments, newest first. Requires the operator role. */
   experiments(): Promise<{
@@ -463,8 +463,8 @@ export class SkeinClient {
    * `stop` ends all faults on all nodes and disables fault injection; `allow` enables it again.
    * `silent` has an entry for each node that did not confirm. Requires the operator role.
    */
-  switchFaults(wish: 'stop' | 'allow'): Promise<{ readonly silent: readonly string[] }> {
-    return this.#request(`/v1/faults/${wish}`, {});
+  switchFaults(request: 'stop' | 'allow'): Promise<{ readonly silent: readonly string[] }> {
+    return this.#request(`/v1/faults/${request}`, {});
   }
 
   /** Returns the name, tenant and role of the API key. */
@@ -523,8 +523,8 @@ export class SkeinClient {
     return (await this.#request<{ reply: unknown }>(path, { key, type, payload })).reply;
   }
 
-  #runAction(id: string, wish: string, body: object = {}): Promise<RunView> {
-    return this.#request(`/v1/runs/${encodeURIComponent(id)}/${wish}`, body);
+  #runAction(id: string, request: string, body: object = {}): Promise<RunView> {
+    return this.#request(`/v1/runs/${encodeURIComponent(id)}/${request}`, body);
   }
 
   async #request<T>(path: string, body?: object, headers: Record<string, string> = {}): Promise<T> {

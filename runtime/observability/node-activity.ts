@@ -94,7 +94,7 @@ export async function profileThread(
     readonly group: ThreadGroup;
   },
   thread: string,
-  wish: ProfileRequest,
+  request: ProfileRequest,
 ): Promise<Result<null>> {
   const threads: readonly string[] = [...new Set([system.thread, ...group.names])];
   if (!threads.includes(thread))
@@ -105,10 +105,12 @@ export async function profileThread(
     });
   const reason =
     thread === system.thread
-      ? await writeProfile(wish, wish.file, system.timers).then(() => null, reasonOf)
+      ? await writeProfile(request, request.file, system.timers).then(() => null, reasonOf)
       : await group.excuse(
           thread as ThreadName,
-          writeThreadProfile(system, keepers, { thread, request: wish }),
+          writeThreadProfile(system, keepers, { thread, request }),
         );
-  return reason === null ? success(null) : failure('FILE_UNWRITABLE', { file: wish.file, reason });
+  return reason === null
+    ? success(null)
+    : failure('FILE_UNWRITABLE', { file: request.file, reason });
 }
