@@ -24,7 +24,14 @@ describe('generated text (`npm run docs` updates it)', () => {
 
   it('every included file is current', () => {
     const including = pages.filter((page) => /^<!-- file examples\//m.test(read(page)));
-    expect(including).toEqual(expect.arrayContaining(['README.md', 'docs/reference/accounts.md']));
+    expect(including).toEqual(
+      expect.arrayContaining([
+        'README.md',
+        'docs/guides/agents.md',
+        'docs/guides/recipes.md',
+        'docs/reference/accounts.md',
+      ]),
+    );
     for (const page of pages) expect(read(page), page).toBe(withFiles(read(page), read));
   });
 });
