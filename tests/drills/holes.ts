@@ -36,7 +36,7 @@ const PARTS = [
   'docs',
   'profiles',
 ];
-const FILES = ['package.json', 'tsconfig.json', 'vitest.config.ts'];
+const FILES = ['client.ts', 'package.json', 'tsconfig.json', 'vitest.config.ts'];
 
 interface Report {
   readonly numFailedTests: number;
