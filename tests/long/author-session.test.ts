@@ -7,7 +7,7 @@ withNats.it(
   async () => {
     const steps = await authorSession({ nodes: 2, isShort: true });
     expect(steps.filter(({ what }) => what.startsWith('run on'))).toHaveLength(2);
-    expect(steps.at(-2)?.shown).toContain('is not what its author packed');
+    expect(steps.at(-2)?.shown).toContain('was modified after it was packed');
     expect(steps.at(-1)?.shown).toContain('did you mean shout@1.0.0 (yanked)');
   },
 );

@@ -102,7 +102,9 @@ export async function followPage(
       const expected = fill(action.expected, words);
       assert.equal(command.match(PLACEHOLDER), null, `${file}: ${command} has an unknown value`);
       const isBackground = command.endsWith('&');
-      const shell = startShell(isBackground ? command.slice(0, -1) : command, directory.path);
+      // With `exec`, the signal that stops a background command reaches it instead of its shell.
+      const script = isBackground ? `exec ${command.slice(0, -1)}` : command;
+      const shell = startShell(script, directory.path);
       shells.push(shell);
       const matched = () => matchOutput(shell.output, expected);
       await until(
@@ -138,8 +140,6 @@ function writeLauncher(directory: string): void {
 function startShell(command: string, directory: string): Shell {
   const child = spawn('sh', ['-c', `exec 2>&1; ${command}`], {
     cwd: directory,
-    // The shell leads a process group, so that a signal reaches the command too, as Ctrl-C does.
-    detached: true,
     stdio: ['ignore', 'pipe', 'ignore'],
     env: {
       PATH: `${directory}:${process.env.PATH}`,
@@ -158,16 +158,10 @@ function startShell(command: string, directory: string): Shell {
 }
 
 async function stopShell(shell: Shell): Promise<void> {
-  const { pid } = shell.child;
-  for (const signal of ['SIGINT', 'SIGKILL']) {
-    if (shell.isClosed || pid === undefined) return;
-    try {
-      process.kill(-pid, signal);
-      await until('the command has stopped', () => shell.isClosed, STOP_TIMEOUT_MS);
-    } catch {
-      // The process group has exited already, or it needs the next signal.
-    }
-  }
+  shell.child.kill('SIGINT');
+  await until('the command has stopped', () => shell.isClosed, STOP_TIMEOUT_MS).catch(() =>
+    shell.child.kill('SIGKILL'),
+  );
 }
 
 async function freePort(): Promise<string> {
