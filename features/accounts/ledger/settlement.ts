@@ -74,8 +74,8 @@ export function settlementOf({ keeper, head, tables }: LedgerState): Settlement 
 }
 
 /** Signs the current settlement. */
-export function sealOf(books: LedgerState, { publicKey, sign }: NodeKey): Seal {
-  const { keeper, entries, root } = settlementOf(books);
+export function sealOf(state: LedgerState, { publicKey, sign }: NodeKey): Seal {
+  const { keeper, entries, root } = settlementOf(state);
   const signature = Buffer.from(sign(sealed(root))).toString('base64url');
   return { format: FORMAT, keeper, entries, root, key: keyText(publicKey), signature };
 }
