@@ -6,12 +6,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import {
-  type ModelAsked,
-  type ModelSays,
-  type ModelServer,
-  startModelServer,
-} from '../../../chaos/test-kit/index.ts';
+import { type ModelAsked, type ModelSays, type ModelServer, startModelServer } from '../../../chaos/test-kit/index.ts';
 import type { Json, RunId } from '../../../contracts/index.ts';
 import { realPorts, realProcesses } from '../../../host/index.ts';
 import { Replay } from '../../../runs/history/replay.ts';
@@ -233,7 +228,7 @@ it.each(ADAPTERS)(
 it.each([
   ['the keyword format is not supported', { type: 'string', format: 'date' }],
   ['the type nummber is unknown', { properties: { price: { type: 'nummber' } } }],
-  ['prize is required, but is not', { required: ['prize'], additionalProperties: false }],
+  ['prize is required, but is not listed', { required: ['prize'], additionalProperties: false }],
   ['Invalid regular expression', { properties: { day: { pattern: '(' } } }],
 ])('calls no model when the answer schema is invalid: %s', async (message, schema) => {
   const before = models.asked.length;

@@ -63,8 +63,8 @@ it("tolerates extra text in the model's answer, and always stores the new fact",
     return outcome.ok ? outcome.value : outcome.error.code;
   };
   await rememberWith('The shop opens at nine.', 'none');
-  for (const said of ['None of the facts is untrue.', '**none**', '<think>1?</think>\nnone'])
-    expect(await rememberWith(said, said)).toMatchObject({ replaced: [] });
+  for (const reply of ['None of the facts is untrue.', '**none**', '<think>1?</think>\nnone'])
+    expect(await rememberWith(reply, reply)).toMatchObject({ replaced: [] });
   const [first = ''] = await recall('chat', 'When does the shop open?', 1);
   expect(first).toBe('The shop opens at nine.');
   world.says = ({ text }) => `Fact [${/^(\d+)\. .*at nine/m.exec(text)?.[1]}].`;
