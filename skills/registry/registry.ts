@@ -6,6 +6,7 @@
 
 import { hash } from 'node:crypto';
 import { compare, satisfies, valid } from 'semver';
+import { BUILT_IN_HASHES, isBuiltInHash } from '../../contracts/built-in-hashes.ts';
 import {
   type Failure,
   failure,
@@ -14,7 +15,6 @@ import {
   type SkillPackage,
   success,
 } from '../../contracts/index.ts';
-import { BUILT_IN_HASHES, isBuiltInHash } from '../built-in-hashes.ts';
 import type { SignedPackage } from '../packages/package-file.ts';
 import { folderIdOf, loadSkillPackage, packageOf } from '../packages/skill-package.ts';
 import { type TrustedSigner, validSignersOf, verifySignatures } from '../signing/index.ts';

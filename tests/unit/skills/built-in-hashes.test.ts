@@ -1,9 +1,9 @@
-/** Keeps skills/built-in-hashes.ts complete, and checks what a listed hash is trusted with. */
+/** Keeps contracts/built-in-hashes.ts complete, and checks what a listed hash is trusted with. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { BUILT_IN_HASHES } from '../../../contracts/built-in-hashes.ts';
 import { DATA_FORMAT, type SkillPackage, valueIn } from '../../../contracts/index.ts';
-import { BUILT_IN_HASHES } from '../../../skills/built-in-hashes.ts';
 import {
   loadBuiltIns,
   memoryPackageStore,
@@ -33,7 +33,7 @@ describe('the list of built-in hashes', () => {
   it('has the current hash of every built-in skill', () => {
     const current = builtIns.map(({ manifest, contentHash }) => ({ ...manifest, contentHash }));
     const instructions =
-      'These built-in skills have changed. Append each new hash in skills/built-in-hashes.ts. ' +
+      'These built-in skills have changed. Append each new hash in contracts/built-in-hashes.ts. ' +
       'Keep the previous hash unless it was never released, because stored runs still use it';
     expect(unlisted(current), instructions).toEqual([]);
   });
@@ -43,7 +43,7 @@ describe('the list of built-in hashes', () => {
     (format) => {
       const released = releasedWith(format);
       expect(released.length).toBeGreaterThan(2);
-      const instructions = 'Restore these released hashes in skills/built-in-hashes.ts';
+      const instructions = 'Restore these released hashes in contracts/built-in-hashes.ts';
       expect(unlisted(released), instructions).toEqual([]);
     },
   );
