@@ -2,8 +2,9 @@
  * The content hashes that the built-in skills have had. A run stores its packages and a promotion
  * names a hash, so both still refer to these after an upgrade.
  *
- * When a built-in skill changes, append its new hash. Keep its version unless its inputs or outputs
- * change, because plans may name the exact version. Remove a released hash only to withdraw trust
+ * When a built-in skill changes, append its new hash. Keep its version only if its behaviour is
+ * unchanged: plans may name the exact version, and all hashes of a version count as equal.
+ * Remove a released hash only to withdraw trust
  * from that code: nodes that require signatures then refuse it in the runs that they resume.
  */
 
@@ -84,7 +85,16 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-const HASHES: ReadonlySet<string> = new Set(Object.values(BUILT_IN_HASHES).flat());
+const GROUPS: ReadonlyMap<string, readonly string[]> = new Map(
+  Object.values(BUILT_IN_HASHES).flatMap((hashes) => hashes.map((hash) => [hash, hashes] as const)),
+);
 
 /** Returns whether this is the content hash of a built-in skill of this or an earlier release. */
-export const isBuiltInHash = (contentHash: string): boolean => HASHES.has(contentHash);
+export const isBuiltInHash = (contentHash: string): boolean => GROUPS.has(contentHash);
+
+/**
+ * Returns the hashes that stand for the same skill, oldest first. One version of a built-in skill
+ * behaves the same in every release, so policies and delegation treat its hashes as equal.
+ */
+export const equivalentHashes = (contentHash: string): readonly string[] =>
+  GROUPS.get(contentHash) ?? [contentHash];

@@ -464,7 +464,7 @@ export const ERROR_TABLE = {
     1,
     'retryable',
   )<{ node: string; reason: string }>(
-    (d) => `node ${d.node} rejected the delegated call: ${d.reason}`,
+    (d) => `the call cannot be delegated to node ${d.node}: ${d.reason}`,
     'Skein tries another node automatically. `skein status` shows each node’s skills and load.',
   ),
   DELEGATION_FAILED: row(
@@ -474,7 +474,7 @@ export const ERROR_TABLE = {
     'retryable',
   )<{ skill: string; reason: string }>(
     (d) => `no other node can run ${d.skill}: ${d.reason}`,
-    'Check `skein status`: another node must be ready, have the skill, and match the step’s labels. `skein audit --denied` shows nodes that are excluded by stakes, limits or disputes. Built-in skills can differ between releases: upgrade every node, and continue a run of the old release with `skein runs retry ID --new-skills`.',
+    'Check `skein status`: another node must be ready, have the skill, and match the step’s labels. `skein audit --denied` shows nodes that are excluded by stakes, limits or disputes.',
   ),
   DELEGATION_UNKNOWN: runError<{ skill: string; node: string; reason: string }>(
     (d) =>

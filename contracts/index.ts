@@ -4,6 +4,7 @@
  */
 export type { ActorDeclaration, TurnCause, TurnInput, TurnOutput } from './actor-module.ts';
 export { type Address, formatAddress, parseAddress } from './address.ts';
+export { BUILT_IN_HASHES, equivalentHashes, isBuiltInHash } from './built-in-hashes.ts';
 export { canonicalJson, checkedCanonicalJson } from './canonical-json.ts';
 export type { CapabilityGrants, Ceiling } from './ceiling.ts';
 export { type Checked, checker, closed, fits, type Mismatch, preview } from './check.ts';

@@ -2,6 +2,7 @@
  * Starts a node. Its stores, key, skills and cluster are opened in that order, and closed in
  * reverse.
  */
+
 import { resolve } from 'node:path';
 import {
   failure,
@@ -16,6 +17,7 @@ import { VERSION } from '../host/index.ts';
 import { unresolvedDamage } from '../store/index.ts';
 import {
   type ExportConfig,
+  ignoredExporters,
   LOG_FOLDER,
   type Logging,
   type Metrics,
@@ -115,6 +117,9 @@ export async function startNodeWith(
   const logging = loggingOf(options);
   const bindings = { node: secret.value.key.id, thread: 'main' };
   const log = ports.createLog({ ...logging, bindings });
+  const exporters = ports.otlp ? ignoredExporters(process.env) : [];
+  if (exporters.length > 0)
+    log.warn('unsupported OpenTelemetry exporters are ignored', { exporters });
   const store =
     options.store === undefined
       ? undefined

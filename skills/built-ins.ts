@@ -2,9 +2,7 @@
  * Loads the built-in skills. Each is an ordinary package whose content hash covers its manifest and
  * its source text, comments included.
  *
- * Editing a built-in skill changes its hash, which must then be added to built-in-hashes.ts. A call
- * is delegated only to a node with the same hash, because signed results and spot checks rely on
- * identical code. Nodes of different releases therefore cannot delegate a changed skill to each other.
+ * Editing a built-in skill changes its hash, which must then be added to contracts/built-in-hashes.ts.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';

@@ -15,7 +15,7 @@ export interface ExportConfig {
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-const SIGNALS = ['TRACES', 'METRICS', 'LOGS'] as const;
+export const SIGNALS = ['TRACES', 'METRICS', 'LOGS'] as const;
 type Signal = (typeof SIGNALS)[number];
 
 const EXPORTERS: readonly string[] = ['otlp', 'console'];
@@ -32,7 +32,7 @@ export function exportConfigFrom(env: Environment): Result<ExportConfig | undefi
   const enabled = SIGNALS.filter((signal) => isEnabled(env, signal));
   if (enabled.length === 0) return success(undefined);
   for (const signal of enabled) {
-    const unsupported = unsupportedValue(env, signal);
+    const unsupported = unsupportedProtocol(env, signal);
     if (unsupported) return unsupported;
   }
   const ratio = samplingRatio(env);
@@ -51,26 +51,33 @@ const exporterNames = (env: Environment, signal: Signal): readonly string[] =>
     .map((name) => name.trim())
     .filter((name) => name !== '');
 
+/** Returns the exporters that a signal's variable names and that Skein can use. */
+export const supportedExporters = (env: Environment, signal: Signal): readonly string[] =>
+  exporterNames(env, signal).filter((name) => EXPORTERS.includes(name));
+
+/**
+ * Returns the other exporters, each as `VARIABLE=name`. They are ignored rather than refused, because
+ * the variables are often set for every process of a machine.
+ */
+export const ignoredExporters = (env: Environment): readonly string[] =>
+  SIGNALS.flatMap((signal) =>
+    exporterNames(env, signal)
+      .filter((name) => name !== 'none' && !EXPORTERS.includes(name))
+      .map((name) => `OTEL_${signal}_EXPORTER=${name}`),
+  );
+
 /** Unlike the SDK's default, export is opt-in: it needs an endpoint or an explicit exporter. */
 function isEnabled(env: Environment, signal: Signal): boolean {
   const names = exporterNames(env, signal);
   if (names.includes('none')) return false;
+  if (names.length > 0) return supportedExporters(env, signal).length > 0;
   const endpoint =
     variable(env, `OTEL_EXPORTER_OTLP_${signal}_ENDPOINT`) ||
     variable(env, 'OTEL_EXPORTER_OTLP_ENDPOINT');
-  return endpoint !== '' || names.some((name) => EXPORTERS.includes(name));
+  return endpoint !== '';
 }
 
-function unsupportedValue(env: Environment, signal: Signal): Failure | undefined {
-  const exporter = exporterNames(env, signal).find((name) => !EXPORTERS.includes(name));
-  if (exporter !== undefined) {
-    const hint = exporter === 'prometheus' ? '; use --metrics-port to serve Prometheus' : '';
-    return failure('ARGUMENT_INVALID', {
-      argument: `OTEL_${signal}_EXPORTER`,
-      found: exporter,
-      expected: `one of ${EXPORTERS.join(', ')}, none${hint}`,
-    });
-  }
+function unsupportedProtocol(env: Environment, signal: Signal): Failure | undefined {
   for (const argument of [`OTEL_EXPORTER_OTLP_${signal}_PROTOCOL`, 'OTEL_EXPORTER_OTLP_PROTOCOL']) {
     const found = variable(env, argument);
     if (found !== '' && !PROTOCOLS.includes(found)) {

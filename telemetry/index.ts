@@ -1,6 +1,6 @@
 /** Logs, metrics and traces, with their storage and export. */
 
-export { type ExportConfig, exportConfigFrom } from './export-config.ts';
+export { type ExportConfig, exportConfigFrom, ignoredExporters } from './export-config.ts';
 export { createLog, type Logging, type LogOptions, silentLog } from './log.ts';
 export { LOG_FOLDER, type LogCursor, type LogFilter, linesAfter, readLogs } from './log-files.ts';
 export { type LogLine, LogLineSchema } from './log-line.ts';

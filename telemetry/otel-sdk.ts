@@ -8,10 +8,12 @@
  * no public accessor for its exporters, so this file, and no other, reads its private fields. Its
  * version is pinned, and the export tests fail if an upgrade changes them.
  */
+
 import { logs, type ProxyTracerProvider, trace } from '@opentelemetry/api';
 import type { ReadableLogRecord } from '@opentelemetry/sdk-logs';
 import type { MetricReader } from '@opentelemetry/sdk-metrics';
 import type { ReadableSpan } from '@opentelemetry/sdk-trace';
+import { SIGNALS, supportedExporters } from './export-config.ts';
 
 /** What span exporters and log exporters have in common. */
 export interface Exporter<T> {
@@ -46,23 +48,45 @@ type DisabledSignals = Partial<
   Record<'metricReaders' | 'spanProcessors' | 'logRecordProcessors', []>
 >;
 
+/**
+ * Hides unsupported exporters from the SDK while it reads the environment. Its Prometheus exporter,
+ * for example, would listen on one fixed port in every node.
+ */
+function withSupportedExporters<T>(configure: () => T): T {
+  const before = SIGNALS.flatMap((signal) => {
+    const name = `OTEL_${signal}_EXPORTER`;
+    const value = process.env[name];
+    if (!value?.trim()) return [];
+    process.env[name] = supportedExporters(process.env, signal).join(',') || 'none';
+    return [[name, value]];
+  });
+  try {
+    return configure();
+  } finally {
+    Object.assign(process.env, Object.fromEntries(before));
+  }
+}
+
 async function createSdk(disabled: DisabledSignals): Promise<Sdk> {
   const { NodeSDK } = await import('@opentelemetry/sdk-node');
-  const sdk = new NodeSDK({
-    ...disabled,
-    // The process detector would export the command line, which may contain secrets.
-    autoDetectResources: false,
-    // The SDK registers neither when it is given null, although its types allow that for only one.
-    contextManager: null as never,
-    textMapPropagator: null,
-  });
+  const sdk = withSupportedExporters(
+    () =>
+      new NodeSDK({
+        ...disabled,
+        // The process detector would export the command line, which may contain secrets.
+        autoDetectResources: false,
+        // The SDK registers neither when it is given null, although its types allow that for only one.
+        contextManager: null as never,
+        textMapPropagator: null,
+      }),
+  );
   return sdk as unknown as Sdk;
 }
 
 /** Starts the SDK and removes the global providers that it registered. Those of others are kept. */
 async function startSdk(disabled: DisabledSignals): Promise<Sdk> {
   const sdk = await createSdk(disabled);
-  sdk.start();
+  withSupportedExporters(() => sdk.start());
   const globalTracer: unknown = (trace.getTracerProvider() as ProxyTracerProvider).getDelegate?.();
   if (globalTracer && globalTracer === sdk._tracerProvider) trace.disable();
   if (logs.getLoggerProvider() === sdk._loggerProvider) logs.disable();

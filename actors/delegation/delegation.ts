@@ -121,7 +121,8 @@ async function tryNodes(
   for (const node of nodes) {
     if (node === system.node) return context.here();
     if (++asked > NODES_MAX) continue;
-    if (!(await peers.holds(node, task.skill))) {
+    const skill = await peers.heldAs(node, task.skill);
+    if (!skill) {
       why.push(peers.whyNotHeld(node, task.skill));
       continue;
     }
@@ -141,7 +142,11 @@ async function tryNodes(
       );
       continue;
     }
-    const answer = await delegateTo(node, { task, invocation, job: job.value, parent }, context);
+    const answer = await delegateTo(
+      node,
+      { task: { ...task, skill }, invocation, job: job.value, parent },
+      context,
+    );
     if (answer.kind === 'answered') return answer.value;
     if (answer.kind === 'refused') {
       counts.refused++;

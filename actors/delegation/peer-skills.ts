@@ -1,9 +1,11 @@
 /**
  * Caches which skills the other nodes have. A node is asked again when its skills digest changes.
  */
+
 import { satisfies, validRange } from 'semver';
 import type { MemberReport } from '../../cluster/index.ts';
 import {
+  equivalentHashes,
   failure,
   type NodeId,
   type Result,
@@ -40,7 +42,19 @@ export class PeerSkills {
     return current?.skills.has(skillKey(skill)) ?? false;
   }
 
-  /** Explains why `holds` has just returned false. */
+  /**
+   * Returns the name under which a node holds a skill, if it does. A node of another release holds
+   * the same built-in skill under another hash.
+   */
+  async heldAs(node: NodeId, skill: SkillName): Promise<SkillName | undefined> {
+    if (await this.holds(node, skill)) return skill;
+    const held = this.#known.get(node)?.skills;
+    return equivalentHashes(skill.contentHash)
+      .map((contentHash) => ({ ...skill, contentHash }))
+      .find((name) => held?.has(skillKey(name)));
+  }
+
+  /** Explains why `heldAs` has just found nothing. */
   whyNotHeld(node: NodeId, { name, version }: SkillName): string {
     const prefix = skillKey({ name, version, contentHash: '' });
     const held = [...(this.#known.get(node)?.skills ?? [])];

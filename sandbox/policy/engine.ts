@@ -4,7 +4,7 @@
  * violates the schema, or a policy that fails during evaluation. Cedar would skip such a policy,
  * although it might be the one that forbids.
  */
-import { checkedCanonicalJson, reasonOf } from '../../contracts/index.ts';
+import { checkedCanonicalJson, equivalentHashes, reasonOf } from '../../contracts/index.ts';
 import { ACTIONS, cedarSchema } from './actions.ts';
 import { cedar } from './cedar.ts';
 import { DecisionCache } from './decision-cache.ts';
@@ -141,7 +141,9 @@ export class PolicyEngine {
       if (read.type === 'failure') return `the Cedar schema is invalid: ${read.errors[0]?.message}`;
       this.#hasSchema = true;
     }
-    const staticPolicies = Object.fromEntries(policies.map(({ id, text }) => [id, text]));
+    const staticPolicies = Object.fromEntries(
+      policies.map(({ id, text }) => [id, withCanonicalHashes(text)]),
+    );
     const unreadable = whyUnreadable(staticPolicies, 'policies');
     if (unreadable !== undefined) return unreadable;
     const read = cedar().preparsePolicySet(slot, { staticPolicies });
@@ -151,6 +153,12 @@ export class PolicyEngine {
 }
 
 let engines = 0;
+
+/** A policy that names a built-in skill by its hash keeps matching it after an upgrade. */
+const canonicalHash = (contentHash: string): string =>
+  equivalentHashes(contentHash)[0] ?? contentHash;
+const withCanonicalHashes = (policy: string): string =>
+  policy.replace(/(?<=")[0-9a-f]{64}(?=")/g, canonicalHash);
 
 /**
  * Cedar throws from inside WebAssembly on text with a lone surrogate, and every such throw leaks part of its stack. After about 1,500
@@ -198,7 +206,7 @@ function authorizationCall(request: PolicyRequest, slot: string, risk: Risk) {
   const { principal, action, resource, attributes } = request;
   const uid = { type: ACTIONS[action]?.principal ?? 'Skill', id: principal.name };
   const { name, version, contentHash, tenant } = principal;
-  const attrs = { name, version, contentHash, tenant };
+  const attrs = { name, version, contentHash: canonicalHash(contentHash), tenant };
   return {
     principal: uid,
     action: { type: 'Action', id: action },

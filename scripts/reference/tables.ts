@@ -138,7 +138,7 @@ also has a per-signal form, such as \`OTEL_EXPORTER_OTLP_TRACES_ENDPOINT\`.
 | Variable | Effect |
 | --- | --- |
 | \`OTEL_EXPORTER_OTLP_ENDPOINT\` | The collector's URL. Setting it enables export. |
-| \`OTEL_*_EXPORTER\` | \`otlp\`, \`console\` or \`none\`. While the signal is exported, any other name fails with ARGUMENT_INVALID. For Prometheus, use \`--metrics-port\`. |
+| \`OTEL_*_EXPORTER\` | \`otlp\`, \`console\` or \`none\`. Any other name is ignored with a warning. For Prometheus, use \`--metrics-port\`. |
 | \`OTEL_EXPORTER_OTLP_PROTOCOL\` | \`http/protobuf\` (default), \`http/json\` or \`grpc\`. |
 | \`OTEL_EXPORTER_OTLP_HEADERS\`, \`_TIMEOUT\`, \`_COMPRESSION\`, and the certificate variables | As in the OpenTelemetry specification. |
 | \`OTEL_METRIC_EXPORT_INTERVAL\`, \`OTEL_METRIC_EXPORT_TIMEOUT\` | The period and timeout of metric export. |

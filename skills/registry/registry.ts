@@ -6,10 +6,11 @@
 
 import { hash } from 'node:crypto';
 import { compare, satisfies, valid } from 'semver';
-import { BUILT_IN_HASHES, isBuiltInHash } from '../../contracts/built-in-hashes.ts';
 import {
+  BUILT_IN_HASHES,
   type Failure,
   failure,
+  isBuiltInHash,
   limitConcurrency,
   type Result,
   type SkillPackage,

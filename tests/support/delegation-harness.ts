@@ -55,6 +55,8 @@ export interface HarnessSkill {
   readonly body: SimulatedSkill;
   readonly manifest?: Partial<SkillManifest>;
   readonly on?: readonly string[];
+  /** Replaces the hash of the package's content. */
+  readonly contentHash?: string;
   /** Replacement implementations, by node. */
   readonly instead?: Readonly<Record<string, SimulatedSkill>>;
 }
@@ -100,7 +102,10 @@ export async function delegationHarness(
   const members = new Map<string, MemberReport>();
   const requests: { readonly node: string; readonly key: string | undefined }[] = [];
   const packages = new Map(
-    Object.entries(skills).map(([name, { manifest = {} }]) => [name, packageNamed(name, manifest)]),
+    Object.entries(skills).map(([name, { manifest = {}, contentHash }]) => [
+      name,
+      { ...packageNamed(name, manifest), ...(contentHash && { contentHash }) },
+    ]),
   );
   const bodiesOn = (node: string) =>
     new Map(

@@ -137,3 +137,13 @@ it(
   },
   120_000,
 );
+
+it('exports over OTLP when the variable also names an unsupported exporter', async () => {
+  const received = await startCollector('http/json');
+  vi.stubEnv('OTEL_METRICS_EXPORTER', 'prometheus,otlp');
+  const { metricReaders } = await import('../../../telemetry/otel-sdk.ts');
+  expect(await metricReaders()).toHaveLength(1);
+  await start();
+  await until(() => received.some(({ path }) => path === '/v1/metrics'), 'a metrics export');
+  expect(process.env.OTEL_METRICS_EXPORTER).toBe('prometheus,otlp');
+});

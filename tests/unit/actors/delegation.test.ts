@@ -4,7 +4,7 @@ import { type CallSite, nodesFor } from '../../../actors/delegation/placement.ts
 import { verifierActor } from '../../../actors/index.ts';
 import type { SimulatedSkill } from '../../../chaos/environment/index.ts';
 import type { MemberReport } from '../../../cluster/index.ts';
-import { type Json, LIMITS, type NodeId } from '../../../contracts/index.ts';
+import { BUILT_IN_HASHES, type Json, LIMITS, type NodeId } from '../../../contracts/index.ts';
 import { DEFAULT_RESOURCES } from '../../../contracts/schemas.ts';
 import type { ActorRef } from '../../../kernel/index.ts';
 import { packageOf } from '../../../skills/index.ts';
@@ -83,6 +83,21 @@ describe('a skill call', () => {
     expect(skill.source).toBe('');
     const done = await outcome(harness, harness.call('n-1', 'add', { skill, input: 4 }));
     expect(done).toEqual({ value: 5, thread: 'n-2/main' });
+  });
+
+  it('of a built-in skill goes to a node that has that version from another release', async () => {
+    const [former, current] = BUILT_IN_HASHES['hello@1.0.0'].slice(-2);
+    const hello = { body: add, on: ['n-2'], contentHash: current };
+    const harness = await delegationHarness({ hello });
+    const found = harness.cluster
+      .node('n-1')
+      .system.ask(harness.node('n-1').delegator, 'find', 'hello');
+    const { value: held } = (await settled(harness.cluster, found, { withinMs: 5_000 })).value;
+    const skill = { ...held, contentHash: former };
+    const asked = harness.call('n-1', 'hello', { skill, input: 1, place: { elsewhere: true } });
+    const done = await settled(harness.cluster, asked, { withinMs: 60_000 });
+    expect(done).toMatchObject({ value: { result: { value: 2 }, thread: 'n-2/main' } });
+    expect(await countsOf(harness, 'n-1')).toMatchObject({ completed: 1, failed: 0 });
   });
 
   it('is not sent to a node that has the same version with different content', async () => {

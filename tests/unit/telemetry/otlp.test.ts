@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { exportConfigFrom } from '../../../telemetry/index.ts';
+import { exportConfigFrom, ignoredExporters } from '../../../telemetry/index.ts';
 
 const endpoint = { OTEL_EXPORTER_OTLP_ENDPOINT: 'http://collector:4318' };
 const all = { traces: true, metrics: true, logs: true, ratio: 1 };
@@ -36,11 +36,22 @@ describe('the export configuration from OTEL_* variables', () => {
     expect(exportConfigFrom(env)).toEqual({ ok: true, value });
   });
 
+  it('ignores exporters that it does not support, and names them', () => {
+    const env = {
+      ...endpoint,
+      OTEL_TRACES_EXPORTER: 'otlp,jaeger',
+      OTEL_METRICS_EXPORTER: 'prometheus',
+    };
+    expect(exportConfigFrom(env)).toEqual({ ok: true, value: { ...all, metrics: false } });
+    expect(ignoredExporters(env)).toEqual([
+      'OTEL_TRACES_EXPORTER=jaeger',
+      'OTEL_METRICS_EXPORTER=prometheus',
+    ]);
+  });
+
   it.each([
     [{ OTEL_EXPORTER_OTLP_PROTOCOL: 'thrift' }, 'OTEL_EXPORTER_OTLP_PROTOCOL'],
     [{ OTEL_EXPORTER_OTLP_LOGS_PROTOCOL: 'http' }, 'OTEL_EXPORTER_OTLP_LOGS_PROTOCOL'],
-    [{ OTEL_TRACES_EXPORTER: 'otlp,jaeger' }, 'OTEL_TRACES_EXPORTER'],
-    [{ OTEL_METRICS_EXPORTER: 'prometheus' }, 'OTEL_METRICS_EXPORTER'],
     [
       { OTEL_TRACES_SAMPLER: 'traceidratio', OTEL_TRACES_SAMPLER_ARG: 'many' },
       'OTEL_TRACES_SAMPLER_ARG',

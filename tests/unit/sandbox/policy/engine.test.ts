@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { BUILT_IN_HASHES } from '../../../../contracts/index.ts';
 import { PolicyEngine } from '../../../../sandbox/policy/engine.ts';
 import { checkPolicies } from '../../../../sandbox/policy/policy-file.ts';
 import type { PolicyRequest } from '../../../../sandbox/policy/policy-request.ts';
@@ -33,6 +34,21 @@ const decide = (text: string, request: PolicyRequest) =>
   new PolicyEngine().decide(sourceOf(text), request);
 
 describe('the policy engine', () => {
+  it('matches a built-in skill by the hash that it has in any release', () => {
+    const [hello, other] = [BUILT_IN_HASHES['hello@1.0.0'], BUILT_IN_HASHES['forget@1.0.0']];
+    const isAllowed = (named: string, contentHash: string) =>
+      decide(
+        `permit (principal, action, resource);
+         forbid (principal, action, resource) when { principal.contentHash == "${named}" };`,
+        { ...set('key'), principal: { ...principal, contentHash } },
+      ).allowed;
+    expect(hello.length).toBeGreaterThan(1);
+    for (const named of hello) {
+      for (const running of hello) expect(isAllowed(named, running)).toBe(false);
+      for (const running of other) expect(isAllowed(named, running)).toBe(true);
+    }
+  });
+
   it('denies everything with an empty policy set', () => {
     const { allowed, determining, reasons } = decide('', get('a.test'));
     expect({ allowed, determining }).toEqual({ allowed: false, determining: [] });
