@@ -305,7 +305,7 @@ export function RunPage({
           <dd>{new Date(run.startedAt).toLocaleString()}</dd>
           <dt>Usage</dt>
           <dd>
-            {span(run.elapsedMs) && `${span(run.elapsedMs)} active,`}
+            {span(run.elapsedMs) && `${span(run.elapsedMs)} active, `}
             {span(run.used.cpuMs)} of CPU time, {countOf(run.used.attempts, 'attempt')},{' '}
             {countOf(run.used.tokens, 'token')}
           </dd>

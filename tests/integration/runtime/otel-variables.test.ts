@@ -144,6 +144,6 @@ it('exports over OTLP when the variable also names an unsupported exporter', asy
   const { metricReaders } = await import('../../../telemetry/otel-sdk.ts');
   expect(await metricReaders()).toHaveLength(1);
   await start();
-  await until(() => received.some(({ path }) => path === '/v1/metrics'), 'a metrics export');
+  await arrival(received, /metrics/, 'skein_ready');
   expect(process.env.OTEL_METRICS_EXPORTER).toBe('prometheus,otlp');
 });
