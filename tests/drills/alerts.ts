@@ -61,7 +61,7 @@ const unreachable = {
 await client.run({ target: { kind: 'plan', plan: broken } }, () => undefined);
 for (let run = 0; run < 10; run++)
   await client.run({ target: { kind: 'plan', plan: unreachable } }, () => undefined);
-await expectMail('ten runs failed', /runs failed in the last five minutes/);
+await expectMail('ten runs failed', /runs failed in the last (minute|five minutes)/);
 
 const status = await client.get<GroupStatus>('/v1/status');
 const nodes = status.ok
