@@ -35,6 +35,7 @@ export interface Finding {
   readonly advice?: string;
 }
 
+/** The finding of one check, with its layer and duration. */
 export interface CheckReport extends Finding {
   readonly layer: Layer;
   readonly elapsedMs: number;

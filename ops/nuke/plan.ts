@@ -12,6 +12,7 @@ export interface PlannedFile {
   readonly by: string;
 }
 
+/** Lists what `skein nuke` would delete from a data directory, and what it would keep. */
 export interface NukePlan {
   readonly files: readonly PlannedFile[];
   /**

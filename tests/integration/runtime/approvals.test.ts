@@ -112,7 +112,10 @@ it('an approval allows the exact action once, a denial fails the run, and both a
       error: { code: 'APPROVAL_DENIED', details: { by: 'bob', reason: 'once is enough' } },
     });
     expect(await run('prod', 1)).toMatchObject({
-      error: { code: 'APPROVAL_REFUSED', details: { reason: expect.stringMatching(/released/) } },
+      error: {
+        code: 'APPROVAL_REFUSED',
+        details: { reason: expect.stringMatching(/high-risk actions are disabled/) },
+      },
     });
     const audit = await running.query({ kind: 'audit' });
     const types = audit.ok ? audit.value.map(({ type }) => type) : [];
