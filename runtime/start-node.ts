@@ -76,7 +76,7 @@ async function openMetrics(
 ): Promise<Result<Metrics | undefined>> {
   if (!metrics && !otlp?.metrics) return success(undefined);
   if (!otlp?.metrics) return startMetrics(metrics, VERSION);
-  return startMetrics(metrics, VERSION, await metricPush(node, VERSION));
+  return startMetrics(metrics, VERSION, await metricPush(node, VERSION, otlp.metricsEveryMs));
 }
 
 /**

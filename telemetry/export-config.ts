@@ -11,6 +11,8 @@ export interface ExportConfig {
   readonly logs: boolean;
   /** The fraction of runs whose traces are exported. Failed and slow runs always are. */
   readonly ratio: number;
+  /** The interval between metric exports. It takes precedence over OTEL_METRIC_EXPORT_INTERVAL. */
+  readonly metricsEveryMs?: number;
 }
 
 type Environment = Readonly<Record<string, string | undefined>>;

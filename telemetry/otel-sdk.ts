@@ -48,26 +48,32 @@ type DisabledSignals = Partial<
   Record<'metricReaders' | 'spanProcessors' | 'logRecordProcessors', []>
 >;
 
+type Variables = Readonly<Record<string, string>>;
+
 /**
  * Hides unsupported exporters from the SDK while it reads the environment. Its Prometheus exporter,
- * for example, would listen on one fixed port in every node.
+ * for example, would listen on one fixed port in every node. `overrides` are set meanwhile too.
  */
-function withSupportedExporters<T>(configure: () => T): T {
-  const before = SIGNALS.flatMap((signal) => {
+function withSupportedExporters<T>(configure: () => T, overrides: Variables = {}): T {
+  const variables = { ...overrides };
+  for (const signal of SIGNALS) {
     const name = `OTEL_${signal}_EXPORTER`;
-    const value = process.env[name];
-    if (!value?.trim()) return [];
-    process.env[name] = supportedExporters(process.env, signal).join(',') || 'none';
-    return [[name, value]];
-  });
+    if (process.env[name]?.trim())
+      variables[name] = supportedExporters(process.env, signal).join(',') || 'none';
+  }
+  const before = Object.keys(variables).map((name) => [name, process.env[name]] as const);
+  Object.assign(process.env, variables);
   try {
     return configure();
   } finally {
-    Object.assign(process.env, Object.fromEntries(before));
+    for (const [name, value] of before) {
+      if (value === undefined) delete process.env[name];
+      else process.env[name] = value;
+    }
   }
 }
 
-async function createSdk(disabled: DisabledSignals): Promise<Sdk> {
+async function createSdk(disabled: DisabledSignals, overrides?: Variables): Promise<Sdk> {
   const { NodeSDK } = await import('@opentelemetry/sdk-node');
   const sdk = withSupportedExporters(
     () =>
@@ -79,6 +85,7 @@ async function createSdk(disabled: DisabledSignals): Promise<Sdk> {
         contextManager: null as never,
         textMapPropagator: null,
       }),
+    overrides,
   );
   return sdk as unknown as Sdk;
 }
@@ -94,8 +101,10 @@ async function startSdk(disabled: DisabledSignals): Promise<Sdk> {
 }
 
 /** The SDK is not started here, because a reader can be bound to only one meter provider: the node's. */
-export async function metricReaders(): Promise<readonly MetricReader[]> {
-  const sdk = await createSdk({});
+export async function metricReaders(intervalMs?: number): Promise<readonly MetricReader[]> {
+  const overrides: Record<string, string> = {};
+  if (intervalMs !== undefined) overrides.OTEL_METRIC_EXPORT_INTERVAL = String(intervalMs);
+  const sdk = await createSdk({}, overrides);
   return sdk._meterProviderConfig.readers;
 }
 

@@ -49,8 +49,12 @@ async function resourceOf(node: NodeId, version: string): Promise<Resource> {
 }
 
 /** Creates what `startMetrics` needs to push a node's metrics. `version` is Skein's version. */
-export async function metricPush(node: NodeId, version: string): Promise<MetricPush> {
-  return { readers: await metricReaders(), resource: await resourceOf(node, version) };
+export async function metricPush(
+  node: NodeId,
+  version: string,
+  intervalMs?: number,
+): Promise<MetricPush> {
+  return { readers: await metricReaders(intervalMs), resource: await resourceOf(node, version) };
 }
 
 function exportBatch<T>(exporter: Exporter<T>, batch: T[]): Promise<ExportFailure | undefined> {

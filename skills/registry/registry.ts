@@ -256,6 +256,16 @@ export class SkillRegistry {
     return verifySignatures(signed, this.#trust.signers(), this.#trust.wallMs());
   }
 
+  /** @deprecated Use `importPublished`. */
+  take(signed: SignedPackage, yanked?: string): Promise<Result<SkillPackage>> {
+    return this.importPublished(signed, yanked);
+  }
+
+  /** @deprecated Use `verify`. */
+  judge(signed: SignedPackage): Result<TrustedSigner> {
+    return this.verify(signed);
+  }
+
   /**
    * Checks the signature and the name of a new package, and returns its signer. Built-in names are
    * reserved: a higher version would replace the built-in skill in every plan, and could collide

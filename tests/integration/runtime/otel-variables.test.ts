@@ -10,6 +10,7 @@ import { buffer } from 'node:stream/consumers';
 import { logs, trace } from '@opentelemetry/api';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import type { SkeinNode } from '../../../runtime/index.ts';
+import { type NodePorts, realNode } from '../../../runtime/node-ports.ts';
 import { startNode } from '../../../start.ts';
 import { startSpanSender } from '../../../telemetry/index.ts';
 import { dataDir, skein, startSkeinUp } from '../../support/skein-command.ts';
@@ -61,10 +62,10 @@ async function startCollector(protocol: 'http/json' | 'grpc'): Promise<readonly 
   return received;
 }
 
-async function start(): Promise<SkeinNode> {
+async function start(ports: NodePorts = realNode): Promise<SkeinNode> {
   const folder = mkdtempSync(join(tmpdir(), 'skein-otel-'));
   const log = { level: 'silent', format: 'json' } as const;
-  const started = await startNode({ dataDir: folder, threads: 1, warmHosts: 0, log });
+  const started = await startNode({ dataDir: folder, threads: 1, warmHosts: 0, log }, ports);
   if (!started.ok) throw new Error(started.error.message);
   onTestFinished(async () => {
     await started.value.close();
@@ -109,6 +110,15 @@ it('exports all three signals over gRPC', async () => {
   await arrival(received, /TraceService\/Export/, 'skein.thread');
   await arrival(received, /MetricsService\/Export/, 'skein_calls_total');
   await arrival(received, /LogsService\/Export/, 'skein');
+});
+
+it('takes the metric export interval from the `otlp` port when it gives one', async () => {
+  const received = await startCollector('http/json');
+  vi.stubEnv('OTEL_METRIC_EXPORT_INTERVAL', '3600000');
+  const config = { traces: false, metrics: true, logs: false, ratio: 1, metricsEveryMs: 200 };
+  const node = await start({ ...realNode, otlp: () => ({ ok: true, value: config }) });
+  await arrival(received, /metrics/, node.id);
+  expect(process.env.OTEL_METRIC_EXPORT_INTERVAL).toBe('3600000');
 });
 
 it('leaves the global providers of the process unchanged', async () => {
