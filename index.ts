@@ -37,7 +37,7 @@ export {
   type StartGroupOptions,
 } from './ops/index.ts';
 export { type ExecuteRequest, type Goal, planFor } from './runs/index.ts';
-export { type NodeOptions, type Query, type SkeinNode } from './runtime/index.ts';
+export type { NodeOptions, Query, SkeinNode } from './runtime/index.ts';
 export { startNode, startNodeGroup } from './start.ts';
 export {
   type ChildSpec,

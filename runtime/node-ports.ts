@@ -2,10 +2,25 @@
  * A node's interface to its machine. `realNode` is the real one; the simulator supplies another.
  */
 import type { Log, Ports, Result, Threads } from '../contracts/index.ts';
-import { type HttpClient, keepAlive, type RealThreadsOptions, realHttpClient, realPorts, realThreads } from '../host/index.ts';
+import {
+  type HttpClient,
+  keepAlive,
+  type RealThreadsOptions,
+  realHttpClient,
+  realPorts,
+  realThreads,
+} from '../host/index.ts';
 import type { ActorSystem } from '../kernel/index.ts';
 import type { RestartIntensity, Strategy } from '../supervisor/index.ts';
-import { createLog, type ExportConfig, exportConfigFrom, type LogOptions, startTracing, type Tracing, type TracingOptions } from '../telemetry/index.ts';
+import {
+  createLog,
+  type ExportConfig,
+  exportConfigFrom,
+  type LogOptions,
+  startTracing,
+  type Tracing,
+  type TracingOptions,
+} from '../telemetry/index.ts';
 import { type NodeKey, nodeKeyOf } from '../transport/index.ts';
 import { openCluster } from './cluster/open-cluster.ts';
 import { type NodeSecret, openNodeKey } from './data-directory/node-key-file.ts';

@@ -1,11 +1,30 @@
 /** The public interface of a node. */
 import type { CallContract, ProfileRequest, Quarantine, SandboxStatus } from '../actors/index.ts';
 import type { VirtualActors } from '../cluster/index.ts';
-import type { CapabilityGrants, Ceiling, NodeId, Result, SkillPackage, StructuredOutcome } from '../contracts/index.ts';
+import type {
+  CapabilityGrants,
+  Ceiling,
+  NodeId,
+  Result,
+  SkillPackage,
+  StructuredOutcome,
+} from '../contracts/index.ts';
 import type { ActorSystem, DeadLetter, SystemEnd } from '../kernel/index.ts';
-import type { ExecuteRequest, NodeApprovals, RunControl, RunEvent, ScheduledRuns } from '../runs/index.ts';
+import type {
+  ExecuteRequest,
+  NodeApprovals,
+  RunControl,
+  RunEvent,
+  ScheduledRuns,
+} from '../runs/index.ts';
 import type { Generation, Promotion, PublishOptions } from '../skills/index.ts';
-import type { DrainReport, NodeFacts, SupervisorReport, ThreadGroup, TreeReport } from '../supervisor/index.ts';
+import type {
+  DrainReport,
+  NodeFacts,
+  SupervisorReport,
+  ThreadGroup,
+  TreeReport,
+} from '../supervisor/index.ts';
 import type { ClusterStatus } from './cluster/open-cluster.ts';
 import type { BackedUp } from './features/feature-types.ts';
 import type { AccountsApi, AlertsApi, MemoriesApi } from './features/hooks.ts';

@@ -6,7 +6,12 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { type ModelAsked, type ModelSays, type ModelServer, startModelServer } from '../../../chaos/test-kit/index.ts';
+import {
+  type ModelAsked,
+  type ModelSays,
+  type ModelServer,
+  startModelServer,
+} from '../../../chaos/test-kit/index.ts';
 import type { Json, RunId } from '../../../contracts/index.ts';
 import { realPorts, realProcesses } from '../../../host/index.ts';
 import { Replay } from '../../../runs/history/replay.ts';

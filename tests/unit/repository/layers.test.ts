@@ -1,7 +1,14 @@
 import { readFileSync } from 'node:fs';
 import { posix as path } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { type Import, importsOf, LAYERS, loadedBy, ROOT, sourceFiles } from '../../support/sources.ts';
+import {
+  type Import,
+  importsOf,
+  LAYERS,
+  loadedBy,
+  ROOT,
+  sourceFiles,
+} from '../../support/sources.ts';
 
 /** Imports that bypass a layer's index.ts, each for a reason. */
 const DIRECT_IMPORTS = new Set([
