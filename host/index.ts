@@ -64,6 +64,7 @@ export const realPorts: Ports = { clock: realClock, timers: realTimers, random: 
 
 export { ConfigReloader, FileChanges } from './config-reloader.ts';
 export { fingerprintOf } from './fingerprint.ts';
+export { callKubo } from './kubo.ts';
 export { moduleBeside } from './module-beside.ts';
 export { readBounded } from './read-bounded.ts';
 export { signalProcess } from './signal-process.ts';

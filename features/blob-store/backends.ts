@@ -6,8 +6,8 @@ import fs from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { ObjectStore } from '@nats-io/obj';
 import { type Log, valueIn } from '../../contracts/index.ts';
+import { callKubo } from '../../host/index.ts';
 import { dialNats, type Nats } from '../../transport/index.ts';
-import { callKubo } from './kubo.ts';
 
 /** Stores bytes by name. Methods throw on failure. The caller makes one call at a time. */
 export interface Backend {
