@@ -51,7 +51,7 @@ for (const { kind, isThere, make } of STORES)
       expect(Buffer.from(seen ?? []).includes('canary')).toBe(false);
       for (const _ of ['once', 'again']) valueIn(await store.remove(content.name));
       valueIn(await store.remove('values/n-b/never'));
-      expect(await store.get(content, 10)).toMatchObject(failed('CONTENT_DAMAGED', /not there/));
+      expect(await store.get(content, 10)).toMatchObject(failed('CONTENT_DAMAGED', /is missing/));
     });
 
     it.each<[string, (own: Buffer, other: Buffer) => Buffer]>([
@@ -67,7 +67,7 @@ for (const { kind, isThere, make } of STORES)
       valueIn(await store.put(other, Buffer.from('the other')));
       const read = async (name: string) => Buffer.from((await raw.get(name, 99, signal)) ?? []);
       await raw.put(content.name, change(await read(content.name), await read(other.name)), signal);
-      expect(await store.get(content, 9)).toMatchObject(failed('CONTENT_DAMAGED', /changed/));
+      expect(await store.get(content, 9)).toMatchObject(failed('CONTENT_DAMAGED', /modified/));
       valueIn(await store.put(content, Buffer.from('the first')));
     });
 
@@ -100,7 +100,7 @@ it('a hanging store gets one request, and the other callers fail fast', async ()
   const first = Promise.all(['a', 'b', 'c'].map((name) => store.remove(name)));
   await time.advance(5_000);
   for (const answer of [...(await first), await store.remove('d')])
-    expect(answer).toMatchObject(failed('STORE_UNAVAILABLE', /does not answer/));
+    expect(answer).toMatchObject(failed('STORE_UNAVAILABLE', /does not respond/));
   hanging.resolve(undefined);
   await time.settle();
   expect(calls).toBe(1);

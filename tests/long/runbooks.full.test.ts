@@ -19,7 +19,7 @@ const CPU_BOUND = ['forged-packets', 'runaway-skill', 'slow-consumer'];
 
 const PAGE = `# A node has a damaged journal
 
-Alert: \`n2 does not run: …damaged…\`
+Alert: \`n2 is not running: …damaged…\`
 
 ## Look
 
@@ -51,7 +51,7 @@ $ kill -9 $(pgrep -f "$PWD/.skein/nodes/n2")
 async function expectToPass(name: string): Promise<void> {
   const { code, stdout, stderr } = await skein(['drill', name], data.path);
   expect(code, stdout + stderr).toBe(0);
-  expect(stdout).toMatch(new RegExp(`^${name} +passed +told after .+, well after `, 'm'));
+  expect(stdout).toMatch(new RegExp(`^${name} +passed +alert after .+, recovered after `, 'm'));
 }
 
 withNats.describe('skein drill, one at a time', { timeout: DRILL_MS }, () => {
@@ -71,7 +71,7 @@ withNats.describe('skein drill, two at a time', { concurrent: true, timeout: DRI
       toldAfterMs: expect.any(Number),
       wellAfterMs: expect.any(Number),
       problems: [
-        '"skein alerts" does not say: a green elephant',
+        '"skein alerts" did not print: a green elephant',
         expect.stringContaining('"skein redeploy n9" failed with exit code'),
       ],
     });

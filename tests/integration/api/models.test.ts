@@ -155,7 +155,7 @@ it('streams words while the model is still generating', async () => {
   const half = (async () => {
     for await (const _ of await say('half'));
   })();
-  await expect(half).rejects.toThrow(/broke off/);
+  await expect(half).rejects.toThrow(/ended early/);
 });
 
 it("passes the client's tools to the model", async () => {
@@ -227,7 +227,7 @@ it("enforces a tenant's daily token and cost quotas", async () => {
   const spent = { ada: { tokens: 13, cost: expect.closeTo(17e-6) } };
   expect(valueIn(await node.query({ kind: 'spent', day }))).toEqual(spent);
   writeFileSync(tenants, `tenants: { ada: { costPerDay: 0.00001, ${llm} } }`);
-  await expect(client.chat.completions.create(small)).rejects.toThrow(/a day for models/);
+  await expect(client.chat.completions.create(small)).rejects.toThrow(/per day in model cost/);
   writeFileSync(tenants, 'tenants: {}');
 });
 

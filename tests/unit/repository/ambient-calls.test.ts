@@ -31,6 +31,6 @@ it('the linter rejects ambient calls outside host/ and names the interface to us
   expect(status).not.toBe(0);
   for (const [index, [, port]] of CALLS.entries()) {
     const [, after = ''] = output.split(`probe-${index}.ts`);
-    expect(after, CALLS[index]?.[0]).toContain(`Take ${port}`);
+    expect(after, CALLS[index]?.[0]).toContain(`Use ${port} from`);
   }
 });

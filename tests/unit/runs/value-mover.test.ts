@@ -204,7 +204,7 @@ it('no value leaves the journal if the store corrupts what it is given', async (
   objects.set = (name, bytes) => set.call(objects, name, bytes.subarray(0, 1_000));
   await later(2 * MINUTE_MS);
   expect(await isHere(value)).toBe(true);
-  expect(retention.storeProblem).toMatch(/has been changed/);
+  expect(retention.storeProblem).toMatch(/has been modified/);
 });
 
 it.each(Array.from({ length: 12 }, (_, writes) => writes))(
@@ -256,7 +256,7 @@ it('a node that starts with a different store is degraded until its values are t
   objects.clear();
   const next = begin();
   for (const _ of [1, 2]) await later(0, next);
-  expect(next.keeper.storeProblem).toMatch(/values\/n-a.* is not there/);
+  expect(next.keeper.storeProblem).toMatch(/values\/n-a.* is missing/);
   for (const [name, bytes] of before) objects.set(name, bytes);
   await later(0, next);
   expect(next.keeper.storeProblem).toBeUndefined();
