@@ -53,7 +53,7 @@ export function contractOf(
 ): Result<CallContract> {
   const refusing = ceilings.find(({ skills }) => skills && !skills.includes(manifest.name));
   if (refusing) {
-    const reason = `${refusing.name} does not list this skill`;
+    const reason = `the skill is not among the \`skills\` that ${refusing.name} allows`;
     return failure('CAPABILITY_DENIED', { capability: `skill ${manifest.name}`, reason });
   }
   const given = [

@@ -34,7 +34,7 @@ export const CAPABILITY_ERRORS = {
   ),
   SECRETS_UNUSABLE: cannotStart<{ source: string; reason: string }>(
     (d) => `the secrets in ${d.source} cannot be loaded: ${d.reason}`,
-    'Make the file readable by its owner only (chmod 600), and write each secret as NAME: { value, hosts }.',
+    'A secrets file must belong to the user that runs the node, have mode 600, and list each secret as NAME: { value, hosts }.',
   ),
   KEY_CHANGED: row(
     'capability',

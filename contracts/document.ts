@@ -19,7 +19,7 @@ export function readDocument<T>(
   const lines = new LineCounter();
   if (nestingOf(text) > NESTING_MAX) {
     const found = `brackets nested deeper than ${NESTING_MAX}`;
-    return { ok: false, error: { pointer: '/', found, expected: 'less nesting' } };
+    return { ok: false, error: { pointer: '/', found, expected: `at most ${NESTING_MAX} levels` } };
   }
   try {
     const document = parseDocument(text, {
@@ -31,7 +31,7 @@ export function readDocument<T>(
     });
     const [broken = brokenRule(document)] = document.errors.map(({ pos, message }) => ({
       at: pos[0],
-      found: message,
+      found: `a syntax error (${message})`,
       expected: 'YAML or JSON',
     }));
     if (broken) {

@@ -46,11 +46,23 @@ const RUN_STATE_PHRASES: Readonly<Record<string, string>> = {
   'taken back': 'was rolled back',
 };
 
+/** Replay compares the details of TAPE_DIVERGED, so their fixed values are reworded only here. */
+function describeDivergence(found: string, expected: string): string {
+  const recording =
+    expected === 'the end of the run' || expected === 'no further call'
+      ? 'the recording has no further calls or results'
+      : `the recording has ${expected}`;
+  if (found === 'the end of the run') return `the replay finished, but ${recording}`;
+  if (found === 'a wait for an answer')
+    return `the replay is waiting for the result of a host call, but ${recording}`;
+  return `the replay called ${found}, but ${recording}`;
+}
+
 /** Every error code with its message, advice, exit code and HTTP status. */
 export const ERROR_TABLE = {
   ARGUMENT_INVALID: badInput<Mismatch & { argument: string }>(
     (d) => `invalid argument ${d.argument}: found ${d.found}, expected ${d.expected}`,
-    'Correct the argument named in the message. `skein help COMMAND` lists the arguments of a command.',
+    'Correct the argument named in the message. On the command line, `skein help COMMAND` lists the arguments.',
   ),
   ADDRESS_INVALID: badInput<{ address: string; expected: string }>(
     (d) => `${JSON.stringify(d.address)} is not an actor address: expected ${d.expected}`,
@@ -95,11 +107,11 @@ export const ERROR_TABLE = {
   ),
   FRAME_INVALID: badInput<{ reason: string }>(
     (d) => `a frame from another node or thread was rejected: ${d.reason}`,
-    'The sender does not use this version of Skein’s wire protocol. Compare the versions of the nodes with `skein status`.',
+    'The data was damaged, or the sender uses another version of Skein’s wire protocol. Compare the versions of the nodes with `skein status`.',
   ),
   FILE_UNREADABLE: badInput<{ file: string; reason: string }>(
     (d) => `cannot read ${d.file}: ${d.reason}`,
-    'Check the path and its permissions.',
+    'Unless the message names another cause, check the path and its permissions.',
   ),
   SKILL_NOT_FOUND: missing<{ skill: string; nearest?: string; step?: string }>(
     (d) =>
@@ -123,7 +135,7 @@ export const ERROR_TABLE = {
     'final',
   )<{ file: string; reason: string }>(
     (d) => `cannot write ${d.file}: ${d.reason}`,
-    'Check that the folder exists, that you may write to it, and that the disk has free space.',
+    'If the file already exists, choose another path. Otherwise check that the folder exists and is writable, and that the disk has free space.',
   ),
   RUN_NOT_FOUND: missing<{ runId: string }>(
     (d) => `run ${d.runId} was not found`,
@@ -140,7 +152,7 @@ export const ERROR_TABLE = {
     'final',
   )<{ runId: string; reason: string }>(
     (d) => `${d.runId} has not finished: ${d.reason}`,
-    'The run is not lost: it resumes when its node restarts. `skein runs show ID` shows its current state.',
+    'The run is not lost. A suspended run resumes when its wait ends, and an interrupted one when its node restarts. `skein runs show ID` shows its state.',
   ),
   SIGNAL_MISSED: runError<{ step: string; signal: string }>(
     (d) => `step ${d.step}: timed out waiting for the signal ${d.signal}`,
@@ -172,7 +184,7 @@ export const ERROR_TABLE = {
   ),
   STASH_FULL: undelivered<{ actor: string; capacity: number }>(
     (d) => `the stash of ${d.actor} is full (${d.capacity} messages)`,
-    'Unstash messages earlier, or reject new work while the actor is waiting.',
+    'The stash holds messages that the actor has deferred. Unstash them earlier, or reject new work while the actor is waiting.',
   ),
   ACTOR_NOT_FOUND: noRecipient<{ actor: string }>(
     (d) => `no actor exists at ${d.actor}`,
@@ -288,7 +300,7 @@ export const ERROR_TABLE = {
   ),
   SKILL_REFUSED: skillError<{ skill: string; reason: string }>(
     (d) => `skill ${d.skill} could not be loaded: ${d.reason}`,
-    'A skill must be one ES module with a default export. It cannot import Node.js modules that reach outside the sandbox.',
+    'Correct the skill as the message describes. A skill is one ES module that exports a default function or an actor, and it cannot import Node.js modules that reach outside the sandbox.',
   ),
   SKILL_NEVER_SETTLED: skillError<{ skill: string }>(
     (d) => `skill ${d.skill} can never finish: it awaits a promise that nothing will resolve`,
@@ -395,8 +407,8 @@ export const ERROR_TABLE = {
   ),
   TAPE_DIVERGED: skillError<{ skill: string; at: number; found: string; expected: string }>(
     (d) =>
-      `the replay of ${d.skill} diverged from the recorded effects at effect ${d.at}: found ${d.found}, expected ${d.expected}`,
-    'The skill is not deterministic: it made different host calls for the same input. Check whether its code has changed since the run.',
+      `the replay of ${d.skill} diverged from the recording at host call ${d.at}: ${describeDivergence(d.found, d.expected)}`,
+    'A replay must make the same host calls (calls through ctx) as the recorded execution. Check whether the skill’s code has changed since the run; if not, the skill is not deterministic.',
   ),
   TAPE_MISSING: skillError<{ skill: string; reason: string }>(
     (d) => `a call of ${d.skill} cannot be replayed: ${d.reason}`,
@@ -474,7 +486,7 @@ export const ERROR_TABLE = {
     'retryable',
   )<{ skill: string; reason: string }>(
     (d) => `no other node can run ${d.skill}: ${d.reason}`,
-    'Check `skein status`: another node must be ready, have the skill, and match the step’s labels. `skein audit --denied` shows nodes that are excluded by stakes, limits or disputes.',
+    'Check `skein status`: another node must be ready, have the skill, and match the step’s labels. `skein audit --denied` shows nodes that were skipped because of a rate limit, too little collateral, or an earlier wrong result.',
   ),
   DELEGATION_UNKNOWN: runError<{ skill: string; node: string; reason: string }>(
     (d) =>
@@ -491,7 +503,7 @@ export const ERROR_TABLE = {
       d.found === 'wrong'
         ? `node ${d.node} returned a wrong result for ${d.skill}: re-executing the call here gave a different one, so the skill is no longer delegated to that node`
         : `the result of ${d.skill} from node ${d.node} was discarded: ${d.found === 'unsigned' ? 'the node did not sign it' : 're-executing the call here gave no result to compare it with'}`,
-    '`skein dispute` lists the results that were proven wrong. If this one is not listed, the node is not blamed: often the skill is not deterministic.',
+    '`skein dispute` lists the results that were proven wrong. If this one is not listed, the node is not penalised: often the skill is not deterministic.',
   ),
   VERIFICATION_UNAVAILABLE: row(
     'run',
@@ -500,7 +512,7 @@ export const ERROR_TABLE = {
     'retryable',
   )<{ step: string; reason: string }>(
     (d) => `step ${d.step} could not be verified: ${d.reason}`,
-    'The verifying executions hit a limit or were lost; no node is blamed. Retry. If the skill runs close to its CPU limit, raise resources.cpuMs in skill.json.',
+    'The step is executed several times to compare the outputs, and too many of these executions hit a limit or were interrupted. Retry. If the skill runs close to its CPU limit, raise resources.cpuMs in skill.json.',
   ),
 
   ...FEDERATION_ERRORS,

@@ -29,11 +29,11 @@ const unpaid = row('run', 402, 1, 'final');
 export const LEDGER_ERRORS = {
   ORDER_REFUSED: runError<{ rule: LedgerRule; reason: string }>(
     (d) => `the ledger rejected the transaction: ${d.reason}`,
-    'Nothing was posted. Ledger entries are immutable: to correct a mistake, post a new transfer with a new ID.',
+    'No balance has changed. Correct the transaction and submit it with a new ID. docs/reference/accounts.md describes the accounts and their rules.',
   ),
   FUNDS_SHORT: unpaid<{ keeper: string; account: string; has: string; needs: string }>(
     (d) =>
-      `insufficient funds: account ${d.account} has ${d.has} in the ledger of ${d.keeper}, and ${d.needs} is needed`,
+      `insufficient funds: account ${d.account} has a balance of ${d.has} in the ledger of node ${d.keeper}, and ${d.needs} is needed`,
     '`skein accounts` shows the balances. Add funds with `skein accounts deposit ACCOUNT AMOUNT`.',
   ),
   ACCOUNT_NOT_FOUND: missing<{ account: string }>(
@@ -46,15 +46,15 @@ export const LEDGER_ERRORS = {
   ),
   DISPUTE_NOT_FOUND: missing<{ id: string }>(
     (d) => `no dispute was found for ${d.id}`,
-    'List the disputes with `skein dispute`. A dispute is opened when a spot check finds a wrong result.',
+    'List the disputes with `skein dispute`. A dispute is opened when re-executing a delegated call shows that a node returned a wrong result.',
   ),
   DISPUTE_INVALID: badInput<{ file: string; reason: string }>(
     (d) => `the dispute evidence in ${d.file} failed verification: ${d.reason}`,
-    'The file is no evidence against any node. Export it again with `skein dispute ID` on the node that opened the dispute.',
+    'The file does not prove that any node returned a wrong result. Export it again with `skein dispute ID` on the node that opened the dispute.',
   ),
   PROMOTION_REFUSED: runError<{ skill: string; reason: string }>(
     (d) => `${d.skill} cannot be promoted: ${d.reason}`,
-    'A version with an open dispute cannot be promoted. Fix the skill in a new version, or review and dismiss the dispute with `skein dispute`.',
+    'Fix the cause in a new version of the skill. If the message names a dispute (a contested result of this version), review or dismiss it with `skein dispute`.',
   ),
   LINEAGE_BROKEN: runError<{ skill: string; reason: string }>(
     (d) => `the promoted version of ${d.skill} cannot be determined: ${d.reason}`,
@@ -62,7 +62,7 @@ export const LEDGER_ERRORS = {
   ),
   ANSWER_REVOKED: runError<{ node: string; run: string; step: string; dispute: string }>(
     (d) =>
-      `the result of step ${d.step} from node ${d.node} was accepted, but a later spot check proved it wrong (${d.dispute})`,
+      `the result of step ${d.step} from node ${d.node} was accepted, but re-executing the call later proved it wrong (${d.dispute})`,
     'Do not use any output of this run. `skein fork RUN` re-executes it from that step.',
   ),
 } as const;

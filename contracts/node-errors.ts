@@ -39,7 +39,7 @@ export const NODE_ERRORS = {
   ),
   NODE_KEY_UNUSABLE: cannotStart<{ file: string; reason: string }>(
     (d) => `the key in ${d.file} cannot be used: ${d.reason}`,
-    'Make the file readable by its owner only (chmod 600). Restore a damaged key from a backup. Without a backup, move the file away: the node then generates a new key and gets a new ID. For peer.key, run `skein peers init` and give the new key to every peer cluster.',
+    'If the file is damaged, restore it from a backup. Without a backup, move the file away: the node then generates a new key and gets a new ID. For peer.key, run `skein peers init` and give the new key to every peer cluster.',
   ),
   PORT_UNAVAILABLE: cannotStart<{ host: string; port: number; reason: string }>(
     (d) => `cannot listen on ${d.host}:${d.port}: ${d.reason}`,
@@ -110,7 +110,7 @@ export const NODE_ERRORS = {
     'retryable',
   )<{ node: string; timeoutMs: number; activeRuns: number }>(
     (d) =>
-      `node ${d.node} did not finish draining within ${d.timeoutMs} ms: ${d.activeRuns} runs are still active`,
+      `node ${d.node} did not finish draining within ${d.timeoutMs} ms: ${d.activeRuns === 1 ? '1 run is' : `${d.activeRuns} runs are`} still active`,
     'Drain again with a longer --timeout. The node accepts no new runs until you cancel the drain with `skein drain --undo`.',
   ),
   REDEPLOY_FAILED: row(
@@ -141,7 +141,7 @@ export const NODE_ERRORS = {
   )<{ order: string; scope: string; reason: string; by: string; atMs: number }>(
     (d) =>
       `${d.scope} is halted by order ${d.order}, issued by ${d.by} at ${new Date(d.atMs).toISOString()}: ${d.reason}`,
-    'Release the halt order with `skein halt --release ID`. An order named `lease` is released automatically when the node reaches its cluster again.',
+    'Release the halt order with `skein halt --release ID`. A node that loses contact with its cluster halts itself with the order `lease`, which is released when contact returns.',
   ),
   OVERLOADED: row(
     'node',
@@ -150,7 +150,7 @@ export const NODE_ERRORS = {
     'retryable',
   )<{ reason: string }>(
     (d) => `the node is overloaded: ${d.reason}`,
-    'Retry after a delay, or add capacity.',
+    'Retry after a delay. `skein top` shows the load; if it stays high, add nodes.',
   ),
   INTERNAL: row(
     'node',

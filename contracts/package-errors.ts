@@ -37,7 +37,7 @@ export const PACKAGE_ERRORS = {
     reason: string;
   }>(
     (d) => `package ${d.package} is not trusted: ${d.reason}`,
-    'Sign the package with `skein skills sign`. The operator lists the trusted keys, and the skills that may run without the sandbox, in trusted-signers.yaml.',
+    'The package needs a valid signature (`skein skills sign`) from a key that this node trusts. The operator lists the trusted keys, and the skills that may run without the sandbox, in trusted-signers.yaml.',
   ),
   SIGNER_KEY_UNUSABLE: row(
     'input',
@@ -46,7 +46,7 @@ export const PACKAGE_ERRORS = {
     'final',
   )<{ file: string; reason: string }>(
     (d) => `the signing key in ${d.file} cannot be used: ${d.reason}`,
-    'Make the file readable by its owner only (chmod 600), or create a new key with `skein skills keygen` and ask the operator to trust it.',
+    'If the key is lost or damaged, create a new one with `skein skills keygen` and ask the operator to trust it.',
   ),
   VERSION_REFUSED: row(
     'input',

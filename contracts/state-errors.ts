@@ -24,7 +24,7 @@ export const STATE_ERRORS = {
     'retryable',
   )<{ reason: string }>(
     (d) => `the journal is not writable: ${d.reason}`,
-    'Check the free space and health of the disk that holds the data directory.',
+    'Unless the message names another cause, check the free space and health of the disk that holds the data directory.',
   ),
   DATA_TOO_NEW: badInput<{ file: string; format: number; known: number }>(
     (d) =>
@@ -58,7 +58,7 @@ export const STATE_ERRORS = {
     'retryable',
   )<{ store: string; reason: string }>(
     (d) => `the blob store ${d.store} is unavailable: ${d.reason}`,
-    'Restore the store given by --store. Runs continue without it, but publishing skills and reading older runs with large values may fail.',
+    'Make the store reachable again, and start the node with its address in --store. Runs continue without it, but publishing skills and reading older runs with large values may fail.',
   ),
   CONTENT_DAMAGED: journal<{ store: string; name: string; reason: string }>(
     (d) => `${d.name} in the blob store ${d.store} cannot be used: ${d.reason}`,

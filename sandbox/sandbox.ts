@@ -146,7 +146,9 @@ export async function startSandbox(options: SandboxOptions): Promise<Result<Sand
   const freshHost = async (memoryClassMiB: number, tier: Tier): Promise<Result<HostProcess>> => {
     if (closed) return CLOSED;
     if (living.size >= hosts) {
-      return failure('SANDBOX_UNAVAILABLE', { reason: `all ${hosts} host processes are in use` });
+      return failure('SANDBOX_UNAVAILABLE', {
+        reason: `all ${hosts} sandbox processes are in use`,
+      });
     }
     for (let tries = KILLED_TRIES; ; tries--) {
       const fresh = starter.start(memoryClassMiB, tier);

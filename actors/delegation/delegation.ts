@@ -150,7 +150,9 @@ async function tryNodes(
     if (answer.kind === 'answered') return answer.value;
     if (answer.kind === 'refused') {
       counts.refused++;
-      why.push(`${node}: ${answer.error.message}`);
+      const { code, message } = answer.error;
+      // The message of DELEGATION_REFUSED already names the node.
+      why.push(code === 'DELEGATION_REFUSED' ? message : `${node}: ${message}`);
       continue;
     }
     lost = answer.error;

@@ -264,7 +264,9 @@ function unlessUnavailable(
 ): Result<unknown> {
   if (found.ok || unavailable.length === 0 || !NOT_FOUND_CODES.has(found.error.code)) return found;
   const names = unavailable.map(({ name, state }) => `${name} (${state})`).join(', ');
-  return failure('NODE_AWAY', { reason: `it may be on ${names}, which is not responding` });
+  return failure('NODE_AWAY', {
+    reason: `the requested data may be on a node that is not responding: ${names}`,
+  });
 }
 
 /** A source of query results: a running node, or the journal of a stopped one. */

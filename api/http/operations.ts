@@ -164,7 +164,7 @@ function refuseSkills(
   const names = steps.map(({ skill }) => skill.replace(/^.*:|@.*/g, ''));
   const refused = allowed && names.find((name) => !allowed.includes(name));
   if (refused === undefined) return undefined;
-  const reason = `tenant ${run.tenant} does not list this skill`;
+  const reason = `the skill is not among the \`skills\` that tenants.yaml allows for tenant ${run.tenant}`;
   return failure('CAPABILITY_DENIED', { capability: `skill ${refused}`, reason });
 }
 

@@ -299,7 +299,12 @@ export async function loadProfile(fileOrName: string, forMs = 30_000): Promise<R
 export function readFaultPlan(text: string, file: string): Result<FaultPlan> {
   if (text.length > LIMITS.manifestBytes) {
     const expected = `at most ${LIMITS.manifestBytes} characters`;
-    return failure('FAULT_PLAN_INVALID', { file, pointer: '', found: 'a longer file', expected });
+    return failure('FAULT_PLAN_INVALID', {
+      file,
+      pointer: '',
+      found: `${text.length} characters`,
+      expected,
+    });
   }
   const read = readDocument(text, check);
   if (!read.ok) return failure('FAULT_PLAN_INVALID', { file, ...read.error });

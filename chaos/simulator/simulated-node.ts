@@ -475,7 +475,7 @@ export class SimulatedNode {
       // Behaves like a refused connection.
       join: async (system) =>
         this.#options.bus.isDown()
-          ? failure('NATS_FAILED', { reason: 'the server of the bus is away' })
+          ? failure('NATS_FAILED', { reason: 'the simulated server is down' })
           : success(joinedBy(this.#join(system, life))),
       openState: async (bucket) => success(shared(bucket)),
       openPackages: async () => success({ state: shared('skills'), objects }),

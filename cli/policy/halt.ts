@@ -81,7 +81,7 @@ function scopesIn({ all, node, skill, tenant }: HaltOptions): readonly HaltScope
 const oneOf = (wanted: number): SkeinError =>
   skeinError('ARGUMENT_INVALID', {
     argument: 'halt target',
-    found: wanted === 0 ? 'nothing' : `${wanted} of them`,
+    found: wanted === 0 ? 'nothing' : `${wanted} targets`,
     expected: 'exactly one of --all, --node, --skill, --tenant, --release or --list',
   });
 

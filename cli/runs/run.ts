@@ -164,11 +164,11 @@ export async function execute(
   const own = RULES.find((flag) => typed.includes(flag));
   const client = clientOf(data);
   if (own !== undefined && (await client.get('/v1/status')).ok) {
-    const found = 'the flag while a node with its own rules is running';
+    const found = 'the flag, but a running node would ignore it and use its own settings';
     return failure('ARGUMENT_INVALID', {
       argument: flagOf(own),
       found,
-      expected: 'no rule flags, or no running node',
+      expected: 'the flag on `skein up` instead, or --data with a directory that no node is using',
     });
   }
   if (!local) {

@@ -111,8 +111,16 @@ export class Jobs {
   constructor(parts: JobParts) {
     const { terms, system } = parts;
     this.parts = parts;
-    this.#outboundLimits = new RateLimits(terms.givePerMinute ?? {}, system.clock);
-    this.#inboundLimits = new RateLimits(terms.takePerMinute ?? {}, system.clock);
+    this.#outboundLimits = new RateLimits(
+      terms.givePerMinute ?? {},
+      system.clock,
+      "givePerMinute in the calling node's --terms file",
+    );
+    this.#inboundLimits = new RateLimits(
+      terms.takePerMinute ?? {},
+      system.clock,
+      "takePerMinute in the receiving node's --terms file",
+    );
   }
 
   // --- the requesting node
@@ -188,7 +196,7 @@ export class Jobs {
     const { stake = 0, givePerMinute } = terms;
     if (!isJob && stake === 0 && !givePerMinute) return undefined;
     const operator = operatorOf(node);
-    if (operator === undefined) return 'the node is not a member';
+    if (operator === undefined) return 'the node is not a member of the cluster';
     const card = await this.#cardOf(node, operator);
     if (typeof card === 'string') return card;
     if (operator === OWN_OPERATOR) return undefined;
@@ -196,7 +204,7 @@ export class Jobs {
       const has = await ledger.read((state) => state.balanceOf(`stake:${node}`));
       if (!has.ok) return has.error.message;
       if (has.value < stake)
-        return `stake:${node} holds ${has.value}, but the terms require ${stake}`;
+        return `the node's collateral (account stake:${node}) is ${has.value}, but \`stake\` in the --terms file requires ${stake}`;
     }
     return this.#outboundLimits.take({ ...card, operator });
   }
@@ -335,7 +343,7 @@ export class Jobs {
     const operator = terms.takePerMinute && (operatorOf(requester) ?? requester);
     if (!operator || operator === OWN_OPERATOR) return undefined;
     const reason = this.#inboundLimits.take({ key: requester, operator });
-    if (reason) onRefused(requester, `the node exceeded a rate limit: ${reason}`);
+    if (reason) onRefused(requester, `the node sent too many calls: ${reason}`);
     return reason;
   }
 

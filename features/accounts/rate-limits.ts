@@ -8,11 +8,14 @@ import { type Clock, keepNewest, TokenBucket } from '../../contracts/index.ts';
 export const TRACKED_MAX = 10_000;
 
 export class RateLimits<By extends string> {
+  readonly #setting: string;
   readonly #perMinute: readonly (readonly [By, number])[];
   readonly #clock: Clock;
   readonly #buckets = new Map<string, TokenBucket>();
 
-  constructor(perMinute: Partial<Record<By, number>>, clock: Clock) {
+  /** `setting` says where the limits are configured, for the reasons that `take` returns. */
+  constructor(perMinute: Partial<Record<By, number>>, clock: Clock, setting: string) {
+    this.#setting = setting;
     this.#perMinute = Object.entries(perMinute) as [By, number][];
     this.#clock = clock;
   }
@@ -22,13 +25,16 @@ export class RateLimits<By extends string> {
     const nowMs = this.#clock.monotonicMs();
     const buckets: TokenBucket[] = [];
     for (const [by, burst] of this.#perMinute) {
+      // A node is identified by its key, but "per key" would suggest an API key.
+      const subject = by === 'key' ? 'node' : by;
       if (names[by] === undefined)
-        return `the node does not report its ${by}; set shareDevice in its terms`;
+        return `calls are rate-limited per ${subject}, but the node does not report its ${subject}; set shareDevice in its --terms file`;
       const name = `${by} ${names[by]}`;
       const limit = { perSecond: burst / 60, burst };
       const bucket = this.#buckets.get(name) ?? new TokenBucket(limit, nowMs);
       keepNewest(this.#buckets, name, bucket, TRACKED_MAX);
-      if (!bucket.has(nowMs)) return `the limit is ${burst} calls per minute per ${by}`;
+      if (!bucket.has(nowMs))
+        return `the rate limit of ${burst} ${burst === 1 ? 'call' : 'calls'} per minute per ${subject} is reached (\`${by}\` under ${this.#setting})`;
       buckets.push(bucket);
     }
     for (const bucket of buckets) bucket.take(nowMs);

@@ -208,7 +208,7 @@ export class Forwarder implements RemoteSteps {
       if (peer.skills?.includes(skill) === false)
         return barred(`the peer's \`skills\` in peers.yaml do not include ${skill}`);
       const lacking = ceilings.find(({ skills }) => skills?.includes(skill) === false);
-      const reason = `${lacking?.name} does not list the skill`;
+      const reason = `the skill is not among the \`skills\` that ${lacking?.name} allows`;
       if (lacking) return failure('CAPABILITY_DENIED', { capability: `skill ${skill}`, reason });
       const halt = this.#parts.halted({ tenant, skill });
       if (halt) return { ok: false, error: halt };

@@ -90,7 +90,9 @@ export class RunGate {
   enter(): SkeinError | undefined {
     if (this.#work !== 'ready') return skeinError('NODE_DRAINING', { node: this.#options.node });
     if (this.#active >= LIMITS.concurrentRuns)
-      return skeinError('OVERLOADED', { reason: `${this.#active} runs are active` });
+      return skeinError('OVERLOADED', {
+        reason: `${this.#active} runs are active, which is the limit per node`,
+      });
     this.#active++;
     return undefined;
   }

@@ -318,7 +318,11 @@ export class RunController implements RunControl {
     const untaken = [...(recalled.value?.past.record.signals.values() ?? [])].flat().length;
     if (untaken >= LIMITS.untakenSignals) {
       const found = `${untaken} signals that no step has consumed yet`;
-      return failure('ARGUMENT_INVALID', { argument: 'signal', found, expected: 'fewer' });
+      return failure('ARGUMENT_INVALID', {
+        argument: 'signal',
+        found,
+        expected: `fewer than ${LIMITS.untakenSignals}; wait until the run has consumed some`,
+      });
     }
     const names = (plan?.steps ?? [])
       .flatMap((step) => [step, ...toolsOf(step)])

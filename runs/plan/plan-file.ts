@@ -71,7 +71,7 @@ export function readPlan(text: string, file?: string): Result<Plan> {
 export function checkPlan(value: unknown): Result<Plan> {
   if (isLongerThan(LIMITS.planBytes, value)) {
     const expected = `at most ${LIMITS.planBytes} bytes; pass files and large values as input`;
-    return failure('PLAN_INVALID', { pointer: '/', found: 'a larger plan', expected });
+    return failure('PLAN_INVALID', { pointer: '/', found: 'a plan that is too large', expected });
   }
   const checked = checkSchema(value);
   if (!checked.ok) return failure('PLAN_INVALID', checked.mismatch);
@@ -165,7 +165,7 @@ function stepProblem(step: Step, pointer: string, known: Known): Problem | undef
     return { pointer: `${pointer}/verify`, found: fields, expected };
   }
   if (quorum > replicas) {
-    const expected = `at most the ${replicas} replicas`;
+    const expected = `at most ${replicas}, the number of replicas`;
     return { pointer: `${pointer}/verify/quorum`, found: String(quorum), expected };
   }
   const misplaced = OF_ONE_SKILL.find((name) => step.tools && step[name] !== undefined);
@@ -247,7 +247,7 @@ function referencesProblem(
 function countReference(known: Known, pointer: string): Problem | undefined {
   if (++known.references <= LIMITS.planReferences) return undefined;
   const expected = `at most ${LIMITS.planReferences} references and needs in a plan`;
-  return { pointer, found: 'one more', expected };
+  return { pointer, found: 'too many references', expected };
 }
 
 /** Merges the caller's input over the plan's default input. */

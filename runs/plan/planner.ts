@@ -62,11 +62,11 @@ export function planFor(given: Goal, skills: readonly SkillManifest[]): Result<P
     .filter((clause) => clause !== '')
     .flatMap((clause) => partsOf(clause, skills));
   if (clauses.length === 0 || clauses.length > CLAUSES_MAX) {
-    const found = `${clauses.length} clauses`;
+    const found = `${clauses.length} instructions`;
     return failure('ARGUMENT_INVALID', {
       argument: 'goal',
       found,
-      expected: `1 to ${CLAUSES_MAX}`,
+      expected: `1 to ${CLAUSES_MAX}, separated by "then", semicolons or line breaks`,
     });
   }
   const steps: Plan['steps'] = [];

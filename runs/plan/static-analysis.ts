@@ -218,17 +218,19 @@ class PlanAnalysis {
       const list = this.#resolved({ value: forEach.items, scope: {} });
       const isKnown = list && 'value' in list && Array.isArray(list.value);
       const length = isKnown ? { maxItems: (list.value as unknown[]).length } : {};
-      return { schema: { type: 'array', items: manifest.output, ...length }, of: id };
+      return { schema: { type: 'array', items: manifest.output, ...length }, of: `step ${id}` };
     }
     const { value, ops } = Object(input) as { readonly value?: unknown; readonly ops?: unknown };
     const { schema } = Object(input) as { readonly schema?: unknown };
     if (manifest.name === 'ask_model' && typeof schema === 'object' && !forEach) {
       const gives = manifest.output as PlainSchema;
       const output = { ...gives, properties: { ...gives.properties, value: schema } };
-      return { schema: output, of: id };
+      return { schema: output, of: `step ${id}` };
     }
     const isAsGiven = manifest.name === 'json_transform' && Array.isArray(ops) && ops.length === 0;
-    return isAsGiven && !forEach ? { value, scope: {} } : { schema: manifest.output, of: id };
+    return isAsGiven && !forEach
+      ? { value, scope: {} }
+      : { schema: manifest.output, of: `step ${id}` };
   }
 
   /** Follows a template that is a single reference to its target. */
@@ -314,9 +316,9 @@ function inSchema({ schema, of }: Extract<Known, { schema: unknown }>, name: str
   if (type === 'array') {
     if (name === 'length' || rest.prefixItems) return undefined;
     if (!/^\d+$/.test(name))
-      throw new MissingValue(`${of} returns an array there; index it, as in [0]`);
+      throw new MissingValue(`${of} returns an array at that path; add an index, such as [0]`);
     if (maxItems !== undefined && Number(name) >= maxItems)
-      throw new MissingValue(`${of} returns ${maxItems} items, and the first is [0]`);
+      throw new MissingValue(`${of} returns at most ${maxItems} items, and indexes start at 0`);
     return { schema: items, of };
   }
   if (Object.hasOwn(properties, name)) return { schema: properties[name], of };

@@ -81,7 +81,7 @@ export function readLastStart(dataDir: string): Result<LastStart | undefined> {
   } catch {
     return failure('CONFIG_INVALID', {
       file,
-      found: 'no JSON',
+      found: 'invalid JSON',
       expected: 'the JSON that `skein up` wrote',
     });
   }

@@ -76,7 +76,7 @@ function read(file: string): NodeSecret | string | undefined {
   const found = fs.statSync(file, { throwIfNoEntry: false });
   if (!found) return undefined;
   if ((found.mode & OTHERS) !== 0) {
-    return `other users can read or write the file (mode ${(found.mode & 0o777).toString(8)})`;
+    return `other users can read or write the file (mode ${(found.mode & 0o777).toString(8)}); run chmod 600 on it`;
   }
   const text = fs.readFileSync(file, 'latin1');
   const [, seed, life] = RECORD.exec(text) ?? [];

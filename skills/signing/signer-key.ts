@@ -43,13 +43,16 @@ export async function readSignerKey(file: string): Promise<Result<SignerKey>> {
   try {
     const { mode } = await stat(file);
     if ((mode & OTHERS) !== 0)
-      return unusable(`the file is accessible to other users (mode ${(mode & 0o777).toString(8)})`);
+      return unusable(
+        `the file is accessible to other users (mode ${(mode & 0o777).toString(8)}); run chmod 600 on it`,
+      );
     const text = await readFile(file, 'latin1');
     const [, hex = ''] = RECORD.exec(text) ?? [];
     const seed = Buffer.from(hex, 'hex');
     return recordOf(seed) === text ? success(nodeKeyOf(seed)) : unusable('the file is damaged');
   } catch (thrown) {
-    return unusable(reasonOf(thrown));
+    const isMissing = (thrown as { readonly code?: string }).code === 'ENOENT';
+    return unusable(isMissing ? 'the file does not exist' : reasonOf(thrown));
   }
 }
 

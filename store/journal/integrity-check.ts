@@ -107,7 +107,10 @@ export async function scanEvents(
 function uncoveredEvents(reached: ChainHead, headRow: ChainHead | 'damaged'): Damage | undefined {
   if (headRow === 'damaged' || reached.count <= headRow.count) return undefined;
   const sequence = headRow.count + 1;
-  return { sequence, reason: 'the event lies beyond the head record' };
+  return {
+    sequence,
+    reason: 'the event comes after the last one that the journal recorded as committed',
+  };
 }
 
 /**

@@ -77,7 +77,7 @@ withNats.it(
       );
     const [stake, earned] = [`stake:${eve.id}`, `earned:${eve.id}`];
 
-    expect((await ask(`run ${plan('Ada')}`)).error.message).toContain(`${stake} holds 0`);
+    expect((await ask(`run ${plan('Ada')}`)).error.message).toContain(`(account ${stake}) is 0`);
     expect(await ask('accounts')).toEqual([{ account: stake, balance: '0', operator: 'eve' }]);
     await ask(`accounts deposit ${stake} 200`);
     expect((await ask(`run ${plan('Ada')}`)).error.code).toBe('FUNDS_SHORT');

@@ -286,10 +286,16 @@ function argumentProblem(
   asked: unknown,
 ): Result<never> | undefined {
   const { tenant, agent } = Object(owner) as Partial<MemoryOwner>;
-  const expected =
-    typeof tenant === 'string'
-      ? memoryRequestProblem(verb, { agent, ...Object(asked) })
-      : 'an owner of the form { tenant, agent }';
+  if (typeof tenant !== 'string') {
+    const expected = 'an owner of the form { tenant, agent }';
+    return failure('ARGUMENT_INVALID', {
+      argument: verb,
+      found: `the owner ${preview(owner)}`,
+      expected,
+    });
+  }
+  const request: unknown = { agent, ...Object(asked) };
+  const expected = memoryRequestProblem(verb, request);
   if (expected === undefined) return undefined;
-  return failure('ARGUMENT_INVALID', { argument: verb, found: preview([owner, asked]), expected });
+  return failure('ARGUMENT_INVALID', { argument: verb, found: preview(request), expected });
 }

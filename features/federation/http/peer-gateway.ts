@@ -68,8 +68,8 @@ export class PeerGateway {
     const read = this.#federation();
     if (!read.ok || !read.value)
       return failure('PATH_UNKNOWN', {
-        found: 'for an agent card without federation',
-        expected: 'peers.yaml',
+        found: 'an agent card, because federation is not configured',
+        expected: 'a valid peers.yaml in the data directory',
       });
     const { value: federation } = read;
     const registered = await this.#context.node.get<readonly SkillManifest[]>('/v1/skills');

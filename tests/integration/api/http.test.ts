@@ -354,7 +354,7 @@ it('gives each tenant its own skill actors, under its own limits', async () => {
   const file = join(dataDir, 'tenants.yaml');
   writeFileSync(file, 'tenants: { ada: { skills: [hello] } }');
   await expect(own?.ask('basket', 'b/1', 'list')).rejects.toThrow(
-    'tenant ada does not list this skill',
+    'the skill is not among the `skills` that tenant ada allows',
   );
   writeFileSync(file, 'tenants: { ada: { runsPerSecond: 0.001 } }');
   expect(await own?.ask('basket', 'b/1', 'list')).toEqual({ egg: 2 });

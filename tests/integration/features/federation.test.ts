@@ -450,14 +450,14 @@ describe('forwarding is refused', () => {
   it('when the local configuration forbids it', async () => {
     expect(await double({ tenant: 'acme' })).toMatch(/^FORWARD_BARRED.*`tenants` in peers.yaml/);
     expect(await double({ profile: { name: 'mine', skills: ['hello'] } })).toMatch(
-      /mine does not list/,
+      /not among the `skills` that .*mine allows/,
     );
     const whole = home.run(
       { ...TWICE, place: { peer: 'mill' } },
       {},
       { profile: { name: 'mine', skills: ['plan'] } },
     );
-    expect(await refusal(whole)).toMatch(/skill double.*mine does not list/);
+    expect(await refusal(whole)).toMatch(/skill double.*not among the `skills` that .*mine allows/);
     expect(await refusal(home.run('mill:json_transform', { value: 1, ops: [] }))).toMatch(
       /^POLICY_DENIED/,
     );

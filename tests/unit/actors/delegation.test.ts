@@ -168,7 +168,9 @@ describe('a skill call', () => {
     harness.node('n-3').takesWork = false;
     const answer = await settled(harness.cluster, away(), { withinMs: 10_000 });
     expect(answer).toMatchObject({ value: { result: { error: { code: 'DELEGATION_FAILED' } } } });
-    expect(JSON.stringify(answer)).toMatch(/n-2: .* is draining; n-3|n-3: .* is draining; n-2/);
+    expect(JSON.stringify(answer)).toMatch(
+      /n-2: the node is draining; .*node n-3: |n-3: the node is draining; .*node n-2: /,
+    );
   });
 
   it('goes to the next node when the accepting node starts draining before the task arrives', async () => {

@@ -125,8 +125,8 @@ describe('a job', () => {
     await put('stake:n-2', '50');
     expect([await ask(1), await ask(1)]).toEqual([2, 'FUNDS_SHORT']);
     expect(refusals).toEqual([
-      'n-1 to n-2: stake:n-2 holds 0, but the terms require 50',
-      'n-1 to n-2: insufficient funds: account tenant:default has 400 in the ledger of n-1, and 600 is needed',
+      "n-1 to n-2: the node's collateral (account stake:n-2) is 0, but `stake` in the --terms file requires 50",
+      'n-1 to n-2: insufficient funds: account tenant:default has a balance of 400 in the ledger of node n-1, and 600 is needed',
     ]);
   });
 
@@ -164,7 +164,9 @@ describe('a job', () => {
         2,
         'DELEGATION_FAILED',
       ]);
-      expect(refusals).toEqual([`n-1 to n-3: the limit is 1 calls per minute per ${by}`]);
+      expect(refusals).toEqual([
+        `n-1 to n-3: the rate limit of 1 call per minute per ${by} is reached (\`${by}\` under givePerMinute in the calling node's --terms file)`,
+      ]);
       await cluster.advance(60_000);
       expect(await ask(1)).toBe(2);
     },

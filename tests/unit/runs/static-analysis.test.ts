@@ -42,16 +42,16 @@ const detailsOf = (more: Partial<Plan>): unknown => {
 };
 
 test.each([
-  ['steps.one.statsu', 'one returns no statsu (did you mean status?)'],
-  ['steps.one["x y"]', 'one returns no x y (available: status, body, parts)'],
-  ['steps.one.parts.price', 'one returns an array there; index it, as in [0]'],
-  ['steps.one.parts[0].prize', 'one returns no prize (did you mean price?)'],
-  ['steps.each.status', 'each returns an array there; index it, as in [0]'],
-  ['steps.each[0].statsu', 'each returns no statsu (did you mean status?)'],
+  ['steps.one.statsu', 'step one returns no statsu (did you mean status?)'],
+  ['steps.one["x y"]', 'step one returns no x y (available: status, body, parts)'],
+  ['steps.one.parts.price', 'step one returns an array at that path; add an index, such as [0]'],
+  ['steps.one.parts[0].prize', 'step one returns no prize (did you mean price?)'],
+  ['steps.each.status', 'step each returns an array at that path; add an index, such as [0]'],
+  ['steps.each[0].statsu', 'step each returns no statsu (did you mean status?)'],
   ['steps.inner.prize', 'there is no prize (did you mean price?)'],
-  ['steps.inner.all.statsu', 'one returns no statsu (did you mean status?)'],
-  ['steps.each[2].status', 'each returns 2 items, and the first is [0]'],
-  ['steps.think.value.bset', 'think returns no bset (did you mean best?)'],
+  ['steps.inner.all.statsu', 'step one returns no statsu (did you mean status?)'],
+  ['steps.each[2].status', 'step each returns at most 2 items, and indexes start at 0'],
+  ['steps.think.value.bset', 'step think returns no bset (did you mean best?)'],
   ['input.town', 'there is no town (available: city)'],
 ])('%s is rejected because it can never have a value', (reference, reason) => {
   expect(detailsOf({ output: `it is \${${reference}}` })).toEqual({
@@ -137,9 +137,9 @@ test.each([
   [{}, '/ no item'],
   [{ item: 5 }, '/item 5'],
   [{ item: '${input.five}' }, '/item 5'],
-  [{ item: '${steps.known.n}' }, '/item a value of type number from known'],
+  [{ item: '${steps.known.n}' }, '/item a value of type number from step known'],
   [{ item: 'x', count: 1.5 }, '/count 1.5'],
-  [{ item: 'x', count: '${steps.known.t}' }, '/count a value of type string from known'],
+  [{ item: 'x', count: '${steps.known.t}' }, '/count a value of type string from step known'],
   [{ item: 'x', count: 0 }, '/count 0'],
   [{ item: 'x', count: 10 }, '/count 10'],
   [{ item: 'x', way: 'rail' }, '/way "rail"'],
@@ -165,7 +165,7 @@ test('each item of a list is analysed', () => {
   );
   expect(wrongInput(input, forEach([{ name: 'a' }, { name: 7 }]))).toBe('/item 7');
   expect(wrongInput(input, forEach('${steps.each}'))).toBe(
-    ' each returns no name (available: status, body, parts)',
+    ' step each returns no name (available: status, body, parts)',
   );
 });
 

@@ -29,7 +29,9 @@ describe('the node key file', () => {
   it('is rejected when other users can read it', () => {
     open();
     chmodSync(join(folder, 'node.key'), 0o640);
-    expect(open()).toMatchObject(refused('other users can read or write the file (mode 640)'));
+    expect(open()).toMatchObject(
+      refused('other users can read or write the file (mode 640); run chmod 600 on it'),
+    );
   });
 
   it('is rejected when it is truncated or any character is changed', () => {

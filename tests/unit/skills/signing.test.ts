@@ -184,7 +184,7 @@ describe('a signing key', () => {
       (file: string) => writeFileSync(file, readFileSync(file, 'utf8').replace('1 ', '1 f')),
       'damaged',
     ],
-    ['is missing', (file: string) => rmSync(file), 'ENOENT'],
+    ['is missing', (file: string) => rmSync(file), 'the file does not exist'],
   ])('is rejected if it %s', async (what, harm, reason) => {
     const file = join(folder, `${what}.key`);
     valueIn(await makeSignerKey(file, seededRandom(1)));
