@@ -28,7 +28,7 @@ export interface ConsentOptions {
 
 /** This is longer than the interval at which a node reloads its trusted signers. */
 const RELOAD_MS = 1_000;
-/** Capabilities that every skill has. */
+/** Capabilities that are granted without asking the user. */
 const HARMLESS: ReadonlySet<string> = new Set(['log', 'clock', 'random']);
 
 /** Returns the declared capabilities that need confirmation. */
@@ -54,7 +54,11 @@ export async function grantsFor(
     const named = await trustFolder(resolve(place), name, options);
     if (!named.ok) return named;
   }
-  if (Object.keys(grants).length === 0) return success({});
+  const harmless = {
+    ...(capabilities?.clock && { clock: true }),
+    ...(capabilities?.random && { random: true }),
+  };
+  if (Object.keys(grants).length === 0) return success(harmless);
   const requests = Object.entries(grants).map(([capability, request]) =>
     request === true ? capability : `${capability} ${JSON.stringify(request)}`,
   );
@@ -67,7 +71,7 @@ export async function grantsFor(
     what: `${name} requests ${requests.join(', ')}`,
     isAgreed: options.yes ?? false,
   });
-  return agreed.ok ? success(grants) : agreed;
+  return agreed.ok ? success({ ...harmless, ...grants }) : agreed;
 }
 
 /** Whether a host is a loopback address or `localhost`. */

@@ -1,0 +1,13 @@
+import { expect, it } from 'vitest';
+import { grantsFor } from '../../../cli/skills/consent.ts';
+
+const grantsOf = (capabilities: object) =>
+  grantsFor('./skill', { name: 'skill', capabilities }, { data: 'unused' });
+
+it('grants the clock and randomness without asking, but only when the skill requests them', async () => {
+  expect(await grantsOf({ clock: true, random: true })).toEqual({
+    ok: true,
+    value: { clock: true, random: true },
+  });
+  expect(await grantsOf({ clock: false })).toEqual({ ok: true, value: {} });
+});
