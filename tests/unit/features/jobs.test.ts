@@ -316,22 +316,28 @@ describe('a wrong result', () => {
     FULL,
     async () => {
       const terms = { audit: { low: 0.3 }, probationCalls: 2 };
-      const found = await runWithCheaters({
-        nodes: 8,
-        jobs: 600,
-        cheats: ['liar', 'liar', 'lazy'],
-        lieRatio: 0.5,
-        honestFor: 2,
-        terms,
-      });
-      expect(found).toMatchObject({
-        caught: ['n-1', 'n-2', 'n-3'],
-        honestAccused: [],
-        standing: 0,
-        failed: 0,
-        stillHeld: 0,
-      });
-      expect(found.accepted).toBeGreaterThan(0);
+      let accepted = 0;
+      for (const seed of [1, 2, 3]) {
+        const found = await runWithCheaters({
+          seed,
+          nodes: 8,
+          jobs: 600,
+          cheats: ['liar', 'liar', 'lazy'],
+          lieRatio: 0.5,
+          honestFor: 2,
+          terms,
+        });
+        expect(found).toMatchObject({
+          caught: ['n-1', 'n-2', 'n-3'],
+          honestAccused: [],
+          standing: 0,
+          failed: 0,
+          stillHeld: 0,
+        });
+        accepted += found.accepted;
+      }
+      // Some seeds catch every lie at once, and do not exercise the revocation of a used result.
+      expect(accepted).toBeGreaterThan(0);
     },
   );
 });
