@@ -92,7 +92,7 @@ export const CAPABILITY_ERRORS = {
   ),
   EFFECT_UNKNOWN: runError<{ skill: string; reason: string }>(
     (d) =>
-      `it is unknown whether the side effect of ${d.skill} happened: the skill failed after it contacted an external system, and it may run at most once (${d.reason})`,
+      `it is unknown whether the side effect of ${d.skill} happened: the skill may run at most once, and its call did not complete after it contacted an external system (${d.reason})`,
     'Check in the external system whether the effect happened. If it did not, `skein runs retry ID` runs the step again. If it did, add `--output JSON` to record the step as succeeded.',
   ),
 } as const;

@@ -42,8 +42,8 @@ export const POLICY_ERRORS = {
     expiresAtMs: number;
   }>(
     (d) =>
-      `${d.action} has ${d.risk} risk and needs approval from ${d.approvers === 1 ? 'one approver' : `${d.approvers} approvers`}: ${d.approval}`,
-    'Review the action with `skein approvals show APPROVAL`, approve it with a key listed in approvers.yaml, and run it again. An approval is valid for one execution.',
+      `${d.action} has ${d.risk} risk and needs approval from ${d.approvers === 1 ? 'one approver' : `${d.approvers} approvers`}; the approval request is ${d.approval}`,
+    'Review the action with `skein approvals show APPROVAL`, approve it with `skein approvals approve APPROVAL` and a key listed in approvers.yaml, and then repeat the call; for a failed run, use `skein runs retry ID`. An approval is valid for one execution.',
   ),
   APPROVAL_REFUSED: denied<{ approval: string; reason: string }>(
     (d) => `the decision on approval ${d.approval} was rejected: ${d.reason}`,

@@ -62,7 +62,7 @@ export const STATE_ERRORS = {
   ),
   CONTENT_DAMAGED: journal<{ store: string; name: string; reason: string }>(
     (d) => `${d.name} in the blob store ${d.store} cannot be used: ${d.reason}`,
-    'Check that --store is the store that the object was written to. If it is, restore the object named by `skein runs show` from a backup. A package can also be published again.',
+    'Check that --store is the store that the object was written to. If it is, restore the object named by `skein runs show` from a backup. If the object is a skill package, you can publish it again instead.',
   ),
   LEASE_HELD: writeConflict<{ key: string; reason: string }>(
     (d) => `the lease on ${d.key} cannot be acquired: ${d.reason}`,

@@ -34,7 +34,7 @@ export class RateLimits<By extends string> {
       const bucket = this.#buckets.get(name) ?? new TokenBucket(limit, nowMs);
       keepNewest(this.#buckets, name, bucket, TRACKED_MAX);
       if (!bucket.has(nowMs))
-        return `the rate limit of ${burst} ${burst === 1 ? 'call' : 'calls'} per minute per ${subject} is reached (\`${by}\` under ${this.#setting})`;
+        return `the rate limit of ${burst} ${burst === 1 ? 'call' : 'calls'} per minute per ${subject} is reached (the field \`${by}\` of ${this.#setting})`;
       buckets.push(bucket);
     }
     for (const bucket of buckets) bucket.take(nowMs);

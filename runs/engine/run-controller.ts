@@ -336,7 +336,7 @@ export class RunController implements RunControl {
     const expected =
       names.length > 0
         ? [...new Set(names)].join(' or ')
-        : 'no signal, because no step waits for one';
+        : 'no signal, because the plan has no `signal` step';
     return failure('ARGUMENT_INVALID', { argument: 'signal', found: name, expected });
   }
 

@@ -165,7 +165,7 @@ describe('a job', () => {
         'DELEGATION_FAILED',
       ]);
       expect(refusals).toEqual([
-        `n-1 to n-3: the rate limit of 1 call per minute per ${by} is reached (\`${by}\` under givePerMinute in the calling node's --terms file)`,
+        `n-1 to n-3: the rate limit of 1 call per minute per ${by} is reached (the field \`${by}\` of givePerMinute in the calling node's --terms file)`,
       ]);
       await cluster.advance(60_000);
       expect(await ask(1)).toBe(2);
