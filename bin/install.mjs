@@ -287,7 +287,11 @@ function main() {
   }
   const into = resolve(values.into);
   if (values.check) {
-    console.log(['good', ...describeRelease(checkInstallation(into, values.key))].join('\n'));
+    console.log(
+      ['The installation is valid.', ...describeRelease(checkInstallation(into, values.key))].join(
+        '\n',
+      ),
+    );
     return 0;
   }
   if (Number.parseInt(process.versions.node, 10) < MIN_MAJOR)

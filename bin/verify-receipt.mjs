@@ -273,9 +273,9 @@ export function describeReceipt({ predicate, logSize, seenBy }, hasRecord) {
         `verified   ${step}[${call}]: ${agreeing} of ${replicas} agree${by.length > 1 ? `, on ${by.length} nodes` : ''}`,
     ),
     logSize > 0
-      ? `logged     in a log of size ${logSize}`
+      ? `logged     in the signer's transparency log, which then had ${logSize} ${logSize === 1 ? 'entry' : 'entries'}`
       : 'logged     no: the node had no data directory',
-    ...seenBy.map((id) => `log seen   by ${id}`),
+    ...seenBy.map((id) => `witness    ${id} cosigned that log`),
     `data       ${hasRecord ? 'matches the exported run' : 'not checked: pass --run RECORD to compare it'}`,
   ];
 }
@@ -307,7 +307,9 @@ if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) {
     }
     const record = values.run === undefined ? undefined : read(values.run);
     const found = verifyReceipt(read(file), { key: values.key, record });
-    console.log(['good', ...describeReceipt(found, record !== undefined)].join('\n'));
+    console.log(
+      ['The receipt is valid.', ...describeReceipt(found, record !== undefined)].join('\n'),
+    );
   } catch (thrown) {
     console.error(`refused: ${thrown.message}`);
     process.exitCode = thrown instanceof Refused ? 1 : 2;

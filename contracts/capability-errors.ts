@@ -53,7 +53,7 @@ export const CAPABILITY_ERRORS = {
     'final',
   )<{ service: string; section: string }>(
     (d) => `${d.service} is not configured on this node`,
-    'Ask the operator to add it under `notify` or `llm` in the file given by --effects.',
+    'Ask the operator to add it under `notify` or `llm` in the file given by --effects. For alerts, also start the node with --alerts-to CHANNEL.',
   ),
   SERVICE_BUSY: row(
     'capability',
@@ -65,7 +65,7 @@ export const CAPABILITY_ERRORS = {
       d.limit === undefined
         ? `${d.service} is overloaded or is rate-limiting this node`
         : `this node has reached its rate limit of ${d.limit} calls per minute to ${d.service}`,
-    'Retry in a minute, or ask the operator to raise perMinute in the file given by --effects.',
+    'Retry in a minute, or ask the operator to raise perMinute in the file given by --effects. For alerts, also start the node with --alerts-to CHANNEL.',
   ),
   SERVICE_REFUSED: row(
     'capability',
@@ -74,7 +74,7 @@ export const CAPABILITY_ERRORS = {
     'final',
   )<{ service: string; reason: string; mayCost?: true }>(
     (d) => `${d.service} rejected the call: ${d.reason}`,
-    'Check the request, and the service’s URL and secret in the file given by --effects.',
+    'Check the request, and the service’s URL and secret in the file given by --effects. For alerts, also start the node with --alerts-to CHANNEL.',
   ),
   /** `mayCost` means that the service received the request and may have processed it. */
   SERVICE_FAILED: effect<{

@@ -80,8 +80,16 @@ function describe(error: SchemaError, root: unknown, schema: unknown): Mismatch 
   const at = valueAt(root, error.instancePath);
   const pointer = error.instancePath || '/';
   if (error.keyword === 'required') {
-    const missing = (error.params.requiredProperties as readonly string[]).join(', ');
-    return { pointer, found: `no ${missing}`, expected: `the field ${missing}` };
+    const names = error.params.requiredProperties as readonly string[];
+    const list = (word: string): string =>
+      `${names.slice(0, -1).join(', ')} ${word} ${names.at(-1)}`;
+    return names.length === 1
+      ? { pointer, found: `no ${names[0]}`, expected: `the field ${names[0]}` }
+      : {
+          pointer,
+          found: `no ${list('or')} field`,
+          expected: `the required fields ${list('and')}`,
+        };
   }
   if (error.keyword === 'additionalProperties') {
     const [unknown = ''] = error.params.additionalProperties as readonly string[];

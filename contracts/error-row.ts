@@ -58,9 +58,10 @@ export const writeConflict = row('journal', 409, 1, 'final');
 export const nodeUnavailable = row('node', 503, 3, 'retryable');
 export const cannotStart = row('node', 500, 2, 'final');
 
+/** Formats the location of a problem. The pointer `/` means the whole document, and is left out. */
 export const at = ({ file, line, pointer }: Place): string => {
   const where = [file, line === undefined ? undefined : `line ${line}`, pointer].filter(
-    (part) => part !== undefined && part !== '',
+    (part) => part !== undefined && part !== '' && part !== '/',
   );
   return where.length === 0 ? '' : `${where.join(', ')}: `;
 };

@@ -171,7 +171,7 @@ export const ERROR_TABLE = {
   )<{ runId: string; state: string; wish: string }>(
     (d) =>
       `cannot ${d.wish} ${d.runId}: the run ${RUN_STATE_PHRASES[d.state] ?? `is ${d.state}`}${d.wish === 'fork' ? ', and only a finished run can be forked' : d.state === 'paused' ? '; `skein runs resume` resumes it' : ''}`,
-    'The run’s current state does not allow this operation. `skein runs show ID` shows the state.',
+    'The run’s current state does not allow this operation. `skein runs show ID` shows the state. A finished run that cannot be retried, such as a compensated one, can be started again as a new run with `skein fork ID`.',
   ),
   TRACE_NOT_FOUND: missing<{ correlationId: string }>(
     (d) => `no trace was found for ${d.correlationId}`,
@@ -486,7 +486,7 @@ export const ERROR_TABLE = {
     'retryable',
   )<{ skill: string; reason: string }>(
     (d) => `no other node can run ${d.skill}: ${d.reason}`,
-    'Check `skein status`: another node must be ready, have the skill, and match the step’s labels. `skein audit --denied` shows nodes that were skipped because of a rate limit, too little collateral, or an earlier wrong result.',
+    'Check `skein status`: another node must be ready, have the skill, and match the step’s labels. Run `skein skills ls` on that node’s data directory: a published skill runs there only if its own trusted-signers.yaml lists the signer. `skein audit --denied` shows nodes that were skipped because of a rate limit, too little collateral, or an earlier wrong result.',
   ),
   DELEGATION_UNKNOWN: runError<{ skill: string; node: string; reason: string }>(
     (d) =>

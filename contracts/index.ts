@@ -9,6 +9,7 @@ export { canonicalJson, checkedCanonicalJson } from './canonical-json.ts';
 export type { CapabilityGrants, Ceiling } from './ceiling.ts';
 export { type Checked, checker, closed, fits, type Mismatch, preview } from './check.ts';
 export { KeyedMutex, limitConcurrency, RequestCoalescer } from './concurrency.ts';
+export { counted } from './counted.ts';
 export type { EffectsFile, LlmModel, NotifyChannel } from './effects-file.ts';
 export { ERROR_TABLE, type ErrorCode, type ErrorDetails } from './error-table.ts';
 export { errorOf, failure, reasonOf, SkeinException, skeinError, valueIn } from './errors.ts';

@@ -203,7 +203,7 @@ export function criticalPath(spans: readonly SpanRecord[]): readonly PathSegment
     const isBlank = span.name.startsWith('attempt ') && !children.has(span.spanId);
     const [kind, activity] = isBlank ? blankOf(span, isFull) : activityOf(span);
     const spend = (startMs: number, endMs: number): void => {
-      const what = `${activity}${step}`;
+      const what = `${activity}${step || (kind === 'overhead' ? ', outside the steps' : '')}`;
       if (endMs > startMs) path.push({ kind, what, spanId: span.spanId, startMs, endMs });
     };
     // Walk backwards from the end: the span was waiting for the child that ended last.

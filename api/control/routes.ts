@@ -454,7 +454,7 @@ export async function callInProcess<T>(
 /** Returns a failure unless `name` is the node's ID or `self`. */
 function checkNodeName({ id }: SkeinNode, name: string): Result<never> | undefined {
   if (name === 'self' || name === id) return undefined;
-  const expected = `${id}, the only node in this data directory`;
+  const expected = `${id}, the only node in this data directory; other nodes can be managed only from their own directory`;
   return failure('ARGUMENT_INVALID', { argument: 'node', found: name.slice(0, 100), expected });
 }
 

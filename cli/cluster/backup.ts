@@ -1,5 +1,7 @@
 /** `skein backup`: copies a data directory, whether or not a node is running on it. */
+
 import { resolve } from 'node:path';
+import { counted } from '../../contracts/index.ts';
 import type { BackedUp } from '../../runtime/index.ts';
 import { type GlobalOptions, printJson, printLine, reportError } from '../shared/output.ts';
 import { clientOf, findRunning } from '../shared/running.ts';
@@ -14,7 +16,7 @@ export async function backupCommand(given: string, { data, json }: GlobalOptions
   const { files, bytes } = copied.value;
   if (json) printJson({ folder, files, bytes });
   else {
-    printLine(`Backed up ${files} files (${(bytes / 1e6).toFixed(1)} MB) to ${folder}`);
+    printLine(`Backed up ${counted(files, 'file')} (${(bytes / 1e6).toFixed(1)} MB) to ${folder}`);
     printLine(
       'The backup contains keys and secrets. Anyone who can read it can impersonate this node.',
     );

@@ -2,7 +2,7 @@
 
 import { resolve } from 'node:path';
 import { ControlClient } from '../../api/control/client.ts';
-import { type SkeinError, skeinError } from '../../contracts/index.ts';
+import { counted, type SkeinError, skeinError } from '../../contracts/index.ts';
 import type { DrainReport } from '../../supervisor/index.ts';
 import {
   bold,
@@ -51,7 +51,7 @@ export async function drainCommand(
   }
   const { elapsedMs, finishedRuns } = drained.value;
   timeline.note(`${name} drained`, {
-    detail: `${finishedRuns} runs finished in ${Math.round(elapsedMs)} ms`,
+    detail: `${counted(finishedRuns, 'run')} finished in ${Math.round(elapsedMs)} ms`,
   });
   const report = await timeline.report('done', asJson({ node: name, ...drained.value }));
   if (options.json) printJson({ node: name, ...drained.value, report: report ?? null });
@@ -101,11 +101,7 @@ export async function redeployCommand(options: RedeployOptions, node?: string): 
   const { replaced, elapsedMs } = done.value;
   if (options.json) printJson({ ...done.value, report: report ?? null });
   else {
-    printLine(
-      bold(
-        `${replaced.length === 1 ? '1 node' : `${replaced.length} nodes`} replaced in ${formatDuration(elapsedMs)}`,
-      ),
-    );
+    printLine(bold(`${counted(replaced.length, 'node')} replaced in ${formatDuration(elapsedMs)}`));
     if (report !== undefined) printLine(`Report: ${report}`);
   }
   return 0;

@@ -1,7 +1,7 @@
 /** Formats a node's status and its active halt orders. */
 
 import type { ControlClient } from '../../api/control/client.ts';
-import { skeinError } from '../../contracts/index.ts';
+import { counted, skeinError } from '../../contracts/index.ts';
 import type { HaltStatus, NodeStatus } from '../../runtime/index.ts';
 import type { HaltOrder, SandboxLevel } from '../../sandbox/index.ts';
 import { describeScope } from '../../sandbox/kill-switch/describe-scope.ts';
@@ -28,7 +28,9 @@ export function nodeLines(status: NodeStatus): string[] {
   if (status.halts.channel === 'away') addLine('  the cluster control channel is unavailable');
   for (const { name, life } of status.threads) addLine(`  thread ${name}  incarnation ${life}`);
   for (const { thread, level, living, warm } of status.sandboxes) {
-    addLine(`  sandbox on ${thread}  ${living} hosts, ${warm} warm, ${describeIsolation(level)}`);
+    addLine(
+      `  sandbox on ${thread}  ${counted(living, 'host')}, ${warm} warm, ${describeIsolation(level)}`,
+    );
     for (const { layer, how } of level.missing) addLine(`    without ${layer}: ${how}`);
   }
   for (const each of status.faults ?? []) addLine(`  ${red(each)}`);
@@ -36,13 +38,13 @@ export function nodeLines(status: NodeStatus): string[] {
   if (degraded !== undefined) addLine(`  ${wrap(degraded, 4)}`);
   if (!isReady) addLine(`  not ready: ${reasons.join(', ')}`);
   addLine(
-    `  ${status.skills} skills, ${status.actors} actors, ${status.activeRuns} runs${work}, ${status.deadLetters} dead letters`,
+    `  ${counted(status.skills, 'skill')}, ${counted(status.actors, 'actor')}, ${counted(status.activeRuns, 'run')}${work}, ${counted(status.deadLetters, 'dead letter')}`,
   );
   for (const each of status.quarantined ?? [])
     addLine(`  ${red('QUARANTINED')} ${wrap(skeinError('SKILL_QUARANTINED', each).message, 14)}`);
   const { supervision, cluster, policy } = status;
   addLine(
-    `  policy ${policy.file ?? policy.decidedBy}${policy.hash ? ` ${policy.hash.slice(0, 12)}` : ''}, ${policy.denials} denials`,
+    `  policy ${policy.file ?? policy.decidedBy}${policy.hash ? ` ${policy.hash.slice(0, 12)}` : ''}, ${counted(policy.denials, 'denial')}`,
   );
   if (policy.ceiling !== null) addLine(`    resource limits ${policy.ceiling}`);
   if (policy.problem !== null) addLine(`    ${policy.problem}`);
@@ -53,10 +55,10 @@ export function nodeLines(status: NodeStatus): string[] {
     const slow = cluster.slowConsumers;
     if (slow?.lastAtMs) {
       const last = new Date(slow.lastAtMs).toISOString();
-      addLine(`    ${slow.count} slow consumers disconnected, last at ${last}`);
+      addLine(`    ${counted(slow.count, 'slow consumer')} disconnected, last at ${last}`);
     }
     const doubt = cluster.doubt ? `, local health penalty ${cluster.doubt} of 8` : '';
-    addLine(`    ${cluster.members.length} members${doubt}`);
+    addLine(`    ${counted(cluster.members.length, 'member')}${doubt}`);
     for (const { node, status: seen, facts } of cluster.members) {
       const isSelf = node === status.node ? ' (this node)' : '';
       const labels = Object.entries(facts.labels).map(([name, value]) => `, ${name}=${value}`);
@@ -72,13 +74,13 @@ export function nodeLines(status: NodeStatus): string[] {
     addLine(`    key ${cluster.key}`);
     for (const reason of Object.values(cluster.mismatches)) addLine(`    ${reason}`);
     for (const [reason, count] of Object.entries(cluster.refused))
-      addLine(`    ${count} packets rejected: ${reason}`);
+      addLine(`    ${counted(count, 'packet')} rejected: ${reason}`);
     for (const { from, node, thread, path, backlogBytes } of cluster.peers)
       addLine(`    ${from} > ${node}/${thread}  via ${path}, ${backlogBytes} B queued`);
   }
   // A node of an earlier release reports no tree.
   for (const line of status.tree ? treeLines(status.tree) : []) addLine(`  ${line}`);
-  if (supervision) addLine(`  ${supervision.totalRestarts} thread restarts`);
+  if (supervision) addLine(`  ${counted(supervision.totalRestarts, 'thread restart')}`);
   for (const { child, reason, action } of supervision?.failures ?? [])
     addLine(`    ${child}: ${reason}; ${action}`);
   return lines;

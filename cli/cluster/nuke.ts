@@ -3,7 +3,7 @@ import { unlink } from 'node:fs/promises';
 import { basename, resolve } from 'node:path';
 import { createInterface } from 'node:readline/promises';
 import { controlSocket } from '../../api/index.ts';
-import { failure, printable, type Result, success } from '../../contracts/index.ts';
+import { counted, failure, printable, type Result, success } from '../../contracts/index.ts';
 import {
   dataDirsIn,
   type Nuked,
@@ -55,7 +55,7 @@ export async function nukeCommand(options: NukeOptions): Promise<number> {
   if (json) printJson({ ok: isDone, ...facts });
   else showDone(done);
   if (options.report !== undefined) {
-    const detail = `${done.files} files, ${done.folders} folders, ${done.sizeBytes} bytes`;
+    const detail = `${counted(done.files, 'file')}, ${counted(done.folders, 'folder')}, ${done.sizeBytes} bytes`;
     const step = { name: 'remove', elapsedMs: elapsedMs(), ok: isDone, detail };
     await saveReport(options.report, finish(isDone, [step], asJson(facts)), json);
   }
@@ -100,7 +100,7 @@ async function removeSockets(dataDirs: readonly string[]): Promise<number> {
 
 function showPlan(dataDir: string, { files, folders, foreign, sizeBytes }: NukePlan): void {
   printLine(
-    `Skein's data in ${dataDir}: ${files.length} files in ${folders.length} folders, ${sizeBytes} bytes`,
+    `Skein's data in ${dataDir}: ${counted(files.length, 'file')} in ${counted(folders.length, 'folder')}, ${sizeBytes} bytes`,
   );
   for (const { path, sizeBytes: size, by } of files.slice(0, SHOWN))
     printLine(`  ${printable(path)}  ${size} B  ${by}`);
@@ -110,7 +110,9 @@ function showPlan(dataDir: string, { files, folders, foreign, sizeBytes }: NukeP
 
 function showDone({ files, folders, sizeBytes, left, failed }: Nuked): void {
   const title = failed.length === 0 ? green('removed') : red('partly removed');
-  printLine(`\n${title} ${files} files and ${folders} folders, ${sizeBytes} bytes`);
+  printLine(
+    `\n${title} ${counted(files, 'file')} and ${counted(folders, 'folder')}, ${sizeBytes} bytes`,
+  );
   for (const path of left) printLine(`  kept (not empty): ${printable(path)}`);
   for (const { path, reason } of failed)
     printLine(`  not removed: ${printable(`${path}: ${reason}`)}`);

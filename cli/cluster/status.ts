@@ -1,7 +1,7 @@
 /** `skein status`: shows a node or a group, once or refreshed every second. */
 
-import type { ControlClient } from '../../api/control/client.ts';
-import { sleep } from '../../contracts/index.ts';
+import { ControlClient } from '../../api/control/client.ts';
+import { counted, printable, sleep } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { VERSION } from '../../host/package-file.ts';
 import type { GroupStatus } from '../../ops/index.ts';
@@ -68,13 +68,29 @@ const isReadyNow = (status: Status): boolean =>
 
 const linesOf = async (client: ControlClient, status: Status): Promise<readonly string[]> =>
   'nodes' in status
-    ? [...groupLines(status), ...(await groupOrderLines(client)).map((line) => `  ${line}`)]
+    ? [
+        ...groupLines(status, await memberReports(status.nodes)),
+        ...(await groupOrderLines(client)).map((line) => `  ${line}`),
+      ]
     : nodeLines(status);
+
+type Member = NonNullable<NodeStatus['cluster']>['members'][number];
+
+/** The supervisor knows only the IDs of members outside the group, so a node is asked for the rest. */
+async function memberReports(nodes: readonly Node[]): Promise<readonly Member[]> {
+  const witness = nodes.find((node) => otherIds(nodes, [node]).length > 0);
+  if (!witness) return [];
+  const status = await new ControlClient(witness.dataDir).get<NodeStatus>('/v1/status');
+  return (status.ok && status.value.cluster?.members) || [];
+}
 
 const HEADER = ['name', 'node', 'pid', 'state', 'seen', 'up', 'load', 'runs', 'restarts'];
 
 /** Formats a group's status. Each row shows how long ago its node last reported. */
-export function groupLines(status: GroupStatus & { readonly waitingRuns?: number }): string[] {
+export function groupLines(
+  status: GroupStatus & { readonly waitingRuns?: number },
+  members: readonly Member[] = [],
+): string[] {
   const {
     cluster,
     nats,
@@ -102,17 +118,18 @@ export function groupLines(status: GroupStatus & { readonly waitingRuns?: number
   });
 
   const doing = isRedeploying ? ', redeploy in progress' : '';
-  const waiting = waitingRuns > 0 ? `, ${waitingRuns} runs waiting for a node` : '';
+  const waiting = waitingRuns > 0 ? `, ${counted(waitingRuns, 'run')} waiting for a node` : '';
   return [
     `${bold(`cluster ${cluster}`)}  ${ready} of ${nodes.length} nodes ready${doing}${waiting}`,
     `  ${pid === 0 ? red('no supervisor (skein up starts one)') : `supervisor ${pid}, up ${formatUptime(uptimeMs)}`}, NATS at ${nats}${status.isNatsAnswering === false ? red(' is not responding') : ''}`,
     ...otherRelease(status),
     ...table(rows, { header: HEADER, indent: 2, gap: 1 }),
+    ...labelLines(nodes),
     ...problemLines(nodes),
     ...(parts.length > 1 && status.isNatsAnswering !== false
       ? [red(`  nodes do not all see each other: ${parts.join(' | ')}`)]
       : []),
-    ...otherMembers(nodes),
+    ...otherMembers(nodes, members),
   ];
 }
 
@@ -145,16 +162,40 @@ function problemLines(nodes: readonly Node[]): readonly string[] {
   return [...names].map(([why, who]) => `  ${wrap(`${who.join(', ')}: ${why}`, 4)}`);
 }
 
-/** Lists the cluster members outside this group. */
-function otherMembers(nodes: readonly Node[]): readonly string[] {
+const formatLabels = (labels: Node['labels'] = {}): string =>
+  printable(
+    Object.entries(labels)
+      .map(([name, value]) => `${name}=${value}`)
+      .join(', '),
+  );
+
+/** Labels get their own lines, because the table of nodes already fills 80 columns. */
+const labelLines = (nodes: readonly Node[]): readonly string[] =>
+  nodes
+    .filter(({ labels }) => formatLabels(labels) !== '')
+    .map(({ name, labels }) => `  ${wrap(`labels of ${name}: ${formatLabels(labels)}`, 4)}`);
+
+/** Returns the IDs of the members outside the group that the ready ones among `witnesses` see. */
+function otherIds(nodes: readonly Node[], witnesses: readonly Node[]): readonly string[] {
   const own = new Set<string | null>(nodes.map(({ node }) => node));
   const seen = new Set(
-    nodes.flatMap(({ state, facts }) => (state === 'ready' && facts?.members) || []),
+    witnesses.flatMap(({ state, facts }) => (state === 'ready' && facts?.members) || []),
   );
-  const others = [...seen].filter((id) => !own.has(id));
-  return others.length === 0
-    ? []
-    : [`  ${wrap(`also in the cluster: ${others.sort().join(', ')}`, 4)}`];
+  return [...seen].filter((id) => !own.has(id)).sort();
+}
+
+/** Lists the cluster members outside this group. One that `members` lacks shows only its ID. */
+function otherMembers(nodes: readonly Node[], members: readonly Member[]): readonly string[] {
+  const rows = otherIds(nodes, nodes).map((id) => {
+    const { status = '-', facts } = members.find(({ node }) => node === id) ?? {};
+    return [id, status, tint(facts?.state ?? '-'), formatLabels(facts?.labels) || '-'];
+  });
+  if (rows.length === 0) return [];
+  const header = ['node', 'status', 'state', 'labels'];
+  return [
+    '  also in the cluster, from other data directories:',
+    ...table(rows, { header, indent: 2, gap: 1, fit: 'wrap' }),
+  ];
 }
 
 function formatUptime(ms: number): string {

@@ -1,8 +1,6 @@
 /** A node's supervision tree, as `skein status` prints it. */
+import { counted } from '../../contracts/index.ts';
 import type { TreeReport } from '../../supervisor/index.ts';
-
-const counted = (count: number, noun: string): string =>
-  `${count} ${noun}${count === 1 ? '' : 's'}`;
 
 /** One line per branch, and one more for each actor that has been restarted. */
 export function treeLines({ restarts, failure, branches, temporary }: TreeReport): string[] {

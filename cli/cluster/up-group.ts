@@ -3,6 +3,7 @@
 import { join, resolve } from 'node:path';
 import { ControlClient, startGroupServer } from '../../api/index.ts';
 import {
+  counted,
   ERROR_TABLE,
   failure,
   type Result,
@@ -294,7 +295,7 @@ function printReady(
   printLine();
   printLine(
     bold(
-      `cluster ${cluster}: ${down.length > 0 ? `${nodes.length} of ${all.length}` : nodes.length} nodes are ready after ${formatDuration(elapsedMs)}`,
+      `cluster ${cluster}: ${down.length > 0 ? `${nodes.length} of ${all.length} nodes are` : counted(nodes.length, 'node is', 'nodes are')} ready after ${formatDuration(elapsedMs)}`,
     ),
   );
   printTable(

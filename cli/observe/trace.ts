@@ -1,6 +1,7 @@
 /** `skein trace` shows one trace and where its time went. `skein traces` lists recent ones. */
 
 import {
+  counted,
   failure,
   isCorrelationId,
   printable,
@@ -62,7 +63,9 @@ export function showTrace(spans: readonly SpanRecord[], all = false): void {
   const run = runIn(spans);
   if (all || !run) {
     const { spans: count, orphans } = summarise(spans);
-    printLine(`${bold(`trace ${spans[0]?.traceId}`)}: ${count} spans, ${orphans} orphans`);
+    printLine(
+      `${bold(`trace ${spans[0]?.traceId}`)}: ${counted(count, 'span')}, ${counted(orphans, 'orphan')}`,
+    );
     for (const line of waterfall(spans)) printLine(line);
     return;
   }

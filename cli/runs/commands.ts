@@ -30,7 +30,7 @@ function addRun(program: CliCommand): void {
     .add('run', 'Run a plan or a skill')
     .helpGroup(HELP_GROUPS.common)
     .example(`skein run hello --input '{"name":"Ada"}'`)
-    .argument('<target>', 'plan file, skill folder, or name@range')
+    .argument('<target>', 'plan file, skill folder, or name@range; a folder wins over a name')
     .argument('[files...]', 'files to pass as input.files')
     .option('--input <json>', 'input as JSON, @file, or - for standard input')
     .option('--out <file>', 'write the result to a file')

@@ -7,6 +7,7 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import {
+  counted,
   failure,
   type Json,
   printable,
@@ -274,7 +275,7 @@ const LABELS: Readonly<Record<string, string>> = {
 };
 const labelOf = (verdict: string): string => LABELS[verdict] ?? verdict;
 const VALUE_LENGTH = 300;
-const many = (calls: number): string => (calls === 1 ? '1 call' : `${calls} calls`);
+const many = (calls: number): string => counted(calls, 'call');
 /** Truncates a value for display. */
 export const shortened = (text: string): string =>
   printable(text.length > VALUE_LENGTH ? `${text.slice(0, VALUE_LENGTH)} …` : text);

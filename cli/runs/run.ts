@@ -4,6 +4,7 @@ import { access, constants, stat, writeFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import type { ControlClient, ControlRun, RunAnswer } from '../../api/control/client.ts';
 import {
+  counted,
   ERROR_TABLE,
   failure,
   flagOf,
@@ -15,6 +16,7 @@ import {
   reasonOf,
   type Settings,
   type SkeinError,
+  skeinError,
   sleep,
   success,
   type TenantId,
@@ -106,9 +108,7 @@ export async function runCommand(
   if (!answer.ok) return reportError(answer.error, options.json);
   const code = await showAnswer(answer.value, options);
   if (missing > 0 && code === 0 && !options.json)
-    printNote(
-      red(`${missing === 1 ? '1 call' : `${missing} calls`} failed; see the output for details`),
-    );
+    printNote(red(`${counted(missing, 'call')} failed; see the output for details`));
   // Like `cat`, the command fails if a named file could not be processed. A plan file allows such
   // failures explicitly.
   return missing > 0 && asked.kind === 'plan' && asked.folder === undefined ? 1 : code;
@@ -164,12 +164,14 @@ export async function execute(
   const own = RULES.find((flag) => typed.includes(flag));
   const client = clientOf(data);
   if (own !== undefined && (await client.get('/v1/status')).ok) {
-    const found = 'the flag, but a running node would ignore it and use its own settings';
-    return failure('ARGUMENT_INVALID', {
-      argument: flagOf(own),
-      found,
-      expected: 'the flag on `skein up` instead, or --data with a directory that no node is using',
+    const argument = flagOf(own);
+    const error = skeinError('ARGUMENT_INVALID', {
+      argument,
+      found: 'a running node',
+      expected: 'no running node',
     });
+    const message = `${argument} cannot be used while a node is running, because the node uses its own settings. Drop the flag, or stop the node. To change the node’s settings, pass the flag to \`skein up\``;
+    return { ok: false, error: { ...error, message } };
   }
   if (!local) {
     const remote = await followAcrossRestarts(
@@ -353,7 +355,7 @@ export async function showAnswer(
   if (options.out === undefined) printValue(text);
   if (options.quiet) return 0;
   const { attempts, elapsedMs, usage, correlationId } = outcome;
-  const tries = attempts === 1 ? '1 attempt' : `${attempts} attempts`;
+  const tries = counted(attempts, 'attempt');
   const trace = `; for timing details: skein trace ${correlationId}`;
   printNote(
     `${bold('ok')} ${tries}, ${formatDuration(elapsedMs)}, cpu ${formatDuration(usage.cpuMs)}${trace}`,
@@ -389,7 +391,11 @@ export async function requestOf(
     return success({ target: plan ? { kind: 'plan', plan } : { kind: 'skill', skill }, ...given });
   };
   const found = await stat(target).catch(() => undefined);
-  if (found?.isDirectory()) return ofSkill(resolve(target));
+  if (found?.isDirectory()) {
+    if (/^[\w-]+$/.test(target))
+      printNote(`Using the folder ./${target}. For the registered skill, write '${target}@*'.`);
+    return ofSkill(resolve(target));
+  }
   if (found?.isFile()) {
     const { readPlan } = await import('../../runs/index.ts');
     const { readBounded } = await import('../../host/index.ts');

@@ -47,8 +47,8 @@ const wrapForTerminal = (text: string): string => (process.stderr.isTTY ? wrap(t
  * Prints an error with its advice.
  * @returns the exit code
  */
-export function reportError(error: SkeinError, json: boolean): number {
-  const { advice, exitCode } = ERROR_TABLE[error.code];
+export function reportError(error: SkeinError, json: boolean, advice = adviceFor(error)): number {
+  const { exitCode } = ERROR_TABLE[error.code];
   if (json) printJson({ ok: false, error });
   else
     printNote(
@@ -56,6 +56,12 @@ export function reportError(error: SkeinError, json: boolean): number {
     );
   return exitCode;
 }
+
+/** The general advice on FILE_UNWRITABLE is about permissions and disk space. */
+const adviceFor = ({ code, message }: SkeinError): string =>
+  code === 'FILE_UNWRITABLE' && message.includes('already exists')
+    ? 'Choose another path, or move the existing file or folder away.'
+    : ERROR_TABLE[code].advice;
 
 export const COLUMNS = 80;
 /** Wraps text that starts at column `indent`, and indents the following lines to match. */

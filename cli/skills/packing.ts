@@ -1,5 +1,7 @@
 /** `skein skills types` and `skein skills pack`. */
+
 import { join, resolve } from 'node:path';
+import { counted } from '../../contracts/index.ts';
 import { packageFileName, readManifest } from '../../skills/index.ts';
 import { packSkill, TYPES_FILE, writeSkillTypes } from '../authoring/index.ts';
 import {
@@ -53,7 +55,7 @@ export async function packCommand(
   printLine(`${green('packed')} ${name}@${version} into ${file}`);
   printLine(
     dim(
-      `content ${contentHash}, ${Buffer.byteLength(source)} bytes from ${signed.sbom.components.length} components`,
+      `content ${contentHash}, ${Buffer.byteLength(source)} bytes from ${counted(signed.sbom.components.length, 'component')}`,
     ),
   );
   return 0;

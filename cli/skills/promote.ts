@@ -5,7 +5,7 @@
 
 import { hash } from 'node:crypto';
 import { checkProof, verifyReceipt } from '../../bin/verify-receipt.mjs';
-import { canonicalJson, errorOf, failure, valueIn } from '../../contracts/index.ts';
+import { canonicalJson, counted, errorOf, failure, valueIn } from '../../contracts/index.ts';
 import { isCutOff, type RunSummary } from '../../runs/index.ts';
 import { type Receipt, skillsFolderOf } from '../../runtime/index.ts';
 import {
@@ -211,7 +211,7 @@ export async function lineageCommand(name: string, { data, json }: GlobalOptions
         `${bold(own.slice(0, 12))}  ${said.version}  ${shortTime(said.atMs)}  by ${said.by}${use}`,
       );
       printLine(`  ${wrap(said.why, 2)}`);
-      printLine(`  ${Object.keys(said.receipts).length} receipts; logged by ${node.id}`);
+      printLine(`  ${counted(Object.keys(said.receipts).length, 'receipt')}; logged by ${node.id}`);
     }
     return 0;
   } catch (thrown) {

@@ -5,6 +5,7 @@
 
 import { stringify } from 'yaml';
 import {
+  counted,
   ERROR_TABLE,
   type ErrorCode,
   failure,
@@ -85,9 +86,9 @@ export async function failuresCommand(options: FailuresOptions): Promise<number>
     return 0;
   }
   const count = causes.value.reduce((sum, { runs }) => sum + runs.length, 0);
-  const runs = count === 1 ? '1 run' : `${count} runs`;
+  const runs = counted(count, 'run');
   const many = count === limit ? `The newest ${runs} that failed` : `${runs} failed`;
-  const kinds = causes.value.length === 1 ? '1 cause' : `${causes.value.length} causes`;
+  const kinds = counted(causes.value.length, 'cause');
   if (count === 0) printLine(`No failed runs since ${shortTime(sinceMs)}.`);
   else printLine(`${many} since ${shortTime(sinceMs)}, with ${kinds}`);
   for (const cause of causes.value.slice(0, CAUSES_SHOWN)) showCause(cause);
@@ -234,9 +235,7 @@ export async function explainCommand(
   for (const rule of rules) printLine(`  ${bold(rule.id)}: ${wrap(describeRule(rule), 2)}`);
   if (rules.length > 0) printLine();
   if (runs !== null)
-    printLine(
-      `${runs === 1 ? '1 run' : `${runs} runs`} failed with this code in the last 30 days.`,
-    );
+    printLine(`${counted(runs, 'run')} failed with this code in the last 30 days.`);
   if (runs) printLine(dim('skein failures --since 30d'));
   return 0;
 }

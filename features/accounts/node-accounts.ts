@@ -19,6 +19,7 @@ import { Bills } from './bills.ts';
 import { type DisputeFile, disputeFileOf, storeEvidence } from './dispute-file.ts';
 import { type Evidence, Jobs } from './jobs.ts';
 import { Ledger } from './ledger/ledger.ts';
+import type { Order } from './ledger/orders.ts';
 import type { Entry } from './ledger/postings.ts';
 import { type Seal, sealOf } from './ledger/settlement.ts';
 import type { Dispute } from './ledger/tables.ts';
@@ -27,7 +28,9 @@ import { revokePromotion } from './revoke-promotion.ts';
 
 /** The balance of one account in a node's ledger. */
 export interface Balance {
+  /** The account's name, such as `earned:NODE` or `stake:NODE`. */
   readonly account: string;
+  /** A whole number of units, as a decimal string. */
   readonly balance: string;
   /** The operator of the node that owns the account, while that node is a member. */
   readonly operator?: string | undefined;
@@ -42,7 +45,9 @@ const SWEEP_MS = 60_000;
 
 /** The accounts of a node. Methods fail as the journal does. */
 export class NodeAccounts {
+  /** The ledger itself. `ledger.entries(after, limit)` reads its entries in order. */
   readonly ledger: Ledger;
+  /** The bills for the calls that this node executed for other nodes. */
   readonly bills: Bills;
   readonly jobs: Jobs;
   readonly #parts: AccountParts;
@@ -119,6 +124,7 @@ export class NodeAccounts {
     await this.ledger.close();
   }
 
+  /** Lists every account in the ledger with its balance. */
   balances(): Promise<Result<readonly Balance[]>> {
     const operatorOf = (account: string) =>
       this.jobs.parts.operatorOf(account.replace(/^(earned|stake):/, '') as NodeId);
@@ -138,8 +144,11 @@ export class NodeAccounts {
     });
   }
 
-  /** Posts an operator's order, with the results of `Ledger.book`. */
-  async order(order: Parameters<Ledger['book']>[0]): Promise<Result<Entry | null>> {
+  /**
+   * Posts an order, such as a transfer. Returns the new entry, or null if the order was already
+   * posted, so a retry is safe. Fails with ORDER_REFUSED, FUNDS_SHORT or DISPUTE_NOT_FOUND.
+   */
+  async order(order: Order): Promise<Result<Entry | null>> {
     const booked = await this.ledger.book(order);
     if (!booked.ok) this.#refusals.count(this.#parts.node.system.node, booked.error.message);
     else if (order.kind === 'dismiss') {
@@ -156,10 +165,12 @@ export class NodeAccounts {
     return found.value ? this.ledger.entries(found.value[0] - 1, 1) : success([]);
   }
 
+  /** Signs the ledger's current state with the node's key, so that others can verify an export. */
   seal(): Promise<Result<Seal>> {
     return this.ledger.read((state) => sealOf(state, this.#parts.key));
   }
 
+  /** Lists the disputes over wrong results from other nodes, including dismissed ones. */
   disputes(): Promise<Result<readonly Dispute[]>> {
     return this.ledger.read(({ tables }) => tables.all('dispute').map(([, dispute]) => dispute));
   }
@@ -174,7 +185,10 @@ export class NodeAccounts {
     return success(used.flatMap(({ task }) => task.split('/')[1] ?? []));
   }
 
-  /** Fails with DISPUTE_NOT_FOUND or TAPE_MISSING. */
+  /**
+   * Returns the evidence for a dispute, as `skein dispute ID` writes it. Fails with DISPUTE_NOT_FOUND
+   * or TAPE_MISSING.
+   */
   async disputeFile(id: string): Promise<Result<DisputeFile>> {
     const found = await this.ledger.read(({ tables }) => tables.get('dispute', id));
     if (!found.ok) return found;

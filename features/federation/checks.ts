@@ -1,3 +1,4 @@
+import { counted } from '../../contracts/index.ts';
 import { failed, pass, skip, type ValidationCheck } from '../../ops/index.ts';
 import { readFederation } from './peers-file.ts';
 
@@ -8,7 +9,9 @@ export const checks: readonly ValidationCheck[] = [
       const read = readFederation(dataDir);
       if (!read.ok) return failed(read.error);
       if (!read.value) return skip('no peer clusters are configured');
-      return pass(`${read.value.peers.length} peer clusters are configured`);
+      return pass(
+        `${counted(read.value.peers.length, 'peer cluster is', 'peer clusters are')} configured`,
+      );
     },
   },
 ];

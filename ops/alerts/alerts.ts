@@ -8,7 +8,9 @@ import { hash } from 'node:crypto';
 import type { Distrust } from '../../actors/index.ts';
 import {
   type Clock,
+  counted,
   DEFAULT_TENANT,
+  failure,
   type Json,
   LIMITS,
   type Log,
@@ -208,7 +210,7 @@ function clusterAlerts(
   const stalledCount = changedMsAgo.filter((ms) => ms > STALLED_MS).length;
   const stalled = {
     name: 'runs are stalled',
-    summary: `${stalledCount} running runs have made no progress for 15 minutes`,
+    summary: `${counted(stalledCount, 'running run has', 'running runs have')} made no progress for 15 minutes`,
     advice: 'skein top, and skein runs --state running',
   };
   return [
@@ -374,8 +376,10 @@ export class Alerts {
    * Sends a test notification. Fails with SERVICE_UNKNOWN if no channel is configured, or as the
    * channel does.
    */
-  readonly test = (): Promise<Result<Json>> =>
-    this.#send('test alert', 'This is a test of alert delivery. No action is needed.', 'test');
+  readonly test = async (): Promise<Result<Json>> =>
+    this.#parts.channel === undefined
+      ? failure('SERVICE_UNKNOWN', { service: 'an alert channel (--alerts-to)', section: 'notify' })
+      : this.#send('test alert', 'This is a test of alert delivery. No action is needed.', 'test');
 
   /** Receives the list of down nodes from the group's supervisor. */
   readonly hear = (down: readonly DownNode[]): void => {

@@ -2,7 +2,7 @@
  * Checks based on the running node's status. Without a node, the sandbox check starts a host
  * process itself.
  */
-import { ERROR_TABLE } from '../../contracts/index.ts';
+import { counted, ERROR_TABLE } from '../../contracts/index.ts';
 import { realProcesses } from '../../host/index.ts';
 import { DEGRADED } from '../../runtime/index.ts';
 import { type SandboxLevel, startSandbox } from '../../sandbox/index.ts';
@@ -78,7 +78,7 @@ export const slowConsumerCheck: Check = {
     const [id, thread] = slow.last?.split('/') ?? [];
     const { name = id } = group.find(({ node }) => node === id) ?? {};
     const who = name === undefined ? '' : `(${name}, thread ${thread}) `;
-    const found = `${slow.count} slow consumers were disconnected, the last ${who}${Math.round(agoMs / 1_000)} s ago`;
+    const found = `${counted(slow.count, 'slow consumer was', 'slow consumers were')} disconnected, the last ${who}${Math.round(agoMs / 1_000)} s ago`;
     const advice =
       'Use the load in `skein status` to find the node with a blocked thread or a slow network. It lost the messages that it had not read.';
     return agoMs < RECENT_MS ? fail(found, advice) : warn(found, advice);
@@ -118,10 +118,12 @@ export const runningNodeCheck: Check = {
     const restarts = supervision?.totalRestarts ?? 0;
     if (restarts > 0 || deadLetters > 0)
       return warn(
-        `${node} is running (process ${pid}), with ${restarts} thread restarts and ${deadLetters} dead letters`,
+        `${node} is running (process ${pid}), with ${counted(restarts, 'thread restart')} and ${counted(deadLetters, 'dead letter')}`,
         "Check `skein status` and the node's log for the cause.",
       );
-    return ok(`${node} is running (process ${pid}) with ${status.threads.length} threads`);
+    return ok(
+      `${node} is running (process ${pid}) with ${counted(status.threads.length, 'thread')}`,
+    );
   },
 };
 
@@ -174,10 +176,11 @@ function checkGroup(nodes: readonly GroupNode[], asked: readonly RespondingNode[
   const restarted = nodes.filter(({ restarts }) => restarts > 0);
   if (bad.length === 0 && restarted.length > 0)
     return warn(
-      `${nodes.length} nodes of the group are ready; restarted since the group started: ${restarted.map(({ name, restarts }) => `${name}, ${restarts} times`).join('; ')}`,
+      `${counted(nodes.length, 'node of the group is', 'nodes of the group are')} ready; restarted since the group started: ${restarted.map(({ name, restarts }) => `${name}, ${counted(restarts, 'time')}`).join('; ')}`,
       "The group's log shows why each node exited.",
     );
-  if (bad.length === 0) return ok(`${nodes.length} nodes of the group are ready`);
+  if (bad.length === 0)
+    return ok(`${counted(nodes.length, 'node of the group is', 'nodes of the group are')} ready`);
   return fail(
     `${bad.length} of ${nodes.length} nodes are not ready. ${bad.join('; ')}`,
     'Start with the first node listed, and check its log.',

@@ -209,7 +209,7 @@ export class GroupOperator {
       // Down nodes go first, so that the healthy ones keep serving meanwhile.
       .toSorted((a, b) => Number(isDown(b)) - Number(isDown(a)));
     if (one !== undefined && inGroup.length === 0) {
-      const expected = `one of ${running.map(({ name }) => name).join(', ')}`;
+      const expected = `one of ${running.map(({ name }) => name).join(', ')}; only the nodes of this data directory can be redeployed from here`;
       return failure('ARGUMENT_INVALID', { argument: 'node', found: one, expected });
     }
     const chosen = recoverJournal ? inGroup.filter(isDown) : inGroup;

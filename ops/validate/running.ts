@@ -1,5 +1,5 @@
 /** Validation checks for a running node. */
-import { sleep } from '../../contracts/index.ts';
+import { counted, sleep } from '../../contracts/index.ts';
 import type { NodeStatus } from '../../runtime/index.ts';
 import {
   fail,
@@ -44,7 +44,8 @@ export const nodeCheck = running('node', ({ node, pid, readiness: { isReady, rea
 export const threadsCheck = running('threads', ({ threads, sandboxes }) => {
   const answered = new Set(sandboxes.map(({ thread }) => thread));
   const silent = threads.map(({ name }) => name).filter((name) => !answered.has(name));
-  if (silent.length === 0) return pass(`${threads.length} threads respond`);
+  if (silent.length === 0)
+    return pass(counted(threads.length, 'thread responds', 'threads respond'));
   return fail(
     `threads ${silent.join(', ')} do not respond`,
     "Check the node's log, which shows why a thread cannot start.",
@@ -76,7 +77,7 @@ export const natsCheck = running('nats', ({ cluster }) => {
 export const membersCheck = running('members', ({ cluster }) => {
   if (!cluster) return skip(NO_CLUSTER);
   const suspects = cluster.members.filter(({ status }) => status !== 'alive');
-  if (suspects.length === 0) return pass(`${cluster.members.length} members, all alive`);
+  if (suspects.length === 0) return pass(`${counted(cluster.members.length, 'member')}, all alive`);
   return fail(
     `${suspects.map(({ node }) => node).join(', ')} of the ${cluster.members.length} members may be down`,
     'Check that these nodes are running and that the network to them is not overloaded.',

@@ -2,14 +2,15 @@
 
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { OWN_LIST } from '../../cluster/index.ts';
-import { LIMITS, type Result } from '../../contracts/index.ts';
+import { isInCluster, OWN_LIST } from '../../cluster/index.ts';
+import { counted, LIMITS, type Result } from '../../contracts/index.ts';
 import { checkTerms } from '../../contracts/schemas.ts';
 import { readConfig } from '../../host/config-file.ts';
 import { fileStamp, findProgram, readBounded, realProcesses } from '../../host/index.ts';
 import { FAILURE_RULES_FILE, readFailureRules } from '../../runs/index.ts';
 import {
   describeFormat,
+  groupDirOf,
   inspectNodeKey,
   readCeiling,
   readLastStart,
@@ -71,21 +72,49 @@ export const journalCheck: ValidationCheck = {
 
 export const keyValueCheck: ValidationCheck = {
   id: 'key-value',
-  run: (context) =>
+  run: async (context) =>
+    inJetStream(context, 'key-value store', 'kv.db') ??
     database(context, 'key-value store', ({ dataDir }) => inspectKeyValue(join(dataDir, 'kv.db'))),
 };
 
 export const actorsCheck: ValidationCheck = {
   id: 'actors',
-  run: (context) =>
+  run: async (context) =>
+    inJetStream(context, 'actor state', 'state.db') ??
     database(context, 'actor state', ({ dataDir }) => inspectState(join(dataDir, 'state.db'))),
 };
 
 export const memoriesCheck: ValidationCheck = {
   id: 'memories',
-  run: (context) =>
+  run: async (context) =>
+    inJetStream(context, 'agent memory', 'memories.db') ??
     database(context, 'agent memory', ({ dataDir }) => inspectState(join(dataDir, 'memories.db'))),
 };
+
+/** Returns a skip if there is no local file to check because the cluster holds the data. */
+function inJetStream(
+  { dataDir }: ValidationContext,
+  what: string,
+  file: string,
+): ValidationResult | undefined {
+  if (fileStamp(join(dataDir, file)) !== undefined || !isInCluster(groupDirOf(dataDir) ?? dataDir))
+    return undefined;
+  return skip(`a cluster keeps its ${what} in JetStream, which this check does not read`);
+}
+
+/** Returns a skip if a remembered flag or the group's file applies in place of the node's own file. */
+function configuredElsewhere(
+  dataDir: string,
+  name: string,
+  setting?: 'signers' | 'policy',
+): ValidationResult | undefined {
+  const group = groupDirOf(dataDir);
+  const last = readLastStart(group ?? dataDir);
+  const given = setting && last.ok ? last.value?.[setting] : undefined;
+  if (given !== undefined) return skip(`${given} applies, which was given with --${setting}`);
+  if (group === undefined || fileStamp(join(group, name)) === undefined) return undefined;
+  return skip(`the group's ${name} applies`);
+}
 
 async function database(
   context: ValidationContext,
@@ -109,7 +138,7 @@ async function database(
       return pass(
         value.events === undefined
           ? 'all entries are intact'
-          : `${value.events} events, hash chain intact`,
+          : `${counted(value.events, 'event')}, hash chain intact`,
       );
   }
 }
@@ -121,7 +150,7 @@ export const skillsCheck: ValidationCheck = {
     if (!(await stat(folder).catch(() => undefined))) return skip('no skills are registered yet');
     const registry = await SkillRegistry.open(folderPackageStore(folder));
     if (!registry.ok) return failed(registry.error);
-    return pass(`${registry.value.list().length} registered skills, all hashes match`);
+    return pass(`${counted(registry.value.list().length, 'registered skill')}, all hashes match`);
   },
 };
 
@@ -147,7 +176,7 @@ export const memberKeysCheck: ValidationCheck = {
       );
     const list = openMemberList(file);
     if (!list.ok) return failed(list.error);
-    return pass(`the member list has ${list.value.lines.length} entries`);
+    return pass(`the member list has ${counted(list.value.lines.length, 'entry', 'entries')}`);
   },
 };
 
@@ -189,13 +218,18 @@ export const signersCheck: ValidationCheck = {
   run: async ({ dataDir }) => {
     const file = join(dataDir, SIGNERS_FILE);
     if (!(await stat(file).catch(() => undefined)))
-      return skip(`there is no ${SIGNERS_FILE}, so no package signer is trusted`);
+      return (
+        configuredElsewhere(dataDir, SIGNERS_FILE, 'signers') ??
+        skip(`there is no ${SIGNERS_FILE}, so no package signer is trusted`)
+      );
     const text = await readBounded(file, LIMITS.manifestBytes);
     const trust = text.ok ? readTrustedSigners(text.value, file) : text;
     if (!trust.ok) return failed(trust.error);
     const { signers } = trust.value;
     const revoked = signers.filter(({ isRevoked }) => isRevoked).length;
-    return pass(`${signers.length - revoked} signers are trusted, ${revoked} are revoked`);
+    return pass(
+      `${counted(signers.length - revoked, 'signer is', 'signers are')} trusted, ${counted(revoked, 'is', 'are')} revoked`,
+    );
   },
 };
 
@@ -204,11 +238,14 @@ export const failureRulesCheck: ValidationCheck = {
   run: async ({ dataDir }) => {
     const file = join(dataDir, FAILURE_RULES_FILE);
     if (!(await stat(file).catch(() => undefined)))
-      return skip(
-        `there is no ${FAILURE_RULES_FILE}, so only plans and the error table determine failure handling`,
+      return (
+        configuredElsewhere(dataDir, FAILURE_RULES_FILE) ??
+        skip(
+          `there is no ${FAILURE_RULES_FILE}, so only plans and the error table determine failure handling`,
+        )
       );
     const read = readFailureRules(file);
-    return read.ok ? pass(`${read.value.length} rules`) : failed(read.error);
+    return read.ok ? pass(counted(read.value.length, 'rule')) : failed(read.error);
   },
 };
 
@@ -216,9 +253,12 @@ export const tenantsCheck: ValidationCheck = {
   id: 'tenants',
   run: async ({ dataDir }) => {
     if (!(await stat(join(dataDir, TENANTS_FILE)).catch(() => undefined)))
-      return skip(`there is no ${TENANTS_FILE}: tenants have no quotas`);
+      return (
+        configuredElsewhere(dataDir, TENANTS_FILE) ??
+        skip(`there is no ${TENANTS_FILE}: tenants have no quotas`)
+      );
     const read = readTenants(dataDir);
-    return read.ok ? pass(`${Object.keys(read.value).length} tenants`) : failed(read.error);
+    return read.ok ? pass(counted(Object.keys(read.value).length, 'tenant')) : failed(read.error);
   },
 };
 
@@ -227,7 +267,12 @@ export const termsCheck: ValidationCheck = {
   run: async ({ dataDir }) => {
     const last = readLastStart(dataDir);
     const file = last.ok ? last.value?.terms : undefined;
-    if (file === undefined) return skip('no file was given with --terms');
+    if (file === undefined)
+      return skip(
+        groupDirOf(dataDir)
+          ? "the group's --terms setting applies, if it has one"
+          : 'no file was given with --terms',
+      );
     const read = await readConfig(file, checkTerms);
     return read.ok ? pass(`${file} is valid`) : failed(read.error);
   },
@@ -241,7 +286,9 @@ export const lineageCheck: ValidationCheck = {
     const names = files.flatMap((file) => /^(.+)\.lineage$/.exec(file)?.[1] ?? []);
     if (names.length === 0) return skip('no version has been promoted');
     const damaged = names.map((name) => new Lineages(folder).of(name)).find((read) => !read.ok);
-    return damaged ? failed(damaged.error) : pass(`${names.length} skills have a valid lineage`);
+    return damaged
+      ? failed(damaged.error)
+      : pass(`${counted(names.length, 'skill has', 'skills have')} a valid lineage`);
   },
 };
 
@@ -251,7 +298,10 @@ export const policyCheck: ValidationCheck = {
     const own = join(dataDir, POLICY_FILE);
     const file = policyFile ?? (fileStamp(own) === undefined ? undefined : own);
     if (file === undefined)
-      return skip(`no file was given with --policy, and there is no ${POLICY_FILE}`);
+      return (
+        configuredElsewhere(dataDir, POLICY_FILE, 'policy') ??
+        skip(`no file was given with --policy, and there is no ${POLICY_FILE}`)
+      );
     const read = await (isPolicyFile(file) ? readPolicyFile(file) : readCeiling(file));
     return read.ok ? pass(`${file} is valid`) : failed(read.error);
   },
@@ -264,7 +314,7 @@ export const clusterFileCheck: ValidationCheck = {
     const plan = await readClusterFile(clusterFile, version);
     if (!plan.ok) return failed(plan.error);
     return pass(
-      `${clusterFile}: ${plan.value.nodes.length} nodes in cluster ${plan.value.settings.cluster}`,
+      `${clusterFile}: ${counted(plan.value.nodes.length, 'node')} in cluster ${plan.value.settings.cluster}`,
     );
   },
 };

@@ -35,10 +35,11 @@ export interface NodeHooks {
 }
 
 /**
- * The ledger in which a node pays other nodes, and its disputes with them. The core needs only this
- * method; the `accounts` feature adds the rest of the public type.
+ * The ledger in which a node pays other nodes, and its disputes with them. Every method can fail
+ * with a journal error.
  */
 export interface AccountsApi {
+  // The core needs only this method. start.ts adds the rest of the public type.
   /** Returns the steps of a run that used a result which was later found to be wrong. */
   wrongStepsOf(run: string): Promise<Result<readonly string[]>>;
 }

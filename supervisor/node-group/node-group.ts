@@ -174,7 +174,7 @@ export class NodeGroup {
    */
   async drain(nameOrId: string, timeoutMs: number): Promise<Result<DrainReport>> {
     const node = this.#find(nameOrId);
-    return node ? node.drain(timeoutMs) : noSuchNode(nameOrId, this.#nodes);
+    return node ? node.drain(timeoutMs) : noSuchNode(nameOrId, this.#nodes, 'drained');
   }
 
   /**
@@ -322,9 +322,9 @@ const notReadyError = (
   reason = `the node's state is ${node.state}`,
 ): SkeinError => skeinError('NODE_START_FAILED', { node: node.settings.name, reason });
 
-const noSuchNode = (found: string, nodes: ReadonlyMap<string, unknown>) =>
+const noSuchNode = (found: string, nodes: ReadonlyMap<string, unknown>, action = 'managed') =>
   failure('ARGUMENT_INVALID', {
     argument: 'node',
     found: found.slice(0, 100),
-    expected: `one of ${[...nodes.keys()].join(', ')}, or a node ID`,
+    expected: `the name or ID of a node in this data directory (${[...nodes.keys()].join(', ')}); other nodes can be ${action} only from their own directory`,
   });

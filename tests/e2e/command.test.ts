@@ -244,6 +244,7 @@ describe('skein up', () => {
     expect(typo).toMatchObject({ code: 2, stderr: expect.stringContaining('hello') });
     const ruled = await run(['run', 'hello', '--input', '{}', '--policy', 'p.cedar']);
     expect(ruled).toMatchObject({ code: 2, stderr: expect.stringContaining('--policy') });
+    expect(ruled.stderr).toContain('Drop the flag, or stop the node');
     node.kill('SIGINT');
     expect((await end).code).toBe(0);
     expect((await run(['status'])).code).toBe(3);

@@ -17,6 +17,7 @@ import {
 } from '../../../cli/shared/output.ts';
 import {
   canonicalJson,
+  counted,
   failure,
   type Result,
   reasonOf,
@@ -204,7 +205,7 @@ const compareBills = (keeper: string, statuses: JobStatuses, options: CheckOptio
     if (options.json) printJson(rows);
     else
       printLine(
-        `\nThe nodes in ${options.data} sent ${bills.length} bills to this ledger's owner.`,
+        `\nThe nodes in ${options.data} sent ${counted(bills.length, 'bill')} to this ledger's owner.`,
       );
     for (const row of options.json ? [] : rows) {
       const text = `${row.bills} for ${row.units} units: ${row.fate.replace('these books', 'this ledger')}`;

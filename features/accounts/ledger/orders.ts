@@ -83,7 +83,7 @@ const SCHEMAS = {
 };
 
 export type OrderOf<K extends keyof typeof SCHEMAS> = Static<(typeof SCHEMAS)[K]>;
-/** A request to change the ledger. */
+/** A request to change the ledger. Its `kind`, such as `transfer`, determines its other fields. */
 export type Order = { [K in keyof typeof SCHEMAS]: OrderOf<K> }[keyof typeof SCHEMAS];
 
 const CHECKS = new Map(Object.entries(SCHEMAS).map(([kind, schema]) => [kind, checker(schema)]));

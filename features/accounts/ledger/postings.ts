@@ -27,8 +27,11 @@ import type { Job, Move, Rows, Tables } from './tables.ts';
 export interface Entry {
   /** Counts from 1 without gaps. The number orders the entries; the time does not. */
   readonly number: number;
+  /** When the order was posted, in milliseconds since the Unix epoch. */
   readonly atMs: number;
+  /** The order that was posted. */
   readonly order: Order;
+  /** The amounts that the order moved between accounts. */
   readonly moves: readonly Move[];
   /** The hex SHA-256 of the previous hash and the rest of this entry. */
   readonly hash: string;

@@ -40,10 +40,15 @@ const FORMAT = 'skein books 1';
 const SealSchema = Type.Object(
   {
     format: Type.Literal(FORMAT),
+    /** The ID of the node that owns the ledger. */
     keeper: NameSchema,
+    /** That node's public key. */
     key: KeySchema,
+    /** The Merkle root over the ledger's last entry and its balances, in hex. */
     root: NameSchema,
+    /** The number of entries that the seal covers. */
     entries: Type.Integer({ minimum: 0 }),
+    /** The node's signature over `root`. */
     signature: Type.String({ maxLength: 100 }),
   },
   { additionalProperties: false },

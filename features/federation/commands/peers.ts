@@ -18,7 +18,15 @@ import {
   reportError,
 } from '../../../cli/shared/output.ts';
 import { printTable } from '../../../cli/shared/table.ts';
-import { failure, printable, type Result, reasonOf, success } from '../../../contracts/index.ts';
+import {
+  failure,
+  type Mismatch,
+  printable,
+  type Result,
+  reasonOf,
+  type SkeinError,
+  success,
+} from '../../../contracts/index.ts';
 import { realHttpClient, realPorts } from '../../../host/index.ts';
 import { groupDirOf, keySeedOf } from '../../../runtime/index.ts';
 import { writeFileDurably } from '../../../store/index.ts';
@@ -100,7 +108,7 @@ export async function initPeersCommand(name: string, options: InitPeersOptions):
     [['offers'], offers?.flatMap((each) => each.split(','))],
     [['gateway'], gateway],
   ]);
-  if (!changed.ok) return reportError(changed.error, json);
+  if (!changed.ok) return reportChangeError(changed.error, json);
   if (json) printJson({ name, key: key.text });
   else {
     printLine(key.text);
@@ -131,7 +139,7 @@ export async function addPeerCommand(
     [['peers', name, 'key'], key],
     [['peers', name, 'url'], url],
   ]);
-  if (!changed.ok) return reportError(changed.error, json);
+  if (!changed.ok) return reportChangeError(changed.error, json);
   const before = read.value.peers.find((each) => each.name === name)?.key ?? key;
   if (before !== key)
     printNote(`Replaced the key of ${name}. The old key is no longer trusted: ${before}`);
@@ -139,6 +147,30 @@ export async function addPeerCommand(
   else printLine(`Added peer ${name}. To check that it is reachable: skein peers`);
   return 0;
 }
+
+const INVALID_ARGUMENT = 'invalid argument';
+/** The arguments by the field of `peers.yaml` that they set. Any other field comes from NAME. */
+const ARGUMENTS: readonly (readonly [RegExp, string])[] = [
+  [/^\/peers\/[^/]+\/key$/, 'KEY'],
+  [/^\/peers\/[^/]+\/url$/, '--url'],
+  [/^\/offers/, '--offer'],
+  [/^\/gateway$/, '--gateway'],
+];
+
+/** The file was valid before the edit, so the message names the argument instead of a line. */
+function blameArgument(error: SkeinError): SkeinError {
+  const { pointer = '', found, expected } = error.details as Partial<Mismatch>;
+  const argument = ARGUMENTS.find(([field]) => field.test(pointer))?.[1] ?? 'NAME';
+  return {
+    ...error,
+    message: `${INVALID_ARGUMENT} ${argument}: found ${found}, expected ${expected}`,
+  };
+}
+
+const reportChangeError = (error: SkeinError, json: boolean): number =>
+  error.message.startsWith(INVALID_ARGUMENT)
+    ? reportError(error, json, `Correct the argument. ${PEERS_FILE} was not changed.`)
+    : reportError(error, json);
 
 /** Fails like `readFederation`, or with FILE_UNREADABLE if the file does not exist. */
 function federationIn(data: string): Result<Federation> {
@@ -165,7 +197,7 @@ function change(
     const document = parseDocument(before);
     for (const [path, value] of values) if (value !== undefined) document.setIn(path, value);
     const read = parsePeers(String(document), file, key);
-    if (!read.ok) return read;
+    if (!read.ok) return { ok: false, error: blameArgument(read.error) };
     writeFileDurably(file, String(document));
     return success(undefined);
   } catch (thrown) {

@@ -61,7 +61,10 @@ export async function verifyCommand(file: string, options: VerifyOptions): Promi
     const found = verifyReceipt(receipt.value, { key, record: record.value });
     if (json) printJson(found);
     else
-      for (const line of [green('good'), ...describeReceipt(found, run !== undefined)])
+      for (const line of [
+        green('The receipt is valid.'),
+        ...describeReceipt(found, run !== undefined),
+      ])
         printLine(line);
     return 0;
   } catch (thrown) {

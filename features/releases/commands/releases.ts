@@ -73,7 +73,7 @@ export async function selfVerifyCommand(
   if (json) printJson({ version, commit, isTested, key, unchecked });
   else
     for (const line of [
-      green('good'),
+      green('The release is valid.'),
       ...installer.describeRelease(found.value),
       `key      ${key}`,
     ])

@@ -92,6 +92,7 @@ it('is verified by a standalone script in an otherwise empty folder', async () =
     exitCode: 0,
     output: expect.stringContaining('matches the exported run'),
   });
+  expect(good.output).toMatch(/^The receipt is valid\.$[\s\S]*the signer's transparency log/m);
   expect(good.output.split('\n').filter((line) => line.length > 80)).toEqual([]);
   expect((await check('bad.receipt')).exitCode).not.toBe(0);
   expect((await check('none.receipt')).exitCode).toBe(2);

@@ -26,19 +26,26 @@ const node = (name: string, more: object): object => ({
   error: null,
   ...more,
 });
-const linesOf = (nodes: readonly object[], more: object = {}): readonly string[] =>
-  groupLines({
-    cluster: 'prod',
-    nats: 'nats://127.0.0.1:4222',
-    pid: 1,
-    uptimeMs: 3_600_000,
-    isRedeploying: false,
-    waitingRuns: 0,
-    isNatsAnswering: true,
-    nodes,
-    parts: [],
-    ...more,
-  } as unknown as Shown).map((line) => stripVTControlCharacters(line));
+const linesOf = (
+  nodes: readonly object[],
+  more: object = {},
+  reports: readonly object[] = [],
+): readonly string[] =>
+  groupLines(
+    {
+      cluster: 'prod',
+      nats: 'nats://127.0.0.1:4222',
+      pid: 1,
+      uptimeMs: 3_600_000,
+      isRedeploying: false,
+      waitingRuns: 0,
+      isNatsAnswering: true,
+      nodes,
+      parts: [],
+      ...more,
+    } as unknown as Shown,
+    reports as Parameters<typeof groupLines>[1],
+  ).map((line) => stripVTControlCharacters(line));
 
 it('does not count halted, unhealthy or unresponsive nodes as ready, and groups their reasons', () => {
   const halted = { facts: { ...facts, troubles: ['the node is halted by order h-1'] } };
@@ -60,8 +67,22 @@ it('does not count halted, unhealthy or unresponsive nodes as ready, and groups 
   expect(rowOf('n3')).toMatch(/ unhealthy /);
   expect(rowOf('n4')).toMatch(/ unresponsive +12\.0 s /);
   expect(lines).toContain('  n1, n2: the node is halted by order h-1');
-  expect(lines.at(-2)).toMatch(/^ {2}n4: /);
-  expect(lines.at(-1)).toContain('also in the cluster: n-far');
+  expect(lines.at(-4)).toMatch(/^ {2}n4: /);
+  expect(lines.at(-3)).toContain('also in the cluster');
+  expect(lines.at(-1)).toMatch(/^ {2}n-far +- +- +-$/);
+});
+
+it('shows labels, and the members from other data directories if there are any', () => {
+  const far = {
+    node: 'n-far',
+    status: 'suspect',
+    facts: { state: 'draining', labels: { zone: 'b' } },
+  };
+  const lines = linesOf([node('n1', { labels: { zone: 'a', gpu: 'yes' } })], {}, [far]);
+  expect(lines).toContain('  labels of n1: zone=a, gpu=yes');
+  expect(lines.at(-1)).toBe('  n-far suspect draining zone=b');
+  const alone = linesOf([node('n1', { labels: {}, facts: { ...facts, members: ['n-n1abcdef'] } })]);
+  expect(alone.join('\n')).not.toMatch(/labels|also in the cluster/i);
 });
 
 it('reports a network partition even if all nodes are ready', () => {

@@ -159,3 +159,17 @@ it('ignores a transient condition, and retries while the channel is unavailable'
   expect(notes).toHaveLength(1);
   alerts.close();
 });
+
+it('names --alerts-to when a test notification has no channel', async () => {
+  const alerts = new Alerts({
+    node: A,
+    ...simulatedTime(),
+    log: recordingLog().log,
+    channel: undefined,
+    observe: async () => HEALTHY,
+    notify: { send: async () => success(null) },
+  });
+  expect(await alerts.test()).toMatchObject({
+    error: { code: 'SERVICE_UNKNOWN', message: expect.stringContaining('--alerts-to') },
+  });
+});

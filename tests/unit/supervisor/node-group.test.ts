@@ -231,6 +231,9 @@ describe('a group of nodes', () => {
     await world.time.advance(200);
     expect(world.states()).toEqual(ALL_READY);
     const unknown = await world.group.drain('n9', 1_000);
+    expect(unknown).toMatchObject({
+      error: { message: expect.stringContaining('can be drained only from their own directory') },
+    });
     expect(unknown).toMatchObject({ error: { code: 'ARGUMENT_INVALID' } });
   });
 

@@ -151,6 +151,12 @@ it('summarizes a trace with a very long chain of messages', () => {
   expect(timeBreakdown([...RUN, ...chain])[0]?.ms).toBe(40);
 });
 
+it('says when overhead was outside the steps', () => {
+  expect(criticalPath([span('run', [0, 10])]).map(({ what }) => what)).toEqual([
+    'Skein overhead, outside the steps',
+  ]);
+});
+
 it('does not count the gap between a message and a much later child as overhead', () => {
   const call = 'run/step get/attempt 1/turn pool/sandbox call http_call';
   const later = [
