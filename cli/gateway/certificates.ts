@@ -29,14 +29,9 @@ export type Certificates = Readonly<
   Record<'ca.pem' | `${'server' | 'client'}.${'pem' | 'key'}`, string>
 >;
 
-/**
- * The library's dependency injector refuses to load without the Reflect metadata API. It only reads
- * constructor parameters from it, and the library injects none, so empty answers are enough.
- */
+/** The library requires the Reflect metadata API to be installed before it loads. */
 async function loadX509() {
-  const reflect = Reflect as { getMetadata?: unknown; getOwnMetadata?: unknown };
-  reflect.getMetadata ??= () => undefined;
-  reflect.getOwnMetadata ??= () => undefined;
+  await import('reflect-metadata');
   return await import('@peculiar/x509');
 }
 
