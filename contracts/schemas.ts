@@ -13,6 +13,7 @@ export { type MemoryVerb, memoryRequestProblem } from './memory-requests.ts';
 export { ErrorSchema, OutcomeSchema, UsageSchema } from './outcome-schema.ts';
 export { BudgetSchema, PEER_NAME, PlanSchema, RetrySchema, StepSchema } from './plan.ts';
 export { type SchedulesFile, SchedulesFileSchema } from './schedules-file.ts';
+export { settingFields } from './setting-fields.ts';
 export {
   DEFAULT_RESOURCES,
   identityOf,

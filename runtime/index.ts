@@ -8,7 +8,7 @@ export { type Cluster, cannotInvite } from './cluster/open-cluster.ts';
 export { WITNESS, witnessActor } from './cluster/witness-actor.ts';
 export { readEffects } from './config/effects-file.ts';
 export { readCeiling } from './config/resource-limits-file.ts';
-export { membershipOf, nodeOptionsOf, settingFields } from './config/settings.ts';
+export { membershipOf, nodeOptionsOf } from './config/settings.ts';
 export {
   readTenants,
   TENANTS_FILE,
@@ -22,6 +22,7 @@ export {
   nodeDirsIn,
   persistentSettingsOf,
   readLastStart,
+  skillsFolderOf,
   writeLastStart,
 } from './data-directory/last-start.ts';
 export { inspectNodeKey, KEY_FILE, keySeedOf } from './data-directory/node-key-file.ts';
@@ -76,7 +77,7 @@ export {
   type ProbeResult,
 } from './services/fault-injection.ts';
 export type { RegistryReport } from './services/node-skills.ts';
-export { openRegistry, SIGNERS_FILE, skillsFolderOf } from './services/open-registry.ts';
+export { openRegistry, SIGNERS_FILE } from './services/open-registry.ts';
 export type { ActiveActor } from './services/package-actors.ts';
 export type { NodeStatus, SkeinNode } from './skein-node.ts';
 export { startNodeWith } from './start-node.ts';

@@ -23,8 +23,9 @@ import {
   success,
   valueIn,
 } from '../../contracts/index.ts';
+import { settingFields } from '../../contracts/schemas.ts';
 import { readConfig } from '../../host/config-file.ts';
-import { nodeOptionsOf, settingFields } from '../../runtime/index.ts';
+import { nodeOptionsOf } from '../../runtime/index.ts';
 import type { WantedNode } from './group-options.ts';
 
 const NODE_FIELDS = settingFields('rules', 'node');

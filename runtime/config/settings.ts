@@ -1,13 +1,4 @@
-/** Converts settings from flags, environment variables and files into node options. */
-import Type from 'typebox';
-import {
-  failure,
-  type Result,
-  type Scope,
-  type Settings,
-  schemasOf,
-  success,
-} from '../../contracts/index.ts';
+import { failure, type Result, type Settings, success } from '../../contracts/index.ts';
 import { checkTerms } from '../../contracts/schemas.ts';
 import { readConfig } from '../../host/config-file.ts';
 import { readSchedules } from '../../runs/index.ts';
@@ -15,15 +6,6 @@ import { isPolicyFile, readPolicyFile } from '../../sandbox/index.ts';
 import type { ClusterMembership, EffectSettings, NodeOptions } from '../node-options.ts';
 import { readEffects } from './effects-file.ts';
 import { readCeiling } from './resource-limits-file.ts';
-
-/** Returns the schema fields of the settings in some scopes, for a configuration file. */
-export const settingFields = (...scopes: readonly Scope[]) =>
-  Object.fromEntries(
-    Object.entries(schemasOf(...scopes)).map(([name, schema]) => [
-      name,
-      Type.Optional(Type.Unsafe<unknown>(schema)),
-    ]),
-  );
 
 /**
  * Reads the files that the settings name, so that an invalid one is reported before a node starts

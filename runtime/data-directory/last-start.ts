@@ -16,8 +16,8 @@ import {
   settingsOf,
   success,
 } from '../../contracts/index.ts';
+import { settingFields } from '../../contracts/schemas.ts';
 import { writeFileDurably } from '../../store/index.ts';
-import { settingFields } from '../config/settings.ts';
 import { format1NodesIn } from '../data-format/format-1/layout.ts';
 import { refuseNewerData } from '../data-format/marker.ts';
 import { makeDataDir } from './create-directory.ts';
@@ -120,3 +120,10 @@ export function nodeDirsIn(dataDir: string): readonly string[] {
   const names = fs.existsSync(nodes) ? fs.readdirSync(nodes).sort() : [];
   return [dataDir, ...names.map((name) => join(nodes, name))];
 }
+
+/**
+ * Returns the folder of registered skills. The nodes of a group share one, so a node that was down
+ * finds what was added meanwhile.
+ */
+export const skillsFolderOf = (dataDir: string): string =>
+  join(groupDirOf(dataDir) ?? dataDir, 'skills');

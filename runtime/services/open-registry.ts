@@ -1,7 +1,7 @@
 /**
  * Opens a node's skill registry: stored skills, built-in skills, and folders named in the options.
  */
-import { join } from 'node:path';
+
 import { type Result, type SkillPackage, success } from '../../contracts/index.ts';
 import {
   folderPackageStore,
@@ -12,7 +12,7 @@ import {
   type RegistryTrust,
   SkillRegistry,
 } from '../../skills/index.ts';
-import { groupDirOf } from '../data-directory/last-start.ts';
+import { groupDirOf, skillsFolderOf } from '../data-directory/last-start.ts';
 import { detectFormat } from '../data-format/detect.ts';
 import { readOwnNames, unmigratedRegistry } from '../data-format/format-1/registries.ts';
 import { refuseNewerData } from '../data-format/marker.ts';
@@ -20,13 +20,6 @@ import type { NodeOptions } from '../node-options.ts';
 
 /** The default name of the trusted signers file in the data directory. */
 export const SIGNERS_FILE = 'trusted-signers.yaml';
-
-/**
- * Returns the folder of registered skills. The nodes of a group share one, so a node that was down
- * finds what was added meanwhile.
- */
-export const skillsFolderOf = (dataDir: string): string =>
-  join(groupDirOf(dataDir) ?? dataDir, 'skills');
 
 /** Commands also read a directory whose migration is pending. */
 async function storedSkills(

@@ -8,8 +8,7 @@ import {
   SharedKeyValue,
   type StoredKeyValue,
 } from '../../../store/index.ts';
-import { nodeDirsIn } from '../../data-directory/last-start.ts';
-import { skillsFolderOf } from '../../services/open-registry.ts';
+import { nodeDirsIn, skillsFolderOf } from '../../data-directory/last-start.ts';
 import type { ClusterContext, DiskContext } from '../migration.ts';
 import { offerToFolder } from './folder-values.ts';
 import { moveDurably, namesIn, ORIGINALS, reportConflicts } from './layout.ts';
