@@ -9,9 +9,9 @@ import { constants, existsSync } from 'node:fs';
 import { copyFile, readdir, rm, stat } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { failure, type Result, reasonOf, success } from '../contracts/index.ts';
+import { refuseNewerData } from '../data-directory/index.ts';
 import { makeFolder, pidIn, whilePaused } from '../host/index.ts';
 import type { BackedUp } from '../runtime/index.ts';
-import { refuseNewerData } from '../runtime/index.ts';
 import { copyDatabase } from '../store/index.ts';
 
 /** One node of a group. The process that can read its databases makes the copy. */

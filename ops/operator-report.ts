@@ -3,8 +3,8 @@
 import { readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { failure, type Json, LIMITS, type Result, reasonOf, success } from '../contracts/index.ts';
+import { refuseNewerData } from '../data-directory/index.ts';
 import { makeFolder } from '../host/index.ts';
-import { refuseNewerData } from '../runtime/index.ts';
 
 /** What an operator's command did, and how long each phase took. */
 export interface OperatorReport {

@@ -15,21 +15,6 @@ export {
   type Tenant,
   TenantLimits,
 } from './config/tenants-file.ts';
-export { IGNORE_TEXT, makeDataDir } from './data-directory/create-directory.ts';
-export {
-  groupDirOf,
-  type LastStart,
-  nodeDirsIn,
-  persistentSettingsOf,
-  readLastStart,
-  skillsFolderOf,
-  writeLastStart,
-} from './data-directory/last-start.ts';
-export { inspectNodeKey, KEY_FILE, keySeedOf } from './data-directory/node-key-file.ts';
-export type { Stores } from './data-directory/stores.ts';
-export { describeFormat } from './data-format/describe.ts';
-export { readMarker, refuseNewerData, writeMarker } from './data-format/marker.ts';
-export { prepareDataDir, underLock } from './data-format/migrate.ts';
 export type {
   AttachedFeature,
   FeatureContext,

@@ -1,8 +1,8 @@
 /** The order in which the parts of a node start and stop. */
 import { type Result, skeinError, success, within } from '../contracts/index.ts';
+import { closeStores } from '../data-directory/index.ts';
 import { ScheduledRuns } from '../runs/index.ts';
 import { type NodeVirtual, openNodeVirtual } from './cluster/node-virtual.ts';
-import { closeStores } from './data-directory/stores.ts';
 import { DRAIN_MS } from './main-thread.ts';
 import type { NodeParts } from './node-parts.ts';
 import { sandboxStatuses } from './node-status.ts';

@@ -5,6 +5,7 @@ import { VERIFIER_WORKER, verifierActor } from '../actors/index.ts';
 import type { MemberReport } from '../cluster/index.ts';
 import type { NodeId, Result, RunId } from '../contracts/index.ts';
 import { success } from '../contracts/index.ts';
+import { groupDirOf } from '../data-directory/index.ts';
 import type { ActorRef } from '../kernel/index.ts';
 import type { NodeApprovals, PrepareParts, ScheduledRuns } from '../runs/index.ts';
 import {
@@ -27,7 +28,6 @@ import { NodeCluster } from './cluster/node-cluster.ts';
 import type { NodeVirtual } from './cluster/node-virtual.ts';
 import type { Cluster } from './cluster/open-cluster.ts';
 import { WITNESS, witnessActor } from './cluster/witness-actor.ts';
-import { groupDirOf } from './data-directory/last-start.ts';
 import type { FeatureContext } from './features/feature.ts';
 import { FeatureHost } from './features/feature-host.ts';
 import { startTraces, type Trace } from './observability/node-traces.ts';

@@ -2,6 +2,7 @@
  * A node's interface to its machine. `realNode` is the real one; the simulator supplies another.
  */
 import type { Log, Ports, Result, Threads } from '../contracts/index.ts';
+import { type NodeSecret, openNodeKey, openStores, type Stores } from '../data-directory/index.ts';
 import {
   type HttpClient,
   keepAlive,
@@ -23,8 +24,6 @@ import {
 } from '../telemetry/index.ts';
 import { type NodeKey, nodeKeyOf } from '../transport/index.ts';
 import { openCluster } from './cluster/open-cluster.ts';
-import { type NodeSecret, openNodeKey } from './data-directory/node-key-file.ts';
-import { openStores, type Stores } from './data-directory/stores.ts';
 import { openRegistry } from './services/open-registry.ts';
 
 /** Everything that a node needs from its machine. */

@@ -1,9 +1,8 @@
 import type { KeyValue, Log } from '../contracts/index.ts';
+import type { NodeSecret, Stores } from '../data-directory/index.ts';
 import type { ExportConfig, Logging, Metrics } from '../telemetry/index.ts';
 import type { NodeKey } from '../transport/index.ts';
 import type { Cluster } from './cluster/open-cluster.ts';
-import type { NodeSecret } from './data-directory/node-key-file.ts';
-import type { Stores } from './data-directory/stores.ts';
 import type { FeatureEntry } from './features/feature.ts';
 import type { NodeSkills } from './services/node-skills.ts';
 

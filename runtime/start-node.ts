@@ -13,6 +13,7 @@ import {
   unknownOption,
 } from '../contracts/index.ts';
 import { checkTerms } from '../contracts/schemas.ts';
+import { closeStores } from '../data-directory/index.ts';
 import { VERSION } from '../host/index.ts';
 import { unresolvedDamage } from '../store/index.ts';
 import {
@@ -26,7 +27,6 @@ import {
 } from '../telemetry/index.ts';
 import { withoutPassword } from '../transport/index.ts';
 import { hasOwnValues, openClusterKeyValue, shareOwnValues } from './cluster/cluster-key-value.ts';
-import { closeStores } from './data-directory/stores.ts';
 import type { FeatureEntry } from './features/feature.ts';
 import { joinGuardReader, standaloneHook } from './features/standalone-hooks.ts';
 import { inheritOrders } from './halt/inherit-orders.ts';

@@ -11,13 +11,9 @@ import {
   success,
   within,
 } from '../../contracts/index.ts';
+import { inspectNodeKey } from '../../data-directory/index.ts';
 import type { GroupOperator } from '../../ops/index.ts';
-import {
-  type HaltAnswer,
-  type HaltReleased,
-  type HaltStatus,
-  inspectNodeKey,
-} from '../../runtime/index.ts';
+import type { HaltAnswer, HaltReleased, HaltStatus } from '../../runtime/index.ts';
 import type { Confirmation, HaltRequest } from '../../sandbox/index.ts';
 import { nodeKeyOf } from '../../transport/index.ts';
 import { ControlClient } from './client.ts';

@@ -21,9 +21,10 @@ import {
   success,
   type ThreadName,
 } from '../../contracts/index.ts';
+import { nodeDirsIn } from '../../data-directory/index.ts';
 import { packageFile, pidIn, realPorts } from '../../host/index.ts';
 import type { GroupStatus } from '../../ops/index.ts';
-import { FAULTS_BARRED_FILE, type NodeStatus, nodeDirsIn } from '../../runtime/index.ts';
+import { FAULTS_BARRED_FILE, type NodeStatus } from '../../runtime/index.ts';
 import { ControlClient } from '../control/client.ts';
 
 const SEED_MAX = 1_000_000;

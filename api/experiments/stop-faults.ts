@@ -3,9 +3,10 @@ import { existsSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { reasonOf, within } from '../../contracts/index.ts';
+import { nodeDirsIn } from '../../data-directory/index.ts';
 import { NO_FAULTS, realPorts, signalProcess } from '../../host/index.ts';
 import type { GroupStatus } from '../../ops/index.ts';
-import { FAULTS_BARRED_FILE, nodeDirsIn } from '../../runtime/index.ts';
+import { FAULTS_BARRED_FILE } from '../../runtime/index.ts';
 import { ControlClient } from '../control/client.ts';
 
 import { natsPidOf } from './prepare-experiment.ts';

@@ -29,6 +29,7 @@ import {
   success,
   type ThreadName,
 } from '../../contracts/index.ts';
+import type { Stores } from '../../data-directory/index.ts';
 import { NODE_FEATURES } from '../../features.ts';
 import { breakableServices, type DriftingClock, type ThreadStart } from '../../host/index.ts';
 import { type ActorSystem, joinBus, provideModule } from '../../kernel/index.ts';
@@ -37,7 +38,6 @@ import {
   cannotInvite,
   type NodePorts,
   type SkeinNode,
-  type Stores,
   startNodeWith,
 } from '../../runtime/index.ts';
 import { memoryPackageStore, SkillRegistry } from '../../skills/index.ts';

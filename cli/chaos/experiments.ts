@@ -21,8 +21,8 @@ import {
   targetIn,
 } from '../../chaos/index.ts';
 import { failure, type Result, success } from '../../contracts/index.ts';
+import { nodeDirsIn } from '../../data-directory/index.ts';
 import { realPorts } from '../../host/index.ts';
-import { nodeDirsIn } from '../../runtime/index.ts';
 import { askUser } from '../shared/confirm.ts';
 import { readInput } from '../shared/input.ts';
 import {

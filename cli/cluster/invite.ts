@@ -2,9 +2,10 @@
 
 import { invite, readClusterJson, urlToDial } from '../../cluster/index.ts';
 import { failure, type Result } from '../../contracts/index.ts';
+import { groupDirOf, inspectNodeKey } from '../../data-directory/index.ts';
 import { NODE_FEATURES } from '../../features.ts';
 import { realPorts } from '../../host/index.ts';
-import { groupDirOf, inspectNodeKey, joinGuardReader } from '../../runtime/index.ts';
+import { joinGuardReader } from '../../runtime/index.ts';
 import { silentLog } from '../../telemetry/index.ts';
 import { dialNats, keyText, nodeKeyOf } from '../../transport/index.ts';
 import {

@@ -12,7 +12,7 @@ import {
   shownStore,
   skeinError,
 } from '../../contracts/index.ts';
-import { type LastStart, persistentSettingsOf, readLastStart } from '../../runtime/index.ts';
+import { type LastStart, persistentSettingsOf, readLastStart } from '../../data-directory/index.ts';
 import { startGatewayProcess } from '../gateway/gateway-process.ts';
 import { settingsAmong } from '../shared/flags.ts';
 import { startLocalNode } from '../shared/local-node.ts';

@@ -41,7 +41,9 @@ export async function withNodes(
     const running = await findRunning(data, clientOf(data));
     const hung = !running && (await unresponsiveError(data));
     if (hung) return { ok: false, error: hung };
-    const last = running ? undefined : (await import('../../runtime/index.ts')).readLastStart(data);
+    const last = running
+      ? undefined
+      : (await import('../../data-directory/index.ts')).readLastStart(data);
     const names = running?.nodeNames ?? (last?.ok ? last.value?.nodes : undefined);
     if (only !== undefined && !names?.includes(only)) {
       const expected = names?.join(', ') ?? 'no --node, because this directory has a single node';

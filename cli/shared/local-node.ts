@@ -10,16 +10,15 @@ import {
   type Settings,
   success,
 } from '../../contracts/index.ts';
+import { persistentSettingsOf, writeLastStart } from '../../data-directory/index.ts';
 import { NODE_FEATURES } from '../../features.ts';
 import {
   membershipOf,
   type NodeOptions,
   type NodeStatus,
   nodeOptionsOf,
-  persistentSettingsOf,
   type SkeinNode,
   startNodeWith,
-  writeLastStart,
 } from '../../runtime/index.ts';
 import { printNote } from './output.ts';
 import { onStopSignal, type StopSignal } from './stop-signals.ts';

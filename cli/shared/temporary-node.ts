@@ -13,14 +13,8 @@ import {
   type SkeinError,
   settingsOf,
 } from '../../contracts/index.ts';
-import {
-  type JournalQuery,
-  type LastStart,
-  nodeDirsIn,
-  type QueryAnswers,
-  readLastStart,
-  type SkeinNode,
-} from '../../runtime/index.ts';
+import { type LastStart, nodeDirsIn, readLastStart } from '../../data-directory/index.ts';
+import type { JournalQuery, QueryAnswers, SkeinNode } from '../../runtime/index.ts';
 import { POLICY_FILE } from '../../sandbox/index.ts';
 import type { NodeRequest } from './ask-node.ts';
 import { settingsAmong } from './flags.ts';

@@ -6,8 +6,9 @@
 import { hash } from 'node:crypto';
 import { checkProof, verifyReceipt } from '../../bin/verify-receipt.mjs';
 import { canonicalJson, counted, errorOf, failure, valueIn } from '../../contracts/index.ts';
+import { skillsFolderOf } from '../../data-directory/index.ts';
 import { isCutOff, type RunSummary } from '../../runs/index.ts';
-import { type Receipt, skillsFolderOf } from '../../runtime/index.ts';
+import type { Receipt } from '../../runtime/index.ts';
 import {
   type Comparison,
   compareVersions,

@@ -15,14 +15,10 @@ import {
   reasonOf,
   success,
 } from '../../contracts/index.ts';
+import { inspectNodeKey, nodeDirsIn } from '../../data-directory/index.ts';
 import { realHttpClient, realPorts } from '../../host/index.ts';
 import { VERSION } from '../../host/package-file.ts';
-import {
-  askStoppedNode,
-  inspectNodeKey,
-  type NodeStatus,
-  nodeDirsIn,
-} from '../../runtime/index.ts';
+import { askStoppedNode, type NodeStatus } from '../../runtime/index.ts';
 import { keyIdOf, preAuthentication } from '../../skills/index.ts';
 import type { LogLine } from '../../telemetry/index.ts';
 import { keyText, type NodeKey, nodeKeyOf } from '../../transport/index.ts';

@@ -14,6 +14,7 @@ import {
   type Result,
   success,
 } from '../../contracts/index.ts';
+import { groupDirOf } from '../../data-directory/last-start.ts';
 import { realPorts } from '../../host/index.ts';
 import {
   type FailureRule,
@@ -22,7 +23,6 @@ import {
   type RunReport,
   rulesInForce,
 } from '../../runs/index.ts';
-import { groupDirOf } from '../../runtime/data-directory/last-start.ts';
 import { askJournals } from '../shared/ask-node.ts';
 import {
   bold,

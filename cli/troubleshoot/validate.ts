@@ -2,11 +2,11 @@
 
 import { join } from 'node:path';
 import { printable } from '../../contracts/index.ts';
+import { readLastStart } from '../../data-directory/index.ts';
 import { loadChecks } from '../../features.ts';
 import { realPorts } from '../../host/index.ts';
 import { VERSION } from '../../host/package-file.ts';
 import { type ValidationReport, validate } from '../../ops/index.ts';
-import { readLastStart } from '../../runtime/index.ts';
 import {
   bold,
   dim,

@@ -19,15 +19,11 @@ import {
   reasonOf,
   type Timers,
 } from '../../contracts/index.ts';
+import { groupDirOf } from '../../data-directory/index.ts';
 import type { BusyActor } from '../../kernel/index.ts';
 import { rulesInForce } from '../../runs/index.ts';
 import type { Alert, Membership, SkeinNode, StandingAlert } from '../../runtime/index.ts';
-import {
-  groupDirOf,
-  JOURNAL_UNWRITABLE,
-  NATS_UNREACHABLE,
-  readTenants,
-} from '../../runtime/index.ts';
+import { JOURNAL_UNWRITABLE, NATS_UNREACHABLE, readTenants } from '../../runtime/index.ts';
 import type { Notify } from '../../sandbox/index.ts';
 import type { DownNode } from '../../supervisor/index.ts';
 import {

@@ -1,13 +1,8 @@
 /** Checks that a node could open what is stored in the data directory, and in the directory of each node of a group. */
 import { join } from 'node:path';
 import { ERROR_TABLE, type Ports, type Result, type SkeinError } from '../../contracts/index.ts';
-import {
-  askStoppedNode,
-  describeFormat,
-  inspectNodeKey,
-  nodeDirsIn,
-  openRegistry,
-} from '../../runtime/index.ts';
+import { describeFormat, inspectNodeKey, nodeDirsIn } from '../../data-directory/index.ts';
+import { askStoppedNode, openRegistry } from '../../runtime/index.ts';
 import {
   type Inspection,
   inspectJournal,

@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import { join } from 'node:path';
 import { readClusterJson } from '../../cluster/index.ts';
 import { DATA_FORMAT, failure, type Result, reasonOf, success } from '../../contracts/index.ts';
-import { makeDataDir, readLastStart, writeMarker } from '../../runtime/index.ts';
+import { makeDataDir, readLastStart, writeMarker } from '../../data-directory/index.ts';
 
 /**
  * The files that belong to the node. Skills, rules, halt orders and signers stay in place, where

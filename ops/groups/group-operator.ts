@@ -4,13 +4,9 @@
  */
 
 import { failure, type Mismatch, type Result, success } from '../../contracts/index.ts';
+import { readLastStart, writeLastStart } from '../../data-directory/index.ts';
 import { packageFile } from '../../host/index.ts';
-import {
-  NATS_UNREACHABLE,
-  nodeOptionsOf,
-  readLastStart,
-  writeLastStart,
-} from '../../runtime/index.ts';
+import { NATS_UNREACHABLE, nodeOptionsOf } from '../../runtime/index.ts';
 import {
   type DrainReport,
   type GroupNode,

@@ -22,6 +22,16 @@ import {
   withLegacyFields,
 } from '../../contracts/index.ts';
 import {
+  KEY_FILE,
+  keySeedOf,
+  makeDataDir,
+  nodeDirsIn,
+  persistentSettingsOf,
+  prepareDataDir,
+  underLock,
+  writeLastStart,
+} from '../../data-directory/index.ts';
+import {
   notedIn,
   noteProcess,
   packageFile,
@@ -34,17 +44,9 @@ import {
   type JoinedCluster,
   joinGuardReader,
   joinOrCreateCluster,
-  KEY_FILE,
-  keySeedOf,
-  makeDataDir,
   memberEntryOf,
   membershipOf,
-  nodeDirsIn,
-  persistentSettingsOf,
-  prepareDataDir,
   SIGNERS_FILE,
-  underLock,
-  writeLastStart,
 } from '../../runtime/index.ts';
 import { isInUse } from '../../store/index.ts';
 import {

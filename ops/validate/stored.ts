@@ -5,19 +5,21 @@ import { join } from 'node:path';
 import { isInCluster, OWN_LIST } from '../../cluster/index.ts';
 import { counted, LIMITS, type Result } from '../../contracts/index.ts';
 import { checkTerms } from '../../contracts/schemas.ts';
-import { readConfig } from '../../host/config-file.ts';
-import { fileStamp, findProgram, readBounded, realProcesses } from '../../host/index.ts';
-import { FAILURE_RULES_FILE, readFailureRules } from '../../runs/index.ts';
 import {
   describeFormat,
   groupDirOf,
   inspectNodeKey,
-  readCeiling,
   readLastStart,
+  skillsFolderOf,
+} from '../../data-directory/index.ts';
+import { readConfig } from '../../host/config-file.ts';
+import { fileStamp, findProgram, readBounded, realProcesses } from '../../host/index.ts';
+import { FAILURE_RULES_FILE, readFailureRules } from '../../runs/index.ts';
+import {
+  readCeiling,
   readStoredCluster,
   readTenants,
   SIGNERS_FILE,
-  skillsFolderOf,
   TENANTS_FILE,
 } from '../../runtime/index.ts';
 import { isPolicyFile, POLICY_FILE, readPolicyFile } from '../../sandbox/index.ts';

@@ -19,6 +19,7 @@ import {
   writeClusterJson,
 } from '../../cluster/index.ts';
 import { failure, isSafeName, type Log, type Result, success } from '../../contracts/index.ts';
+import { migrateClusterState, nodeDirsIn } from '../../data-directory/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { HaltFolder } from '../../sandbox/index.ts';
 import {
@@ -28,8 +29,6 @@ import {
   type NatsServer,
   nodeKeyOf,
 } from '../../transport/index.ts';
-import { nodeDirsIn } from '../data-directory/last-start.ts';
-import { migrateClusterState } from '../data-format/migrate-cluster.ts';
 import { agreeOnSecret } from './trusted-secret.ts';
 
 export interface JoinOptions {

@@ -14,6 +14,7 @@ import {
   type SharedState,
   success,
 } from '../../contracts/index.ts';
+import type { NodeSecret } from '../../data-directory/index.ts';
 import { realPorts, realStreams } from '../../host/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import { sumCounts } from '../../runs/index.ts';
@@ -39,7 +40,6 @@ import {
   type TrustStore,
   withoutPassword,
 } from '../../transport/index.ts';
-import type { NodeSecret } from '../data-directory/node-key-file.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { joinOrCreateCluster, memberEntryOf } from './join-cluster.ts';
 import type { DelegationStatus } from './node-delegation.ts';

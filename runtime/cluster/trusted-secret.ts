@@ -14,6 +14,7 @@ import {
   success,
   valueIn,
 } from '../../contracts/index.ts';
+import { isClaimedWith } from '../../data-directory/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { openJetStreamState, SealedValues, streamExports } from '../../store/index.ts';
 import {
@@ -24,7 +25,6 @@ import {
   nodeKeyOf,
   pairSecret,
 } from '../../transport/index.ts';
-import { isClaimedWith } from '../data-format/format-1/claim.ts';
 
 /** The buckets whose data exists nowhere else. Runs are also in their node's journal. */
 const DATA_BUCKETS = [BUCKETS.actors, BUCKETS.values, BUCKETS.memories, BUCKETS.skills];

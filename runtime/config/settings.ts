@@ -1,3 +1,4 @@
+/** Converts settings from flags, environment variables and files into node options. */
 import { failure, type Result, type Settings, success } from '../../contracts/index.ts';
 import { checkTerms } from '../../contracts/schemas.ts';
 import { readConfig } from '../../host/config-file.ts';

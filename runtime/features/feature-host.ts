@@ -1,6 +1,6 @@
 /** Loads a node's features when they are needed, and starts and stops them in the order of the list. */
 import { invariant, type Journal } from '../../contracts/index.ts';
-import { groupDirOf } from '../data-directory/last-start.ts';
+import { groupDirOf } from '../../data-directory/index.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { AttachedFeature, FeatureContext, FeatureEntry } from './feature.ts';
 import type { NodeHooks } from './hooks.ts';

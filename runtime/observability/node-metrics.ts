@@ -6,6 +6,7 @@
 import { statfs } from 'node:fs/promises';
 import type { Attributes, Observable } from '@opentelemetry/api';
 import { LIMITS } from '../../contracts/index.ts';
+import type { Stores } from '../../data-directory/index.ts';
 import { watchEventLoop } from '../../host/index.ts';
 import type { ActorRef, SystemCounts } from '../../kernel/index.ts';
 import type { RunIndex } from '../../runs/index.ts';
@@ -13,7 +14,6 @@ import type { NodeTree } from '../../supervisor/index.ts';
 import type { Metrics } from '../../telemetry/index.ts';
 import { METRICS, type MetricName } from '../../telemetry/index.ts';
 import type { NodeCluster } from '../cluster/node-cluster.ts';
-import type { Stores } from '../data-directory/stores.ts';
 import { supervisorReportOf, threadCounts } from '../node-threads.ts';
 import type { NodePolicy } from '../policy/node-policy.ts';
 import type { Readiness } from '../readiness.ts';

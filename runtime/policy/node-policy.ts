@@ -9,6 +9,7 @@ import { dirname, join } from 'node:path';
 import type { Meter } from '@opentelemetry/api';
 import type { SkillPoolArgs } from '../../actors/index.ts';
 import type { Journal, Json, Result, SkeinError, TimerHandle } from '../../contracts/index.ts';
+import { groupDirOf } from '../../data-directory/index.ts';
 import { FileChanges, fileStamp } from '../../host/index.ts';
 import type { ActorSystem, RefOf } from '../../kernel/index.ts';
 import type { Forward, NodeApprovals } from '../../runs/index.ts';
@@ -27,7 +28,6 @@ import {
   readPolicyFile,
 } from '../../sandbox/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
-import { groupDirOf } from '../data-directory/last-start.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { countDenials } from '../observability/run-metrics.ts';
 import { authorizeOperator } from './authorize-operator.ts';

@@ -16,6 +16,7 @@ import {
   type RunId,
   success,
 } from '../../contracts/index.ts';
+import { groupDirOf } from '../../data-directory/index.ts';
 import type { ActorRef, ActorSystem } from '../../kernel/index.ts';
 import type { RunIndex } from '../../runs/index.ts';
 import {
@@ -30,7 +31,6 @@ import {
 } from '../../sandbox/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
 import { TenantLimits } from '../config/tenants-file.ts';
-import { groupDirOf } from '../data-directory/last-start.ts';
 import type { FeatureHost } from '../features/feature-host.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { NodePorts } from '../node-ports.ts';

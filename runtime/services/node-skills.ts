@@ -14,6 +14,7 @@ import {
   type TimerHandle,
   type Timers,
 } from '../../contracts/index.ts';
+import { groupDirOf } from '../../data-directory/index.ts';
 import {
   type PublishOptions,
   parsePackage,
@@ -24,7 +25,6 @@ import {
   TrustFile,
 } from '../../skills/index.ts';
 import type { PackagesState } from '../cluster/open-cluster.ts';
-import { groupDirOf } from '../data-directory/last-start.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { NodePorts } from '../node-ports.ts';
 import { SIGNERS_FILE } from './open-registry.ts';

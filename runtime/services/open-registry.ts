@@ -4,6 +4,14 @@
 
 import { type Result, type SkillPackage, success } from '../../contracts/index.ts';
 import {
+  detectFormat,
+  groupDirOf,
+  readOwnNames,
+  refuseNewerData,
+  skillsFolderOf,
+  unmigratedRegistry,
+} from '../../data-directory/index.ts';
+import {
   folderPackageStore,
   loadBuiltIns,
   loadForRegistry,
@@ -12,10 +20,6 @@ import {
   type RegistryTrust,
   SkillRegistry,
 } from '../../skills/index.ts';
-import { groupDirOf, skillsFolderOf } from '../data-directory/last-start.ts';
-import { detectFormat } from '../data-format/detect.ts';
-import { readOwnNames, unmigratedRegistry } from '../data-format/format-1/registries.ts';
-import { refuseNewerData } from '../data-format/marker.ts';
 import type { NodeOptions } from '../node-options.ts';
 
 /** The default name of the trusted signers file in the data directory. */

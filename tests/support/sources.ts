@@ -18,6 +18,7 @@ export const LAYERS = [
   'skills',
   'actors',
   'runs',
+  'data-directory',
   'runtime',
   'ops',
   'chaos',

@@ -15,9 +15,10 @@ import {
   type SkeinError,
   success,
 } from '../../../contracts/index.ts';
+import { readLastStart } from '../../../data-directory/index.ts';
 import { realPorts } from '../../../host/index.ts';
 import type { RunEvent, RunSummary } from '../../../runs/index.ts';
-import { readEffects, readLastStart } from '../../../runtime/index.ts';
+import { readEffects } from '../../../runtime/index.ts';
 
 const WAIT_MS = 300_000;
 const Text = Type.Object({ type: Type.Literal('text'), text: Type.String() });

@@ -9,7 +9,7 @@ import { afterAll, expect, it } from 'vitest';
 import { startHttpServer } from '../../../api/http/index.ts';
 import { startControlServer } from '../../../api/index.ts';
 import type { Plan } from '../../../contracts/index.ts';
-import { writeLastStart } from '../../../runtime/data-directory/last-start.ts';
+import { writeLastStart } from '../../../data-directory/last-start.ts';
 import type { NodeOptions, SkeinNode } from '../../../runtime/index.ts';
 import { realNode } from '../../../runtime/node-ports.ts';
 import { encodePackage } from '../../../skills/index.ts';

@@ -7,10 +7,10 @@ import { join } from 'node:path';
 import { nkeys } from '@nats-io/transport-node';
 import { afterEach, describe, expect, it } from 'vitest';
 import { Gossip } from '../../../cluster/index.ts';
+import { inspectNodeKey, keySeedOf } from '../../../data-directory/node-key-file.ts';
 import { realClock, realPorts } from '../../../host/index.ts';
 import { type Diagnosis, type DoctorOptions, runDoctor } from '../../../ops/doctor/run-doctor.ts';
-import { keySeedOf } from '../../../runtime/data-directory/node-key-file.ts';
-import { inspectNodeKey, type SkeinNode } from '../../../runtime/index.ts';
+import type { SkeinNode } from '../../../runtime/index.ts';
 import { startNode } from '../../../start.ts';
 import {
   connectNats,

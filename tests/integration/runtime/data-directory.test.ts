@@ -21,9 +21,10 @@ import { activeOrdersOnDisk, releaseWithoutNode } from '../../../cli/policy/halt
 import { askJournals, askNode } from '../../../cli/shared/ask-node.ts';
 import { startTemporaryNode } from '../../../cli/shared/temporary-node.ts';
 import { type TenantId, valueIn } from '../../../contracts/index.ts';
+import { writeLastStart } from '../../../data-directory/last-start.ts';
+import { closeStores, openStores } from '../../../data-directory/stores.ts';
 import { realPorts } from '../../../host/index.ts';
-import { closeStores, openStores } from '../../../runtime/data-directory/stores.ts';
-import { type SkeinNode, writeLastStart } from '../../../runtime/index.ts';
+import type { SkeinNode } from '../../../runtime/index.ts';
 import { HaltFolder, signOrder } from '../../../sandbox/index.ts';
 import { startNode } from '../../../start.ts';
 import { newSeed, nodeKeyOf } from '../../../transport/index.ts';

@@ -11,6 +11,10 @@ import {
   success,
   valueIn,
 } from '../../../contracts/index.ts';
+import { prepareDataDir } from '../../../data-directory/formats/migrate.ts';
+import { migrationsFrom } from '../../../data-directory/formats/migrations.ts';
+import { upcasting } from '../../../data-directory/formats/upcast.ts';
+import { closeStores, openStores } from '../../../data-directory/stores.ts';
 import { realPorts } from '../../../host/index.ts';
 import { backUp } from '../../../ops/backup.ts';
 import type { DoctorContext } from '../../../ops/doctor/check.ts';
@@ -18,10 +22,6 @@ import { storesCheck } from '../../../ops/doctor/stores.ts';
 import { equalNodes } from '../../../ops/groups/group-options.ts';
 import { planNuke } from '../../../ops/nuke/plan.ts';
 import { RunIndex } from '../../../runs/history/run-index.ts';
-import { closeStores, openStores } from '../../../runtime/data-directory/stores.ts';
-import { prepareDataDir } from '../../../runtime/data-format/migrate.ts';
-import { migrationsFrom } from '../../../runtime/data-format/migrations.ts';
-import { upcasting } from '../../../runtime/data-format/upcast.ts';
 import {
   askStoppedNode,
   type JournalQuery,

@@ -15,12 +15,12 @@ import {
   type Settings,
   settingsOf,
   success,
-} from '../../contracts/index.ts';
-import { settingFields } from '../../contracts/schemas.ts';
-import { writeFileDurably } from '../../store/index.ts';
-import { format1NodesIn } from '../data-format/format-1/layout.ts';
-import { refuseNewerData } from '../data-format/marker.ts';
+} from '../contracts/index.ts';
+import { settingFields } from '../contracts/schemas.ts';
+import { writeFileDurably } from '../store/index.ts';
 import { makeDataDir } from './create-directory.ts';
+import { format1NodesIn } from './formats/format-1/layout.ts';
+import { refuseNewerData } from './formats/marker.ts';
 
 const LAST_START_FILE = 'last-start.json';
 const OWNER_ONLY = 0o600;

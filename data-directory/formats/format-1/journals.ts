@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { type Journal, type Result, success } from '../../../contracts/index.ts';
 import { RunIndex } from '../../../runs/index.ts';
 import { type JournalReader, openSqliteJournal } from '../../../store/index.ts';
-import { nodeDirsIn } from '../../data-directory/last-start.ts';
+import { nodeDirsIn } from '../../last-start.ts';
 import type { DiskContext } from '../migration.ts';
 import { upcasting } from '../upcast.ts';
 import { MIGRATIONS_STREAM, migrationOf } from './events.ts';

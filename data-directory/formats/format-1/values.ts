@@ -8,7 +8,7 @@ import {
   SharedKeyValue,
   type StoredKeyValue,
 } from '../../../store/index.ts';
-import { nodeDirsIn, skillsFolderOf } from '../../data-directory/last-start.ts';
+import { nodeDirsIn, skillsFolderOf } from '../../last-start.ts';
 import type { ClusterContext, DiskContext } from '../migration.ts';
 import { offerToFolder } from './folder-values.ts';
 import { moveDurably, namesIn, ORIGINALS, reportConflicts } from './layout.ts';

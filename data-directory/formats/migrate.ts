@@ -14,8 +14,8 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { isInUse, tryLock } from '../../store/index.ts';
-import { makeDataDir } from '../data-directory/create-directory.ts';
-import { groupDirOf, nodeDirsIn } from '../data-directory/last-start.ts';
+import { makeDataDir } from '../create-directory.ts';
+import { groupDirOf, nodeDirsIn } from '../last-start.ts';
 import { detectFormat } from './detect.ts';
 import {
   FORMAT_FILE,

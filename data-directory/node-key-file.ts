@@ -6,12 +6,13 @@
 import { hash as digest } from 'node:crypto';
 import fs from 'node:fs';
 import { dirname, join } from 'node:path';
-import { failure, type Random, type Result, reasonOf, success } from '../../contracts/index.ts';
-import { writeFileDurably } from '../../store/index.ts';
-import { newSeed } from '../../transport/index.ts';
-import { refuseNewerData } from '../data-format/marker.ts';
+import { failure, type Random, type Result, reasonOf, success } from '../contracts/index.ts';
+import { writeFileDurably } from '../store/index.ts';
+import { newSeed } from '../transport/index.ts';
 import { makeDataDir } from './create-directory.ts';
+import { refuseNewerData } from './formats/marker.ts';
 
+/** The content of `node.key`. */
 export interface NodeSecret {
   readonly seed: Uint8Array;
   /** The incarnation number, from 1. */

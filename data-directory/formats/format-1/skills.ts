@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { type Result, success } from '../../../contracts/index.ts';
 import { folderPackageStore } from '../../../skills/index.ts';
 import { writeFileDurably } from '../../../store/index.ts';
-import { readLastStart, skillsFolderOf, writeLastStart } from '../../data-directory/last-start.ts';
+import { readLastStart, skillsFolderOf, writeLastStart } from '../../last-start.ts';
 import type { DiskContext } from '../migration.ts';
 import { moveDurably, ORIGINALS, OWN_NAMES_FILE, reportConflicts } from './layout.ts';
 import { namesOwnedBy, readRegistries, registriesIn } from './registries.ts';

@@ -9,7 +9,7 @@ import {
 } from '../../contracts/index.ts';
 import type { JournalReader } from '../../store/index.ts';
 import { nodeKeyOf } from '../../transport/index.ts';
-import { inspectNodeKey } from '../data-directory/node-key-file.ts';
+import { inspectNodeKey } from '../node-key-file.ts';
 import type { UpcastContext } from './migration.ts';
 
 /** Names the node of old runs when its key is lost. */

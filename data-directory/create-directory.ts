@@ -4,9 +4,9 @@
  */
 import fs from 'node:fs';
 import { join } from 'node:path';
-import { valueIn } from '../../contracts/index.ts';
-import { makeFolder } from '../../host/index.ts';
-import { refuseNewerData } from '../data-format/marker.ts';
+import { valueIn } from '../contracts/index.ts';
+import { makeFolder } from '../host/index.ts';
+import { refuseNewerData } from './formats/marker.ts';
 
 const IGNORE_FILE = '.gitignore';
 /**

@@ -9,8 +9,8 @@ import {
   type Result,
   reasonOf,
   success,
-} from '../../contracts/index.ts';
-import type { BlobStore } from '../../store/index.ts';
+} from '../contracts/index.ts';
+import type { BlobStore } from '../store/index.ts';
 import {
   isInUse,
   memoryJournal,
@@ -19,11 +19,11 @@ import {
   openSqliteKeyValue,
   type SqliteKeyValue,
   watchJournal,
-} from '../../store/index.ts';
-import { withAdoptedSpaces } from '../data-format/format-1/folder-values.ts';
-import { prepareDataDir } from '../data-format/migrate.ts';
-import { upcasting } from '../data-format/upcast.ts';
+} from '../store/index.ts';
 import { makeDataDir } from './create-directory.ts';
+import { withAdoptedSpaces } from './formats/format-1/folder-values.ts';
+import { prepareDataDir } from './formats/migrate.ts';
+import { upcasting } from './formats/upcast.ts';
 
 /** The durable stores of a node. */
 export interface Stores {
@@ -107,6 +107,7 @@ async function explainIfLocked(dataDir: string, failed: Result<never>): Promise<
   return isLocked ? failure('NODE_RUNNING', { dataDir, pid: 0 }) : failed;
 }
 
+/** Closes the blob store, the journal and the key-value store. */
 export async function closeStores({ journal, keyValue }: Stores): Promise<void> {
   await journal.store?.close();
   await journal.close();

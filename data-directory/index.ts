@@ -1,0 +1,25 @@
+/** A node's data directory: its stores, its key, how it was last started, and format migrations. */
+
+export { IGNORE_TEXT, makeDataDir } from './create-directory.ts';
+export { describeFormat } from './formats/describe.ts';
+export { detectFormat } from './formats/detect.ts';
+export { isClaimedWith } from './formats/format-1/claim.ts';
+export { withAdoptedSpaces } from './formats/format-1/folder-values.ts';
+export { readOwnNames, unmigratedRegistry } from './formats/format-1/registries.ts';
+export { readMarker, refuseNewerData, writeMarker } from './formats/marker.ts';
+export { prepareDataDir, underLock } from './formats/migrate.ts';
+export { migrateClusterState } from './formats/migrate-cluster.ts';
+export { upcasting } from './formats/upcast.ts';
+export type { LastStart } from './last-start.ts';
+export {
+  groupDirOf,
+  nodeDirsIn,
+  persistentSettingsOf,
+  readLastStart,
+  skillsFolderOf,
+  writeLastStart,
+} from './last-start.ts';
+export type { NodeSecret } from './node-key-file.ts';
+export { inspectNodeKey, KEY_FILE, keySeedOf, openNodeKey } from './node-key-file.ts';
+export type { Stores } from './stores.ts';
+export { closeStores, openStores } from './stores.ts';
