@@ -36,7 +36,7 @@ export function fullStages(): readonly Stage[] {
   const sandbox = files.filter(
     (file) =>
       file.startsWith('tests/security/') &&
-      contains(file, /\b(sandboxWorld|launchSpec|wrapperWords)\(/),
+      contains(file, /\b(sandboxHarness|launchSpec|wrapperArgs)\(/),
   );
   return [
     { title: 'slow tests in shared files', files: tagged, isTagged: true },

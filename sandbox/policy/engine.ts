@@ -68,9 +68,9 @@ export class PolicyEngine {
     this.#decided++;
     const verdict = this.#evaluate(source, request);
     const decision = { id: decisionId(source.hash, text), policyHash: source.hash, cached: false };
-    const { isTransient: isPassing = false, ...rest } = verdict;
+    const { isTransient = false, ...rest } = verdict;
     const result: Decision = { ...decision, ...rest };
-    if (!isPassing) this.#cache.set(source.hash, text, result);
+    if (!isTransient) this.#cache.set(source.hash, text, result);
     return result;
   }
 

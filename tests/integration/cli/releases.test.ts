@@ -118,7 +118,7 @@ it('installs a release next to the previous one without running its scripts, and
     ['1.10.0', '1.9.0'],
   ]);
   expect(fs.existsSync(join(folder, 'ran'))).toBe(false);
-  expect(installer('--check')).toMatch(/^0 good/);
+  expect(installer('--check')).toMatch(/^0 The installation is valid/);
   for (const name of ['bin/node', 'node_modules', 'releases/node_modules']) {
     fs.writeFileSync(join(into, name), '');
     expect(installer('--check')).toContain(`${name} is not part of the installation`);

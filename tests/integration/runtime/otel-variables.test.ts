@@ -14,7 +14,6 @@ import { type NodePorts, realNode } from '../../../runtime/node-ports.ts';
 import { startNode } from '../../../start.ts';
 import { startSpanSender } from '../../../telemetry/index.ts';
 import { dataDir, skein, startSkeinUp } from '../../support/skein-command.ts';
-import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 
 interface Received {
@@ -129,24 +128,19 @@ it('leaves the global providers of the process unchanged', async () => {
   expect(logs.getLoggerProvider()).not.toHaveProperty('shutdown');
 });
 
-it(
-  'exports over gRPC from the bundled command',
-  FULL,
-  async () => {
-    const received = await startCollector('grpc');
-    const data = dataDir();
-    const { up, ended } = await startSkeinUp(data.path, ['--threads', '1']);
-    onTestFinished(async () => {
-      up.kill('SIGINT');
-      await ended;
-      data.remove();
-    });
-    await skein(['run', 'hello', '--input', '{"name":"me"}'], data.path);
-    await arrival(received, /TraceService\/Export/, 'skein.thread');
-    await arrival(received, /MetricsService\/Export/, 'skein_calls_total');
-  },
-  120_000,
-);
+it('exports over gRPC from the bundled command', async () => {
+  const received = await startCollector('grpc');
+  const data = dataDir();
+  const { up, ended } = await startSkeinUp(data.path, ['--threads', '1']);
+  onTestFinished(async () => {
+    up.kill('SIGINT');
+    await ended;
+    data.remove();
+  });
+  await skein(['run', 'hello', '--input', '{"name":"me"}'], data.path);
+  await arrival(received, /TraceService\/Export/, 'skein.thread');
+  await arrival(received, /MetricsService\/Export/, 'skein_calls_total');
+}, 120_000);
 
 it('exports over OTLP when the variable also names an unsupported exporter', async () => {
   const received = await startCollector('http/json');
