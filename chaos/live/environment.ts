@@ -96,6 +96,7 @@ export class LiveEnvironment implements FaultEnvironment {
   readonly random: Random;
   readonly network: FaultEnvironment['network'];
   readonly #parts: LiveEnvironmentParts;
+  #pausedServer: { readonly pid: number; readonly resume: () => void } | undefined;
   readonly #nodes: ReadonlyMap<NodeId, LiveNode>;
   readonly #faults: ReadonlyMap<NodeId, NodeFaults>;
   readonly #toxics = new Set<Toxic>();
@@ -129,13 +130,12 @@ export class LiveEnvironment implements FaultEnvironment {
         },
       ]),
     );
-    let wakeNats: (() => void) | undefined;
     this.network = {
       add: (toxic) => added(this.#toxics, toxic),
       setServerDown: (isDown) => {
-        wakeNats?.();
-        const pid = isDown ? parts.natsPid() : undefined;
-        wakeNats = pid === undefined ? undefined : this.#pause(pid, 'nats-server');
+        this.#pausedServer?.resume();
+        this.#pausedServer = undefined;
+        if (isDown) this.#pauseServer();
       },
       cutState: (id) => added(this.#of(id).cuts, {}),
     };
@@ -318,10 +318,19 @@ export class LiveEnvironment implements FaultEnvironment {
     const nowMs = this.#nowMs();
     this.#longestGapMs = Math.max(this.#longestGapMs, nowMs - this.#renewedMs);
     this.#renewedMs = nowMs;
+    if (this.#pausedServer) this.#pauseServer();
     for (const paused of this.#paused) paused.renew();
     for (const id of this.#held) void this.#nodes.get(id)?.hold(FAULT_LEASE_MS);
     void this.sync();
     this.#parts.timers.after(RENEW_MS, () => this.#renew());
+  }
+
+  /** Skein replaces a nats-server that stops responding, so a long outage pauses its successors too. */
+  #pauseServer(): void {
+    const pid = this.#parts.natsPid();
+    if (pid === undefined || pid === this.#pausedServer?.pid) return;
+    this.#pausedServer?.resume();
+    this.#pausedServer = { pid, resume: this.#pause(pid, 'nats-server') };
   }
 
   async #hold(id: NodeId): Promise<void> {

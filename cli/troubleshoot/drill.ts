@@ -66,6 +66,7 @@ const PREFIX = 'skein-drill-';
 const DAY_MS = 86_400_000;
 const COMMAND_MS = 180_000;
 const COMMAND_ATTEMPTS = 3;
+const RETRY_DELAY_MS = 3_000;
 const UNRESPONSIVE = /^error\s+NODE_UNRESPONSIVE/m;
 const ALERT_TIMEOUT_MS = 180_000;
 const POLL_MS = 500;
@@ -254,10 +255,12 @@ class Drill {
       return;
     }
     const missing = expected.filter((line) => !containsLine(output, line));
-    // A diagnosis changes nothing, so it is repeated when a busy node was left out of its output.
-    const isIncomplete = !isRepair && missing.length > 0 && /not\s+responding/.test(output);
-    if (isIncomplete && attempt < COMMAND_ATTEMPTS)
+    // A diagnosis changes nothing, so it is repeated: a busy node may have been left out of its
+    // output, or Skein may just have restarted the server that the fault keeps down.
+    if (!isRepair && missing.length > 0 && attempt < COMMAND_ATTEMPTS) {
+      await sleep(realPorts.timers, RETRY_DELAY_MS);
       return this.#follow(step, isRepair, attempt + 1);
+    }
     for (const line of expected)
       if (!missing.includes(line)) this.#print(dim(`            ${line}`));
     if (missing.length === 0) return;
