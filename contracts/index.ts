@@ -14,6 +14,7 @@ export type { EffectsFile, LlmModel, NotifyChannel } from './effects-file.ts';
 export { ERROR_TABLE, type ErrorCode, type ErrorDetails } from './error-table.ts';
 export { errorOf, failure, reasonOf, SkeinException, skeinError, valueIn } from './errors.ts';
 export type { ActiveFaults, FaultHits, KillFault, ServiceFault, Toxic } from './faults.ts';
+export { checkIdempotencyKey, keyReused } from './idempotency.ts';
 export {
   type CorrelationId,
   DEFAULT_TENANT,

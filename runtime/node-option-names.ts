@@ -77,6 +77,7 @@ export const CONTRACT_OPTIONS = knownOptions<OptionsOf<'resourceContract', 1>>({
 });
 /** The fields of all kinds of query together. */
 export const QUERY_OPTIONS = knownOptions<Record<FieldOf<Query>, unknown>>({
+  after: true,
   agent: true,
   args: true,
   by: true,

@@ -117,6 +117,7 @@ const Signal = closed({
   name: Type.String({ pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$' }),
   by: text(HALT_TEXT_MAX),
   value: Type.Optional(Type.Unknown()),
+  idempotencyKey: Type.Optional(Type.String()),
 });
 const Retry = closed({
   budget: PlanSchema.properties.budget,

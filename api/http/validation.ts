@@ -1,12 +1,17 @@
 /** Reads the query, headers and body of a request, and validates them against an operation's schemas. */
 import type { IncomingMessage } from 'node:http';
 import Type from 'typebox';
-import { checker, type Failure, failure, type Result, success } from '../../contracts/index.ts';
+import {
+  checker,
+  checkIdempotencyKey,
+  type Failure,
+  failure,
+  type Result,
+  success,
+} from '../../contracts/index.ts';
 import { type BodyLimit, readChecked } from '../control/socket.ts';
 import { refuseTooComplex } from './limits.ts';
 import type { ApiRequest, Operation } from './operation.ts';
-
-const IDEMPOTENCY_KEY = /^[\x21-\x7e]{1,255}$/;
 
 type Validated = Pick<ApiRequest, 'query' | 'body' | 'idempotencyKey'>;
 type Check = ReturnType<typeof checker>;
@@ -27,11 +32,8 @@ export function validatorFor(
   const properties = operation.query?.properties ?? {};
   return async (request, bound) => {
     const idempotencyKey = request.headers['idempotency-key']?.toString();
-    if (idempotencyKey !== undefined && !IDEMPOTENCY_KEY.test(idempotencyKey))
-      return invalid('Idempotency-Key', {
-        found: `${idempotencyKey.length} characters`,
-        expected: '1 to 255 printable ASCII characters without spaces',
-      });
+    const invalidKey = checkIdempotencyKey(idempotencyKey, 'Idempotency-Key');
+    if (invalidKey) return invalidKey;
     const parameters = new URLSearchParams(/\?.*/.exec(request.url ?? '')?.[0]);
     const repeated = [...parameters.keys()].find((name, at, all) => all.indexOf(name) < at);
     if (repeated !== undefined)

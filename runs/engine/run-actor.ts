@@ -6,6 +6,7 @@ import { type ActorContext, defineActor } from '../../kernel/index.ts';
 import type { LiveCall } from './live-step.ts';
 import { Run } from './run.ts';
 import type { RunArgs } from './run-args.ts';
+import type { Signal } from './signals.ts';
 
 /** Executes one incarnation of a run. */
 export const runActor = defineActor({
@@ -38,17 +39,7 @@ export const runActor = defineActor({
       run.turn(() => run.budget.release(spent.call, spent.taken, spent.used), false),
     lookAgain: (run) => run.turn(() => run.checkWaits(), false),
     /** Delivers a signal. Replies when it is recorded. */
-    signal: (
-      run,
-      { value, ...sent }: { readonly name: string; readonly by: string; readonly value: Json },
-      ctx,
-    ) =>
-      ctx.replyLater(
-        run.commit(() => {
-          run.emit({ type: 'run.signalled', ...sent, value: run.log.store(value) });
-          run.checkWaits();
-        }),
-      ),
+    signal: (run, signal: Signal, ctx) => ctx.replyLater(run.signal(signal)),
     /** Records that an approval was requested or voted on. */
     approval: (run, { approval, event }: { readonly approval: string; readonly event: Json }) =>
       run.turn(

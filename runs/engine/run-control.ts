@@ -53,6 +53,8 @@ export interface RunControl {
    * Sends a signal to a run. The signal is recorded durably and consumed by one `signal` step of
    * that name, now or when the step starts. `value` becomes the step's output, and defaults to
    * null.
+   * A signal that repeats an `idempotencyKey` of this run succeeds without being recorded again,
+   * even if the run has finished. With another name or value it fails with IDEMPOTENCY_KEY_REUSED.
    * Fails with RUN_NOT_FOUND, with RUN_CONFLICT if the run has finished, or with ARGUMENT_INVALID
    * if no step can wait for that name or too many signals are pending.
    * @example
@@ -61,7 +63,7 @@ export interface RunControl {
   readonly signal: (
     run: string,
     name: string,
-    sent: { readonly by: string; readonly value?: Json },
+    sent: { readonly by: string; readonly value?: Json; readonly idempotencyKey?: string },
   ) => Promise<Result<void>>;
   /**
    * Returns what the run's event history would survive: nothing (`memory`), a crash of the process

@@ -8,6 +8,7 @@ import {
   failure,
   type Journal,
   type Json,
+  KeyedMutex,
   LIMITS,
   type Plan,
   type Result,
@@ -26,6 +27,7 @@ import { type ForkRun, forkRun } from '../history/fork-run.ts';
 import { type LoadedRun, loadRun, outcomeOf, readRun } from '../history/load-run.ts';
 import { CallInputs } from '../history/recording.ts';
 import type { RunIndex } from '../history/run-index.ts';
+import { recordOf } from '../history/run-record.ts';
 import type { RunState, RunSummary } from '../history/run-summary.ts';
 import { acceptedInput, mergeInput } from '../plan/plan-file.ts';
 import { nameIn } from '../plan/remote-steps.ts';
@@ -33,6 +35,7 @@ import { pendingCompensation } from './compensation.ts';
 import type { NodeRuns } from './node-runs.ts';
 import { findSkills, type PrepareParts, planOf, prepare } from './prepare-run.ts';
 import type { EventBatch, RunControl } from './run-control.ts';
+import { answerToRepeat, type Signal, signalOf } from './signals.ts';
 import { toolsOf } from './tool-calls.ts';
 
 export interface RunControlParts extends PrepareParts {
@@ -52,10 +55,14 @@ export interface RunControlParts extends PrepareParts {
 
 const GATHER_MS_MAX = 500;
 const GATHERED_PER_MS = 10;
+/** How often a signal is tried while its run keeps suspending or resuming. */
+const SIGNAL_TRIES = 20;
 
 /** Controls the runs of one node. */
 export class RunController implements RunControl {
   readonly #parts: RunControlParts;
+  /** Delivers one signal at a time to each run, so that each sees the ones before it. */
+  readonly #signalling = new KeyedMutex();
 
   constructor(parts: RunControlParts) {
     this.#parts = parts;
@@ -290,22 +297,57 @@ export class RunController implements RunControl {
     return forked;
   };
 
-  readonly signal: RunControl['signal'] = async (id, name, { by, value = null }) => {
-    const found = await this.#find(id, ['running', 'waiting', 'paused'], 'signal');
+  readonly signal: RunControl['signal'] = async (id, name, sent) => {
+    const signal = signalOf(name, sent);
+    if (!signal.ok) return signal;
+    const found = await this.#find(id);
     if (!found.ok) return found;
     const { runId } = found.value;
-    const wrong = await this.#checkSignal(runId, name);
-    if (wrong) return wrong;
-    const ref = this.#parts.runs.known(runId)?.ref;
-    const sent = ref && (await this.#parts.system.ask(ref, 'signal', { name, by, value }));
-    if (sent?.kind === 'answered') return resultOf(sent.value);
-    const kept = await this.#store(value);
-    if (!kept.ok) return kept;
-    const event = { type: 'run.signalled', name, by, value: kept.value } as const;
-    const noted = await this.#parts.runs.appendEvent(runId, event);
-    if (noted.ok) this.#parts.runs.resume([runId]);
-    return noted;
+    return this.#signalling.take(runId, async () => {
+      for (let tries = 0; tries < SIGNAL_TRIES; tries++) {
+        const delivered = await this.#deliver(runId, signal.value);
+        if (delivered) return delivered;
+      }
+      return failure('OVERLOADED', { reason: `${runId} is changing too fast to take a signal` });
+    });
   };
+
+  /**
+   * Records a signal, through the run's actor if it has one. Returns undefined if nothing was
+   * recorded because the run suspended or resumed meanwhile.
+   */
+  async #deliver(runId: RunId, signal: Signal): Promise<Result<void> | undefined> {
+    const { journal, runs, system } = this.#parts;
+    if (signal.idempotency) {
+      const events = await readRun(journal, runId);
+      const repeat = events.ok ? answerToRepeat(recordOf(events.value), signal) : events;
+      if (repeat) return repeat;
+    }
+    const found = await this.#find(runId, ['running', 'waiting', 'paused'], 'signal');
+    if (!found.ok) return found;
+    const wrong = await this.#checkSignal(runId, signal.name);
+    if (wrong) return wrong;
+    const { ref, done } = runs.known(runId) ?? {};
+    if (ref) {
+      const sent = await system.ask(ref, 'signal', signal);
+      if (sent.kind === 'answered') return resultOf(sent.value);
+      if (sent.kind === 'unknown' || sent.error.code === 'MAILBOX_FULL')
+        return resultOf(sent.error);
+      // The actor has stopped, and its last events may still be on their way to the journal.
+      await done;
+      return undefined;
+    }
+    const kept = await this.#store(signal.value);
+    if (!kept.ok) return kept;
+    if (runs.known(runId)?.ref) return undefined;
+    const noted = await runs.appendEvent(runId, {
+      type: 'run.signalled',
+      ...signal,
+      value: kept.value,
+    });
+    if (noted.ok) runs.resume([runId]);
+    return !noted.ok && noted.error.code === 'JOURNAL_CONFLICT' ? undefined : noted;
+  }
 
   /**
    * Fails with ARGUMENT_INVALID if too many signals are pending, or if no step can ever wait for

@@ -65,6 +65,7 @@ import { classifyFailure, decideRetry } from './retry-policy.ts';
 import { type RunArgs, type RunEnd, runStarted, termsNow } from './run-args.ts';
 import { RunBudget } from './run-budget.ts';
 import type { RunContext } from './run-context.ts';
+import { answerToRepeat, type Signal } from './signals.ts';
 import { chunksOf, type Item, itemsOf, readItem, readsFiles } from './step-items.ts';
 import { verifyCall } from './verify-call.ts';
 import { earliest, type Wait, waitOf } from './waits.ts';
@@ -162,6 +163,17 @@ export class Run implements RunContext {
   pause(by: string, why?: { readonly spent: SkeinError }): void {
     this.emit({ type: 'run.paused', by, ...why });
     this.rest();
+  }
+
+  /** Records a signal unless it is a repeat. Settles as `commit` does. */
+  signal(signal: Signal): Promise<SkeinError | undefined> {
+    // The first delivery may have timed out for its sender while it was still in the mailbox.
+    const repeat = answerToRepeat(this.#record, signal);
+    if (repeat) return repeat.ok ? this.#written : Promise.resolve(repeat.error);
+    return this.commit(() => {
+      this.emit({ type: 'run.signalled', ...signal, value: this.log.store(signal.value) });
+      this.checkWaits();
+    });
   }
 
   /** Runs a turn and settles when its events are durable. Returns an error if they are not. */

@@ -3,6 +3,7 @@
 import type { RunId } from '../../contracts/index.ts';
 import type { ApprovalView } from '../../sandbox/index.ts';
 import type { LogFilter, LogLine } from '../../telemetry/index.ts';
+import { newestFirst } from '../history/run-order.ts';
 import type { ReportOptions, RunReport } from '../history/run-report.ts';
 import type { RunFilter, RunSummary } from '../history/run-summary.ts';
 
@@ -50,7 +51,7 @@ export function newestRuns(
     const other = latest.get(run.runId);
     if (!other || isNewer(run, other)) latest.set(run.runId, run);
   }
-  return [...latest.values()].sort((a, b) => b.startedAtMs - a.startedAtMs).slice(0, limit);
+  return [...latest.values()].sort(newestFirst).slice(0, limit);
 }
 
 /**

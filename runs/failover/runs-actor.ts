@@ -51,6 +51,7 @@ const checks = {
         label: some,
         tenant: some,
         ...range,
+        after: Type.Optional(Type.Object({ startedAtMs: Type.Number(), runId: text })),
         isOpen: Type.Optional(Type.Boolean()),
         longer: Type.Optional(Type.Object({ thanMs: Type.Number(), atMs: Type.Number() })),
         limit: Type.Optional(Type.Number()),

@@ -190,6 +190,8 @@ export type RunEvent =
       readonly name: string;
       readonly by: string;
       readonly value: StoredValue;
+      /** The sender's idempotency key, and the hash of the signal's name and value. */
+      readonly idempotency?: { readonly key: string; readonly hash: string };
     }
   /**
    * An `ApprovalEvent` of an approval that the run requested. It is recorded so that any node can

@@ -14,7 +14,8 @@ const SCHEMA = `
     started REAL NOT NULL, state TEXT NOT NULL, code TEXT, elapsed REAL, wake REAL, changed REAL NOT NULL,
     heard INTEGER NOT NULL DEFAULT 0, imported REAL NOT NULL DEFAULT 0
   ) STRICT;
-  CREATE INDEX newest ON runs (started);
+  CREATE INDEX newest ON runs (started, run);
+  CREATE INDEX newest_of_tenant ON runs (tenant, started, run);
   CREATE INDEX unfinished ON runs (state) WHERE state IN ('running', 'waiting', 'paused');
   CREATE INDEX wakes ON runs (wake) WHERE wake IS NOT NULL;
   CREATE INDEX correlations ON runs (correlation);
@@ -24,7 +25,7 @@ const SCHEMA = `
   CREATE INDEX large ON spoken (run) WHERE large;
   CREATE INDEX speakers ON spoken (run);
   CREATE TABLE place (one INTEGER PRIMARY KEY CHECK (one = 1), sequence INTEGER NOT NULL, hash TEXT NOT NULL) STRICT`;
-export const VIEW = { schema: SCHEMA, version: 9 };
+export const VIEW = { schema: SCHEMA, version: 10 };
 const UNMOVED = 'INSERT OR IGNORE INTO unmoved SELECT hash FROM spoken WHERE run = ? AND large';
 
 /**

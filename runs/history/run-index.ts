@@ -54,18 +54,28 @@ export class RunIndex {
 
   /** Returns the matching runs, newest first, or an error of the journal. */
   async search(filter: RunFilter): Promise<Result<readonly RunSummary[]>> {
-    const { state = null, plan = null, skill = null, label = null, sinceMs = null } = filter;
-    const { untilMs = null, tenant = null, isOpen = false } = filter;
+    const { state = null, plan = null, skill = null, label = null, tenant = null } = filter;
+    const { isOpen = false, after } = filter;
+    const [sinceMs, untilMs] = [filter.sinceMs ?? -Infinity, filter.untilMs ?? Infinity];
+    const end = after && after.startedAtMs < untilMs ? after : { startedAtMs: untilMs, runId: '' };
+    // SQLite cannot use an index for `? IS NULL OR …`, so the conditions that have one avoid it.
+    const ofTenant = tenant === null ? '?12 IS NULL' : 'tenant = ?12';
+    const ofRuns = filter.of ? 'run IN (SELECT value FROM json_each(?10))' : '?10 IS NULL';
+    const source = filter.of
+      ? 'sqlite_autoindex_runs_1'
+      : tenant === null
+        ? 'newest'
+        : 'newest_of_tenant';
     const { longer: { thanMs, atMs } = { thanMs: 0, atMs: 0 }, isOver = false, of, limit } = filter;
     const [, part = null] = /^\*(.+)\*$/s.exec(plan ?? '') ?? [];
-    const select = `SELECT ${SUMMARY} FROM runs
-         WHERE state <> '${MOVED}' AND (?1 IS NULL OR state = ?1) AND (?2 IS NULL OR plan = ?2 OR instr(plan, ?14) > 0) AND (?3 IS NULL OR started >= ?3)
+    const select = `SELECT ${SUMMARY} FROM runs INDEXED BY ${source}
+         WHERE state <> '${MOVED}' AND (?1 IS NULL OR state = ?1) AND (?2 IS NULL OR plan = ?2 OR instr(plan, ?14) > 0) AND started >= ?3
            AND (?4 IS NULL OR EXISTS (SELECT 1 FROM json_each(skills) WHERE value = ?4))
            AND (?5 IS NULL OR EXISTS (SELECT 1 FROM json_each(labels) WHERE value = ?5))
            AND (?6 = 0 OR iif(elapsed IS NULL, ?7, changed) - started >= ?6) AND (?8 = 0 OR elapsed IS NOT NULL)
-           AND (?10 IS NULL OR run IN (SELECT value FROM json_each(?10))) AND (?11 IS NULL OR started < ?11) AND (?12 IS NULL OR tenant = ?12) AND (?13 = 0 OR elapsed IS NULL)
+           AND ${ofRuns} AND (started, run) < (?11, ?17) AND ${ofTenant} AND (?13 = 0 OR elapsed IS NULL)
            AND (?15 = 0 OR NOT EXISTS (SELECT 1 FROM json_each(labels) WHERE value GLOB 'experiment=*')) AND (?16 IS NULL OR code = ?16)
-         ORDER BY started DESC, rowid DESC LIMIT ?9`;
+         ORDER BY started DESC, run DESC LIMIT ?9`;
     return this.#query(
       () =>
         this.#sql(select).all(
@@ -79,12 +89,13 @@ export class RunIndex {
           isOver ? 1 : 0,
           limit,
           of === undefined ? null : JSON.stringify(of),
-          untilMs,
+          end.startedAtMs,
           tenant,
           isOpen ? 1 : 0,
           part,
           filter.withoutExperiments ? 1 : 0,
           filter.code ?? null,
+          end.runId,
         ) as unknown as readonly RunSummary[],
     );
   }

@@ -97,6 +97,8 @@ export interface RunRecord {
   paused: Omit<Extract<RunEvent, { readonly type: 'run.paused' }>, 'type'> | undefined;
   /** The signals that no step has consumed yet, by name. */
   readonly signals: Map<string, StoredValue[]>;
+  /** The hashes of the signals that were sent with an idempotency key, by key. */
+  readonly signalKeys: Map<string, string>;
   /** The events of the run's approvals, by approval ID. */
   readonly approvals: Map<string, readonly StoredValue[]>;
   /** Skills that a retry has replaced, keyed by their names in the plan. */
@@ -124,6 +126,7 @@ export const newRecord = (started: RunStarted, atMs: number): RunRecord => ({
   outcome: undefined,
   paused: undefined,
   signals: new Map(),
+  signalKeys: new Map(),
   approvals: new Map(),
   skills: {},
   atMs,
@@ -227,6 +230,7 @@ export function applyEvent(record: RunRecord, event: RunEvent, atMs: number): vo
       return applyPeerEvent(record, event);
     case 'run.signalled':
       record.signals.set(event.name, [...(record.signals.get(event.name) ?? []), event.value]);
+      if (event.idempotency) record.signalKeys.set(event.idempotency.key, event.idempotency.hash);
       return;
     case 'run.approval': {
       const { approval, event: happened } = event;

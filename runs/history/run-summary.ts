@@ -30,6 +30,12 @@ export type RunState =
   | 'succeeded'
   | 'failed';
 
+/** A position in a list of runs. A `RunSummary` is one. */
+export interface RunPosition {
+  readonly startedAtMs: number;
+  readonly runId: string;
+}
+
 /** Selects runs. A run must match every field that is set. */
 export interface RunFilter {
   readonly state?: RunState;
@@ -54,6 +60,8 @@ export interface RunFilter {
   readonly tenant?: string;
   /** Selects only these run IDs. */
   readonly of?: readonly string[];
-  /** The maximum number of runs, newest first. */
+  /** Selects the runs that are listed after this one. Pass the last run of the previous page. */
+  readonly after?: RunPosition;
+  /** The maximum number of runs. They are ordered by start time, then by run ID, both descending. */
   readonly limit: number;
 }

@@ -7,6 +7,7 @@ import {
   failure,
   type Journal,
   type KeyValue,
+  preview,
   type Result,
   type RunId,
   type StructuredOutcome,
@@ -15,6 +16,7 @@ import {
 import {
   outcomeOf,
   type RunIndex,
+  type RunPosition,
   type RunSummary,
   readRequest,
   recordingOf,
@@ -161,6 +163,11 @@ async function listRuns(
   { kind: _, isHere: __, limit = 20, ...filter }: Extract<Query, { readonly kind: 'runs' }>,
   runs: RunIndex,
 ): Promise<Result<readonly RunSummary[]>> {
+  const { startedAtMs, runId } = Object(filter.after) as Partial<RunPosition>;
+  if (filter.after !== undefined && !(Number.isFinite(startedAtMs) && typeof runId === 'string')) {
+    const problem = { found: preview(filter.after), expected: 'the last run of the previous page' };
+    return failure('ARGUMENT_INVALID', { argument: 'after', ...problem });
+  }
   if (Number.isInteger(limit) && limit >= 1 && limit <= RUNS_MAX)
     return runs.search({ ...filter, limit });
   const expected = `a whole number from 1 to ${RUNS_MAX}`;

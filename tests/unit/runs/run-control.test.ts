@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { simulatedTime } from '../../../chaos/environment/index.ts';
 import type { Plan, RunId } from '../../../contracts/index.ts';
 import type { FailureRule } from '../../../runs/engine/failure-rules.ts';
-import type { RunEvent } from '../../../runs/history/events.ts';
+import type { RunEvent, RunStarted } from '../../../runs/history/events.ts';
 import { RunIndex } from '../../../runs/history/run-index.ts';
 import { memoryJournal } from '../../../store/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
@@ -239,6 +239,53 @@ describe('a started run', () => {
     expect(await on(runs.signal(runId, 'go', { by: 'ada' }))).toMatchObject({
       error: { code: 'RUN_CONFLICT' },
     });
+  });
+
+  const signalSteps = (count: number): Plan['steps'] =>
+    Array.from({ length: count }, (_, at) => ({
+      id: `s${at}`,
+      skill: 'signal',
+      input: { name: 'go' },
+      needs: at === 0 ? [] : [`s${at - 1}`],
+    }));
+
+  it('takes a signal once per idempotency key: concurrently, after a restart and after its end', async () => {
+    const { runs, live, begin, on, time } = setUp();
+    const { runId } = await begin(signalSteps(2), { output: ['${steps.s0}', '${steps.s1}'] });
+    await time.advance(3_000);
+    const first = { by: 'ada', value: { a: 1, b: 2 }, idempotencyKey: 'pay-1' };
+    const sent = await on(Promise.all([1, 2, 3].map(() => runs.signal(runId, 'go', first))));
+    expect(sent.map(({ ok }) => ok)).toEqual([true, true, true]);
+    await on(runs.close(1_000));
+    const next = live();
+    const repeat = { ...first, by: 'bob', value: { b: 2, a: 1 } };
+    expect(await on(next.signal(runId, 'go', repeat))).toMatchObject({ ok: true });
+    await on(next.signal(runId, 'go', { by: 'ada', value: 2, idempotencyKey: 'pay-2' }));
+    expect(await on(next.follow(runId))).toMatchObject({ value: { value: [first.value, 2] } });
+    expect(await on(next.signal(runId, 'go', first))).toMatchObject({ ok: true });
+    for (const [name, other, code] of [
+      ['go', { value: 9 }, 'IDEMPOTENCY_KEY_REUSED'],
+      ['stop', {}, 'IDEMPOTENCY_KEY_REUSED'],
+      ['go', { idempotencyKey: 'pay-3' }, 'RUN_CONFLICT'],
+      ['go', { idempotencyKey: '' }, 'ARGUMENT_INVALID'],
+    ] as const)
+      expect(await on(next.signal(runId, name, { ...first, ...other }))).toMatchObject({
+        error: { code },
+      });
+  });
+
+  it('takes every one of many concurrent signals while it is suspended', async () => {
+    const { runs, begin, on, time } = setUp();
+    const steps = signalSteps(8);
+    const { events, ended } = await begin(steps, {
+      output: steps.map(({ id }) => `\${steps.${id}}`),
+    });
+    await time.advance(3_000);
+    const { runId } = events[0] as RunStarted;
+    const values = steps.map((_, at) => at);
+    const sent = values.map((value) => runs.signal(runId, 'go', { by: 'ada', value }));
+    expect((await on(Promise.all(sent))).filter(({ ok }) => !ok)).toEqual([]);
+    expect(await on(ended)).toMatchObject({ ok: true, value: values });
   });
 
   it('fails if no signal arrives in time, and rejects an invalid sleep time', async () => {

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { simulatedTime } from '../../../chaos/environment/index.ts';
 import type { JournalEvent } from '../../../contracts/index.ts';
 import {
@@ -12,7 +12,7 @@ import {
   withoutStaleMatches,
 } from '../../../runs/failover/merge-results.ts';
 import { RunIndex } from '../../../runs/history/run-index.ts';
-import type { RunFilter } from '../../../runs/history/run-summary.ts';
+import type { RunFilter, RunSummary } from '../../../runs/history/run-summary.ts';
 import { memoryJournal } from '../../../store/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 
@@ -91,4 +91,45 @@ it("counts a run's outcome once per cluster, and filters by its newest copy", as
   expect(await found({ state: 'failed' })).toEqual([]);
   expect(await found({ code: 'EFFECT_UNKNOWN' })).toEqual([]);
   expect(await found({ state: 'succeeded' })).toEqual(['one']);
+});
+
+it('pages through runs with equal start times on two nodes while new runs arrive', async () => {
+  const time = simulatedTime();
+  const journals = [memoryJournal(time), memoryJournal(time)];
+  const indexes = journals.map((journal) => new RunIndex(journal, time.timers));
+  const begin = async (run: string, node: number) => {
+    const body = { correlationId: run, tenant: 't', node: 'n', plan: 'p', skills: [] };
+    await journals[node % 2]?.append(`run/${run}`, [{ type: 'run.started', body }]);
+  };
+  for (const [at, run] of [...'xz'].entries()) await begin(run, at);
+  await time.advance(1);
+  for (const [at, run] of [...'dagcebf'].entries()) await begin(run, at);
+  const seen: RunSummary[] = [];
+  for (let page = 0; page < 6; page++) {
+    const after = seen.at(-1);
+    const filter = { limit: 2, ...(after ? { after } : {}), ...(page % 2 ? { tenant: 't' } : {}) };
+    const lists = await Promise.all(
+      indexes.map(async (each) => valueIn(await each.search(filter))),
+    );
+    seen.push(...newestRuns(lists, 2));
+    await time.advance(1);
+    await begin(`new-${page}`, page);
+  }
+  expect(seen.map(({ runId }) => runId).join('')).toBe('gfedcbazx');
+});
+
+it('reads a page as a range of an index, without sorting', async () => {
+  const time = simulatedTime();
+  const prepare = vi.spyOn(DatabaseSync.prototype, 'prepare');
+  const index = new RunIndex(memoryJournal(time), time.timers);
+  const after = { startedAtMs: 5, runId: 'run-a' };
+  for (const filter of [{ after }, { after, tenant: 't', state: 'failed' } as const]) {
+    valueIn(await index.search({ ...filter, limit: 20 }));
+    const database = prepare.mock.contexts.at(-1) as DatabaseSync;
+    const steps = database.prepare(`EXPLAIN QUERY PLAN ${prepare.mock.lastCall?.[0]}`).all();
+    const plan = steps.map(({ detail }) => detail).join('\n');
+    expect(plan).toMatch(/SEARCH runs USING INDEX newest.*\(started,run\)<\(\?,\?\)/);
+    expect(plan).not.toContain('TEMP B-TREE');
+  }
+  prepare.mockRestore();
 });

@@ -1,0 +1,23 @@
+/** The rules for idempotency keys, which runs, signals and actor messages share. */
+
+import { failure } from './errors.ts';
+import type { Failure } from './outcome.ts';
+
+const IDEMPOTENCY_KEY = /^[\x21-\x7e]{1,255}$/;
+
+/** Fails with ARGUMENT_INVALID unless `key` is undefined or a valid idempotency key. */
+export function checkIdempotencyKey(
+  key: unknown,
+  argument = 'idempotencyKey',
+): Failure | undefined {
+  if (key === undefined || (typeof key === 'string' && IDEMPOTENCY_KEY.test(key))) return undefined;
+  return failure('ARGUMENT_INVALID', {
+    argument,
+    found: typeof key === 'string' ? `${key.length} characters` : 'a value that is not a string',
+    expected: '1 to 255 printable ASCII characters without spaces',
+  });
+}
+
+/** The failure for a key that an earlier, different request has used. */
+export const keyReused = (key: string): Failure =>
+  failure('IDEMPOTENCY_KEY_REUSED', { key: key.slice(0, 100) });

@@ -1,0 +1,45 @@
+/** Validates a signal, and recognises one that a run has already received. */
+
+import { hashOf } from '../../actors/index.ts';
+import {
+  checkedCanonicalJson,
+  checkIdempotencyKey,
+  type Json,
+  keyReused,
+  type Result,
+  success,
+} from '../../contracts/index.ts';
+import type { RunEvent } from '../history/events.ts';
+import type { RunRecord } from '../history/run-record.ts';
+import type { RunControl } from './run-control.ts';
+
+/** A signal whose value has not been stored yet. */
+export interface Signal
+  extends Omit<Extract<RunEvent, { type: 'run.signalled' }>, 'type' | 'value'> {
+  readonly value: Json;
+}
+
+/** Builds a signal from a caller's arguments. Fails with ARGUMENT_INVALID. */
+export function signalOf(
+  name: string,
+  { by, value = null, idempotencyKey: key }: Parameters<RunControl['signal']>[2],
+): Result<Signal> {
+  if (key === undefined) return success({ name, by, value });
+  const text = checkIdempotencyKey(key) ?? checkedCanonicalJson([name, value], 'value');
+  return text.ok
+    ? success({ name, by, value, idempotency: { key, hash: hashOf(text.value) } })
+    : text;
+}
+
+/**
+ * Returns the answer to a signal whose key the run already has: success for a repeat, and otherwise
+ * IDEMPOTENCY_KEY_REUSED. Returns undefined for a new signal.
+ */
+export function answerToRepeat(
+  record: RunRecord | undefined,
+  { idempotency }: Signal,
+): Result<void> | undefined {
+  const first = idempotency && record?.signalKeys.get(idempotency.key);
+  if (!idempotency || first === undefined) return undefined;
+  return first === idempotency.hash ? success(undefined) : keyReused(idempotency.key);
+}
