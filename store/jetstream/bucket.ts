@@ -5,7 +5,6 @@
  */
 import {
   DiscardPolicy,
-  JetStreamApiError,
   type JetStreamManager,
   RetentionPolicy,
   StorageType,
@@ -21,6 +20,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { changesSubject } from '../../transport/index.ts';
+import { ensureStream, isApiError, STORAGE_EXCEEDED } from './streams.ts';
 
 export interface BucketOptions {
   readonly cluster: string;
@@ -29,7 +29,10 @@ export interface BucketOptions {
    * distinct bucket.
    */
   readonly name: string;
-  /** The number of replicas, from 1 to 5. A minority of them may fail. Default: 1. */
+  /**
+   * The number of replicas, from 1 to 5. A minority of them may fail. Default: 3 if NATS can hold
+   * them, otherwise 1.
+   */
   readonly replicas?: number;
 }
 
@@ -52,10 +55,6 @@ export interface BucketSize {
 
 const LARGE: ReadonlySet<string> = new Set([BUCKETS.memories, BUCKETS.runs, BUCKETS.values]);
 const HEAD_BYTES = 1_024;
-const NAME_TAKEN = 10_058;
-const NOT_FOUND = 10_059;
-/** https://github.com/nats-io/nats-server/blob/main/server/errors.json: JSStorageResourcesExceededErr */
-const STORAGE_EXCEEDED = 10_047;
 
 /** Opens the bucket, creating it if necessary. Fails with ARGUMENT_INVALID or NATS_FAILED. */
 export async function openBucket(
@@ -66,12 +65,12 @@ export async function openBucket(
     bytes: LARGE.has(options.name) ? LIMITS.largeStateBytes : LIMITS.stateBytes,
   },
 ): Promise<Result<Bucket>> {
-  const { cluster, name, replicas = 1 } = options;
+  const { cluster, name, replicas } = options;
   if (!isSafeName(cluster) || cluster.includes('.'))
     return refuse('cluster', cluster, 'a name of letters, digits, "-" and "_"');
   if (!/^[A-Za-z0-9-]{1,64}$/.test(name))
     return refuse('name', name, 'up to 64 letters, digits and "-"');
-  if (!Number.isInteger(replicas) || replicas < 1 || replicas > 5)
+  if (replicas !== undefined && (!Number.isInteger(replicas) || replicas < 1 || replicas > 5))
     return refuse('replicas', String(replicas), '1 to 5');
   const bucket = `SKEIN_${cluster}_${name}`;
   const stream = `KV_${bucket}`;
@@ -79,10 +78,7 @@ export async function openBucket(
   const changesPrefix = `${changesSubject(cluster)}.${name}.`;
   const republish = { src: `${subjectPrefix}>`, dest: `${changesPrefix}>` };
   try {
-    const { config } = await getOrCreateStream(jsm, {
-      ...configOf(bucket, replicas, size),
-      republish,
-    });
+    const { config } = await ensureStream(jsm, { ...configOf(bucket, size), republish }, replicas);
     const { mirror, sources, max_msgs_per_subject: history, storage } = config;
     // A stream created by someone else could forward writes to a subject of their choice.
     const isPlain = config.republish?.dest === republish.dest && !mirror && !sources?.length;
@@ -104,14 +100,12 @@ export async function openBucket(
 /** Direct reads are disabled because a follower replica may answer them with stale values. */
 const configOf = (
   bucket: string,
-  replicas: number,
   { valueBytes, bytes }: BucketSize,
 ): Partial<StreamConfig> & { name: string } => ({
   name: `KV_${bucket}`,
   subjects: [`$KV.${bucket}.>`],
   retention: RetentionPolicy.Limits,
   storage: StorageType.File,
-  num_replicas: replicas,
   max_msgs_per_subject: 1,
   max_msg_size: valueBytes + HEAD_BYTES,
   max_bytes: bytes,
@@ -122,33 +116,6 @@ const configOf = (
   deny_delete: !bucket.endsWith(`_${BUCKETS.values}`),
   deny_purge: true,
 });
-
-async function getOrCreateStream(
-  jsm: JetStreamManager,
-  config: Partial<StreamConfig> & { name: string },
-) {
-  try {
-    const found = await jsm.streams.info(config.name);
-    const { max_bytes: bytes, max_msg_size: valueBytes } = found.config;
-    const max_bytes = Math.max(bytes, Number(config.max_bytes));
-    const max_msg_size = Math.max(valueBytes, Number(config.max_msg_size));
-    if (max_bytes === bytes && max_msg_size === valueBytes) return found;
-    // Raise the limits of a bucket that an earlier version created, if this client is permitted to.
-    const larger = { ...found.config, max_bytes, max_msg_size };
-    return await jsm.streams.update(config.name, larger).catch(() => found);
-  } catch (thrown) {
-    if (!isApiError(thrown, NOT_FOUND)) throw thrown;
-  }
-  try {
-    return await jsm.streams.add(config);
-  } catch (thrown) {
-    if (!isApiError(thrown, NAME_TAKEN)) throw thrown;
-    return jsm.streams.info(config.name);
-  }
-}
-
-const isApiError = (thrown: unknown, code: number): boolean =>
-  thrown instanceof JetStreamApiError && thrown.code === code;
 
 const refuse = (argument: string, found: string, expected: string): Result<never> =>
   failure('ARGUMENT_INVALID', { argument, found: found.slice(0, 100), expected });

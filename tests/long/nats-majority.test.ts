@@ -69,7 +69,7 @@ withNats.it(
       error: { code: 'STATE_UNAVAILABLE' },
     });
 
-    await servers.start(1);
+    await servers.restart(1);
     const found = await until('the shared state is available again', async () => {
       const entry = await two.get('lease');
       return entry.ok && entry;

@@ -6,14 +6,20 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { jetstreamManager } from '@nats-io/jetstream';
+import { connect } from '@nats-io/transport-node';
 import type { ProcessHandle } from '../../contracts/index.ts';
 import { findProgram, realProcesses } from '../../host/index.ts';
 import { until } from './until.ts';
 
 export interface NatsCluster {
   readonly urls: readonly string[];
+  /** Kills a server with SIGKILL. Its data stays. */
   readonly kill: (at: number) => Promise<void>;
-  readonly start: (at: number) => Promise<void>;
+  /** Starts a server again on its ports and data, killing it first if it is running. */
+  readonly restart: (at: number) => Promise<void>;
+  /** Waits until JetStream can place a stream on every running server. */
+  readonly ready: () => Promise<void>;
   readonly close: () => Promise<void>;
 }
 
@@ -27,7 +33,11 @@ export async function freePort(): Promise<number> {
   return port;
 }
 
-export async function startNatsCluster(servers = SERVERS): Promise<NatsCluster> {
+/**
+ * Resolves when the servers listen, which is before they have elected a leader. `jetstream` is
+ * added to each server's `jetstream` block.
+ */
+export async function startNatsCluster(servers = SERVERS, jetstream = ''): Promise<NatsCluster> {
   const found = await findProgram({ program: 'nats-server', debianPackage: 'nats-server' });
   if (!found.ok) throw new Error(found.error.message);
   const program = found.value;
@@ -44,7 +54,7 @@ export async function startNatsCluster(servers = SERVERS): Promise<NatsCluster> 
       `server_name: s${at}`,
       `host: "127.0.0.1"`,
       `port: ${ports[at]}`,
-      `jetstream { store_dir: ${JSON.stringify(join(folder, `s${at}`))} }`,
+      `jetstream { store_dir: ${JSON.stringify(join(folder, `s${at}`))}\n${jetstream} }`,
       ...(servers > 1
         ? [`cluster { name: test, listen: "127.0.0.1:${routePorts[at]}", routes: [${routes}] }`]
         : []),
@@ -65,13 +75,34 @@ export async function startNatsCluster(servers = SERVERS): Promise<NatsCluster> 
     await exits[at];
   };
   for (let at = 0; at < servers; at++) await start(at);
+  const urls = ports.map((port) => `nats://127.0.0.1:${port}`);
   return {
-    urls: ports.map((port) => `nats://127.0.0.1:${port}`),
+    urls,
     kill,
-    start,
+    restart: async (at) => {
+      await kill(at);
+      await start(at);
+    },
+    ready: () => untilPlaceable(urls.filter((_, at) => running[at])),
     close: async () => {
       for (let at = 0; at < servers; at++) await kill(at);
       await rm(folder, { recursive: true, force: true });
     },
   };
+}
+
+async function untilPlaceable(urls: string[]): Promise<void> {
+  const connection = await connect({ servers: urls });
+  try {
+    const { streams } = await jetstreamManager(connection, { timeout: 1_000, checkAPI: false });
+    let attempt = 0;
+    const isPlaceable = async (): Promise<boolean> => {
+      const name = `READY_${process.pid}_${attempt++}`;
+      await streams.add({ name, num_replicas: urls.length });
+      return streams.delete(name);
+    };
+    await until('JetStream is ready', () => isPlaceable().catch(() => false), 60_000);
+  } finally {
+    await connection.close();
+  }
 }

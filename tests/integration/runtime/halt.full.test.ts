@@ -147,7 +147,7 @@ withNats.it(
       ),
     );
 
-    await nats.start(0);
+    await nats.restart(0);
     const ids = (node: SkeinNode) => node.halts.status().standing.map(({ id }) => id);
     await until('both nodes have the cluster-wide orders', () => {
       const shared = [all.record.id, duringOutage.record.id];
@@ -174,7 +174,7 @@ withNats.it(
     await nats.kill(0);
     await until('the call is aborted', () => arrivals.hanging() === 0);
     expect(beta.halts.status()).toMatchObject({ haltedBy: 'lease' });
-    await nats.start(0);
+    await nats.restart(0);
     await until(
       'the call is retried once the control channel is back',
       () => arrivals.hanging() === 1,
