@@ -5,15 +5,15 @@
  * the name or by fault profile. Exits with 1 if a bug is not found.
  */
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { describeEvent, type Shrunk, type SweepReport } from '../../chaos/index.ts';
 import { root } from '../../scripts/run.ts';
-import { ENTRY_POINTS, LAYERS } from '../support/sources.ts';
 import { MUTANTS } from './mutants/list.ts';
 import type { Mutant } from './mutants/mutant.ts';
+import { plant } from './mutants/plant.ts';
 
 const { values } = parseArgs({
   options: {
@@ -61,22 +61,11 @@ function failsUnplanted(seed: number, how: readonly string[]): boolean {
   return spawnSync(process.execPath, args, { timeout: LIMIT_MS }).status !== 0;
 }
 
-function hunt({ name, file, from, to, early, profile }: Mutant): Found {
+function hunt(mutant: Mutant): Found {
+  const { name, profile } = mutant;
   const scratch = mkdtempSync(join(tmpdir(), 'skein-mutant-'));
   try {
-    for (const part of [...LAYERS, ...ENTRY_POINTS, 'bin', 'profiles', 'package.json']) {
-      cpSync(join(root, part), join(scratch, part), { recursive: true });
-    }
-    symlinkSync(join(root, 'node_modules'), join(scratch, 'node_modules'));
-    const path = join(scratch, file);
-    const text = readFileSync(path, 'utf8');
-    const places = text.split(from).length - 1;
-    if (places !== 1)
-      throw new Error(
-        `${name}: the text to replace occurs ${places} times in ${file}, expected once`,
-      );
-    const { step = '', before = '' } = early ?? {};
-    writeFileSync(path, text.replace(from, to).replace(before, `${step}${before}`));
+    plant(mutant, scratch);
     /** Returns the command's output, or undefined if it timed out. */
     const skein = (...args: readonly string[]): string | undefined => {
       const ran = spawnSync(process.execPath, [join(scratch, 'bin/skein.js'), ...args, '--json'], {

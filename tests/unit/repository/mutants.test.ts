@@ -1,11 +1,16 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
+import { DURABILITY_BUGS } from '../../drills/durability/bugs.ts';
 import { HOLES } from '../../drills/holes/list.ts';
 import { MUTANTS } from '../../drills/mutants/list.ts';
 import type { Mutant } from '../../drills/mutants/mutant.ts';
 import { ROOT } from '../../support/sources.ts';
 
-const ALL: readonly (Mutant | (typeof HOLES)[number])[] = [...MUTANTS, ...HOLES];
+const ALL: readonly (Mutant | (typeof HOLES)[number])[] = [
+  ...MUTANTS,
+  ...HOLES,
+  ...DURABILITY_BUGS,
+];
 it.each(ALL)('finds the one line of the mutant "$name"', ({ file, from, to, ...more }) => {
   const text = readFileSync(`${ROOT}${file}`, 'utf8');
   expect(text.split(from).length - 1).toBe(1);
