@@ -140,6 +140,9 @@ export interface Verdict {
   readonly key: string;
 }
 
+const keyHeader = (key: string | undefined): Record<string, string> =>
+  key === undefined ? {} : { 'idempotency-key': key };
+
 const RECONNECT_MS = 1_000;
 const FINISHED: ReadonlySet<string> = new Set(['succeeded', 'failed']);
 
@@ -197,9 +200,7 @@ export class SkeinClient {
   ): Promise<RunView> {
     refuseUnknown('run', options, ['waitMs', 'idempotencyKey']);
     const { waitMs = 0, idempotencyKey } = options;
-    const headers: Record<string, string> =
-      idempotencyKey === undefined ? {} : { 'idempotency-key': idempotencyKey };
-    return this.#request(`/v1/runs?waitMs=${waitMs}`, request, headers);
+    return this.#request(`/v1/runs?waitMs=${waitMs}`, request, keyHeader(idempotencyKey));
   }
 
   /**
@@ -220,7 +221,7 @@ export class SkeinClient {
 
   /**
    * Lists runs, newest first. Pass `next` as `cursor` to get the next page; it is null on the last
-   * page.
+   * page. Pages neither skip nor repeat runs while new ones start.
    *
    * @example
    * const { runs, next } = await skein.list({ state: 'failed', limit: 50 });
@@ -279,11 +280,21 @@ export class SkeinClient {
   /**
    * Sends a signal to a run. The step that waits for `name` receives `value`.
    *
+   * With an `idempotencyKey` the call is safe to retry: the run receives the signal once. Reusing a
+   * key for a different signal to the same run rejects with IDEMPOTENCY_KEY_REUSED.
+   *
    * @example
-   * await skein.signal(run.id, 'payment', { amount: 20 });
+   * await skein.signal(run.id, 'payment', { amount: 20 }, { idempotencyKey: 'payment-17' });
    */
-  signal(id: string, name: string, value: unknown = null): Promise<RunView> {
-    return this.#runAction(id, 'signal', { name, value });
+  async signal(
+    id: string,
+    name: string,
+    value: unknown = null,
+    options: { readonly idempotencyKey?: string } = {},
+  ): Promise<RunView> {
+    refuseUnknown('signal', options, ['idempotencyKey']);
+    const path = `/v1/runs/${encodeURIComponent(id)}/signal`;
+    return this.#request(path, { name, value }, keyHeader(options.idempotencyKey));
   }
 
   /**
@@ -515,12 +526,23 @@ export class SkeinClient {
    * Sends a message to the skill's actor with this `key`, on whichever node it runs, and returns
    * its reply.
    *
+   * With an `idempotencyKey` the call is safe to retry: the actor processes the message once, and a
+   * repeat gets the first reply. An actor remembers its last 256 keys.
+   *
    * @example
    * const reply = await skein.ask('cart', 'ada', 'add', { item: 'tea' });
    */
-  async ask(skill: string, key: string, type: string, payload: unknown = null): Promise<unknown> {
+  async ask(
+    skill: string,
+    key: string,
+    type: string,
+    payload: unknown = null,
+    options: { readonly idempotencyKey?: string } = {},
+  ): Promise<unknown> {
+    refuseUnknown('ask', options, ['idempotencyKey']);
+    const headers = keyHeader(options.idempotencyKey);
     const path = `/v1/actors/${encodeURIComponent(skill)}`;
-    return (await this.#request<{ reply: unknown }>(path, { key, type, payload })).reply;
+    return (await this.#request<{ reply: unknown }>(path, { key, type, payload }, headers)).reply;
   }
 
   #runAction(id: string, request: string, body: object = {}): Promise<RunView> {

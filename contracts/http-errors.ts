@@ -46,4 +46,14 @@ export const HTTP_ERRORS = {
     (d) => `Idempotency-Key ${d.key} was already used for a different request`,
     'Use a new key for each distinct request. Reuse a key only to retry the same request.',
   ),
+  REPLY_NOT_STORED: row(
+    'input',
+    409,
+    2,
+    'final',
+  )<{ key: string }>(
+    (d) =>
+      `the message with Idempotency-Key ${d.key} was already processed, and its reply is not stored`,
+    'Do not send the message again. Ask the actor for its current state instead.',
+  ),
 };

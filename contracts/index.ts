@@ -111,6 +111,7 @@ export type {
   WhileAway,
 } from './ports.ts';
 export { escapeLoneSurrogates, printable } from './printable.ts';
+export { cursorAfter, parseCursor, type RunPosition } from './run-cursor.ts';
 export { isSameResult } from './same-result.ts';
 export {
   commandLineOf,

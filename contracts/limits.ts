@@ -207,6 +207,12 @@ export const LIMITS = {
   virtualWaiting: 10_000,
   /** Reminders per virtual actor. They are stored in its record. */
   virtualReminders: 64,
+  /** The idempotency keys that a package's actor remembers. Each takes 40 bytes of its record. */
+  actorReceipts: 256,
+  /** The total size of the replies that are stored with those keys. */
+  actorReplyBytes: 32 * KIB,
+  /** How long those keys outlive an erased actor. */
+  erasedReceiptsMs: 86_400_000,
   /** A longer turn ends the virtual actor's activation, because it blocks every other message. */
   virtualTurnMs: 30_000,
   /** How long a virtual actor may drain its mailbox before it is handed over to another node. */

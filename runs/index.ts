@@ -11,6 +11,7 @@ export {
   readFailureRules,
   rulesInForce,
 } from './engine/failure-rules-file.ts';
+export { IdempotentStarts, runIdForKey, withIdempotencyKeys } from './engine/idempotent-start.ts';
 export type { RunCounter } from './engine/node-runs.ts';
 export { NodeRuns } from './engine/node-runs.ts';
 export type { ExecuteRequest, PrepareParts } from './engine/prepare-run.ts';
@@ -51,12 +52,11 @@ export {
 export type { KeepSettings } from './history/retention.ts';
 export { Retention } from './history/retention.ts';
 export { RunIndex } from './history/run-index.ts';
-export { cursorAfter, parseCursor } from './history/run-order.ts';
 export type { CallRecord } from './history/run-record.ts';
 export { recordOf } from './history/run-record.ts';
 export type { BudgetReport, ReportOptions, RunReport } from './history/run-report.ts';
 export { reportRun } from './history/run-report.ts';
-export type { RunFilter, RunPosition, RunState, RunSummary } from './history/run-summary.ts';
+export type { RunFilter, RunState, RunSummary } from './history/run-summary.ts';
 export { StoredTraces, TRACE_ENDED, traceIn } from './history/stored-traces.ts';
 export { ValueMover } from './history/value-mover.ts';
 export { referencesOf } from './plan/conditions.ts';

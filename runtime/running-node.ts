@@ -12,7 +12,7 @@ import {
   unknownOption,
 } from '../contracts/index.ts';
 import type { ActorSystem, SystemEnd } from '../kernel/index.ts';
-import type { ScheduledRuns } from '../runs/index.ts';
+import { type ScheduledRuns, withIdempotencyKeys } from '../runs/index.ts';
 import { loadSkillPackage } from '../skills/index.ts';
 import type { ThreadGroup } from '../supervisor/index.ts';
 import { cannotInvite } from './cluster/open-cluster.ts';
@@ -44,6 +44,7 @@ export class RunningNode implements SkeinNode {
   readonly metricsUrl: string | undefined;
   readonly ended: Promise<SystemEnd>;
   readonly approvals: SkeinNode['approvals'];
+  readonly #execute: ReturnType<typeof withIdempotencyKeys>;
   readonly halts: SkeinNode['halts'];
   readonly trace: SkeinNode['trace'];
   readonly runs: SkeinNode['runs'];
@@ -59,6 +60,12 @@ export class RunningNode implements SkeinNode {
     const main = startMainThread(options, ports, opened);
     this.id = main.system.node;
     this.system = main.system;
+    this.#execute = withIdempotencyKeys({
+      execute: (request, onEvent, detach) => this.#parts.runs.execute(request, onEvent, detach),
+      find: (run) => this.query({ kind: 'run', run }),
+      follow: (run, onEvent, detach) => this.runs.follow(run, onEvent, detach),
+      ports: this.system,
+    });
     this.threads = main.group;
     this.recovered = opened.stores.recovered;
     this.metricsUrl = opened.metrics?.url;
@@ -115,7 +122,7 @@ export class RunningNode implements SkeinNode {
     request,
     onEvent = () => undefined,
     detach = undefined,
-  ) => this.#parts.runs.execute(request, onEvent, detach);
+  ) => this.#execute(request, onEvent, detach);
 
   readonly describe: SkeinNode['describe'] = async (skill) =>
     skill.includes('/') ? loadSkillPackage(skill) : this.#opened.skills.registry.find(skill);

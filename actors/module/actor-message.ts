@@ -3,6 +3,7 @@ import Type from 'typebox';
 import {
   checkedCanonicalJson,
   checker,
+  checkIdempotencyKey,
   DEFAULT_TENANT,
   failure,
   type Json,
@@ -28,6 +29,12 @@ export interface ActorMessage {
    * waits about 5 s for its lease to expire.
    */
   readonly timeoutMs?: number;
+  /**
+   * Makes the message safe to retry: the actor processes it once, and a repeat gets the first
+   * reply. A different message with the same key fails with IDEMPOTENCY_KEY_REUSED. An actor
+   * remembers its last 256 keys.
+   */
+  readonly idempotencyKey?: string;
 }
 
 const check = checker(
@@ -38,6 +45,7 @@ const check = checker(
       type: Type.String({ minLength: 1, maxLength: 64 }),
       payload: Type.Optional(Type.Unknown()),
       tenant: Type.Optional(Type.String({ pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$' })),
+      idempotencyKey: Type.Optional(Type.String()),
       timeoutMs: Type.Optional(Type.Integer({ minimum: 1, maximum: 600_000 })),
     },
     { additionalProperties: false },
@@ -46,7 +54,10 @@ const check = checker(
 
 const ASK_MS = 10_000;
 
-export type ReadActorMessage = Required<ActorMessage> & { readonly tenant: TenantId };
+export type ReadActorMessage = Required<Omit<ActorMessage, 'idempotencyKey'>> & {
+  readonly tenant: TenantId;
+  readonly idempotencyKey: string | undefined;
+};
 
 /**
  * Validates a message and fills in its defaults. Fails with ARGUMENT_INVALID and the location of
@@ -60,9 +71,20 @@ export function readActorMessage(given: unknown): Result<ReadActorMessage> {
     return failure('ARGUMENT_INVALID', { argument: argument || 'message', ...checked.mismatch });
   }
   const { skill, key, type, payload = null, tenant, timeoutMs = ASK_MS } = checked.value;
+  const { idempotencyKey } = checked.value;
+  const invalidKey = checkIdempotencyKey(idempotencyKey);
+  if (invalidKey) return invalidKey;
   // A lone surrogate would be replaced silently on its way to the sandbox.
   const encodable = checkedCanonicalJson(payload, 'payload');
   if (!encodable.ok) return encodable;
   const tenantId = (tenant ?? DEFAULT_TENANT) as TenantId;
-  return success({ skill, key, type, payload: payload as Json, tenant: tenantId, timeoutMs });
+  return success({
+    skill,
+    key,
+    type,
+    payload: payload as Json,
+    tenant: tenantId,
+    timeoutMs,
+    idempotencyKey,
+  });
 }

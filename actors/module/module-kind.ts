@@ -8,11 +8,13 @@
 import {
   defineVirtualActor,
   type FiredReminder,
+  STATE_BYTES_MAX,
   type VirtualActorDefinition,
   type VirtualContext,
 } from '../../cluster/index.ts';
 import {
   type Json,
+  LIMITS,
   type Result,
   SkeinException,
   success,
@@ -20,12 +22,14 @@ import {
   type TurnCause,
   type TurnOutput,
 } from '../../contracts/index.ts';
+import { bounded, bytesOf, type Receipt, receiptFor, replyToRepeat } from './message-receipts.ts';
 import { type ModuleState, runTurn, type TurnDependencies } from './module-turn.ts';
 
 /** The envelope of every message to such an actor. The skill's own message type is inside. */
 export interface ModuleMessage {
   readonly type: string;
   readonly payload: Json;
+  readonly idempotencyKey?: string;
 }
 
 type ModuleHandlers = {
@@ -50,6 +54,8 @@ const partsOf = (moduleKey: string): { readonly tenant: TenantId; readonly key: 
 };
 
 const RANDOM_BYTES = 16;
+/** The only reminder of an erased actor, so the name cannot collide with one of the skill's. */
+const EXPIRY = 'receipts-expire';
 
 /** Defines the virtual actor type for a package that exports an actor. */
 export function moduleKind(
@@ -62,6 +68,7 @@ export function moduleKind(
     cause: TurnCause,
     task: string,
     ctx: VirtualContext,
+    receipt?: readonly [string, string],
   ): Promise<Result<Json>> => {
     const { address, trace } = ctx;
     const ended = await runTurn(
@@ -70,21 +77,42 @@ export function moduleKind(
       deps,
     );
     if (!ended.ok) return ended;
+    const { reply, version } = ended.value;
+    const receipts: readonly Receipt[] = [
+      ...(receipt ? [[...receipt, reply ?? null] as Receipt] : []),
+      ...(state.receipts ?? []),
+    ];
+    if (state.isErased) ctx.cancelReminder(EXPIRY);
+    delete state.isErased;
     apply(ended.value, ctx);
     state.data = ended.value.state as Json;
-    state.version = ended.value.version;
-    return success(ended.value.reply);
+    state.version = version;
+    if (ended.value.erase && receipts.length === 0) ctx.erase();
+    else if (ended.value.erase) eraseAllButReceipts(state, ctx);
+    if (receipts.length > 0) {
+      const usedBytes = bytesOf([{ ...state, receipts: [] }, ctx.listReminders()]);
+      state.receipts = bounded(receipts, STATE_BYTES_MAX - usedBytes);
+    }
+    return success(reply);
   };
   return defineVirtualActor<ModuleState, ModuleHandlers>({
     kind: skill,
     initial: () => ({ data: null, version: null }),
     receive: {
-      message: (state, { type, payload }, ctx) => {
-        const cause = { kind: 'message', type, payload: payload ?? null } as const;
-        return turn(state, cause, `${ctx.address}#${randomName(ctx)}`, ctx);
+      message: async (state, { type, payload = null, idempotencyKey: key }, ctx) => {
+        const cause = { kind: 'message', type, payload } as const;
+        if (key === undefined) return turn(state, cause, `${ctx.address}#${randomName(ctx)}`, ctx);
+        const receipt = receiptFor(key, type, payload);
+        // A turn that failed has no receipt and runs again, so its side effects keep their keys.
+        const task = `${ctx.address}#${receipt.join('')}`;
+        return (
+          replyToRepeat(state.receipts ?? [], receipt, key) ??
+          turn(state, cause, task, ctx, receipt)
+        );
       },
     },
     otherReminder: async (state: ModuleState, fired: FiredReminder, ctx: VirtualContext) => {
+      if (state.isErased) return ctx.erase();
       const { name, sequence, dueAtMs } = fired;
       const payload = (fired.payload ?? null) as Json;
       const cause = { kind: 'reminder', name, sequence, dueAtMs, payload } as const;
@@ -97,10 +125,10 @@ export function moduleKind(
 }
 
 /**
- * Applies a turn's reminders and lifecycle requests.
+ * Applies a turn's reminders and its request to passivate.
  * @throws A `SkeinException` with ARGUMENT_INVALID or OVERLOADED, which rolls back the turn.
  */
-function apply({ reminders, passivate, erase }: TurnOutput, ctx: VirtualContext): void {
+function apply({ reminders, passivate }: TurnOutput, ctx: VirtualContext): void {
   for (const wanted of reminders) {
     if ('cancel' in wanted) ctx.cancelReminder(wanted.name);
     else if ('afterMs' in wanted) {
@@ -108,7 +136,16 @@ function apply({ reminders, passivate, erase }: TurnOutput, ctx: VirtualContext)
     } else ctx.remind(wanted.name, { everyMs: wanted.everyMs }, wanted.payload);
   }
   if (passivate) ctx.passivate();
-  if (erase) ctx.erase();
+}
+
+/** Deleting the record would let a retry of an earlier message be processed a second time. */
+function eraseAllButReceipts(state: ModuleState, ctx: VirtualContext): void {
+  state.data = null;
+  state.version = null;
+  state.isErased = true;
+  for (const { name } of ctx.listReminders()) ctx.cancelReminder(name);
+  ctx.remind(EXPIRY, { afterMs: LIMITS.erasedReceiptsMs });
+  ctx.passivate();
 }
 
 const randomName = ({ random }: VirtualContext): string =>

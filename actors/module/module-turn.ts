@@ -18,12 +18,17 @@ import { TurnOutputSchema } from '../../contracts/schemas.ts';
 import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
 import { type ContractTerms, contractOf } from '../resources.ts';
 import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
+import type { Receipt } from './message-receipts.ts';
 
 /** The stored state of an actor: the skill's data, and the version of the skill that wrote it. */
 export interface ModuleState {
   /** Null until the actor has stored something. */
   data: Json;
   version: string | null;
+  /** The latest messages that had an idempotency key, newest first. The skill never sees them. */
+  receipts?: readonly Receipt[];
+  /** The actor has been erased, and its record remains only until its receipts expire. */
+  isErased?: true;
 }
 
 /** The node services that a turn depends on. */

@@ -99,7 +99,11 @@ export class GroupRuns {
     onEvent: (event: RunEvent) => void,
     signal?: AbortSignal,
   ): Promise<Result<RunAnswer>> {
-    const request = { runId: newRunId(this.#ports.random), ...given };
+    // An idempotency key determines the run ID, and makes it safe to ask another node.
+    const request =
+      given.idempotencyKey === undefined
+        ? { runId: newRunId(this.#ports.random), ...given }
+        : given;
     const untilMs = this.#ports.clock.monotonicMs() + ASSIGN_TIMEOUT_MS;
     let why: SkeinError | undefined;
     for (;;) {

@@ -105,6 +105,7 @@ const Target = Type.Union([
 ]);
 const Run = closed({
   runId: Type.Optional(Type.String({ pattern: '^run-[0-9a-f]{16}$' })),
+  idempotencyKey: Type.Optional(Type.String()),
   target: Target,
   input: Type.Optional(Type.Unknown()),
   labels: Type.Optional(PlanSchema.properties.labels),

@@ -315,14 +315,23 @@ export const GOVERNANCE_OPERATIONS: readonly Operation[] = [
     role: 'runner',
     status: 200,
     body: Message,
+    takesIdempotencyKey: true,
     summary: 'Sends a message to a skill actor on any node and returns its reply.',
     answer: Type.Object({ reply: Type.Unknown() }, closed),
-    handle: async ({ node, caller: { tenant }, quotas, name: skill, body, permit }) => {
+    handle: async ({
+      node,
+      caller: { tenant },
+      quotas,
+      name: skill,
+      body,
+      idempotencyKey,
+      permit,
+    }) => {
       const limited = quotas.checkRate(tenant);
       if (limited) return limited;
       const permitted = await permit(`${skill}/${body.key}`.slice(0, 600));
       if (!permitted.ok) return permitted;
-      const reply = await node.post('/v1/actors', { skill, tenant, ...body });
+      const reply = await node.post('/v1/actors', { skill, tenant, ...body, idempotencyKey });
       return reply.ok ? success({ reply: reply.value ?? null }) : reply;
     },
   }),

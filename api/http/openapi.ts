@@ -59,6 +59,7 @@ function describe({
   status,
   answer,
   mayStream,
+  takesIdempotencyKey,
 }: Operation): object {
   const { properties = {}, required = [] } = (query ?? {}) as {
     readonly properties?: object;
@@ -74,7 +75,7 @@ function describe({
       required: required.includes(name),
       schema,
     })),
-    ...(id === 'createRun'
+    ...(takesIdempotencyKey
       ? [{ name: 'Idempotency-Key', in: 'header', schema: { type: 'string', maxLength: 255 } }]
       : []),
     ...(answer === null

@@ -53,6 +53,8 @@ export interface Operation {
   readonly mayStream?: true;
   /** The operation is expensive for the node, so each tenant runs one such operation at a time. */
   readonly isCostly?: true;
+  /** The operation is performed once for each `Idempotency-Key`. */
+  readonly takesIdempotencyKey?: true;
   /** Marks a POST that changes nothing and so needs no policy check. */
   readonly isReadOnly?: true;
   readonly handle: (request: ApiRequest<never, never>) => Promise<Result<unknown>>;

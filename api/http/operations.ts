@@ -6,6 +6,7 @@
 import Type, { type Static, type TSchema } from 'typebox';
 import {
   closed,
+  cursorAfter,
   type Failure,
   failure,
   type Plan,
@@ -24,6 +25,7 @@ import { ForecastSchema, forecastOf, PlanTextSchema } from './forecasts.ts';
 import { GOVERNANCE_OPERATIONS } from './governance.ts';
 import { NODE_OPERATIONS } from './nodes.ts';
 import { type ApiRequest, INPUT_BYTES, type Operation, operation } from './operation.ts';
+import { CURSOR_PATTERN, pageStartOf } from './run-cursors.ts';
 import { RUN_DETAIL_OPERATIONS } from './run-details.ts';
 import { RunSchema, RunSummarySchema, type RunView, summaryOf, viewOf } from './run-views.ts';
 import { nameOf, skillsOf, startRun, targetFor, tenantRun, waitForRun } from './tenant-runs.ts';
@@ -112,7 +114,7 @@ const Search = Type.Object(
     limit: Type.Optional(Type.Integer({ minimum: 1, maximum: 200, description: 'Default 20.' })),
     cursor: Type.Optional(
       Type.String({
-        pattern: '^\\d{1,16}(\\.\\d{1,9})?-\\d{1,4}$',
+        pattern: CURSOR_PATTERN,
         description: 'The `next` value of the previous page.',
       }),
     ),
@@ -194,7 +196,7 @@ const runAction = <B extends TSchema>(
   action: string,
   summary: string,
   body: B,
-  orderOf: (body: Static<B>) => object = () => ({}),
+  orderOf: (request: ApiRequest<unknown, Static<B>>) => object = () => ({}),
 ): Operation =>
   operation(`${action}Run`, {
     method: 'POST',
@@ -212,7 +214,7 @@ const runAction = <B extends TSchema>(
       const { runId } = found.value.run;
       const permitted = await request.permit(runId);
       if (!permitted.ok) return permitted;
-      const order = action === 'resume' ? {} : { by: nameOf(caller), ...orderOf(request.body) };
+      const order = action === 'resume' ? {} : { by: nameOf(caller), ...orderOf(request) };
       const post = () => node.post<unknown>(`/v1/runs/${runId}/${action}`, order);
       // A retry starts work again, so the tenant's current quotas apply.
       const done = await (action === 'retry'
@@ -236,6 +238,7 @@ const OPERATIONS: readonly Operation[] = [
     summary: 'Starts a run of a plan or a single skill.',
     query: Wait,
     body: CreateRun,
+    takesIdempotencyKey: true,
     answer: RunSchema,
     maxBodyBytes: INPUT_BYTES,
     handle: async (request) => {
@@ -292,27 +295,20 @@ const OPERATIONS: readonly Operation[] = [
       node,
       query: { cursor, limit = 20, withoutExperiments, ...filter },
     }) => {
-      // Runs with the same start time may straddle a page boundary, so the cursor also counts those
-      // already returned.
-      const [atMs = 0, sameMoment = 0] = cursor?.split('-').map(Number) ?? [];
-      const justAfterMs = atMs * (1 + Number.EPSILON);
-      const until = cursor === undefined ? {} : { untilMs: justAfterMs };
+      const { skipped, ...start } = pageStartOf(cursor);
       const query = {
         kind: 'runs',
         ...filter,
-        ...until,
+        ...start,
         tenant,
-        limit: limit + sameMoment + 1,
+        limit: skipped + limit + 1,
         ...(withoutExperiments ? { withoutExperiments: true } : {}),
       };
       const found = await node.post<readonly RunSummary[]>('/v1/queries', query);
       if (!found.ok) return found;
-      const before = found.value.slice(0, sameMoment);
-      const page = found.value.slice(sameMoment, sameMoment + limit);
-      const last = page.at(-1)?.startedAtMs ?? 0;
-      const alike = [...before, ...page].filter(({ startedAtMs }) => startedAtMs === last).length;
-      const isLast = found.value.length <= sameMoment + limit;
-      return success({ runs: page.map(summaryOf), next: isLast ? null : `${last}-${alike}` });
+      const page = found.value.slice(skipped, skipped + limit);
+      const last = found.value.length > skipped + limit ? page.at(-1) : undefined;
+      return success({ runs: page.map(summaryOf), next: last ? cursorAfter(last) : null });
     },
   }),
   operation('getRun', {
@@ -372,12 +368,15 @@ const OPERATIONS: readonly Operation[] = [
   runAction('pause', 'Pauses a run: no further steps start until it is resumed.', nothing),
   runAction('resume', 'Resumes a paused run.', nothing),
   runAction('retry', 'Retries a failed run from the point of failure.', nothing),
-  runAction(
-    'signal',
-    'Sends a signal that a step of the run waits for.',
-    Type.Object({ name: Type.String({ maxLength: 64 }), value: Type.Optional(anyJson) }, closed),
-    (signal) => signal,
-  ),
+  {
+    ...runAction(
+      'signal',
+      'Sends a signal that a step of the run waits for.',
+      Type.Object({ name: Type.String({ maxLength: 64 }), value: Type.Optional(anyJson) }, closed),
+      ({ body, idempotencyKey }) => ({ ...body, idempotencyKey }),
+    ),
+    takesIdempotencyKey: true,
+  },
   ...RUN_DETAIL_OPERATIONS,
   ...GOVERNANCE_OPERATIONS,
   ...CLUSTER_OPERATIONS,

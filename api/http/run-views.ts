@@ -161,8 +161,6 @@ export function detailOf({ code, message }: Pick<SkeinError, 'code' | 'message'>
   return isOfCaller ? message : advice;
 }
 
-/** Holds the hash of the request body, to recognise a repeated idempotent request. */
-export const REQUEST_LABEL = 'skein/request';
 /** Holds the ID of the API key that started the run. */
 export const KEY_LABEL = 'skein/key';
 

@@ -3,29 +3,25 @@
  * key starts a run only once.
  */
 
-import { hash } from 'node:crypto';
 import {
-  checkedCanonicalJson,
   type Failure,
   failure,
   type Json,
-  KeyedMutex,
   type Plan,
   RequestCoalescer,
   type Result,
   type RunId,
   type SkillManifest,
-  sleep,
   success,
   within,
 } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import type { GroupStatus } from '../../ops/index.ts';
-import type { RunEvent, RunReport } from '../../runs/index.ts';
+import { IdempotentStarts, type RunEvent, type RunReport, runIdForKey } from '../../runs/index.ts';
 import type { ControlClient, ControlRun } from '../control/client.ts';
 import type { Caller } from './api-keys.ts';
 import type { Quotas } from './quotas.ts';
-import { KEY_LABEL, REQUEST_LABEL } from './run-views.ts';
+import { KEY_LABEL } from './run-views.ts';
 
 interface TenantAccess {
   readonly caller: Caller;
@@ -73,12 +69,7 @@ interface StartRequest extends TenantAccess {
   readonly onEvent?: (event: RunEvent) => void;
 }
 
-/** Serialises requests with the same idempotency key. */
-const mutex = new KeyedMutex();
-/** Errors that mean another server started the same run first. */
-const ALREADY_STARTED: ReadonlySet<string> = new Set(['RUN_CONFLICT', 'JOURNAL_CONFLICT']);
-const POLLS_MAX = 100;
-const POLL_MS = 50;
+const starts = new IdempotentStarts(realPorts.timers);
 
 /**
  * Starts a run and returns its ID once it has finished or `waitMs` has passed. Fails only if the
@@ -107,54 +98,23 @@ export async function waitForRun(
   done.abort();
 }
 
-/**
- * The run ID derives from the tenant and the key, so it is the same on every node. Fails with
- * IDEMPOTENCY_KEY_REUSED if the body differs.
- */
-async function startOnce(
+/** Starts the run of an idempotency key unless it exists. Fails with IDEMPOTENCY_KEY_REUSED if the body differs. */
+const startOnce = (
   args: StartRequest,
   key: string,
   target: ControlRun['target'],
-): Promise<Result<RunId>> {
-  const runId = runIdFor(args.caller, key);
-  const text = checkedCanonicalJson(args.body, 'body');
-  if (!text.ok) return text;
-  const request = digest(text.value);
-  return mutex.take(runId, async (): Promise<Result<RunId>> => {
-    const found = await sameRun(args, runId, request);
-    if (found) return found;
-    const started = await start(args, { target, runId, labels: { [REQUEST_LABEL]: request } });
-    if (started.ok || !ALREADY_STARTED.has(started.error.code)) return started;
-    // Another server won the race. Its run becomes visible as soon as its first event is written.
-    for (let looks = 0; looks < POLLS_MAX && !args.signal.aborted; looks++) {
-      const other = await sameRun(args, runId, request);
-      if (other) return other;
-      await sleep(realPorts.timers, POLL_MS);
-    }
-    return started;
+): Promise<Result<RunId>> =>
+  starts.startOnce({
+    tenant: args.caller.tenant,
+    key,
+    body: args.body,
+    signal: args.signal,
+    find: (runId) => tenantRun(args, runId),
+    start: (runId, labels) => start(args, { target, runId, labels }),
   });
-}
 
-/**
- * Returns undefined if the run does not exist. Fails with IDEMPOTENCY_KEY_REUSED or a journal
- * error.
- */
-async function sameRun(
-  args: StartRequest,
-  runId: RunId,
-  request: string,
-): Promise<Result<RunId> | undefined> {
-  const found = await tenantRun(args, runId);
-  if (!found.ok) return found.error.code === 'RUN_NOT_FOUND' ? undefined : found;
-  if (found.value.labels.includes(`${REQUEST_LABEL}=${request}`)) return success(runId);
-  return failure('IDEMPOTENCY_KEY_REUSED', { key: args.idempotencyKey?.slice(0, 100) ?? '' });
-}
-
-/** Derives a run ID from the tenant and an idempotency key. */
-export const runIdFor = ({ tenant }: Caller, key: string): RunId =>
-  `run-${digest(`${tenant}\n${key}`)}` as RunId;
-
-const digest = (text: string): string => hash('sha256', text).slice(0, 16);
+/** Derives a run ID from the caller's tenant and an idempotency key. */
+export const runIdFor = ({ tenant }: Caller, key: string): RunId => runIdForKey(tenant, key);
 
 /** Resolves as soon as the run has started. The run continues without the client. */
 const start = (

@@ -36,6 +36,7 @@ function addRun(program: CliCommand): void {
     .option('--out <file>', 'write the result to a file')
     .option('--label <key=value...>', 'labels to attach to the run', labels)
     .option('--tenant <name>', 'tenant that owns the run (default: default)')
+    .option('--idempotency-key <key>', 'start one run for this key; a repeat attaches to it')
     .option('--detach', 'start the run, print its ID and exit')
     .option('--each <file>', 'start one run per line of JSON, print the IDs and exit')
     .option('--profile <file>', "YAML file that limits the run's skills, resources and grants")
@@ -81,6 +82,7 @@ function addRuns(program: CliCommand): void {
     .option('--until <time>', 'started before: a duration ago (5m) or a timestamp', timeSince)
     .option('--min-duration <time>', 'only runs that have taken longer than this', timeSpan)
     .formerly('--longer')
+    .option('--cursor <cursor>', 'list the next page, with the cursor that the last one printed')
     .handle(async (options: RunsOptions, ids: readonly string[]) => {
       const { runsCommand, showRuns } = await commands();
       const subcommands = runs.commands.map((command) => command.name());
@@ -117,6 +119,7 @@ function addRuns(program: CliCommand): void {
     .example(`skein runs signal RUN_ID paid '{"amount":42}'`)
     .argument('<name>', 'signal name')
     .argument('[value]', 'payload as JSON, @file, or - for standard input')
+    .option('--idempotency-key <key>', 'send the signal once, however often this key is repeated')
     .handle(async (options, id: string, name: string, value?: string) =>
       (await commands()).signalCommand(id, name, value, options),
     );

@@ -54,6 +54,7 @@ export interface RunOptions extends GlobalOptions, Settings {
   /** Starts the run without waiting for it. */
   readonly detach?: boolean;
   readonly tenant?: string;
+  readonly idempotencyKey?: string;
   /** A file with one input per line, each of which starts a run. */
   readonly each?: string;
   /** Uses a temporary node even if the data directory belongs to a group. */
@@ -65,6 +66,17 @@ export async function runCommand(
   files: readonly string[],
   options: RunOptions,
 ): Promise<number> {
+  const { idempotencyKey } = options;
+  if (idempotencyKey !== undefined && options.each !== undefined) {
+    const problem = {
+      found: '--each as well',
+      expected: 'a single run, because a key names one run',
+    };
+    return reportError(
+      skeinError('ARGUMENT_INVALID', { argument: '--idempotency-key', ...problem }),
+      options.json,
+    );
+  }
   const request = await requestOf(target, files, options.input, options.data);
   if (!request.ok) return reportError(request.error, options.json);
   const unwritable = options.out === undefined ? undefined : await whyUnwritable(options.out);
@@ -87,6 +99,7 @@ export async function runCommand(
   const wanted = {
     ...allowed.value,
     ...(profile.value ? { profile: profile.value } : {}),
+    ...(idempotencyKey === undefined ? {} : { idempotencyKey }),
     ...(options.label ? { labels: options.label } : {}),
     ...(options.tenant === undefined ? {} : { tenant: options.tenant as TenantId }),
   };

@@ -5,9 +5,11 @@
 
 import { ControlClient } from '../../api/control/client.ts';
 import {
+  cursorAfter,
   failure,
   type Json,
   nearest,
+  parseCursor,
   printable,
   type Result,
   skeinError,
@@ -38,7 +40,8 @@ import type { DrawnStep } from './picture.ts';
 
 export interface RunsOptions
   extends GlobalOptions,
-    Omit<RunFilter, 'sinceMs' | 'untilMs' | 'longer'> {
+    Omit<RunFilter, 'sinceMs' | 'untilMs' | 'longer' | 'after'> {
+  readonly cursor?: string;
   /** Unix time in milliseconds. */
   readonly since?: number;
   readonly until?: number;
@@ -63,8 +66,20 @@ export async function runsCommand(options: RunsOptions): Promise<number> {
   const { since: sinceMs, until: untilMs, minDuration: thanMs } = options;
   const atMs = realPorts.clock.wallMs();
   const longer = thanMs === undefined ? undefined : { thanMs, atMs };
+  const after = options.cursor === undefined ? undefined : parseCursor(options.cursor);
+  if (options.cursor !== undefined && !after) {
+    const problem = {
+      found: options.cursor.slice(0, 100),
+      expected: 'the cursor that `skein runs` printed',
+    };
+    return reportError(
+      failure('ARGUMENT_INVALID', { argument: '--cursor', ...problem }).error,
+      json,
+    );
+  }
   const filter = {
     limit,
+    after,
     state,
     plan,
     skill,
@@ -74,7 +89,7 @@ export async function runsCommand(options: RunsOptions): Promise<number> {
     untilMs,
     longer,
   } as RunFilter;
-  const isFiltered = [state, plan, skill, label, tenant, sinceMs, untilMs, longer].some(
+  const isFiltered = [state, plan, skill, label, tenant, sinceMs, untilMs, longer, after].some(
     (each) => each !== undefined,
   );
   const runs = await askJournals(data, { kind: 'runs', ...filter });
@@ -103,8 +118,13 @@ export async function runsCommand(options: RunsOptions): Promise<number> {
       'plan',
     ];
     printTable(rows, { header, gap: 1, right: [3], fit: 'truncate' });
-    if (runs.value.length === limit)
-      printNote(`Showing the newest ${limit} runs. Use --limit to see more.`);
+    const last = runs.value[limit - 1];
+    if (last) {
+      printNote(
+        `Showing ${after ? 'the next' : 'the newest'} ${limit} runs. Use --limit to see more.`,
+      );
+      printNote(`For the next page, add --cursor ${cursorAfter(last)}`);
+    }
   }
   return 0;
 }
@@ -381,13 +401,13 @@ export async function signalCommand(
   id: string,
   name: string,
   given: string | undefined,
-  { data, json }: GlobalOptions,
+  { data, json, idempotencyKey }: GlobalOptions & { readonly idempotencyKey?: string },
 ): Promise<number> {
   const value = await readInput(given, 'value');
   if (!value.ok) return reportError(value.error, json);
   const sent = { by: userName(), ...(value.value === undefined ? {} : { value: value.value }) };
   const path = `/v1/runs/${encodeURIComponent(id)}/signal`;
-  const body = { name, ...sent };
+  const body = { name, ...sent, idempotencyKey };
   const result = await askNode<unknown>(data, { path, body });
   if (!result.ok) return reportError(result.error, json);
   await warnIfNotReplicated(data);

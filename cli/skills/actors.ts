@@ -12,12 +12,13 @@ import { clientOf } from '../shared/running.ts';
 export interface AskOptions extends GlobalOptions {
   readonly tenant?: string;
   readonly timeout?: number;
+  readonly idempotencyKey?: string;
 }
 
 export async function askCommand(
   target: Pick<ActorMessage, 'skill' | 'key' | 'type'>,
   text: string | undefined,
-  { tenant, timeout, data, json }: AskOptions,
+  { tenant, timeout, idempotencyKey, data, json }: AskOptions,
 ): Promise<number> {
   const payload = payloadIn(text);
   if (!payload.ok) return reportError(payload.error, json);
@@ -26,6 +27,7 @@ export async function askCommand(
     payload: payload.value,
     ...(tenant === undefined ? {} : { tenant }),
     ...(timeout === undefined ? {} : { timeoutMs: timeout }),
+    ...(idempotencyKey === undefined ? {} : { idempotencyKey }),
   };
   const question = { path: '/v1/actors', body: message, isClusterWide: true };
   const reply = await askNode<Json>(data, question);

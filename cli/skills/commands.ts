@@ -201,6 +201,7 @@ function addActors(program: CliCommand): void {
     .argument('[payload]', 'payload as JSON (default: null)')
     .option('--tenant <name>', 'tenant that owns the actor (default: default)')
     .option('--timeout <time>', 'total timeout, including retries (default: 10s)', timeSpan)
+    .option('--idempotency-key <key>', 'process the message once; a repeat prints the first reply')
     .handle(async (options: AskOptions, skill: string, key: string, type: string, text?: string) =>
       (await import('./actors.ts')).askCommand({ skill, key, type }, text, options),
     );

@@ -26,6 +26,7 @@ export interface ActorRecord {
 
 /** Reserved for the token, field names and reminder times. The rest is available to the actor. */
 const HEAD_BYTES = 4_096;
+/** The largest size of a virtual actor's state and reminders together, as JSON. */
 export const STATE_BYTES_MAX = LIMITS.stateValueBytes - HEAD_BYTES;
 
 const UNAUTHENTICATED_RECORD =

@@ -64,6 +64,7 @@ export class Turn {
         this.reminders = before.filter((reminder) => reminder.name !== name);
         return this.reminders.length < before.length;
       },
+      listReminders: () => structuredClone(this.reminders),
       tell: (handle, type, given) => {
         this.#check(facts.address);
         const payload = plainCopy(given);

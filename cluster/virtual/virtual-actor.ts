@@ -62,6 +62,12 @@ export interface VirtualContext {
   readonly remind: (name: string, time: ReminderTime, payload?: unknown) => void;
   /** Cancels a reminder, and returns whether it existed. */
   readonly cancelReminder: (name: string) => boolean;
+  /** Returns a copy of the pending reminders, including the changes of this turn. */
+  readonly listReminders: () => readonly {
+    readonly name: string;
+    readonly dueAtMs: number;
+    readonly payload?: unknown;
+  }[];
   /**
    * Sends a message to a virtual actor once this turn's changes are durable. Nothing is sent if the
    * turn fails.

@@ -66,6 +66,13 @@ export interface ExecuteRequest {
    * that is already in use fails with RUN_CONFLICT. Default: a new ID.
    */
   readonly runId?: RunId;
+  /**
+   * Starts at most one run for this key and tenant, for as long as the run is retained. A repeat
+   * receives the events and the outcome of that run. A different request with the same key fails
+   * with IDEMPOTENCY_KEY_REUSED. The key is 1 to 255 printable ASCII characters without spaces, and
+   * cannot be combined with `runId`.
+   */
+  readonly idempotencyKey?: string;
   /** The tenant that owns the run. Default: the default tenant. */
   readonly tenant?: TenantId;
   /** The capabilities granted to a single skill. A plan declares its own grants. */

@@ -6,6 +6,7 @@ import {
   type CapabilityGrants,
   type CorrelationId,
   checker,
+  checkIdempotencyKey,
   closed,
   failure,
   isRunId,
@@ -46,6 +47,7 @@ const RequestSchema = Type.Object(
     ]),
     input: Type.Optional(Type.Unknown()),
     runId: Type.Optional(Type.String({ pattern: '^run-[0-9a-f]{16}$' })),
+    idempotencyKey: Type.Optional(Type.String()),
     tenant: Type.Optional(Type.String({ pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$' })),
     grants: Type.Optional(GrantSchema),
     labels: Type.Optional(PlanSchema.properties.labels),
@@ -65,6 +67,15 @@ export function readRequest(given: unknown): Result<ExecuteRequest> {
     return failure('ARGUMENT_INVALID', { argument: argument || 'request', ...checked.mismatch });
   }
   const { grants, ...request } = checked.value;
+  const invalidKey = checkIdempotencyKey(request.idempotencyKey);
+  if (invalidKey) return invalidKey;
+  if (request.idempotencyKey !== undefined && request.runId !== undefined) {
+    const problem = {
+      found: 'a runId as well',
+      expected: 'no runId, because the key determines it',
+    };
+    return failure('ARGUMENT_INVALID', { argument: 'idempotencyKey', ...problem });
+  }
   return success({
     ...request,
     ...(grants ? { grants: grantsGiven(grants) } : {}),

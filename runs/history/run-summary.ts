@@ -1,6 +1,6 @@
 /** The filter and the results of a search for runs. */
 
-import type { CorrelationId, NodeId, RunId, TenantId } from '../../contracts/index.ts';
+import type { CorrelationId, NodeId, RunId, RunPosition, TenantId } from '../../contracts/index.ts';
 
 /** A run as it appears in a list. */
 export interface RunSummary {
@@ -29,12 +29,6 @@ export type RunState =
   | 'paused'
   | 'succeeded'
   | 'failed';
-
-/** A position in a list of runs. A `RunSummary` is one. */
-export interface RunPosition {
-  readonly startedAtMs: number;
-  readonly runId: string;
-}
 
 /** Selects runs. A run must match every field that is set. */
 export interface RunFilter {

@@ -10,13 +10,13 @@ import {
   preview,
   type Result,
   type RunId,
+  type RunPosition,
   type StructuredOutcome,
   success,
 } from '../../contracts/index.ts';
 import {
   outcomeOf,
   type RunIndex,
-  type RunPosition,
   type RunSummary,
   readRequest,
   recordingOf,

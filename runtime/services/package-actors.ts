@@ -106,12 +106,13 @@ export class NodeActors {
    * Sends a message to an actor on any node and returns its reply. Never rejects.
    * Fails with ARGUMENT_INVALID; with the handler's error, which leaves the state unchanged; with
    * SKILL_NOT_FOUND when no node has the actor type; with VIRTUAL_UNREACHABLE when the message was
-   * not handled; or with ASK_TIMEOUT or another error when it may have been.
+   * not handled; or with ASK_TIMEOUT or another error when it may have been. With an
+   * `idempotencyKey`, a retry is safe in every case.
    */
   async ask(message: ActorMessage, trace?: TraceContext): Promise<Result<Json>> {
     const read = readActorMessage(message);
     if (!read.ok) return read;
-    const { skill, key, type, payload, tenant, timeoutMs } = read.value;
+    const { skill, key, type, payload, tenant, timeoutMs, idempotencyKey } = read.value;
     const opened = await this.#serialised(() => this.#open(skill, false));
     if (!opened.ok) return opened;
     const isUnhosted = this.#parts.isAlone && this.#kinds.get(skill)?.isHost === false;
@@ -123,7 +124,12 @@ export class NodeActors {
     try {
       const actor = this.#parts.virtual.get(opened.value, moduleKey(tenant, key));
       const traced = trace ? { trace } : {};
-      const answer = await actor.ask('message', { type, payload }, { timeoutMs, ...traced });
+      const keyed = idempotencyKey === undefined ? {} : { idempotencyKey };
+      const answer = await actor.ask(
+        'message',
+        { type, payload, ...keyed },
+        { timeoutMs, ...traced },
+      );
       if (answer.kind === 'answered') return answer.value;
       if (answer.error.code === 'VIRTUAL_UNREACHABLE') {
         await this.#unregisterUnhosted(skill);

@@ -37,7 +37,9 @@ const MESSAGES = {
 export function counterModule({
   version = '1.0.0',
   source = COUNTER_SOURCE,
+  capabilities = { kv: true },
 }: {
+  readonly capabilities?: { readonly kv?: true };
   readonly version?: string;
   readonly source?: string;
 } = {}): SkillPackage {
@@ -54,7 +56,7 @@ export function counterModule({
       input: false,
       output: false,
       actor: { messages: MESSAGES, state },
-      capabilities: { kv: true },
+      capabilities,
       resources: { cpuMs: 500, wallMs: 5_000 },
     },
     source,

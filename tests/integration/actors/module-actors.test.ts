@@ -91,6 +91,30 @@ describe('an actor from a package', () => {
     expect(valueIn(await ask('g', 'read'))).toMatchObject({ count: 0 });
   });
 
+  const keyed = (key: string, type: string, payload: Json, idempotencyKey: string) =>
+    node.actors.ask({ skill: 'counter', key, type, payload, idempotencyKey });
+
+  it('processes a message once per idempotency key, and repeats its first reply', async () => {
+    const replies = await Promise.all([1, 2, 3].map(() => keyed('once', 'add', 2, 'k1')));
+    expect(replies.map((reply) => valueIn(reply))).toEqual([2, 2, 2]);
+    expect(valueIn(await ask('once', 'add', 1))).toBe(3);
+    expect(valueIn(await keyed('once', 'add', 2, 'k1'))).toBe(2);
+    expect(codeIn(await keyed('once', 'add', 9, 'k1'))).toBe('IDEMPOTENCY_KEY_REUSED');
+    expect(codeIn(await keyed('once', 'add', 9, 'a b'))).toBe('ARGUMENT_INVALID');
+    expect(codeIn(await keyed('once', 'fail', null, 'k2'))).toBe('SKILL_THREW');
+    expect(valueIn(await keyed('once', 'read', null, 'k2'))).toEqual({ count: 3, key: 'once' });
+    expect(valueIn(await keyed('other', 'add', 9, 'k1'))).toBe(9);
+  });
+
+  it('remembers its idempotency keys when it is erased', async () => {
+    valueIn(await keyed('gone', 'add', 9, 'k1'));
+    valueIn(await keyed('gone', 'forget', null, 'k2'));
+    expect(valueIn(await keyed('gone', 'add', 9, 'k1'))).toBe(9);
+    expect(valueIn(await ask('gone', 'add', 1))).toBe(1);
+    valueIn(await keyed('gone', 'forget', null, 'k2'));
+    expect(valueIn(await ask('gone', 'read'))).toMatchObject({ count: 1 });
+  });
+
   it('fails with DEADLOCK and names the cycle when actors wait for each other', async () => {
     const source = `export const actor = { receive: {
       visit: (state, path, ctx) => path.length === 0 ? null

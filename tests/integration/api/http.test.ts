@@ -16,13 +16,15 @@ import { operationsWith } from '../../../api/http/operations.ts';
 import { startControlServer } from '../../../api/index.ts';
 import { type Certificates, makeAuthority } from '../../../cli/gateway/certificates.ts';
 import { SkeinClient, SkeinHttpError, type TraceView } from '../../../client.ts';
-import { checker, type RunId } from '../../../contracts/index.ts';
+import { checker, type RunId, type TenantId } from '../../../contracts/index.ts';
 import { loadHttpExtensions } from '../../../features.ts';
 import { realPorts } from '../../../host/index.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
 import { loadSkillPackage } from '../../../skills/index.ts';
 import { startNode } from '../../../start.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
+import { counterModule } from '../../support/counter-module.ts';
+import { skeinInProcess } from '../../support/in-process-command.ts';
 import { refusingHost } from '../../support/own-addresses.ts';
 import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
@@ -86,6 +88,7 @@ async function ask(path: string, { key = ada, body, headers = {} }: RequestOptio
     expect(checker(operation.answer)(answer), path).toMatchObject({ ok: true });
   return { status: response.status, answer, code: answer.code };
 }
+const skein = (...args: readonly string[]) => skeinInProcess(args, dataDir);
 const hello = (name: string) => ({ skill: 'hello', input: { name } });
 const done = async (body: object, sent: RequestOptions = {}) =>
   (await ask('/v1/runs?waitMs=60000', { ...sent, body })).answer;
@@ -219,6 +222,55 @@ it('paginates runs without duplicates', async () => {
   }
   expect(seen).toHaveLength(9);
   expect(new Set(seen)).toEqual(new Set(made.map(({ id }) => id)));
+  const [first] = valueIn(await node.query({ kind: 'runs', plan: 'paged', limit: 1 }));
+  const earlier = await ask(`/v1/runs?plan=paged&limit=2&cursor=${first?.startedAtMs}-1`);
+  expect(earlier.answer.runs.map(({ id }) => id)).toEqual(seen.slice(1, 3));
+  const { stderr } = await skein('runs', '--plan', 'paged', '--limit', '4');
+  const [, cursor = ''] = /--cursor (\S+)/.exec(stderr) ?? [];
+  const { stdout } = await skein('runs', '--plan', 'paged', '--cursor', cursor, '--json');
+  expect(JSON.parse(stdout)).toMatchObject(seen.slice(4).map((runId) => ({ runId })));
+  expect((await skein('runs', '--cursor', 'nonsense')).code).toBe(2);
+});
+
+it('shares the idempotency key of a run with the library and the command line', async () => {
+  const made = await done(hello('Kim'), { headers: { 'idempotency-key': 'shared' } });
+  const target = { kind: 'skill', skill: 'hello' } as const;
+  const request = {
+    target,
+    input: { name: 'Kim' },
+    tenant: 'ada' as TenantId,
+    idempotencyKey: 'shared',
+  };
+  expect(await node.execute(request)).toMatchObject({ ok: true, runId: made.id });
+  const run = ['run', 'hello', '--tenant', 'ada', '--idempotency-key', 'shared', '--input'];
+  expect((await skein(...run, '{"name":"Kim"}', '--detach')).stdout.trim()).toBe(made.id);
+  expect((await skein(...run, '{"name":"Lee"}')).stderr).toContain('IDEMPOTENCY_KEY_REUSED');
+  expect((await skein(...run, '{}', '--each', 'lines')).stderr).toContain('--each as well');
+});
+
+it('delivers a signal once per idempotency key', async () => {
+  const client = new SkeinClient({ url: server.url, key: ada });
+  const steps = ['a', 'b'].map((id) => ({ id, skill: 'signal', input: { name: 'paid' } }));
+  const { id } = await client.run({
+    plan: { plan: 'twice', steps, output: ['${steps.a}', '${steps.b}'] },
+  });
+  const pay = (value: number, idempotencyKey: string) =>
+    client.signal(id, 'paid', value, { idempotencyKey });
+  await Promise.all([pay(1, 'p1'), pay(1, 'p1')]);
+  expect((await skein('runs', 'signal', id, 'paid', '1', '--idempotency-key', 'p1')).code).toBe(0);
+  await expect(pay(2, 'p1')).rejects.toMatchObject({ code: 'IDEMPOTENCY_KEY_REUSED' });
+  await pay(2, 'p2');
+  expect(await client.output(id)).toEqual([1, 2]);
+  expect(await pay(2, 'p2')).toMatchObject({ state: 'succeeded' });
+});
+
+it('delivers an actor message once per idempotency key', async () => {
+  valueIn(await node.register(counterModule({ capabilities: {} })));
+  const client = new SkeinClient({ url: server.url, key: keyOf('ivy') });
+  const add = (idempotencyKey: string) => client.ask('counter', 'k', 'add', 2, { idempotencyKey });
+  expect([await add('m1'), await add('m1'), await add('m2')]).toEqual([2, 2, 4]);
+  const repeat = ['actors', 'ask', 'counter', 'k', 'add', '2', '--idempotency-key', 'm1'];
+  expect((await skein(...repeat, '--tenant', 'ivy')).stdout.trim()).toBe('2');
 });
 
 it.each([

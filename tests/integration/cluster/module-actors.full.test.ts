@@ -27,26 +27,33 @@ async function startMember(first?: SkeinNode): Promise<SkeinNode> {
 }
 
 withNats.it(
-  'activates on a node that has the package, and fails over with its state when that node stops',
+  'activates on a node that has the package, and fails over with its state and idempotency keys when that node stops',
   async () => {
     const sender = await startMember();
     const first = await startMember(sender);
     const nobody = { skill: 'counter', key: 'k', type: 'read', timeoutMs: 1_000 };
     expect(codeIn(await sender.actors.ask(nobody))).toBe('SKILL_NOT_FOUND');
     valueIn(await first.register(counterModule()));
-    const ask = (type: string, payload: Json = null) =>
+    const ask = (type: string, payload: Json, idempotencyKey: string) =>
       until('the actor answers', async () => {
-        const reply = await sender.actors.ask({ skill: 'counter', key: 'k', type, payload });
+        const reply = await sender.actors.ask({
+          skill: 'counter',
+          key: 'k',
+          type,
+          payload,
+          idempotencyKey,
+        });
         return reply.ok && reply;
       });
-    expect(valueIn(await ask('add', 2))).toBe(2);
+    expect(valueIn(await ask('add', 2, 'first'))).toBe(2);
     const activation = { skill: 'counter', tenant: 'default', key: 'k' };
     expect(first.actors.active()).toEqual([activation]);
     expect(sender.actors.active()).toEqual([]);
     const second = await startMember(sender);
     valueIn(await second.register(counterModule()));
     await first.close();
-    expect(valueIn(await ask('add', 3))).toBe(5);
+    expect(valueIn(await ask('add', 2, 'first'))).toBe(2);
+    expect(valueIn(await ask('add', 3, 'second'))).toBe(5);
     expect(second.actors.active()).toEqual([activation]);
   },
 );

@@ -50,6 +50,7 @@ function fakeGroup(
   const states = new Map<string, NodeState>(Object.keys(scripts).map((name) => [name, 'ready']));
   const listeners = new Set<() => void>();
   const asked: string[] = [];
+  const requests: ControlRun[] = [];
   const turns: Record<string, number> = {};
   const group = {
     nodes: () =>
@@ -61,7 +62,8 @@ function fakeGroup(
   };
   const runs = new GroupRuns(group, { ...time, random: seededRandom('group') }, (dataDir) => ({
     follow: async (_run, onEvent) => follow(dataDir, onEvent),
-    run: async (_request, onEvent) => {
+    run: async (request, onEvent) => {
+      requests.push(request);
       asked.push(dataDir);
       const turn = (turns[dataDir] ?? -1) + 1;
       turns[dataDir] = turn;
@@ -73,7 +75,7 @@ function fakeGroup(
     states.set(name, state);
     for (const changed of [...listeners]) changed();
   };
-  return { runs, time, asked, set, listeners };
+  return { runs, time, asked, requests, set, listeners };
 }
 
 const nothing = (): void => undefined;
@@ -85,6 +87,13 @@ describe("a group's runs", () => {
     set('c', 'draining');
     for (let run = 0; run < 4; run++) void runs.run(REQUEST, nothing);
     expect(asked).toEqual(['a', 'b', 'a', 'b']);
+  });
+
+  it('leave the run ID to the node if they have an idempotency key', async () => {
+    const { runs, requests } = fakeGroup({ a: [() => unreachable], b: [() => answerOf()] });
+    const keyed = { ...REQUEST, idempotencyKey: 'order-17' };
+    expect(await runs.run(keyed, nothing)).toEqual(answerOf());
+    expect(requests).toEqual([keyed, keyed]);
   });
 
   it.each([
