@@ -1,5 +1,6 @@
 /** Cluster formation: joining, membership, key ownership and virtual actors. */
 
+export { openClusterLogs } from './join/cluster-logs.ts';
 export { ALL_HEAD, ClusterMembers } from './join/cluster-members.ts';
 export type { ClusterJson, SharedBucket } from './join/cluster-state.ts';
 export {

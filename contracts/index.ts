@@ -70,6 +70,13 @@ export {
   withLegacyFields,
 } from './legacy-forms.ts';
 export { LIMITS } from './limits.ts';
+export {
+  type ClusterLogs,
+  LOG_STREAMS,
+  type LogRecord,
+  type LogStore,
+  type LogUsage,
+} from './log-store.ts';
 export { nearest } from './nearest.ts';
 export {
   addUsage,

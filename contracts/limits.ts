@@ -184,12 +184,15 @@ export const LIMITS = {
   stateValueBytes: 68 * KIB,
   /** The size of one bucket on the server's disk. Further writes are rejected. */
   stateBytes: 256 * MIB,
-  /**
-   * The size of the large buckets: shared run histories (about 3 KiB per sleeping run), skills'
-   * key-value data and agents' memories.
-   */
+  /** The size of the large buckets: skills' key-value data and agents' memories. */
   largeStateBytes: 1_024 * MIB,
   stateTimeoutMs: 2_000,
+  /** One record of a replicated log. This is below the default payload limit of NATS. */
+  logRecordBytes: 512 * KIB,
+  /** The default size of the stream that holds the retained runs of a cluster. */
+  clusterStorageBytes: 10_240 * MIB,
+  /** The number of partitions of a new cluster. */
+  partitions: 64,
   /** The total size of a cluster's published packages on the server's disk. */
   objectBytes: 1024 * MIB,
   /** A run's value of at least this size moves to the blob store, if one is configured. */

@@ -25,6 +25,14 @@ export const NODE_ERRORS = {
     (d) => `temporarily unavailable: ${d.reason}`,
     'Retry in a moment. `skein status` shows the health of each node.',
   ),
+  CLUSTER_UNAVAILABLE: nodeUnavailable<{ reason: string }>(
+    (d) => `the cluster is unavailable: ${d.reason}`,
+    'Retry in a moment, with the same idempotency key. `skein status` and `skein doctor` show whether NATS is reachable and whether a majority of its servers is running.',
+  ),
+  PARTITION_MOVED: nodeUnavailable<{ partition: number }>(
+    (d) => `partition ${d.partition} is moving to another node`,
+    'Retry in a moment. Nodes normally retry by themselves; if this persists, check `skein status` for a node that keeps restarting.',
+  ),
   NODE_RUNNING: row(
     'node',
     409,

@@ -30,7 +30,7 @@ export {
 } from './faults/packets.ts';
 export { type PausedProcess, pauseProcess } from './faults/pause-process.ts';
 export { breakableServices } from './faults/services.ts';
-export { breakableState } from './faults/state.ts';
+export { breakableLogs, breakableState } from './faults/state.ts';
 export { fileStamp } from './file-stamp.ts';
 export { findProgram, hasProgram } from './find-program.ts';
 export { type HttpClient, type HttpReply, realHttpClient } from './http-client.ts';

@@ -56,6 +56,7 @@ export {
   adminSeedOf,
   changesSubject,
   invitedSubject,
+  logStreamOf,
   type ServerAccess,
   welcomeSubject,
 } from './nats/users.ts';

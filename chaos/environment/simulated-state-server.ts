@@ -4,7 +4,7 @@
  * connection breaks.
  */
 import type { Random } from '../../contracts/index.ts';
-import { StateBucket } from '../../store/index.ts';
+import { LogStream, StateBucket } from '../../store/index.ts';
 import type { SimulatedTime } from './simulated-clock.ts';
 import type { SimulatedLife } from './simulated-life.ts';
 
@@ -53,6 +53,7 @@ export interface ConnectionListener {
 
 export class SimulatedStateServer {
   readonly bucket = new StateBucket();
+  readonly logs = { partitions: new LogStream(), data: new LogStream(), nodes: new LogStream() };
   readonly listeners = new Set<ConnectionListener>();
   readonly counts = { requests: 0, requestsLost: 0, answersLost: 0, cut: 0, writesLost: 0 };
   readonly time: SimulatedTime;

@@ -4,7 +4,9 @@
  * out, watches that restart, and acknowledged writes lost in a crash, whose revisions are then
  * reused.
  */
+
 import {
+  type ClusterLogs,
   failure,
   LIMITS,
   type Random,
@@ -14,6 +16,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import type { BucketWrite } from '../../store/index.ts';
+import { type LogTransport, memoryLogStore } from '../../store/index.ts';
 import type { SimulatedTime } from './simulated-clock.ts';
 import type { SimulatedLife } from './simulated-life.ts';
 import {
@@ -29,6 +32,8 @@ export type { StateFaults } from './simulated-state-server.ts';
 export interface SimulatedState {
   /** Opens one process's connection to the state. */
   readonly join: (member: string, life: SimulatedLife) => SharedState;
+  /** Opens one process's connection to the replicated logs, which are on the same server. */
+  readonly joinLogs: (member: string, life: SimulatedLife) => ClusterLogs;
   readonly faults: StateFaults;
   /**
    * Silently drops all traffic between the member and the server. Returns a function that heals the
@@ -74,17 +79,17 @@ export function simulatedState(time: SimulatedTime, random: Random): SimulatedSt
     crash: (lostWrites) => server.crash(lostWrites),
     heal: () => server.heal(),
     onWrite: (listener) => server.bucket.onWrite(listener),
+    joinLogs: (name, life) =>
+      logConnection(server, { name, life, requests: emptyLane(), answers: emptyLane() }),
     join: (name, life) =>
       connection(server, { name, life, requests: emptyLane(), answers: emptyLane() }),
   };
 }
 
-function connection(server: SimulatedStateServer, member: Member): SharedState {
-  const { time, faults, bucket } = server;
-  const watches = new Set<() => void>();
-  let isClosed = false;
-
-  const call = <T>(
+/** Returns a function that carries one request of a member to the server, and the reply back. */
+function requester(server: SimulatedStateServer, member: Member, isClosed: () => boolean) {
+  const { time, faults } = server;
+  return <T>(
     operation: string,
     key: string,
     isWrite: boolean,
@@ -95,7 +100,7 @@ function connection(server: SimulatedStateServer, member: Member): SharedState {
     const failed = (reason: string, mayHaveHappened: boolean): void =>
       settle(failure('STATE_UNAVAILABLE', { operation, key, reason, mayHaveHappened }));
     if (!member.life.isAlive) return promise;
-    if (isClosed) {
+    if (isClosed()) {
       failed('it is closed', false);
       return promise;
     }
@@ -116,6 +121,30 @@ function connection(server: SimulatedStateServer, member: Member): SharedState {
     });
     return promise;
   };
+}
+
+function logConnection(server: SimulatedStateServer, member: Member): ClusterLogs {
+  let isClosed = false;
+  const call = requester(server, member, () => isClosed);
+  const send: LogTransport = (operation, log, serve) =>
+    call(operation, log, operation === 'append', serve);
+  return {
+    partitions: memoryLogStore(server.logs.partitions, send),
+    data: memoryLogStore(server.logs.data, send),
+    nodes: memoryLogStore(server.logs.nodes, send),
+    isConnected: () => !server.isDown,
+    close: async () => {
+      isClosed = true;
+    },
+  };
+}
+
+function connection(server: SimulatedStateServer, member: Member): SharedState {
+  const { time, faults, bucket } = server;
+  const watches = new Set<() => void>();
+  let isClosed = false;
+
+  const call = requester(server, member, () => isClosed);
 
   return sharedStateOver({
     get: (key) => call('get', key, false, () => success(bucket.get(key))),

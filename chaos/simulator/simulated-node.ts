@@ -478,6 +478,7 @@ export class SimulatedNode {
           ? failure('NATS_FAILED', { reason: 'the simulated server is down' })
           : success(joinedBy(this.#join(system, life))),
       openState: async (bucket) => success(shared(bucket)),
+      openLogs: async () => success(state.joinLogs(id, life)),
       openPackages: async () => success({ state: shared('skills'), objects }),
       refused: () => ({}),
       invite: () => cannotInvite('a simulated node'),

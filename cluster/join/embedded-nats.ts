@@ -2,6 +2,7 @@
  * The managed nats-server of a node or group that has no NATS URL configured. It exits with the
  * process that started it.
  */
+
 import { statfs } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { BUCKETS, type Log, PACKAGES_BUCKET, type Result, success } from '../../contracts/index.ts';
@@ -14,6 +15,7 @@ import {
   type ServerAccess,
   startNatsServer,
 } from '../../transport/index.ts';
+import { openLogStreams } from './cluster-logs.ts';
 
 const ENSURE_INTERVAL_MS = 10_000;
 const FREE_BYTES_MIN = 1024 * 1024;
@@ -98,6 +100,8 @@ async function createBuckets(
     ...Object.values(BUCKETS).map((name) => openJetStreamState({ ...opening, name })),
     openJetStreamObjects({ ...opening, name: PACKAGES_BUCKET }),
   ]);
+  // The log streams come last, because they adapt to the storage that is left.
+  made.push(await openLogStreams({ nats: nats.value, cluster }));
   await nats.value.close();
   return made.find(({ ok }) => !ok) ?? success(undefined);
 }

@@ -4,6 +4,7 @@
 import {
   failure,
   LIMITS,
+  type LogStore,
   type Result,
   type SharedState,
   success,
@@ -18,14 +19,15 @@ export interface StateFaultOptions {
   readonly timers: Timers;
 }
 
-/** Wraps a shared state so that a fault can cut this node off from it. */
-export function breakableState(state: SharedState, options: StateFaultOptions): SharedState {
-  const { isCut, onChange, hit, timers } = options;
-  const reaching = <T>(
-    operation: string,
-    key: string,
-    ask: () => Promise<Result<T>>,
-  ): Promise<Result<T>> => {
+type Reaching = <T>(
+  operation: string,
+  key: string,
+  ask: () => Promise<Result<T>>,
+) => Promise<Result<T>>;
+
+/** Returns a function that makes a request, or lets it time out while the node is cut off. */
+function unlessCut({ isCut, hit, timers }: Omit<StateFaultOptions, 'onChange'>): Reaching {
+  return (operation, key, ask) => {
     if (!isCut()) return ask();
     hit('requests to the shared state cut off');
     const reason = `no response within ${LIMITS.stateTimeoutMs} ms because of an injected fault`;
@@ -34,6 +36,29 @@ export function breakableState(state: SharedState, options: StateFaultOptions): 
       timers.after(LIMITS.stateTimeoutMs, () => resolve(failure('STATE_UNAVAILABLE', lost)));
     });
   };
+}
+
+/** Wraps a log store so that a fault can cut this node off from it. */
+export function breakableLogs(
+  logs: LogStore,
+  options: Omit<StateFaultOptions, 'onChange'>,
+): LogStore {
+  const reaching = unlessCut(options);
+  return {
+    append: (log, bytes, expected) =>
+      reaching('append', log, () => logs.append(log, bytes, expected)),
+    last: (log) => reaching('read', log, () => logs.last(log)),
+    next: (log, after) => reaching('read', log, () => logs.next(log, after)),
+    trim: (log, before) => reaching('trim', log, () => logs.trim(log, before)),
+    remove: (log, sequence) => reaching('remove', log, () => logs.remove(log, sequence)),
+    usage: () => reaching('usage', '', logs.usage),
+  };
+}
+
+/** Wraps a shared state so that a fault can cut this node off from it. */
+export function breakableState(state: SharedState, options: StateFaultOptions): SharedState {
+  const { isCut, onChange } = options;
+  const reaching = unlessCut(options);
   return {
     ...state,
     get: (key) => reaching('get', key, () => state.get(key)),

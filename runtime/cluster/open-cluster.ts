@@ -4,7 +4,13 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import type { MemberReport, PeerHealthReport, ReadJoinGuard } from '../../cluster/index.ts';
-import { ensureClusterJson, openClusterState, type SharedBucket } from '../../cluster/index.ts';
+import {
+  ensureClusterJson,
+  openClusterLogs,
+  openClusterState,
+  type SharedBucket,
+} from '../../cluster/index.ts';
+import type { ClusterLogs } from '../../contracts/index.ts';
 import {
   failure,
   type Log,
@@ -67,6 +73,8 @@ export interface Cluster {
   readonly join: (system: ActorSystem) => Promise<Result<Joined>>;
   /** Opens a bucket of shared state. Fails with NATS_FAILED or NATS_CREDENTIALS_UNUSABLE. */
   readonly openState: (bucket: SharedBucket, log: Log) => Promise<Result<SharedState>>;
+  /** Opens the cluster's replicated logs. Fails like `openState`. Without it, runs stay on their node. */
+  readonly openLogs?: (log: Log) => Promise<Result<ClusterLogs>>;
   /** Opens the store of published skill packages. Fails like `openState`. */
   readonly openPackages: (log: Log, store?: BlobStore) => Promise<Result<PackagesState>>;
   /** Counts the entries of the shared state that were not written by a member. */
@@ -213,6 +221,7 @@ function openSharedParts(
     operatorOf: (node) => members.operatorOf(node),
     join: (system) => joinCluster(system, options, { streams: realStreams }),
     openState: (bucket, by) => openClusterState(shared, bucket, by),
+    openLogs: (by) => openClusterLogs(shared, by),
     openPackages: async (by, store) => {
       const state = await openClusterState(shared, 'skills', by);
       if (!state.ok) return state;

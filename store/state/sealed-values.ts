@@ -47,25 +47,30 @@ export class SealedValues {
   }
 
   /** Encrypts a value. It can be decrypted only under the same subject. */
-  seal(subject: string, text: string): Uint8Array {
+  seal(subject: string, content: string | Uint8Array): Uint8Array {
     const nonce = Buffer.alloc(NONCE_BYTES);
     nonce.writeDoubleBE(++this.#written, 0);
     const options = { authTagLength: TAG_BYTES };
     const cipher = createCipheriv(CIPHER, this.#keyOf(this.#salt), nonce, options);
     cipher.setAAD(Buffer.from(subject));
-    const body = [cipher.update(text, 'utf8'), cipher.final()];
+    const body = [cipher.update(content), cipher.final()];
     return Buffer.concat([this.#salt, nonce, ...body, cipher.getAuthTag()]);
   }
 
   /** Decrypts a value. Returns null, and calls `onForeign`, if it fails authentication. */
   open(subject: string, bytes: Uint8Array): Json {
-    const text = this.#textOf(subject, bytes);
-    if (text !== undefined) return JSON.parse(text) as Json;
-    this.#options.onForeign(subject);
-    return null;
+    const content = this.openBytes(subject, bytes);
+    return content === undefined ? null : (JSON.parse(content.toString('utf8')) as Json);
   }
 
-  #textOf(subject: string, bytes: Uint8Array): string | undefined {
+  /** Decrypts bytes. Returns undefined, and calls `onForeign`, if they fail authentication. */
+  openBytes(subject: string, bytes: Uint8Array): Buffer | undefined {
+    const content = this.#decrypt(subject, bytes);
+    if (content === undefined) this.#options.onForeign(subject);
+    return content;
+  }
+
+  #decrypt(subject: string, bytes: Uint8Array): Buffer | undefined {
     const end = bytes.byteLength - TAG_BYTES;
     if (end < HEAD_BYTES) return undefined;
     const key = this.#keyOf(bytes.subarray(0, SALT_BYTES));
@@ -73,10 +78,10 @@ export class SealedValues {
     const decipher = createDecipheriv(CIPHER, key, nonce, { authTagLength: TAG_BYTES });
     decipher.setAAD(Buffer.from(subject));
     decipher.setAuthTag(bytes.subarray(end));
-    const text = decipher.update(bytes.subarray(HEAD_BYTES, end));
+    const content = decipher.update(bytes.subarray(HEAD_BYTES, end));
     try {
       decipher.final();
-      return text.toString('utf8');
+      return content;
     } catch {
       return undefined;
     }

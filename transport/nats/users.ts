@@ -7,7 +7,7 @@
  */
 import { createHmac } from 'node:crypto';
 import type { Authenticator } from '@nats-io/transport-node';
-import { BUCKETS, invariant, PACKAGES_BUCKET } from '../../contracts/index.ts';
+import { BUCKETS, invariant, LOG_STREAMS, PACKAGES_BUCKET } from '../../contracts/index.ts';
 import type { MemberLine } from '../identity/member-keys.ts';
 import { base32, type NodeKey, nodeIdOf, nodeKeyOf, parseKeyText } from '../identity/node-key.ts';
 
@@ -79,7 +79,7 @@ export const adminSeedOf = ({ keySeed }: Pick<ServerAccess, 'keySeed'>): Uint8Ar
 /** Builds the `accounts` block. The users of the members' account are in `users.conf`. */
 export function accountsConfig(access: ServerAccess): readonly string[] {
   const { cluster } = access;
-  const services = ['$JS.API.INFO', ...bucketsOf(cluster)];
+  const services = ['$JS.API.INFO', ...bucketsOf(cluster), ...logsOf(cluster)];
   const changes = `${changesSubject(cluster)}.>`;
   const from = (kind: string, subject: string): string =>
     `{ ${kind}: { account: KEPT, subject: ${JSON.stringify(subject)} } }`;
@@ -115,6 +115,7 @@ function userConfig(cluster: string, { kind, key }: MemberLine): string {
         inbox,
         '$JS.API.INFO',
         ...bucketsOf(cluster),
+        ...logsOf(cluster),
       ];
   const subscribe = isInvited
     ? [welcomeSubject(cluster, key)]
@@ -140,4 +141,21 @@ const bucketsOf = (cluster: string): readonly string[] =>
     const bucket = `SKEIN_${cluster}_${name}`;
     const verbs = ['INFO', 'MSG.GET', ...(name === BUCKETS.values ? ['MSG.DELETE'] : [])];
     return [`$KV.${bucket}.>`, ...verbs.map((verb) => `$JS.API.STREAM.${verb}.KV_${bucket}`)];
+  });
+
+/** Returns the name of one of a cluster's log streams, and the prefix of its subjects. */
+export const logStreamOf = (
+  cluster: string,
+  name: string,
+): { readonly stream: string; readonly subjectPrefix: string } => ({
+  stream: `SKEIN_${cluster}_${name}`,
+  subjectPrefix: `skein.${cluster}.logs.${name}.`,
+});
+
+/** The subjects for appending to, reading and trimming logs. */
+const logsOf = (cluster: string): readonly string[] =>
+  Object.values(LOG_STREAMS).flatMap((name) => {
+    const { stream, subjectPrefix } = logStreamOf(cluster, name);
+    const verbs = ['INFO', 'MSG.GET', name === LOG_STREAMS.data ? 'MSG.DELETE' : 'PURGE'];
+    return [`${subjectPrefix}>`, ...verbs.map((verb) => `$JS.API.STREAM.${verb}.${stream}`)];
   });

@@ -1,0 +1,59 @@
+/**
+ * The interface of the cluster's replicated logs. One store holds many named, append-only logs. A
+ * writer fences off other writers by naming the record that it expects to be the last.
+ */
+import type { Result } from './outcome.ts';
+
+/** The JetStream streams that hold a cluster's logs, each named `SKEIN_<cluster>_<name>`. */
+export const LOG_STREAMS = {
+  /** One log per partition. Snapshots keep it short. */
+  partitions: 'LOG',
+  /** Immutable objects: the segments of snapshots, large values and skill packages. */
+  data: 'DATA',
+  /** One log per node, for records that belong to the node, such as its audit log. */
+  nodes: 'NODES',
+} as const;
+
+/** One record of a log. */
+export interface LogRecord {
+  /** Sequences increase within a log, but have gaps, because the logs of a store share them. */
+  readonly sequence: number;
+  /** Undefined if the record was not written by a member of the cluster. */
+  readonly bytes: Uint8Array | undefined;
+}
+
+/** The size of a log store. */
+export interface LogUsage {
+  /** Changes if the store is deleted and created again. */
+  readonly identity: string;
+  readonly bytes: number;
+  readonly maxBytes: number;
+}
+
+/**
+ * A set of replicated logs. No method rejects; each can fail with STATE_UNAVAILABLE. A log's name
+ * consists of letters, digits, `-`, `_` and `.`.
+ */
+export interface LogStore {
+  /**
+   * Appends a record of up to LIMITS.logRecordBytes and returns its sequence. Fails with
+   * JOURNAL_CONFLICT unless the log's last record has the sequence `expected` (0 for an empty log).
+   * After STATE_UNAVAILABLE the record may still be appended.
+   */
+  readonly append: (log: string, bytes: Uint8Array, expected: number) => Promise<Result<number>>;
+  /** Returns the last record, or undefined if the log is empty. */
+  readonly last: (log: string) => Promise<Result<LogRecord | undefined>>;
+  /** Returns the first record after a sequence, or undefined if there is none. */
+  readonly next: (log: string, after: number) => Promise<Result<LogRecord | undefined>>;
+  /** Deletes the records before a sequence. The cost grows with the size of the store. */
+  readonly trim: (log: string, before: number) => Promise<Result<void>>;
+  /** Deletes one record. */
+  readonly remove: (log: string, sequence: number) => Promise<Result<void>>;
+  readonly usage: () => Promise<Result<LogUsage>>;
+}
+
+/** A node's connection to the log stores of its cluster. */
+export interface ClusterLogs extends Readonly<Record<keyof typeof LOG_STREAMS, LogStore>> {
+  readonly isConnected: () => boolean;
+  readonly close: () => Promise<void>;
+}

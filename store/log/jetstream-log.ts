@@ -1,0 +1,154 @@
+/**
+ * A log store in one JetStream stream, with one subject per log. Records are read one at a time
+ * from the stream leader, which needs no consumer and therefore no administrative permission.
+ */
+import {
+  DiscardPolicy,
+  JetStreamApiCodes,
+  JetStreamApiError,
+  type JetStreamManager,
+  jetstream,
+  jetstreamManager,
+  type MsgRequest,
+  RetentionPolicy,
+  StorageType,
+} from '@nats-io/jetstream';
+import { headers } from '@nats-io/transport-node';
+import {
+  failure,
+  LIMITS,
+  type LogRecord,
+  type LogStore,
+  type Result,
+  reasonOf,
+  success,
+} from '../../contracts/index.ts';
+import { logStreamOf, type Nats } from '../../transport/index.ts';
+import { ensureStream, findStream, isApiError } from '../jetstream/streams.ts';
+import type { SealedValues } from '../state/sealed-values.ts';
+
+/** Names a log stream and the connection to it. */
+export interface JetStreamLogOptions {
+  /** The connection may be shared, and the store never closes it. */
+  readonly nats: Nats;
+  readonly cluster: string;
+  readonly name: string;
+  readonly replicas?: number | undefined;
+  /** Raises the stream's size limit to this value. */
+  readonly maxBytes?: number | undefined;
+  /** The size limit of a new stream, which is lowered until the server can reserve it. */
+  readonly defaultBytes: number;
+  /** Encrypts the records. */
+  readonly values?: SealedValues | undefined;
+}
+
+/** Room for the headers and the encryption envelope of a record. */
+const OVERHEAD_BYTES = 4_096;
+const STREAM_BYTES_MIN = 16 * 1024 * 1024;
+/** JSStorageResourcesExceededErr, JSInsufficientResourcesErr and JSClusterNoPeersErrF in nats-server's errors.json. */
+const NO_STORAGE: ReadonlySet<number> = new Set([10_047, 10_023, 10_005]);
+
+/** Opens the stream `SKEIN_<cluster>_<name>`, creating it if necessary. Fails with NATS_FAILED. */
+export async function openJetStreamLog(options: JetStreamLogOptions): Promise<Result<LogStore>> {
+  const { stream } = logStreamOf(options.cluster, options.name);
+  try {
+    const timeout = LIMITS.stateTimeoutMs;
+    const jsm = await jetstreamManager(options.nats.connection, { timeout, checkAPI: false });
+    await ensureLogStream(jsm, options);
+    return success(logStoreOver(jsm, options));
+  } catch (thrown) {
+    return failure('NATS_FAILED', { reason: `stream ${stream}: ${reasonOf(thrown)}` });
+  }
+}
+
+async function ensureLogStream(jsm: JetStreamManager, options: JetStreamLogOptions): Promise<void> {
+  const { cluster, name, replicas, maxBytes, defaultBytes } = options;
+  const { stream, subjectPrefix } = logStreamOf(cluster, name);
+  // `ensureStream` waits for an election in progress, and keeps the larger of the two limits.
+  const existing = await findStream(jsm, stream).catch(() => undefined);
+  const fixedBytes = maxBytes ?? existing?.config.max_bytes;
+  for (let bytes = fixedBytes ?? defaultBytes; ; bytes = Math.floor(bytes / 4)) {
+    const config = {
+      name: stream,
+      subjects: [`${subjectPrefix}>`],
+      retention: RetentionPolicy.Limits,
+      storage: StorageType.File,
+      max_msg_size: LIMITS.logRecordBytes + OVERHEAD_BYTES,
+      max_bytes: bytes,
+      // A full stream must reject new records instead of dropping old ones.
+      discard: DiscardPolicy.New,
+      allow_rollup_hdrs: false,
+      // A follower may answer a direct read with stale data.
+      allow_direct: false,
+    };
+    try {
+      return void (await ensureStream(jsm, config, replicas));
+    } catch (thrown) {
+      const isTooLarge = thrown instanceof JetStreamApiError && NO_STORAGE.has(thrown.code);
+      if (!isTooLarge || fixedBytes !== undefined || bytes <= STREAM_BYTES_MIN) throw thrown;
+    }
+  }
+}
+
+function logStoreOver(jsm: JetStreamManager, options: JetStreamLogOptions): LogStore {
+  const { nats, values } = options;
+  const { stream, subjectPrefix } = logStreamOf(options.cluster, options.name);
+  const js = jetstream(nats.connection, { timeout: LIMITS.stateTimeoutMs });
+
+  const call = async <T>(
+    operation: string,
+    log: string,
+    run: (subject: string) => Promise<Result<T>>,
+  ): Promise<Result<T>> => {
+    const unavailable = (reason: string, mayHaveHappened: boolean): Result<never> =>
+      failure('STATE_UNAVAILABLE', { operation, key: log, reason, mayHaveHappened });
+    if (!nats.isConnected()) return unavailable(`no connection to ${nats.url}`, false);
+    try {
+      return await run(subjectPrefix + log);
+    } catch (thrown) {
+      return unavailable(reasonOf(thrown), operation === 'append');
+    }
+  };
+  const read = async (subject: string, query: object): Promise<Result<LogRecord | undefined>> => {
+    const stored = await jsm.streams.getMessage(stream, query as MsgRequest);
+    if (stored === null) return success(undefined);
+    const bytes = values ? values.openBytes(subject, stored.data) : stored.data;
+    return success({ sequence: stored.seq, bytes });
+  };
+
+  return {
+    append: (log, bytes, expected) =>
+      call('append', log, async (subject) => {
+        const head = headers();
+        head.set('Nats-Expected-Last-Subject-Sequence', String(expected));
+        try {
+          const body = values ? values.seal(subject, bytes) : bytes;
+          return success((await js.publish(subject, body, { headers: head })).seq);
+        } catch (thrown) {
+          const { StreamWrongLastSequence, StreamWrongLastSequenceUnknown } = JetStreamApiCodes;
+          if (!isApiError(thrown, StreamWrongLastSequence, StreamWrongLastSequenceUnknown))
+            throw thrown;
+          return failure('JOURNAL_CONFLICT', { stream: log, expected, current: -1 });
+        }
+      }),
+    last: (log) => call('read', log, (subject) => read(subject, { last_by_subj: subject })),
+    next: (log, after) =>
+      call('read', log, (subject) => read(subject, { seq: after + 1, next_by_subj: subject })),
+    trim: (log, before) =>
+      call('trim', log, async (filter) => {
+        // The server reads a sequence of 0 or 1 as "all records".
+        if (before > 1) await jsm.streams.purge(stream, { filter, seq: before });
+        return success(undefined);
+      }),
+    remove: (log, sequence) =>
+      call('remove', log, async () => {
+        await jsm.streams.deleteMessage(stream, sequence, false);
+        return success(undefined);
+      }),
+    usage: () =>
+      call('usage', stream, async () => {
+        const { created, state, config } = await jsm.streams.info(stream);
+        return success({ identity: created, bytes: state.bytes, maxBytes: config.max_bytes });
+      }),
+  };
+}
