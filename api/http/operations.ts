@@ -25,7 +25,7 @@ import { ForecastSchema, forecastOf, PlanTextSchema } from './forecasts.ts';
 import { GOVERNANCE_OPERATIONS } from './governance.ts';
 import { NODE_OPERATIONS } from './nodes.ts';
 import { type ApiRequest, INPUT_BYTES, type Operation, operation } from './operation.ts';
-import { CURSOR_PATTERN, pageStartOf } from './run-cursors.ts';
+import { CursorSchema, pageStartOf } from './run-cursors.ts';
 import { RUN_DETAIL_OPERATIONS } from './run-details.ts';
 import { RunSchema, RunSummarySchema, type RunView, summaryOf, viewOf } from './run-views.ts';
 import { nameOf, skillsOf, startRun, targetFor, tenantRun, waitForRun } from './tenant-runs.ts';
@@ -112,12 +112,7 @@ const Search = Type.Object(
       Type.Literal('true', { description: 'Excludes runs started by chaos experiments.' }),
     ),
     limit: Type.Optional(Type.Integer({ minimum: 1, maximum: 200, description: 'Default 20.' })),
-    cursor: Type.Optional(
-      Type.String({
-        pattern: CURSOR_PATTERN,
-        description: 'The `next` value of the previous page.',
-      }),
-    ),
+    cursor: Type.Optional(CursorSchema),
   },
   closed,
 );
