@@ -51,7 +51,7 @@ try {
     settleMs: durationMs('--settle', values.settle),
     keysPerSecond: rateOf(values.rate),
     faults: values.faults === 'none' ? [] : values.faults.split(',').map(faultKindOf),
-    source: values.bug === undefined ? root : copyWithBug(values.bug),
+    source: values.bug === undefined ? root : await copyWithBug(values.bug),
     print: (line) => process.stderr.write(`${seconds(performance.now())}  ${line}\n`),
     signal: interrupted.signal,
   });
@@ -83,7 +83,7 @@ function printReport({ summary, violations, crashes, kept }: DrillReport): void 
   write(kept === undefined ? 'Passed.' : `Failed. The history and the logs are in ${kept}`);
 }
 
-function copyWithBug(word: string): string {
+async function copyWithBug(word: string): Promise<string> {
   const [bug, ...more] = DURABILITY_BUGS.filter(({ name }) => name.includes(word));
   if (!bug || more.length > 0) {
     const names = DURABILITY_BUGS.map(({ name }) => `\n  ${name}`).join('');
@@ -91,8 +91,10 @@ function copyWithBug(word: string): string {
   }
   const scratch = mkdtempSync(join(tmpdir(), 'skein-mutant-'));
   process.once('exit', () => rmSync(scratch, { recursive: true, force: true }));
-  // With `scripts`, the launcher bundles the copy, so its nodes start as fast as the real ones.
-  plant(bug, scratch, ['scripts']);
+  plant(bug, scratch, ['scripts', 'client.ts', 'tsconfig.json']);
+  // If bundling fails, the launcher silently runs the sources, and each command is far slower.
+  const bundler = await import(join(scratch, 'scripts/bundle.js'));
+  await bundler.bundledSources();
   return scratch;
 }
 
