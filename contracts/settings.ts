@@ -377,7 +377,7 @@ const SETTINGS = {
     'cluster',
     '--nats <url>',
     anyText,
-    'URL of the cluster’s NATS server; default: the URL in the invitation, or a server that Skein starts',
+    'URL of the cluster’s NATS server, or several separated by commas; default: the URL in the invitation, or a server that Skein starts',
     { variable: 'SKEIN_NATS_URL', isSecret: true },
   ),
   natsCreds: setting(
@@ -391,6 +391,12 @@ const SETTINGS = {
     '--nats-ca <file>',
     file,
     'PEM file of the certificate authorities that verify the NATS server; makes TLS mandatory',
+  ),
+  replicas: setting(
+    'cluster',
+    '--replicas <n>',
+    wholeNumber(1, 5),
+    'number of copies of the cluster’s data in JetStream, also applied to existing streams; default 3 if NATS has three servers, otherwise 1',
   ),
   join: setting(
     'cluster',

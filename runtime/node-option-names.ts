@@ -43,6 +43,7 @@ export const START_NODE_OPTIONS = knownOptions<NodeOptions>({
     natsUrl: true,
     natsCredsFile: true,
     natsCaFile: true,
+    replicas: true,
     directHost: true,
     trustedKeys: true,
     memberKeysFile: true,

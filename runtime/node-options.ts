@@ -30,7 +30,8 @@ export interface ClusterMembership {
    */
   readonly sharesDevice?: boolean;
   /**
-   * The NATS server. Default: the invitation's, or an embedded nats-server on a free loopback port.
+   * The NATS server, or several separated by commas. Default: the invitation's, or an embedded
+   * nats-server on a free loopback port.
    */
   readonly natsUrl?: string;
   /**
@@ -40,6 +41,11 @@ export interface ClusterMembership {
   readonly natsCredsFile?: string;
   /** A PEM file of the certificate authorities that are trusted for the NATS server. */
   readonly natsCaFile?: string;
+  /**
+   * The number of copies of the cluster's data in JetStream, from 1 to 5. It is also applied to
+   * existing streams. Default: 3 if NATS has three JetStream servers, otherwise 1.
+   */
+  readonly replicas?: number;
   /**
    * The address on which nodes of other machines may connect directly. Default: local nodes only.
    */
@@ -94,7 +100,7 @@ export interface VirtualSettings
   extends Partial<Pick<VirtualActorsOptions, 'patienceMs' | 'handOverAfterMs'>> {
   /** The timing of each active actor's lease. */
   readonly terms?: Partial<LeaseTerms>;
-  /** The number of JetStream replicas of the state, if this node creates it. Default 1. */
+  /** The earlier name of `cluster.replicas`, which takes precedence. */
   readonly replicas?: number;
 }
 

@@ -24,12 +24,15 @@ export {
   journalOrigin,
 } from './inspect.ts';
 export { type JetStreamProbeResult, probeJetStream } from './jetstream/probe.ts';
+export { ReplicaMonitor } from './jetstream/replica-monitor.ts';
+export { type Replication, readReplication } from './jetstream/replication.ts';
 export {
   readStreamExport,
   type StreamExport,
   type StreamExports,
   streamExports,
 } from './jetstream/stream-export.ts';
+export { DEFAULT_REPLICAS } from './jetstream/streams.ts';
 export type { Damage } from './journal/chain-verifier.ts';
 export type { JournalReader } from './journal/durable-journal.ts';
 export { durableJournal } from './journal/durable-journal.ts';

@@ -85,6 +85,10 @@ export const METRICS = {
   skein_nats_connected: gauge(
     'Whether the node is connected to NATS (1) or not (0). Reported only in a cluster.',
   ),
+  skein_stream_replicas: gauge(
+    'Copies of the least replicated JetStream stream of the cluster, by state: configured, or current (in sync).',
+    'state',
+  ),
   skein_delegations_total: total(
     'Skill calls delegated to other nodes, by outcome: offer refused, completed, lost with the node, failed, or result not accepted.',
     'outcome',

@@ -46,11 +46,11 @@ export {
   type Nats,
   type NatsAccess,
   type NatsOptions,
-  withoutPassword,
 } from './nats/connection.ts';
 export { type NatsServer, startNatsServer } from './nats/server.ts';
 export { CONFIG_FILE, CONFIG_FIRST_LINE } from './nats/server-config.ts';
 export { type NatsServerInfo, natsInfoIn, PAYLOAD_BYTES_MIN } from './nats/server-info.ts';
+export { serverUrlsOf, withoutPassword } from './nats/server-urls.ts';
 export type { SlowConsumerCount } from './nats/slow-consumers.ts';
 export {
   adminSeedOf,

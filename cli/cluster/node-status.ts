@@ -1,7 +1,7 @@
 /** Formats a node's status and its active halt orders. */
 
 import type { ControlClient } from '../../api/control/client.ts';
-import { counted, skeinError } from '../../contracts/index.ts';
+import { counted, printable, skeinError } from '../../contracts/index.ts';
 import type { HaltStatus, NodeStatus } from '../../runtime/index.ts';
 import type { HaltOrder, SandboxLevel } from '../../sandbox/index.ts';
 import { describeScope } from '../../sandbox/kill-switch/describe-scope.ts';
@@ -52,6 +52,7 @@ export function nodeLines(status: NodeStatus): string[] {
     const state = cluster.isConnected ? 'connected' : 'disconnected';
     addLine(`  cluster ${cluster.name}  NATS ${state} at ${cluster.nats}`);
     if (cluster.natsCredsFile) addLine(`    credentials in ${cluster.natsCredsFile}`);
+    for (const line of replicationLines(cluster.replication, 4)) addLine(line);
     const slow = cluster.slowConsumers;
     if (slow?.lastAtMs) {
       const last = new Date(slow.lastAtMs).toISOString();
@@ -84,6 +85,21 @@ export function nodeLines(status: NodeStatus): string[] {
   for (const { child, reason, action } of supervision?.failures ?? [])
     addLine(`    ${child}: ${reason}; ${action}`);
   return lines;
+}
+
+/** Formats the copies of the cluster's data. A node of an earlier release reports none. */
+export function replicationLines(
+  replication: NonNullable<NodeStatus['cluster']>['replication'] | undefined,
+  indent: number,
+): readonly string[] {
+  if (!replication) return [];
+  const { configured, current, warnings, powerLoss } = replication;
+  const detail = (text: string): string => `  ${wrap(printable(text), indent + 2)}`;
+  return [
+    `replicas: ${current} of ${configured ?? 'unknown'} in sync`,
+    ...warnings.map((warning) => red(detail(`warning: ${warning}`))),
+    detail(powerLoss),
+  ].map((line) => `${' '.repeat(indent)}${line}`);
 }
 
 function healthOf(node: string, health: NonNullable<NodeStatus['cluster']>['health']): string {

@@ -19,7 +19,7 @@ import {
 import { clientOf } from '../shared/running.ts';
 import { drawLines, refreshUntilStopped } from '../shared/screen.ts';
 import { table } from '../shared/table.ts';
-import { groupOrderLines, nodeLines } from './node-status.ts';
+import { groupOrderLines, nodeLines, replicationLines } from './node-status.ts';
 
 export interface StatusOptions extends GlobalOptions {
   readonly watch?: boolean;
@@ -37,7 +37,7 @@ export async function statusCommand(options: StatusOptions): Promise<number> {
   const show = async (): Promise<number> => {
     const status = await client.get<Status>('/v1/status');
     if (!status.ok) return reportError(status.error, options.json);
-    if (options.json) printJson(status.value);
+    if (options.json) printJson(await jsonOf(status.value));
     else if (options.watch) drawLines(await linesOf(client, status.value));
     else printLine((await linesOf(client, status.value)).join('\n'));
     return 0;
@@ -66,22 +66,36 @@ const isReadyNow = (status: Status): boolean =>
     ? status.nodes.every((node) => stateOf(node) === 'ready')
     : status.readiness.isReady;
 
-const linesOf = async (client: ControlClient, status: Status): Promise<readonly string[]> =>
-  'nodes' in status
-    ? [
-        ...groupLines(status, await memberReports(status.nodes)),
-        ...(await groupOrderLines(client)).map((line) => `  ${line}`),
-      ]
-    : nodeLines(status);
+async function linesOf(client: ControlClient, status: Status): Promise<readonly string[]> {
+  if (!('nodes' in status)) return nodeLines(status);
+  const cluster = await clusterSeenBy(status.nodes);
+  return [
+    ...groupLines(status, cluster?.members),
+    ...replicationLines(cluster?.replication, 2),
+    ...(await groupOrderLines(client)).map((line) => `  ${line}`),
+  ];
+}
+
+async function jsonOf(status: Status): Promise<object> {
+  if (!('nodes' in status)) return status;
+  return { ...status, replication: (await clusterSeenBy(status.nodes))?.replication ?? null };
+}
 
 type Member = NonNullable<NodeStatus['cluster']>['members'][number];
 
-/** The supervisor knows only the IDs of members outside the group, so a node is asked for the rest. */
-async function memberReports(nodes: readonly Node[]): Promise<readonly Member[]> {
-  const witness = nodes.find((node) => otherIds(nodes, [node]).length > 0);
-  if (!witness) return [];
+/**
+ * The supervisor knows neither the replicas nor more than the IDs of members outside the group, so
+ * a node is asked.
+ */
+async function clusterSeenBy(nodes: readonly Node[]): Promise<NodeStatus['cluster'] | undefined> {
+  // The node that reported last is the least likely to be hung.
+  const ready = nodes
+    .filter(({ state }) => state === 'ready')
+    .sort((one, other) => (one.heardMsAgo ?? 0) - (other.heardMsAgo ?? 0));
+  const witness = ready.find((node) => otherIds(nodes, [node]).length > 0) ?? ready[0];
+  if (!witness) return undefined;
   const status = await new ControlClient(witness.dataDir).get<NodeStatus>('/v1/status');
-  return (status.ok && status.value.cluster?.members) || [];
+  return status.ok ? status.value.cluster : undefined;
 }
 
 const HEADER = ['name', 'node', 'pid', 'state', 'seen', 'up', 'load', 'runs', 'restarts'];

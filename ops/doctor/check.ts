@@ -19,6 +19,7 @@ export const LAYERS = [
   'payload limit',
   'subjects',
   'jetstream',
+  'replicas',
   'clock',
   'wire version',
   'slow consumer',

@@ -23,6 +23,7 @@ import { jetStreamCheck } from './jetstream.ts';
 import { runningNodeCheck, sandboxCheck, slowConsumerCheck } from './node-checks.ts';
 import { policyCheck } from './policy.ts';
 import { nodeVersionCheck, programCheck } from './programs.ts';
+import { replicasCheck } from './replicas.ts';
 import { credentialsCheck, payloadCheck, serverCheck, tlsCheck } from './server.ts';
 import { storesCheck } from './stores.ts';
 import { subjectsCheck } from './subjects.ts';
@@ -74,6 +75,7 @@ const CHECKS: readonly Check[] = [
   payloadCheck,
   subjectsCheck,
   jetStreamCheck,
+  replicasCheck,
   clockCheck,
   wireVersionCheck,
   slowConsumerCheck,

@@ -8,6 +8,7 @@ import {
   isTlsWanted,
   natsInfoIn,
   PAYLOAD_BYTES_MIN,
+  serverUrlsOf,
   withoutPassword,
 } from '../../transport/index.ts';
 import {
@@ -30,37 +31,47 @@ export const serverCheck: Check = {
   run: async (context) => {
     const { access } = context;
     if (!access) return skipped(NO_CLUSTER);
-    const shown = withoutPassword(access.url);
-    if (!URL.canParse(access.url))
-      return fail(
-        `${shown} is not a valid URL`,
-        'Write it as nats://HOST:PORT or tls://HOST:PORT.',
-      );
-    const { hostname, port } = new URL(access.url);
-    const host = hostname.replace(/^\[(.*)\]$/, '$1');
-    const greeting = await readGreeting({ host, port: Number(port || DEFAULT_PORT) });
-    if (!greeting.ok) {
-      const { reason } = greeting.error.details as { readonly reason: string };
-      const place = readClusterJson(context.dataDir);
-      const isJoined = place.ok && place.value?.invitation && place.value.nats === access.url;
-      return fail(
-        `no server responds at ${shown}: ${reason}`,
-        isJoined
-          ? 'Start the node or group that invited this node; it runs that server or knows its address. Substituting another server would split the cluster.'
-          : 'Start nats-server at that address, or correct --nats. A firewall may be blocking the connection.',
-      );
-    }
-    const { line } = greeting.value;
-    const info = line === undefined ? undefined : natsInfoIn(line);
-    if (!info)
-      return fail(
-        `the service at ${shown} did not respond as a NATS server`,
-        'Check whether nats-server is hung; a node or group replaces its own server within a minute. With --nats, use the client port, not the monitoring or route port.',
-      );
-    context.info = info;
-    return ok(`nats-server ${info.version} at ${shown}`);
+    const urls = serverUrlsOf(access.url);
+    const findings = await Promise.all(urls.map((url) => greet(context, url)));
+    const found = findings.map((each) => each.found).join('; ');
+    const failed = findings.find(({ verdict }) => verdict === 'fail');
+    if (!failed) return ok(found);
+    // One server is enough to connect, but the client rejects a list with an invalid URL.
+    const isUsable = context.info !== undefined && urls.every((url) => URL.canParse(url));
+    return { ...failed, verdict: isUsable ? 'warn' : 'fail', found };
   },
 };
+
+/** Reads the greeting of one server. */
+async function greet(context: DoctorContext, url: string): Promise<Finding> {
+  const shown = withoutPassword(url);
+  if (!URL.canParse(url))
+    return fail(`${shown} is not a valid URL`, 'Write it as nats://HOST:PORT or tls://HOST:PORT.');
+  const { hostname, port } = new URL(url);
+  const host = hostname.replace(/^\[(.*)\]$/, '$1');
+  const greeting = await readGreeting({ host, port: Number(port || DEFAULT_PORT) });
+  if (!greeting.ok) {
+    const { reason } = greeting.error.details as { readonly reason: string };
+    const place = readClusterJson(context.dataDir);
+    const isJoined =
+      place.ok && place.value?.invitation && place.value.nats === context.access?.url;
+    return fail(
+      `no server responds at ${shown}: ${reason}`,
+      isJoined
+        ? 'Start the node or group that invited this node; it runs that server or knows its address. Substituting another server would split the cluster.'
+        : 'Start nats-server at that address, or correct --nats. A firewall may be blocking the connection.',
+    );
+  }
+  const { line } = greeting.value;
+  const info = line === undefined ? undefined : natsInfoIn(line);
+  if (!info)
+    return fail(
+      `the service at ${shown} did not respond as a NATS server`,
+      'Check whether nats-server is hung; a node or group replaces its own server within a minute. With --nats, use the client port, not the monitoring or route port.',
+    );
+  context.info ??= info;
+  return ok(`nats-server ${info.version} at ${shown}`);
+}
 
 export const tlsCheck: Check = {
   layer: 'tls',
@@ -74,8 +85,8 @@ export const tlsCheck: Check = {
         'Configure a certificate on the server (the tls block), or remove tls:// and --nats-ca.',
       );
     if (!info.isTlsOffered) {
-      const { hostname } = new URL(access.url);
-      return LOOPBACK.includes(hostname)
+      const hosts = serverUrlsOf(access.url).map((url) => new URL(url).hostname);
+      return hosts.every((host) => LOOPBACK.includes(host))
         ? ok('not used; the server is on this machine')
         : warn(
             'not used; traffic between nodes can be read in transit',

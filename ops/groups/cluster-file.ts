@@ -67,12 +67,18 @@ export const ClusterFileSchema = Type.Object(
   {
     ...settingFields('rules', 'node', 'cluster'),
     nats: Type.Optional(
-      Type.String({
-        pattern: '^(nats|tls)://[^\\s/]+/?$',
-        description:
-          'The URL of the NATS server. By default, Skein starts one nats-server for all groups in the file.',
-        examples: ['nats://10.0.0.1:4222'],
-      }),
+      Type.Union(
+        [
+          Type.String({ pattern: '^(nats|tls)://[^\\s/]+/?$' }),
+          Type.String({ pattern: '^(nats|tls)://[^\\s/]+/?(, ?(nats|tls)://[^\\s/]+/?)+$' }),
+        ],
+        {
+          description:
+            'The URL of the NATS server, or several separated by commas. By default, Skein starts one nats-server for all groups in the file.',
+          takes: 'a URL such as nats://10.0.0.1:4222, or several separated by commas',
+          examples: ['nats://10.0.0.1:4222'],
+        },
+      ),
     ),
     groups: Type.Array(GroupSchema, { minItems: 1, maxItems: LIMITS.groupNodes }),
   },

@@ -253,6 +253,7 @@ function starterOf({
     nats: access.url,
     natsCreds: access.credsFile,
     natsCa: access.caFile,
+    replicas: settings.replicas,
   };
   const recovers = recoversOnce(settings.recoverJournal === true);
   return (node) => {

@@ -29,6 +29,7 @@ import {
   type NatsServer,
   nodeKeyOf,
 } from '../../transport/index.ts';
+import { checkReplicas, tryReplicas } from './check-replicas.ts';
 import { agreeOnSecret } from './trusted-secret.ts';
 
 export interface JoinOptions {
@@ -90,6 +91,9 @@ export async function joinOrCreateCluster(options: JoinOptions): Promise<Result<
   const named = chooseClusterName(options, invitation.value, stored.value);
   if (!named.ok) return named;
   const cluster = named.value;
+  const natsUrl = options.natsUrl ?? invitation.value?.nats ?? stored.value?.nats;
+  const checked = checkReplicas(replicas, natsUrl === undefined);
+  if (!checked.ok) return checked;
   const createdFiles = [CLUSTER_JSON, ALL_MEMBERS, OWN_LIST].filter(
     (file) => !fs.existsSync(join(dataDir, file)),
   );
@@ -134,7 +138,13 @@ export async function joinOrCreateCluster(options: JoinOptions): Promise<Result<
   const isKnown = settings.nats !== undefined && settings.nats === stored.value?.nats;
   const guest = { nodes: nodes.length, sharesDevice: options.sharesDevice ?? false };
   const entering = { dataDir, access, invitation: invitation.value, isKnown, guest };
-  let entered = await enter(members, settings, entering);
+  const applyReplicas = async (): Promise<Result<void>> =>
+    replicas === undefined || server.value
+      ? success(undefined)
+      : tryReplicas({ ...access, keySeed }, cluster, replicas, log);
+  // An invited node may have no access to JetStream until it has been admitted.
+  let entered = invitation.value ? success(undefined) : await applyReplicas();
+  if (entered.ok) entered = await enter(members, settings, entering);
   if (entered.ok && trusting) entered = await agreeOnSecret(trusting, access);
   if (!entered.ok) {
     await close();
@@ -142,6 +152,11 @@ export async function joinOrCreateCluster(options: JoinOptions): Promise<Result<
     if (!stored.value)
       for (const file of createdFiles) fs.rmSync(join(dataDir, file), { force: true });
     return entered;
+  }
+  const held = invitation.value ? await applyReplicas() : success(undefined);
+  if (!held.ok) {
+    await close();
+    return held;
   }
   const migrated = await migrateClusterState({
     dataDir,

@@ -4,6 +4,7 @@
 import type { MemberReport } from '../../cluster/index.ts';
 import { type NodeId, type Result, success } from '../../contracts/index.ts';
 import { loadOf } from '../../runs/index.ts';
+import type { ReplicaMonitor } from '../../store/index.ts';
 import type { Joined, ThreadGroup } from '../../supervisor/index.ts';
 import { type DelegationParts, type NodeDelegation, startDelegation } from './node-delegation.ts';
 import { type NodeMembers, type NodeMembersOptions, startMembers } from './node-members.ts';
@@ -22,6 +23,7 @@ export class NodeCluster {
   readonly #parts: NodeClusterParts;
   #joined: Joined | undefined;
   #members: NodeMembers | undefined;
+  #replicas: ReplicaMonitor | undefined;
   /**
    * False until the node has read the halt orders. Other nodes may still address its previous
    * incarnation.
@@ -88,6 +90,7 @@ export class NodeCluster {
       this.#parts;
     const { options } = this.#cluster;
     const { delegation } = this;
+    this.#replicas = this.#cluster.monitorReplicas?.();
     this.#members = startMembers({
       system,
       cluster: options,
@@ -116,12 +119,14 @@ export class NodeCluster {
       this.#parts.group,
       this.#members,
     );
-    return { ...status, delegation: await this.delegation.status() };
+    const replication = (await this.#replicas?.report()) ?? null;
+    return { ...status, replication, delegation: await this.delegation.status() };
   }
 
   /** Announces that the node leaves, and closes the main thread's connections. */
   async leave(): Promise<void> {
     await this.#members?.close();
+    await this.#replicas?.close();
     await this.#joined?.close();
   }
 }

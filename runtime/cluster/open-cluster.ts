@@ -25,15 +25,24 @@ import { realPorts, realStreams } from '../../host/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import { sumCounts } from '../../runs/index.ts';
 import type { BlobStore } from '../../store/index.ts';
-import { blobStoreObjects, type Objects, openJetStreamObjects } from '../../store/index.ts';
+import {
+  blobStoreObjects,
+  DEFAULT_REPLICAS,
+  type Objects,
+  openJetStreamObjects,
+  ReplicaMonitor,
+  type Replication,
+} from '../../store/index.ts';
 import {
   type ClusterOptions,
   type Joined,
   joinCluster,
+  natsAccessOf,
   PRIVATE_PATHS,
   type ThreadGroup,
 } from '../../supervisor/index.ts';
 import {
+  dialNats,
   KnownKeys,
   keyText,
   MemberKeys,
@@ -81,6 +90,8 @@ export interface Cluster {
   readonly refused: () => RefusalCounts;
   /** Counts the slow consumers of the embedded NATS server, if the node runs one. */
   readonly slowConsumers?: (() => SlowConsumerCount) | undefined;
+  /** Starts to adjust and report the replicas of the cluster's streams. */
+  readonly monitorReplicas?: () => ReplicaMonitor;
   /** Creates an invitation. */
   readonly invite: (name: string) => Result<string>;
   readonly close: () => Promise<void>;
@@ -104,6 +115,8 @@ export interface ClusterStatus {
   /** The node's public key, in the format of member lists. */
   readonly key: string;
   readonly isConnected: boolean;
+  /** The copies of the cluster's data in JetStream. Null while NATS is unreachable. */
+  readonly replication: Replication | null;
   readonly peers: readonly PeerLink[];
   /** The members that are not dead and have not left, as this node sees them. */
   readonly members: readonly MemberReport[];
@@ -137,8 +150,12 @@ export async function openCluster(
     natsCaFile: natsCaFile && resolve(natsCaFile),
   };
   const facts = { keySeed, life, privatePaths: PRIVATE_PATHS, ...nats, directHost, whileAway };
+  // Earlier releases accepted `virtual: { replicas: 3 }` with an embedded server. The default gives
+  // three copies wherever they are possible.
+  const isDefault = virtual?.replicas === DEFAULT_REPLICAS && cluster.natsUrl === undefined;
+  const replicas = cluster.replicas ?? (isDefault ? undefined : virtual?.replicas);
   const openShared = (options: ClusterOptions): Result<Shared> =>
-    openSharedParts(options, virtual?.replicas, log);
+    openSharedParts(options, replicas, log);
   if (memberKeysFile !== undefined) {
     const { name = 'default', natsUrl = '' } = cluster;
     const shared = openShared({ ...facts, name, natsUrl, memberKeysFile: resolve(memberKeysFile) });
@@ -164,7 +181,7 @@ export async function openCluster(
     cluster: name,
     natsUrl,
     join: invitation,
-    replicas: virtual?.replicas,
+    replicas,
     log,
     trustedKeys: cluster.trustedKeys,
     readGuard,
@@ -240,6 +257,14 @@ function openSharedParts(
       return success({ state: state.value, objects: kept });
     },
     refused: () => refused.totals(),
+    monitorReplicas: () => {
+      const access = {
+        ...natsAccessOf(options),
+        name: `${nodeKeyOf(options.keySeed).id}/replicas`,
+      };
+      const dial = () => dialNats({ ...access, log, isSecond: true });
+      return new ReplicaMonitor({ dial, cluster: name, replicas, timers: realPorts.timers, log });
+    },
   });
 }
 
@@ -257,7 +282,7 @@ export async function clusterStatusOf(
   joined: Joined | undefined,
   group: ThreadGroup,
   members: NodeMembers | undefined,
-): Promise<Omit<ClusterStatus, 'delegation'>> {
+): Promise<Omit<ClusterStatus, 'delegation' | 'replication'>> {
   const { name, natsUrl, natsCredsFile = null, natsCaFile = null, keySeed } = options;
   const [reports, gossip] = await Promise.all([
     group.reports().then((found) => [...found]),

@@ -68,6 +68,7 @@ export const membershipOf = (settings: Settings): ClusterMembership => ({
   natsUrl: settings.nats,
   natsCredsFile: settings.natsCreds,
   natsCaFile: settings.natsCa,
+  replicas: settings.replicas,
   directHost: settings.directHost,
   trustedKeys: settings.trustedKeys,
   memberKeysFile: settings.memberKeys,

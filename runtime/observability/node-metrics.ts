@@ -74,9 +74,13 @@ async function clusterReadings(place: NodeCluster | undefined): Promise<readonly
   if (!place) return [];
   const members = place.members();
   const given = await place.delegation.status();
-  const { refused } = await place.status();
+  const { refused, replication } = await place.status();
   return [
     ['skein_nats_connected', place.isConnected() ? 1 : 0],
+    ...(['configured', 'current'] as const).flatMap((state): readonly Reading[] => {
+      const copies = replication?.[state] ?? null;
+      return copies === null ? [] : [['skein_stream_replicas', copies, { state }]];
+    }),
     ...(['alive', 'suspect'] as const).map((status): Reading => {
       const count = members.filter((each) => each.status === status).length;
       return ['skein_members', count, { status }];

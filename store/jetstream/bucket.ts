@@ -20,7 +20,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { changesSubject } from '../../transport/index.ts';
-import { ensureStream, isApiError, STORAGE_EXCEEDED } from './streams.ts';
+import { ensureStream, isApiError, ReplicasRefused, STORAGE_EXCEEDED } from './streams.ts';
 
 export interface BucketOptions {
   readonly cluster: string;
@@ -89,6 +89,8 @@ export async function openBucket(
       reason: `bucket ${bucket} exists with a configuration that Skein did not create: expected history 1, file storage, republishing to ${republish.dest}, and no mirror or sources`,
     });
   } catch (thrown) {
+    if (thrown instanceof ReplicasRefused)
+      return failure('NATS_FAILED', { reason: `bucket ${bucket}: ${thrown.message}` });
     const mib = Math.ceil(size.bytes / 1_048_576);
     const why = isApiError(thrown, STORAGE_EXCEEDED)
       ? `the bucket needs up to ${mib} MiB, but nats-server has less storage available. Raise max_file_store in its jetstream block, or free disk space`

@@ -13,6 +13,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import type { Nats } from '../../transport/index.ts';
+import { ensureStream, findStream } from './streams.ts';
 
 export interface JetStreamProbe {
   readonly nats: Nats;
@@ -47,12 +48,8 @@ export async function probeJetStream(probe: JetStreamProbe): Promise<Result<JetS
     const jsm = await jetstreamManager(nats.connection, { timeout: timeoutMs, checkAPI: false });
     await jsm.getAccountInfo();
     step = 'creating a bucket';
-    // A server that Skein manages already has the bucket, because its clients may not create
-    // streams.
-    const exists = await jsm.streams.info(stream).then(
-      () => true,
-      () => false,
-    );
+    // This fails at once if the bucket has no leader, for which `ensureStream` would wait.
+    await findStream(jsm, stream);
     const bounds = {
       name: stream,
       subjects: [`$KV.${bucket}.>`],
@@ -62,7 +59,7 @@ export async function probeJetStream(probe: JetStreamProbe): Promise<Result<JetS
       // The oldest keys are dropped when the bucket is full.
       discard: DiscardPolicy.Old,
     };
-    if (!exists) await jsm.streams.add(bounds);
+    await ensureStream(jsm, bounds, undefined);
     step = 'compare-and-set';
     const put = async (expected: number): Promise<number> => {
       const head = headers();

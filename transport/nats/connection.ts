@@ -12,11 +12,12 @@ import {
 import { failure, type Log, type Result, reasonOf, success } from '../../contracts/index.ts';
 import { nodeKeyOf } from '../identity/node-key.ts';
 import { credentialsOf } from './credentials.ts';
+import { serverUrlsOf, withoutPassword } from './server-urls.ts';
 import { inboxOf } from './users.ts';
 
 /** The address of NATS and the credentials for it. The URL may contain a user and a password. */
 export interface NatsAccess {
-  /** `nats://HOST:PORT`, or `tls://HOST:PORT` to require TLS. */
+  /** `nats://HOST:PORT`, or `tls://HOST:PORT` to require TLS. Commas separate several servers. */
   readonly url: string;
   /** A `.creds` file, or a file with an nkey seed. */
   readonly credsFile?: string;
@@ -94,9 +95,10 @@ export async function dialNats(options: NatsOptions): Promise<Result<Nats>> {
   if (!authenticator.ok) return authenticator;
   // A managed server may learn of a new member slightly later than the member does.
   const attempts = key && !options.credsFile && !isPatient ? AUTH_ATTEMPTS : 1;
+  const servers = [...serverUrlsOf(url)];
   try {
     const connection = await connectWithRetries(attempts, {
-      servers: url,
+      servers,
       name,
       timeout: CONNECT_TIMEOUT_MS,
       pingInterval: PING_MS,
@@ -110,6 +112,8 @@ export async function dialNats(options: NatsOptions): Promise<Result<Nats>> {
       ...tlsOf(options),
       ...(authenticator.value ? { authenticator: authenticator.value } : {}),
     });
+    // The client drops the servers that were down during the first attempt.
+    if (servers.length > 1) connection.setServers(servers);
     return success({
       ...monitorConnection(connection, options, shown),
       inbox: key && inboxOf(key),
@@ -139,7 +143,7 @@ async function connectWithRetries(
 
 /** Returns whether the connection must use TLS. */
 export const isTlsWanted = ({ url, caFile }: NatsAccess): boolean =>
-  url.startsWith('tls://') || caFile !== undefined;
+  serverUrlsOf(url).some((each) => each.startsWith('tls://')) || caFile !== undefined;
 
 function tlsOf(access: NatsAccess): Pick<NodeConnectionOptions, 'tls'> {
   if (!isTlsWanted(access)) return {};
@@ -224,14 +228,4 @@ function listeners() {
       return () => void all.delete(tell);
     },
   };
-}
-
-/** Strips the credentials from a URL, for logs, errors and status output. */
-export function withoutPassword(url: string): string {
-  try {
-    const parsed = new URL(url);
-    return `${parsed.protocol}//${parsed.host}`;
-  } catch {
-    return 'the NATS URL';
-  }
 }

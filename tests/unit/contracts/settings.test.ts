@@ -40,6 +40,7 @@ const ALL: Required<Settings> = {
   nats: 'nats://u:hidden@h:4222',
   natsCreds: '/c.creds',
   natsCa: '/ca.pem',
+  replicas: 3,
   join: 'skein-invitation',
   shareDevice: true,
   schedules: '/schedules.yaml',

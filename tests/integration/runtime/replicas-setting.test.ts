@@ -1,0 +1,38 @@
+/** The `replicas` setting where NATS has one server. */
+import { expect, onTestFinished } from 'vitest';
+import { startNode } from '../../../index.ts';
+import { valueIn } from '../../conformance/journal-suite.ts';
+import { startNatsCluster } from '../../support/nats-cluster.ts';
+import { FULL } from '../../support/tiers.ts';
+import { withNats } from '../../support/with-nats.ts';
+
+const NODE = { dataDir: 'memory', threads: 1, warmHosts: 0 };
+
+withNats.it.each([0, 1.5, 3])('an embedded server refuses %d replicas', async (replicas) => {
+  expect(await startNode({ ...NODE, cluster: { replicas } })).toMatchObject({
+    error: { code: 'ARGUMENT_INVALID', details: { argument: 'replicas' } },
+  });
+});
+
+withNats.it('a single external server refuses three replicas under either name', async () => {
+  const server = await startNatsCluster(1);
+  onTestFinished(server.close);
+  const cluster = { natsUrl: server.urls.join(',') };
+  const forms = [{ cluster: { ...cluster, replicas: 3 } }, { cluster, virtual: { replicas: 3 } }];
+  for (const form of forms)
+    expect(await startNode({ ...NODE, ...form })).toMatchObject({
+      error: { code: 'NATS_FAILED', message: expect.stringContaining('cannot hold 3 copies') },
+    });
+});
+
+withNats.it(
+  '`virtual.replicas: 3` starts on an embedded server, and shows one copy',
+  FULL,
+  async () => {
+    const node = valueIn(await startNode({ ...NODE, cluster: {}, virtual: { replicas: 3 } }));
+    onTestFinished(node.close);
+    await expect
+      .poll(async () => (await node.status()).cluster?.replication, { timeout: 30_000 })
+      .toMatchObject({ configured: 1, current: 1, warnings: [] });
+  },
+);
