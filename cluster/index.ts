@@ -52,6 +52,7 @@ export {
 export { LeaseWatch } from './ownership/lease-watch.ts';
 export { forgetLeases, Ownership, type OwnershipOptions } from './ownership/ownership.ts';
 export { type Candidate, place, weightUnderLoad } from './ownership/placement.ts';
+export { isTransfer, receiveText, sendText, type Transfer } from './transfers.ts';
 export { STATE_BYTES_MAX, snapshotActorState } from './virtual/actor-record.ts';
 export { moveActors } from './virtual/move-actors.ts';
 export { earliest, type Reminder, withoutFired, withReminder } from './virtual/reminders.ts';

@@ -38,6 +38,11 @@ export const LIMITS = {
   peerMessageBytes: 1 * MIB + 4 * KIB,
   peerFrameBytes: 2 * MIB,
   /**
+   * The size of a value that travels to another node in chunks, as JSON. It is well above
+   * `messageBytes`, which bounds the same value within a node.
+   */
+  transferBytes: 256 * MIB,
+  /**
    * Frames to other nodes are split into packets well below the default NATS payload limit of 1
    * MiB.
    */
@@ -167,6 +172,8 @@ export const LIMITS = {
   waitingCalls: 8_000,
   /** Concurrent calls that a node executes for other nodes. Further offers are rejected. */
   delegatedTasks: 64,
+  /** The total size of those calls' requests and unread results, above which further calls are rejected. */
+  delegatedBytes: 512 * MIB,
   /** Skills that a node advertises to other nodes. */
   delegatedSkills: 1_000,
 

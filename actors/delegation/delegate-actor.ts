@@ -5,11 +5,11 @@
  */
 
 import { createHash } from 'node:crypto';
+import { isTransfer, receiveText, sendText } from '../../cluster/index.ts';
 import {
   type Ceiling,
   type Failure,
   failure,
-  keepNewest,
   LIMITS,
   type NodeId,
   type Result,
@@ -19,6 +19,8 @@ import {
 import {
   type ActorContext,
   type ActorRef,
+  type ActorSystem,
+  type Detached,
   defineActor,
   keptAcrossRestarts,
   type RefOf,
@@ -27,6 +29,7 @@ import { type Execution, failedExecution } from '../execution.ts';
 import { contractOf } from '../resources.ts';
 import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
 import type { DelegationGuards } from './guard.ts';
+import { ResultCache } from './result-cache.ts';
 import {
   checkOffer,
   type Offer,
@@ -35,8 +38,8 @@ import {
   type SkillName,
   skillKey,
   skillNameOf,
-  TASK_BYTES_MAX,
   type Task,
+  type TaskMessage,
 } from './task.ts';
 
 /** The skills that a node has installed. */
@@ -66,21 +69,31 @@ export interface DelegateArgs {
 interface DelegateState extends DelegateArgs {
   /** Accepted tasks that have not arrived yet, with the time at which each reservation expires. */
   readonly reserved: Map<string, number>;
-  readonly answers: Map<string, Promise<string>>;
+  readonly answers: ResultCache;
   readonly active: Set<Active>;
   accepted: number;
   refused: number;
 }
 
 /**
- * A token for one running task. It is compared by identity, so no message from another node can
- * refer to it.
+ * A token for one task, from its arrival until its result has been read. It is compared by identity,
+ * so no message from another node can refer to it.
  */
-type Active = Readonly<Record<never, never>>;
+interface Active {
+  /** The size of the request and the result that the task holds in memory. */
+  bytes: number;
+}
+
+/** A `perform` message that is being handled. It outlives the turn, so it copies what it needs from the context. */
+interface Arrival {
+  readonly system: ActorSystem;
+  readonly caller: NodeId | undefined;
+  readonly ask: Detached['ask'];
+  readonly isReserved: boolean;
+  readonly active: Active;
+}
 
 const RESERVED_MS = 5_000;
-/** The number of results cached for tasks that arrive again. */
-const ANSWERS_MAX = 64;
 const ASK_MS = 600_000;
 
 /** Executes the calls that other nodes delegate to this one. */
@@ -91,7 +104,7 @@ export const delegateActor = defineActor({
     keptAcrossRestarts<DelegateState>(ctx, () => ({
       ...args,
       reserved: new Map(),
-      answers: new Map(),
+      answers: new ResultCache(),
       active: new Set(),
       accepted: 0,
       refused: 0,
@@ -115,14 +128,16 @@ export const delegateActor = defineActor({
     },
 
     perform: (state, received: unknown, ctx) => {
-      const task = readTask(received);
-      if (typeof task === 'string') return ctx.replyLater(Promise.reject(new Error(task)));
-      const { askedFrom: caller } = ctx;
-      const answer = perform(state, task, ctx).then((execution) => {
-        if (!task.job || !caller) return execution;
-        return { execution, claim: state.guards.load().sign(caller, task, JSON.parse(execution)) };
-      });
-      return ctx.replyLater(answer);
+      const { system, askedFrom: caller } = ctx;
+      const isReserved = state.reserved.delete(Object(received).task);
+      const active: Active = { bytes: 0 };
+      state.onActive(state.active.add(active).size);
+      const { ask } = ctx.detached();
+      const served = serve(state, received, { system, caller, ask, isReserved, active });
+      // A draining node must stay until the caller has read the result.
+      const ended = served.then(({ closed }) => closed).catch(() => undefined);
+      ctx.pipeToSelf(ended, 'ended', () => active);
+      return ctx.replyLater(served.then(({ reply }) => reply));
     },
 
     card: ({ guards }, day: unknown, ctx): unknown => guards.load().cardFor(ctx.askedFrom, day),
@@ -158,6 +173,7 @@ function judgeOffer(state: DelegateState, offered: unknown, ctx: ActorContext): 
   }
   if (state.active.size + state.reserved.size >= (state.tasksMax ?? LIMITS.delegatedTasks))
     return refuse(node, `the node is at capacity, with ${state.active.size} delegated tasks`);
+  if (heldBytes(state) >= LIMITS.delegatedBytes) return refuse(node, OUT_OF_MEMORY);
   const tooMuch = ctx.askedFrom && state.guards.active()?.refusalTo(ctx.askedFrom);
   if (tooMuch) return refuse(node, tooMuch);
   state.reserved.delete(offer.task);
@@ -165,29 +181,79 @@ function judgeOffer(state: DelegateState, offered: unknown, ctx: ActorContext): 
   return success(null);
 }
 
-function perform(state: DelegateState, task: Task, ctx: ActorContext): Promise<string> {
+const OUT_OF_MEMORY = `the node's delegated tasks would hold more than ${LIMITS.delegatedBytes} bytes`;
+
+const heldBytes = ({ active }: DelegateState): number =>
+  [...active].reduce((sum, { bytes }) => sum + bytes, 0);
+
+/** The reply to a task, and when the caller has read all of it. */
+interface Served {
+  readonly reply: unknown;
+  readonly closed?: Promise<void>;
+}
+
+/** @throws if the task is malformed. */
+async function serve(state: DelegateState, received: unknown, arrival: Arrival): Promise<Served> {
+  const { system, caller, active } = arrival;
+  const message = Object(received) as TaskMessage;
+  const request = await requestOf(state, message, arrival);
+  if (!request.ok) {
+    state.refused++;
+    const execution = JSON.stringify(failedExecution(request, NOT_STARTED, ''));
+    return { reply: message.job ? { execution, claim: null } : execution };
+  }
+  const task = readTask({ ...message, request: request.value });
+  if (typeof task === 'string') throw new Error(task);
+  const execution = await perform(state, task, arrival);
+  if (!caller) return { reply: execution };
+  const claim = task.job && state.guards.load().sign(caller, task, JSON.parse(execution));
+  active.bytes += Buffer.byteLength(execution);
+  const { carried, closed } = sendText(system, caller, execution);
+  return { reply: task.job ? { execution: carried, claim } : carried, closed };
+}
+
+/** Stands in for the seed and start time of a request that was never read. */
+const NOT_STARTED = { seed: 'unread', startWallMs: 0 };
+
+/** Returns the text of a request, which is pulled from the caller if it is long. Fails with DELEGATION_REFUSED. */
+async function requestOf(
+  state: DelegateState,
+  { request }: TaskMessage,
+  { system, caller, isReserved, active }: Arrival,
+): Promise<Result<unknown>> {
+  if (!isTransfer(request, caller)) return success(request);
+  if (!isReserved) return refuse(system.node, 'the task has no reservation');
+  if (heldBytes(state) + request.bytes > LIMITS.delegatedBytes)
+    return refuse(system.node, OUT_OF_MEMORY);
+  active.bytes += request.bytes;
+  const text = await receiveText(system, request);
+  return text.ok ? text : refuse(system.node, `the input did not arrive: ${text.error.message}`);
+}
+
+function perform(state: DelegateState, task: Task, arrival: Arrival): Promise<string> {
+  const { system, caller, isReserved } = arrival;
   const failed = (why: Failure) =>
     Promise.resolve(answerOf(failedExecution(why, task.request, ''), task));
   // A task may use only the store and budget of the requesting node, which applies its own rules to
   // them. It must not reach this node's or a third node's.
-  if (task.kv.node !== ctx.askedFrom || (task.purse && task.purse.node !== ctx.askedFrom))
-    return failed(refuse(ctx.system.node, 'the task names a store or budget of another node'));
+  if (task.kv.node !== caller || (task.purse && task.purse.node !== caller))
+    return failed(refuse(system.node, 'the task names a store or budget of another node'));
   const key = keyOf(task);
   const known = task.request.tape ? undefined : state.answers.get(key);
   // Every signature requires an offer, because offers are what is rate-limited.
-  if (known && (state.reserved.delete(task.task) || !task.job)) return known;
-  const began = begin(state, task, ctx);
+  if (known && (isReserved || !task.job)) return known;
+  const began = begin(state, task, arrival);
   if (!began.ok) {
     state.refused++;
     return failed(began);
   }
-  if (!task.request.tape) keepNewest(state.answers, key, began.value, ANSWERS_MAX);
+  if (!task.request.tape) state.answers.set(key, began.value);
   return began.value;
 }
 
-function begin(state: DelegateState, task: Task, ctx: ActorContext): Result<Promise<string>> {
-  const { node } = ctx.system;
-  if (!state.reserved.delete(task.task)) return refuse(node, 'the task has no reservation');
+function begin(state: DelegateState, task: Task, arrival: Arrival): Result<Promise<string>> {
+  const { node } = arrival.system;
+  if (!arrival.isReserved) return refuse(node, 'the task has no reservation');
   if (!state.takesWork()) return refuse(node, 'the node is draining');
   const skill = heldOf(state, task.skill);
   if (!skill) return refuse(node, 'the node no longer has the skill');
@@ -198,26 +264,23 @@ function begin(state: DelegateState, task: Task, ctx: ActorContext): Result<Prom
   const spends = purse ? { purse: { run: purse, call: task.task } } : {};
   const invocation = { ...request, ...contract.value, ...spends, skill, tenant, kv };
   const pool = state.pool as RefOf<typeof skillPoolActor>;
-  const active: Active = {};
-  state.onActive(state.active.add(active).size);
-  const answer = ctx.detached().ask(pool, 'invoke', invocation, { timeoutMs: ASK_MS });
+  const answer = arrival.ask(pool, 'invoke', invocation, { timeoutMs: ASK_MS });
   const execution = answer.then((result) => {
     if (result.kind === 'answered') return answerOf(result.value, task);
     return answerOf(failedExecution({ ok: false, error: result.error }, request, ''), task);
   });
-  ctx.pipeToSelf(execution, 'ended', () => active);
   return success(execution);
 }
 
 /**
- * Serializes an execution. One that is too large for a message would look like a lost call, so an
+ * Serializes an execution. One that is too large to transfer would look like a lost call, so an
  * error is sent instead.
  */
 function answerOf(execution: Execution, { request, skill }: Task): string {
   const answer = JSON.stringify(forAnyVersion(execution));
   const sizeBytes = Buffer.byteLength(answer);
-  if (sizeBytes <= TASK_BYTES_MAX) return answer;
-  const reason = `the output and effect log take ${sizeBytes} bytes, and the limit between nodes is ${TASK_BYTES_MAX}`;
+  if (sizeBytes <= LIMITS.transferBytes) return answer;
+  const reason = `the output and effect log take ${sizeBytes} bytes, and the limit between nodes is ${LIMITS.transferBytes}`;
   const failed = failure('DELEGATION_FAILED', { skill: skill.name, reason });
   const { usage, thread } = execution;
   return JSON.stringify({ ...failedExecution(failed, request, thread), usage });

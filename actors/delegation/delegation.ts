@@ -5,9 +5,11 @@
  */
 
 import { type Span, SpanStatusCode, trace } from '@opentelemetry/api';
+import { isTransfer, receiveText, sendText } from '../../cluster/index.ts';
 import {
   ERROR_TABLE,
   failure,
+  LIMITS,
   type NodeId,
   type Result,
   type SkeinError,
@@ -35,7 +37,7 @@ import { delegateOf } from './delegate-ref.ts';
 import type { DelegationGuards, GuardedJob, Verifiers } from './guard.ts';
 import type { NodeLossWatcher } from './node-loss-watcher.ts';
 import type { PeerSkills } from './peer-skills.ts';
-import { readExecution, skillNameOf, TASK_BYTES_MAX, type Task, taskMessage } from './task.ts';
+import { readExecution, skillNameOf, type Task, taskMessage } from './task.ts';
 
 /** Counts the calls that were delegated to other nodes. */
 export interface DelegationCounts {
@@ -108,9 +110,9 @@ async function tryNodes(
   const { system, counts, peers, guards } = context;
   const why: string[] = [];
   let lost: SkeinError | undefined;
-  if (Buffer.byteLength(JSON.stringify(task.request)) > TASK_BYTES_MAX) {
+  if (Buffer.byteLength(JSON.stringify(task.request)) > LIMITS.transferBytes) {
     if (nodes.includes(system.node)) return context.here();
-    const reason = `the input exceeds ${TASK_BYTES_MAX} bytes, the limit between nodes`;
+    const reason = `the input and effect log exceed ${LIMITS.transferBytes} bytes, the limit between nodes`;
     return failedExecution(
       failure('DELEGATION_FAILED', { skill: task.skill.name, reason }),
       invocation,
@@ -261,7 +263,7 @@ async function delegateTo(
     system.log.warn('node lost during a delegated call', { ...facts, reason });
     return unpaid(answer.error, answer);
   }
-  const { execution: reported, claim } = job ? Object(answer.value) : { execution: answer.value };
+  const { execution: reported, claim } = answer.value;
   const execution = checkedExecution(reported, node, invocation);
   const { result } = execution;
   // The node's reservation expired, or it has started draining since it accepted.
@@ -299,16 +301,22 @@ function verifiersOf(
       job: job.termsFor('vote'),
       request: { ...given.request, tape },
     };
-    const isTooLarge = Buffer.byteLength(JSON.stringify(task.request)) > TASK_BYTES_MAX;
+    const isTooLarge = Buffer.byteLength(JSON.stringify(task.request)) > LIMITS.transferBytes;
     if (isTooLarge || (await offer(task, node, parent, context))) return undefined;
     const asked = perform(task, node, parent, context);
     const answer = await within(system.timers, resources.cpuMs + VOTE_GRACE_MS, asked);
     if (answer === 'late' || answer.kind !== 'answered') return undefined;
-    const { execution: reported, claim } = Object(answer.value);
+    const { execution: reported, claim } = answer.value;
     const execution = checkedExecution(reported, node, job.invocation);
     return execution.result.ok ? job.verify(node, task, execution, claim) : undefined;
   };
   return { ask, holdsSkill: (node) => peers.holds(node, skill), trace: parent };
+}
+
+/** What a node has returned for a task, before it is validated. */
+interface Reply {
+  readonly execution: unknown;
+  readonly claim?: unknown;
 }
 
 async function perform(
@@ -316,16 +324,29 @@ async function perform(
   node: NodeId,
   parent: TraceContext | undefined,
   { system, losses }: DelegationContext,
-): Promise<AskResult<unknown>> {
+): Promise<AskResult<Reply>> {
   const span = parent ? startSpan(task, node, parent, system) : undefined;
   const { cpuMs, wallMs } = task.request.resources;
   const timeoutMs = cpuMs + wallMs + GRACE_MS;
   const under = span ? traceOf(span) : parent;
-  const asked = system.ask(delegateOf(system, node), 'perform', taskMessage(task), {
-    timeoutMs,
-    ...(under ? { trace: under } : {}),
+  const message = taskMessage(task);
+  const request = sendText(system, node, message.request);
+  const asked = system.ask(
+    delegateOf(system, node),
+    'perform',
+    { ...message, request: request.carried },
+    { timeoutMs, ...(under ? { trace: under } : {}) },
+  );
+  const replied = asked.then(async (answer): Promise<AskResult<Reply>> => {
+    if (answer.kind !== 'answered') return answer;
+    const reply: Reply = task.job ? Object(answer.value) : { execution: answer.value };
+    if (!isTransfer(reply.execution, node)) return answered(reply);
+    const text = await receiveText(system, reply.execution);
+    // The call has run, so a result that cannot be read is as uncertain as a lost node.
+    return text.ok ? answered({ execution: text.value, claim: reply.claim }) : unknown(text.error);
   });
-  const answer = await losses.unlessLost(node, asked);
+  const answer = await losses.unlessLost(node, replied);
+  request.close();
   if (answer.kind !== 'answered')
     span?.setStatus({ code: SpanStatusCode.ERROR, message: answer.error.message });
   span?.end(system.clock.wallMs());
@@ -368,6 +389,9 @@ function checkedExecution(answer: unknown, node: NodeId, invocation: Invocation)
     return refuse(
       `${node} returned ${result.error.code}, which only the requesting node may report`,
     );
+  // A node that rejects a task may not have read its seed.
+  if (!result.ok && result.error.code === 'DELEGATION_REFUSED')
+    return failedExecution(result, invocation, node);
   const { seed, startWallMs } = invocation.tape ?? invocation;
   if (
     execution.tape.seed !== seed ||

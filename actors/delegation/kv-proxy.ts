@@ -15,7 +15,7 @@ interface SpaceRequest {
   readonly space: string;
 }
 
-const forward = (type: 'get' | 'put' | 'list' | 'delete') => {
+const forward = (type: 'get' | 'getJson' | 'put' | 'putJson' | 'list' | 'delete') => {
   return ({ kv, space }: ProxyArgs, request: SpaceRequest | null, ctx: ActorContext) => {
     if (request?.space === space) return ctx.forward(kv, type, request);
     return failure('CAPABILITY_DENIED', {
@@ -31,6 +31,8 @@ export const kvProxy = defineActor({
   receive: {
     get: forward('get'),
     put: forward('put'),
+    getJson: forward('getJson'),
+    putJson: forward('putJson'),
     list: forward('list'),
     delete: forward('delete'),
   },

@@ -2,15 +2,15 @@
  * The delegation protocol: an offer that is accepted or rejected, then the task and its execution.
  * A skill is identified by name, version and content hash, and each node runs its own copy under
  * its own policy. Inputs and outputs travel as JSON text, so the transport never interprets their
- * depth or keys.
+ * depth or keys. A long text is replaced by the handle of a transfer (cluster/transfers.ts).
  */
 
 import Type, { type Static } from 'typebox';
+import type { Transfer } from '../../cluster/index.ts';
 import {
   type Checked,
   checker,
   closed,
-  LIMITS,
   type Mismatch,
   type SkillPackage,
   type TenantId,
@@ -66,12 +66,6 @@ export const skillNameOf = ({ manifest, contentHash }: SkillCard): SkillName => 
 
 export const skillKey = ({ name, version, contentHash }: SkillName): string =>
   `${name}@${version} ${contentHash}`;
-
-/**
- * The maximum JSON size of a task or an execution. The rest of a message is reserved for its
- * header.
- */
-export const TASK_BYTES_MAX = LIMITS.peerMessageBytes - 12 * 1024;
 
 const text = (maxLength: number) => Type.String({ minLength: 1, maxLength });
 const amount = Type.Number({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER });
@@ -181,12 +175,13 @@ const checkExecution = checker(
 
 /** A task as it is sent to another node. */
 export interface TaskMessage extends Offer {
-  readonly request: string;
+  readonly request: string | Transfer;
   readonly kv: ActorRef;
   readonly purse?: ActorRef;
+  readonly job?: JobTerms;
 }
 
-export const taskMessage = (task: Task): TaskMessage => ({
+export const taskMessage = (task: Task): TaskMessage & { readonly request: string } => ({
   ...task,
   // The reasons for withheld capabilities stay on the node that decided them.
   request: JSON.stringify({ ...task.request, withheld: undefined }),

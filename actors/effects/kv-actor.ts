@@ -26,6 +26,14 @@ interface PutRequest {
  */
 const guarded = async <T>(request: () => Promise<T>): Promise<T> => request();
 
+function put(store: KeyValue, request: PutRequest): ReturnType<KeyValue['put']> {
+  const { space, key, value, expectedRevision, expiresInMs = null } = request;
+  return store.put(space, key, value, {
+    ...(expectedRevision !== null && { expectedRevision }),
+    ...(expiresInMs !== null && { expiresInMs }),
+  });
+}
+
 /** Serves a node's key-value store to its other threads. */
 export const kvActor = defineActor({
   kind: 'kv',
@@ -33,14 +41,12 @@ export const kvActor = defineActor({
   receive: {
     get: (store, at: { space: string; key: string }, ctx) =>
       ctx.replyLater(guarded(() => store.get(at.space, at.key))),
-    put: (store, { space, key, value, ...terms }: PutRequest, ctx) => {
-      const { expectedRevision, expiresInMs = null } = terms;
-      const options = {
-        ...(expectedRevision !== null && { expectedRevision }),
-        ...(expiresInMs !== null && { expiresInMs }),
-      };
-      return ctx.replyLater(guarded(() => store.put(space, key, value, options)));
-    },
+    put: (store, request: PutRequest, ctx) => ctx.replyLater(guarded(() => put(store, request))),
+    // Links between nodes limit the depth and the keys of a value, so other nodes use JSON text.
+    getJson: (store, at: { space: string; key: string }, ctx) =>
+      ctx.replyLater(guarded(async () => JSON.stringify(await store.get(at.space, at.key)))),
+    putJson: (store, request: PutRequest & { readonly value: string }, ctx) =>
+      ctx.replyLater(guarded(() => put(store, { ...request, value: JSON.parse(request.value) }))),
     list: (
       store,
       { space, prefix, limit }: { space: string; prefix: string; limit: number },
@@ -54,16 +60,27 @@ export const kvActor = defineActor({
 /**
  * Returns a `KeyValue` that calls the actor. An unanswered request fails with JOURNAL_UNAVAILABLE.
  */
-export function remoteKeyValue(ref: ActorRef, send: Detached): KeyValue {
+export function remoteKeyValue(ref: ActorRef, send: Detached, isOnOtherNode = false): KeyValue {
   const kv = ref as RefOf<typeof kvActor>;
   const unwrap = <T>(answer: AskResult<T>) =>
     answer.kind === 'answered'
       ? answer.value
       : failure('JOURNAL_UNAVAILABLE', { reason: answer.error.message });
   return {
-    get: async (space, key) => unwrap(await send.ask(kv, 'get', { space, key })),
-    put: async (space, key, value, { expectedRevision = null, expiresInMs = null } = {}) =>
-      unwrap(await send.ask(kv, 'put', { space, key, value, expectedRevision, expiresInMs })),
+    get: async (space, key) => {
+      if (!isOnOtherNode) return unwrap(await send.ask(kv, 'get', { space, key }));
+      const found = unwrap(await send.ask(kv, 'getJson', { space, key }));
+      try {
+        return typeof found === 'string' ? JSON.parse(found) : found;
+      } catch {
+        return failure('JOURNAL_UNAVAILABLE', { reason: `${ref.node} sent a malformed value` });
+      }
+    },
+    put: async (space, key, value, { expectedRevision = null, expiresInMs = null } = {}) => {
+      const request = { space, key, value, expectedRevision, expiresInMs };
+      if (!isOnOtherNode) return unwrap(await send.ask(kv, 'put', request));
+      return unwrap(await send.ask(kv, 'putJson', { ...request, value: JSON.stringify(value) }));
+    },
     delete: async (space, key) => unwrap(await send.ask(kv, 'delete', { space, key })),
     list: async (space, { prefix = '', limit = 100 } = {}) =>
       unwrap(await send.ask(kv, 'list', { space, prefix, limit })),

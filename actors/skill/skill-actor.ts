@@ -219,12 +219,13 @@ async function executeCall(
   recordPause(own, 'for the policy', startTime, clock.wallMs());
   const services = { http: httpClientOf(system), ...effectsOf(state, request, send) };
   const { counted, ...meteredServices } = metered(services, request.purse, send);
+  const { kv = state.kv } = request;
   const ended = await calls.value.run({
     skill,
     tenant: state.tenant,
     correlationId,
     effects: {
-      kv: remoteKeyValue(request.kv ?? state.kv, send),
+      kv: remoteKeyValue(kv, send, kv.node !== system.node),
       ...services,
       ...meteredServices,
       secret: secretsFor(

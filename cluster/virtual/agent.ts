@@ -1,9 +1,10 @@
 /**
  * The `virtual` actor, one per node, through which other nodes reach this node's virtual actors.
  */
-import { LIMITS } from '../../contracts/index.ts';
+import { LIMITS, success } from '../../contracts/index.ts';
 import { type ActorContext, defineActor, type RefOf } from '../../kernel/index.ts';
 import type { ActorTypeHost } from './actor-type-host.ts';
+import { receiveLarge, sendIfLarge } from './large-values.ts';
 import { notHere, type VirtualAnswer } from './virtual-actor.ts';
 import { isKey } from './virtual-address.ts';
 
@@ -15,6 +16,11 @@ export interface Delivery {
   /** How long the message may wait for activation, within the sender's remaining time. */
   readonly waitMs: number;
 }
+
+/** The reply to a delivery. A large value is replaced by `json` (large-values.ts). */
+export type DeliveryAnswer =
+  | VirtualAnswer
+  | { readonly kind: 'answered-json'; readonly json: unknown };
 
 export const AGENT_NAME = 'virtual';
 /** The agent's path as a top-level actor. */
@@ -31,6 +37,9 @@ export const virtualAgent = defineActor({
   receive: {
     deliver: (dependencies, delivery: Delivery, ctx: ActorContext) =>
       ctx.replyLater(deliver(dependencies, delivery, ctx)),
+    /** A delivery whose `payload` is what `sendIfLarge` has prepared. */
+    deliverJson: (dependencies, delivery: Delivery, ctx: ActorContext) =>
+      ctx.replyLater(deliver(dependencies, delivery, ctx, { isJson: true })),
   },
   mailbox: { capacity: LIMITS.virtualWaiting },
 });
@@ -41,8 +50,10 @@ async function deliver(
   { hostOf }: AgentDependencies,
   delivery: Delivery,
   ctx: ActorContext,
-): Promise<VirtualAnswer> {
+  { isJson = false } = {},
+): Promise<DeliveryAnswer> {
   const { kind, key, type, payload, waitMs } = Object(delivery) as Delivery;
+  const { system, askedFrom: sender } = ctx;
   const { ask } = ctx.detached();
   const isValid = typeof key === 'string' && typeof type === 'string' && Number.isFinite(waitMs);
   const host = typeof kind === 'string' ? hostOf(kind) : undefined;
@@ -50,5 +61,11 @@ async function deliver(
   if (!isValid || !isKey(kind, key) || type.startsWith('$'))
     return notHere('the delivery is malformed');
   const boundMs = Math.min(Math.max(0, waitMs), WAIT_MS_MAX);
-  return host.deliver(key, boundMs, (ref) => ask(ref, type, payload, { timeoutMs: WAIT_MS_MAX }));
+  const body = isJson ? await receiveLarge(system, sender, payload) : success(payload);
+  if (!body.ok) return notHere(body.error.message);
+  const answer = await host.deliver(key, boundMs, (ref) =>
+    ask(ref, type, body.value, { timeoutMs: WAIT_MS_MAX }),
+  );
+  const large = answer.kind === 'answered' && sender && sendIfLarge(system, sender, answer.value);
+  return large ? { kind: 'answered-json', json: large.carried } : answer;
 }

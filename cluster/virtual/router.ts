@@ -11,6 +11,7 @@ import {
   skeinError,
   sleep,
   type TraceContext,
+  within,
 } from '../../contracts/index.ts';
 import {
   ActorRef,
@@ -22,6 +23,7 @@ import {
 } from '../../kernel/index.ts';
 import type { ActorTypeHost } from './actor-type-host.ts';
 import { AGENT_PATH, type Delivery, type VirtualAgent } from './agent.ts';
+import { receiveLarge, sendIfLarge } from './large-values.ts';
 import { notHere, type VirtualAnswer } from './virtual-actor.ts';
 import { formatVirtualAddress } from './virtual-address.ts';
 
@@ -131,9 +133,25 @@ export class Router {
       return host.deliver(key, waitMs, (ref) => this.#system.ask(ref, type, payload, options()));
     const agent: VirtualAgent = new ActorRef(node as NodeId, MAIN_THREAD, AGENT_PATH, 0);
     const { kind } = host.definition;
-    const delivery: Delivery = { kind, key, type, payload, waitMs };
-    const result = await this.#system.ask(agent, 'deliver', delivery, options());
-    if (result.kind === 'answered') return readAnswer(result.value);
+    const large = sendIfLarge(this.#system, agent.node, payload);
+    const delivery: Delivery = { kind, key, type, payload: large?.carried ?? payload, waitMs };
+    const verb = large ? 'deliverJson' : 'deliver';
+    const result = await this.#system.ask(agent, verb, delivery, options());
+    large?.close();
+    if (result.kind === 'answered') {
+      const { kind: answerKind, json } = Object(result.value);
+      if (answerKind !== 'answered-json') return readAnswer(result.value);
+      const reading = receiveLarge(this.#system, agent.node, json);
+      const { timeoutMs } = options();
+      const read = await within(this.#system.timers, Math.max(0, timeoutMs), reading);
+      if (read === 'late') {
+        const facts = { actor: addressIn(host, key), type, timeoutMs: leftMs };
+        return { kind: 'unknown', error: skeinError('ASK_TIMEOUT', facts) };
+      }
+      return read.ok
+        ? { kind: 'answered', value: read.value }
+        : { kind: 'unknown', error: read.error };
+    }
     if (result.kind === 'unknown') return { kind: 'unknown', error: result.error };
     const isFinal = result.error.code === 'MESSAGE_INVALID';
     return isFinal

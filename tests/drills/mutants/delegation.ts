@@ -5,8 +5,8 @@ const BUGS: readonly Omit<Mutant, 'profile'>[] = [
   {
     name: "delegation: a task's idempotency key changes with the node",
     file: 'actors/delegation/delegation.ts',
-    from: "'perform', taskMessage(task), {",
-    to: "'perform', taskMessage({ ...task, request: { ...task.request, task: `${task.task}@${node}` } }), {",
+    from: 'const message = taskMessage(task);',
+    to: 'const message = taskMessage({ ...task, request: { ...task.request, task: `${task.task}@${node}` } });',
   },
   {
     name: 'delegation: an at-most-once call is retried on the next node',
@@ -29,8 +29,8 @@ const BUGS: readonly Omit<Mutant, 'profile'>[] = [
   {
     name: 'delegation: capacity reserved for a task is never released',
     file: 'actors/delegation/delegate-actor.ts',
-    from: 'if (!state.reserved.delete(task.task)) return',
-    to: 'if (!state.reserved.has(task.task)) return',
+    from: 'state.reserved.delete(Object(received).task)',
+    to: 'state.reserved.has(Object(received).task)',
   },
   {
     name: "delegation: a step uses the worker's key-value store",

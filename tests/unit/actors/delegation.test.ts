@@ -282,21 +282,6 @@ describe('a skill call', () => {
       expect(await outcome(harness, again())).toMatchObject({ value: 2 });
   });
 
-  it('fails when its input or its output is too large for a message', async () => {
-    const echo: SimulatedSkill = async (input) => (input === 'much' ? 'x'.repeat(1_100_000) : 'y');
-    const harness = await delegationHarness({ echo: { body: echo } });
-    const away = (input: string) =>
-      outcome(
-        harness,
-        harness.call('n-1', 'echo', { input, place: { elsewhere: true }, task: input.slice(0, 9) }),
-      );
-    const resources = { ...DEFAULT_RESOURCES, outputBytes: 4_000_000, inputBytes: 4_000_000 };
-    expect(await away('x'.repeat(1_100_000))).toMatchObject({ code: 'DELEGATION_FAILED' });
-    const much = harness.call('n-1', 'echo', { input: 'much', place: only('n-2'), resources });
-    expect(await outcome(harness, much)).toMatchObject({ code: 'DELEGATION_FAILED' });
-    expect(await countsOf(harness, 'n-1')).toMatchObject({ offered: 1, completed: 1, lost: 0 });
-  });
-
   it('exposes only the keys of its own skill and tenant to other nodes', async () => {
     const gates: ActorRef[] = [];
     const harness = await delegationHarness({ count: { body: count } });
