@@ -76,6 +76,7 @@ export {
   type LogRecord,
   type LogStore,
   type LogUsage,
+  type Replication,
 } from './log-store.ts';
 export { nearest } from './nearest.ts';
 export {

@@ -56,12 +56,13 @@ export interface Journal {
    * Appends the events atomically and in order. Resolves when they are as durable as the receipt
    * says. Concurrent appends share one commit. With `expectedStreamSequence` the stream must end at
    * that sequence (0 for a new stream). Fails with JOURNAL_CONFLICT, JOURNAL_UNAVAILABLE, or
-   * ARGUMENT_INVALID for an oversized event or a bad stream name.
+   * ARGUMENT_INVALID for an oversized event or a bad stream name. `atMs` keeps the original time of
+   * events that are restored from a copy.
    */
   readonly append: (
     stream: string,
     events: readonly JournalEvent[],
-    options?: { readonly expectedStreamSequence?: number },
+    options?: { readonly expectedStreamSequence?: number; readonly atMs?: number },
   ) => Promise<Result<AppendReceipt>>;
   /**
    * Reads and verifies up to `limit` (default 1,000) events of a stream after `afterStreamSequence`
@@ -72,13 +73,13 @@ export interface Journal {
     options?: { readonly afterStreamSequence?: number; readonly limit?: number },
   ) => Promise<Result<readonly RecordedEvent[]>>;
   /**
-   * Reads, in order, the events after `afterSequence` in streams whose names start with `prefix`.
-   * Views use it to follow the journal. It scans at most `limit` events (default 10,000). A page
+   * Reads, in order, the events after `afterSequence` in streams whose names start with `prefix`,
+   * or with any of several. Views use it to follow the journal. It scans at most `limit` events (default 10,000). A page
    * ends before a damaged event. The next call fails with JOURNAL_CORRUPT and that event's
    * sequence, from which a follower may continue.
    */
   readonly follow: (
-    prefix: string,
+    prefix: string | readonly string[],
     afterSequence: number,
     limit?: number,
   ) => Promise<Result<JournalPage>>;

@@ -52,6 +52,21 @@ export interface LogStore {
   readonly usage: () => Promise<Result<LogUsage>>;
 }
 
+/** The replication of the journal streams that belong to a node, such as its audit log. */
+export interface Replication {
+  /**
+   * Resolves when every event that has been appended to those streams so far is replicated. Fails
+   * with CLUSTER_UNAVAILABLE after the timeout, and at once if the store is full, unless
+   * `unlessFull` accepts that. The events are then replicated later.
+   */
+  readonly confirm: (options: {
+    readonly timeoutMs: number;
+    readonly unlessFull?: boolean;
+  }) => Promise<Result<void>>;
+  /** Counts how often the streams were restored. What was read before a restore may be outdated. */
+  readonly restores: number;
+}
+
 /** A node's connection to the log stores of its cluster. */
 export interface ClusterLogs extends Readonly<Record<keyof typeof LOG_STREAMS, LogStore>> {
   readonly isConnected: () => boolean;

@@ -9,7 +9,7 @@ export { readOwnNames, unmigratedRegistry } from './formats/format-1/registries.
 export { readMarker, refuseNewerData, writeMarker } from './formats/marker.ts';
 export { prepareDataDir, underLock } from './formats/migrate.ts';
 export { migrateClusterState } from './formats/migrate-cluster.ts';
-export { upcasting } from './formats/upcast.ts';
+export { nodeIdIn, upcasting } from './formats/upcast.ts';
 export type { LastStart } from './last-start.ts';
 export {
   groupDirOf,

@@ -88,6 +88,7 @@ export class NodeLifecycle {
     await main.close();
     await effects.close();
     await values.close();
+    await parts.base.opened.nodeLog?.close();
     await cluster?.close();
     parts.retention.close();
     parts.index.close();

@@ -87,6 +87,7 @@ export const QUERY_OPTIONS = knownOptions<Record<FieldOf<Query>, unknown>>({
   day: true,
   decision: true,
   denied: true,
+  except: true,
   goal: true,
   isHere: true,
   isOpen: true,

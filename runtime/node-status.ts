@@ -34,6 +34,7 @@ export function readinessOf({
     isStateAway: channel === 'away',
     haltedBy: haltedBy ?? undefined,
     journalProblem: base.opened.stores.journalProblem(),
+    nodeLogProblem: base.opened.nodeLog?.problem,
     storeProblem: retention.storeProblem,
     policy: services.rules.status,
   });

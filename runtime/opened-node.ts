@@ -1,5 +1,6 @@
 import type { KeyValue, Log } from '../contracts/index.ts';
 import type { NodeSecret, Stores } from '../data-directory/index.ts';
+import type { NodeLog } from '../store/index.ts';
 import type { ExportConfig, Logging, Metrics } from '../telemetry/index.ts';
 import type { NodeKey } from '../transport/index.ts';
 import type { Cluster } from './cluster/open-cluster.ts';
@@ -14,6 +15,8 @@ export interface OpenedNode {
   readonly log: Log;
   readonly logging: Logging;
   readonly stores: Stores;
+  /** Replicates the node's audit log, approvals and accounts. Undefined outside a cluster. */
+  readonly nodeLog: NodeLog | undefined;
   /** The key-value store of skills. */
   readonly values: KeyValue;
   /** Describes what was lost from the journal in a recovery, if anything. */

@@ -20,6 +20,8 @@ export interface ReadinessFacts {
   readonly journalProblem?: string | undefined;
   /** Why the blob store is unusable. */
   readonly storeProblem?: string | undefined;
+  /** Why the node's audit log, approvals and accounts are not replicated, or soon will not be. */
+  readonly nodeLogProblem?: string | undefined;
   readonly policy?: { readonly decidedBy: string; readonly problem: string | null };
 }
 
@@ -68,6 +70,7 @@ export function judgeReadiness(facts: ReadinessFacts): Readiness {
     troubles.push(`everything is denied: ${policy.problem ?? 'no audit log'}`.slice(0, 1_000));
   const drain = work === 'draining' ? ['the node is draining'] : ['the node is drained'];
   const reasons = [...troubles, ...(work === 'ready' ? [] : drain)];
-  const degraded = storeProblem && { degraded: `${DEGRADED}${storeProblem}`.slice(0, 1_000) };
+  const problems = [facts.nodeLogProblem, storeProblem].filter(Boolean).join('; ');
+  const degraded = problems && { degraded: `${DEGRADED}${problems}`.slice(0, 1_000) };
   return { isReady: reasons.length === 0, reasons, troubles, ...degraded };
 }

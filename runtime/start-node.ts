@@ -27,6 +27,7 @@ import {
 } from '../telemetry/index.ts';
 import { withoutPassword } from '../transport/index.ts';
 import { hasOwnValues, openClusterKeyValue, shareOwnValues } from './cluster/cluster-key-value.ts';
+import { openNodeLog } from './cluster/open-node-log.ts';
 import type { FeatureEntry } from './features/feature.ts';
 import { joinGuardReader, standaloneHook } from './features/standalone-hooks.ts';
 import { inheritOrders } from './halt/inherit-orders.ts';
@@ -142,6 +143,8 @@ export async function startNodeWith(
     : keyValue;
   if (cluster.value && hasOwnValues(keyValue)) await shareOwnValues(values, log);
   if (cluster.value) phase(`NATS at ${withoutPassword(cluster.value.options.natsUrl)}`);
+  const { key } = secret.value;
+  const nodeLog = await openNodeLog(cluster.value, dataDir, ports, { journal, key, log });
   const node = new RunningNode(options, ports, {
     features,
     startedMs,
@@ -151,7 +154,8 @@ export async function startNodeWith(
     values,
     damage,
     skills: skills.value,
-    stores: { ...stores.value, journal: { ...journal, store } },
+    stores: { ...stores.value, journal: { ...(nodeLog?.journal ?? journal), store } },
+    nodeLog,
     metrics: metrics.value,
     cluster: cluster.value,
     otlp: otlp.value,

@@ -123,7 +123,7 @@ export {
 } from './policy/policy-request.ts';
 export { type NamedPolicy, type PolicySource, policySource } from './policy/policy-source.ts';
 export type { AuditEntry, AuditFilter, Pause } from './policy/read-audit-log.ts';
-export { decisionIn, readAudit } from './policy/read-audit-log.ts';
+export { decisionIn, newestEntries, readAudit } from './policy/read-audit-log.ts';
 export {
   checkPolicyFile,
   isPolicyFile,

@@ -55,6 +55,9 @@ export { type JetStreamLogOptions, openJetStreamLog } from './log/jetstream-log.
 export { LogObjects } from './log/log-objects.ts';
 export { LogStream, type LogTransport, memoryLogStore } from './log/memory-logs.ts';
 export { merkleNode, sha256 } from './merkle.ts';
+export { streamHead } from './node-log/batches.ts';
+export type { NodeRecords } from './node-log/log-cache.ts';
+export { NodeLog, type NodeLogParts } from './node-log/node-log.ts';
 export { openJetStreamObjects } from './objects/jetstream-objects.ts';
 export { blobStoreObjects, memoryObjects, type Objects } from './objects/objects.ts';
 export { copyDatabase } from './sqlite/copy-database.ts';

@@ -3,6 +3,8 @@
  * of the resource.
  */
 
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import {
   assertNever,
   failure,
@@ -12,6 +14,7 @@ import {
   success,
   within,
 } from '../../contracts/index.ts';
+import { nodeIdIn } from '../../data-directory/index.ts';
 import { NODE_FEATURES } from '../../features.ts';
 import { realPorts } from '../../host/index.ts';
 import {
@@ -40,7 +43,12 @@ import {
   type NodeActivity,
 } from '../../runtime/index.ts';
 import type { ApprovalView } from '../../sandbox/index.ts';
-import { type AuditEntry, type AuditSummary, addSummaries } from '../../sandbox/index.ts';
+import {
+  type AuditEntry,
+  type AuditSummary,
+  addSummaries,
+  newestEntries,
+} from '../../sandbox/index.ts';
 import type { GroupNode } from '../../supervisor/index.ts';
 import { type LogLine, runIn, type SpanRecord, withGaps } from '../../telemetry/index.ts';
 import { ControlClient } from './client.ts';
@@ -237,10 +245,19 @@ export const alertsOfGroup = listOfAll<StandingAlert>();
  * Sends a journal query to every readable journal. The journal of a stopped node is read from disk.
  */
 export async function queryGroup(group: NodesOfGroup, call: Call): Promise<Result<unknown>> {
-  const query = Object(call.body) as { readonly kind?: unknown; readonly decision?: unknown };
+  const query = Object(call.body) as {
+    readonly kind?: unknown;
+    readonly decision?: unknown;
+    readonly isHere?: unknown;
+  };
+  if (query.kind === 'explain' && query.decision !== undefined && !query.isHere) {
+    // The journals come first, because they can be read without NATS.
+    const found = await owningNode(group, { ...call, body: { ...query, isHere: true } });
+    if (found.ok || found.error.code !== 'DECISION_NOT_FOUND') return found;
+  }
   if (query.decision !== undefined || query.kind === 'receipt') return owningNode(group, call);
   if (!JOURNAL_QUERIES.has(query.kind)) return anyNode(group, call);
-  const journals = group.operator.nodes().flatMap((node) => {
+  const journals = group.operator.nodes().flatMap((node): QuerySource[] => {
     if (node.pid === null) return [stoppedNode(node.dataDir)];
     return isServing(node) ? [new ControlClient(node.dataDir)] : [];
   });
@@ -248,6 +265,7 @@ export async function queryGroup(group: NodesOfGroup, call: Call): Promise<Resul
   if (query.kind === 'logs') journals.push(stoppedNode(group.operator.status().dataDir));
   const wanted = { ...(query as JournalQuery), isHere: true } as JournalQuery;
   if (journals.length === 0) return noNode();
+  if (WHOLE.has(wanted.kind) && !query.isHere) journals.push(...restOfCluster(group, call));
   // Stopped nodes are not unavailable, because their journals are read directly.
   const unavailable = group.operator
     .nodes()
@@ -255,6 +273,17 @@ export async function queryGroup(group: NodesOfGroup, call: Call): Promise<Resul
   if (isWhole(wanted) && unavailable.length > 0)
     return unlessUnavailable(unavailable, failure('RUN_NOT_FOUND', { runId: '' }));
   return unlessUnavailable(unavailable, await askAll(journals, wanted));
+}
+
+/** Returns a source for the audit logs that the group has no journal of: those of remote and lost nodes. */
+function restOfCluster(group: NodesOfGroup, { body }: Call): readonly QuerySource[] {
+  const [client] = clientsOf(group);
+  if (!client) return [];
+  const local = group.operator.nodes().flatMap(({ node, pid, dataDir }) => {
+    if (pid !== null) return node ?? [];
+    return existsSync(join(dataDir, 'journal.db')) ? (node ?? nodeIdIn(dataDir)) : [];
+  });
+  return [{ post: (path) => client.post(path, { ...Object(body), except: local }) }];
 }
 
 /** Turns "not found" into NODE_AWAY while an unavailable node might hold the resource. */
@@ -345,10 +374,8 @@ function mergeResults(query: JournalQuery, answers: readonly unknown[]): unknown
   switch (query.kind) {
     case 'runs':
       return newestRuns(answers as readonly RunSummary[][], query.limit);
-    case 'audit': {
-      const all = answers.flat() as readonly AuditEntry[];
-      return all.toSorted((a, b) => a.atMs - b.atMs).slice(-(query.limit ?? 100));
-    }
+    case 'audit':
+      return newestEntries(answers as readonly AuditEntry[][], query.limit);
     case 'audit-summary':
       return addSummaries(answers as readonly AuditSummary[]);
     case 'run':

@@ -211,6 +211,23 @@ const nodeRoute = <S extends TSchema>(
     node: (node, { name, body }) => checkNodeName(node, name) ?? answer(node, body),
     group: nodeNamed,
   });
+/** A query on the accounts of any node of the cluster, which are read from its replicated log. */
+const accountsRoute = <S extends TSchema>(
+  what: string,
+  schema: S,
+  answer: (accounts: AccountsOfNode, body: Static<S>) => Answer,
+): Route =>
+  post(`/v1/nodes/:name/${what}`, schema, {
+    node: async (node, { name, body }) => {
+      const accounts = await node.accounts.of(name === 'self' ? node.id : name);
+      return accounts.ok ? answer(accounts.value, body) : accounts;
+    },
+    group: nodeNamed,
+  });
+type AccountsOfNode = Extract<
+  Awaited<ReturnType<SkeinNode['accounts']['of']>>,
+  { ok: true }
+>['value'];
 const Id = closed({ id: text(300) });
 const after = Type.Integer({ minimum: 0 });
 /** The ledger validates the other fields. */
@@ -401,23 +418,23 @@ export const ROUTES: readonly Route[] = [
   nodeRoute('faults', Faults, ({ faults }, body) => faults.inject(body)),
   nodeRoute('reach', Reach, ({ faults }, { nodes, timeoutMs }) => faults.reach(nodes, timeoutMs)),
 
-  nodeRoute('balances', closed({}), ({ accounts }) => accounts.balances()),
-  nodeRoute(
+  accountsRoute('balances', closed({}), (accounts) => accounts.balances()),
+  accountsRoute(
     'statement',
     closed({ account: text(), as: Type.Optional(text()) }),
-    ({ accounts }, body) => accounts.ledger.statement(body.account, body.as),
+    (accounts, body) => accounts.ledger.statement(body.account, body.as),
   ),
   nodeRoute('order', OperatorOrder, ({ accounts }, order) => accounts.order(order)),
   nodeRoute('transferred', Id, ({ accounts }, { id }) => accounts.transferred(id)),
-  nodeRoute('seal', closed({}), ({ accounts }) => accounts.seal()),
-  nodeRoute('entries', closed({ after }), ({ accounts }, body) =>
+  accountsRoute('seal', closed({}), (accounts) => accounts.seal()),
+  accountsRoute('entries', closed({ after }), (accounts, body) =>
     accounts.ledger.entries(body.after),
   ),
   nodeRoute('bills', closed({ daysAgo: after, after }), ({ accounts }, body) =>
     accounts.bills.page(body),
   ),
-  nodeRoute('disputes', closed({}), ({ accounts }) => accounts.disputes()),
-  nodeRoute('dispute', Id, ({ accounts }, { id }) => accounts.disputeFile(id)),
+  accountsRoute('disputes', closed({}), (accounts) => accounts.disputes()),
+  accountsRoute('dispute', Id, (accounts, { id }) => accounts.disputeFile(id)),
   nodeRoute('promotion', PromotionSchema, (node, promotion) => node.promote(promotion)),
 
   post('/v1/nodes/:name/hold', closed({ forMs: Type.Integer({ minimum: 0, maximum: 60_000 }) }), {

@@ -23,6 +23,7 @@ export interface AuditOptions extends GlobalOptions {
   readonly skill?: string;
   readonly tenant?: string;
   readonly denied?: boolean;
+  readonly here?: boolean;
   readonly limit: number;
   readonly report?: boolean;
 }
@@ -38,6 +39,7 @@ export async function auditCommand(options: AuditOptions): Promise<number> {
     skill,
     tenant,
     ...(denied ? { denied } : {}),
+    ...(options.here ? { isHere: true } : {}),
   };
   const found = await askJournals(options.data, query);
   if (!found.ok) return reportError(found.error, options.json);
@@ -53,11 +55,12 @@ export async function auditCommand(options: AuditOptions): Promise<number> {
 async function reportCommand({
   data,
   json,
+  here,
   since: sinceMs,
   until: untilMs,
 }: AuditOptions): Promise<number> {
   const { finish } = timed('audit');
-  const query = { kind: 'audit-summary' as const, sinceMs, untilMs };
+  const query = { kind: 'audit-summary' as const, sinceMs, untilMs, ...(here && { isHere: true }) };
   const found = await askJournals(data, query);
   if (!found.ok) return reportError(found.error, json);
   const { skills, records, policies, policiesRefused, approvals } = found.value;

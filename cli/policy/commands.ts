@@ -52,6 +52,7 @@ function addPolicy(program: CliCommand): void {
     .option('--skill <name>', 'filter by skill')
     .option('--tenant <name>', 'filter by tenant')
     .option('--denied', 'only denials')
+    .option('--here', "only this data directory's nodes; works without NATS")
     .option('--report', 'write a summary to the data directory, as Markdown and JSON')
     .addOption(
       new Option('--limit <n>', 'maximum number of entries, counted from the newest')

@@ -21,7 +21,7 @@ export interface NodeClient {
 export type NodeClients = readonly [NodeClient, ...NodeClient[]];
 
 export interface EachNodeOptions extends GlobalOptions {
-  /** Restricts the command to one node of a group. */
+  /** Restricts the command to one node of a group, or reads any node of the cluster by its ID. */
   readonly node?: string | undefined;
   /** The command writes. By default it is read-only. */
   readonly changes?: boolean;
@@ -46,6 +46,12 @@ export async function withNodes(
       : (await import('../../data-directory/index.ts')).readLastStart(data);
     const names = running?.nodeNames ?? (last?.ok ? last.value?.nodes : undefined);
     if (only !== undefined && !names?.includes(only)) {
+      if (!changes && NODE_ID.test(only)) {
+        const client = running ? await answeringNode(data, names) : undefined;
+        if (client) return done([asked(only, (...call) => client.post(...call), only)]);
+        const reason = `no node is running that could read the records of ${only}; start one with \`skein up\``;
+        return failure('NODE_UNREACHABLE', { endpoint: data, reason });
+      }
       const expected = names?.join(', ') ?? 'no --node, because this directory has a single node';
       return failure('ARGUMENT_INVALID', { argument: '--node', found: only, expected });
     }
@@ -64,13 +70,24 @@ export async function withNodes(
   return ended.ok ? ended.value : reportError(ended.error, json);
 }
 
+const NODE_ID = /^n-[a-z2-7]{16}$/;
+
+async function answeringNode(data: string, names: readonly string[] | undefined) {
+  for (const folder of names?.map((name) => join(data, 'nodes', name)) ?? [data]) {
+    const client = new ControlClient(folder);
+    if (await client.isAnswering()) return client;
+  }
+  return undefined;
+}
+
 const asked = (
   folder: string,
   post: (path: string, body: object) => Promise<Result<unknown>>,
+  node = 'self',
 ): NodeClient => ({
   name: basename(folder),
   ask: async <T>(path: string, body = {}) =>
-    valueIn(await post(path.startsWith('/') ? path : `/v1/nodes/self/${path}`, body)) as T,
+    valueIn(await post(path.startsWith('/') ? path : `/v1/nodes/${node}/${path}`, body)) as T,
 });
 
 async function started(

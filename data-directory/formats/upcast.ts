@@ -60,7 +60,8 @@ async function upcast(
   return success(current);
 }
 
-function nodeIdIn(dataDir: string): NodeId {
+/** Returns the ID of a data directory's node, or a placeholder if its key is missing. */
+export function nodeIdIn(dataDir: string): NodeId {
   const secret = inspectNodeKey(dataDir);
   return secret.ok && secret.value ? nodeKeyOf(secret.value.seed).id : UNKNOWN_NODE;
 }

@@ -59,10 +59,15 @@ const check = checker(
  * would expire with any run that has the same value.
  */
 const EVIDENCE_EVENT = 'evidence.apart';
+type Reader = Pick<Journal, 'read'>;
+const evidenceReader = (journal: Reader): Reader => ({
+  ...journal,
+  read: (stream, range) => journal.read(`evidence/${stream}`, range),
+});
 const evidenceJournal = (journal: Journal): Journal => ({
   ...journal,
+  ...evidenceReader(journal),
   append: (stream, ...rest) => journal.append(`evidence/${stream}`, ...rest),
-  read: (stream, range) => journal.read(`evidence/${stream}`, range),
 });
 
 /** Stores the evidence for a dispute, unless a secret was revealed to the call. */
@@ -90,7 +95,7 @@ export async function storeEvidence(
 
 export async function disputeFileOf(
   { id, claim, skill }: Dispute,
-  journal: Journal,
+  journal: Reader,
 ): Promise<Result<DisputeFile>> {
   const kept = await journal.read(`dispute/${id}`);
   if (!kept.ok) return kept;
@@ -101,7 +106,7 @@ export async function disputeFileOf(
   for (const { type, body } of kept.value) {
     const part = await loadValue(
       body as StoredValue,
-      type === EVIDENCE_EVENT ? evidenceJournal(journal) : journal,
+      type === EVIDENCE_EVENT ? evidenceReader(journal) : journal,
     );
     if (!part.ok) return part;
     Object.assign(file, part.value);

@@ -176,6 +176,9 @@ export class Jobs {
       as: tenant,
       note: `${skill.manifest.name} for ${task}`.slice(0, 300),
     });
+    // The hold is posted although it is not replicated, and no call will settle it.
+    if (!held.ok && held.error.code === 'CLUSTER_UNAVAILABLE')
+      void this.#postOrQueue({ kind: 'release', job: id, note: 'the hold was not replicated' });
     return held.ok ? success(job) : held;
   }
 
@@ -315,6 +318,8 @@ export class Jobs {
   async #postOrQueue(order: Order): Promise<Result<Entry | null>> {
     const { ledger, system } = this.parts;
     const booked = this.#pendingOrders.length === 0 ? await ledger.book(order) : undefined;
+    // The order is posted, and is replicated when NATS is back. The finished work must not fail for that.
+    if (booked?.ok === false && booked.error.code === 'CLUSTER_UNAVAILABLE') return success(null);
     if (booked && (booked.ok || booked.error.code !== 'JOURNAL_UNAVAILABLE')) return booked;
     if (!ledger.isClosed && this.#pendingOrders.push(order) === 1)
       system.timers.after(RETRY_MS, () => {

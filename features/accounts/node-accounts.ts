@@ -15,6 +15,7 @@ import { fingerprintOf } from '../../host/index.ts';
 import type { FeatureContext } from '../../runtime/index.ts';
 import { auditTo, delegationTermsOf } from '../../runtime/index.ts';
 import { OWN_OPERATOR } from '../../transport/index.ts';
+import type { AccountsReader, Balance } from './accounts-reader.ts';
 import { Bills } from './bills.ts';
 import { type DisputeFile, disputeFileOf, storeEvidence } from './dispute-file.ts';
 import { type Evidence, Jobs } from './jobs.ts';
@@ -24,21 +25,12 @@ import type { Entry } from './ledger/postings.ts';
 import { type Seal, sealOf } from './ledger/settlement.ts';
 import type { Dispute } from './ledger/tables.ts';
 import { Refusals } from './refusals.ts';
+import { ReplicatedAccounts } from './replicated-accounts.ts';
 import { revokePromotion } from './revoke-promotion.ts';
-
-/** The balance of one account in a node's ledger. */
-export interface Balance {
-  /** The account's name, such as `earned:NODE` or `stake:NODE`. */
-  readonly account: string;
-  /** A whole number of units, as a decimal string. */
-  readonly balance: string;
-  /** The operator of the node that owns the account, while that node is a member. */
-  readonly operator?: string | undefined;
-}
 
 export type AccountParts = Pick<
   FeatureContext,
-  'node' | 'options' | 'key' | 'journal' | 'registry' | 'cluster' | 'runControl'
+  'node' | 'options' | 'key' | 'journal' | 'nodeLog' | 'registry' | 'cluster' | 'runControl'
 >;
 
 const SWEEP_MS = 60_000;
@@ -52,20 +44,23 @@ export class NodeAccounts {
   readonly jobs: Jobs;
   readonly #parts: AccountParts;
   readonly #refusals: Refusals;
+  readonly #others: ReplicatedAccounts;
   /** Late disputes whose runs may not have been revoked yet. */
   readonly #unrevoked = new Map<string, Dispute>();
   #sweeper: TimerHandle | undefined;
   #isClosed = false;
 
   constructor(parts: AccountParts) {
-    const { options, cluster, key, journal } = parts;
+    const { options, cluster, key, journal, nodeLog } = parts;
     const { system } = parts.node;
     const { node: keeper, clock, timers, log } = system;
     const file = options.dataDir === 'memory' ? undefined : join(options.dataDir, 'accounts.db');
     this.#parts = parts;
     this.#refusals = new Refusals(auditTo(journal, log), timers);
     this.bills = new Bills(journal, clock);
-    this.ledger = new Ledger({ keeper, journal, clock, timers, file });
+    this.ledger = new Ledger({ keeper, journal, replication: nodeLog, clock, timers, file });
+    const operatorOf = (node: NodeId) => cluster?.operatorOf(node);
+    this.#others = new ReplicatedAccounts({ nodeLog, clock, timers, operatorOf });
     this.jobs = new Jobs({
       system,
       terms: delegationTermsOf(options),
@@ -73,7 +68,7 @@ export class NodeAccounts {
       fingerprint: fingerprintOf,
       key,
       book: cluster?.book ?? { accepts: () => false },
-      operatorOf: (node) => cluster?.operatorOf(node),
+      operatorOf,
       onRefused: (node, reason) => this.#refusals.count(node, reason),
       onBilled: (claim) => void this.bills.keep(claim),
       onDispute: (dispute, evidence) => this.#disputed(dispute, evidence),
@@ -121,7 +116,16 @@ export class NodeAccounts {
     this.#isClosed = true;
     this.#sweeper?.cancel();
     this.#refusals.close();
+    await this.#others.close();
     await this.ledger.close();
+  }
+
+  /**
+   * Returns the accounts of any node of the cluster, even one that is gone, for reading. Fails with
+   * ARGUMENT_INVALID for an unknown node ID, or with CLUSTER_UNAVAILABLE.
+   */
+  async of(node: string): Promise<Result<AccountsReader>> {
+    return node === this.#parts.key.id ? success(this) : this.#others.of(node);
   }
 
   /** Lists every account in the ledger with its balance. */

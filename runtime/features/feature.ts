@@ -5,7 +5,7 @@ import type { ActorRef } from '../../kernel/index.ts';
 import type { RunController, RunIndex } from '../../runs/index.ts';
 import type { HaltCheck, Memories, Notify, SecretStore } from '../../sandbox/index.ts';
 import type { SkillRegistry } from '../../skills/index.ts';
-import type { BlobStore } from '../../store/index.ts';
+import type { BlobStore, NodeLog } from '../../store/index.ts';
 import type { Metrics } from '../../telemetry/index.ts';
 import type { NodeKey } from '../../transport/index.ts';
 import type { Cluster } from '../cluster/open-cluster.ts';
@@ -76,6 +76,8 @@ export interface FeatureContext {
   /** Aborted as soon as the node begins to stop. */
   readonly stopping: AbortSignal;
   readonly journal: Journal;
+  /** Replicates the journal streams that belong to the node. Undefined outside a cluster. */
+  readonly nodeLog: NodeLog | undefined;
   /** The key-value store, which is shared when the node is in a cluster. */
   readonly values: KeyValue;
   readonly registry: SkillRegistry;

@@ -41,6 +41,8 @@ export async function authorizeOperator(
     // The target takes the place of the correlation ID that a skill's decision has.
     const correlationId = toldOf as CorrelationId;
     policy?.audit?.({ decision: audited, request, correlationId, isEffect: true, ...code });
+    // The request goes ahead even if this fails, because an operator must be able to halt a node without NATS.
+    if (isAllowed) await policy?.confirmAudit?.();
   }
   if (decision && isAllowed) return success(decision);
   const { action, resource } = what;

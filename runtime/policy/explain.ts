@@ -8,7 +8,6 @@ import type { CapabilityGrants, SkillPackage } from '../../contracts/index.ts';
 import {
   DEFAULT_TENANT,
   failure,
-  type Journal,
   type Json,
   type Result,
   success,
@@ -20,13 +19,11 @@ import {
   type Decision,
   decisionIn,
   grantsSource,
-  type Pause,
   PolicyEngine,
   type PolicyRequest,
   type PolicySource,
   policySource,
   principalOf,
-  readAudit,
   refusal,
   refuseCall,
   WHOLE_RUN,
@@ -74,8 +71,7 @@ export interface Explanation {
 }
 
 export interface ExplainParts {
-  readonly journal: Journal;
-  readonly pause?: Pause | undefined;
+  readonly findDecision: (id: string) => Promise<Result<AuditEntry | undefined>>;
   readonly rules: NodePolicy;
   readonly node: {
     readonly describe: (skill: string) => Promise<Result<SkillPackage>>;
@@ -86,7 +82,7 @@ export interface ExplainParts {
   };
 }
 
-/** Fails with DECISION_NOT_FOUND, SKILL_NOT_FOUND, ARGUMENT_INVALID or a journal error. */
+/** Fails with DECISION_NOT_FOUND, SKILL_NOT_FOUND, ARGUMENT_INVALID, CLUSTER_UNAVAILABLE or a journal error. */
 export async function explain(
   query: ExplainQuery,
   parts: ExplainParts,
@@ -98,11 +94,11 @@ export async function explain(
 
 async function explainPast(
   id: string,
-  { journal, pause, rules }: ExplainParts,
+  { findDecision, rules }: ExplainParts,
 ): Promise<Result<Explanation>> {
-  const found = await readAudit(journal, { decision: id, limit: 1 }, pause);
+  const found = await findDecision(id);
   if (!found.ok) return found;
-  const [entry] = found.value;
+  const entry = found.value;
   const record = entry && decisionIn(entry);
   if (!record) return failure('DECISION_NOT_FOUND', { decision: id });
   const { inForce } = rules;

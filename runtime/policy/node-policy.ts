@@ -8,7 +8,14 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Meter } from '@opentelemetry/api';
 import type { SkillPoolArgs } from '../../actors/index.ts';
-import type { Journal, Json, Result, SkeinError, TimerHandle } from '../../contracts/index.ts';
+import type {
+  Journal,
+  Json,
+  Replication,
+  Result,
+  SkeinError,
+  TimerHandle,
+} from '../../contracts/index.ts';
 import { groupDirOf } from '../../data-directory/index.ts';
 import { FileChanges, fileStamp } from '../../host/index.ts';
 import type { ActorSystem, RefOf } from '../../kernel/index.ts';
@@ -43,6 +50,8 @@ export interface NodePolicyOptions {
   readonly ceiling: string | undefined;
   readonly dataDir: string | 'memory';
   readonly journal: Journal;
+  /** Undefined outside a cluster. */
+  readonly replication?: Replication | undefined;
   readonly onDenied: (count: number, code: string) => void;
   /** Called when an approval is requested or decided. */
   readonly onApproval: (event: ApprovalEvent) => void;
@@ -118,11 +127,17 @@ export class NodePolicy {
       options.onDenied(count, code);
     };
     const onWritten = (isWritten: boolean): void => this.#setAuditWritable(isWritten);
-    const { journal } = options;
-    this.#audit = tree.start('services', 'audit', auditActor, { journal, onDenied, onWritten });
+    const { journal, replication } = options;
+    this.#audit = tree.start('services', 'audit', auditActor, {
+      journal,
+      replication,
+      onDenied,
+      onWritten,
+    });
     const parts = {
       node: system.node,
       journal,
+      replication,
       terms: approvalTerms(this.#file === undefined ? undefined : dirname(this.#file)),
       nowMs: () => Math.floor(system.clock.wallMs()),
       onEvent: (event: ApprovalEvent) => {
@@ -131,7 +146,12 @@ export class NodePolicy {
       },
     };
     const approvals = tree.start('services', 'approvals', approvalActor, parts);
-    this.refs = { policy: this.#policy, audit: this.#audit, approvals };
+    this.refs = {
+      policy: this.#policy,
+      audit: this.#audit,
+      approvals,
+      ...(replication && { isReplicated: true }),
+    };
     this.approvals = approvalsOf(system, approvals);
   }
 
@@ -298,13 +318,21 @@ function auditedOf({ type, body }: ApprovalEvent): Json {
 export const openNodePolicy = (
   system: ActorSystem,
   { policyFile: file, policy, dataDir }: Pick<NodeOptions, 'policyFile' | 'policy' | 'dataDir'>,
-  journal: Journal,
+  { journal, replication }: Pick<NodePolicyOptions, 'journal' | 'replication'>,
   meter: Meter | undefined,
   onApproval: NodePolicyOptions['onApproval'],
 ): NodePolicy => {
   const onDenied = meter ? countDenials(meter) : () => undefined;
   const ceiling = policy?.name;
-  return new NodePolicy(system, { file, ceiling, dataDir, journal, onDenied, onApproval });
+  return new NodePolicy(system, {
+    file,
+    ceiling,
+    dataDir,
+    journal,
+    replication,
+    onDenied,
+    onApproval,
+  });
 };
 
 /** A node uses the policy file of its group unless it has its own. */

@@ -30,16 +30,17 @@ import type { FeatureHost } from '../features/feature-host.ts';
 import { type ExplainParts, explain } from '../policy/explain.ts';
 import type { NodePolicy } from '../policy/node-policy.ts';
 import type { SkeinNode } from '../skein-node.ts';
+import { ClusterAudit, type ClusterAuditParts } from './cluster-audit.ts';
 import { type ForecastParts, forecast } from './forecast.ts';
 import type { JournalQuery, Query, QueryAnswers } from './query.ts';
 
-export interface QueryParts {
+export interface QueryParts extends Pick<ClusterAuditParts, 'nodeLog'> {
   readonly dataDir: string;
   readonly journal: Journal;
   readonly keyValue: KeyValue;
   readonly policy: Ceiling | undefined;
   readonly rules: NodePolicy;
-  readonly node: ExplainParts['node'] & Pick<SkeinNode, 'skills' | 'memories'>;
+  readonly node: ExplainParts['node'] & Pick<SkeinNode, 'id' | 'skills' | 'memories'>;
   readonly runs: RunIndex;
   readonly simulated: ForecastParts;
   readonly features: Pick<FeatureHost, 'load'>;
@@ -109,14 +110,16 @@ async function answer(query: Query, parts: QueryParts): Promise<Result<unknown>>
     case 'logs':
     case 'ends':
     case 'last-outcome':
-    case 'audit':
-    case 'audit-summary':
       return answerFromJournal(query, {
         dataDir: parts.dataDir,
         journal: parts.journal,
         runs: parts.runs,
         pause: () => parts.runs.pause(),
       });
+    case 'audit':
+      return auditOf(parts).entries(query);
+    case 'audit-summary':
+      return auditOf(parts).summary(query);
     case 'skills':
       return success(allowedSkills(parts, query.profile));
     case 'memories': {
@@ -131,10 +134,9 @@ async function answer(query: Query, parts: QueryParts): Promise<Result<unknown>>
       return parts.node.memories.agents(query.tenant);
     case 'explain':
       return explain(query, {
-        journal: parts.journal,
+        findDecision: (decision) => auditOf(parts).decision(decision, query.isHere),
         rules: parts.rules,
         node: parts.node,
-        pause: () => parts.runs.pause(),
       });
     case 'simulate': {
       const request = readRequest(query.request);
@@ -158,6 +160,9 @@ async function answer(query: Query, parts: QueryParts): Promise<Result<unknown>>
     }
   }
 }
+
+const auditOf = ({ node, journal, nodeLog, runs }: QueryParts): ClusterAudit =>
+  new ClusterAudit({ node: node.id, journal, nodeLog, pause: () => runs.pause() });
 
 async function listRuns(
   { kind: _, isHere: __, limit = 20, ...filter }: Extract<Query, { readonly kind: 'runs' }>,

@@ -29,6 +29,12 @@ interface ClusterScope {
   readonly isHere?: boolean;
 }
 
+/** Selects the nodes whose audit logs are read. By default: all, including nodes that are gone. */
+export interface AuditScope extends ClusterScope {
+  /** The IDs of nodes to leave out. */
+  readonly except?: readonly string[];
+}
+
 /** A read-only request about a node's runs, skills, logs or policy. */
 export type Query =
   /** Lists runs, newest first. `limit` is 1 to 1,000, default 20. */
@@ -70,12 +76,12 @@ export type Query =
     } & RecallQuery)
   /** Lists the agents that have a memory, for one tenant or all. */
   | { readonly kind: 'agents'; readonly tenant?: TenantId }
-  /** Returns this node's audit log, oldest first. */
-  | ({ readonly kind: 'audit' } & AuditFilter)
+  /** Returns the audit log, oldest first. */
+  | ({ readonly kind: 'audit' } & AuditFilter & AuditScope)
   /** Summarises the audit log. */
-  | ({ readonly kind: 'audit-summary' } & Pick<AuditFilter, 'sinceMs' | 'untilMs'>)
+  | ({ readonly kind: 'audit-summary' } & Pick<AuditFilter, 'sinceMs' | 'untilMs'> & AuditScope)
   /** Explains a policy decision. */
-  | ({ readonly kind: 'explain' } & ExplainQuery)
+  | ({ readonly kind: 'explain' } & ExplainQuery & ClusterScope)
   /** Forecasts a run without executing it. */
   | { readonly kind: 'simulate'; readonly request: ExecuteRequest }
   /** Authorises an HTTP API request and writes the decision to the audit log. */

@@ -63,7 +63,8 @@ export function startServices(base: NodeBase, later: LaterParts): NodeServices {
     runs: later.runs,
     hear: later.hear,
   });
-  const rules = openNodePolicy(system, options, journal, metrics?.meter, later.onApproval);
+  const records = { journal, replication: opened.nodeLog };
+  const rules = openNodePolicy(system, options, records, metrics?.meter, later.onApproval);
   const pool = tree.start('services', 'skills', skillPoolActor, {
     ...effects.poolArgs,
     ...rules.poolArgs,

@@ -10,6 +10,7 @@ import {
   type Journal,
   type Json,
   limitConcurrency,
+  type Replication,
   type Result,
   success,
 } from '../../contracts/index.ts';
@@ -41,6 +42,8 @@ export interface ApprovalStoreParts {
    */
   readonly node: string;
   readonly journal: Journal;
+  /** Undefined outside a cluster. */
+  readonly replication?: Replication | undefined;
   /** Returns the operator's current approval settings. */
   readonly terms: () => Promise<Result<ApprovalTerms>>;
   readonly nowMs: () => number;
@@ -63,11 +66,13 @@ const WAITING_PER_SKILL_MAX = 20;
 /** How many finished approvals are retained. */
 const RETAINED_MAX = 1_000;
 const ARGUMENT_BYTES_MAX = 64 * 1024;
+const CONFIRM_MS = 5_000;
 
 export class ApprovalStore {
   readonly #parts: ApprovalStoreParts;
   readonly #approvals = new Map<string, Approval>();
   #sequence = 0;
+  #restores = 0;
   #loaded: Promise<Result<null>> | undefined;
   readonly #serialize = limitConcurrency(1);
 
@@ -100,10 +105,10 @@ export class ApprovalStore {
 
   /**
    * Fails with APPROVAL_NOT_FOUND, APPROVAL_REFUSED, APPROVAL_EXPIRED, APPROVAL_DENIED or a journal
-   * error.
+   * error. After CLUSTER_UNAVAILABLE the vote counts, but is on this node's disk only.
    */
-  vote(vote: Vote): Promise<Result<ApprovalView>> {
-    return this.#enqueue(async (terms) => {
+  async vote(vote: Vote): Promise<Result<ApprovalView>> {
+    const voted = await this.#enqueue<ApprovalView>(async (terms) => {
       const approval = this.#approvals.get(vote.approval);
       if (!approval) return failure('APPROVAL_NOT_FOUND', { approval: vote.approval });
       const event = validateVote(approval, vote, terms, this.#parts.nowMs());
@@ -111,6 +116,9 @@ export class ApprovalStore {
       const written = await this.#write(event.value);
       return written.ok ? this.#view(vote.approval, terms) : written;
     });
+    if (!voted.ok) return voted;
+    const confirmed = await this.#parts.replication?.confirm({ timeoutMs: CONFIRM_MS });
+    return confirmed?.ok === false ? confirmed : voted;
   }
 
   /** Imports approval events from another node, verifying each vote's signature. */
@@ -265,6 +273,9 @@ export class ApprovalStore {
 
   #enqueue<T>(work: (terms: ApprovalTerms) => Promise<Result<T>>): Promise<Result<T>> {
     return this.#serialize(async () => {
+      const restores = this.#parts.replication?.restores ?? 0;
+      if (restores !== this.#restores) this.#loaded = undefined;
+      this.#restores = restores;
       this.#loaded ??= this.#load();
       const loaded = await this.#loaded;
       if (!loaded.ok) {

@@ -6,6 +6,8 @@ import {
   type Journal,
   type JournalEvent,
   type Json,
+  type Replication,
+  success,
 } from '../../contracts/index.ts';
 import { type ActorContext, defineActor } from '../../kernel/index.ts';
 import { storableAuditEvent } from './audit-event.ts';
@@ -13,6 +15,8 @@ import type { AuditBatch } from './audit-window.ts';
 
 export interface AuditArgs {
   readonly journal: Journal;
+  /** Undefined outside a cluster. */
+  readonly replication?: Replication | undefined;
   /** Counts denials. One record can represent several. */
   readonly onDenied: (count: number, code: string) => void;
   /** Reports whether each write succeeded. */
@@ -46,6 +50,15 @@ export const auditActor = defineActor({
      * written.
      */
     event: (args, event: JournalEvent, ctx: ActorContext) => write(args, [event], ctx),
+    /**
+     * Replies once the records before this message are replicated. A full store does not hold them
+     * up, because nothing but an operator frees it, and every effect in the cluster would stop.
+     */
+    confirm: ({ replication }, timeoutMs: number, ctx: ActorContext) =>
+      ctx.replyLater(
+        replication?.confirm({ timeoutMs, unlessFull: true }) ??
+          Promise.resolve(success(undefined)),
+      ),
   },
   signals: {
     /** Queued records survive a restart. The message that the actor failed on may not, so the log marks the place. */

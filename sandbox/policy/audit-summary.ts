@@ -46,7 +46,7 @@ const POLICIES_MAX = 100;
 
 /** Summarizes the audit log. Fails with a journal error, including JOURNAL_CORRUPT. */
 export async function summariseAudit(
-  journal: JournalReader,
+  journal: Pick<JournalReader, 'read'>,
   { sinceMs = 0, untilMs = Infinity }: Pick<AuditFilter, 'sinceMs' | 'untilMs'> = {},
   pause: Pause = async () => undefined,
 ): Promise<Result<AuditSummary>> {

@@ -27,6 +27,8 @@ export interface PolicyRefs {
   readonly policy: ActorRef;
   readonly audit: ActorRef;
   readonly approvals: ActorRef;
+  /** Whether the audit log is replicated, so that effects must wait for it. */
+  readonly isReplicated?: boolean;
 }
 
 export interface PolicyTerms {
@@ -37,6 +39,7 @@ export interface PolicyTerms {
 
 const FETCH_MS = 5_000;
 const CLAIM_MS = 10_000;
+const CONFIRM_MS = 1_000;
 /** The timeout of the long poll for changes, which is renewed while the thread has work. */
 const FOLLOW_MS = 60_000;
 
@@ -56,6 +59,7 @@ export async function runPolicyOf(
     decide: (request) => agent.decide(request, grants),
     audit: (fact) => agent.audit(fact),
     claim: (action) => agent.claim(action),
+    ...(policy.isReplicated && { confirmAudit: () => agent.confirmAudit() }),
   };
 }
 
@@ -144,6 +148,13 @@ export class PolicyAgent {
       this.#isFlushing = false;
       this.flush();
     });
+  }
+
+  /** Returns whether the decisions reported so far were replicated within a second. */
+  async confirmAudit(): Promise<boolean> {
+    const options = { timeoutMs: CONFIRM_MS + FETCH_MS };
+    const answer = await this.#system.ask(this.#audit, 'confirm', CONFIRM_MS, options);
+    return answer.kind === 'answered' && answer.value.ok;
   }
 
   flush(): void {

@@ -14,6 +14,7 @@ import {
   type Json,
   type Result,
   reasonOf,
+  sleep,
   type Timers,
   within,
 } from '../../contracts/index.ts';
@@ -62,6 +63,11 @@ export interface RunPolicy {
   /** A rejection counts as a denial. */
   readonly decide: (request: PolicyRequest) => Decision | Promise<Decision>;
   readonly audit?: (fact: AuditFact) => void;
+  /**
+   * Waits briefly until the reported decisions are replicated, and returns whether they are. Never
+   * rejects. It is absent outside a cluster.
+   */
+  readonly confirmAudit?: () => Promise<boolean>;
   /**
    * Consumes an action's approval and returns its ID, or fails with APPROVAL_*. If absent, only
    * low-risk actions are allowed.
@@ -126,6 +132,7 @@ export async function guardedCall(
   // midway.
   if (isLow) {
     audit(context, fact);
+    if (context.policy?.confirmAudit) await untilReplicated(call, context);
     return serve();
   }
   const claimed = await claimFor(call, request, decision, context);
@@ -135,7 +142,22 @@ export async function guardedCall(
     return claimed;
   }
   audit(context, { ...fact, approval: claimed.value });
+  if (context.policy?.confirmAudit) await untilReplicated(call, context);
   return serveCall(call, permitted, effects);
+}
+
+const CONFIRM_RETRY_MS = 100;
+
+/**
+ * Holds an effect until its decision would survive the loss of this node, or until the call has
+ * ended, in which case it is not served. An error instead would fail the step for a brief outage.
+ */
+async function untilReplicated(
+  { signal }: CapabilityCall,
+  { policy, timers }: PolicyCheckContext,
+): Promise<void> {
+  while (!signal.aborted && (await policy?.confirmAudit?.()) === false)
+    await sleep(timers, CONFIRM_RETRY_MS);
 }
 
 /**

@@ -34,6 +34,8 @@ export interface AuditEntry {
   readonly body: Json;
   /** The journal's chain hash at this record. */
   readonly hash: string;
+  /** The node that wrote the record, if it was read from that node's replicated log. */
+  readonly node?: string;
 }
 
 /** Yields between pages so that reading a long log does not block the node. */
@@ -46,7 +48,7 @@ const LIMIT_MAX = 1_000;
  * JOURNAL_CORRUPT.
  */
 export async function readAudit(
-  journal: JournalReader,
+  journal: Pick<JournalReader, 'read'>,
   filter: AuditFilter,
   pause: Pause = async () => undefined,
 ): Promise<Result<readonly AuditEntry[]>> {
@@ -68,6 +70,16 @@ export async function readAudit(
     if (page.value.length === 0) return success(found);
     await pause();
   }
+}
+
+/** Merges the records of several nodes by time, and keeps the latest. */
+export function newestEntries(
+  lists: readonly (readonly AuditEntry[])[],
+  limit = 100,
+): readonly AuditEntry[] {
+  // A single log keeps its own order, even if the clock was set back.
+  const all = lists.length > 1 ? lists.flat().sort((a, b) => a.atMs - b.atMs) : lists.flat();
+  return all.slice(-limit);
 }
 
 /** Returns the decision in an audit entry, or undefined for other entry types. */

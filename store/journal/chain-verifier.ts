@@ -154,14 +154,14 @@ function readRow(row: LinkedRow | undefined, sequence: number): RecordedEvent | 
  * `prefix`.
  */
 export function followVerified(options: {
-  readonly prefix: string;
+  readonly prefixes: readonly string[];
   readonly afterSequence: number;
   readonly limit: number;
   readonly rowsAfter: (sequence: number) => Iterable<StoredRow>;
   readonly rowAt: (sequence: number) => LinkedRow | undefined;
   readonly file: string;
 }): Result<JournalPage> {
-  const { prefix, afterSequence, limit, rowsAfter, rowAt, file } = options;
+  const { prefixes, afterSequence, limit, rowsAfter, rowAt, file } = options;
   const events: RecordedEvent[] = [];
   let sequence = afterSequence;
   let hash: unknown = rowAt(afterSequence)?.hash ?? GENESIS.hash;
@@ -171,7 +171,8 @@ export function followVerified(options: {
     const isTombstone = tombstoneStart(row.event) !== undefined;
     // Most rows may belong to other streams, so the stream name is extracted without parsing the
     // event.
-    const isSelected = typeof row.event !== 'string' || streamOf(row.event).startsWith(prefix);
+    const stream = typeof row.event === 'string' ? streamOf(row.event) : undefined;
+    const isSelected = stream === undefined || prefixes.some((each) => stream.startsWith(each));
     if (!isTombstone && isSelected) {
       const event = readRow({ ...row, previousHash: hash }, sequence + 1);
       if (typeof event === 'string') {

@@ -84,7 +84,7 @@ export function durableJournal(
     append: (stream, events, appendOptions) => {
       const accepted = acceptAppend(stream, events, appendOptions);
       if (!accepted.ok) return Promise.resolve(accepted);
-      const atMs = clock.wallMs();
+      const atMs = appendOptions?.atMs ?? clock.wallMs();
       return commits.submit(accepted.value.bytes, () => writer.append(accepted.value, atMs));
     },
     forget: (streams) =>

@@ -63,9 +63,10 @@ export function invalid(argument: string, found: unknown, expected: string): Res
 export function acceptAppend(
   stream: string,
   events: readonly JournalEvent[],
-  options: { readonly expectedStreamSequence?: number } = {},
+  options: { readonly expectedStreamSequence?: number; readonly atMs?: number } = {},
 ): Result<AcceptedAppend> {
-  const { expectedStreamSequence } = options;
+  const { expectedStreamSequence, atMs } = options;
+  if (atMs !== undefined && !Number.isFinite(atMs)) return invalid('atMs', atMs, 'a finite number');
   const badStream = checkStream(stream);
   if (badStream) return badStream;
   if (expectedStreamSequence !== undefined && !isCount(expectedStreamSequence))
@@ -130,15 +131,21 @@ export function acceptRead(
 
 /** Validates a `follow` call, which has the same page size limit as `read`. */
 export function acceptFollow(
-  prefix: string,
+  prefix: string | readonly string[],
   afterSequence: number,
   limit = 10_000,
-): Result<{ readonly prefix: string; readonly afterSequence: number; readonly limit: number }> {
-  if (typeof prefix !== 'string') return invalid('prefix', prefix, 'a string');
+): Result<{
+  readonly prefixes: readonly string[];
+  readonly afterSequence: number;
+  readonly limit: number;
+}> {
+  const prefixes = [prefix].flat();
+  if (prefixes.some((each) => typeof each !== 'string'))
+    return invalid('prefix', prefix, 'a string');
   if (!isCount(afterSequence))
     return invalid('afterSequence', afterSequence, 'a non-negative integer');
   const badLimit = checkLimit(limit, JOURNAL_BOUNDS.readEvents);
-  return badLimit ?? success({ prefix, afterSequence, limit });
+  return badLimit ?? success({ prefixes, afterSequence, limit });
 }
 
 function checkStream(stream: unknown): Result<never> | undefined {

@@ -83,7 +83,7 @@ export function memoryJournal(options: MemoryJournalOptions): Journal {
       if (!accepted.ok) return accepted;
       if (index.events + accepted.value.events.length > eventsMax)
         return unavailable(`an in-memory journal holds at most ${eventsMax} events`);
-      const receipt = writer.append(accepted.value, clock.wallMs());
+      const receipt = writer.append(accepted.value, appendOptions?.atMs ?? clock.wallMs());
       writer.commit();
       return receipt;
     },

@@ -21,10 +21,10 @@ import {
 import { printTable, type Row } from '../../../cli/shared/table.ts';
 import { errorOf, failure, valueIn } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
+import type { Balance } from '../accounts-reader.ts';
 import type { AccountStatement } from '../ledger/ledger.ts';
 import type { Order } from '../ledger/orders.ts';
 import type { Entry } from '../ledger/postings.ts';
-import type { Balance } from '../node-accounts.ts';
 
 export interface TransferOptions extends EachNodeOptions {
   readonly id?: string;

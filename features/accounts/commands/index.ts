@@ -7,7 +7,10 @@ import type { TransferOptions } from './balances.ts';
 import type { CheckOptions } from './settlement.ts';
 import type { ReportOptions } from './transparency-report.ts';
 
-const NODE = ['--node <name>', "use only this node's ledger"] as const;
+const NODE = [
+  '--node <name>',
+  "use only this node's ledger: a name in the group, or any node ID",
+] as const;
 const ACCOUNT = 'tenant:NAME, stake:NODE, earned:NODE or treasury';
 
 export function addCommands(program: CliCommand): void {
@@ -62,6 +65,7 @@ function addAccounts(program: CliCommand): void {
     .add('export', 'Export the ledger, its settlement and an hledger journal')
     .example('skein accounts export ./ledger')
     .argument('<folder>', 'new output directory')
+    .option(...NODE)
     .handle(async (options: EachNodeOptions, folder: string) =>
       (await settlement()).exportCommand(folder, options),
     );

@@ -20,7 +20,7 @@ import { VERSION } from '../../../host/package-file.ts';
 import type { OutcomeCounts } from '../../../ops/index.ts';
 import type { AuditSummary } from '../../../sandbox/index.ts';
 import { openCohort, readCohorts } from '../../cohorts/cohorts.ts';
-import type { Balance } from '../node-accounts.ts';
+import type { Balance } from '../accounts-reader.ts';
 import { disputesOf } from './disputes.ts';
 
 export interface ReportOptions extends GlobalOptions {

@@ -8,6 +8,7 @@ import {
   failure,
   type Journal,
   type Json,
+  type Replication,
   type Result,
   reasonOf,
   SkeinException,
@@ -24,6 +25,8 @@ export interface LedgerParts {
   /** The node that owns the ledger. */
   readonly keeper: string;
   readonly journal: Pick<Journal, 'append' | 'read'>;
+  /** Undefined outside a cluster. */
+  readonly replication?: Replication | undefined;
   readonly clock: Pick<Clock, 'wallMs'>;
   readonly timers: Pick<Timers, 'immediate'>;
   /** The database file for the tables. By default they are in memory. */
@@ -42,12 +45,13 @@ interface QueuedRequest {
   readonly resolve: (answer: Result<unknown>) => void;
 }
 
-const STREAM = 'ledger';
+export const LEDGER_STREAM = 'ledger';
 /**
  * A batch of this size blocks the thread for about 10 ms, or 50 ms if every order has a signature.
  */
 const BATCH_SIZE = 250;
 const WAITING_MAX = 100_000;
+const CONFIRM_MS = 5_000;
 
 /** The ledger of a node. No method rejects; each may fail as the journal does. */
 export class Ledger {
@@ -55,6 +59,7 @@ export class Ledger {
   readonly #waiting: QueuedRequest[] = [];
   #state: LedgerState | undefined;
   #working: Promise<void> | undefined;
+  #restores = 0;
   #isClosed = false;
 
   constructor(parts: LedgerParts) {
@@ -67,9 +72,21 @@ export class Ledger {
 
   /**
    * Posts an order, with the results of `LedgerState.book`. After a journal failure it is unknown
-   * whether the order was posted, and a retry is safe.
+   * whether the order was posted. After CLUSTER_UNAVAILABLE it is posted, but not replicated yet. A
+   * retry is safe in both cases.
    */
   book(order: Order): Promise<Result<Entry | null>> {
+    const { replication } = this.#parts;
+    if (!replication) return this.#post(order);
+    return this.#post(order).then(async (booked) => {
+      // A repeated order waits too, because the first attempt may be what is not replicated.
+      const confirmed = booked.ok ? await replication.confirm({ timeoutMs: CONFIRM_MS }) : booked;
+      return confirmed.ok ? booked : confirmed;
+    });
+  }
+
+  /** Posts an order without waiting for its replication. */
+  #post(order: Order): Promise<Result<Entry | null>> {
     return this.#enqueue(true, (state) =>
       state.book(order, Math.floor(this.#parts.clock.wallMs())),
     );
@@ -82,7 +99,10 @@ export class Ledger {
 
   /** Returns the entries whose number is greater than `after`, in order. */
   async entries(after: number, limit = BATCH_SIZE): Promise<Result<readonly Entry[]>> {
-    const page = await this.#parts.journal.read(STREAM, { afterStreamSequence: after, limit });
+    const page = await this.#parts.journal.read(LEDGER_STREAM, {
+      afterStreamSequence: after,
+      limit,
+    });
     return page.ok ? success(page.value.map(({ body }) => body as unknown as Entry)) : page;
   }
 
@@ -109,7 +129,7 @@ export class Ledger {
     const open = await this.read(({ tables }) => tables.all('open'));
     const due = (open.ok ? open.value : []).filter(([, { untilMs }]) => untilMs < atMs);
     const note = 'the ledger owner stopped, or the hold expired, before the job was settled';
-    await Promise.all(due.map(([job]) => this.book({ kind: 'release', job, note })));
+    await Promise.all(due.map(([job]) => this.#post({ kind: 'release', job, note })));
   }
 
   /** Completes the queued requests and rejects later ones. */
@@ -151,6 +171,9 @@ export class Ledger {
   }
 
   async #processBatch(batch: readonly QueuedRequest[]): Promise<void> {
+    const restores = this.#parts.replication?.restores ?? 0;
+    if (restores !== this.#restores) this.#drop();
+    this.#restores = restores;
     const state = this.#state ?? (await this.#open());
     for (const { isOrder, work, resolve } of batch) if (!isOrder) resolve(work(state));
     const expectedStreamSequence = state.head.count;
@@ -160,7 +183,7 @@ export class Ledger {
       answer.ok && answer.value ? { type: 'booked', body: answer.value as Json } : [],
     );
     if (events.length > 0)
-      valueIn(await this.#parts.journal.append(STREAM, events, { expectedStreamSequence }));
+      valueIn(await this.#parts.journal.append(LEDGER_STREAM, events, { expectedStreamSequence }));
     for (const { answer, resolve } of judged) resolve(answer);
     state.tables.commit();
   }

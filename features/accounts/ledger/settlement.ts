@@ -4,8 +4,8 @@
  * seal signs.
  */
 import Type, { type Static } from 'typebox';
-import { canonicalJson, checker } from '../../../contracts/index.ts';
-import { merkleNode, sha256 } from '../../../store/index.ts';
+import { canonicalJson, checker, type Json } from '../../../contracts/index.ts';
+import { merkleNode, sha256, streamHead } from '../../../store/index.ts';
 import {
   isSignedBy,
   keyText,
@@ -14,6 +14,7 @@ import {
   parseKeyText,
 } from '../../../transport/index.ts';
 import { KeySchema, NameSchema } from './claims.ts';
+import { LEDGER_STREAM } from './ledger.ts';
 import { type Entry, LedgerState } from './postings.ts';
 import { Tables } from './tables.ts';
 
@@ -37,9 +38,14 @@ export interface Settlement {
 }
 
 const FORMAT = 'skein books 1';
+/**
+ * The seal of a ledger that was read from its owner's replicated log. The owner may be gone, so the
+ * signature is the one that it made over the last entry, whose hash covers all others.
+ */
+const REPLICATED_FORMAT = 'skein replicated books 1';
 const SealSchema = Type.Object(
   {
-    format: Type.Literal(FORMAT),
+    format: Type.Enum([FORMAT, REPLICATED_FORMAT]),
     /** The ID of the node that owns the ledger. */
     keeper: NameSchema,
     /** That node's public key. */
@@ -48,7 +54,7 @@ const SealSchema = Type.Object(
     root: NameSchema,
     /** The number of entries that the seal covers. */
     entries: Type.Integer({ minimum: 0 }),
-    /** The node's signature over `root`. */
+    /** The node's signature over `root`, or over the last entry of a replicated ledger. */
     signature: Type.String({ maxLength: 100 }),
   },
   { additionalProperties: false },
@@ -85,6 +91,12 @@ export function sealOf(state: LedgerState, { publicKey, sign }: NodeKey): Seal {
   return { format: FORMAT, keeper, entries, root, key: keyText(publicKey), signature };
 }
 
+/** Returns the seal of another node's ledger, without that node's signature over the last entry. */
+export function replicatedSealOf(state: LedgerState, key: Uint8Array): Omit<Seal, 'signature'> {
+  const { keeper, entries, root } = settlementOf(state);
+  return { format: REPLICATED_FORMAT, keeper, entries, root, key: keyText(key) };
+}
+
 /**
  * Verifies an export by replaying every entry, trusting nothing else in it. Returns the settlement,
  * or a description of the problem.
@@ -96,6 +108,7 @@ export async function verifyLedgerExport(
   const tables = new Tables();
   try {
     let opened: { readonly seal: Seal; readonly books: LedgerState } | undefined;
+    let last: unknown = null;
     for await (const line of lines) {
       const value = canonicalIn(line);
       if (!opened) {
@@ -110,6 +123,7 @@ export async function verifyLedgerExport(
         : `line ${count + 2} is not a ledger entry`;
       if (wrong) return wrong;
       onEntry(value as Entry);
+      last = value;
       if (count % 1_000 === 0) tables.commit();
     }
     if (!opened) return 'the file is empty';
@@ -117,6 +131,9 @@ export async function verifyLedgerExport(
     const [found, { entries, root }] = [settlementOf(opened.books), opened.seal];
     if (found.entries !== entries)
       return `the file has ${found.entries} entries, but its seal covers ${entries}`;
+    const head = streamHead(LEDGER_STREAM, entries, last as Json);
+    if (opened.seal.format === REPLICATED_FORMAT && !isSignatureOf(opened.seal, head))
+      return `the last entry was not signed by ${found.keeper}`;
     return found.root === root
       ? found
       : 'the Merkle root of the entries differs from the root in the seal';
@@ -128,12 +145,16 @@ export async function verifyLedgerExport(
 function readSeal(value: unknown): Seal | string {
   const seal = checkSeal(value);
   if (!seal.ok) return 'the first line is not a seal written by `skein accounts export`';
-  const { keeper, root, signature } = seal.value;
-  const [key, bytes] = [parseKeyText(seal.value.key), Buffer.from(signature, 'base64url')];
-  const isOwn = key && nodeIdOf(key) === keeper && bytes.toString('base64url') === signature;
-  return isOwn && isSignedBy(key, sealed(root), bytes)
+  const { format, keeper, root } = seal.value;
+  return format === REPLICATED_FORMAT || isSignatureOf(seal.value, sealed(root))
     ? seal.value
     : `the seal was not signed by ${keeper}`;
+}
+
+function isSignatureOf({ keeper, key: text, signature }: Seal, message: Buffer): boolean {
+  const [key, bytes] = [parseKeyText(text), Buffer.from(signature, 'base64url')];
+  const isOwn = key && nodeIdOf(key) === keeper && bytes.toString('base64url') === signature;
+  return Boolean(isOwn && isSignedBy(key, message, bytes));
 }
 
 /** Accepts only canonical JSON, because a line with a duplicate key could be read in two ways. */

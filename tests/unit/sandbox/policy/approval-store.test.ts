@@ -6,6 +6,7 @@ import {
   failure,
   type Journal,
   type Json,
+  type Replication,
   type Result,
   success,
 } from '../../../../contracts/index.ts';
@@ -71,10 +72,11 @@ class Harness {
     this.store = this.open();
   }
 
-  open(node = 'n-1'): ApprovalStore {
+  open(node = 'n-1', replication?: Replication): ApprovalStore {
     return new ApprovalStore({
       node,
       journal: this.journal,
+      replication,
       terms: async () => this.terms,
       nowMs: () => this.nowMs,
       onEvent: (event) => void this.events.push(event),
@@ -441,4 +443,16 @@ describe('an approval imported from another node', () => {
     expect(await other.store.take([asked, ada, bob])).toMatchObject({ ok: true });
     expect(await other.store.show(approval)).toMatchObject({ value: { state: 'used' } });
   });
+});
+
+it('a vote is acknowledged only when it is replicated, and a restored journal is read again', async () => {
+  const away = failure('CLUSTER_UNAVAILABLE', { reason: 'away' });
+  const replication = { confirm: async () => away, restores: 0 };
+  const store = world.open('n-1', replication);
+  expect(await store.list()).toEqual(success([]));
+  const approval = await world.ask(action(['k', 1]));
+  replication.restores++;
+  world.store = store;
+  expect(await world.vote(approval, 'ada')).toEqual(away);
+  expect(await store.show(approval)).toMatchObject({ value: { approvedBy: ['ada'] } });
 });
