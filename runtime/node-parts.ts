@@ -109,7 +109,10 @@ export class NodeParts {
       node: system.node,
       clock,
       timers,
-      onWork: () => this.advertise(),
+      onWork: () => {
+        this.advertise();
+        this.failover?.yieldIfReplaced();
+      },
       hasRoom: () => this.failover?.hasRoom() ?? true,
     });
     this.membership = opened.cluster && this.#openMembership(opened.cluster);

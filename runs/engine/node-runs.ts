@@ -486,6 +486,7 @@ export class NodeRuns {
         await this.appendEvent(runId, { type: 'run.moved' }, false);
         return;
       }
+      if (this.#leaving.has(runId)) return this.#leaving.get(runId)?.promise;
       const leaving = Promise.withResolvers<void>();
       this.#leaving.set(runId, leaving);
       if (run.ref) this.#parts.system.tell(run.ref, 'rest', undefined);

@@ -110,6 +110,18 @@ export class RunFailover {
     this.#parts.runs().share();
   }
 
+  /**
+   * Hands this node's runs over if it drains while another node holds its lease, as can happen
+   * shortly after a restart. That node takes them over at once, so a copy that stayed here would
+   * accept signals that the run never receives.
+   */
+  yieldIfReplaced(): void {
+    const { system, takesWork, runs } = this.#parts;
+    if (this.#isClosed || !this.#shared || takesWork()) return;
+    const holder = this.#ownership?.ownerOf(system.node)?.holder ?? system.node;
+    if (holder !== system.node) void runs().leave(this.#shared.runsOf(system.node));
+  }
+
   /** Releases the leases, so that other nodes can take over at once. */
   async close(): Promise<void> {
     this.#isClosed = true;
@@ -154,6 +166,7 @@ export class RunFailover {
       terms: TERMS,
       ...TIMEOUTS,
       activate: (owner) => this.#takeOver(owner as NodeId, shared),
+      onStanding: () => this.yieldIfReplaced(),
     });
     if (!ownership.ok) return;
     this.#ownership = ownership.value;
