@@ -11,7 +11,7 @@ import { startNode } from '../../start.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
 import { valueIn } from '../conformance/journal-suite.ts';
 import { startExternalNats } from '../support/external-nats.ts';
-import { processesWith } from '../support/processes.ts';
+import { pauseProcess, processesWith } from '../support/processes.ts';
 import { startLoad } from '../support/run-load.ts';
 import { dataDir, finished, skein, startSkein, startSkeinUp } from '../support/skein-command.ts';
 import { until } from '../support/until.ts';
@@ -301,8 +301,12 @@ withNats.describe('a group of three node processes', () => {
     for (let at = 0; at < 3; at++) runs.push((await skein(args, data.path)).stdout.trim());
     await skein(['runs', 'pause', ...runs], data.path);
     const { pid, dataDir: folder } = (await status()).nodes[1] ?? {};
+    // The node is paused, so that it neither writes nor restarts meanwhile. Its write-ahead log is
+    // damaged too, because SQLite can restore the whole database from it.
+    await pauseProcess(pid as number);
+    for (const file of ['journal.db', 'journal.db-wal'])
+      writeFileSync(join(folder ?? '', file), 'damaged');
     process.kill(pid as number, 'SIGKILL');
-    writeFileSync(join(folder ?? '', 'journal.db'), 'damaged');
     await until('the node stays down', async () => (await states()) === 'ready failed ready');
     const redeploy = await skein(['redeploy', '--recover-journal'], data.path);
     expect(redeploy).toMatchObject({
