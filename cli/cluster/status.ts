@@ -50,21 +50,38 @@ export async function statusCommand(options: StatusOptions): Promise<number> {
   return 0;
 }
 
-/** Waits until the node, or every node of the group, is ready. Returns false on timeout. */
+/**
+ * Waits until the node is ready, or until every node of the group is ready and sees the others.
+ * Returns false on timeout.
+ */
 async function readyWithin(client: ControlClient, waitMs: number): Promise<boolean> {
   const endMs = realPorts.clock.monotonicMs() + waitMs;
   for (;;) {
     const status = await client.get<Status>('/v1/status');
-    if (status.ok && isReadyNow(status.value)) return true;
+    if (status.ok && (await isReadyNow(status.value, memberReportsOf))) return true;
     if (realPorts.clock.monotonicMs() >= endMs) return false;
     await sleep(realPorts.timers, POLL_MS);
   }
 }
 
-const isReadyNow = (status: Status): boolean =>
-  'nodes' in status
-    ? status.nodes.every((node) => stateOf(node) === 'ready')
-    : status.readiness.isReady;
+/**
+ * Returns whether `--wait` is satisfied. After an outage, nodes are ready before membership has
+ * recovered, and a member that is still suspected may yet be declared dead.
+ */
+export async function isReadyNow(
+  status: Status,
+  membersOf: (node: Node) => Promise<readonly Pick<Member, 'node' | 'status'>[]>,
+): Promise<boolean> {
+  if (!('nodes' in status)) return status.readiness.isReady;
+  const { nodes, parts = [] } = status;
+  if (parts.length > 1 || nodes.some((node) => stateOf(node) !== 'ready')) return false;
+  const views = await Promise.all(nodes.map(membersOf));
+  return views.every((members) =>
+    nodes.every(({ node }) =>
+      members.some((each) => each.node === node && each.status === 'alive'),
+    ),
+  );
+}
 
 const linesOf = async (client: ControlClient, status: Status): Promise<readonly string[]> =>
   'nodes' in status
@@ -79,8 +96,12 @@ type Member = NonNullable<NodeStatus['cluster']>['members'][number];
 /** The supervisor knows only the IDs of members outside the group, so a node is asked for the rest. */
 async function memberReports(nodes: readonly Node[]): Promise<readonly Member[]> {
   const witness = nodes.find((node) => otherIds(nodes, [node]).length > 0);
-  if (!witness) return [];
-  const status = await new ControlClient(witness.dataDir).get<NodeStatus>('/v1/status');
+  return witness ? memberReportsOf(witness) : [];
+}
+
+/** Returns the members that a node sees, or none if it does not respond. */
+async function memberReportsOf({ dataDir }: Node): Promise<readonly Member[]> {
+  const status = await new ControlClient(dataDir).get<NodeStatus>('/v1/status');
   return (status.ok && status.value.cluster?.members) || [];
 }
 

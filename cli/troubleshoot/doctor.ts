@@ -2,12 +2,13 @@
 
 import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
-import { controlSocket } from '../../api/index.ts';
+import { ControlClient, controlSocket } from '../../api/index.ts';
 import { type ClusterJson, readClusterJson, urlToDial } from '../../cluster/index.ts';
-import { failure, isSafeName, printable } from '../../contracts/index.ts';
+import { failure, isSafeName, type NodeId, printable } from '../../contracts/index.ts';
 import { inspectNodeKey, nodeDirsIn } from '../../data-directory/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { type CheckReport, runDoctor } from '../../ops/index.ts';
+import type { ProbeResult } from '../../runtime/index.ts';
 import { silentLog } from '../../telemetry/index.ts';
 import {
   bold,
@@ -38,6 +39,16 @@ async function respondingNodes(dataDir: string): Promise<readonly string[]> {
   return (await Promise.all(found)).flat();
 }
 
+const REACH_MS = 3_000;
+
+/** Returns whether the node on `dataDir` gets an answer from another node. */
+async function reaches(dataDir: string, other: NodeId): Promise<boolean> {
+  const request = { nodes: [other], timeoutMs: REACH_MS };
+  const client = new ControlClient(dataDir);
+  const probed = await client.post<readonly ProbeResult[]>('/v1/nodes/self/reach', request);
+  return probed.ok && probed.value[0]?.answer === 'answered';
+}
+
 export async function doctorCommand(options: DoctorCommandOptions): Promise<number> {
   const { data: dataDir, json } = options;
   const hung = await unresponsiveError(dataDir);
@@ -55,7 +66,7 @@ export async function doctorCommand(options: DoctorCommandOptions): Promise<numb
   const asked = await Promise.all(
     (running?.group ?? []).map(async ({ name, dataDir: own }) => {
       const status = (await findRunning(own))?.status;
-      return status ? [{ name, status }] : [];
+      return status ? [{ name, status, reaches: (other: NodeId) => reaches(own, other) }] : [];
     }),
   );
   const unsupervised = running ? [] : await respondingNodes(dataDir);

@@ -1,5 +1,5 @@
 /** The types of `skein doctor`. Each check examines one layer that a node depends on. */
-import type { Log, Ports, Random } from '../../contracts/index.ts';
+import type { Log, NodeId, Ports, Random } from '../../contracts/index.ts';
 import type { NodeStatus } from '../../runtime/index.ts';
 import type { JetStreamProbeResult } from '../../store/index.ts';
 import type { GroupNode } from '../../supervisor/index.ts';
@@ -45,6 +45,8 @@ export interface CheckReport extends Finding {
 export interface RespondingNode {
   readonly name: string;
   readonly status: NodeStatus;
+  /** Makes the node send a request to another node, and returns whether it was answered. */
+  readonly reaches?: (other: NodeId) => Promise<boolean>;
 }
 
 /** The target of the checks, and the results that earlier checks pass to later ones. */

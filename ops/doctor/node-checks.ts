@@ -135,22 +135,35 @@ const STORE_ADVICE = ERROR_TABLE.STORE_UNAVAILABLE.advice;
  */
 const REACHED_SHARE = 0.3;
 
+interface WeakLink {
+  readonly from: string;
+  readonly to: string;
+  /** Whether a request over the link was answered just now. */
+  readonly isUp: boolean;
+}
+
 /**
- * Lists the pairs of nodes that cannot reach each other, although other nodes keep both in the
- * cluster.
+ * Lists the links on which most recent probes were lost, although other nodes keep both ends in the
+ * cluster. The score is an average that stays low after an outage, so each link is tested again.
  */
-const unreachablePairs = (
+const weakLinks = (
   nodes: readonly GroupNode[],
   asked: readonly RespondingNode[],
-): readonly string[] =>
-  asked.flatMap(({ name, status }) =>
-    (status.cluster?.health ?? []).flatMap(({ node, score }) => {
-      const other = nodes.find((each) => each.node === node && each.state === 'ready');
-      return other && score < REACHED_SHARE ? `${name} cannot reach ${other.name}` : [];
-    }),
+): Promise<readonly WeakLink[]> =>
+  Promise.all(
+    asked.flatMap(({ name: from, status, reaches = async () => false }) =>
+      (status.cluster?.health ?? []).flatMap(({ node, score }) => {
+        const other = nodes.find((each) => each.node === node && each.state === 'ready');
+        if (!other || score >= REACHED_SHARE) return [];
+        return reaches(node).then((isUp) => ({ from, to: other.name, isUp }));
+      }),
+    ),
   );
 
-function checkGroup(nodes: readonly GroupNode[], asked: readonly RespondingNode[]): Finding {
+async function checkGroup(
+  nodes: readonly GroupNode[],
+  asked: readonly RespondingNode[],
+): Promise<Finding> {
   const bad = nodes.flatMap(({ name, state, facts, error }) => {
     const why = state === 'ready' ? facts?.troubles.join(', ') : (error?.message ?? state);
     return why ? [`${name}: ${why}`] : [];
@@ -161,8 +174,9 @@ function checkGroup(nodes: readonly GroupNode[], asked: readonly RespondingNode[
       `the nodes are running but partitioned: ${parts.join(' | ')}`,
       'Repair the network between the nodes, or their connection to NATS. See `skein runbook partition`.',
     );
-  const pairs = unreachablePairs(nodes, asked);
-  if (bad.length === 0 && pairs.length > 0)
+  const weak = bad.length === 0 ? await weakLinks(nodes, asked) : [];
+  const pairs = weak.flatMap(({ from, to, isUp }) => (isUp ? [] : `${from} cannot reach ${to}`));
+  if (pairs.length > 0)
     return fail(
       `${pairs.join(', ')}; other nodes still reach both`,
       'Requests between these nodes fail. Check the network between them, and see `skein runbook partition`.',
@@ -173,6 +187,11 @@ function checkGroup(nodes: readonly GroupNode[], asked: readonly RespondingNode[
     ),
   );
   if (bad.length === 0 && degraded.length > 0) return warn(degraded.join('; '), STORE_ADVICE);
+  if (weak.length > 0)
+    return warn(
+      `the nodes reach each other, but most recent probes were lost: ${weak.map(({ from, to }) => `${from} to ${to}`).join(', ')}`,
+      'This clears shortly after an outage. If it persists, check the network for packet loss.',
+    );
   const restarted = nodes.filter(({ restarts }) => restarts > 0);
   if (bad.length === 0 && restarted.length > 0)
     return warn(

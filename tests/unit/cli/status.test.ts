@@ -1,6 +1,6 @@
 import { stripVTControlCharacters } from 'node:util';
 import { expect, it } from 'vitest';
-import { groupLines } from '../../../cli/cluster/status.ts';
+import { groupLines, isReadyNow } from '../../../cli/cluster/status.ts';
 import { skeinError } from '../../../contracts/index.ts';
 import { VERSION } from '../../../host/package-file.ts';
 import { type GroupNode, partsOf } from '../../../supervisor/index.ts';
@@ -109,4 +109,18 @@ it("mentions the supervisor's version only if it differs from the command's", ()
     `  the supervisor runs version 9.0.0, but this command is ${VERSION}`,
   ]);
   expect(versionLines(VERSION)).toEqual([]);
+});
+
+it('`--wait` is satisfied only when every node of a group sees the others as alive', async () => {
+  const nodes = [node('n1', {}), node('n2', {})];
+  const isReady = (seenByN2: 'alive' | 'suspect' | undefined, parts = ['n1, n2']) =>
+    isReadyNow({ nodes, parts } as never, async ({ name }) => {
+      const status = name === 'n2' ? seenByN2 : 'alive';
+      const other = status ? [{ node: 'n-n1abcdef', status }] : [];
+      return [...other, { node: 'n-n2abcdef', status: 'alive' }] as never;
+    });
+  expect(await isReady('alive')).toBe(true);
+  expect(await isReady('suspect')).toBe(false);
+  expect(await isReady(undefined)).toBe(false);
+  expect(await isReady('alive', ['n1', 'n1, n2'])).toBe(false);
 });
