@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFailed, onTestFinished } from 'vitest';
 import { ControlClient } from '../../api/index.ts';
 import { readInvitation } from '../../cluster/join/invitation.ts';
 import type { GroupStatus } from '../../ops/groups/group-operator.ts';
@@ -296,6 +296,8 @@ withNats.describe('a group of three node processes', () => {
   });
 
   it('--recover-journal starts a node with a damaged journal, and no run is lost or unpaused', async () => {
+    // The supervisor's output shows the startup phase that a slow node has reached.
+    onTestFailed(() => console.error(output));
     const args = ['run', 'signal', '--detach', '--quiet', '--input', '{"name":"go"}'];
     const runs: string[] = [];
     for (let at = 0; at < 3; at++) runs.push((await skein(args, data.path)).stdout.trim());
