@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFailed, onTestFinished } from 'vitest';
 import { ControlClient } from '../../api/index.ts';
 import { readInvitation } from '../../cluster/join/invitation.ts';
 import type { GroupStatus } from '../../ops/groups/group-operator.ts';
@@ -11,7 +11,7 @@ import { startNode } from '../../start.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
 import { valueIn } from '../conformance/journal-suite.ts';
 import { startExternalNats } from '../support/external-nats.ts';
-import { processesWith } from '../support/processes.ts';
+import { pauseProcess, processesWith } from '../support/processes.ts';
 import { startLoad } from '../support/run-load.ts';
 import { dataDir, finished, skein, startSkein, startSkeinUp } from '../support/skein-command.ts';
 import { until } from '../support/until.ts';
@@ -296,13 +296,19 @@ withNats.describe('a group of three node processes', () => {
   });
 
   it('--recover-journal starts a node with a damaged journal, and no run is lost or unpaused', async () => {
+    // The supervisor's output shows the startup phase that a slow node has reached.
+    onTestFailed(() => console.error(output));
     const args = ['run', 'signal', '--detach', '--quiet', '--input', '{"name":"go"}'];
     const runs: string[] = [];
     for (let at = 0; at < 3; at++) runs.push((await skein(args, data.path)).stdout.trim());
     await skein(['runs', 'pause', ...runs], data.path);
     const { pid, dataDir: folder } = (await status()).nodes[1] ?? {};
+    // The node is paused, so that it neither writes nor restarts meanwhile. Its write-ahead log is
+    // damaged too, because SQLite can restore the whole database from it.
+    await pauseProcess(pid as number);
+    for (const file of ['journal.db', 'journal.db-wal'])
+      writeFileSync(join(folder ?? '', file), 'damaged');
     process.kill(pid as number, 'SIGKILL');
-    writeFileSync(join(folder ?? '', 'journal.db'), 'damaged');
     await until('the node stays down', async () => (await states()) === 'ready failed ready');
     const redeploy = await skein(['redeploy', '--recover-journal'], data.path);
     expect(redeploy).toMatchObject({
