@@ -52,6 +52,14 @@ export {
 export { LeaseWatch } from './ownership/lease-watch.ts';
 export { forgetLeases, Ownership, type OwnershipOptions } from './ownership/ownership.ts';
 export { type Candidate, place, weightUnderLoad } from './ownership/placement.ts';
+export type { Catalog } from './partitions/catalog.ts';
+export { LAYOUT_KEY, type Layout, readLayout } from './partitions/layout.ts';
+export type { NodeLease } from './partitions/node-leases.ts';
+export type { Partition } from './partitions/partition.ts';
+export { partitionOf, runIdInPartition } from './partitions/partition-keys.ts';
+export { Partitions, type PartitionWork } from './partitions/partitions.ts';
+export type { IndexRow } from './partitions/segments.ts';
+export { ITEM_BYTES_MAX, type KeyWrite } from './partitions/tail.ts';
 export { isTransfer, receiveText, sendText, type Transfer } from './transfers.ts';
 export { STATE_BYTES_MAX, snapshotActorState } from './virtual/actor-record.ts';
 export { moveActors } from './virtual/move-actors.ts';

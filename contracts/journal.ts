@@ -56,8 +56,8 @@ export interface Journal {
    * Appends the events atomically and in order. Resolves when they are as durable as the receipt
    * says. Concurrent appends share one commit. With `expectedStreamSequence` the stream must end at
    * that sequence (0 for a new stream). Fails with JOURNAL_CONFLICT, JOURNAL_UNAVAILABLE, or
-   * ARGUMENT_INVALID for an oversized event or a bad stream name. `atMs` keeps the original time of
-   * events that are restored from a copy.
+   * ARGUMENT_INVALID for an oversized event or a bad stream name. `atMs` replaces the current time as
+   * the timestamp of the events.
    */
   readonly append: (
     stream: string,

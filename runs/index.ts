@@ -1,5 +1,16 @@
-/** Workflow runs: plans, the engine that executes them, their event histories, and failover. */
+/** Workflow runs: plans, the engine that executes them, their event histories, and their place in a cluster. */
 
+export type { ClusterRuns } from './cluster/cluster-runs.ts';
+export type { RunQuery } from './cluster/merge-results.ts';
+export {
+  newestApprovals,
+  newestLines,
+  newestReport,
+  newestRuns,
+  sumCounts,
+  withoutStaleMatches,
+} from './cluster/merge-results.ts';
+export { PartitionedRuns, type PartitionStatus } from './cluster/partitioned-runs.ts';
 export { loadOf, RunGate } from './engine/admission.ts';
 export { type NodeApprovals, restoreApprovals, runOf } from './engine/approvals.ts';
 export { undoName } from './engine/compensation.ts';
@@ -23,17 +34,6 @@ export { RunController } from './engine/run-controller.ts';
 export { readRequest } from './engine/run-request.ts';
 export { itemsOf, readsFiles } from './engine/step-items.ts';
 export { toolsOf } from './engine/tool-calls.ts';
-export { ClusterRuns } from './failover/cluster-runs.ts';
-export type { RunQuery } from './failover/merge-results.ts';
-export {
-  newestApprovals,
-  newestLines,
-  newestReport,
-  newestRuns,
-  sumCounts,
-  withoutStaleMatches,
-} from './failover/merge-results.ts';
-export { RunFailover } from './failover/run-failover.ts';
 export type { RunEvent, RunStarted } from './history/events.ts';
 export { isTransient } from './history/events.ts';
 export type { Forked, ForkRun } from './history/fork-run.ts';
@@ -57,7 +57,8 @@ export { recordOf } from './history/run-record.ts';
 export type { BudgetReport, ReportOptions, RunReport } from './history/run-report.ts';
 export { reportRun } from './history/run-report.ts';
 export type { RunFilter, RunState, RunSummary } from './history/run-summary.ts';
-export { StoredTraces, TRACE_ENDED, traceIn } from './history/stored-traces.ts';
+export type { RunTable } from './history/run-table.ts';
+export { StoredTraces, spansIn, TRACE_ENDED, traceIn } from './history/stored-traces.ts';
 export { ValueMover } from './history/value-mover.ts';
 export { referencesOf } from './plan/conditions.ts';
 export { checkPlan, mergeInput, readPlan, unreadInputWarning } from './plan/plan-file.ts';

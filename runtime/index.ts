@@ -53,7 +53,14 @@ export type { PolicyStatus, PolicyView } from './policy/node-policy.ts';
 export type { Forecast, ForecastStep, Span } from './queries/forecast.ts';
 export type { JournalQuery, Query, QueryAnswers } from './queries/query.ts';
 export { askStoppedNode } from './queries/stopped-node.ts';
-export { ACTORS_DOWN, DEGRADED, JOURNAL_UNWRITABLE, NATS_UNREACHABLE } from './readiness.ts';
+export {
+  ACTORS_DOWN,
+  DEGRADED,
+  isOutOfService,
+  JOURNAL_UNWRITABLE,
+  NATS_UNREACHABLE,
+  STORAGE_FULL,
+} from './readiness.ts';
 export {
   FAULT_LEASE_MS,
   FAULTS_BARRED_FILE,

@@ -69,6 +69,7 @@ export class NodeLifecycle {
     const { skills, metrics, cluster, stores, values } = parts.base.opened;
     const { rules, halts, effects } = parts.services;
     parts.stopping.abort();
+    parts.partitioned?.reconsider();
     // Other nodes stop sending work. What they have already delegated is finished first, if that is quick.
     place?.describe('draining');
     const idle = place?.delegation.idle();
@@ -79,7 +80,7 @@ export class NodeLifecycle {
     await this.#endExport();
     await parts.virtual?.close();
     await halts.close();
-    await parts.failover?.close();
+    await parts.partitioned?.close();
     await main.system.shutdown({ drainMs: DRAIN_MS * 2 });
     await parts.features.stop();
     await skills.close();
@@ -91,7 +92,7 @@ export class NodeLifecycle {
     await parts.base.opened.nodeLog?.close();
     await cluster?.close();
     parts.retention.close();
-    parts.index.close();
+    parts.localIndex.close();
     await closeStores(stores);
   }
 
@@ -166,7 +167,7 @@ export class NodeLifecycle {
       dataDir: options.dataDir,
       journal: opened.stores.journal,
       keyValue: opened.stores.keyValue,
-      runs: this.#parts.index,
+      runs: this.#parts.localIndex,
       log: main.system.log,
       clock: ports.clock,
       timers: ports.timers,
@@ -175,15 +176,12 @@ export class NodeLifecycle {
 
   /** Resumes the runs that were unfinished when the node last stopped. */
   async #resumeRuns(): Promise<Result<void>> {
-    const { index, failover: homes, runs, base } = this.#parts;
-    if (base.options.resumesRuns === false) return success(undefined);
+    const { index, partitioned, runs, base } = this.#parts;
     const { damage: reason } = base.opened;
     // If the journal has lost its tail, it is unknown what such a run has already done.
     const damage = reason && skeinError('RUN_INTERRUPTED', { runId: 'the run', reason });
-    if (homes) {
-      await homes.open(damage || undefined);
-      return success(undefined);
-    }
+    await partitioned?.open(damage || undefined);
+    if (partitioned || base.options.resumesRuns === false) return success(undefined);
     const open = await index.open();
     if (damage && open.ok) await runs.giveUpAll(open.value, damage);
     const unfinished = await index.unfinished();

@@ -3,26 +3,37 @@
 import { join } from 'node:path';
 import { VERIFIER_WORKER, verifierActor } from '../actors/index.ts';
 import type { MemberReport } from '../cluster/index.ts';
-import type { NodeId, Result, RunId } from '../contracts/index.ts';
-import { success } from '../contracts/index.ts';
+import {
+  type Journal,
+  LIMITS,
+  type NodeId,
+  type Result,
+  type RunId,
+  success,
+} from '../contracts/index.ts';
 import { groupDirOf } from '../data-directory/index.ts';
 import type { ActorRef } from '../kernel/index.ts';
-import type { NodeApprovals, PrepareParts, ScheduledRuns } from '../runs/index.ts';
 import {
-  ClusterRuns,
+  type ClusterRuns,
   failureRules,
+  type NodeApprovals,
   NodeRuns,
+  PartitionedRuns,
+  type PrepareParts,
   Retention,
   type RunControl,
   RunController,
-  RunFailover,
   RunGate,
   RunIndex,
+  type RunTable,
+  type ScheduledRuns,
   StoredTraces,
+  spansIn,
   traceIn,
   ValueMover,
 } from '../runs/index.ts';
 import { Contents } from '../store/index.ts';
+import type { SpanRecord } from '../telemetry/index.ts';
 import { OWN_OPERATOR } from '../transport/index.ts';
 import { NodeCluster } from './cluster/node-cluster.ts';
 import type { NodeVirtual } from './cluster/node-virtual.ts';
@@ -30,9 +41,8 @@ import type { Cluster } from './cluster/open-cluster.ts';
 import { WITNESS, witnessActor } from './cluster/witness-actor.ts';
 import type { FeatureContext } from './features/feature.ts';
 import { FeatureHost } from './features/feature-host.ts';
-import { startTraces, type Trace } from './observability/node-traces.ts';
+import { deduplicateSpans, startTraces, type Trace } from './observability/node-traces.ts';
 import { countRuns } from './observability/run-metrics.ts';
-import { reconcileApprovals } from './policy/node-approvals.ts';
 import { answerQuery } from './queries/answer-query.ts';
 import type { Query, QueryAnswers } from './queries/query.ts';
 import { NodeFaults } from './services/fault-injection.ts';
@@ -44,10 +54,8 @@ import type { SkeinNode } from './skein-node.ts';
 /** The run index. It is rebuilt from the journal when it is missing. */
 const RUNS_FILE = 'runs.db';
 
-const listOf = async <T>(found: Promise<Result<readonly T[]>>): Promise<readonly T[]> => {
-  const list = await found;
-  return list.ok ? list.value : [];
-};
+/** The catalog of the runs in a clustered node's partitions. It is rebuilt from the cluster when it is missing. */
+const CATALOG_FILE = 'partitions.db';
 
 export class NodeParts {
   readonly base: NodeBase;
@@ -56,9 +64,13 @@ export class NodeParts {
   readonly faults: NodeFaults;
   readonly admission: RunGate;
   readonly features: FeatureHost;
-  /** Undefined for a node that is in no cluster, as are `clusterRuns` and `failover`. */
+  /** Undefined for a node that is in no cluster, as are `partitioned` and `clusterRuns`. */
   readonly membership: NodeCluster | undefined;
-  readonly index: RunIndex;
+  /** The index of the node's own journal, which in a cluster is only a cache. */
+  readonly localIndex: RunIndex;
+  /** The runs that this node is responsible for, and the journal through which it reads and writes them. */
+  readonly index: RunTable;
+  readonly journal: Journal;
   readonly trace: Trace;
   readonly traces: StoredTraces;
   readonly runs: NodeRuns;
@@ -67,7 +79,7 @@ export class NodeParts {
   readonly control: RunControl;
   readonly approvals: NodeApprovals;
   readonly retention: Retention;
-  readonly failover: RunFailover | undefined;
+  readonly partitioned: PartitionedRuns | undefined;
   /** These three are set during startup. */
   virtual: NodeVirtual | undefined;
   actors: NodeActors | undefined;
@@ -99,9 +111,9 @@ export class NodeParts {
       features: this.features,
       members,
       actors: () => this.actors,
-      runs: () => this.index,
+      runs: () => this.localIndex,
       hear: (run, line) => this.runs.publish(run, line),
-      onApproval: (event) => this.runs.approvalChanged(event),
+      onApproval: (event) => this.runs.approvals.changed(event),
     });
     const { rules } = this.services;
     this.faults = new NodeFaults(dataDir, system, journal, rules.refs);
@@ -109,25 +121,26 @@ export class NodeParts {
       node: system.node,
       clock,
       timers,
-      onWork: () => {
-        this.advertise();
-        this.failover?.yieldIfReplaced();
-      },
-      hasRoom: () => this.failover?.hasRoom() ?? true,
+      onWork: () => this.advertise(),
+      hasRoom: () => this.partitioned?.isFull !== true,
     });
     this.membership = opened.cluster && this.#openMembership(opened.cluster);
-    const file = dataDir === 'memory' ? undefined : join(dataDir, RUNS_FILE);
-    this.index = new RunIndex(journal, timers, file);
-    this.#contents = new Contents(journal, clock);
-    const stored = (id: string) => traceIn(journal, this.index, id, clock.wallMs());
-    const { trace, collect } = startTraces({
-      system,
-      members,
-      live: base.main.spans,
-      kept: stored,
-    });
+    this.localIndex = new RunIndex(journal, timers, this.#fileOf(RUNS_FILE));
+    this.partitioned = opened.cluster && this.#openPartitioned(opened.cluster);
+    const history = this.partitioned?.history;
+    this.index = this.partitioned?.catalog ?? this.localIndex;
+    this.journal = history?.journal ?? journal;
+    this.#contents = history?.contents ?? new Contents(journal, clock);
+    const kept = (id: string) => this.#storedSpans(id);
+    const { trace, collect } = startTraces({ system, members, live: base.main.spans, kept });
     this.trace = trace;
-    this.traces = new StoredTraces({ journal, timers, log: system.log, collect });
+    this.traces = new StoredTraces({
+      journal,
+      timers,
+      log: system.log,
+      collect,
+      share: history && ((run, spans) => void history.addSpans(run, spans)),
+    });
     this.#prepare = {
       registry: opened.skills.registry,
       policy: options.policy,
@@ -137,27 +150,52 @@ export class NodeParts {
     };
     this.runs = this.#openRuns();
     this.#localControl = this.#openControl();
-    this.clusterRuns = opened.cluster && this.#openClusterRuns(opened.cluster);
-    this.control = this.clusterRuns ?? this.#localControl;
-    this.approvals = this.clusterRuns?.approvals ?? rules.approvals;
+    const whole = this.partitioned?.attach({
+      runs: this.runs,
+      control: this.#localControl,
+      traces: this.traces,
+      approvals: rules.approvals,
+      approvalsRef: rules.refs.approvals,
+      query: (query) => this.answer(query as Query),
+    });
+    this.clusterRuns = whole?.runs;
+    this.control = whole?.runs ?? this.#localControl;
+    this.approvals = whole?.approvals ?? rules.approvals;
     const receipts = () => this.features.load('receipts');
     base.main.tree.start('peers', WITNESS, witnessActor, { receipts });
     this.retention = this.#openRetention();
-    this.failover = opened.cluster && this.#openFailover(opened.cluster);
   }
 
   readonly members = (): readonly MemberReport[] => this.membership?.members() ?? [];
 
   /** Tells the other nodes whether this one takes work. */
   advertise(): void {
-    const takesWork = this.admission.work === 'ready' && !this.services.halts.whole();
-    this.membership?.describe(takesWork ? 'ready' : 'draining');
+    this.membership?.describe(this.#takesWork() ? 'ready' : 'draining');
+    this.partitioned?.reconsider();
+  }
+
+  #takesWork(): boolean {
+    return this.admission.work === 'ready' && !this.services.halts.whole();
+  }
+
+  #fileOf(name: string): string | undefined {
+    const { dataDir } = this.base.options;
+    return dataDir === 'memory' ? undefined : join(dataDir, name);
+  }
+
+  /** Returns the spans of a trace that this node's journal and partitions have. */
+  async #storedSpans(id: string): Promise<readonly SpanRecord[]> {
+    const own = await traceIn(this.journal, this.index, id, this.base.ports.clock.wallMs());
+    const found = this.partitioned && (await this.index.find(id));
+    const run = found?.ok ? found.value?.runId : undefined;
+    const shared = run ? await this.partitioned?.history.spansOf(run) : undefined;
+    return shared ? deduplicateSpans([...own, ...spansIn(shared)]) : own;
   }
 
   /** Answers a query from this node's own data. */
   readonly answer = <Q extends Query>(query: Q): Promise<Result<QueryAnswers[Q['kind']]>> => {
     const { options, opened } = this.base;
-    const { journal } = opened.stores;
+    const { journal } = this;
     const { rules } = this.services;
     return answerQuery(query, {
       dataDir: options.dataDir,
@@ -171,7 +209,7 @@ export class NodeParts {
       simulated: { ...this.#prepare, journal, rules, runs: this.index, options },
       features: this.features,
       awaitsNats: (run: RunId) =>
-        this.membership?.isConnected() === false && this.failover?.shared()?.isBehind(run) === true,
+        this.partitioned?.outage() !== undefined && this.partitioned.history.isBehind(run),
     });
   };
 
@@ -200,7 +238,6 @@ export class NodeParts {
       activeRuns: () => this.admission.active,
       onChange: () => {
         this.virtual?.actors.reconsider();
-        this.failover?.reconsider();
       },
     });
     this.admission.onDrain(membership.delegation.idle);
@@ -216,7 +253,7 @@ export class NodeParts {
       ports,
       key: opened.secret.key,
       stopping: this.stopping.signal,
-      journal: opened.stores.journal,
+      journal: this.journal,
       nodeLog: opened.nodeLog,
       values: opened.values,
       registry: opened.skills.registry,
@@ -255,15 +292,14 @@ export class NodeParts {
       approvals: rules.refs.approvals,
       effects: effects.poolArgs.effects,
       peers: () => this.features.configured('remoteSteps'),
-      journal: opened.stores.journal,
+      journal: this.journal,
       contents: this.#contents,
       index: this.index,
       gate: this.admission,
       traces: this.traces,
       halted: halts.judge,
       counter: opened.metrics && countRuns(opened.metrics, ports.clock),
-      shared: () => this.failover?.shared(),
-      knowsOthers: () => !this.failover || this.failover.shared() !== undefined,
+      placement: this.partitioned?.placement,
       giveUpCalls: (run) => abandonCalls(system, keepers, names, run),
       resumes: options.resumesRuns ?? true,
       failureRules: failureRules(options.dataDir, () => groupDirOf(options.dataDir), system.log),
@@ -272,11 +308,11 @@ export class NodeParts {
   }
 
   #openControl(): RunController {
-    const { options, opened, main } = this.base;
+    const { options, main } = this.base;
     return new RunController({
       ...this.#prepare,
       system: main.system,
-      journal: opened.stores.journal,
+      journal: this.journal,
       contents: this.#contents,
       index: this.index,
       halted: this.services.halts.judge,
@@ -285,20 +321,8 @@ export class NodeParts {
         wrongStepsOf: async (run) =>
           this.features.active('accounts')?.wrongStepsOf(run) ?? success([]),
       },
-      durability: this.durability,
+      durability: this.partitioned ? 'replicated' : this.durability,
       resumesRuns: options.resumesRuns,
-    });
-  }
-
-  #openClusterRuns(cluster: Cluster): ClusterRuns {
-    return new ClusterRuns({
-      system: this.base.main.system,
-      members: this.members,
-      control: this.#localControl,
-      query: this.answer,
-      approvals: this.services.rules.approvals,
-      keepsRuns: () => this.admission.work === 'ready',
-      isOwn: (node: NodeId) => cluster.operatorOf(node) === OWN_OPERATOR,
     });
   }
 
@@ -311,16 +335,16 @@ export class NodeParts {
       node: main.system.node,
       journal,
       contents: this.#contents,
-      index: this.index,
+      index: this.localIndex,
       store: onlyReads ? undefined : journal.store,
       clock: ports.clock,
       random: ports.random,
       log: main.system.log,
     });
     return new Retention({
-      journal,
+      journal: this.journal,
       contents: this.#contents,
-      index: this.index,
+      index: this.localIndex,
       mover,
       keep: options.keep,
       clock: ports.clock,
@@ -329,27 +353,38 @@ export class NodeParts {
     });
   }
 
-  #openFailover(cluster: Cluster): RunFailover {
-    const { system } = this.base.main;
-    const { journal } = this.base.opened.stores;
-    const { approvals } = this.services.rules.refs;
-    return new RunFailover({
+  #openPartitioned({ openState, openLogs, operatorOf }: Cluster): PartitionedRuns | undefined {
+    if (!openLogs) return undefined;
+    const { options, ports, opened, main } = this.base;
+    const { system } = main;
+    const isTemporary = options.resumesRuns === false;
+    const statusOf = (node: NodeId) =>
+      this.members().find((member) => member.node === node)?.status;
+    const partitioned = new PartitionedRuns({
       system,
-      ports: this.base.ports,
-      journal,
-      contents: this.#contents,
-      hearApprovals: () => reconcileApprovals({ system, approvals, index: this.index, journal }),
-      members: this.members,
-      runs: () => this.runs,
-      open: () => listOf(this.index.open()),
-      unfinished: () => listOf(this.index.unfinished()),
-      control: () => this.control,
-      openState: () => cluster.openState('runs', system.log),
-      takesWork: () => this.admission.work === 'ready' && !this.stopping.signal.aborted,
-      // A node already declared dead is not probed: that would delay failover of its runs.
-      answers: async (node) =>
-        !this.membership?.dead().includes(node) &&
-        ((await this.clusterRuns?.answers(node)) ?? false),
+      ports,
+      storage: {
+        openState: () => openState('runs', system.log),
+        openLogs: () => openLogs(system.log),
+        partitions: ports.partitions ?? LIMITS.partitions,
+      },
+      local: opened.stores.journal,
+      localIndex: this.localIndex,
+      catalogFile: this.#fileOf(CATALOG_FILE),
+      keep: isTemporary ? undefined : (options.keep ?? {}),
+      state: () => {
+        if (this.stopping.signal.aborted) return 'stopping';
+        const isFit = !isTemporary && opened.stores.journalProblem() === undefined;
+        return isFit && this.#takesWork() ? 'ready' : 'standby';
+      },
+      others: () =>
+        this.members().flatMap(({ node, status }) =>
+          node !== system.node && (status === 'alive' || status === 'suspect') ? node : [],
+        ),
+      isAlive: (node) => statusOf(node) === 'alive',
+      isOwn: (node) => operatorOf(node) === OWN_OPERATOR,
     });
+    this.admission.onDrain(() => partitioned.handedOver());
+    return partitioned;
   }
 }

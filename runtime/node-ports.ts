@@ -57,8 +57,12 @@ export interface NodePorts extends Ports {
   readonly restartLimit?: RestartIntensity;
   /** The number of concurrent tasks for other nodes. Default LIMITS.delegatedTasks. */
   readonly tasksMax?: number;
-  /** How many finished runs of this node stay replicated in the cluster. Default 100. */
+  /** @deprecated It has no effect, because a cluster keeps every run for its retention period. */
   readonly endedRunsMax?: number;
+  /** The number of partitions, if this node is the first of its cluster. Default LIMITS.partitions. */
+  readonly partitions?: number;
+  /** The length of a partition's log, in bytes, at which a snapshot is taken. Default 512 KiB. */
+  readonly snapshotBytes?: number;
 }
 
 const { clock, random } = realPorts;

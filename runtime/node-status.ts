@@ -20,6 +20,7 @@ export function readinessOf({
   admission: gate,
   membership: place,
   retention,
+  partitioned,
 }: NodeParts): Readiness {
   const { system, tree, names } = base.main;
   const { haltedBy, channel } = services.halts.status();
@@ -32,6 +33,8 @@ export function readinessOf({
     isConnected: place?.isConnected() ?? null,
     isRefused: place?.isRefused() ?? false,
     isStateAway: channel === 'away',
+    storageOutage: partitioned?.outage(),
+    isStorageFull: partitioned?.isFull,
     haltedBy: haltedBy ?? undefined,
     journalProblem: base.opened.stores.journalProblem(),
     nodeLogProblem: base.opened.nodeLog?.problem,
@@ -98,6 +101,7 @@ export async function statusOf(parts: NodeParts): Promise<NodeStatus> {
     processors: cpus().length,
     faults: parts.faults.warnings(),
     cluster: cluster ?? null,
+    partitions: parts.partitioned?.status() ?? null,
     policy: services.rules.status,
   };
 }
@@ -105,7 +109,9 @@ export async function statusOf(parts: NodeParts): Promise<NodeStatus> {
 export function factsOf(parts: NodeParts): NodeFacts {
   const { active, work } = parts.admission;
   const { troubles, degraded = [] } = readinessOf(parts);
+  const { count = 0, owned = [] } = parts.partitioned?.status() ?? {};
   return {
+    ...(count > 0 ? { partitions: { count, owned: [...owned] } } : {}),
     work,
     troubles,
     warnings: [degraded, parts.services.rules.warnings, parts.faults.warnings()].flat(),

@@ -14,6 +14,10 @@ export interface ReadinessFacts {
   readonly isRefused?: boolean;
   /** Whether NATS is reachable but the cluster state in JetStream is not. */
   readonly isStateAway?: boolean;
+  /** Why the partitions cannot be written, although NATS may be reachable. */
+  readonly storageOutage?: string | undefined;
+  /** Whether the cluster's storage is too full for new runs. */
+  readonly isStorageFull?: boolean | undefined;
   /** The ID of the order that halts the whole node. */
   readonly haltedBy?: string | undefined;
   /** Why the last write to the journal failed. */
@@ -46,11 +50,17 @@ export const NATS_UNREACHABLE = 'NATS is unreachable';
 /** The prefix of the reason of a node that cannot write its journal. */
 export const JOURNAL_UNWRITABLE = 'the journal is not writable';
 const NATS_REJECTS = 'NATS rejects the node: it is no longer a member of the cluster';
+const STATE_UNAVAILABLE = 'the cluster state in JetStream is unavailable';
+/** The warning of a node whose cluster has no room for new runs. */
+export const STORAGE_FULL = "the cluster's storage is full, so new runs are refused";
 
-/**
- * A node without NATS still does local work, but reports that it is not ready so that clients
- * prefer another node.
- */
+/** Returns whether a reason means that the node can serve no request, not even an operator's. */
+export const isOutOfService = (reason: string): boolean =>
+  [ACTORS_DOWN, NATS_UNREACHABLE, NATS_REJECTS, STATE_UNAVAILABLE].some((start) =>
+    reason.startsWith(start),
+  );
+
+/** Returns whether work should be sent to the node, and the reasons if not. */
 export function judgeReadiness(facts: ReadinessFacts): Readiness {
   const { work, threads, isConnected, isRefused, isStateAway, haltedBy, policy } = facts;
   const { journalProblem, storeProblem, actorsDown = [], hasGivenUp } = facts;
@@ -63,14 +73,18 @@ export function judgeReadiness(facts: ReadinessFacts): Readiness {
   const missing = threads.wanted - threads.linked;
   if (missing > 0) troubles.push(`${missing} of ${threads.wanted} worker threads are down`);
   if (isConnected === false) troubles.push(isRefused ? NATS_REJECTS : NATS_UNREACHABLE);
-  else if (isStateAway) troubles.push('the cluster state in JetStream is unavailable');
+  else if (facts.storageOutage !== undefined)
+    troubles.push(`${STATE_UNAVAILABLE}: ${facts.storageOutage}`.slice(0, 1_000));
+  else if (isStateAway) troubles.push(STATE_UNAVAILABLE);
   if (journalProblem !== undefined)
     troubles.push(`${JOURNAL_UNWRITABLE}: ${journalProblem}`.slice(0, 1_000));
   if (policy?.decidedBy === 'denied')
     troubles.push(`everything is denied: ${policy.problem ?? 'no audit log'}`.slice(0, 1_000));
   const drain = work === 'draining' ? ['the node is draining'] : ['the node is drained'];
   const reasons = [...troubles, ...(work === 'ready' ? [] : drain)];
-  const problems = [facts.nodeLogProblem, storeProblem].filter(Boolean).join('; ');
+  const problems = [facts.isStorageFull && STORAGE_FULL, facts.nodeLogProblem, storeProblem]
+    .filter(Boolean)
+    .join('; ');
   const degraded = problems && { degraded: `${DEGRADED}${problems}`.slice(0, 1_000) };
   return { isReady: reasons.length === 0, reasons, troubles, ...degraded };
 }

@@ -1,4 +1,5 @@
 /** The public interface of a node. */
+
 import type { CallContract, ProfileRequest, Quarantine, SandboxStatus } from '../actors/index.ts';
 import type { VirtualActors } from '../cluster/index.ts';
 import type {
@@ -13,6 +14,7 @@ import type { ActorSystem, DeadLetter, SystemEnd } from '../kernel/index.ts';
 import type {
   ExecuteRequest,
   NodeApprovals,
+  PartitionStatus,
   RunControl,
   RunEvent,
   ScheduledRuns,
@@ -66,6 +68,8 @@ export interface NodeStatus {
   /** Descriptions of the injected faults. */
   readonly faults: readonly string[];
   readonly cluster: ClusterStatus | null;
+  /** The node's share of its cluster's partitions. Null for a node that is in no cluster. */
+  readonly partitions?: PartitionStatus | null;
   readonly policy: PolicyStatus;
 }
 

@@ -37,6 +37,7 @@ export type { Damage } from './journal/chain-verifier.ts';
 export type { JournalReader } from './journal/durable-journal.ts';
 export { durableJournal } from './journal/durable-journal.ts';
 export { tombstoneText } from './journal/event-codec.ts';
+export { acceptAppend } from './journal/event-limits.ts';
 export type { EventStore } from './journal/event-store.ts';
 export type { ChainHead } from './journal/hash-chain.ts';
 export { GENESIS } from './journal/hash-chain.ts';

@@ -257,6 +257,10 @@ export async function queryGroup(group: NodesOfGroup, call: Call): Promise<Resul
   }
   if (query.decision !== undefined || query.kind === 'receipt') return owningNode(group, call);
   if (!JOURNAL_QUERIES.has(query.kind)) return anyNode(group, call);
+  if (RUN_QUERIES.has(query.kind)) {
+    const answer = await fromCluster(group, call);
+    if (answer) return answer;
+  }
   const journals = group.operator.nodes().flatMap((node): QuerySource[] => {
     if (node.pid === null) return [stoppedNode(node.dataDir)];
     return isServing(node) ? [new ControlClient(node.dataDir)] : [];
@@ -274,6 +278,32 @@ export async function queryGroup(group: NodesOfGroup, call: Call): Promise<Resul
     return unlessUnavailable(unavailable, failure('RUN_NOT_FOUND', { runId: '' }));
   return unlessUnavailable(unavailable, await askAll(journals, wanted));
 }
+
+/**
+ * Asks a node, which answers for the whole cluster. Returns undefined if no node is running, in which case the journals still show what the group's nodes last knew.
+ */
+async function fromCluster(group: NodesOfGroup, call: Call): Promise<Result<unknown> | undefined> {
+  const { isHere: _, ...body } = Object(call.body);
+  for (const client of clientsOf(group)) {
+    const answer = await client.post(call.path, body);
+    if (answer.ok || !NOT_SERVING.has(answer.error.code)) return answer;
+  }
+  return undefined;
+}
+
+const NOT_SERVING: ReadonlySet<string> = new Set([
+  'NODE_UNREACHABLE',
+  'NODE_UNRESPONSIVE',
+  'NODE_AWAY',
+]);
+const RUN_QUERIES: ReadonlySet<unknown> = new Set<JournalQuery['kind']>([
+  'runs',
+  'run',
+  'budget',
+  'recording',
+  'ends',
+  'last-outcome',
+]);
 
 /** Returns a source for the audit logs that the group has no journal of: those of remote and lost nodes. */
 function restOfCluster(group: NodesOfGroup, { body }: Call): readonly QuerySource[] {

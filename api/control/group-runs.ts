@@ -5,6 +5,7 @@
  * resumes in its next incarnation and the client still receives every event.
  */
 
+import { partitionOf, runIdInPartition } from '../../cluster/index.ts';
 import {
   failure,
   LIMITS,
@@ -32,6 +33,7 @@ const REJOIN_TIMEOUT_MS = 90_000;
 const CHOSEN_MAX = 10_000;
 /** A node that rejected a run may accept it after this delay. */
 const RETRY_MS = 100;
+const RUNS_PER_PARTITION = 64;
 
 type Attempt =
   | { readonly kind: 'over'; readonly answer: Result<RunAnswer> }
@@ -100,20 +102,22 @@ export class GroupRuns {
     signal?: AbortSignal,
   ): Promise<Result<RunAnswer>> {
     // An idempotency key determines the run ID, and makes it safe to ask another node.
-    const request =
-      given.idempotencyKey === undefined
-        ? { runId: newRunId(this.#ports.random), ...given }
-        : given;
+    const needsId = given.idempotencyKey === undefined && given.runId === undefined;
+    let runId: RunId | undefined;
     const untilMs = this.#ports.clock.monotonicMs() + ASSIGN_TIMEOUT_MS;
     let why: SkeinError | undefined;
     for (;;) {
       for (const skipped = new Set<string>(); ; ) {
-        const node = this.#next(skipped);
+        const node = this.#ownerOf(given.runId ?? runId, skipped) ?? this.#next(skipped);
         if (!node) break;
+        if (needsId) runId ??= this.#runIdOn(node);
+        const request = runId ? { ...given, runId } : given;
         const attempt = await this.#attempt(node, request, onEvent, signal);
         if (attempt.kind === 'over') return attempt.answer;
         skipped.add(node.name);
         why = attempt.why;
+        // A refused run has certainly not started, so it may get an ID that belongs to another node.
+        if (REFUSALS.has(why.code) || why.code === 'HALTED') runId = undefined;
       }
       // Waiting does not free disk space.
       if (why?.code === 'JOURNAL_UNAVAILABLE') return { ok: false, error: why };
@@ -124,6 +128,24 @@ export class GroupRuns {
       }
       await this.#change();
     }
+  }
+
+  /** Returns the node that owns a run's partition. Any other node would forward the request to it. */
+  #ownerOf(runId: RunId | undefined, skipped: ReadonlySet<string>): GroupNode | undefined {
+    if (runId === undefined) return undefined;
+    return this.#group.nodes().find(({ state, name, facts }) => {
+      const { count = 1, owned = [] } = facts?.partitions ?? {};
+      return state === 'ready' && !skipped.has(name) && owned.includes(partitionOf(runId, count));
+    });
+  }
+
+  /** Returns a new run ID in one of a node's partitions, so that the run executes there. */
+  #runIdOn({ facts }: GroupNode): RunId {
+    const { random } = this.#ports;
+    const { count = 0, owned = [] } = facts?.partitions ?? {};
+    // Consecutive runs share a partition, and so a record of its log.
+    const partition = owned[Math.floor(this.#assignments / RUNS_PER_PARTITION) % owned.length];
+    return partition === undefined ? newRunId(random) : runIdInPartition(random, partition, count);
   }
 
   #next(skipped: ReadonlySet<string>) {

@@ -2,7 +2,7 @@
 import { within } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import type { GroupStatus } from '../../ops/index.ts';
-import { ACTORS_DOWN, DEGRADED, type NodeStatus } from '../../runtime/index.ts';
+import { DEGRADED, isOutOfService, type NodeStatus } from '../../runtime/index.ts';
 import type { ControlClient } from '../control/client.ts';
 
 interface Health {
@@ -33,7 +33,7 @@ export async function healthOf(node: ControlClient): Promise<Health> {
 }
 
 /**
- * Of the reasons that make a node unready, only its own actors being down counts here. A halted or drained node must stay behind its
+ * Of the reasons that make a node unready, only those that keep it from serving any request count here. A halted or drained node must stay behind its
  * load balancer, or the operator could not reach it to undo that. A group is ready while one of its nodes can work.
  */
 function judge(status: GroupStatus | NodeStatus): Health {
@@ -41,7 +41,7 @@ function judge(status: GroupStatus | NodeStatus): Health {
     'nodes' in status
       ? status.nodes.flatMap(({ facts }) => facts ?? [])
       : [{ troubles: status.readiness.troubles, warnings: [status.readiness.degraded ?? ''] }];
-  const down = nodes.map(({ troubles }) => troubles.find((each) => each.startsWith(ACTORS_DOWN)));
+  const down = nodes.map(({ troubles }) => troubles.find(isOutOfService));
   const [reason] = down;
   if (reason !== undefined && !down.includes(undefined)) return { ready: false, reason };
   const isDegraded = nodes.some(({ warnings }) =>

@@ -107,8 +107,9 @@ const HOSTS_SPARE = 4;
 const ASKS_MAX = 10_000;
 /** A low limit on delegated tasks, so that it is reached and a leaked slot is noticed. */
 const TASKS_MAX = 6;
-/** A low limit, so that later runs overwrite the logs of earlier ones. */
-const ENDED_RUNS_MAX = 2;
+/** Few partitions and a short log, so that every seed takes many snapshots. */
+const PARTITIONS = 8;
+const SNAPSHOT_BYTES = 24 * 1024;
 /** Faults kill threads far more often than a real node's restart intensity allows. */
 export const STRATEGY = {
   scope: 'one-for-one',
@@ -118,8 +119,8 @@ export const STRATEGY = {
 provideModule(SKILL_ACTOR.url, { default: skillActor });
 provideModule(SANDBOX_KEEPER.url, { default: sandboxKeeper });
 provideModule(VERIFIER_WORKER.url, { default: verifierWorker });
-/** Must match the log message in `runs/failover/run-failover.ts`. */
-const FAILOVER_MESSAGE = 'taking over runs of an unavailable node';
+/** Must match the log message in `runs/cluster/run-ownership.ts`. */
+const FAILOVER_MESSAGE = 'resuming the runs of a partition';
 
 /** Returns the labels of a node. */
 const labelsOf = (node: NodeId): Readonly<Record<string, string>> => ({
@@ -427,7 +428,8 @@ export class SimulatedNode {
       threadStrategy: STRATEGY,
       restartLimit: STRATEGY.intensity,
       tasksMax: TASKS_MAX,
-      endedRunsMax: ENDED_RUNS_MAX,
+      partitions: PARTITIONS,
+      snapshotBytes: SNAPSHOT_BYTES,
     };
   }
 

@@ -21,7 +21,7 @@ import {
   type Timers,
   timeSpan,
 } from '../../contracts/index.ts';
-import type { RunIndex } from '../../runs/index.ts';
+import type { RunTable } from '../../runs/index.ts';
 import {
   type CallRecord,
   type Forward,
@@ -151,7 +151,7 @@ export class Forwarder implements RemoteSteps {
    * Repeats the cancellations after a start, because an earlier incarnation may not have reached
    * the peers.
    */
-  async withdrawAll(runs: Pick<RunIndex, 'search'>): Promise<void> {
+  async withdrawAll(runs: Pick<RunTable, 'search'>): Promise<void> {
     const peers = this.all();
     if (!peers.ok || peers.value.length === 0) return;
     const failed = await runs.search({ state: 'failed', limit: WITHDRAWN_MAX });

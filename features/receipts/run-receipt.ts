@@ -15,7 +15,7 @@ import {
   type StructuredOutcome,
   success,
 } from '../../contracts/index.ts';
-import type { RunIndex } from '../../runs/index.ts';
+import type { RunTable } from '../../runs/index.ts';
 import {
   type RecordedCall,
   type RunEvent,
@@ -31,7 +31,7 @@ import { logNameOf, type Witnesses } from './witnesses.ts';
 
 export interface ReceiptParts {
   readonly journal: Journal;
-  readonly runs: Pick<RunIndex, 'find'>;
+  readonly runs: Pick<RunTable, 'find'>;
   readonly dataDir: string;
   readonly witnesses: Pick<Witnesses, 'key' | 'sign' | 'hasOthers'>;
 }

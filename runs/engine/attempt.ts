@@ -7,7 +7,6 @@ import {
   executionOf,
   failedWith,
   hashOf,
-  hasSideEffects,
   type Invocation,
   isOnce,
   revealsSecret,
@@ -103,33 +102,19 @@ export async function execute(
  */
 const TRACED_WAIT_MS = 50;
 
-/**
- * Waits until the call's start is replicated, so that a node that takes over the run knows of it
- * before any side effect happens. Returns an error if the call must not be made.
- */
-export async function replicateBeforeEffect(
+/** Waits until the start of an attempt is durable. A long wait, such as for an unreachable cluster, shows in the trace. */
+export async function durableBeforeEffect(
   { step, call, attempt, trace: run }: Attempt,
-  log: RunLog,
+  written: Promise<SkeinError | undefined>,
   { wallMs }: Clock,
 ): Promise<SkeinError | undefined> {
   const sinceMs = wallMs();
-  const lost = await log.replicated();
-  const trace = traceOfAttempt(run, { step: step.id, call }, attempt);
-  if (wallMs() - sinceMs > TRACED_WAIT_MS)
-    recordPause(trace, 'until other nodes knew of the call', sinceMs, wallMs());
-  return lost;
-}
-
-/**
- * A run that may have had side effects finishes only once its end is replicated. Otherwise another
- * node might repeat them.
- */
-export async function replicateAtEnd(
-  written: Promise<SkeinError | undefined>,
-  { skills, log }: { readonly skills: ReadonlyMap<string, SkillPackage>; readonly log: RunLog },
-): Promise<SkeinError | undefined> {
-  const hasReachedOut = [...skills.values()].some(hasSideEffects);
-  return (await written) ?? (hasReachedOut ? log.replicated() : undefined);
+  const error = await written;
+  if (wallMs() - sinceMs > TRACED_WAIT_MS) {
+    const trace = traceOfAttempt(run, { step: step.id, call }, attempt);
+    recordPause(trace, 'until the start of the call was durable', sinceMs, wallMs());
+  }
+  return error;
 }
 
 /** Returns the failure of an attempt that was in flight when the run was interrupted. */

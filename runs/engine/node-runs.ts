@@ -9,8 +9,10 @@ import {
   type CorrelationId,
   DEFAULT_TENANT,
   errorOf,
+  failure,
   type Journal,
   type Json,
+  KeyedMutex,
   LIMITS,
   NO_USAGE,
   newCorrelationId,
@@ -29,26 +31,34 @@ import {
   within,
 } from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
-import type { ApprovalEvent, approvalActor, HaltCheck } from '../../sandbox/index.ts';
+import type { HaltCheck } from '../../sandbox/index.ts';
 import { type Contents, resolveDamage } from '../../store/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
-import type { RunReplicator } from '../failover/run-replication.ts';
 import type { RunEvent } from '../history/events.ts';
 import { loadRun, type Past, readRun, storeDefinition } from '../history/load-run.ts';
-import type { RunIndex } from '../history/run-index.ts';
 import { RunLog, runStream } from '../history/run-log.ts';
 import { recordOf } from '../history/run-record.ts';
 import type { RunSummary } from '../history/run-summary.ts';
+import type { RunTable } from '../history/run-table.ts';
 import type { StoredTraces } from '../history/stored-traces.ts';
 import type { RunGate } from './admission.ts';
-import { restoreApprovals, runOf } from './approvals.ts';
+import { restoreApprovals } from './approvals.ts';
 import { isOwnHalt } from './attempt.ts';
 import { compensationOf } from './compensation.ts';
 import { type ExecuteRequest, type Prepared, type PrepareParts, prepare } from './prepare-run.ts';
 import type { RemoteSteps } from './remote-protocol.ts';
 import { runActor } from './run-actor.ts';
-import type { RunDefinition, RunEnd, RunParts } from './run-args.ts';
-import { beginTrace, duplicateRunId, logFailure, readRequest, runIdIn } from './run-request.ts';
+import { RunApprovals } from './run-approvals.ts';
+import { type RunDefinition, type RunEnd, type RunParts, runStarted } from './run-args.ts';
+import type { NewRun, RunPlacement } from './run-placement.ts';
+import {
+  beginTrace,
+  duplicateRunId,
+  isTemporary,
+  logFailure,
+  readRequest,
+  runIdIn,
+} from './run-request.ts';
 import { WakeTimer } from './wake-timer.ts';
 
 export interface NodeRunsParts extends PrepareParts, RunParts {
@@ -62,19 +72,14 @@ export interface NodeRunsParts extends PrepareParts, RunParts {
   readonly halted?: HaltCheck;
   /** Limits the number of concurrent runs. */
   readonly gate: Pick<RunGate, 'admit' | 'enter' | 'leave'>;
-  readonly index: Pick<RunIndex, 'find' | 'due'>;
+  readonly index: Pick<RunTable, 'find' | 'due'>;
   readonly counter?: RunCounter | undefined;
   /** Stores the spans of a run. */
   readonly traces?: Pick<StoredTraces, 'add'>;
   /** Aborts the in-flight calls of a run. */
   readonly giveUpCalls?: (runId: RunId) => void;
-  /** Returns the replicator of event histories, or undefined on a standalone node. */
-  readonly shared?: (() => RunReplicator | undefined) | undefined;
-  /**
-   * Returns whether the node has learned which of its earlier runs other nodes have taken over. No
-   * run resumes before then. Default: true.
-   */
-  readonly knowsOthers?: () => boolean;
+  /** Places runs on the nodes of a cluster. Undefined on a standalone node. */
+  readonly placement?: RunPlacement | undefined;
   /** Whether this node resumes runs that an earlier incarnation left unfinished. Default: true. */
   readonly resumes?: boolean;
 }
@@ -102,11 +107,18 @@ interface Ids {
 const GRACE_MS = 30_000;
 /** The retry delay after a journal failure, which may be temporary. */
 const RETRY_MS = 2_000;
-const NOT_FINAL: ReadonlySet<string> = new Set(['RUN_INTERRUPTED', 'NODE_DRAINING', 'OVERLOADED']);
-/** How long to wait for a run's new events to be replicated. */
-const REPLICATION_WAIT_MS = 2_000;
+const NOT_FINAL: ReadonlySet<string> = new Set([
+  'RUN_INTERRUPTED',
+  'NODE_DRAINING',
+  'OVERLOADED',
+  'CLUSTER_UNAVAILABLE',
+  'RUN_CONFLICT',
+]);
 /** The delay between batches of runs that are due at the same time. */
 const WAKE_MS = 50;
+const MOVED = 'the run is moving to another node';
+/** The events that a run can take while it has an actor. */
+const WHILE_RUNNING: ReadonlySet<string> = new Set(['run.signalled', 'run.approval', 'run.paused']);
 const NOTHING_USED = { attempts: 0, usage: NO_USAGE };
 
 /** Starts runs, and resumes those that are suspended or were interrupted. */
@@ -126,12 +138,28 @@ export class NodeRuns {
   #isResting = false;
   /** Runs that `rest` has suspended. */
   readonly #rested: RunId[] = [];
-  /** Runs that are being handed over to another node. */
-  readonly #leaving = new Map<RunId, PromiseWithResolvers<void>>();
+  /** Keeps an event from being appended to a run while its actor is being started. */
+  readonly #locks = new KeyedMutex();
+  readonly approvals: RunApprovals;
 
   constructor(parts: NodeRunsParts) {
     this.#parts = parts;
     this.#wakeTimer = new WakeTimer(parts.system, () => void this.wakeDue());
+    const { system, journal, contents, index, approvals } = parts;
+    this.approvals = new RunApprovals({
+      system,
+      journal,
+      contents,
+      index,
+      approvals,
+      append: (runId, event) => this.appendEvent(runId, event),
+      resume: (runId) => this.resume([runId]),
+    });
+  }
+
+  /** Returns the ID for a new run. In a cluster, it places the run on this node or beside another run. */
+  newRunId(beside?: RunId): RunId {
+    return this.#parts.placement?.newRunId(beside) ?? newRunId(this.#parts.system.random);
   }
 
   /**
@@ -146,19 +174,18 @@ export class NodeRuns {
   ): Promise<StructuredOutcome> {
     const { system } = this.#parts;
     const startMs = system.clock.monotonicMs();
-    const runId = runIdIn(request) ?? newRunId(system.random);
+    const runId = runIdIn(request) ?? this.newRunId();
     const { span, correlationId, context } = beginTrace(system, runId, request);
     const ids = { runId, correlationId };
-    left?.addEventListener('abort', () => this.removeListener(runId, onEvent));
-    const begun = this.#begin(request, ids, context, onEvent);
+    const begun = this.#begin(request, { ids, context }, onEvent, left);
     let isOnRecord = true;
     const ended = await begun.catch((thrown): StructuredOutcome => {
       isOnRecord = false;
       const elapsedMs = system.clock.monotonicMs() - startMs;
       return { ok: false, error: errorOf(thrown), ...ids, ...NOTHING_USED, elapsedMs };
     });
-    // With these codes, the run either resumes later or on another node, or has not started and the
-    // caller will retry.
+    // With these codes, the run either resumes later or on another node, exists already, or has
+    // not started and the caller will retry.
     if (!ended.ok && !isOnRecord && !NOT_FINAL.has(ended.error.code)) {
       // A run without an event history has only this span in its trace.
       span.setStatus({ code: SpanStatusCode.ERROR, message: ended.error.message }).end();
@@ -170,7 +197,8 @@ export class NodeRuns {
   /** Resumes unfinished runs. Paused runs resume only if `isReleased` is true. */
   resume(runs: readonly RunId[], isReleased = false): void {
     for (const runId of runs) {
-      if (this.#parts.resumes === false && !this.#runs.has(runId)) continue;
+      if (!this.#isOwned(runId) || (this.#parts.resumes === false && !this.#runs.has(runId)))
+        continue;
       if (isReleased) this.#released.add(runId);
       if (this.#runs.get(runId)?.ref || this.#starting.has(runId)) this.#nudged.add(runId);
       else this.#queue.add(runId);
@@ -178,29 +206,30 @@ export class NodeRuns {
     this.#next();
   }
 
-  /**
-   * Records an approval event in the history of the run that requested the approval, and resumes
-   * the run if the event is a vote.
-   */
-  async approvalChanged(event: ApprovalEvent): Promise<void> {
-    const { system, index, approvals, contents } = this.#parts;
-    const { approval } = event.body;
-    const approvalsRef = approvals as RefOf<typeof approvalActor>;
-    const shown = await system.ask(approvalsRef, 'show', approval);
-    const facts = shown.kind === 'answered' && shown.value.ok ? shown.value.value : undefined;
-    const found = facts && (await index.find(runOf(facts)));
-    if (!found?.ok || !found.value) return;
-    const { runId } = found.value;
-    const happened = event as unknown as Json;
-    const ref = this.#runs.get(runId)?.ref;
-    if (ref) system.tell(ref, 'approval', { approval, event: happened });
-    else {
-      const { stored, written } = contents.store(happened);
-      await written;
-      await this.appendEvent(runId, { type: 'run.approval', approval, event: stored });
-    }
-    const isVote = event.type === 'approval.approved' || event.type === 'approval.denied';
-    if (isVote) this.resume([runId]);
+  /** Starts a prepared run on this node, and resolves to its outcome. Fails if it is refused or interrupted. */
+  async start(
+    run: NewRun,
+    onEvent: (event: RunEvent) => void,
+    left: AbortSignal,
+  ): Promise<Result<StructuredOutcome>> {
+    const { gate, halted } = this.#parts;
+    const { runId, tenant, input } = run.definition;
+    const refused = halted?.({ tenant }) ?? gate.admit(runId, input, tenant);
+    if (refused) return { ok: false, error: refused };
+    return this.#launch(run, onEvent, left).then(success, (thrown) => ({
+      ok: false,
+      error: errorOf(thrown),
+    }));
+  }
+
+  /** Records the start of a run that another node will execute. Fails as the journal does. */
+  async record({ definition, context }: NewRun): Promise<Result<void>> {
+    const log = this.#logOf(definition.runId, 0);
+    const stored = storeDefinition(definition, log);
+    const error = await log.append([
+      runStarted({ ...definition, stored, context }, this.#parts.system.node),
+    ]);
+    return error ? { ok: false, error } : success(undefined);
   }
 
   /**
@@ -224,24 +253,33 @@ export class NodeRuns {
 
   /** Returns whether this node executes the run, or will do so when its wait ends. */
   isHere({ runId, state }: Pick<RunSummary, 'runId' | 'state'>): boolean {
-    if (this.#parts.shared?.()?.elsewhere.has(runId)) return false;
+    const { placement, resumes = true } = this.#parts;
+    if (placement && resumes) return placement.isHeld(runId);
     const isBegun = this.#runs.has(runId) || this.#queue.has(runId) || this.#starting.has(runId);
     return isBegun || state !== 'running';
   }
 
-  /**
-   * Returns whether the run's whole event history is replicated. Gives up after a timeout if the
-   * cluster is unreachable.
-   */
-  async isReplicated(runId: RunId): Promise<boolean> {
-    const shared = this.#parts.shared?.();
-    if (!shared) return false;
-    const kept = await within(
-      this.#parts.system.timers,
-      REPLICATION_WAIT_MS,
-      shared.replicate(runId),
-    );
-    return kept === 'kept' && shared.has(runId);
+  /** Returns whether any of the matching runs is being executed. */
+  isActive(matches: (runId: RunId) => boolean): boolean {
+    return [...this.#runs.values()].some(({ runId, ref }) => ref && matches(runId));
+  }
+
+  /** Suspends the matching runs, and settles when their in-flight calls have finished and are recorded. */
+  async suspend(matches: (runId: RunId) => boolean): Promise<void> {
+    const active = [...this.#runs.values()].filter(({ runId }) => matches(runId));
+    for (const { ref } of active) if (ref) this.#parts.system.tell(ref, 'rest', undefined);
+    await Promise.all(active.map(({ done }) => done));
+  }
+
+  /** Stops executing the matching runs at once, because they now belong to another node. */
+  abandon(matches: (runId: RunId) => boolean): void {
+    for (const set of [this.#queue, this.#nudged, this.#released])
+      for (const runId of set) if (matches(runId)) set.delete(runId);
+    for (const run of [...this.#runs.values()].filter(({ runId }) => matches(runId))) {
+      const error = skeinError('RUN_INTERRUPTED', { runId: run.runId, reason: MOVED });
+      if (run.ref) this.#parts.system.tell(run.ref, 'interrupt', error);
+      else this.#interrupted(run, MOVED);
+    }
   }
 
   /**
@@ -293,66 +331,98 @@ export class NodeRuns {
     for (const { done } of this.#runs.values()) await done;
   }
 
-  /** Appends an event to the history of a run that currently has no actor. */
-  async appendEvent(
-    runId: RunId,
-    { type, ...body }: RunEvent,
-    isReplicated = true,
-  ): Promise<Result<void>> {
-    const { journal, contents } = this.#parts;
-    const events = await readRun(journal, runId);
-    if (!events.ok) return events;
-    const reopens = type === 'run.retried' || type === 'run.undoing';
-    const back = reopens ? await contents.restore(events.value) : undefined;
-    if (back?.ok === false) return back;
-    const expectedStreamSequence = events.value.length;
-    const event = { type, body: body as unknown as Json };
-    const noted = await journal.append(runStream(runId), [event], { expectedStreamSequence });
-    if (!noted.ok) return noted;
-    const run = this.#runs.get(runId);
-    if (run) this.publish(runId, { type, ...body } as RunEvent, noted.value.lastStreamSequence);
-    if (isReplicated) void this.#parts.shared?.()?.replicate(runId);
-    if (type === 'run.moved') this.#approvalsMoved(events.value);
-    return success(undefined);
+  /** Appends an event that comes from outside a run to its history, through its actor if it has one. */
+  appendEvent(runId: RunId, event: RunEvent): Promise<Result<void>> {
+    const { journal, contents, system } = this.#parts;
+    const { type, ...body } = event;
+    return this.#locks.take(runId, async () => {
+      const { ref, done } = this.#runs.get(runId) ?? {};
+      if (ref && !WHILE_RUNNING.has(type))
+        return failure('RUN_CONFLICT', {
+          runId,
+          state: 'running',
+          wish: type === 'run.retried' ? 'retry' : 'change',
+        });
+      const sent = ref && (await system.ask(ref, 'append', event));
+      if (sent?.kind === 'unknown') return { ok: false, error: sent.error };
+      if (sent?.kind === 'answered')
+        return sent.value ? { ok: false, error: sent.value } : success(undefined);
+      await done;
+      const events = await readRun(journal, runId);
+      if (!events.ok) return events;
+      const reopens = type === 'run.retried' || type === 'run.undoing';
+      const back = reopens ? await contents.restore(events.value) : undefined;
+      if (back?.ok === false) return back;
+      const options = { expectedStreamSequence: events.value.length };
+      const noted = await journal.append(
+        runStream(runId),
+        [{ type, body: body as unknown as Json }],
+        options,
+      );
+      if (!noted.ok) return noted;
+      if (this.#runs.has(runId)) this.publish(runId, event, noted.value.lastStreamSequence);
+      return success(undefined);
+    });
   }
 
-  /**
-   * Tells the approval actor that a run has moved. Its approvals move with it, in its event
-   * history.
-   */
-  #approvalsMoved(events: readonly { readonly type: string; readonly body: Json }[]): void {
-    if (!events.some(({ type }) => type === 'run.approval')) return;
-    const started = events.findLast(({ type }) => type === 'run.started');
-    const { correlationId, runId } = Object(started?.body) as Ids;
-    const approvalsRef = this.#parts.approvals as RefOf<typeof approvalActor>;
-    if (started) this.#parts.system.tell(approvalsRef, 'moved', { correlationId, runId });
+  #isOwned(runId: RunId): boolean {
+    return this.#parts.placement?.isOwned(runId) ?? true;
   }
 
   async #begin(
     given: ExecuteRequest,
-    ids: Ids,
-    context: TraceContext | undefined,
+    { ids, context }: { readonly ids: Ids; readonly context: TraceContext | undefined },
     onEvent: (event: RunEvent) => void,
+    left: AbortSignal | undefined,
   ): Promise<StructuredOutcome> {
-    const { gate, halted, index } = this.#parts;
+    const { gate, halted, index, placement } = this.#parts;
     const request = valueIn(readRequest(given));
     const { tenant = DEFAULT_TENANT } = request;
-    refuseFor(halted?.({ tenant }) ?? gate.admit(ids.runId, request, tenant));
+    const refused = halted?.({ tenant }) ?? gate.admit(ids.runId, request, tenant);
+    // A draining node still passes requests on to the nodes that take over its work.
+    if (refused?.code !== 'NODE_DRAINING' || !placement?.hasSuccessor()) refuseFor(refused);
     let prepared: Prepared;
     try {
       prepared = valueIn(await prepare(request, this.#parts));
       refuseFor(halted?.({ tenant }));
-      const before = request.runId && valueIn(await index.find(ids.runId));
-      refuseFor(before || this.#runs.has(ids.runId) ? duplicateRunId(ids.runId) : undefined);
+      const isTaken =
+        !placement &&
+        ((request.runId && valueIn(await index.find(ids.runId))) || this.#runs.has(ids.runId));
+      refuseFor(isTaken ? duplicateRunId(ids.runId) : undefined);
     } catch (thrown) {
-      gate.leave(ids.runId);
+      if (!refused) gate.leave(ids.runId);
       throw thrown;
     }
-    const run = this.take(ids.runId, tenant);
-    run.listeners.add(onEvent);
-    const definition = { ...ids, ...prepared, tenant };
+    const run = {
+      definition: { ...ids, ...prepared, tenant },
+      context,
+      hasChosenId: request.runId !== undefined,
+    };
+    if (!placement) return this.#launch(run, onEvent, left);
+    // The node that executes the run admits it.
+    if (!refused) gate.leave(ids.runId);
+    const guarded = (event: RunEvent): void => this.#notify(ids.runId, onEvent, event, 0);
+    return valueIn(await placement.start(run, guarded, left));
+  }
+
+  /** Executes a new run that has been admitted. */
+  #launch(
+    { definition, context }: NewRun,
+    onEvent: (event: RunEvent) => void,
+    left: AbortSignal | undefined,
+  ): Promise<StructuredOutcome> {
+    const { runId, tenant } = definition;
+    const run = this.take(runId, tenant);
+    if (!left?.aborted) run.listeners.add(onEvent);
+    left?.addEventListener('abort', () => this.removeListener(runId, onEvent));
     void this.#execute(run, definition, { context });
     return run.outcome.promise;
+  }
+
+  #logOf(runId: RunId, length: number): RunLog {
+    const { journal, contents, system } = this.#parts;
+    const onEvent = (event: RunEvent, place: number): void => this.publish(runId, event, place);
+    return new RunLog({ journal, contents, runId, length, timers: system.timers, onEvent });
   }
 
   /** Returns the run's handle, and creates it if necessary. */
@@ -382,17 +452,9 @@ export class NodeRuns {
     definition: RunDefinition,
     { context, past }: { readonly context?: TraceContext | undefined; readonly past?: Past },
   ): Promise<void> {
-    const { system, journal, contents, gate, pool, verifier, approvals, halted } = this.#parts;
+    const { system, gate, pool, verifier, approvals, halted } = this.#parts;
     const { runId, tenant } = run;
-    const log = new RunLog({
-      journal,
-      contents,
-      runId,
-      length: past?.length ?? 0,
-      timers: system.timers,
-      share: async () => this.#parts.shared?.()?.replicate(runId) ?? 'kept',
-      onEvent: (event, place) => this.publish(runId, event, place),
-    });
+    const log = this.#logOf(runId, past?.length ?? 0);
     const stored = past ? undefined : storeDefinition(definition, log);
     const { failureRules, ceilingOf, peers } = this.#parts;
     const args = {
@@ -432,68 +494,24 @@ export class NodeRuns {
     run.ref = undefined;
     gate.leave(runId);
     const end = answer.kind === 'answered' ? answer.value : undefined;
-    if (context) this.#parts.traces?.add(context.correlationId, end?.kind === 'over');
+    if (context) this.#parts.traces?.add(context.correlationId, end?.kind === 'over', runId);
     const isQuiet = end?.kind === 'over' ? end.outcome.ok : end?.kind === 'parked';
     if (!isQuiet) this.#parts.giveUpCalls?.(runId);
     if (end?.kind === 'over' && [...definition.skills.values()].some(({ peer }) => peer))
       void peers?.()?.withdraw(runId);
     if (answer.kind !== 'answered') this.#interrupted(run, answer.error.message);
+    else if (!log.isBegun && hasMoved(answer.value)) this.#interrupted(run, MOVED);
     else if (answer.value.kind === 'over') this.#onFinished(run, answer.value.outcome);
     else if (answer.value.kind === 'parked') this.#park(run, answer.value);
     else if (answer.value.kind === 'undo') this.resume([runId]);
-    else await this.#onWriteFailed(run, answer.value.error);
+    else this.#onWriteFailed(run, answer.value.error);
     this.#next();
   }
 
-  /**
-   * Handles a run whose events could not be written: either another node has taken it over, or the
-   * journal failed and the run is retried.
-   */
-  async #onWriteFailed(run: RunHandle, error: SkeinError): Promise<void> {
-    const { system, shared } = this.#parts;
-    const { runId } = run;
-    const isMoved = (await shared?.()?.replicate(runId)) === 'lost';
-    if (isMoved) return this.#moved(run);
+  /** Retries a run whose events could not be written, unless it has moved to another node by then. */
+  #onWriteFailed(run: RunHandle, error: SkeinError): void {
     this.#interrupted(run, error.message);
-    system.timers.after(RETRY_MS, () => this.resume([runId]));
-  }
-
-  async #moved(run: RunHandle): Promise<void> {
-    const { runId } = run;
-    const shared = this.#parts.shared?.();
-    await shared?.replicate(runId);
-    shared?.release(runId);
-    await this.appendEvent(runId, { type: 'run.moved' }, false);
-    this.#interrupted(run, 'another node has taken over the run');
-  }
-
-  /** Replicates all runs, now that there are other nodes that could take them over. */
-  share(): void {
-    for (const runId of this.#runs.keys()) void this.#parts.shared?.()?.replicate(runId);
-  }
-
-  /**
-   * Hands runs over to another node. Settles when their in-flight calls have finished and are
-   * replicated.
-   */
-  async leave(runs: readonly RunId[]): Promise<void> {
-    const left = runs.map(async (runId) => {
-      const run = this.#runs.get(runId);
-      this.#queue.delete(runId);
-      // Either the run is suspended, or the node is stopping and has already waited for its calls.
-      if (!run || this.#isClosing) {
-        this.#parts.shared?.()?.release(runId);
-        await this.appendEvent(runId, { type: 'run.moved' }, false);
-        return;
-      }
-      if (this.#leaving.has(runId)) return this.#leaving.get(runId)?.promise;
-      const leaving = Promise.withResolvers<void>();
-      this.#leaving.set(runId, leaving);
-      if (run.ref) this.#parts.system.tell(run.ref, 'rest', undefined);
-      else void this.#moved(run);
-      return leaving.promise;
-    });
-    await Promise.all(left);
+    this.#parts.system.timers.after(RETRY_MS, () => this.resume([run.runId]));
   }
 
   /**
@@ -501,47 +519,37 @@ export class NodeRuns {
    * for a transient event.
    */
   publish(runId: RunId, event: RunEvent, place = 0): void {
-    const { log } = this.#parts.system;
     this.#parts.counter?.event(event);
-    for (const listener of this.#runs.get(runId)?.listeners ?? []) {
-      try {
-        listener(event, place);
-      } catch (thrown) {
-        // An exception in a listener must not affect the run.
-        const facts = { run: runId, type: event.type, thrown: reasonOf(thrown) };
-        log.warn('run event listener threw', facts);
-      }
-    }
+    for (const listener of this.#runs.get(runId)?.listeners ?? [])
+      this.#notify(runId, listener, event, place);
   }
 
-  /** Drops the run from memory. */
-  #forget(runId: RunId): void {
-    this.#runs.delete(runId);
-    this.#leaving.get(runId)?.resolve();
-    this.#leaving.delete(runId);
+  /** An exception in a listener must not affect the run. */
+  #notify(
+    runId: RunId,
+    listener: (event: RunEvent, place: number) => void,
+    event: RunEvent,
+    place: number,
+  ): void {
+    try {
+      listener(event, place);
+    } catch (thrown) {
+      this.#parts.system.log.warn('run event listener threw', {
+        run: runId,
+        type: event.type,
+        thrown: reasonOf(thrown),
+      });
+    }
   }
 
   #onFinished(run: RunHandle, outcome: StructuredOutcome): void {
     const { system, effects, counter } = this.#parts;
     const { runId, tenant } = run;
-    this.#forget(runId);
+    this.#runs.delete(runId);
     counter?.outcome(outcome);
     if (!outcome.ok) logFailure(system.log, outcome);
     if (effects) system.tell(effects, 'runEnded', { tenant, run: runId, hasFailed: !outcome.ok });
-    void this.#shareEnd(runId);
     run.outcome.resolve(outcome);
-  }
-
-  /** Replicates the end of a run, now or when the cluster is reachable again. */
-  async #shareEnd(runId: RunId): Promise<void> {
-    const { shared, system } = this.#parts;
-    const replicated = shared?.()?.replicate(runId);
-    if (replicated)
-      await within(
-        system.timers,
-        REPLICATION_WAIT_MS,
-        replicated.then(() => shared?.()?.end(runId)),
-      );
   }
 
   /**
@@ -549,7 +557,7 @@ export class NodeRuns {
    * resume later.
    */
   #interrupted({ runId, outcome }: RunHandle, reason: string): void {
-    this.#forget(runId);
+    this.#runs.delete(runId);
     outcome.reject(new SkeinException(skeinError('RUN_INTERRUPTED', { runId, reason })));
   }
 
@@ -558,7 +566,9 @@ export class NodeRuns {
     const { runId } = run;
     const isNudged = this.#nudged.delete(runId);
     const isHeld = isPaused && !this.#released.has(runId);
-    if (this.#leaving.has(runId)) return void this.#moved(run);
+    // Callers stay attached until the partition is released, and then follow the run to its next owner.
+    if (!this.#isOwned(runId))
+      return this.#parts.placement?.isHeld(runId) ? undefined : this.#interrupted(run, MOVED);
     if (this.#isResting) {
       // A waiting caller can follow the run wherever it resumes.
       this.#rested.push(runId);
@@ -574,11 +584,16 @@ export class NodeRuns {
     }
   }
 
+  /** Makes sure that suspended runs are checked no later than a wall-clock time. */
+  wakeBy(atMs: number | null): void {
+    this.#wakeTimer.fireBy(atMs);
+  }
+
   /** Resumes a batch of runs that are due, and sets the timer for the next batch. */
   async wakeDue(): Promise<void> {
-    const { index, system, knowsOthers } = this.#parts;
+    const { index, system, placement } = this.#parts;
     this.#wakeTimer.reset();
-    if (knowsOthers?.() === false) return;
+    if (placement?.mayResume() === false) return;
     const due = await index.due(system.clock.wallMs());
     if (!due.ok) return this.#wakeTimer.fireBy(system.clock.wallMs() + RETRY_MS);
     this.resume(due.value.runs);
@@ -589,7 +604,7 @@ export class NodeRuns {
   }
 
   #next(): void {
-    if (this.#parts.knowsOthers?.() === false) return;
+    if (this.#parts.placement?.mayResume() === false) return;
     for (const runId of this.#queue) {
       if (this.#isClosing || this.#isResting || this.#parts.gate.enter()) return;
       this.#queue.delete(runId);
@@ -601,23 +616,31 @@ export class NodeRuns {
   /** Resumes a run from its event history. */
   async #resumeFromHistory(runId: RunId): Promise<void> {
     const { gate, journal, halted, system, approvals } = this.#parts;
-    const recalled = await loadRun(runId, journal);
+    const refused = await this.#locks.take(
+      runId,
+      async (): Promise<SkeinError | 'later' | 'skip' | undefined> => {
+        const recalled = await loadRun(runId, journal);
+        if (!recalled.ok) return isTemporary(recalled.error) ? 'later' : recalled.error;
+        if (!recalled.value) return 'skip';
+        const { definition, past, context } = recalled.value;
+        // A run that was not executing when it was halted resumes once the halt is lifted.
+        if (halted?.({ tenant: definition.tenant })) return 'later';
+        if (past.record.paused && !this.#released.has(runId)) return 'skip';
+        await restoreApprovals(past.record.approvals, { approvals, journal, system });
+        if (!this.#isOwned(runId)) return 'skip';
+        this.#released.delete(runId);
+        const current = past.record.undoing ? compensationOf(definition, past) : definition;
+        void this.#execute(this.take(runId, current.tenant), current, { past, context });
+        return undefined;
+      },
+    );
     this.#starting.delete(runId);
-    const found = recalled.ok ? recalled.value : undefined;
-    const isHalted = found && halted?.({ tenant: found.definition.tenant }) !== undefined;
-    const isHeld = found?.past.record.paused && !this.#released.has(runId);
-    if (found && !isHalted && !isHeld) {
-      this.#released.delete(runId);
-      const { past, context } = found;
-      const { undoing } = past.record;
-      const definition = undoing ? compensationOf(found.definition, past) : found.definition;
-      await restoreApprovals(past.record.approvals, { approvals, journal, system });
-      return this.#execute(this.take(runId, definition.tenant), definition, { past, context });
-    }
+    if (refused === undefined) return;
     gate.leave(runId);
-    // A run that was not executing when it was halted resumes once the halt is lifted.
-    if (isHalted) system.timers.after(RETRY_MS, () => this.resume([runId]));
-    if (!recalled.ok) await this.giveUp(runId, recalled.error);
+    if (refused === 'later') system.timers.after(RETRY_MS, () => this.resume([runId]));
+    else if (refused !== 'skip') await this.giveUp(runId, refused);
+    // A request to resume it may have arrived while its history was being read.
+    else if (this.#nudged.delete(runId)) this.resume([runId]);
     this.#next();
   }
 
@@ -631,8 +654,18 @@ export class NodeRuns {
    * Fails a run that currently has no actor. Its event history is kept. Returns the journal's
    * errors.
    */
-  async giveUp(runId: RunId, error: SkeinError, at: { step?: string } = {}): Promise<Result<void>> {
+  giveUp(runId: RunId, error: SkeinError, at: { step?: string } = {}): Promise<Result<void>> {
+    return this.#locks.take(runId, () => this.#giveUp(runId, error, at));
+  }
+
+  async #giveUp(runId: RunId, error: SkeinError, at: { step?: string }): Promise<Result<void>> {
     const { journal, system } = this.#parts;
+    const { ref, done } = this.#runs.get(runId) ?? {};
+    // The run has resumed meanwhile.
+    const sent = ref && (await system.ask(ref, 'cancel', error));
+    if (sent?.kind === 'answered')
+      return sent.value ? { ok: false, error: sent.value } : success(undefined);
+    await done;
     const events = await readRun(journal, runId);
     const record = events.ok ? recordOf(events.value) : undefined;
     const { attempts = 0, usage = NO_USAGE, workedMs: elapsedMs = 0, started } = record ?? {};
@@ -645,15 +678,17 @@ export class NodeRuns {
     void this.#parts.peers?.()?.withdraw(runId);
     const run = this.#runs.get(runId);
     if (run) this.#onFinished(run, outcome);
-    else {
-      logFailure(system.log, outcome);
-      await this.#shareEnd(runId);
-    }
+    else logFailure(system.log, outcome);
     return success(undefined);
   }
 }
 
 type Parked = Extract<RunEnd, { readonly kind: 'parked' }>;
+
+const hasMoved = (end: RunEnd): boolean =>
+  end.kind === 'over' &&
+  !end.outcome.ok &&
+  ['PARTITION_MOVED', 'RUN_INTERRUPTED'].includes(end.outcome.error.code);
 
 function refuseFor(error: SkeinError | undefined): void {
   if (error) throw new SkeinException(error);

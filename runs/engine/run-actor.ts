@@ -1,8 +1,9 @@
 /** The messages that a run receives from its node, its calls, operators and itself. */
 
 import type { Cost, Granted, OfAttempt } from '../../actors/index.ts';
-import { type Json, type Result, type SkeinError, skeinError } from '../../contracts/index.ts';
+import { type Result, type SkeinError, skeinError } from '../../contracts/index.ts';
 import { type ActorContext, defineActor } from '../../kernel/index.ts';
+import type { RunEvent } from '../history/events.ts';
 import type { LiveCall } from './live-step.ts';
 import { Run } from './run.ts';
 import type { RunArgs } from './run-args.ts';
@@ -31,8 +32,7 @@ export const runActor = defineActor({
       // The attempt was abandoned, although it is still executing somewhere.
       if (now !== attempt.attempt || state !== 'running')
         return skeinError('RUN_CANCELLED', { reason: 'the call was abandoned' });
-      const noted = run.commit(() => run.emit({ type: 'attempt.reached', ...attempt }));
-      return ctx.replyLater(noted.then((lost) => lost ?? run.log.replicated()));
+      return ctx.replyLater(run.commit(() => run.emit({ type: 'attempt.reached', ...attempt })));
     },
     /** A call releases the unused part of a reservation. */
     giveBack: (run, spent: { readonly call: string; readonly taken: Cost; readonly used: Cost }) =>
@@ -40,14 +40,17 @@ export const runActor = defineActor({
     lookAgain: (run) => run.turn(() => run.checkWaits(), false),
     /** Delivers a signal. Replies when it is recorded. */
     signal: (run, signal: Signal, ctx) => ctx.replyLater(run.signal(signal)),
-    /** Records that an approval was requested or voted on. */
-    approval: (run, { approval, event }: { readonly approval: string; readonly event: Json }) =>
-      run.turn(
-        () => run.emit({ type: 'run.approval', approval, event: run.log.store(event) }),
-        false,
+    /** Records an event that comes from outside the run. Replies when it is recorded. */
+    append: (run, event: RunEvent, ctx) =>
+      ctx.replyLater(
+        run.commit(() => {
+          if (event.type === 'run.paused') return run.pause(event.by);
+          run.emit(event);
+          if (event.type === 'run.signalled') run.checkWaits();
+        }),
       ),
-    /** Starts no more calls, even after a restart. Replies when the pause is recorded. */
-    pause: (run, by: string, ctx) => ctx.replyLater(run.commit(() => run.pause(by))),
+    /** Like `halt`, but replies when the end, or the start of its compensation, is recorded. */
+    cancel: (run, error: SkeinError, ctx) => ctx.replyLater(run.commit(() => run.end({ error }))),
     /** Checks whether a call has been approved. */
     look: (run, call: LiveCall) => run.turn(() => run.checkApproval(call), false),
     /**

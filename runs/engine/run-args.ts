@@ -20,6 +20,7 @@ import type { RunLog } from '../history/run-log.ts';
 import type { RunRecord } from '../history/run-record.ts';
 import type { FailureRule } from './failure-rules.ts';
 import type { RemoteSteps } from './remote-protocol.ts';
+import { readsFiles } from './step-items.ts';
 
 /**
  * What a run executes. It is fixed at the start, whatever later happens to the files or the
@@ -99,8 +100,14 @@ export type RunEnd =
     };
 
 /** Returns the first event of a new run. */
-export function runStarted(args: RunArgs, node: NodeId): RunStarted {
+export function runStarted(
+  args: RunDefinition & Pick<RunArgs, 'stored' | 'context'>,
+  node: NodeId,
+): RunStarted {
   const { runId, correlationId, tenant, plan, skills, stored, context } = args;
+  const usesFiles =
+    plan.steps.some(readsFiles) ||
+    [...skills.values()].some(({ manifest }) => manifest.capabilities?.fs);
   return {
     type: 'run.started',
     runId,
@@ -114,6 +121,7 @@ export function runStarted(args: RunArgs, node: NodeId): RunStarted {
     skills: [...new Set([...skills.values()].map(({ manifest }) => manifest.name))],
     ...(stored ?? { definition: { value: null }, packages: [] }),
     ...(context ? { context } : {}),
+    ...(usesFiles ? { usesFiles } : {}),
     ...(args.terms.origin?.spanId ? { parentSpanId: args.terms.origin.spanId } : {}),
   };
 }

@@ -107,9 +107,3 @@ export interface RetryRun {
   /** The budget from now on. Default: the original budget, in full. */
   readonly budget?: Budget;
 }
-
-/** A batch of events from a run on another node, with its outcome if it has finished. */
-export interface EventBatch {
-  readonly events: readonly RunEvent[];
-  readonly outcome: StructuredOutcome | null;
-}

@@ -3,6 +3,7 @@
 import { hashOf } from '../../actors/index.ts';
 import {
   checker,
+  type Durability,
   errorOf,
   type Failure,
   failure,
@@ -17,24 +18,24 @@ import {
   type StructuredOutcome,
   skeinError,
   success,
-  within,
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import type { HaltCheck } from '../../sandbox/index.ts';
 import type { Contents, StoredValue } from '../../store/index.ts';
-import { isTransient, type RunEvent } from '../history/events.ts';
+import type { RunEvent } from '../history/events.ts';
 import { type ForkRun, forkRun } from '../history/fork-run.ts';
-import { type LoadedRun, loadRun, outcomeOf, readRun } from '../history/load-run.ts';
+import { type LoadedRun, loadRun, outcomeIn, readRun } from '../history/load-run.ts';
 import { CallInputs } from '../history/recording.ts';
-import type { RunIndex } from '../history/run-index.ts';
 import { recordOf } from '../history/run-record.ts';
 import type { RunState, RunSummary } from '../history/run-summary.ts';
+import type { RunTable } from '../history/run-table.ts';
 import { acceptedInput, mergeInput } from '../plan/plan-file.ts';
 import { nameIn } from '../plan/remote-steps.ts';
 import { pendingCompensation } from './compensation.ts';
 import type { NodeRuns } from './node-runs.ts';
 import { findSkills, type PrepareParts, planOf, prepare } from './prepare-run.ts';
-import type { EventBatch, RunControl } from './run-control.ts';
+import type { RunControl } from './run-control.ts';
+import { isTemporary } from './run-request.ts';
 import { answerToRepeat, type Signal, signalOf } from './signals.ts';
 import { toolsOf } from './tool-calls.ts';
 
@@ -46,15 +47,13 @@ export interface RunControlParts extends PrepareParts {
   readonly system: ActorSystem;
   readonly journal: Journal;
   readonly contents: Contents;
-  readonly index: Pick<RunIndex, 'find'>;
+  readonly index: Pick<RunTable, 'find'>;
   /** False for a node that was started for a single command. */
   readonly resumesRuns?: boolean | undefined;
-  /** The durability of the node's own journal. */
-  readonly durability: 'memory' | 'fsynced';
+  /** The durability of `journal`. */
+  readonly durability: Durability;
 }
 
-const GATHER_MS_MAX = 500;
-const GATHERED_PER_MS = 10;
 /** How often a signal is tried while its run keeps suspending or resuming. */
 const SIGNAL_TRIES = 20;
 
@@ -86,19 +85,25 @@ export class RunController implements RunControl {
     onEvent = () => undefined,
     left = undefined,
   ) => {
-    const { journal } = this.#parts;
+    const { journal, runs } = this.#parts;
     const found = await this.#find(id);
     if (!found.ok) return found;
     const { runId } = found.value;
-    const known = this.#parts.runs.known(runId);
+    const isHere = runs.isHere(found.value);
+    // The handle is taken before the history is read, or the run could finish unnoticed in between.
+    const run = runs.take(runId, found.value.tenant);
     // Events that arrive while the history is being read are delivered after it.
     const late: (readonly [RunEvent, number])[] = [];
     let delivered = 0;
     let hear = (event: RunEvent, place: number): void => void late.push([event, place]);
     const listener = (event: RunEvent, place: number): void => hear(event, place);
-    known?.listeners.add(listener);
+    run.listeners.add(listener);
+    const detach = (): void => runs.removeListener(runId, listener);
     const past = await readRun(journal, runId);
-    if (!past.ok) return past;
+    if (!past.ok) {
+      detach();
+      return past;
+    }
     hear = (event, place) => {
       if (place > 0 && place <= delivered) return;
       delivered = Math.max(delivered, place);
@@ -110,54 +115,32 @@ export class RunController implements RunControl {
     for (const { type, body, streamSequence } of past.value.slice(Math.max(0, from)))
       hear({ type, ...(body as object) } as RunEvent, streamSequence);
     for (const [event, place] of late) hear(event, place);
-    const over = await outcomeOf(runId, journal);
-    if (!over.ok || over.value) return over as Result<StructuredOutcome>;
-    // Another node may have taken over the run, in which case its outcome would never arrive here.
-    if (!this.#parts.runs.isHere(found.value)) {
-      const reason = 'this node is not executing the run';
-      return failure('RUN_INTERRUPTED', { runId, reason });
-    }
-    const run = known ?? this.#parts.runs.take(runId, found.value.tenant);
-    run.listeners.add(listener);
-    left?.addEventListener('abort', () => this.#parts.runs.removeListener(runId, listener));
+    const over = await outcomeIn(runId, past.value, journal);
+    const isWaiting = over.ok && !over.value;
+    if (!isWaiting || !isHere || left?.aborted) detach();
+    if (!isWaiting) return over as Result<StructuredOutcome>;
+    if (!isHere)
+      return failure('RUN_INTERRUPTED', { runId, reason: 'this node is not executing the run' });
+    left?.addEventListener('abort', detach);
     const outcome = run.outcome.promise.then(success, (thrown) => failureOf(thrown));
     return outcome.finally(() => run.listeners.delete(listener));
   };
-
-  /**
-   * Long-polls for the events after the first `delivered`, and for the outcome. Fails as `follow`
-   * does.
-   */
-  async pollEvents(id: string, delivered: number, waitMs: number): Promise<Result<EventBatch>> {
-    const left = new AbortController();
-    const events: RunEvent[] = [];
-    const more = Promise.withResolvers<undefined>();
-    // Every poll reads the whole history, so the events of a long history are batched for longer.
-    const gatherMs = Math.min(GATHER_MS_MAX, delivered / GATHERED_PER_MS);
-    let at = 0;
-    const hear = (event: RunEvent): void => {
-      if (isTransient(event) || ++at <= delivered) return;
-      if (events.length === 0)
-        this.#parts.system.timers.after(gatherMs, () => more.resolve(undefined));
-      events.push(event);
-    };
-    const followed = this.follow(id, hear, left.signal);
-    const first = Promise.race([followed, more.promise]);
-    const ended = await within(this.#parts.system.timers, waitMs, first);
-    left.abort();
-    if (typeof ended !== 'object') return success({ events, outcome: null });
-    return ended.ok ? success({ events, outcome: ended.value }) : ended;
-  }
 
   readonly cancel: RunControl['cancel'] = async (id, by) => {
     const found = await this.#find(id, ['running', 'waiting', 'paused'], 'cancel');
     if (!found.ok) return found;
     const { runId } = found.value;
     const error = skeinError('RUN_CANCELLED', { reason: `${by} cancelled it` });
-    const ref = this.#parts.runs.known(runId)?.ref;
+    const { ref, done } = this.#parts.runs.known(runId) ?? {};
     if (!ref) return this.#failSuspended(runId, error);
-    this.#parts.system.tell(ref, 'halt', error);
-    return success(undefined);
+    const sent = await this.#parts.system.ask(ref, 'cancel', error);
+    // A run that was finishing by itself needs no cancellation.
+    if (sent.kind === 'answered')
+      return resultOf(sent.value?.code === 'RUN_CANCELLED' ? undefined : sent.value);
+    if (sent.kind === 'unknown') return resultOf(sent.error);
+    // The actor has stopped, because the run has suspended or finished.
+    await done;
+    return this.cancel(id, by);
   };
 
   /**
@@ -196,7 +179,7 @@ export class RunController implements RunControl {
     const { runs, journal } = this.#parts;
     const recalled = await loadRun(runId, journal, error.code === 'ANSWER_REVOKED');
     // What must be compensated cannot be determined until the blob store is available again.
-    if (!recalled.ok && recalled.error.code === 'STORE_UNAVAILABLE') return recalled;
+    if (!recalled.ok && isTemporary(recalled.error)) return recalled;
     const { definition, past } = (recalled.ok && recalled.value) || {};
     const isToUndo =
       definition &&
@@ -212,22 +195,22 @@ export class RunController implements RunControl {
     const found = await this.#find(id, ['running', 'waiting'], 'pause');
     if (!found.ok) return found;
     const { runId } = found.value;
-    const ref = this.#parts.runs.known(runId)?.ref;
-    const paused = ref && (await this.#parts.system.ask(ref, 'pause', by));
-    if (paused?.kind === 'answered') return resultOf(paused.value);
     return this.#parts.runs.appendEvent(runId, { type: 'run.paused', by });
   };
 
   readonly goOn: RunControl['goOn'] = async (id) => {
     const found = await this.#find(id, ['paused'], 'resume');
     if (!found.ok) return found;
-    const { runs, system, resumesRuns } = this.#parts;
+    const { runs, system, resumesRuns, durability } = this.#parts;
     const { runId } = found.value;
     // The next node to start learns of the resume from the event history.
-    if (resumesRuns === false && !runs.known(runId))
-      return runs.appendEvent(runId, { type: 'run.resumed', node: system.node });
-    runs.resume([runId], true);
-    return success(undefined);
+    const resumed = { type: 'run.resumed', node: system.node } as const;
+    if (resumesRuns === false && !runs.known(runId)) return runs.appendEvent(runId, resumed);
+    // In a cluster the run may move before it resumes, so the decision is recorded first.
+    const isRecorded = durability === 'replicated' && !runs.known(runId)?.ref;
+    const recorded = isRecorded ? await runs.appendEvent(runId, resumed) : success(undefined);
+    if (recorded.ok) runs.resume([runId], true);
+    return recorded;
   };
 
   readonly retry: RunControl['retry'] = async (id, { output, skills: wantsNew, ...rest }) => {
@@ -291,6 +274,7 @@ export class RunController implements RunControl {
       skills: skills.value,
       next: next.value,
       wrongSteps: wrong.value,
+      runId: runs.newRunId(runId),
     };
     const forked = await forkRun(recalled.value, how, parts);
     if (forked.ok) runs.resume([forked.value.runId]);
@@ -442,8 +426,7 @@ export class RunController implements RunControl {
   readonly durability: RunControl['durability'] = async (id) => {
     const found = await this.#find(id);
     if (!found.ok) return found;
-    const isShared = await this.#parts.runs.isReplicated(found.value.runId);
-    return success(isShared ? 'replicated' : this.#parts.durability);
+    return success(this.#parts.durability);
   };
 
   /** Stores a value that an event will reference. It must be in the journal before the event is. */

@@ -140,3 +140,13 @@ export function logFailure(log: Log, outcome: Extract<StructuredOutcome, { ok: f
   const facts = { run, correlationId, ...(step === undefined ? {} : { step }), code: error.code };
   log.warn('run failed', { ...facts, error: whyFailed(outcome) });
 }
+
+const TEMPORARY: ReadonlySet<string> = new Set([
+  'STORE_UNAVAILABLE',
+  'STATE_UNAVAILABLE',
+  'JOURNAL_UNAVAILABLE',
+  'PARTITION_MOVED',
+]);
+
+/** Returns whether a run that could not be read may be readable later, or on another node. */
+export const isTemporary = ({ code }: SkeinError): boolean => TEMPORARY.has(code);

@@ -36,6 +36,7 @@ import { WaitingSteps } from '../plan/plan-graph.ts';
 import { outputOf } from '../plan/references.ts';
 import { decisionOn } from './approvals.ts';
 import {
+  durableBeforeEffect,
   execute,
   executionDetails,
   interruptedExecution,
@@ -45,8 +46,6 @@ import {
   nextAttempt,
   packageOf,
   reachOf,
-  replicateAtEnd,
-  replicateBeforeEffect,
   attemptStarted as startOfAttempt,
   storeReplayData,
   suppliedOutput,
@@ -365,17 +364,15 @@ export class Run implements RunContext {
   }
 
   /**
-   * Settles when this turn's events are durable and, for a call with side effects, replicated.
+   * Settles when this turn's events are durable.
    * Returns an error if the call must not be made.
    */
   async beforeEffect(call: LiveCall): Promise<SkeinError | undefined> {
     // Lets the current turn end first.
     await undefined;
-    const writeError = await this.#written;
-    const isShared = !writeError && hasSideEffects(call.skill);
-    const refused = isShared
-      ? await replicateBeforeEffect(call, this.log, this.#ctx.clock)
-      : writeError;
+    const refused = await (hasSideEffects(call.skill)
+      ? durableBeforeEffect(call, this.#written, this.#ctx.clock)
+      : this.#written);
     return refused ?? this.#ending();
   }
 
@@ -601,7 +598,7 @@ export class Run implements RunContext {
     if (outcome) {
       const isOver = this.#record.outcome !== undefined;
       const end: RunEnd = isOver ? { kind: 'over', outcome } : { kind: 'undo' };
-      void replicateAtEnd(written, this.args).then((writeError) => this.#finish(end, writeError));
+      void written.then((writeError) => this.#finish(end, writeError));
       return this.#ctx.stop();
     }
     for (const call of begun) {

@@ -35,6 +35,8 @@ export interface RunStarted {
   readonly definition: StoredValue;
   /** The skill packages that the definition references. */
   readonly packages: readonly StoredValue[];
+  /** Set if the run has a workspace or reads files, which ties it to the machine that executes it. */
+  readonly usesFiles?: true;
   /** The trace context of the run's span, which is the parent of all its other spans. */
   readonly context?: TraceContext;
   /** The span of the peer cluster's attempt for which this run is executed. */
@@ -77,7 +79,7 @@ export type RunEvent =
   | RunStarted
   /** The run resumed on `node`. With `isPaused`, it stays paused until an operator resumes it. */
   | { readonly type: 'run.resumed'; readonly node: NodeId; readonly isPaused?: boolean }
-  /** Another node has taken over the run, so this copy of its history is stale. */
+  /** Written only by earlier releases: another node took over the run, so this copy of its history is stale. */
   | { readonly type: 'run.moved' }
   /** The run was paused, and starts no calls until an operator resumes it. */
   | {
@@ -154,8 +156,7 @@ export type RunEvent =
       /** For a verified step, the data needed to re-execute the call. */
       readonly facts?: StoredValue;
       /**
-       * The effect log for replay, a list of `TapedEffect`, if the call made host calls. It is not
-       * replicated to other nodes.
+       * The effect log for replay, a list of `TapedEffect`, if the call made host calls.
        */
       readonly tape?: StoredValue;
     } & OfAttempt)

@@ -10,7 +10,6 @@ import {
   type Journal,
   type Json,
   NO_USAGE,
-  newRunId,
   type Plan,
   type Result,
   type RunId,
@@ -58,6 +57,8 @@ export interface Forked {
 }
 
 export interface ForkParts {
+  /** The ID of the new run. */
+  readonly runId: RunId;
   readonly system: ActorSystem;
   readonly journal: Journal;
   readonly contents: Contents;
@@ -76,7 +77,7 @@ export interface ForkParts {
 export async function forkRun(
   recalled: LoadedRun,
   { by, from, input: given, mayRepeat = false }: ForkRun,
-  { system, journal, contents, skills: replacements, next, wrongSteps }: ForkParts,
+  { system, journal, contents, skills: replacements, next, wrongSteps, runId }: ForkParts,
 ): Promise<Result<Forked>> {
   const { past } = recalled;
   const definition = { ...recalled.definition, ...next };
@@ -125,7 +126,6 @@ export async function forkRun(
   const kept = contents.store({ ...old, plan, terms, folder, input, skills } as unknown as Json);
   const written = await kept.written;
   if (written?.ok === false) return written;
-  const runId = newRunId(system.random);
   const { context, correlationId } = beginTrace(system, runId);
   // An event that was replicated from another node carries its original timestamp, which is
   // dropped.

@@ -108,8 +108,16 @@ export async function outcomeOf(
   journal: JournalReader,
 ): Promise<Result<StructuredOutcome | null>> {
   const events = await readRun(journal, runId);
-  if (!events.ok) return events;
-  const record = recordOf(events.value);
+  return events.ok ? outcomeIn(runId, events.value, journal) : events;
+}
+
+/** Like `outcomeOf`, for events that have been read already. */
+export async function outcomeIn(
+  runId: RunId,
+  events: readonly RecordedEvent[],
+  journal: JournalReader,
+): Promise<Result<StructuredOutcome | null>> {
+  const record = recordOf(events);
   if (!record) return failure('RUN_NOT_FOUND', { runId });
   const { outcome = null } = record;
   if (!outcome?.ok) return success(outcome);

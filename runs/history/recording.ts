@@ -37,7 +37,7 @@ import { targetOfCall } from '../engine/tool-calls.ts';
 import type { Scope } from '../plan/references.ts';
 import type { RunEvent } from './events.ts';
 import { type LoadedRun, loadRun, outcomeOf, readRun } from './load-run.ts';
-import type { RunIndex } from './run-index.ts';
+import type { RunTable } from './run-table.ts';
 
 /** One recorded attempt of a call. */
 export interface RecordedCall {
@@ -153,7 +153,7 @@ export async function readRecording(file: string): Promise<Result<RunRecording>>
 export async function recordingOf(
   id: string,
   journal: JournalReader,
-  runs: Pick<RunIndex, 'find'>,
+  runs: Pick<RunTable, 'find'>,
 ): Promise<Result<RunRecording>> {
   const found = await runs.find(id);
   if (!found.ok) return found;

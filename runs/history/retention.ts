@@ -14,9 +14,10 @@ import {
   within,
 } from '../../contracts/index.ts';
 import type { Contents } from '../../store/index.ts';
-import type { RetentionPeriods, RunIndex } from './run-index.ts';
+import type { RunIndex } from './run-index.ts';
 import { runStream } from './run-log.ts';
 import type { RunSummary } from './run-summary.ts';
+import type { RetentionPeriods } from './run-table.ts';
 import { traceStream } from './stored-traces.ts';
 import type { ValueMover } from './value-mover.ts';
 
@@ -41,6 +42,12 @@ const EVERY_MS = 10_000;
 const AT_ONCE = 25;
 /** The pause between batches of the journal verification. */
 const PAUSE_MS = 20;
+/** Returns the retention periods, with their defaults. */
+export const periodsOf = ({
+  succeededMs = 30 * DAY_MS,
+  failedMs = 90 * DAY_MS,
+}: KeepSettings = {}): RetentionPeriods => ({ succeededMs, failedMs });
+
 const NO_RETENTION: RetentionPeriods = { succeededMs: 0, failedMs: 0 };
 
 export interface RetentionParts {
@@ -98,8 +105,8 @@ export class Retention {
   async tidy(): Promise<void> {
     await this.#mover?.round(() => this.#isClosed);
     const { clock, log, keep = {} } = this.#parts;
-    const { succeededMs = 30 * DAY_MS, failedMs = 90 * DAY_MS, journalMiB = 10_240 } = keep;
-    const keeping = { succeededMs, failedMs };
+    const { journalMiB = 10_240 } = keep;
+    const keeping = periodsOf(keep);
     let forgotten = 0;
     for (let isTooLarge = false; !this.#isClosed; ) {
       const found = await this.#parts.index.expired(

@@ -4,9 +4,7 @@ import type { StatementSync } from 'node:sqlite';
 import { type Json, LIMITS, type RecordedEvent } from '../../contracts/index.ts';
 import { hashesIn, valuesIn } from '../../store/index.ts';
 import type { RunEvent } from './events.ts';
-
-/** The state of a run that another node has taken over. Queries on this node omit such runs. */
-export const MOVED = 'moved';
+import { firstRow, MOVED, rowChanges } from './run-row.ts';
 
 const SCHEMA = `
   CREATE TABLE runs (
@@ -56,66 +54,29 @@ export function indexEvent(
   { stream, type, body, atMs: writtenAtMs }: RecordedEvent,
 ): void {
   const run = stream.slice('run/'.length);
-  // An event with its own `atMs` was replicated from another node, which counts the run's outcome.
-  const { atMs = writtenAtMs, atMs: replicatedAtMs } = body as { readonly atMs?: number };
+  // An event with its own `atMs` was copied from the cluster. The node that wrote it counts the run's outcome.
+  const { atMs = writtenAtMs, atMs: copiedAtMs } = body as { readonly atMs?: number };
   indexReferences(prepare, run, body);
   const event = { type, ...(body as object) } as RunEvent;
-  const change = (sql: string, ...values: (string | number | null)[]) =>
-    prepare(`UPDATE runs SET ${sql}, changed = ? WHERE run = ?`).run(...values, atMs, run);
-  switch (event.type) {
-    case 'run.started': {
-      const { correlationId, tenant, node, plan, skills, labels = {} } = event;
-      const row = [
-        run,
-        correlationId,
-        tenant,
-        node,
-        plan,
-        JSON.stringify(skills),
-        JSON.stringify(Object.entries(labels).map((pair) => pair.join('='))),
-        atMs,
-        atMs,
-        event.imported?.atMs ?? 0,
-      ] as const;
-      prepare(
-        `INSERT OR REPLACE INTO runs VALUES (?, ?, ?, ?, ?, ?, ?, ?, 'running', NULL, NULL, NULL, ?, 0, ?)`,
-      ).run(...row);
-      return;
-    }
-    case 'run.parked':
-      change(`state = 'waiting', wake = ?`, event.wakeAtMs);
-      return;
-    // The event may have arrived while no node was running, or while one was stopping. Making the
-    // run due lets the next node resume it.
-    case 'run.signalled':
-    case 'run.approval':
-      change(`wake = iif(state = 'waiting', ?, wake)`, atMs);
-      return;
-    case 'run.moved':
-      change(`state = '${MOVED}', wake = NULL`);
-      return;
-    case 'run.paused':
-      change(`state = 'paused', wake = NULL`);
-      return;
-    case 'run.resumed':
-      change(`state = ?, wake = NULL`, event.isPaused ? 'paused' : 'running');
-      return;
-    case 'run.undoing':
-      change(`state = 'running', code = NULL, elapsed = NULL, wake = NULL`);
-      return;
-    case 'run.retried':
-      change(`state = 'running', code = NULL, elapsed = NULL`);
-      return;
-    case 'run.completed': {
-      const { outcome } = event;
-      const code = outcome.ok ? null : outcome.error.code;
-      const state = outcome.ok ? 'succeeded' : 'failed';
-      const heard = replicatedAtMs === undefined ? 0 : 1;
-      const ended = [state, code, outcome.elapsedMs, heard];
-      change('state = ?, code = ?, elapsed = ?, heard = ?, wake = NULL', ...ended);
-      prepare(UNMOVED).run(run);
-      return;
-    }
-    default:
+  if (event.type === 'run.started') {
+    const columns =
+      'run, correlation, tenant, node, plan, skills, labels, started, state, code, elapsed, wake, changed, imported';
+    const row = Object.values(firstRow(event, atMs));
+    prepare(`INSERT OR REPLACE INTO runs (${columns}) VALUES (?${', ?'.repeat(row.length)})`).run(
+      run,
+      ...row,
+    );
+    return;
   }
+  const state = () => prepare('SELECT state FROM runs WHERE run = ?').get(run)?.state;
+  const changes = rowChanges(event, atMs, state);
+  if (!changes) return;
+  const isEnd = event.type === 'run.completed';
+  const all = isEnd ? { ...changes, heard: copiedAtMs === undefined ? 0 : 1 } : changes;
+  const assignments = Object.keys(all).map((column) => `${column} = ?`);
+  prepare(`UPDATE runs SET ${assignments.join(', ')} WHERE run = ?`).run(
+    ...Object.values(all),
+    run,
+  );
+  if (isEnd) prepare(UNMOVED).run(run);
 }

@@ -8,7 +8,6 @@ import {
   type Result,
   type RunId,
   type SkeinError,
-  skeinError,
   sleep,
   success,
   type Timers,
@@ -26,8 +25,6 @@ export interface RunLogParts {
   readonly runId: RunId;
   /** The number of events already in the history. */
   readonly length: number;
-  /** Replicates the run's journaled events. Default: no replication. */
-  readonly share?: (() => Promise<'kept' | 'lost'>) | undefined;
   /** `place` is the event's position in the history, from 1. */
   readonly onEvent: (event: RunEvent, place: number) => void;
 }
@@ -117,10 +114,7 @@ export class RunLog {
     const append = () => journal.append(runStream(runId), recorded, { expectedStreamSequence });
     const written = (result: Result<unknown>): SkeinError | undefined => {
       if (!result.ok) this.#writeError ??= result.error;
-      else {
-        this.#isBegun = true;
-        void this.replicated();
-      }
+      else this.#isBegun = true;
       if (!this.#writeError)
         for (const [at, event] of events.entries()) onEvent(event, expectedStreamSequence + at + 1);
       return this.#writeError;
@@ -131,17 +125,5 @@ export class RunLog {
         : this.#retryWrite(append, result).then(written),
     );
     return this.#last;
-  }
-
-  /**
-   * Settles when all events are replicated. Returns an error if another node has taken over the
-   * run.
-   */
-  async replicated(): Promise<SkeinError | undefined> {
-    const { share, runId } = this.#parts;
-    if ((await share?.()) !== 'lost') return this.#writeError;
-    const reason = 'another node has taken over the run';
-    this.#writeError ??= skeinError('RUN_INTERRUPTED', { runId, reason });
-    return this.#writeError;
   }
 }

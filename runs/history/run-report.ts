@@ -21,9 +21,9 @@ import type { Wait } from '../engine/waits.ts';
 import { dependenciesOf } from '../plan/plan-graph.ts';
 import { type LoadedRun, loadForReport } from './load-run.ts';
 import { CallInputs } from './recording.ts';
-import type { RunIndex } from './run-index.ts';
 import { type RunRecord, waitsIn } from './run-record.ts';
 import type { RunSummary } from './run-summary.ts';
+import type { RunTable } from './run-table.ts';
 
 /** A run's budget, its usage, and what remains. */
 export interface BudgetReport {
@@ -106,7 +106,7 @@ export interface ReportOptions {
 export async function reportRun(
   id: string,
   journal: JournalReader,
-  runs: RunIndex,
+  runs: RunTable,
   { withOutput = false, tenant }: ReportOptions = {},
 ): Promise<Result<RunReport>> {
   const found = await runs.find(id);
@@ -132,12 +132,12 @@ const CACHED_INPUT_MAX = 10_000;
  * Caches recent reports of successful runs. Only a new event can change one, and that also changes
  * its cache key.
  */
-const cache = new WeakMap<RunIndex, Map<string, CachedReport>>();
+const cache = new WeakMap<RunTable, Map<string, CachedReport>>();
 
 async function reportOf(
   run: RunSummary,
   journal: JournalReader,
-  runs: RunIndex,
+  runs: RunTable,
 ): Promise<Result<CachedReport>> {
   const known = cache.get(runs) ?? new Map<string, CachedReport>();
   cache.set(runs, known);

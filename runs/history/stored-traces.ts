@@ -4,6 +4,7 @@
  * history.
  */
 import { zstdCompressSync, zstdDecompressSync } from 'node:zlib';
+import type { RunId } from '../../contracts/index.ts';
 import {
   type CorrelationId,
   type Journal,
@@ -16,7 +17,7 @@ import {
 import type { JournalReader } from '../../store/index.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
 import { readRun } from './load-run.ts';
-import type { RunIndex } from './run-index.ts';
+import type { RunTable } from './run-table.ts';
 import { spansOfRun } from './run-trace.ts';
 
 export const traceStream = (correlationId: CorrelationId): string => `trace/${correlationId}`;
@@ -36,6 +37,8 @@ export interface StoredTracesParts {
   readonly journal: Journal;
   readonly timers: Timers;
   readonly log: Log;
+  /** Also stores spans with their run in the cluster. It is not waited for, because the cluster may be unreachable. */
+  readonly share?: ((runId: RunId, spans: readonly JournalEvent[]) => void) | undefined;
   /**
    * Collects the spans of traces from this node and the others, which then drop them from memory.
    */
@@ -44,11 +47,16 @@ export interface StoredTracesParts {
   ) => Promise<ReadonlyMap<CorrelationId, readonly SpanRecord[]>>;
 }
 
+interface Due {
+  readonly isOver: boolean;
+  readonly runId: RunId | undefined;
+}
+
 /** Writes traces to the journal. */
 export class StoredTraces {
   readonly #parts: StoredTracesParts;
   /** The traces to write, and whether the run of each has finished. */
-  readonly #due = new Map<CorrelationId, boolean>();
+  readonly #due = new Map<CorrelationId, Due>();
   #writing: Promise<void> = Promise.resolve();
 
   constructor(parts: StoredTracesParts) {
@@ -56,9 +64,9 @@ export class StoredTraces {
   }
 
   /** Schedules the trace of a run that has finished or suspended to be written. */
-  add(correlationId: CorrelationId, isOver: boolean): void {
+  add(correlationId: CorrelationId, isOver: boolean, runId?: RunId): void {
     if (this.#due.size === 0) this.#parts.timers.after(AFTER_MS, () => void this.settle());
-    this.#due.set(correlationId, isOver);
+    this.#due.set(correlationId, { isOver, runId });
   }
 
   /** Settles when all scheduled traces are written. */
@@ -68,7 +76,7 @@ export class StoredTraces {
     this.#due.clear();
     const write = async (): Promise<void> => {
       const traces = await this.#parts.collect(due.map(([correlationId]) => correlationId));
-      await Promise.all(due.map(([id, isOver]) => this.#write(id, isOver, traces.get(id) ?? [])));
+      await Promise.all(due.map(([id, run]) => this.#write(id, run, traces.get(id) ?? [])));
     };
     this.#writing = this.#writing.then(write).catch((thrown: unknown) => {
       this.#parts.log.debug('traces not stored', { reason: reasonOf(thrown) });
@@ -78,10 +86,10 @@ export class StoredTraces {
 
   async #write(
     correlationId: CorrelationId,
-    isOver: boolean,
+    { isOver, runId }: Due,
     all: readonly SpanRecord[],
   ): Promise<void> {
-    const { journal, log } = this.#parts;
+    const { journal, log, share } = this.#parts;
     const spans = all.filter(({ attributes }) => !attributes['skein.open']);
     const events: JournalEvent[] = Array.from(
       { length: Math.ceil(spans.length / EVENT_SPANS) },
@@ -90,6 +98,7 @@ export class StoredTraces {
         body: packed(spans.slice(at * EVENT_SPANS, (at + 1) * EVENT_SPANS)),
       }),
     );
+    if (runId && events.length > 0) share?.(runId, [...events]);
     if (isOver) events.push({ type: TRACE_ENDED, body: null });
     if (events.length === 0) return;
     const written = await journal.append(traceStream(correlationId), events);
@@ -108,7 +117,7 @@ const packed = (spans: readonly SpanRecord[]): Json =>
  */
 export async function traceIn(
   journal: JournalReader,
-  runs: Pick<RunIndex, 'find' | 'correlated'>,
+  runs: Pick<RunTable, 'find' | 'correlated'>,
   id: string,
   nowMs?: number,
 ): Promise<readonly SpanRecord[]> {
@@ -123,14 +132,24 @@ export async function traceIn(
     const record = events.ok ? events.value : [];
     derived.push(spansOfRun(record, nowMs ?? record.at(-1)?.atMs ?? 0));
   }
-  const stored = await journal.read(traceStream((known?.correlationId ?? id) as CorrelationId));
-  return [
-    ...derived.flat(),
-    ...(stored.ok
-      ? stored.value.flatMap(({ type, body }) => (type === SPANS ? unpacked(body) : []))
-      : []),
-  ];
+  const stored = await spanEventsIn(journal, (known?.correlationId ?? id) as CorrelationId);
+  return [...derived.flat(), ...spansIn(stored)];
 }
+
+/** Returns the events with the stored spans of a trace, or none if they cannot be read. */
+export async function spanEventsIn(
+  journal: JournalReader,
+  correlationId: CorrelationId,
+): Promise<readonly JournalEvent[]> {
+  const stored = await journal.read(traceStream(correlationId));
+  return stored.ok
+    ? stored.value.flatMap(({ type, body }) => (type === SPANS ? { type, body } : []))
+    : [];
+}
+
+/** Unpacks the spans of such events. */
+export const spansIn = (events: readonly JournalEvent[]): readonly SpanRecord[] =>
+  events.flatMap(({ body }) => unpacked(body));
 
 const unpacked = (body: Json): readonly SpanRecord[] =>
   JSON.parse(zstdDecompressSync(Buffer.from(body as string, 'base64')).toString());

@@ -2,7 +2,7 @@
 import type { MemberReport, ReadJoinGuard } from '../../cluster/index.ts';
 import type { Clock, Journal, KeyValue, Log, NodeId, Timers } from '../../contracts/index.ts';
 import type { ActorRef } from '../../kernel/index.ts';
-import type { RunController, RunIndex } from '../../runs/index.ts';
+import type { RunController, RunTable } from '../../runs/index.ts';
 import type { HaltCheck, Memories, Notify, SecretStore } from '../../sandbox/index.ts';
 import type { SkillRegistry } from '../../skills/index.ts';
 import type { BlobStore, NodeLog } from '../../store/index.ts';
@@ -87,7 +87,7 @@ export interface FeatureContext {
   readonly membership: Membership | undefined;
   /** The skill pool of this node. */
   readonly pool: ActorRef;
-  readonly runIndex: RunIndex;
+  readonly runIndex: RunTable;
   readonly runControl: Pick<RunController, 'revoke'>;
   readonly halted: HaltCheck;
   readonly policy: Pick<NodePolicy, 'permitForward'>;

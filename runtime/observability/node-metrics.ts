@@ -9,7 +9,7 @@ import { LIMITS } from '../../contracts/index.ts';
 import type { Stores } from '../../data-directory/index.ts';
 import { watchEventLoop } from '../../host/index.ts';
 import type { ActorRef, SystemCounts } from '../../kernel/index.ts';
-import type { RunIndex } from '../../runs/index.ts';
+import type { RunTable } from '../../runs/index.ts';
 import type { NodeTree } from '../../supervisor/index.ts';
 import type { Metrics } from '../../telemetry/index.ts';
 import { METRICS, type MetricName } from '../../telemetry/index.ts';
@@ -98,7 +98,7 @@ export interface ObservedParts {
   readonly dataDir: string;
   readonly place: NodeCluster | undefined;
   readonly node: Pick<SkeinNode, 'system' | 'facts' | 'halts' | 'threads'>;
-  readonly index: RunIndex;
+  readonly index: RunTable;
   readonly rules: NodePolicy;
   readonly stores: Stores;
   readonly pool: ActorRef;

@@ -1,15 +1,7 @@
 /** Lists, shows and votes on the approval requests of a node. */
 
-import type { Journal } from '../../contracts/index.ts';
 import type { ActorSystem, RefOf } from '../../kernel/index.ts';
-import type { RunIndex } from '../../runs/index.ts';
-import {
-  type NodeApprovals,
-  readRun,
-  recordOf,
-  restoreApprovals,
-  runOf,
-} from '../../runs/index.ts';
+import type { NodeApprovals } from '../../runs/index.ts';
 import type { approvalActor } from '../../sandbox/index.ts';
 
 const ASK_MS = 10_000;
@@ -32,29 +24,4 @@ export function approvalsOf(system: ActorSystem, ref: RefOf<typeof approvalActor
       return answer.kind === 'answered' ? answer.value : { ok: false, error: answer.error };
     },
   };
-}
-
-/**
- * Catches up after a start. Other nodes may have resumed this node's runs and used approvals that
- * are still open here; the replicated event histories record that.
- */
-export async function reconcileApprovals({
-  system,
-  approvals,
-  index,
-  journal,
-}: {
-  readonly system: ActorSystem;
-  readonly approvals: RefOf<typeof approvalActor>;
-  readonly index: Pick<RunIndex, 'find'>;
-  readonly journal: Journal;
-}): Promise<void> {
-  const known = await approvalsOf(system, approvals).list(LIST_MAX);
-  for (const { state, ...facts } of known.ok ? known.value : []) {
-    if (state !== 'waiting' && state !== 'approved') continue;
-    const run = await index.find(runOf(facts));
-    const events = run.ok && run.value ? await readRun(journal, run.value.runId) : undefined;
-    const record = events?.ok ? recordOf(events.value) : undefined;
-    if (record) await restoreApprovals(record.approvals, { approvals, journal, system });
-  }
 }

@@ -16,8 +16,8 @@ import {
 } from '../../contracts/index.ts';
 import {
   outcomeOf,
-  type RunIndex,
   type RunSummary,
+  type RunTable,
   readRequest,
   recordingOf,
   reportRun,
@@ -41,7 +41,7 @@ export interface QueryParts extends Pick<ClusterAuditParts, 'nodeLog'> {
   readonly policy: Ceiling | undefined;
   readonly rules: NodePolicy;
   readonly node: ExplainParts['node'] & Pick<SkeinNode, 'id' | 'skills' | 'memories'>;
-  readonly runs: RunIndex;
+  readonly runs: RunTable;
   readonly simulated: ForecastParts;
   readonly features: Pick<FeatureHost, 'load'>;
   /** Whether the run is blocked until its history can be replicated to NATS. */
@@ -66,7 +66,7 @@ export async function answerFromJournal(
     journal,
     runs,
     pause,
-  }: { dataDir: string; journal: JournalReader; runs: RunIndex; pause?: Pause | undefined },
+  }: { dataDir: string; journal: JournalReader; runs: RunTable; pause?: Pause | undefined },
 ): Promise<Result<unknown>> {
   switch (query.kind) {
     case 'runs':
@@ -166,7 +166,7 @@ const auditOf = ({ node, journal, nodeLog, runs }: QueryParts): ClusterAudit =>
 
 async function listRuns(
   { kind: _, isHere: __, limit = 20, ...filter }: Extract<Query, { readonly kind: 'runs' }>,
-  runs: RunIndex,
+  runs: RunTable,
 ): Promise<Result<readonly RunSummary[]>> {
   const { startedAtMs, runId } = Object(filter.after) as Partial<RunPosition>;
   if (filter.after !== undefined && !(Number.isFinite(startedAtMs) && typeof runId === 'string')) {
@@ -190,7 +190,7 @@ const allowedSkills = ({ node, policy }: QueryParts, profile: Ceiling | undefine
 async function lastOutcome(
   plan: string | undefined,
   journal: JournalReader,
-  runs: RunIndex,
+  runs: RunTable,
 ): Promise<Result<StructuredOutcome | null>> {
   const found = await runs.search({
     isOver: true,

@@ -15,7 +15,7 @@ import {
   type Step,
   success,
 } from '../../contracts/index.ts';
-import type { RunIndex } from '../../runs/index.ts';
+import type { RunTable } from '../../runs/index.ts';
 import {
   dependenciesOf,
   type ExecuteRequest,
@@ -93,7 +93,7 @@ export interface Forecast {
 export interface ForecastParts extends PrepareParts {
   readonly rules: Pick<NodePolicy, 'inForce'>;
   readonly journal: JournalReader;
-  readonly runs: RunIndex;
+  readonly runs: RunTable;
   readonly options: NodeOptions;
 }
 

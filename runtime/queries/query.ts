@@ -46,7 +46,7 @@ export type Query =
   /** Returns everything needed to replay a run, by its ID or correlation ID. */
   | ({ readonly kind: 'recording'; readonly run: string } & ClusterScope)
   /** Returns the signed receipt of a finished run or of one of its steps. */
-  | ({ readonly kind: 'receipt' } & ReceiptQuery)
+  | ({ readonly kind: 'receipt' } & ReceiptQuery & ClusterScope)
   /** Returns the stored spans of a trace, by its correlation ID. */
   | { readonly kind: 'trace'; readonly trace: string }
   /** Counts the runs that have finished since a time, by error code or OK. */
@@ -120,7 +120,9 @@ export interface QueryAnswers {
 
 /** Whether a query is about runs and should be answered by the whole cluster. */
 export const isClusterQuery = (query: Query): query is Query & RunQuery =>
-  ['runs', 'run', 'budget', 'logs', 'ends'].includes(query.kind) && !(query as ClusterScope).isHere;
+  ['runs', 'run', 'budget', 'recording', 'receipt', 'last-outcome', 'logs', 'ends'].includes(
+    query.kind,
+  ) && !(query as ClusterScope).isHere;
 
 /** The queries that the journal alone can answer, even when its node is stopped. */
 export type JournalQuery = Extract<

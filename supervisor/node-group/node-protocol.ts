@@ -28,6 +28,8 @@ const FactsSchema = Type.Object(
     threads: Count,
     /** The IDs of the live members that the node knows, including its own. */
     members: Type.Array(Type.String({ maxLength: 64 }), { maxItems: LIMITS.clusterNodes }),
+    /** The number of partitions in the cluster, and those that the node owns. */
+    partitions: Type.Optional(Type.Object({ count: Count, owned: Type.Array(Count) }, closed)),
   },
   closed,
 );

@@ -1,7 +1,7 @@
 /** Which node carries out a control operation on a run, and for which callers. */
 import { expect, it } from 'vitest';
 import { failure, type RunId, success, valueIn } from '../../../contracts/index.ts';
-import { ClusterRuns, type ClusterRunsParts } from '../../../runs/failover/cluster-runs.ts';
+import { ClusterRuns, type ClusterRunsParts } from '../../../runs/cluster/cluster-runs.ts';
 import { settled, testCluster } from '../../../testing.ts';
 
 const runId = 'run-0123456789abcdef' as RunId;

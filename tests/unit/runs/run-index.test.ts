@@ -6,11 +6,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { expect, it, vi } from 'vitest';
 import { simulatedTime } from '../../../chaos/environment/index.ts';
 import type { JournalEvent } from '../../../contracts/index.ts';
-import {
-  newestRuns,
-  sumCounts,
-  withoutStaleMatches,
-} from '../../../runs/failover/merge-results.ts';
+import { newestRuns, sumCounts, withoutStaleMatches } from '../../../runs/cluster/merge-results.ts';
 import { RunIndex } from '../../../runs/history/run-index.ts';
 import type { RunFilter, RunSummary } from '../../../runs/history/run-summary.ts';
 import { memoryJournal } from '../../../store/index.ts';

@@ -7,7 +7,7 @@ import { newestFirst } from '../history/run-order.ts';
 import type { ReportOptions, RunReport } from '../history/run-report.ts';
 import type { RunFilter, RunSummary } from '../history/run-summary.ts';
 
-/** The nodes that a run has moved away from keep older copies of it. */
+/** The journal of a stopped node may hold an older copy of a run. */
 const isNewer = (run: RunSummary, other: RunSummary): boolean =>
   run.changedAtMs > other.changedAtMs;
 
@@ -80,10 +80,12 @@ export async function withoutStaleMatches(
 export const newestReport = (reports: readonly RunReport[]): RunReport =>
   reports.reduce((best, each) => (isNewer(each.run, best.run) ? each : best));
 
-/** A query that every node of the cluster answers from its own journal or logs. */
+/** A query that any node answers for the whole cluster. */
 export type RunQuery =
   | ({ readonly kind: 'runs' } & Partial<RunFilter>)
   | ({ readonly kind: 'run'; readonly run: string } & ReportOptions)
   | { readonly kind: 'budget'; readonly runId: RunId }
+  | { readonly kind: 'recording' | 'receipt'; readonly run: string }
+  | { readonly kind: 'last-outcome'; readonly plan?: string }
   | { readonly kind: 'ends'; readonly sinceMs: number }
   | ({ readonly kind: 'logs' } & LogFilter);

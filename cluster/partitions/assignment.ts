@@ -1,0 +1,37 @@
+/** Decides which node should own each partition. A pure function of the nodes' leases. */
+import type { NodeId } from '../../contracts/index.ts';
+import { place } from '../ownership/placement.ts';
+import type { NodeLease } from './node-leases.ts';
+
+/** The owner that each partition should have, by partition number. */
+export interface Assignment {
+  readonly owners: readonly (NodeId | undefined)[];
+  /** False if no node is ready. Nodes then keep what they hold, and take only partitions without a holder. */
+  readonly hasReadyNodes: boolean;
+  /** Equal for any two sets of leases that give the same assignment. */
+  readonly basis: string;
+}
+
+/**
+ * Assigns partitions by rendezvous hashing, so a node that joins or leaves moves only its own share.
+ * Returns `previous` if the candidates are the same.
+ */
+export function assignPartitions(
+  leases: readonly (readonly [NodeId, Pick<NodeLease, 'state'>])[],
+  count: number,
+  previous?: Assignment,
+): Assignment {
+  const inState = (wanted: NodeLease['state']): readonly NodeId[] =>
+    leases.flatMap(([node, { state }]) => (state === wanted ? node : [])).toSorted();
+  const ready = inState('ready');
+  const hasReadyNodes = ready.length > 0;
+  const nodes = hasReadyNodes ? ready : inState('standby');
+  const basis = `${hasReadyNodes} ${count} ${nodes.join()}`;
+  if (previous?.basis === basis) return previous;
+  const candidates = nodes.map((node) => ({ node, labels: {}, weight: 1 }));
+  const owners = Array.from(
+    { length: count },
+    (_, partition) => place(`partition ${partition}`, candidates)[0]?.node as NodeId | undefined,
+  );
+  return { owners, hasReadyNodes, basis };
+}

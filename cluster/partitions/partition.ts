@@ -1,0 +1,376 @@
+/**
+ * One partition while this node owns it: a durable map from keys to a summary and a list of items.
+ * Writes are batched into the log. Snapshots fold them into segments, after which the log is trimmed.
+ * An instance lasts for one period of ownership.
+ */
+import {
+  type ClusterLogs,
+  failure,
+  LIMITS,
+  type Log,
+  type Ports,
+  type Result,
+  sleep,
+  success,
+} from '../../contracts/index.ts';
+import { LogObjects } from '../../store/index.ts';
+import type { Catalog } from './catalog.ts';
+import { PartitionLog } from './partition-log.ts';
+import { type IndexRow, objectsOf, SEGMENT_BYTES, Segments } from './segments.ts';
+import { EMPTY_MANIFEST, type Manifest, type Snapshot, writeSnapshot } from './snapshot.ts';
+import {
+  decodeWrite,
+  encodeWrite,
+  type KeyWrite,
+  type StoredWrite,
+  type TailEntry,
+} from './tail.ts';
+
+export interface PartitionParts {
+  readonly node: string;
+  readonly logs: ClusterLogs;
+  readonly catalog: Catalog;
+  readonly ports: Ports;
+  readonly log: Log;
+  /** The length of the log, in bytes, at which a snapshot is taken. It bounds the time of a takeover. */
+  readonly snapshotBytes?: number | undefined;
+  /** Called once if another node has claimed the partition, or the log has lost records. */
+  readonly onFenced: () => void;
+  /** Called when acknowledged data turns out to be missing from the cluster's storage. */
+  readonly onDataLoss: (what: string) => void;
+}
+
+interface RecordBody {
+  readonly writes: readonly StoredWrite[];
+  readonly snapshot: Manifest;
+}
+
+interface Queued {
+  readonly write: KeyWrite;
+  readonly text: string;
+  readonly done: (result: Result<void>) => void;
+}
+
+/** What one record, and one deletion, add to the length of the log beyond their bytes. */
+const RECORD_COST = 1_024;
+const DELETE_COST = 4_096;
+/** Room in a record for everything but its writes. */
+const ENVELOPE_BYTES = 1_024;
+/**
+ * A snapshot is taken at least this often. That frees the space of deleted keys, and moves the start
+ * of the stream forward, without which JetStream has to track every trimmed record.
+ */
+const SNAPSHOT_EVERY_MS = 600_000;
+const SNAPSHOT_RETRY_MS = 5_000;
+/** The number of segment indexes that are fetched together. */
+const LOAD_AT_ONCE = 32;
+/** A stream leader that has just been elected can miss an object for a moment. */
+const MISSING_TRIES = 3;
+const MISSING_RETRY_MS = 500;
+/** Keeps a manifest within the size of a record. Objects beyond this number are deleted from memory alone. */
+const GARBAGE_LISTED_MAX = 2_000;
+
+/** A partition that this node owns. */
+export class Partition {
+  readonly number: number;
+  /** Stores data that is too large for an item. */
+  readonly objects: LogObjects;
+  readonly #parts: PartitionParts;
+  readonly #log: PartitionLog;
+  readonly #segments: Segments;
+  readonly #tail = new Map<string, TailEntry>();
+  #manifest: Manifest = EMPTY_MANIFEST;
+  /** The sequence of the last record whose writes are in the tail. */
+  #applied = 0;
+  #tailCost = 0;
+  #largestBytes = 0;
+  #snapshotAtMs = 0;
+  #notBeforeMs = 0;
+  #queue: Queued[] = [];
+  #flushing: Promise<void> | undefined;
+  #snapshotting: Promise<void> | undefined;
+  #isOpen = true;
+
+  constructor(number: number, parts: PartitionParts) {
+    this.number = number;
+    this.#parts = parts;
+    this.objects = new LogObjects(parts.logs.data);
+    this.#log = new PartitionLog(parts.logs.partitions, number, parts.ports);
+    this.#segments = new Segments(this.objects, parts.ports.random);
+  }
+
+  /** False once the partition has been given up or taken over. */
+  get isOpen(): boolean {
+    return this.#isOpen;
+  }
+
+  /** Why writes are waiting, if the log does not accept them at the moment. */
+  get problem(): string | undefined {
+    return this.#log.problem;
+  }
+
+  /** Claims the partition and brings the catalog up to date. Fails with PARTITION_MOVED or STATE_UNAVAILABLE. */
+  async load(): Promise<Result<void>> {
+    const { node, ports, onDataLoss } = this.#parts;
+    const records = await this.#log.claim<RecordBody>(node);
+    if (!records.ok) return records;
+    this.#manifest =
+      records.value.findLast(({ body }) => body.snapshot)?.body.snapshot ?? EMPTY_MANIFEST;
+    const loaded = await this.#loadSegments();
+    if (!loaded.ok) return loaded;
+    let previous = this.#manifest.upTo;
+    for (const { sequence, bytes, body } of records.value) {
+      if (sequence <= this.#manifest.upTo) continue;
+      if (body.after !== previous)
+        onDataLoss(`a record before sequence ${sequence} of partition ${this.number}`);
+      previous = sequence;
+      this.#apply((body.writes ?? []).map(decodeWrite), bytes);
+    }
+    this.#applied = this.#log.sequence;
+    // The offset spreads the periodic snapshots of a node's partitions over time.
+    this.#snapshotAtMs =
+      ports.clock.monotonicMs() + SNAPSHOT_EVERY_MS * (0.5 + ports.random.next() / 2);
+    return success(undefined);
+  }
+
+  /**
+   * Appends a write to the log, and calls `done` once the log and the catalog have it. Writes keep
+   * their order, and wait while the log is unavailable. Fails only with PARTITION_MOVED, in which case
+   * the next owner may or may not have the write.
+   */
+  write(write: KeyWrite, done: (result: Result<void>) => void): void {
+    if (!this.#isOpen) return done(this.moved());
+    this.#queue.push({ write, text: encodeWrite(write), done });
+    this.#flushing ??= this.#flush();
+  }
+
+  /** Returns a key's items, or undefined if it has none. Fails with PARTITION_MOVED or STATE_UNAVAILABLE. */
+  async read(key: string): Promise<Result<readonly string[] | undefined>> {
+    while (this.#isOpen) {
+      const { segment, writes } = this.#entryOf(key);
+      const deletedAt = writes.findLastIndex(({ summary }) => summary === null);
+      const newer = writes.slice(deletedAt + 1).flatMap(({ item }) => item ?? []);
+      if (segment === undefined || deletedAt >= 0)
+        return success(newer.length > 0 ? newer : undefined);
+      const older = await this.#readSegment(segment, () => this.#segments.readItems(segment, key));
+      if (!older.ok) return older;
+      if (older.value) return success([...older.value, ...newer]);
+      // Otherwise a snapshot has replaced the segment meanwhile.
+      if (this.#isOpen && this.#manifest.segments.includes(segment)) return success(undefined);
+    }
+    return this.moved();
+  }
+
+  /** Checks that no other node has claimed the partition. Returns false if that is unknown. */
+  async verify(): Promise<boolean> {
+    const current = await this.#log.isCurrent();
+    if (current.ok && !current.value) this.#fence();
+    return current.ok;
+  }
+
+  /** Takes a snapshot if the log is long enough or the last snapshot is old. */
+  snapshotIfDue(): void {
+    const { snapshotBytes = SEGMENT_BYTES, ports } = this.#parts;
+    const nowMs = ports.clock.monotonicMs();
+    // A very long history is rewritten only after the log has grown by a part of its size.
+    const isLong = this.#tailCost >= Math.max(snapshotBytes, this.#largestBytes / 2);
+    if (nowMs >= this.#notBeforeMs && (isLong || nowMs >= this.#snapshotAtMs)) void this.snapshot();
+  }
+
+  /** Takes a snapshot, or joins the one in progress. A failure is logged, and retried later. */
+  snapshot(): Promise<void> {
+    this.#snapshotting ??= this.#takeSnapshot().finally(() => {
+      this.#snapshotting = undefined;
+    });
+    return this.#snapshotting;
+  }
+
+  /** Settles when all queued writes have been answered and no snapshot is in progress. */
+  async settled(): Promise<void> {
+    while (this.#flushing || this.#snapshotting) await (this.#flushing ?? this.#snapshotting);
+  }
+
+  /** Stops using the partition. Writes that are still queued fail. */
+  close(): void {
+    this.#isOpen = false;
+    this.#log.close();
+  }
+
+  /** Returns the failure of an operation that needs this partition after it has closed. */
+  moved(): Result<never> {
+    return failure('PARTITION_MOVED', { partition: this.number });
+  }
+
+  #fence(): void {
+    if (!this.#isOpen) return;
+    this.close();
+    this.#parts.onFenced();
+  }
+
+  #entryOf(key: string): TailEntry {
+    return this.#tail.get(key) ?? { segment: this.#parts.catalog.segmentOf(key), writes: [] };
+  }
+
+  #apply(writes: readonly KeyWrite[], bytes: number): void {
+    this.#tailCost += bytes + RECORD_COST;
+    for (const write of writes) {
+      const entry = this.#entryOf(write.key);
+      entry.writes.push(write);
+      this.#tail.set(write.key, entry);
+      this.#parts.catalog.put(this.number, write.key, write.summary, entry.segment);
+      if (write.summary === null) this.#tailCost += DELETE_COST;
+    }
+  }
+
+  async #flush(): Promise<void> {
+    // Writes of the same event loop iteration, and those that arrive during an append, share a record.
+    await new Promise<void>((go) => this.#parts.ports.timers.immediate(go));
+    while (this.#queue.length > 0) {
+      const { batch, bytes } = this.#nextBatch();
+      const appended = await this.#log.append(
+        `"writes":[${batch.map(({ text }) => text).join(',')}]`,
+      );
+      if (!appended.ok) this.#fence();
+      else if (this.#isOpen) {
+        this.#apply(
+          batch.map(({ write }) => write),
+          bytes,
+        );
+        this.#applied = appended.value;
+      }
+      for (const { done } of batch) done(appended.ok ? success(undefined) : appended);
+      if (this.#isOpen) this.snapshotIfDue();
+    }
+    this.#flushing = undefined;
+  }
+
+  #nextBatch(): { readonly batch: readonly Queued[]; readonly bytes: number } {
+    let [count, bytes] = [0, 0];
+    for (const { text } of this.#queue) {
+      const size = Buffer.byteLength(text) + 1;
+      if (count > 0 && bytes + size > LIMITS.logRecordBytes - ENVELOPE_BYTES) break;
+      bytes += size;
+      count++;
+    }
+    return { batch: this.#queue.splice(0, count), bytes };
+  }
+
+  async #loadSegments(): Promise<Result<void>> {
+    const { catalog } = this.#parts;
+    if (!this.#isOpen) return this.moved();
+    const intact = catalog.retain(this.number, this.#manifest.segments);
+    const lacking = this.#manifest.segments.filter((segment) => !intact.has(segment));
+    for (let at = 0; at < lacking.length; at += LOAD_AT_ONCE) {
+      const indexes = new Map<string, readonly IndexRow[]>();
+      const reads = lacking.slice(at, at + LOAD_AT_ONCE).map(async (segment) => {
+        const rows = await this.#readSegment(segment, () => this.#segments.readIndex(segment));
+        if (rows.ok && rows.value) indexes.set(segment, rows.value);
+        else if (rows.ok) this.#forgetSegment(segment);
+        return rows;
+      });
+      const failed = (await Promise.all(reads)).find((rows) => !rows.ok);
+      if (failed) return failed;
+      if (!this.#isOpen) return this.moved();
+      catalog.addSegments(this.number, indexes);
+    }
+    return success(undefined);
+  }
+
+  /** Leaves a lost segment out of the next snapshot, so that its loss is reported only until then. */
+  #forgetSegment(lost: string): void {
+    const { segments, small } = this.#manifest;
+    const left = segments.filter((segment) => segment !== lost);
+    this.#manifest = {
+      ...this.#manifest,
+      segments: left,
+      small: small === lost ? undefined : small,
+    };
+  }
+
+  /** Reads from a segment, and reports a data loss if it stays missing while the manifest lists it. */
+  async #readSegment<T>(
+    segment: string,
+    read: () => Promise<Result<T | undefined>>,
+  ): Promise<Result<T | undefined>> {
+    for (let tries = 1; ; tries++) {
+      const found = await read();
+      if (!found.ok || found.value !== undefined) return found;
+      // A later owner deletes the segments that it has replaced.
+      const isVerified = await this.verify();
+      if (!this.#isOpen || !isVerified) return this.moved();
+      if (!this.#manifest.segments.includes(segment)) return found;
+      if (tries < MISSING_TRIES) await sleep(this.#parts.ports.timers, MISSING_RETRY_MS);
+      else {
+        this.#parts.onDataLoss(`segment ${segment} of partition ${this.number}`);
+        return found;
+      }
+    }
+  }
+
+  async #takeSnapshot(): Promise<void> {
+    const { ports, log } = this.#parts;
+    const tail = new Map<string, TailEntry>();
+    for (const [key, { segment, writes }] of this.#tail)
+      tail.set(key, { segment, writes: [...writes] });
+    const cost = this.#tailCost;
+    const written: string[] = [];
+    const snapshot = await writeSnapshot({
+      before: this.#manifest,
+      tail,
+      upTo: this.#applied,
+      segments: this.#segments,
+      read: (segment) => this.#readSegment(segment, () => this.#segments.readEntries(segment)),
+      onSegment: (segment) => written.push(segment),
+    });
+    if (!snapshot.ok || !this.#isOpen) {
+      this.#notBeforeMs = ports.clock.monotonicMs() + SNAPSHOT_RETRY_MS;
+      if (!snapshot.ok)
+        log.debug('snapshot failed', { partition: this.number, error: snapshot.error });
+      const garbage = [...this.#manifest.garbage, ...written.flatMap(objectsOf)];
+      this.#manifest = { ...this.#manifest, garbage };
+      return this.#collectGarbage();
+    }
+    const { manifest } = snapshot.value;
+    const listed = { ...manifest, garbage: manifest.garbage.slice(0, GARBAGE_LISTED_MAX) };
+    const committed = await this.#log.append(`"snapshot":${JSON.stringify(listed)}`);
+    if (!committed.ok || !this.#isOpen) return this.#fence();
+    this.#adopt(snapshot.value, tail);
+    this.#applied = Math.max(this.#applied, committed.value);
+    this.#tailCost -= cost;
+    this.#snapshotAtMs = ports.clock.monotonicMs() + SNAPSHOT_EVERY_MS;
+    // If this fails, the next snapshot trims these records too.
+    await this.#log.trim(manifest.upTo);
+    await this.#collectGarbage();
+  }
+
+  /** Switches to a committed snapshot. Writes that arrived while it was taken stay in the tail. */
+  #adopt(
+    { manifest, removed, added, largestBytes }: Snapshot,
+    included: ReadonlyMap<string, TailEntry>,
+  ): void {
+    for (const [key, { writes }] of included) {
+      const entry = this.#tail.get(key);
+      entry?.writes.splice(0, writes.length);
+      if (entry?.writes.length === 0) this.#tail.delete(key);
+      else if (entry) entry.segment = undefined;
+    }
+    const placed = added.map(({ segment, keys }) => {
+      const changed = keys.flatMap((key) => this.#tail.get(key) ?? []);
+      for (const entry of changed) entry.segment = segment;
+      return { segment, keys, isIntact: changed.length === 0 };
+    });
+    this.#manifest = manifest;
+    this.#largestBytes = largestBytes;
+    this.#parts.catalog.replaceSegments(this.number, removed, placed);
+  }
+
+  async #collectGarbage(): Promise<void> {
+    const { garbage } = this.#manifest;
+    let count = 0;
+    for (const name of garbage) {
+      if (!(await this.objects.remove(name)).ok) break;
+      count++;
+    }
+    this.#manifest = { ...this.#manifest, garbage: garbage.slice(count) };
+  }
+}

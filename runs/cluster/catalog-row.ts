@@ -1,0 +1,74 @@
+/** The summary that a partition keeps for each run: its index row, and what its owner must know without reading its history. */
+import type { JournalEvent, Json } from '../../contracts/index.ts';
+import type { RunEvent } from '../history/events.ts';
+import { firstRow, type RunRow, rowChanges } from '../history/run-row.ts';
+
+export interface CatalogRow extends RunRow {
+  /** The number of events, and the time of the last. Together they tell whether a cached copy is current. */
+  readonly length: number;
+  readonly last: number;
+  /** 1 if the run depends on the files of the node that executes it. */
+  readonly pinned: number;
+  /** 1 if the run has requested an approval. */
+  readonly approvals: number;
+}
+
+/** The order of the fields in a stored summary. New fields may only be added at the end. */
+export const FIELDS = [
+  'correlation',
+  'tenant',
+  'node',
+  'plan',
+  'skills',
+  'labels',
+  'started',
+  'state',
+  'code',
+  'elapsed',
+  'wake',
+  'changed',
+  'imported',
+  'length',
+  'last',
+  'pinned',
+  'approvals',
+] as const satisfies readonly (keyof CatalogRow)[];
+
+export const encodeRow = (row: CatalogRow): Json => FIELDS.map((field) => row[field]);
+
+export const decodeRow = (summary: Json): CatalogRow =>
+  Object.fromEntries(
+    FIELDS.map((field, at) => [field, (summary as readonly Json[])[at]]),
+  ) as unknown as CatalogRow;
+
+/** Returns when an event happened. A copied event carries its original time in its body. */
+export const timeOf = ({ body }: JournalEvent, writtenAtMs: number): number =>
+  (body as { readonly atMs?: number } | null)?.atMs ?? writtenAtMs;
+
+/** Returns a run's row after more events, or undefined if it has not started. */
+export function rowAfter(
+  before: CatalogRow | undefined,
+  events: readonly JournalEvent[],
+  writtenAtMs: number,
+): CatalogRow | undefined {
+  let row = before;
+  for (const recorded of events) {
+    const event = { type: recorded.type, ...(recorded.body as object) } as RunEvent;
+    const last = timeOf(recorded, writtenAtMs);
+    const length = (row?.length ?? 0) + 1;
+    if (event.type === 'run.started') {
+      row = {
+        ...firstRow(event, last),
+        length,
+        last,
+        pinned: event.usesFiles ? 1 : 0,
+        approvals: 0,
+      };
+    } else if (row) {
+      const { state } = row;
+      const approvals = event.type === 'run.approval' ? 1 : row.approvals;
+      row = { ...row, ...rowChanges(event, last, () => state), length, last, approvals };
+    }
+  }
+  return row;
+}

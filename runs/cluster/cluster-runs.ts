@@ -1,0 +1,297 @@
+/** Starts, queries and controls the runs of a cluster from any of its nodes. */
+import {
+  failure,
+  isCorrelationId,
+  isRunId,
+  type NodeId,
+  type Result,
+  type RunId,
+  type StructuredOutcome,
+  success,
+} from '../../contracts/index.ts';
+import type { ActorSystem } from '../../kernel/index.ts';
+import type { LogLine } from '../../telemetry/index.ts';
+import type { RunControl } from '../engine/run-control.ts';
+import type { NewRun } from '../engine/run-placement.ts';
+import { isTransient, type RunEvent } from '../history/events.ts';
+import type { RunSummary } from '../history/run-summary.ts';
+import type { ForwardedRuns } from './forwarded-run.ts';
+import { newestLines, newestRuns, type RunQuery, sumCounts } from './merge-results.ts';
+import type { ControlOperation, OwnedRuns, PartialAnswer } from './owned-runs.ts';
+import { isResult, type PeerCalls } from './peer-calls.ts';
+import type { MethodName } from './peer-methods.ts';
+import {
+  ASK_MS,
+  checkedReply,
+  isBatch,
+  isEnds,
+  isLocated,
+  isLogs,
+  isPartial,
+  isReport,
+  isRuns,
+  OWNER_MS,
+} from './peer-schemas.ts';
+import type { RunRouter } from './run-router.ts';
+import { type EventBatch, LONG_POLL_MS } from './subscriptions.ts';
+
+export interface ClusterRunsParts {
+  readonly system: ActorSystem;
+  readonly router: RunRouter;
+  readonly calls: PeerCalls;
+  readonly owned: OwnedRuns;
+  readonly forwarded: ForwardedRuns;
+  /** Returns the other nodes that may be running. */
+  readonly others: () => readonly NodeId[];
+}
+
+type OnEvent = (event: RunEvent) => void;
+/** A caller that is attached to a run, and the number of its history's events that it has. */
+interface Attachment {
+  readonly runId: RunId;
+  readonly onEvent: OnEvent;
+  readonly left: AbortSignal | undefined;
+  delivered: number;
+}
+type Attach = (
+  owner: NodeId,
+  onEvent: OnEvent,
+  left: AbortSignal,
+) => Promise<Result<StructuredOutcome>>;
+
+const UNAVAILABLE: ReadonlySet<string> = new Set(['CLUSTER_UNAVAILABLE', 'NODE_AWAY']);
+
+/** Routes each request about runs to the owners of their partitions. */
+export class ClusterRuns implements RunControl {
+  readonly #parts: ClusterRunsParts;
+
+  constructor(parts: ClusterRunsParts) {
+    this.#parts = parts;
+  }
+
+  /** Starts a run on the owner of its partition, and stays attached wherever the run continues. */
+  start(
+    run: NewRun,
+    onEvent: OnEvent,
+    left: AbortSignal | undefined,
+  ): Promise<Result<StructuredOutcome>> {
+    const { owned, forwarded, system } = this.#parts;
+    let isRepeat = false;
+    return this.#attach(
+      { runId: run.definition.runId, onEvent, left, delivered: 0 },
+      async (owner, deliver, detach) => {
+        const wasSent = isRepeat;
+        isRepeat = true;
+        if (owner === system.node) return owned.start(run, wasSent, deliver, detach);
+        const packed = await forwarded.pack(run);
+        if (!packed.ok) return packed;
+        return this.#subscribe(
+          owner,
+          'start',
+          { run: packed.value, isRepeat: wasSent },
+          { runId: run.definition.runId, deliver, detach },
+        );
+      },
+    );
+  }
+
+  readonly follow: RunControl['follow'] = async (
+    id,
+    onEvent = () => undefined,
+    left = undefined,
+  ) => {
+    const runId = await this.#locate(id);
+    return runId.ok ? this.#attach({ runId: runId.value, onEvent, left, delivered: 0 }) : runId;
+  };
+
+  readonly cancel: RunControl['cancel'] = (id, by) => this.#steer('cancel', id, [by]);
+  readonly pause: RunControl['pause'] = (id, by) => this.#steer('pause', id, [by]);
+  readonly goOn: RunControl['goOn'] = (id) => this.#steer('goOn', id, []);
+  readonly retry: RunControl['retry'] = (id, how) => this.#steer('retry', id, [how]);
+  readonly fork: RunControl['fork'] = (id, how) => this.#steer('fork', id, [how]);
+  readonly durability: RunControl['durability'] = (id) => this.#steer('durability', id, []);
+
+  /** Every signal gets a key, so that it can be sent again when the run's owner fails. */
+  readonly signal: RunControl['signal'] = (id, name, sent) => {
+    const generated = `auto-${Buffer.from(this.#parts.system.random.bytes(12)).toString('hex')}`;
+    return this.#steer('signal', id, [
+      name,
+      { ...sent, idempotencyKey: sent.idempotencyKey ?? generated },
+    ]);
+  };
+
+  /** Answers a query for the whole cluster. Fails with CLUSTER_UNAVAILABLE rather than leave runs out. */
+  async query(query: RunQuery): Promise<Result<unknown>> {
+    switch (query.kind) {
+      case 'runs': {
+        const lists = await this.#fromAllOwners<readonly RunSummary[]>(query, isRuns);
+        return lists.ok ? success(newestRuns(lists.value, query.limit)) : lists;
+      }
+      case 'ends': {
+        const counts = await this.#fromAllOwners<Record<string, number>>(query, isEnds);
+        return counts.ok ? success(sumCounts(counts.value)) : counts;
+      }
+      case 'last-outcome': {
+        const found = await this.query({ kind: 'runs', isOver: true, limit: 1, plan: query.plan });
+        const [last] = found.ok ? (found.value as readonly RunSummary[]) : [];
+        return last ? this.follow(last.runId) : found.ok ? success(null) : found;
+      }
+      case 'logs':
+        return this.#logs(query);
+      default:
+        return this.#queryOne(query.kind === 'budget' ? query.runId : query.run, query);
+    }
+  }
+
+  /** Logs stay on the nodes that wrote them, so those of an unreachable node are left out. */
+  async #logs(query: RunQuery & { readonly kind: 'logs' }): Promise<Result<unknown>> {
+    const { calls, others, system } = this.#parts;
+    const own = await calls.call<readonly LogLine[]>(system.node, 'logs', query, ASK_MS);
+    if (!own.ok) return own;
+    const answers = await Promise.all(
+      others().map((node) => calls.call<readonly LogLine[]>(node, 'logs', query, ASK_MS)),
+    );
+    const lists = answers.flatMap((answer) =>
+      answer.ok && isLogs(answer.value).ok ? [answer.value] : [],
+    );
+    return success(newestLines([own.value, ...lists], query.limit));
+  }
+
+  async #queryOne(id: string, query: RunQuery): Promise<Result<unknown>> {
+    const { router, calls } = this.#parts;
+    const run = await this.#locate(id);
+    if (!run.ok) return run;
+    const send = async (owner: NodeId): Promise<Result<unknown>> => {
+      const answer = await calls.call(owner, 'query', { run: run.value, query }, OWNER_MS);
+      return query.kind === 'run' || query.kind === 'budget'
+        ? checkedReply(owner, answer, isReport)
+        : answer;
+    };
+    return router.atOwner({ key: run.value, send, isRepeatable: true, isWriting: () => false });
+  }
+
+  #fromAllOwners<T>(
+    query: RunQuery,
+    check: typeof isRuns | typeof isEnds,
+  ): Promise<Result<readonly T[]>> {
+    const { router, calls } = this.#parts;
+    return router.atAllOwners(async (owner) => {
+      const answer = checkedReply(
+        owner,
+        await calls.call<PartialAnswer<T>>(owner, 'queryAll', query, ASK_MS),
+        isPartial,
+      );
+      return answer.ok ? checkedReply(owner, answer, () => check(answer.value.value)) : answer;
+    });
+  }
+
+  /** Returns the ID of the run that a run ID or correlation ID names. Fails with RUN_NOT_FOUND. */
+  async #locate(id: string): Promise<Result<RunId>> {
+    const { router, calls } = this.#parts;
+    // Users often omit the `run-` prefix.
+    const named = [id, `run-${id}`].find(isRunId);
+    if (named) return success(named);
+    const ask = async (owner: NodeId) =>
+      checkedReply(
+        owner,
+        await calls.call<PartialAnswer<RunId | null>>(owner, 'locate', id, ASK_MS),
+        isLocated,
+      );
+    const found = isCorrelationId(id)
+      ? await router.atAllOwners(ask, (run) => run !== null)
+      : success([]);
+    if (!found.ok) return found;
+    const run = found.value.find((each) => each !== null);
+    return run ? success(run) : failure('RUN_NOT_FOUND', { runId: id });
+  }
+
+  async #steer<T>(
+    operation: ControlOperation,
+    id: string,
+    args: readonly unknown[],
+  ): Promise<Result<T>> {
+    const { router, calls } = this.#parts;
+    const run = await this.#locate(id);
+    if (!run.ok) return run;
+    return router.atOwner({
+      key: run.value,
+      send: (owner) => calls.call<T>(owner, 'steer', { operation, run: run.value, args }, OWNER_MS),
+      isRepeatable: operation === 'signal' || operation === 'durability',
+      isWriting: () => operation !== 'durability',
+    });
+  }
+
+  /** Delivers a run's events until it has finished. `start` is tried until the first one arrives. */
+  async #attach(attachment: Attachment, start?: Attach): Promise<Result<StructuredOutcome>> {
+    const { router, owned, system } = this.#parts;
+    const { runId, onEvent, left } = attachment;
+    const follow: Attach = (owner, deliver, detach) =>
+      owner === system.node
+        ? owned.follow(runId, attachment.delivered, deliver, detach)
+        : this.#subscribe(
+            owner,
+            'follow',
+            { run: runId, delivered: attachment.delivered },
+            { runId, deliver, detach },
+          );
+    const isStarting = (): boolean => start !== undefined && attachment.delivered === 0;
+    const send = async (owner: NodeId, giveUp: AbortSignal): Promise<Result<StructuredOutcome>> => {
+      if (left?.aborted && !isStarting()) return detached(runId);
+      const deliver = (event: RunEvent): void => {
+        if (giveUp.aborted) return;
+        if (!isTransient(event)) attachment.delivered++;
+        onEvent(event);
+      };
+      const attach = start && isStarting() ? start : follow;
+      return attach(owner, deliver, left ? AbortSignal.any([left, giveUp]) : giveUp);
+    };
+    const result = await router.atOwner({
+      key: runId,
+      send,
+      isRepeatable: true,
+      isWriting: isStarting,
+    });
+    if (result.ok || attachment.delivered === 0 || !UNAVAILABLE.has(result.error.code))
+      return result;
+    return failure('RUN_INTERRUPTED', { runId, reason: result.error.message });
+  }
+
+  async #subscribe(
+    owner: NodeId,
+    method: MethodName,
+    request: object,
+    {
+      runId,
+      deliver,
+      detach,
+    }: { readonly runId: RunId; readonly deliver: OnEvent; readonly detach: AbortSignal },
+  ): Promise<Result<StructuredOutcome>> {
+    const { calls } = this.#parts;
+    const next = async (name: MethodName, body: unknown) =>
+      checkedReply(
+        owner,
+        await calls.call<EventBatch>(owner, name, body, LONG_POLL_MS + OWNER_MS),
+        isBatch,
+      );
+    let batch = await next(method, request);
+    if (!batch.ok) return batch;
+    const { subscription } = batch.value;
+    const close = (): void => void calls.call(owner, 'detach', subscription, ASK_MS);
+    if (detach.aborted) close();
+    detach.addEventListener('abort', close, { once: true });
+    try {
+      for (; batch.ok; batch = await next('poll', subscription)) {
+        const { events, end } = batch.value;
+        for (const event of events) if (!detach.aborted) deliver(event);
+        if (end) return isResult(end) ? end : failure('PEER_AWAY', { peer: owner });
+        if (detach.aborted) return detached(runId);
+      }
+      return batch;
+    } finally {
+      detach.removeEventListener('abort', close);
+    }
+  }
+}
+
+const detached = (runId: RunId): Result<never> =>
+  failure('RUN_INTERRUPTED', { runId, reason: 'the client has detached' });

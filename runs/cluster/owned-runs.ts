@@ -1,0 +1,225 @@
+/**
+ * Serves requests about the runs in this node's partitions, whichever node they come from. A request
+ * for a partition that is not here, or not known to be current, fails with PARTITION_MOVED.
+ */
+import type { Partitions } from '../../cluster/index.ts';
+import {
+  failure,
+  type JournalEvent,
+  type Result,
+  type RunId,
+  type StructuredOutcome,
+  success,
+} from '../../contracts/index.ts';
+import type { ApprovalView, Vote } from '../../sandbox/index.ts';
+import type { NodeApprovals } from '../engine/approvals.ts';
+import type { NodeRuns } from '../engine/node-runs.ts';
+import type { RunControl } from '../engine/run-control.ts';
+import type { NewRun } from '../engine/run-placement.ts';
+import { isTransient, type RunEvent } from '../history/events.ts';
+import type { RunQuery } from './merge-results.ts';
+import type { PartitionedJournal } from './partitioned-journal.ts';
+import type { RunCatalog } from './run-catalog.ts';
+
+/** A control operation on one run. Its first argument is the run ID. */
+export type ControlOperation = Exclude<keyof RunControl, 'follow'>;
+
+/** An answer that concerns only some partitions. */
+export interface PartialAnswer<T> {
+  readonly partitions: readonly number[];
+  readonly value: T;
+}
+
+/** How far a node's copy of a run reaches: its number of events, or for a finished run its last change. */
+export type CopyExtent = {
+  readonly run: RunId;
+  readonly length?: number;
+  readonly changedAtMs?: number;
+};
+
+/** A node's copy of a run, with the JSON texts of its values by hash. */
+export interface RunCopy {
+  readonly run: RunId;
+  readonly events: readonly JournalEvent[];
+  readonly values: Readonly<Record<string, string>>;
+  readonly spans: readonly JournalEvent[];
+}
+
+export interface OwnedRunsParts {
+  readonly partitions: () => Partitions | undefined;
+  readonly catalog: RunCatalog;
+  readonly history: PartitionedJournal;
+  readonly runs: NodeRuns;
+  readonly control: RunControl;
+  readonly approvals: NodeApprovals;
+  /** Answers a query from this node's own data. */
+  readonly query: (query: RunQuery) => Promise<Result<unknown>>;
+}
+
+/**
+ * A `read` may be stale during an outage. A `write` of a run that is certainly new, or of a restored
+ * one, need not wait until all nodes have restored lost writes. Every other `change` does.
+ */
+type Access = 'read' | 'write' | 'change';
+type OnEvent = (event: RunEvent) => void;
+
+export class OwnedRuns {
+  readonly #parts: OwnedRunsParts;
+
+  constructor(parts: OwnedRunsParts) {
+    this.#parts = parts;
+  }
+
+  /** Starts a run. `isRepeat` is set if an earlier try of the same request may have started it. */
+  start(
+    run: NewRun,
+    isRepeat: boolean,
+    onEvent: OnEvent,
+    left: AbortSignal,
+  ): Promise<Result<StructuredOutcome>> {
+    const { runs, catalog, control } = this.#parts;
+    const { runId, correlationId } = run.definition;
+    return this.#guard(
+      runId,
+      run.hasChosenId || isRepeat ? 'change' : 'write',
+      async (partitions) => {
+        const existing = catalog.row(runId);
+        if (isRepeat && existing?.correlation === correlationId)
+          return control.follow(runId, onEvent, left);
+        if (existing || runs.known(runId))
+          return failure('RUN_CONFLICT', { runId, state: 'begun', wish: 'begin' });
+        if (partitions.isStaying(partitions.of(runId))) return runs.start(run, onEvent, left);
+        // The partition's next owner executes the run.
+        const recorded = await runs.record(run);
+        return recorded.ok ? control.follow(runId, onEvent, left) : recorded;
+      },
+    );
+  }
+
+  /** Follows a run, leaving out the first `delivered` events of its history. */
+  follow(
+    run: RunId,
+    delivered: number,
+    onEvent: OnEvent,
+    left: AbortSignal,
+  ): Promise<Result<StructuredOutcome>> {
+    let at = 0;
+    const deliver = (event: RunEvent): void => {
+      if (isTransient(event) || ++at > delivered) onEvent(event);
+    };
+    return this.#guard(run, 'read', () => this.#parts.control.follow(run, deliver, left));
+  }
+
+  steer(
+    operation: ControlOperation,
+    run: RunId,
+    args: readonly unknown[],
+  ): Promise<Result<unknown>> {
+    const steer = this.#parts.control[operation] as (
+      ...args: readonly unknown[]
+    ) => Promise<Result<unknown>>;
+    return this.#guard(run, operation === 'durability' ? 'read' : 'change', () =>
+      steer(run, ...args),
+    );
+  }
+
+  /** Votes on an approval of a run, and waits until the run's history has the vote. */
+  vote(run: RunId, vote: Vote): Promise<Result<ApprovalView>> {
+    const { approvals, runs } = this.#parts;
+    return this.#guard(run, 'change', async () => {
+      await runs.approvals.restore(run);
+      const voted = await approvals.vote(vote);
+      const recorded = voted.ok ? await runs.approvals.recorded(vote.approval) : voted;
+      return recorded.ok ? voted : recorded;
+    });
+  }
+
+  /** Answers a query about one run. */
+  query(run: RunId, query: RunQuery): Promise<Result<unknown>> {
+    return this.#guard(run, 'read', () => this.#parts.query(query));
+  }
+
+  /** Answers a query about all runs of this node's partitions. */
+  queryAll(query: RunQuery): Promise<Result<PartialAnswer<unknown>>> {
+    return this.#covering(() => this.#parts.query(query));
+  }
+
+  /** Finds a run by its correlation ID. */
+  locate(correlationId: string): Promise<Result<PartialAnswer<RunId | null>>> {
+    return this.#covering(async () => {
+      const found = await this.#parts.catalog.find(correlationId);
+      return found.ok ? success(found.value?.runId ?? null) : found;
+    });
+  }
+
+  /** Returns the runs of which another node's copy has more than the partition. They must all be in one partition. */
+  async lacking(copies: readonly CopyExtent[]): Promise<Result<readonly RunId[]>> {
+    const [first] = copies;
+    if (!first) return success([]);
+    const isAhead = ({ run, length = 0, changedAtMs = 0 }: CopyExtent): boolean => {
+      const row = this.#parts.catalog.row(run);
+      return (
+        !row ||
+        length > row.length ||
+        changedAtMs > row.changed ||
+        (length === 0 && row.elapsed === null && changedAtMs === row.changed)
+      );
+    };
+    return this.#guard(first.run, 'write', async () =>
+      success(copies.filter(isAhead).map(({ run }) => run)),
+    );
+  }
+
+  /** Adds to the partition what a node's copy of a run has beyond it, and returns whether there was anything. */
+  restore({ run, events, values, spans }: RunCopy): Promise<Result<boolean>> {
+    const { history, catalog, runs } = this.#parts;
+    return this.#guard(run, 'write', async () => {
+      const isNew = catalog.row(run) === undefined;
+      const restored = await history.restore(run, events, async (hash) => success(values[hash]));
+      if (!restored.ok || !restored.value) return restored;
+      if (isNew && spans.length > 0) await history.addSpans(run, spans);
+      const { state, wake = null, approvals } = catalog.row(run) ?? {};
+      if (approvals && state !== 'succeeded' && state !== 'failed')
+        await runs.approvals.restore(run);
+      if (state === 'running') runs.resume([run]);
+      runs.wakeBy(wake);
+      return restored;
+    });
+  }
+
+  async #covering<T>(answer: () => Promise<Result<T>>): Promise<Result<PartialAnswer<T>>> {
+    const partitions = this.#parts.partitions();
+    const isStaleAllowed = partitions?.outage() !== undefined;
+    const covered = partitions
+      ?.heldNumbers()
+      .filter((each) => isStaleAllowed || (partitions.isCurrent(each) && partitions.isSettled));
+    const found = await answer();
+    return found.ok ? success({ partitions: covered ?? [], value: found.value }) : found;
+  }
+
+  async #guard<T>(
+    run: RunId,
+    access: Access,
+    act: (partitions: Partitions) => Promise<Result<T>>,
+  ): Promise<Result<T>> {
+    const partitions = this.#parts.partitions();
+    const partition = partitions?.of(run) ?? 0;
+    const moved = (): Result<never> => failure('PARTITION_MOVED', { partition });
+    const held = partitions?.held(partition);
+    if (!partitions || !held) return moved();
+    const isCurrent = partitions.isCurrent(partition);
+    const { isSettled } = partitions;
+    const isAllowed =
+      access === 'read'
+        ? isCurrent || partitions.outage() !== undefined
+        : isCurrent && partitions.isWritable() && (access === 'write' || isSettled);
+    if (!isAllowed) return moved();
+    const result = await act(partitions);
+    if (result.ok) return result;
+    const { code } = result.error;
+    // Only an owner that is sure of its partition may say that a run does not exist.
+    if (code === 'RUN_NOT_FOUND' && !(held.isOpen && isCurrent && isSettled)) return moved();
+    const isLeaving = !held.isOpen || !partitions.isStaying(partition);
+    return code === 'RUN_INTERRUPTED' && isLeaving ? moved() : result;
+  }
+}

@@ -1,0 +1,384 @@
+/**
+ * Wires a node's runs to the partitions of its cluster. It is created before the node's engine, which
+ * uses its journal, catalog and placement, and is attached to that engine afterwards.
+ */
+import { type NodeLease, Partitions, runIdInPartition } from '../../cluster/index.ts';
+import {
+  failure,
+  type Journal,
+  type NodeId,
+  newRunId,
+  type Ports,
+  type Result,
+  type RunId,
+  reasonOf,
+  type SkeinError,
+  sleep,
+  success,
+  type TimerHandle,
+  within,
+} from '../../contracts/index.ts';
+import type { ActorRef, ActorSystem } from '../../kernel/index.ts';
+import type { NodeApprovals } from '../engine/approvals.ts';
+import type { NodeRuns } from '../engine/node-runs.ts';
+import type { RunControl } from '../engine/run-control.ts';
+import type { RunPlacement } from '../engine/run-placement.ts';
+import { type KeepSettings, periodsOf } from '../history/retention.ts';
+import type { RunIndex } from '../history/run-index.ts';
+import type { StoredTraces } from '../history/stored-traces.ts';
+import { clusterApprovals } from './cluster-approvals.ts';
+import { ClusterRuns } from './cluster-runs.ts';
+import { ClusterStorage, type StorageAccess, type StorageUsage } from './cluster-storage.ts';
+import { ForwardedRuns } from './forwarded-run.ts';
+import type { RunQuery } from './merge-results.ts';
+import { OwnedRuns } from './owned-runs.ts';
+import { PartitionedJournal } from './partitioned-journal.ts';
+import { PeerCalls } from './peer-calls.ts';
+import { peerMethods } from './peer-methods.ts';
+import { RunCatalog } from './run-catalog.ts';
+import { RunOwnership } from './run-ownership.ts';
+import { RunRestorer } from './run-restorer.ts';
+import { clusterUnavailable, RunRouter } from './run-router.ts';
+import { Subscriptions } from './subscriptions.ts';
+
+export interface PartitionedRunsParts {
+  readonly system: ActorSystem;
+  readonly ports: Ports & { readonly snapshotBytes?: number };
+  readonly storage: StorageAccess;
+  /** The node's own journal, and its index. */
+  readonly local: Journal;
+  readonly localIndex: RunIndex;
+  /** Without it, the catalog is kept in memory. */
+  readonly catalogFile: string | undefined;
+  /** Undefined for a temporary node, which deletes nothing. */
+  readonly keep: KeepSettings | undefined;
+  readonly state: () => NodeLease['state'];
+  /** Returns the other nodes that may be running, and whether gossip considers one alive. */
+  readonly others: () => readonly NodeId[];
+  readonly isAlive: (node: NodeId) => boolean;
+  /** Returns whether a node belongs to the same operator. */
+  readonly isOwn: (node: NodeId) => boolean;
+}
+
+/** The node's own engine. */
+export interface LocalEngine {
+  readonly runs: NodeRuns;
+  readonly control: RunControl;
+  readonly traces: StoredTraces;
+  readonly approvals: NodeApprovals;
+  readonly approvalsRef: ActorRef;
+  /** Answers a query from this node's own data. */
+  readonly query: (query: RunQuery) => Promise<Result<unknown>>;
+}
+
+/** A node's part in the partitions of its cluster. */
+export interface PartitionStatus {
+  /** The number of partitions in the cluster, or 0 while the node is not connected to them. */
+  readonly count: number;
+  /** The partitions that the node holds and keeps. */
+  readonly owned: readonly number[];
+  /** The size of the storage for runs, or null while it is unknown. */
+  readonly storage: StorageUsage | null;
+  /** Whether the storage is too full for new runs. */
+  readonly isFull: boolean;
+  /** Why the node cannot reach the storage, or null if it can. */
+  readonly outage: string | null;
+}
+
+interface Attached {
+  readonly engine: LocalEngine;
+  readonly calls: PeerCalls;
+  readonly cluster: ClusterRuns;
+}
+
+const CONNECT_RETRY_MS = 1_000;
+/** How long startup waits for the node's share of the partitions. After that, it takes them while it works. */
+const START_MS = 3_000;
+const TICK_MS = 5_000;
+/** New runs stay in one partition for a while, so that their writes share log records. */
+const RUNS_PER_PARTITION = 32;
+
+/** The runs of a node that belongs to a cluster. */
+export class PartitionedRuns {
+  readonly catalog: RunCatalog;
+  readonly history: PartitionedJournal;
+  readonly placement: RunPlacement;
+  readonly #parts: PartitionedRunsParts;
+  readonly #router: RunRouter;
+  #attached: Attached | undefined;
+  #storage: ClusterStorage | undefined;
+  #partitions: Partitions | undefined;
+  #restorer: RunRestorer | undefined;
+  #connectProblem: string | undefined;
+  #timer: TimerHandle | undefined;
+  #newRuns = 0;
+  #isClosed = false;
+
+  constructor(parts: PartitionedRunsParts) {
+    const { system, ports, local, catalogFile, state } = parts;
+    const partitions = (): Partitions | undefined => this.#partitions;
+    this.#parts = parts;
+    this.catalog = new RunCatalog({
+      file: catalogFile,
+      timers: ports.timers,
+      held: () =>
+        partitions()
+          ?.heldNumbers()
+          .map((each) => [each, partitions()?.isStaying(each) === true]) ?? [],
+      onReset: (reason) => {
+        system.log.warn('run catalog failed; it is rebuilt in memory', { reason });
+        partitions()?.reload();
+      },
+    });
+    this.history = new PartitionedJournal({
+      local,
+      ports,
+      catalog: this.catalog,
+      objects: () =>
+        this.#storage ? success(this.#storage.objects) : clusterUnavailable('the node is starting'),
+      partitionOf: (run) => {
+        const partition = partitions()?.of(run) ?? 0;
+        const held = partitions()?.held(partition);
+        return held ? success(held) : failure('PARTITION_MOVED', { partition });
+      },
+    });
+    this.#router = new RunRouter({
+      node: system.node,
+      clock: ports.clock,
+      timers: ports.timers,
+      partitions,
+      outage: () => this.outage(),
+      isStopping: () => state() === 'stopping',
+    });
+    this.placement = {
+      newRunId: (beside) => this.#newRunId(beside),
+      start: (run, onEvent, left) =>
+        this.#attached?.cluster.start(run, onEvent, left) ??
+        Promise.resolve(clusterUnavailable('the node is starting')),
+      isOwned: (run) => this.#partitions?.isStaying(this.#partitions.of(run)) === true,
+      isHeld: (run) => this.#partitions?.held(this.#partitions.of(run)) !== undefined,
+      mayResume: () => this.#partitions?.isSettled === true,
+      hasSuccessor: () => this.#partitions?.hasSuccessor() === true,
+    };
+  }
+
+  /** Serves the other nodes' requests with this node's engine, and returns access to the runs and approvals of the whole cluster. */
+  attach(engine: LocalEngine): { readonly runs: ClusterRuns; readonly approvals: NodeApprovals } {
+    const { system, ports, others, isOwn } = this.#parts;
+    const { catalog, history } = this;
+    const { runs, control, approvals, query } = engine;
+    const router = this.#router;
+    const owned = new OwnedRuns({
+      partitions: () => this.#partitions,
+      catalog,
+      history,
+      runs,
+      control,
+      approvals,
+      query,
+    });
+    const forwarded = new ForwardedRuns(history);
+    const subscriptions = new Subscriptions(ports);
+    const calls = new PeerCalls(
+      system,
+      peerMethods({ owned, subscriptions, forwarded, approvals, query, isOwn }),
+    );
+    const cluster = new ClusterRuns({ system, router, calls, owned, forwarded, others });
+    this.#attached = { engine, calls, cluster };
+    return {
+      runs: cluster,
+      approvals: clusterApprovals({ own: approvals, router, calls, others }),
+    };
+  }
+
+  /** Joins the partitions. Settles when the node has its share, or after a timeout. `damage` is set if its journal has lost its tail. */
+  async open(damage: SkeinError | undefined): Promise<void> {
+    const { timers } = this.#parts.ports;
+    const connecting = this.#connect(damage);
+    let isLate = false;
+    const ready = async (): Promise<void> => {
+      const partitions = await connecting;
+      while (partitions && !isLate && !(partitions.hasItsShare() && partitions.isSettled))
+        await partitions.changed();
+    };
+    await within(timers, START_MS, ready());
+    isLate = true;
+  }
+
+  /** Returns why the node cannot reach the cluster's storage, if it cannot. */
+  outage(): string | undefined {
+    return this.#partitions ? this.#partitions.outage() : this.#connectProblem;
+  }
+
+  status(): PartitionStatus {
+    return {
+      count: this.#partitions?.count ?? 0,
+      owned: this.#partitions?.assignedNumbers().toSorted((a, b) => a - b) ?? [],
+      storage: this.#storage?.usage ?? null,
+      isFull: this.isFull,
+      outage: this.outage() ?? null,
+    };
+  }
+
+  /** Whether the cluster's storage is too full for new runs. */
+  get isFull(): boolean {
+    return this.#storage?.isFull === true;
+  }
+
+  /** Reacts to a change of the node's own state. */
+  reconsider(): void {
+    this.#partitions?.reconsider();
+  }
+
+  /** Settles when other nodes have taken this node's partitions, or none is there to take them. */
+  async handedOver(): Promise<void> {
+    await this.#partitions?.handedOver();
+  }
+
+  /** Gives up the partitions, so that other nodes can take them at once. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    this.#restorer?.close();
+    await this.#partitions?.close();
+    await this.#storage?.close();
+    this.catalog.close();
+  }
+
+  #newRunId(beside: RunId | undefined): RunId {
+    const { random } = this.#parts.system;
+    const partitions = this.#partitions;
+    const own = partitions?.assignedNumbers() ?? [];
+    const partition = beside
+      ? partitions?.of(beside)
+      : own[Math.floor(this.#newRuns++ / RUNS_PER_PARTITION) % own.length];
+    return partitions && partition !== undefined
+      ? runIdInPartition(random, partition, partitions.count)
+      : newRunId(random);
+  }
+
+  async #connect(damage: SkeinError | undefined): Promise<Partitions | undefined> {
+    const { system, ports, storage: access } = this.#parts;
+    while (!this.#isClosed && this.#attached) {
+      const opened = await ClusterStorage.open(access);
+      if (opened.ok && !this.#isClosed) return this.#join(opened.value, this.#attached, damage);
+      if (opened.ok) await opened.value.close();
+      else {
+        if (this.#connectProblem === undefined)
+          system.log.warn("cannot open the cluster's storage; will retry", { error: opened.error });
+        this.#connectProblem = opened.error.message;
+        await sleep(ports.timers, CONNECT_RETRY_MS);
+      }
+    }
+    return undefined;
+  }
+
+  #join(
+    storage: ClusterStorage,
+    { engine, calls }: Attached,
+    damage: SkeinError | undefined,
+  ): Partitions {
+    const { system, ports, local, localIndex, state, isAlive, keep } = this.#parts;
+    const { catalog, history } = this;
+    const { log, node } = system;
+    const { runs, traces, approvals, approvalsRef } = engine;
+    const { clock, timers } = ports;
+    const ownership = new RunOwnership({
+      system,
+      clock,
+      partitions: () => partitions,
+      catalog,
+      history,
+      runs,
+      traces,
+      approvals,
+      approvalsRef,
+    });
+    /** What the next periodic check must attend to. */
+    const due = { hasReleased: false, hasLoss: false };
+    const partitions: Partitions = new Partitions({
+      node,
+      count: storage.partitions,
+      state: storage.state,
+      logs: storage.logs,
+      catalog,
+      ports,
+      log,
+      snapshotBytes: ports.snapshotBytes,
+      isAlive,
+      own: () => ({ state: state(), isRestoring: restorer.isRestoring }),
+      work: {
+        acquired: (partition) => void ownership.acquired(partition),
+        activityIn: (partition) => ownership.activityIn(partition),
+        suspend: (partition) => ownership.suspend(partition),
+        released: (partition) => {
+          ownership.released(partition);
+          due.hasReleased = true;
+        },
+        mayHaveLost: (which, what) => {
+          history.values.distrustCluster();
+          if (which === 'any')
+            log.error('NATS has lost data; the nodes restore it from their journals', {
+              missing: what,
+            });
+          due.hasLoss ||= which === 'any';
+          restorer.request('recent');
+        },
+        settled: () => {
+          runs.resume([]);
+          void runs.wakeDue();
+          void ownership.reconcileApprovals();
+        },
+      },
+    });
+    let identity: string | undefined;
+    const inspect = async (): Promise<Result<string>> => {
+      const reported = due.hasLoss ? await storage.reportLoss() : undefined;
+      if (reported?.ok) due.hasLoss = false;
+      return storage.inspect();
+    };
+    const restorer = new RunRestorer({
+      local,
+      index: localIndex,
+      history,
+      partitions,
+      router: this.#router,
+      calls,
+      clock,
+      timers,
+      log,
+      damage,
+      storageIdentity: inspect,
+    });
+    const check = async (): Promise<void> => {
+      const now = await inspect();
+      if (!now.ok || this.#isClosed) return;
+      if (identity !== undefined && identity !== now.value) {
+        history.values.distrustCluster();
+        partitions.verifyAll();
+        restorer.request('recent');
+      }
+      identity = now.value;
+      if (due.hasReleased) {
+        due.hasReleased = false;
+        restorer.request('unfinished');
+        await ownership.reconcileApprovals();
+      }
+      ownership.evictOne();
+      if (keep && partitions.isSettled && partitions.isWritable())
+        await ownership.deleteExpired(periodsOf(keep));
+    };
+    const tick = async (): Promise<void> => {
+      await check().catch((thrown: unknown) =>
+        log.warn('partition maintenance failed', { reason: reasonOf(thrown) }),
+      );
+      if (!this.#isClosed) this.#timer = timers.after(TICK_MS, () => void tick());
+    };
+    [this.#storage, this.#partitions, this.#restorer] = [storage, partitions, restorer];
+    this.#newRuns = Math.floor(ports.random.next() * storage.partitions) * RUNS_PER_PARTITION;
+    restorer.request('recent');
+    partitions.start();
+    void tick();
+    return partitions;
+  }
+}

@@ -1,0 +1,82 @@
+/** The requests that a node serves for the other nodes, and for itself. */
+import {
+  failure,
+  type NodeId,
+  type Result,
+  type RunId,
+  type StructuredOutcome,
+  success,
+} from '../../contracts/index.ts';
+import type { Vote } from '../../sandbox/index.ts';
+import type { NodeApprovals } from '../engine/approvals.ts';
+import type { ForkRun } from '../history/fork-run.ts';
+import type { ForwardedRun, ForwardedRuns } from './forwarded-run.ts';
+import type { RunQuery } from './merge-results.ts';
+import type { ControlOperation, CopyExtent, OwnedRuns, RunCopy } from './owned-runs.ts';
+import type { PeerMethod } from './peer-calls.ts';
+import { APPROVALS_MAX, REQUESTS } from './peer-schemas.ts';
+import type { Subscriptions } from './subscriptions.ts';
+
+export interface PeerMethodParts {
+  readonly owned: OwnedRuns;
+  readonly subscriptions: Subscriptions;
+  readonly forwarded: ForwardedRuns;
+  readonly approvals: NodeApprovals;
+  /** Answers a query from this node's own data. */
+  readonly query: (query: RunQuery) => Promise<Result<unknown>>;
+  /** Returns whether a node belongs to the same operator. */
+  readonly isOwn: (node: NodeId) => boolean;
+}
+
+export type MethodName = keyof typeof REQUESTS;
+
+interface Steering {
+  readonly operation: ControlOperation;
+  readonly run: RunId;
+  readonly args: readonly unknown[];
+}
+
+export function peerMethods(parts: PeerMethodParts): Readonly<Record<string, PeerMethod>> {
+  const { owned, subscriptions, forwarded, approvals, isOwn } = parts;
+  const served: Record<MethodName, PeerMethod['serve']> = {
+    start: ({ run, isRepeat }: { readonly run: ForwardedRun; readonly isRepeat: boolean }) =>
+      subscriptions.open(async (onEvent, left): Promise<Result<StructuredOutcome>> => {
+        const unpacked = await forwarded.unpack(run);
+        return unpacked.ok ? owned.start(unpacked.value, isRepeat, onEvent, left) : unpacked;
+      }),
+    follow: ({ run, delivered }: { readonly run: RunId; readonly delivered: number }) =>
+      subscriptions.open((onEvent, left) => owned.follow(run, delivered, onEvent, left)),
+    poll: (subscription: string) => subscriptions.poll(subscription),
+    detach: async (subscription: string) => success(subscriptions.close(subscription)),
+    steer: async ({ operation, run, args }: Steering, from) => {
+      const { target, skills } = Object(args[0]) as ForkRun;
+      const readsFiles = operation === 'fork' && (target !== undefined || skills === true);
+      return readsFiles && from !== undefined && !isOwn(from)
+        ? refuseFork(run)
+        : owned.steer(operation, run, args);
+    },
+    query: ({ run, query }: { readonly run: RunId; readonly query: RunQuery }) =>
+      owned.query(run, query),
+    queryAll: (query: RunQuery) => owned.queryAll(query),
+    locate: (correlationId: string) => owned.locate(correlationId),
+    logs: (query: RunQuery) => parts.query(query),
+    approvals: () => approvals.list(APPROVALS_MAX),
+    vote: ({ run, vote }: { readonly run?: RunId; readonly vote: Vote }) =>
+      run ? owned.vote(run, vote) : approvals.vote(vote),
+    lacking: (copies: readonly CopyExtent[]) => owned.lacking(copies),
+    restore: (copy: RunCopy) => owned.restore(copy),
+  };
+  const names = Object.keys(REQUESTS) as readonly MethodName[];
+  return Object.fromEntries(
+    names.map((name) => [name, { check: REQUESTS[name], serve: served[name] }]),
+  );
+}
+
+/** A fork with another plan or new skills reads the owner's files, which another operator's node may not do. */
+const refuseFork = (run: RunId): Result<never> =>
+  failure('ARGUMENT_INVALID', {
+    argument: 'run to fork',
+    found: `${run}, which a node of another group owns`,
+    expected:
+      'a fork without another plan or new skills, or the same request in the group that owns the run',
+  });

@@ -1,0 +1,177 @@
+/** The schemas of the requests and replies about runs that nodes exchange. Both are validated before use. */
+import Type from 'typebox';
+import { type Checked, checker, failure, type NodeId, type Result } from '../../contracts/index.ts';
+import { LogLineSchema } from '../../telemetry/index.ts';
+
+export const APPROVALS_MAX = 100;
+/** The timeout of a request to one of many nodes, and of one that only the owner can answer. */
+export const ASK_MS = 3_000;
+export const OWNER_MS = 10_000;
+
+const text = Type.String({ maxLength: 1_000 });
+const some = Type.Optional(text);
+const run = Type.String({ pattern: '^run-[0-9a-f]{16}$' });
+const count = Type.Integer({ minimum: 0 });
+const range = { sinceMs: Type.Optional(Type.Number()), untilMs: Type.Optional(Type.Number()) };
+const events = Type.Array(Type.Object({ type: text, body: Type.Unknown() }));
+const hash = Type.String({ pattern: '^[0-9a-f]{64}$' });
+
+const QuerySchema = Type.Union([
+  Type.Object({
+    kind: Type.Literal('runs'),
+    state: some,
+    plan: some,
+    skill: some,
+    label: some,
+    tenant: some,
+    ...range,
+    after: Type.Optional(Type.Object({ startedAtMs: Type.Number(), runId: text })),
+    isOpen: Type.Optional(Type.Boolean()),
+    longer: Type.Optional(Type.Object({ thanMs: Type.Number(), atMs: Type.Number() })),
+    limit: Type.Optional(Type.Number()),
+    of: Type.Optional(Type.Array(text)),
+  }),
+  Type.Object({
+    kind: Type.Literal('logs'),
+    of: Type.Optional(Type.Array(text)),
+    skill: some,
+    level: some,
+    ...range,
+    limit: Type.Number(),
+  }),
+  Type.Object({ kind: Type.Literal('ends'), sinceMs: Type.Number() }),
+  Type.Object({
+    kind: Type.Literal('run'),
+    run: text,
+    withOutput: Type.Optional(Type.Boolean()),
+    tenant: some,
+  }),
+  Type.Object({ kind: Type.Literal('budget'), runId: text }),
+  Type.Object({ kind: Type.Literal('recording'), run: text }),
+  Type.Object({ kind: Type.Literal('receipt'), run: text, step: some }),
+]);
+
+const ForwardedRunSchema = Type.Object({
+  definition: Type.Object({
+    runId: run,
+    correlationId: Type.String({ pattern: '^[0-9a-f]{32}$' }),
+    tenant: Type.String({ pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$' }),
+    plan: Type.Object({
+      plan: text,
+      steps: Type.Array(Type.Object({ id: text, skill: Type.String() })),
+    }),
+    input: Type.Unknown(),
+    terms: Type.Object({ grants: Type.Unknown(), ceilings: Type.Array(Type.Object({})) }),
+    folder: Type.String(),
+  }),
+  skills: Type.Record(
+    Type.String(),
+    Type.Union([
+      Type.Object({ value: Type.Object({ manifest: Type.Object({ name: text }) }) }),
+      Type.Object({ hash, bytes: count }),
+    ]),
+  ),
+  context: Type.Optional(Type.Object({ correlationId: text, spanId: text })),
+  hasChosenId: Type.Boolean(),
+});
+
+const OPERATIONS = ['cancel', 'pause', 'goOn', 'signal', 'retry', 'fork', 'durability'] as const;
+
+/** Validates the request of each method. */
+export const REQUESTS = {
+  start: checker(Type.Object({ run: ForwardedRunSchema, isRepeat: Type.Boolean() })),
+  follow: checker(Type.Object({ run, delivered: count })),
+  poll: checker(text),
+  detach: checker(text),
+  steer: checker(
+    Type.Object({
+      operation: Type.Union(OPERATIONS.map((operation) => Type.Literal(operation))),
+      run,
+      args: Type.Array(Type.Union([text, Type.Object({ by: text })]), { maxItems: 2 }),
+    }),
+  ),
+  query: checker(Type.Object({ run, query: QuerySchema })),
+  queryAll: checker(QuerySchema),
+  locate: checker(text),
+  logs: checker(QuerySchema),
+  approvals: checker(Type.Null()),
+  vote: checker(
+    Type.Object({
+      run: Type.Optional(run),
+      vote: Type.Object({
+        approval: text,
+        by: text,
+        reason: some,
+        signature: text,
+        verdict: Type.Union([Type.Literal('approve'), Type.Literal('deny')]),
+      }),
+    }),
+  ),
+  lacking: checker(
+    Type.Array(
+      Type.Object({ run, length: Type.Optional(count), changedAtMs: Type.Optional(Type.Number()) }),
+    ),
+  ),
+  restore: checker(
+    Type.Object({ run, events, values: Type.Record(hash, Type.String()), spans: events }),
+  ),
+} as const;
+
+/** The schemas for other nodes' replies cover the fields that are read here or shown to users. */
+const Time = Type.Number();
+const RunShape = Type.Object({
+  runId: text,
+  plan: text,
+  correlationId: text,
+  tenant: text,
+  node: text,
+  state: text,
+  startedAtMs: Time,
+  changedAtMs: Time,
+  code: Type.Union([text, Type.Null()]),
+  elapsedMs: Type.Union([Time, Type.Null()]),
+});
+export const isRuns = checker(Type.Array(RunShape));
+export const isLogs = checker(Type.Array(LogLineSchema));
+export const isEnds = checker(Type.Record(text, Type.Integer({ minimum: 0 })));
+export const isReport = checker(Type.Object({ run: RunShape }));
+export const isApproval = checker(
+  Type.Object({
+    approval: text,
+    actionHash: text,
+    call: text,
+    correlationId: text,
+    state: text,
+    risk: text,
+    requestedAtMs: Time,
+    expiresAtMs: Time,
+    approversNeeded: Time,
+    args: Type.Array(Type.Unknown()),
+    request: Type.Object({
+      principal: Type.Object({ name: text, version: text, tenant: text, contentHash: text }),
+      resource: Type.Object({ type: text, id: text }),
+    }),
+    approvedBy: Type.Array(text),
+    askedBy: Type.Optional(text),
+  }),
+);
+
+export const isBatch = checker(
+  Type.Object({ subscription: text, events: Type.Array(Type.Object({ type: text })) }),
+);
+export const isPartial = checker(
+  Type.Object({ partitions: Type.Array(count), value: Type.Unknown() }),
+);
+export const isLocated = checker(
+  Type.Object({ partitions: Type.Array(count), value: Type.Union([run, Type.Null()]) }),
+);
+
+/** Treats a malformed reply like no reply. */
+export const checkedReply = <T>(
+  from: NodeId,
+  reply: Result<T>,
+  check: (value: unknown) => Checked<unknown>,
+): Result<T> =>
+  !reply.ok || check(reply.value).ok
+    ? reply
+    : failure('NODE_AWAY', { reason: `${from} sent a malformed reply` });

@@ -1,0 +1,239 @@
+/**
+ * The index of the runs in a node's partitions. It is a cache of the summaries in the partitions'
+ * segments and logs, and queries see only the partitions that the node holds.
+ */
+import fs from 'node:fs';
+import type { DatabaseSync, SQLInputValue, StatementSync } from 'node:sqlite';
+import type { Catalog, IndexRow } from '../../cluster/index.ts';
+import {
+  type Json,
+  type Result,
+  type RunId,
+  reasonOf,
+  success,
+  type Timers,
+} from '../../contracts/index.ts';
+import { openView, unavailable } from '../../store/index.ts';
+import { ENDED, OPEN, RunTable } from '../history/run-table.ts';
+import { type CatalogRow, decodeRow, FIELDS } from './catalog-row.ts';
+
+const SCHEMA = `
+  CREATE TABLE runs (
+    run TEXT PRIMARY KEY, part INTEGER NOT NULL, segment TEXT,
+    correlation TEXT NOT NULL, tenant TEXT NOT NULL, node TEXT NOT NULL, plan TEXT NOT NULL, skills TEXT NOT NULL, labels TEXT NOT NULL,
+    started REAL NOT NULL, state TEXT NOT NULL, code TEXT, elapsed REAL, wake REAL, changed REAL NOT NULL, imported REAL NOT NULL,
+    length INTEGER NOT NULL, last REAL NOT NULL, pinned INTEGER NOT NULL, approvals INTEGER NOT NULL, heard INTEGER NOT NULL DEFAULT 0
+  ) STRICT;
+  CREATE INDEX newest ON runs (started, run);
+  CREATE INDEX newest_of_tenant ON runs (tenant, started, run);
+  CREATE INDEX unfinished ON runs (part, state) WHERE ${OPEN};
+  CREATE INDEX wakes ON runs (wake) WHERE wake IS NOT NULL;
+  CREATE INDEX correlations ON runs (correlation);
+  CREATE INDEX ends ON runs (state, changed) WHERE ${ENDED};
+  CREATE INDEX segments ON runs (part, segment);
+  CREATE TABLE intact (part INTEGER, segment TEXT, PRIMARY KEY (part, segment)) STRICT, WITHOUT ROWID`;
+const VIEW = { schema: SCHEMA, version: 1 };
+/** Loading a partition inserts all over the indexes, which is several times slower with the default cache of 2 MiB. */
+const SESSION =
+  'PRAGMA cache_size = -65536; PRAGMA temp_store = MEMORY; CREATE TEMP TABLE held (part INTEGER PRIMARY KEY, staying INTEGER NOT NULL)';
+
+const INSERT = `INSERT OR REPLACE INTO runs (run, part, segment, ${FIELDS.join(', ')}) VALUES (?, ?, ?${', ?'.repeat(FIELDS.length)})`;
+const SELECT_ROW = `SELECT ${FIELDS.join(', ')} FROM runs WHERE run = ?`;
+/** Changes are written in batches, because most runs change several times within moments. */
+const UNWRITTEN_MAX = 1_000;
+
+interface Change {
+  readonly partition: number;
+  readonly summary: Json;
+  readonly segment: string | undefined;
+}
+
+export interface RunCatalogParts {
+  /** Without it, the catalog is kept in memory. */
+  readonly file: string | undefined;
+  readonly timers: Pick<Timers, 'immediate'>;
+  /** Returns the partitions that the node holds, and whether it keeps each. */
+  readonly held: () => readonly (readonly [partition: number, isStaying: boolean])[];
+  /** Called when the catalog has failed and starts empty. Every partition must be loaded again. */
+  readonly onReset: (reason: string) => void;
+}
+
+/** A run that needs attention when its partition changes hands. */
+export interface OpenRun {
+  readonly run: RunId;
+  readonly state: string;
+  readonly approvals: number;
+}
+
+/** Searches the runs of the partitions that this node holds. */
+export class RunCatalog extends RunTable implements Catalog {
+  // The unary plus keeps SQLite from preferring an index on `part`.
+  protected readonly scope = '+part IN (SELECT part FROM held)';
+  readonly #parts: RunCatalogParts;
+  readonly #statements = new Map<string, StatementSync>();
+  readonly #unwritten = new Map<string, Change>();
+  #database: DatabaseSync;
+  #held = '';
+
+  constructor(parts: RunCatalogParts) {
+    super(parts.timers);
+    this.#parts = parts;
+    try {
+      this.#database = open(parts.file);
+    } catch {
+      // The disk may be full.
+      this.#database = open(undefined);
+    }
+  }
+
+  protected override get dueScope(): string {
+    return '+part IN (SELECT part FROM held WHERE staying)';
+  }
+
+  /** Returns a run's summary. The caller must hold its partition. */
+  row(run: string): CatalogRow | undefined {
+    const change = this.#unwritten.get(run);
+    if (change) return change.summary === null ? undefined : decodeRow(change.summary);
+    return this.#guarded(() => this.sql(SELECT_ROW).get(run) as unknown as CatalogRow | undefined);
+  }
+
+  /** Returns the runs of a partition that are running or have requested an approval. */
+  toResume(partition: number): Promise<Result<readonly OpenRun[]>> {
+    const select = `SELECT run, state, approvals FROM runs INDEXED BY unfinished
+      WHERE part = ? AND ${OPEN} AND (state = 'running' OR approvals) ORDER BY +started`;
+    return this.query(() => this.sql(select).all(partition) as unknown as readonly OpenRun[]);
+  }
+
+  /** Returns whether an unfinished run of the partition depends on this node's files. */
+  hasPinned(partition: number): Promise<Result<boolean>> {
+    const select = `SELECT 1 FROM runs INDEXED BY unfinished WHERE part = ? AND ${OPEN} AND pinned LIMIT 1`;
+    return this.query(() => this.sql(select).get(partition) !== undefined);
+  }
+
+  retain(partition: number, segments: readonly string[]): ReadonlySet<string> {
+    const kept = this.#transaction(() => {
+      this.sql(
+        'DELETE FROM intact WHERE part = ? AND segment NOT IN (SELECT value FROM json_each(?))',
+      ).run(partition, JSON.stringify(segments));
+      this.sql(`DELETE FROM runs INDEXED BY segments WHERE part = ?1
+        AND (segment IS NULL OR segment NOT IN (SELECT segment FROM intact WHERE part = ?1))`).run(
+        partition,
+      );
+      return this.sql('SELECT segment FROM intact WHERE part = ?').all(partition);
+    });
+    return new Set(kept?.map(({ segment }) => segment as string));
+  }
+
+  addSegments(partition: number, segments: ReadonlyMap<string, readonly IndexRow[]>): void {
+    this.#transaction(() => {
+      for (const [segment, rows] of segments) {
+        for (const [run, summary] of rows) this.#insert(run, { partition, summary, segment });
+        this.sql('INSERT OR IGNORE INTO intact VALUES (?, ?)').run(partition, segment);
+      }
+    });
+  }
+
+  put(partition: number, run: string, summary: Json, segment: string | undefined): void {
+    this.#unwritten.set(run, { partition, summary, segment });
+    if (this.#unwritten.size >= UNWRITTEN_MAX) this.#transaction(() => undefined);
+  }
+
+  segmentOf(run: string): string | undefined {
+    const change = this.#unwritten.get(run);
+    if (change) return change.segment;
+    const found = this.#guarded(() => this.sql('SELECT segment FROM runs WHERE run = ?').get(run));
+    return (found?.segment as string | null | undefined) ?? undefined;
+  }
+
+  readonly replaceSegments: Catalog['replaceSegments'] = (partition, removed, added) => {
+    this.#transaction(() => {
+      for (const segment of removed) this.#markChanged(partition, segment);
+      for (const { segment, keys, isIntact } of added) {
+        for (const run of keys)
+          this.sql('UPDATE runs SET segment = ? WHERE run = ?').run(segment, run);
+        if (isIntact)
+          this.sql('INSERT OR IGNORE INTO intact VALUES (?, ?)').run(partition, segment);
+      }
+    });
+  };
+
+  close(): void {
+    if (this.#database.isOpen) this.#database.close();
+  }
+
+  protected sql(text: string): StatementSync {
+    const statement = this.#statements.get(text) ?? this.#database.prepare(text);
+    this.#statements.set(text, statement);
+    return statement;
+  }
+
+  protected async query<Answer>(query: () => Answer): Promise<Result<Answer>> {
+    const held = this.#parts.held();
+    const isReady = this.#guarded(() => {
+      if (this.#unwritten.size > 0) this.#commit(() => undefined);
+      if (held.join() === this.#held) return true;
+      this.#database.exec('DELETE FROM held');
+      for (const [partition, isStaying] of held)
+        this.sql('INSERT INTO held VALUES (?, ?)').run(partition, Number(isStaying));
+      this.#held = held.join();
+      return true;
+    });
+    try {
+      return isReady ? success(query()) : unavailable('the run catalog is closed or being rebuilt');
+    } catch (thrown) {
+      return unavailable(reasonOf(thrown));
+    }
+  }
+
+  #insert(run: string, { partition, segment, summary }: Change): void {
+    const fields = (summary as readonly SQLInputValue[]).slice(0, FIELDS.length);
+    this.sql(INSERT).run(run, partition, segment ?? null, ...fields);
+  }
+
+  #markChanged(partition: number, segment: string): void {
+    this.sql('DELETE FROM intact WHERE part = ? AND segment = ?').run(partition, segment);
+  }
+
+  #transaction<T>(work: () => T): T | undefined {
+    return this.#guarded(() => this.#commit(work));
+  }
+
+  /** Writes the pending changes and then does `work`, atomically. */
+  #commit<T>(work: () => T): T {
+    this.#database.exec('BEGIN');
+    for (const [run, change] of this.#unwritten) {
+      if (change.segment !== undefined) this.#markChanged(change.partition, change.segment);
+      if (change.summary === null) this.sql('DELETE FROM runs WHERE run = ?').run(run);
+      else this.#insert(run, change);
+    }
+    this.#unwritten.clear();
+    const result = work();
+    this.#database.exec('COMMIT');
+    return result;
+  }
+
+  /** A catalog that lacks a run would let its key start another. After any error, it therefore starts over in memory. */
+  #guarded<T>(work: () => T): T | undefined {
+    if (!this.#database.isOpen) return undefined;
+    try {
+      return work();
+    } catch (thrown) {
+      const { file, onReset } = this.#parts;
+      this.#database.close();
+      this.#database = open(undefined);
+      this.#statements.clear();
+      this.#unwritten.clear();
+      this.#held = '';
+      if (file !== undefined)
+        for (const ending of ['', '-wal', '-shm']) fs.rm(file + ending, () => undefined);
+      onReset(reasonOf(thrown));
+      return undefined;
+    }
+  }
+}
+
+function open(file: string | undefined): DatabaseSync {
+  const database = openView(file, VIEW);
+  database.exec(SESSION);
+  return database;
+}

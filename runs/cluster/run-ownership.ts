@@ -1,0 +1,126 @@
+/** What happens to runs when their partition arrives on a node or leaves it, and their retention while it is there. */
+import type { Partitions } from '../../cluster/index.ts';
+import { type Clock, isRunId, type RunId } from '../../contracts/index.ts';
+import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
+import type { approvalActor } from '../../sandbox/index.ts';
+import { type NodeApprovals, runOf } from '../engine/approvals.ts';
+import type { NodeRuns } from '../engine/node-runs.ts';
+import type { RetentionPeriods } from '../history/run-table.ts';
+import type { StoredTraces } from '../history/stored-traces.ts';
+import type { PartitionedJournal } from './partitioned-journal.ts';
+import type { RunCatalog } from './run-catalog.ts';
+
+export interface RunOwnershipParts {
+  readonly system: ActorSystem;
+  readonly clock: Clock;
+  readonly partitions: () => Partitions;
+  readonly catalog: RunCatalog;
+  readonly history: PartitionedJournal;
+  readonly runs: NodeRuns;
+  readonly traces: StoredTraces;
+  readonly approvals: NodeApprovals;
+  /** The approval actor. */
+  readonly approvalsRef: ActorRef;
+}
+
+const APPROVALS_MAX = 1_000;
+const DELETED_AT_ONCE = 500;
+/** The catalog keeps the rows of a released partition this long, because it may come back after a restart of another node. */
+const CACHED_MS = 600_000;
+
+export class RunOwnership {
+  readonly #parts: RunOwnershipParts;
+  /** When this node last held each partition. */
+  readonly #heldAtMs = new Map<number, number>();
+
+  constructor(parts: RunOwnershipParts) {
+    this.#parts = parts;
+  }
+
+  /** Resumes the partition's running runs, and makes its waiting approvals known here. Suspended runs cost nothing until they are due. */
+  async acquired(partition: number): Promise<void> {
+    const { catalog, runs, system } = this.#parts;
+    const found = await catalog.toResume(partition);
+    const open = found.ok ? found.value : [];
+    const running = open.flatMap(({ run, state }) => (state === 'running' ? run : []));
+    if (running.length > 0)
+      system.log.info('resuming the runs of a partition', { partition, runs: running.length });
+    runs.resume(running);
+    void runs.wakeDue();
+    for (const { run, approvals } of open) if (approvals) await runs.approvals.restore(run);
+  }
+
+  async activityIn(partition: number): Promise<'idle' | 'active' | 'pinned'> {
+    const { catalog, runs } = this.#parts;
+    const pinned = await catalog.hasPinned(partition);
+    if (pinned.ok && pinned.value) return 'pinned';
+    return runs.isActive(this.#isIn(partition)) ? 'active' : 'idle';
+  }
+
+  async suspend(partition: number): Promise<void> {
+    await this.#parts.runs.suspend(this.#isIn(partition));
+    await this.#parts.traces.settle();
+  }
+
+  released(partition: number): void {
+    this.#parts.runs.abandon(this.#isIn(partition));
+  }
+
+  /** Drops the open approvals of runs that other nodes own, and catches up on what happened to the others meanwhile. */
+  async reconcileApprovals(): Promise<void> {
+    const { system, approvals, approvalsRef, runs } = this.#parts;
+    const partitions = this.#parts.partitions();
+    const known = await approvals.list(APPROVALS_MAX);
+    for (const approval of known.ok ? known.value : []) {
+      const runId = runOf(approval);
+      if (!isRunId(runId) || (approval.state !== 'waiting' && approval.state !== 'approved'))
+        continue;
+      const partition = partitions.of(runId);
+      const owner = partitions.ownerOf(partition);
+      if (partitions.held(partition)) await runs.approvals.restore(runId);
+      else if (owner !== undefined && owner !== system.node)
+        system.tell(approvalsRef as RefOf<typeof approvalActor>, 'moved', {
+          correlationId: approval.correlationId,
+          runId,
+        });
+    }
+  }
+
+  /** Deletes the expired runs of this node's partitions from the cluster. */
+  async deleteExpired(periods: RetentionPeriods): Promise<void> {
+    const { catalog, history, clock, system } = this.#parts;
+    let deleted = 0;
+    for (let isMore = true; isMore; ) {
+      const found = await catalog.expired(periods, clock.wallMs(), DELETED_AT_ONCE);
+      const results = await Promise.all(
+        (found.ok ? found.value : []).map(({ runId }) => history.deleteFinished(runId)),
+      );
+      deleted += results.filter(({ ok }) => ok).length;
+      isMore = results.length === DELETED_AT_ONCE && results.every(({ ok }) => ok);
+    }
+    if (deleted > 0) system.log.info('finished runs deleted from the cluster', { runs: deleted });
+  }
+
+  /** Removes from the catalog one partition that has long been on another node. */
+  evictOne(): void {
+    const { catalog, clock } = this.#parts;
+    const partitions = this.#parts.partitions();
+    const nowMs = clock.monotonicMs();
+    let hasEvicted = false;
+    for (let partition = 0; partition < partitions.count; partition++) {
+      const heldAtMs = this.#heldAtMs.get(partition);
+      if (heldAtMs === undefined || partitions.ownerOf(partition) === this.#parts.system.node)
+        this.#heldAtMs.set(partition, nowMs);
+      else if (!hasEvicted && nowMs - heldAtMs > CACHED_MS) {
+        catalog.retain(partition, []);
+        this.#heldAtMs.set(partition, Number.POSITIVE_INFINITY);
+        hasEvicted = true;
+      }
+    }
+  }
+
+  #isIn(partition: number): (runId: RunId) => boolean {
+    const partitions = this.#parts.partitions();
+    return (runId) => partitions.of(runId) === partition;
+  }
+}

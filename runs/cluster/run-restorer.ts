@@ -1,0 +1,117 @@
+/** Decides when a node offers the runs in its journal to the cluster, and which. */
+import { type Result, reasonOf, success, type Timers, within } from '../../contracts/index.ts';
+import { resolveDamage } from '../../store/index.ts';
+import { type RestoreParts, type RestoreScope, restoreRuns } from './restore-runs.ts';
+
+export interface RunRestorerParts extends RestoreParts {
+  readonly timers: Timers;
+  /** Returns a name for the cluster's storage that changes whenever it is replaced or loses data. */
+  readonly storageIdentity: () => Promise<Result<string>>;
+}
+
+/** The journal stream that records the storage which has been offered all runs. */
+const MARKER = 'cluster-storage';
+const RETRY_MS = 2_000;
+/** After this many failures, other nodes no longer wait for this one, and it retries less often. */
+const FAILURES_MAX = 2;
+const SLOW_RETRY_MS = 30_000;
+const ORDER: readonly RestoreScope[] = ['unfinished', 'recent', 'all'];
+
+export class RunRestorer {
+  readonly #parts: RunRestorerParts;
+  #damage: RestoreParts['damage'];
+  #wanted: RestoreScope | undefined;
+  #current: RestoreScope | undefined;
+  #working: Promise<void> | undefined;
+  #wake: () => void = () => undefined;
+  #failures = 0;
+  #isClosed = false;
+
+  constructor(parts: RunRestorerParts) {
+    this.#parts = parts;
+    this.#damage = parts.damage;
+  }
+
+  /** Whether this node may have writes that the cluster has lost, so that other nodes should wait. */
+  get isRestoring(): boolean {
+    const scopes = [this.#wanted, this.#current];
+    return (
+      this.#failures < FAILURES_MAX &&
+      scopes.some((scope) => scope !== undefined && scope !== 'unfinished')
+    );
+  }
+
+  /** Offers runs as soon as possible. Everything is offered if the storage is not the one that has it all. */
+  request(scope: RestoreScope): void {
+    if (ORDER.indexOf(scope) > ORDER.indexOf(this.#wanted ?? 'unfinished') || !this.#wanted)
+      this.#wanted = scope;
+    if (scope !== 'unfinished') {
+      this.#failures = 0;
+      this.#wake();
+    }
+    this.#working ??= this.#work();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#wake();
+  }
+
+  async #work(): Promise<void> {
+    const { timers, partitions, log } = this.#parts;
+    await undefined;
+    while (this.#wanted && !this.#isClosed) {
+      if (!partitions.isWritable()) {
+        await partitions.changed();
+        continue;
+      }
+      const scope = this.#wanted;
+      [this.#current, this.#wanted] = [scope, undefined];
+      const problem = await this.#offer(scope).then(
+        (done) => (done.ok ? undefined : done.error.message),
+        reasonOf,
+      );
+      this.#current = undefined;
+      if (this.#isClosed) break;
+      if (problem === undefined) this.#failures = 0;
+      else {
+        const failures = this.#failures + (partitions.isWritable() ? 1 : 0);
+        this.request(scope);
+        this.#failures = failures;
+        if (failures === FAILURES_MAX)
+          log.warn("this node's runs could not be checked against the cluster; will retry", {
+            reason: problem,
+          });
+      }
+      partitions.reconsider();
+      if (problem === undefined) continue;
+      const woken = new Promise<void>((wake) => {
+        this.#wake = wake;
+      });
+      await within(timers, this.#failures < FAILURES_MAX ? RETRY_MS : SLOW_RETRY_MS, woken);
+    }
+    this.#working = undefined;
+  }
+
+  async #offer(wanted: RestoreScope): Promise<Result<unknown>> {
+    const { local, storageIdentity, log } = this.#parts;
+    if (wanted === 'unfinished') return restoreRuns({ ...this.#parts, damage: undefined }, wanted);
+    const identity = await storageIdentity();
+    if (!identity.ok) return identity;
+    const marked = await local.read(MARKER);
+    const isKnown = marked.ok && marked.value.at(-1)?.body === identity.value;
+    // A journal that has only been a cache has lost nothing that matters.
+    const damage = isKnown ? undefined : this.#damage;
+    const restored = await restoreRuns({ ...this.#parts, damage }, isKnown ? wanted : 'all');
+    if (!restored.ok) return restored;
+    if (restored.value > 0)
+      log.warn('runs that the cluster lacked were copied from this node', { runs: restored.value });
+    if (this.#damage) await resolveDamage(local);
+    this.#damage = undefined;
+    if (isKnown) return success(undefined);
+    if (!marked.ok || marked.value.length > 0) await local.forget([MARKER]);
+    // If this write fails, the next start offers everything again.
+    await local.append(MARKER, [{ type: 'storage.complete', body: identity.value }]);
+    return success(undefined);
+  }
+}

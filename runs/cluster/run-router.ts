@@ -1,0 +1,147 @@
+/**
+ * Sends a request to the owner of a partition, or to the owners of all. It retries while partitions
+ * change hands, so that a caller notices a failover only as a delay.
+ */
+import type { Partitions } from '../../cluster/index.ts';
+import {
+  type Clock,
+  failure,
+  type NodeId,
+  type Result,
+  sleep,
+  success,
+  type Timers,
+  within,
+} from '../../contracts/index.ts';
+import type { PartialAnswer } from './owned-runs.ts';
+
+export interface RunRouterParts {
+  readonly node: NodeId;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  /** Returns the partitions, or undefined until the node has connected to them. */
+  readonly partitions: () => Partitions | undefined;
+  /** Returns why the cluster's storage is unavailable, if it is. */
+  readonly outage: () => string | undefined;
+  readonly isStopping: () => boolean;
+}
+
+/** One request for the owner of a key. */
+export interface OwnerRequest<T> {
+  readonly key: string;
+  /** `giveUp` aborts when the try is abandoned. */
+  readonly send: (owner: NodeId, giveUp: AbortSignal) => Promise<Result<T>>;
+  /** Whether it may be sent again if it is unknown whether the owner carried it out. */
+  readonly isRepeatable: boolean;
+  /** Returns whether the request is waiting for a write, and so must fail if the cluster is unavailable. */
+  readonly isWriting: () => boolean;
+}
+
+/** How long a request waits for a partition to have a working owner. A failover takes about 5 s. */
+const WAIT_MS = 15_000;
+const RETRY_MS = 100;
+/** A try that lasted this long had reached a working owner, so the wait starts again after it. */
+const WORKED_MS = 1_000;
+const NOT_SERVED: ReadonlySet<string> = new Set(['PARTITION_MOVED', 'PEER_AWAY']);
+const UNKNOWN: ReadonlySet<string> = new Set(['NODE_AWAY', 'STATE_UNAVAILABLE']);
+
+export const clusterUnavailable = (reason: string): Result<never> =>
+  failure('CLUSTER_UNAVAILABLE', { reason });
+
+export class RunRouter {
+  readonly #parts: RunRouterParts;
+
+  constructor(parts: RunRouterParts) {
+    this.#parts = parts;
+  }
+
+  /** Returns the owner's answer. Fails with CLUSTER_UNAVAILABLE, or NODE_AWAY if the outcome is unknown. */
+  async atOwner<T>(request: OwnerRequest<T>): Promise<Result<T>> {
+    const { clock } = this.#parts;
+    for (let untilMs = clock.monotonicMs() + WAIT_MS; ; ) {
+      const partitions = this.#parts.partitions();
+      const partition = partitions?.of(request.key) ?? 0;
+      const owner = partitions?.ownerOf(partition);
+      if (partitions && owner) {
+        const sentAtMs = clock.monotonicMs();
+        const result = await this.#try(request, partitions, owner);
+        const code = result.ok ? '' : result.error.code;
+        if (!NOT_SERVED.has(code) && !(request.isRepeatable && UNKNOWN.has(code))) return result;
+        const isMove = code === 'PARTITION_MOVED' || partitions.ownerOf(partition) !== owner;
+        if (isMove && clock.monotonicMs() - sentAtMs >= WORKED_MS)
+          untilMs = clock.monotonicMs() + WAIT_MS;
+      }
+      const what = owner
+        ? `${owner}, the owner of partition ${partition}, does not serve it`
+        : `partition ${partition} has no owner`;
+      const refused = await this.#waitToRetry(untilMs, what);
+      if (refused) return refused;
+    }
+  }
+
+  /**
+   * Collects answers from all owners, until together they cover every partition or one `isEnough`.
+   * Fails with CLUSTER_UNAVAILABLE rather than return a partial result.
+   */
+  async atAllOwners<T>(
+    send: (owner: NodeId) => Promise<Result<PartialAnswer<T>>>,
+    isEnough: (value: T) => boolean = () => false,
+  ): Promise<Result<readonly T[]>> {
+    const { clock, node } = this.#parts;
+    for (const untilMs = clock.monotonicMs() + WAIT_MS; ; ) {
+      const partitions = this.#parts.partitions();
+      const own = await send(node);
+      if (!own.ok && !own.error.retryable) return own;
+      if (own.ok && isEnough(own.value.value)) return success([own.value.value]);
+      const others = await Promise.all((partitions?.otherOwners() ?? []).map(send));
+      const answers = [own, ...others].flatMap((answer) => (answer.ok ? answer.value : []));
+      const values = answers.map(({ value }) => value);
+      const covered = new Set(answers.flatMap((answer) => answer.partitions));
+      if (covered.size === partitions?.count || values.some(isEnough)) return success(values);
+      const refused = await this.#waitToRetry(
+        untilMs,
+        `${(partitions?.count ?? 0) - covered.size} partitions have no responding owner`,
+      );
+      if (refused) return refused;
+    }
+  }
+
+  /** Sends a request once, and abandons it if the owner is replaced or a write cannot complete. */
+  #try<T>(request: OwnerRequest<T>, partitions: Partitions, owner: NodeId): Promise<Result<T>> {
+    const { node, clock, outage, isStopping } = this.#parts;
+    const giveUp = new AbortController();
+    const partition = partitions.of(request.key);
+    const untilMs = clock.monotonicMs() + WAIT_MS;
+    const { promise, resolve, reject } = Promise.withResolvers<Result<T>>();
+    const stopWatching = partitions.onChange(() => {
+      const late =
+        clock.monotonicMs() >= untilMs
+          ? `partition ${partition} has not confirmed a write in time`
+          : undefined;
+      const reason = request.isWriting() ? (outage() ?? late) : undefined;
+      const isGone = owner !== node && (partitions.ownerOf(partition) !== owner || isStopping());
+      if (reason !== undefined)
+        resolve(clusterUnavailable(`${reason}. The request may still take effect`));
+      else if (isGone)
+        resolve(
+          failure('NODE_AWAY', {
+            reason: `${owner} lost the partition during a request, which it may have carried out`,
+          }),
+        );
+      else return;
+      giveUp.abort();
+    });
+    request.send(owner, giveUp.signal).then(resolve, reject);
+    return promise.finally(stopWatching);
+  }
+
+  async #waitToRetry(untilMs: number, what: string): Promise<Result<never> | undefined> {
+    const { clock, timers, partitions, outage, isStopping } = this.#parts;
+    if (isStopping()) return failure('NODE_AWAY', { reason: 'the node is stopping' });
+    const reason = outage() ?? (clock.monotonicMs() >= untilMs ? what : undefined);
+    if (reason !== undefined) return clusterUnavailable(reason);
+    const changed = partitions()?.changed();
+    await (changed ? within(timers, RETRY_MS, changed) : sleep(timers, RETRY_MS));
+    return undefined;
+  }
+}

@@ -1,0 +1,130 @@
+/**
+ * Copies the values that events refer to between a node's journal and the cluster. A skill package is
+ * stored once for the whole cluster, under its hash, and is never deleted.
+ */
+import { hash as hashOf } from 'node:crypto';
+import {
+  type Journal,
+  type JournalEvent,
+  type Json,
+  type Result,
+  success,
+} from '../../contracts/index.ts';
+import {
+  type Contents,
+  hashesIn,
+  type LogObjects,
+  loadValue,
+  readContentText,
+} from '../../store/index.ts';
+import { packagesIn } from '../history/run-index-tables.ts';
+
+/** Returns the JSON text of a value, or undefined if it is not there. */
+export type ValueLookup = (hash: string) => Promise<Result<string | undefined>>;
+
+export interface RunValuesParts {
+  readonly local: Journal;
+  readonly contents: Contents;
+  /** Returns the cluster's objects. Fails until the node has connected to them. */
+  readonly objects: () => Result<LogObjects>;
+}
+
+/** Returns the hashes of the packages, and of the other values, that events refer to. */
+export function referencesIn(events: readonly JournalEvent[]): {
+  readonly packages: ReadonlySet<string>;
+  readonly values: readonly string[];
+} {
+  const packages = new Set(events.flatMap(({ body }) => packagesIn(body)));
+  const all = new Set(events.flatMap(({ body }) => hashesIn(body)));
+  return { packages, values: [...all].filter((hash) => !packages.has(hash)) };
+}
+
+export class RunValues {
+  readonly #parts: RunValuesParts;
+  /** The values that the journal is still writing, which cannot be read from it yet. */
+  readonly #writing = new Map<string, readonly JournalEvent[]>();
+  readonly #shared = new Map<string, Promise<Result<void>>>();
+
+  constructor(parts: RunValuesParts) {
+    this.#parts = parts;
+  }
+
+  /** Makes a value readable while the journal writes its parts. */
+  noteWrite(hash: string, parts: readonly JournalEvent[], written: Promise<unknown>): void {
+    this.#writing.set(hash, parts);
+    void written.then(() => this.#writing.delete(hash));
+  }
+
+  /** Reads a value from this node's journal or blob store. */
+  readonly localText: ValueLookup = async (hash) => {
+    const { local } = this.#parts;
+    const parts = this.#writing.get(hash);
+    if (parts) return success(parts.map(({ body }) => body).join(''));
+    const here = await readContentText(hash, local);
+    if (!here.ok || here.value !== undefined) return here;
+    const offloaded = await loadValue({ hash, bytes: 0 }, local);
+    if (offloaded.ok) return success(JSON.stringify(offloaded.value));
+    return offloaded.error.code === 'JOURNAL_CORRUPT' ? success(undefined) : offloaded;
+  };
+
+  /** Makes sure that the cluster has a package of this node's journal. Fails with STATE_UNAVAILABLE or as the journal does. */
+  async sharePackage(hash: string): Promise<Result<void>> {
+    const shared = this.#shared.get(hash) ?? this.#upload(hash);
+    this.#shared.set(hash, shared);
+    const result = await shared;
+    if (!result.ok && this.#shared.get(hash) === shared) this.#shared.delete(hash);
+    return result;
+  }
+
+  /** Forgets which packages the cluster has, because it may have lost some. */
+  distrustCluster(): void {
+    this.#shared.clear();
+  }
+
+  /** Copies a package from the cluster into the journal, unless it is there. */
+  fetchPackage(hash: string): Promise<Result<void>> {
+    return this.#copyIn(hash, async () => {
+      const objects = this.#parts.objects();
+      const found = objects.ok ? await objects.value.get(`package.${hash}`) : objects;
+      return found.ok ? success(found.value?.toString()) : found;
+    });
+  }
+
+  /** Copies into the journal what the events refer to. A value that the cluster lacks is reported when it is read. */
+  async fetchAll(events: readonly JournalEvent[], lookup: ValueLookup): Promise<Result<void>> {
+    const { packages, values } = referencesIn(events);
+    for (const hash of [...packages, ...values]) {
+      const copied = await (packages.has(hash)
+        ? this.fetchPackage(hash)
+        : this.#copyIn(hash, lookup));
+      if (!copied.ok) return copied;
+    }
+    return success(undefined);
+  }
+
+  async #copyIn(hash: string, lookup: ValueLookup): Promise<Result<void>> {
+    const { local, contents } = this.#parts;
+    const here = await readContentText(hash, local);
+    const text = here.ok && here.value !== undefined ? here : await lookup(hash);
+    if (!text.ok) return text;
+    if (text.value === undefined || hashOf('sha256', text.value) !== hash)
+      return success(undefined);
+    // A value that is there already is stored again, which protects it from deletion until its events follow.
+    const written = await contents.store(JSON.parse(text.value) as Json).written;
+    return written?.ok === false ? written : success(undefined);
+  }
+
+  async #upload(hash: string): Promise<Result<void>> {
+    const objects = this.#parts.objects();
+    if (!objects.ok) return objects;
+    const text = await this.localText(hash);
+    if (!text.ok || text.value === undefined) {
+      this.#shared.delete(hash);
+      return text.ok ? success(undefined) : text;
+    }
+    const has = await objects.value.has(`package.${hash}`);
+    if (!has.ok || has.value) return has.ok ? success(undefined) : has;
+    // It is not compressed, so that concurrent writers produce the same chunks.
+    return objects.value.put(`package.${hash}`, Buffer.from(text.value));
+  }
+}

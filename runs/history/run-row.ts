@@ -1,0 +1,81 @@
+/** The row that describes a run in an index, and how each event changes it. */
+import type { RunEvent, RunStarted } from './events.ts';
+
+/** The state of a copy whose run an earlier release handed to another node. Queries omit such runs. */
+export const MOVED = 'moved';
+
+/** The searchable facts of a run. The field names are the columns of the `runs` table. */
+export interface RunRow {
+  readonly correlation: string;
+  readonly tenant: string;
+  readonly node: string;
+  readonly plan: string;
+  /** A JSON array, as is `labels`. */
+  readonly skills: string;
+  readonly labels: string;
+  readonly started: number;
+  readonly state: string;
+  readonly code: string | null;
+  readonly elapsed: number | null;
+  /** When a suspended run is due. */
+  readonly wake: number | null;
+  readonly changed: number;
+  /** When the run was migrated from an earlier data format, or 0. */
+  readonly imported: number;
+}
+
+/** Returns the row of a run that has just started. */
+export const firstRow = (event: RunStarted, atMs: number): RunRow => ({
+  correlation: event.correlationId,
+  tenant: event.tenant,
+  node: event.node,
+  plan: event.plan,
+  skills: JSON.stringify(event.skills),
+  labels: JSON.stringify(Object.entries(event.labels ?? {}).map((pair) => pair.join('='))),
+  started: atMs,
+  state: 'running',
+  code: null,
+  elapsed: null,
+  wake: null,
+  changed: atMs,
+  imported: event.imported?.atMs ?? 0,
+});
+
+/** Returns the fields that a later event changes, if any. `state` returns the run's current state. */
+export function rowChanges(
+  event: RunEvent,
+  changed: number,
+  state: () => unknown,
+): Partial<RunRow> | undefined {
+  switch (event.type) {
+    case 'run.parked':
+      return { state: 'waiting', wake: event.wakeAtMs, changed };
+    // The event may have arrived while no node was executing the run. Making the run due lets the
+    // next one resume it.
+    case 'run.signalled':
+    case 'run.approval':
+      return state() === 'waiting' ? { wake: changed, changed } : { changed };
+    case 'run.moved':
+      return { state: MOVED, wake: null, changed };
+    case 'run.paused':
+      return { state: 'paused', wake: null, changed };
+    case 'run.resumed':
+      return { state: event.isPaused ? 'paused' : 'running', wake: null, changed };
+    case 'run.undoing':
+    case 'run.retried':
+      return { state: 'running', code: null, elapsed: null, wake: null, changed };
+    case 'run.completed': {
+      const { outcome } = event;
+      const code = outcome.ok ? null : outcome.error.code;
+      return {
+        state: outcome.ok ? 'succeeded' : 'failed',
+        code,
+        elapsed: outcome.elapsedMs,
+        wake: null,
+        changed,
+      };
+    }
+    default:
+      return undefined;
+  }
+}
