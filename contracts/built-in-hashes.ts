@@ -17,6 +17,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
   'file_parse@1.0.0': [
     '83ad0675be00266483b8ee20fbb55c2ef2b1f4ab10ce82911baa8882102d438d', // 7ea7b46b
     'c991cff2e0721d8cf8c8e618dfa032700f61fc8501771f1dee2649a3d58a5c69',
+    '0cc244b14344a41253e73dca8c53819f372c2d4512870b6afd38bba9ccfed07d',
   ],
   'forget@1.0.0': [
     'a72c7ec311b00cc5ce0f37e0784fb7b638514c03d5c10b62c4f242e4230f94d8', // 7ea7b46b
@@ -46,6 +47,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
   'media_probe@1.0.0': [
     '7a6ad74f067268e62b7115f53ef241da3491c3b23cd9ee6d9fdb1db168a669aa', // 7ea7b46b
     '52468a465ee1034e851c6b23fcd962933ebc123bbfaf8776ee17103f59a9e7ab',
+    'e27da4bf94741434863ce20dd09110692d9ddeb284dd769a94bd4b9d566513f5',
   ],
   'notify@1.0.0': [
     '82c0f1c048b9b35fa2754c81540d97ddfed6d615af3140754f9f263f2ca07d32', // 7ea7b46b

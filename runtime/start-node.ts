@@ -133,7 +133,7 @@ export async function startNodeWith(
   if (!metrics.ok) return failed(metrics);
   opened.push(async () => metrics.value?.close());
   const cluster = options.cluster
-    ? await ports.openCluster(options, secret.value, log, joinGuardReader(features))
+    ? await ports.openCluster(options, secret.value, log, joinGuardReader(features), journal)
     : success(undefined);
   if (!cluster.ok) return failed(cluster);
   const { keyValue } = stores.value;

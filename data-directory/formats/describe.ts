@@ -2,6 +2,7 @@
  * Describes the format of a data directory for `doctor` and `validate`, without changing anything.
  */
 import fs from 'node:fs';
+import { isInCluster } from '../../cluster/index.ts';
 import { DATA_FORMAT, type Result, success } from '../../contracts/index.ts';
 import { detectFormat } from './detect.ts';
 import { CONFLICT_KINDS, conflictsFile, hasClusterOriginals } from './format-1/layout.ts';
@@ -27,7 +28,8 @@ export async function describeFormat(dataDir: string): Promise<Result<FormatRepo
   const { format, clusterFormat = format } = detected.value;
   if (format < DATA_FORMAT)
     return report(`data format ${format}, migration to format ${DATA_FORMAT} pending`, true);
-  if (clusterFormat < format && hasClusterOriginals(dataDir))
+  const hasClusterState = clusterFormat === 1 ? hasClusterOriginals(dataDir) : isInCluster(dataDir);
+  if (clusterFormat < format && hasClusterState)
     return report(`data format ${format}, migration of the cluster state pending`, true);
   return report(`data format ${format}`, false);
 }

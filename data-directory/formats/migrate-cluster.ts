@@ -1,7 +1,13 @@
 /** Brings the state in NATS to the current format. This is the second half of a migration, for directories that are in a cluster. */
 
 import { ensureClusterJson } from '../../cluster/index.ts';
-import { DATA_FORMAT, type Log, type Result, success } from '../../contracts/index.ts';
+import {
+  DATA_FORMAT,
+  type Journal,
+  type Log,
+  type Result,
+  success,
+} from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { dialNats, keyText, type NatsAccess, nodeKeyOf } from '../../transport/index.ts';
 import { readMarker, writeMarker } from './marker.ts';
@@ -14,6 +20,10 @@ export interface MigrateClusterOptions {
   readonly access: NatsAccess & { readonly keySeed: Uint8Array };
   readonly replicas: number | undefined;
   readonly log: Log;
+  /** The journal of a single node, which is open already. */
+  readonly journal: Journal | undefined;
+  /** Whether a damaged journal of a group may be quarantined. */
+  readonly recovers: boolean;
 }
 
 /**
@@ -21,7 +31,7 @@ export interface MigrateClusterOptions {
  * FILE_UNREADABLE or FILE_UNWRITABLE.
  */
 export async function migrateClusterState(options: MigrateClusterOptions): Promise<Result<void>> {
-  const { dataDir, cluster, access, replicas, log } = options;
+  const { dataDir, cluster, access, replicas, log, journal, recovers } = options;
   const pending = pendingFormat(dataDir);
   if (!pending.ok) return pending;
   if (pending.value === DATA_FORMAT) return success(undefined);
@@ -37,7 +47,16 @@ export async function migrateClusterState(options: MigrateClusterOptions): Promi
     try {
       const { migrationsFrom } = await import('./migrations.ts');
       const key = keyText(nodeKeyOf(access.keySeed).publicKey);
-      const context = { dataDir, nats: nats.value, cluster, key, secret, replicas };
+      const context = {
+        dataDir,
+        nats: nats.value,
+        cluster,
+        key,
+        secret,
+        replicas,
+        journal,
+        recovers,
+      };
       for (const { from, clusterSteps = [] } of migrationsFrom(format.value)) {
         const title = `migration of the cluster state to format ${from + 1}`;
         const done = await runSteps(title, clusterSteps, context, reporting);

@@ -2,7 +2,7 @@
  * The interface of a migration from one data format to the next. docs/guides/upgrading.md explains
  * how to add one.
  */
-import type { NodeId, Ports, RecordedEvent, Result } from '../../contracts/index.ts';
+import type { Journal, NodeId, Ports, RecordedEvent, Result } from '../../contracts/index.ts';
 import type { JournalReader } from '../../store/index.ts';
 import type { Nats } from '../../transport/index.ts';
 
@@ -23,7 +23,9 @@ export interface DiskContext extends StepContext {
   readonly recovers: boolean;
 }
 
-export interface ClusterContext extends StepContext {
+export interface ClusterContext extends DiskContext {
+  /** The journal of a single node, which is open already. A group's journals are closed. */
+  readonly journal: Journal | undefined;
   readonly nats: Nats;
   readonly cluster: string;
   /** The public key with which the directory is a member. */

@@ -15,11 +15,16 @@ import type { UpcastContext } from './migration.ts';
 /** Names the node of old runs when its key is lost. */
 const UNKNOWN_NODE = 'n-unknown' as NodeId;
 
+/** The event bodies of this format and of all later ones are the same. */
+const CURRENT_BODIES_SINCE = 2;
+
+const isCurrent = (format = 1): boolean => format >= CURRENT_BODIES_SINCE && format <= DATA_FORMAT;
+
 /** Reads fail with DATA_TOO_NEW at an event of a newer format. */
 export function upcasting<J extends JournalReader>(journal: J, dataDir: string): J {
   let context: UpcastContext | undefined;
   const upcastAll = async (events: readonly RecordedEvent[]) => {
-    if (events.every(({ format }) => format === DATA_FORMAT)) return success(events);
+    if (events.every(({ format }) => isCurrent(format))) return success(events);
     context ??= { journal, node: nodeIdIn(dataDir) };
     return upcast(events, context, dataDir);
   };

@@ -176,6 +176,7 @@ export async function startGroupWith(
     dataDir,
     keySeed: keySeed.value,
     log,
+    recovers: settings.recoverJournal,
     nodes: lines.flatMap((line) => (line.ok ? [line.value] : [])),
   });
   if (!way.ok) return way;

@@ -18,7 +18,14 @@ import {
   ticketOf,
   writeClusterJson,
 } from '../../cluster/index.ts';
-import { failure, isSafeName, type Log, type Result, success } from '../../contracts/index.ts';
+import {
+  failure,
+  isSafeName,
+  type Journal,
+  type Log,
+  type Result,
+  success,
+} from '../../contracts/index.ts';
 import { migrateClusterState, nodeDirsIn } from '../../data-directory/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { HaltFolder } from '../../sandbox/index.ts';
@@ -56,6 +63,10 @@ export interface JoinOptions {
   /** The nodes that join together. */
   readonly nodes: readonly Pick<MemberLine, 'key' | 'name'>[];
   readonly log: Log;
+  /** The open journal of a single node, which a migration of the cluster's state may change. */
+  readonly journal?: Journal | undefined;
+  /** Whether such a migration may quarantine a damaged journal of a group. */
+  readonly recovers?: boolean | undefined;
 }
 
 /** A data directory's membership in a cluster. */
@@ -164,6 +175,8 @@ export async function joinOrCreateCluster(options: JoinOptions): Promise<Result<
     access: { ...access, keySeed },
     replicas,
     log,
+    journal: options.journal,
+    recovers: options.recovers ?? false,
   });
   if (!migrated.ok) {
     await close();

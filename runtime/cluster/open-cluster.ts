@@ -13,6 +13,7 @@ import {
 import type { ClusterLogs } from '../../contracts/index.ts';
 import {
   failure,
+  type Journal,
   type Log,
   type NodeId,
   PACKAGES_BUCKET,
@@ -141,6 +142,7 @@ export async function openCluster(
   { seed: keySeed, life }: NodeSecret,
   log: Log,
   readGuard: ReadJoinGuard,
+  journal?: Journal,
 ): Promise<Result<Cluster>> {
   const { natsCredsFile, natsCaFile, directHost, whileAway, memberKeysFile } = cluster;
   const label = labelProblem(cluster.labels ?? {});
@@ -185,6 +187,7 @@ export async function openCluster(
     log,
     trustedKeys: cluster.trustedKeys,
     readGuard,
+    journal,
   });
   if (!joined.ok) {
     await remove();

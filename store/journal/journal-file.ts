@@ -31,22 +31,41 @@ const VERSION_1_SCHEMA: DatabaseSchema = {
 };
 
 /** Version 2 adds event deletion and the persisted stream index. */
-export const JOURNAL_SCHEMA: DatabaseSchema = {
+const VERSION_2_SCHEMA: DatabaseSchema = {
   ...VERSION_1_SCHEMA,
   version: 2,
   tables: { ...VERSION_1_SCHEMA.tables, ...INDEX_TABLES },
 };
 
+/**
+ * Version 3 adds an empty table. The first release of data format 2 reads no format marker, but it
+ * refuses a journal that has both a later version and other tables.
+ */
+export const JOURNAL_SCHEMA: DatabaseSchema = {
+  ...VERSION_2_SCHEMA,
+  version: 3,
+  tables: { ...VERSION_2_SCHEMA.tables, format_3: 'CREATE TABLE format_3 (unused INTEGER) STRICT' },
+};
+
+function schemaOf(database: DatabaseSync): DatabaseSchema {
+  const found = database.prepare('PRAGMA user_version').get()?.user_version;
+  const earlier = [VERSION_1_SCHEMA, VERSION_2_SCHEMA].find(({ version }) => version === found);
+  return earlier ?? JOURNAL_SCHEMA;
+}
+
 export const isVersion1 = (database: DatabaseSync): boolean =>
-  database.prepare('PRAGMA user_version').get()?.user_version === VERSION_1_SCHEMA.version;
+  schemaOf(database) === VERSION_1_SCHEMA;
 
 /**
  * Upgrades a journal with an earlier schema.
  * @throws SQLite errors
  */
 export function upgradeSchema(database: DatabaseSync): void {
-  if (!isVersion1(database)) return;
-  const tables = Object.values(INDEX_TABLES).join('; ');
+  const schema = schemaOf(database);
+  if (schema === JOURNAL_SCHEMA) return;
+  const tables = Object.entries(JOURNAL_SCHEMA.tables)
+    .flatMap(([name, statement]) => (name in schema.tables ? [] : statement))
+    .join('; ');
   database.exec(
     `BEGIN IMMEDIATE; ${tables}; PRAGMA user_version = ${JOURNAL_SCHEMA.version}; COMMIT`,
   );
@@ -87,7 +106,7 @@ export async function checkJournalFile(
       structuralDefect: () =>
         structuralDefect(
           database,
-          isVersion1(database) ? VERSION_1_SCHEMA : JOURNAL_SCHEMA,
+          schemaOf(database),
           inPlace ? journalModeIn(file) : undefined,
           verifyAll ? undefined : PAGE_CHECK_BYTES_MAX,
         ),

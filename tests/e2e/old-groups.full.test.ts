@@ -150,7 +150,7 @@ withNats.it(
       (await ask(fixture, 'doctor')).checks.find(({ layer }: Answer) => layer === 'stores');
     expect(await stores()).toMatchObject({
       verdict: 'warn',
-      found: expect.stringContaining('data format 1, migration to format 2 pending'),
+      found: expect.stringContaining(`data format 1, migration to format ${DATA_FORMAT} pending`),
     });
     expect(fs.existsSync(join(dataDir, 'format.json'))).toBe(false);
 

@@ -42,7 +42,7 @@ export function unzip(archive: string): string {
 }
 
 /** The copy is removed when the test has finished. */
-export function unpack(format: number, kind: 'node' | 'group'): Fixture {
+export function unpack(format: number, kind: 'node' | 'group' | 'failover'): Fixture {
   const name = join(FIXTURES, `format-${format}-${kind}`);
   const folder = unzip(`${name}.zip`);
   const expected = JSON.parse(fs.readFileSync(`${name}.json`, 'utf8'));

@@ -23,7 +23,7 @@ import type { ClusterContext } from '../migration.ts';
 import { reportConflicts } from './layout.ts';
 import { exportedClusters, exportFile, streamName } from './streams.ts';
 
-type Bucket = 'actors' | 'halts' | 'skills' | 'values';
+type Bucket = 'actors' | 'halts' | 'runs' | 'skills' | 'values';
 
 interface Entry {
   readonly key: string;

@@ -88,7 +88,10 @@ test('a truncated file keeps the events before the cut', async () => {
 test.each([
   ['is missing', 'DELETE FROM kept'],
   ['is wrong', "UPDATE kept SET count = 7, hash = 'x'"],
-  ['has an earlier schema', 'DROP TABLE places; DROP TABLE kept; PRAGMA user_version = 1'],
+  [
+    'has an earlier schema',
+    'DROP TABLE places; DROP TABLE kept; DROP TABLE format_3; PRAGMA user_version = 1',
+  ],
 ])('the persisted index is rebuilt when it %s', async (_what, sql) => {
   const file = copy();
   tamper(file, sql);
