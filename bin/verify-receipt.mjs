@@ -227,7 +227,9 @@ function check(receipt, { key: wanted, record }) {
   must(payloadType === 'application/vnd.in-toto+json', 'the file is not a receipt');
   const payload = bytesOf(text);
   const { predicateType, predicate } = JSON.parse(payload.toString());
-  must(predicateType === 'https://skein.dev/receipt/v1', 'the file is not a Skein receipt');
+  // A history receipt is signed by a node that did not execute the run, and names the one that did.
+  const kind = predicate?.executedBy === undefined ? 'receipt' : 'history-receipt';
+  must(predicateType === `https://skein.dev/${kind}/v1`, 'the file is not a Skein receipt');
   const { node } = predicate;
   const publicKey = bytesOf(node.publicKey, 'base64url');
   must(nodeIdOf(publicKey) === node.id, `the public key does not belong to ${node.id}`);
@@ -250,14 +252,21 @@ function check(receipt, { key: wanted, record }) {
 /** Describes a verified receipt in human-readable lines. */
 export function describeReceipt({ predicate, logSize, seenBy }, hasRecord) {
   const { run, plan, outcome, startedAt, node, calls, verified, forwardedBy = [] } = predicate;
+  const { executedBy = node.id } = predicate;
   return [
     `${run} of "${plan}": ${outcome}`,
-    `signed by  ${node.id}`,
+    ...(executedBy === node.id
+      ? [`signed by  ${node.id}`]
+      : [
+          `signed by  ${node.id}, which did not execute the run`,
+          '           and attests only what its event history records',
+          `executed   by ${executedBy}, which has not signed this receipt`,
+        ]),
     ...forwardedBy.toReversed().map((key) => `for peer   ${key}`),
     `started    ${startedAt}`,
     ...calls.flatMap(({ step, call, skill, outcome: end, by, audited, verifiedBy = [], peer }) => [
       `call       ${step}[${call}]: ${skill}, ${end}`,
-      ...(by === node.id
+      ...(by === executedBy
         ? []
         : [`           by ${by}${audited ? ', confirmed by a spot check' : ''}`]),
       ...(peer

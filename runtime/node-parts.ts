@@ -262,6 +262,7 @@ export class NodeParts {
       membership: this.membership,
       pool,
       runIndex: this.index,
+      local: { journal: opened.stores.journal, runs: this.localIndex },
       runControl: this.#localControl,
       halted: halts.judge,
       policy: rules,

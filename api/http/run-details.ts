@@ -39,6 +39,10 @@ const ReceiptSchema = Type.Object(
     proof: Type.Optional(
       Type.String({ description: "A proof of inclusion in the node's transparency log." }),
     ),
+    witnesses: Type.Optional(
+      Type.Array(text, { description: 'The public keys of the nodes that cosigned that log.' }),
+    ),
+    lacks: Type.Optional(Type.String({ description: 'Why no other node cosigned that log.' })),
   },
   { ...closed, description: 'A DSSE envelope with an inclusion proof.' },
 );

@@ -1,6 +1,7 @@
 /**
- * Builds a run receipt: hashes of what a run did, signed by the node that executed it. Anyone who
- * has the data can verify it, and the receipt does not reveal the data.
+ * Builds a run receipt: signed hashes of what a run did. Anyone who has the data can verify it, and
+ * the receipt does not reveal the data. A node that did not execute the run signs a history receipt,
+ * which states only what the event history records.
  */
 
 import { hash } from 'node:crypto';
@@ -11,6 +12,7 @@ import {
   canonicalJson,
   failure,
   type Journal,
+  type NodeId,
   type Result,
   type StructuredOutcome,
   success,
@@ -29,26 +31,42 @@ import { keyText, type NodeKey } from '../../transport/index.ts';
 import { TransparencyLog } from './transparency-log.ts';
 import { logNameOf, type Witnesses } from './witnesses.ts';
 
-export interface ReceiptParts {
+export interface RunSource {
   readonly journal: Journal;
   readonly runs: Pick<RunTable, 'find'>;
+}
+
+export interface Signer {
   readonly dataDir: string;
   readonly witnesses: Pick<Witnesses, 'key' | 'sign' | 'hasOthers'>;
 }
 
 const IN_TOTO = 'application/vnd.in-toto+json' as const;
+const EXECUTION = 'https://skein.dev/receipt/v1';
+/** A type of its own makes a verifier that does not know the difference reject the receipt. */
+const HISTORY = 'https://skein.dev/history-receipt/v1';
 const NO_COSIGNATURE =
   "no other node cosigned this node's transparency log; either they are unreachable, or the nodes' logs give the reason";
 
-/**
- * Returns the receipt of a finished run that this node executed. Fails with RUN_NOT_FOUND,
- * RUN_CONFLICT or ARGUMENT_INVALID, or as the journal and the transparency log do.
- */
-export async function receiptOf(
+/** What a receipt states about a finished run, before it is signed. */
+export interface RunFacts {
+  readonly recording: RunRecording;
+  readonly outcome: StructuredOutcome;
+  readonly step: string | undefined;
+  /** The node that executed the run, or its last part if it failed over. */
+  readonly executor: NodeId;
+  /** The hash of the recording. */
+  readonly record: string;
+  readonly calls: readonly RecordedCall[];
+  readonly verified: readonly Verified[];
+  readonly made: ReadonlyMap<string, Executor>;
+}
+
+/** Reads a finished run. Fails with RUN_NOT_FOUND, RUN_CONFLICT or ARGUMENT_INVALID, or as the journal does. */
+export async function factsOf(
   { run, step }: ReceiptQuery,
-  { journal, runs, dataDir, witnesses }: ReceiptParts,
-): Promise<Result<Receipt>> {
-  const { key } = witnesses;
+  { journal, runs }: RunSource,
+): Promise<Result<RunFacts>> {
   const recording = await recordingOf(run, journal, runs);
   if (!recording.ok) return recording;
   const { runId, outcome, calls } = recording.value;
@@ -67,13 +85,30 @@ export async function receiptOf(
   const last = history.findLast(
     (event) => event.type === 'run.started' || event.type === 'run.resumed',
   );
-  if (last?.node !== key.id) return failure('RUN_NOT_FOUND', { runId });
+  if (!last) return failure('RUN_NOT_FOUND', { runId });
   const { verified, made } = executorsIn(history);
   const isAsked = (of: { readonly step: string }): boolean =>
     step === undefined || of.step === step;
+  return success({
+    recording: recording.value,
+    outcome,
+    step,
+    executor: last.node,
+    record: hashOf(withoutInputs(recording.value)),
+    calls: calls.filter(isAsked),
+    verified: verified.filter(isAsked),
+    made,
+  });
+}
+
+/** Signs a receipt and adds it to the node's transparency log. Fails as that log does. */
+export async function signReceipt(
+  facts: RunFacts,
+  { dataDir, witnesses }: Signer,
+): Promise<Result<Receipt>> {
+  const { key } = witnesses;
   const log = dataDir === 'memory' ? undefined : logNameOf(key.id);
-  const asked = { verified: verified.filter(isAsked), calls: calls.filter(isAsked), step, log };
-  const envelope = signed(statementOf(recording.value, outcome, { ...asked, made }, key), key);
+  const envelope = signed(statementOf(facts, log, key), key);
   if (log === undefined) return success(envelope);
   const logged = openLog(dataDir, key);
   if (!logged.ok) return logged;
@@ -105,15 +140,6 @@ const placeOf = ({ step, call }: { readonly step: string; readonly call: number 
   step,
   call,
 });
-
-interface StatementParts {
-  readonly step: string | undefined;
-  /** The name of the transparency log. Signing it makes a stripped inclusion proof detectable. */
-  readonly log: string | undefined;
-  readonly calls: readonly RecordedCall[];
-  readonly verified: readonly Verified[];
-  readonly made: ReadonlyMap<string, Executor>;
-}
 
 /**
  * The node that executed a call. `audited` means that the run's owner node re-executed it with the
@@ -181,14 +207,12 @@ function executorsIn(history: readonly RunEvent[]) {
 
 /** https://github.com/in-toto/attestation/blob/main/spec/v1/statement.md */
 function statementOf(
-  recording: RunRecording,
-  outcome: StructuredOutcome,
-  { step, calls, verified, log, made }: StatementParts,
+  { recording, outcome, step, executor, record, calls, verified, made }: RunFacts,
+  log: string | undefined,
   { id, publicKey }: NodeKey,
 ): object {
   const { runId, correlationId, tenant, plan, input, terms, startedAtMs } = recording;
   const { usage, attempts, elapsedMs } = outcome;
-  const record = hashOf(withoutInputs(recording));
   const gave = step === undefined ? outcome : calls.findLast(({ result }) => result.ok)?.result;
   return {
     _type: 'https://in-toto.io/Statement/v1',
@@ -198,7 +222,7 @@ function statementOf(
         digest: { sha256: hashOf(gave?.ok ? gave.value : null) },
       },
     ],
-    predicateType: 'https://skein.dev/receipt/v1',
+    predicateType: executor === id ? EXECUTION : HISTORY,
     predicate: {
       run: runId,
       correlationId,
@@ -210,11 +234,13 @@ function statementOf(
       attempts,
       usage,
       node: { id, publicKey: keyText(publicKey) },
+      ...(executor === id ? {} : { executedBy: executor }),
       // The policy hash covers the terms that the run was granted.
       hashes: { plan: hashOf(plan), input: hashOf(input), policy: hashOf(terms), record },
       calls: calls.map((call) => ({ ...callOf(call, recording), ...made.get(nameOf(call)) })),
       verified,
       ...(terms.origin ? { forwardedBy: terms.origin.via } : {}),
+      // Signing the name of the log makes a stripped inclusion proof detectable.
       ...(log === undefined ? {} : { log }),
     },
   };

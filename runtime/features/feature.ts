@@ -88,6 +88,8 @@ export interface FeatureContext {
   /** The skill pool of this node. */
   readonly pool: ActorRef;
   readonly runIndex: RunTable;
+  /** The node's own journal and its index. In a cluster they also hold copies of runs that other nodes own. */
+  readonly local: { readonly journal: Journal; readonly runs: RunTable };
   readonly runControl: Pick<RunController, 'revoke'>;
   readonly halted: HaltCheck;
   readonly policy: Pick<NodePolicy, 'permitForward'>;

@@ -64,6 +64,8 @@ export interface MemoriesApi {
 
 /** Signs statements and enters them into the node's transparency log. */
 export interface ReceiptsHook {
+  /** Serves another node's request for the receipt of a run that this node executed. Returns null if it cannot. */
+  receiptAsExecutor(request: unknown): Promise<Receipt | null>;
   /** Fails with RUN_NOT_FOUND, RUN_CONFLICT, ARGUMENT_INVALID, or a journal or file error. */
   receiptOf(query: ReceiptQuery): Promise<Result<Receipt>>;
   /** Appends a hash to the log and returns its inclusion proof. */

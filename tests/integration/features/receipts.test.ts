@@ -6,7 +6,7 @@ import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { verifyReceipt } from '../../../bin/verify-receipt.mjs';
+import { describeReceipt, verifyReceipt } from '../../../bin/verify-receipt.mjs';
 import { seededRandom } from '../../../chaos/environment/index.ts';
 import type { RunId } from '../../../contracts/index.ts';
 import { packageFile, runProgram } from '../../../host/index.ts';
@@ -15,6 +15,7 @@ import type { Receipt, SkeinNode } from '../../../runtime/index.ts';
 import { startNode } from '../../../start.ts';
 import { keyText, newSeed, nodeKeyOf } from '../../../transport/index.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
+import { startTestNats } from '../../support/nats.ts';
 import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
@@ -238,5 +239,49 @@ withNats.it(
       expect(unseen.lacks).toContain('no other node cosigned');
       expect(verifyReceipt(unseen)).toMatchObject({ logSize: size, seenBy: [] });
     }
+  },
+);
+
+withNats.it(
+  'is signed by the executing node while it is reachable, and otherwise says that it is not',
+  FULL,
+  async () => {
+    const nats = await startTestNats();
+    open.push(nats.close);
+    const startMember = async (name: string, from?: SkeinNode) => {
+      const cluster = from ? { join: valueIn(from.invite(name)) } : { natsUrl: nats.url };
+      const member = valueIn(await startNode({ dataDir: join(folder, name), threads: 1, cluster }));
+      open.push(member.close);
+      return member;
+    };
+    const executor = await startMember('executor');
+    const { runId } = await executor.execute({ target: { kind: 'plan', plan } });
+    const query = { kind: 'receipt', run: runId } as const;
+    const original = valueIn(await executor.query(query));
+    const owner = await startMember('owner', executor);
+    await until('both nodes are members', () => owner.facts().members.length > 1);
+    valueIn(await executor.drain({ timeoutMs: 20_000 }));
+    await until(
+      'the other node owns every run',
+      () => owner.facts().partitions?.owned.length === 64,
+    );
+    for (const asked of [executor, owner])
+      expect(valueIn(await asked.query(query)).payload).toBe(original.payload);
+
+    await executor.close();
+    const fromHistory = valueIn(await owner.query(query));
+    const exported = valueIn(await owner.query({ kind: 'recording', run: runId }));
+    const verified = verifyReceipt(fromHistory, { record: exported });
+    expect(verified.predicate).toMatchObject({
+      node: { id: owner.id },
+      executedBy: executor.id,
+      hashes: verifyReceipt(original, { record: exported }).predicate.hashes,
+      calls: [{ by: executor.id }, { by: executor.id }],
+    });
+    expect(Buffer.from(fromHistory.payload, 'base64').toString()).toContain('/history-receipt/v1');
+    expect(describeReceipt(verified, true)).toContain(
+      `signed by  ${owner.id}, which did not execute the run`,
+    );
+    expect(() => verifyReceipt(fromHistory, { key: executor.id })).toThrow(/a different node/);
   },
 );
