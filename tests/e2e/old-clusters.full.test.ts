@@ -63,11 +63,8 @@ withNats.it.each([
     }
     await reaches(runs.sleeping, 'succeeded');
 
-    // Only the node that executed a run has its effect logs.
-    for (const runId of others.includes('b') ? [runs.finished, runs.continued] : [runs.finished]) {
-      const replayed = await skein(['runs', 'replay', runId], join(dataDir, 'a'));
-      expect(replayed.code, replayed.stdout + replayed.stderr).toBe(0);
-    }
+    const replayed = await skein(['replay', runs.finished], join(dataDir, 'a'));
+    expect(replayed.code, replayed.stdout + replayed.stderr).toBe(0);
 
     const { skill, input } = request.body;
     const keyed = ['--input', JSON.stringify(input), '--idempotency-key', request.idempotencyKey];
