@@ -153,6 +153,7 @@ export class NodeParts {
     const whole = this.partitioned?.attach({
       runs: this.runs,
       control: this.#localControl,
+      prepare: this.#prepare,
       traces: this.traces,
       approvals: rules.approvals,
       approvalsRef: rules.refs.approvals,

@@ -7,7 +7,7 @@ export interface CatalogRow extends RunRow {
   /** The number of events, and the time of the last. Together they tell whether a cached copy is current. */
   readonly length: number;
   readonly last: number;
-  /** 1 if the run depends on the files of the node that executes it. */
+  /** 1 if the run depends on the files or the trust of the node that executes it. */
   readonly pinned: number;
   /** 1 if the run has requested an approval. */
   readonly approvals: number;
@@ -61,7 +61,7 @@ export function rowAfter(
         ...firstRow(event, last),
         length,
         last,
-        pinned: event.usesFiles ? 1 : 0,
+        pinned: event.isNodeBound ? 1 : 0,
         approvals: 0,
       };
     } else if (row) {

@@ -6,6 +6,7 @@
 import type { SkillPackage } from '../../contracts/index.ts';
 import { type Json, keepNewest, type Result, success } from '../../contracts/index.ts';
 import { loadValue, type StoredValue } from '../../store/index.ts';
+import { type PrepareParts, prepareForwarded } from '../engine/prepare-run.ts';
 import type { RunDefinition } from '../engine/run-args.ts';
 import type { NewRun } from '../engine/run-placement.ts';
 import type { PartitionedJournal } from './partitioned-journal.ts';
@@ -20,9 +21,11 @@ const PACKAGES_MAX = 100;
 
 export class ForwardedRuns {
   readonly #history: PartitionedJournal;
+  readonly #prepare: PrepareParts;
   readonly #packages = new Map<string, SkillPackage>();
 
-  constructor(history: PartitionedJournal) {
+  constructor(history: PartitionedJournal, prepare: PrepareParts) {
+    this.#prepare = prepare;
     this.#history = history;
   }
 
@@ -55,7 +58,11 @@ export class ForwardedRuns {
       if (!skill.ok) return skill;
       skills.set(wanted, skill.value as SkillPackage);
     }
-    return success({ definition: { ...definition, skills }, context, hasChosenId });
+    return success({
+      definition: await prepareForwarded({ ...definition, skills }, this.#prepare),
+      context,
+      hasChosenId,
+    });
   }
 
   async #load(where: StoredValue): Promise<Result<Json | SkillPackage>> {

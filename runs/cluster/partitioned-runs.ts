@@ -2,6 +2,7 @@
  * Wires a node's runs to the partitions of its cluster. It is created before the node's engine, which
  * uses its journal, catalog and placement, and is attached to that engine afterwards.
  */
+
 import { type NodeLease, Partitions, runIdInPartition } from '../../cluster/index.ts';
 import {
   failure,
@@ -21,6 +22,7 @@ import {
 import type { ActorRef, ActorSystem } from '../../kernel/index.ts';
 import type { NodeApprovals } from '../engine/approvals.ts';
 import type { NodeRuns } from '../engine/node-runs.ts';
+import type { PrepareParts } from '../engine/prepare-run.ts';
 import type { RunControl } from '../engine/run-control.ts';
 import type { RunPlacement } from '../engine/run-placement.ts';
 import { type KeepSettings, periodsOf } from '../history/retention.ts';
@@ -64,6 +66,7 @@ export interface PartitionedRunsParts {
 export interface LocalEngine {
   readonly runs: NodeRuns;
   readonly control: RunControl;
+  readonly prepare: PrepareParts;
   readonly traces: StoredTraces;
   readonly approvals: NodeApprovals;
   readonly approvalsRef: ActorRef;
@@ -177,7 +180,7 @@ export class PartitionedRuns {
       approvals,
       query,
     });
-    const forwarded = new ForwardedRuns(history);
+    const forwarded = new ForwardedRuns(history, engine.prepare);
     const subscriptions = new Subscriptions(ports);
     const calls = new PeerCalls(
       system,

@@ -266,3 +266,19 @@ async function findSkill(
 ): Promise<Result<SkillPackage>> {
   return isFolder(wanted) ? registry.read(pathOf(base, wanted)) : registry.find(wanted);
 }
+
+/**
+ * Applies this node's rules to a run that another node has prepared: its resource limits, and that an
+ * unsandboxed skill runs only if this node has read the same content from its folder.
+ */
+export async function prepareForwarded(
+  definition: RunDefinition,
+  { registry, policy }: PrepareParts,
+): Promise<RunDefinition> {
+  const { skills, folder, terms } = definition;
+  for (const [wanted, { manifest }] of skills)
+    if (manifest.sandbox === false && isFolder(wanted)) await registry.read(pathOf(folder, wanted));
+  return policy
+    ? { ...definition, terms: { ...terms, ceilings: [...terms.ceilings, policy] } }
+    : definition;
+}

@@ -105,9 +105,11 @@ export function runStarted(
   node: NodeId,
 ): RunStarted {
   const { runId, correlationId, tenant, plan, skills, stored, context } = args;
-  const usesFiles =
+  const isNodeBound =
     plan.steps.some(readsFiles) ||
-    [...skills.values()].some(({ manifest }) => manifest.capabilities?.fs);
+    [...skills.values()].some(
+      ({ manifest }) => manifest.capabilities?.fs || manifest.sandbox === false,
+    );
   return {
     type: 'run.started',
     runId,
@@ -121,7 +123,7 @@ export function runStarted(
     skills: [...new Set([...skills.values()].map(({ manifest }) => manifest.name))],
     ...(stored ?? { definition: { value: null }, packages: [] }),
     ...(context ? { context } : {}),
-    ...(usesFiles ? { usesFiles } : {}),
+    ...(isNodeBound ? { isNodeBound } : {}),
     ...(args.terms.origin?.spanId ? { parentSpanId: args.terms.origin.spanId } : {}),
   };
 }

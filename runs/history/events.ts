@@ -35,8 +35,11 @@ export interface RunStarted {
   readonly definition: StoredValue;
   /** The skill packages that the definition references. */
   readonly packages: readonly StoredValue[];
-  /** Set if the run has a workspace or reads files, which ties it to the machine that executes it. */
-  readonly usesFiles?: true;
+  /**
+   * Set if the run has a workspace, reads files or calls an unsandboxed skill. A cluster moves such a
+   * run only if its node drains or fails.
+   */
+  readonly isNodeBound?: true;
   /** The trace context of the run's span, which is the parent of all its other spans. */
   readonly context?: TraceContext;
   /** The span of the peer cluster's attempt for which this run is executed. */

@@ -58,7 +58,8 @@ export async function cpuTime(runner: Runner): Promise<Measured> {
   return { value, n: ROUND };
 }
 
-function processTreeCpuMs(): number {
+/** Returns the CPU time of this process and all its descendants. */
+export function processTreeCpuMs(): number {
   const all = readdirSync('/proc').flatMap((pid) => {
     try {
       const stat = /^\d+$/.test(pid) ? readFileSync(`/proc/${pid}/stat`, 'utf8') : '';

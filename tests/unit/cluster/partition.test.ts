@@ -1,0 +1,225 @@
+/** One partition over in-memory log streams: fencing, snapshots, deletion and lost replies. */
+import { describe, expect, it } from 'vitest';
+import type { Catalog } from '../../../cluster/index.ts';
+import { assignPartitions } from '../../../cluster/partitions/assignment.ts';
+import { Partition } from '../../../cluster/partitions/partition.ts';
+import { partitionOf, runIdInPartition } from '../../../cluster/partitions/partition-keys.ts';
+import type { KeyWrite } from '../../../cluster/partitions/tail.ts';
+import { failure, type Json, type NodeId, type Result, valueIn } from '../../../contracts/index.ts';
+import { realPorts } from '../../../host/index.ts';
+import { LogStream, type LogTransport, memoryLogStore } from '../../../store/index.ts';
+import { recordingLog } from '../../support/systems.ts';
+
+/** Retries come at once, so that no test waits. */
+const ports = {
+  ...realPorts,
+  timers: {
+    ...realPorts.timers,
+    after: (_ms: number, act: () => void) => realPorts.timers.after(0, act),
+  },
+};
+
+function memoryCatalog() {
+  const rows = new Map<string, { summary: Json; segment: string | undefined }>();
+  const catalog: Catalog = {
+    retain: () => new Set(),
+    addSegments: (_partition, segments) => {
+      for (const [segment, index] of segments)
+        for (const [key, summary] of index) rows.set(key, { summary, segment });
+    },
+    put: (_partition, key, summary, segment) =>
+      void (summary === null ? rows.delete(key) : rows.set(key, { summary, segment })),
+    segmentOf: (key) => rows.get(key)?.segment,
+    replaceSegments: (_partition, _removed, added) => {
+      for (const { segment, keys } of added)
+        for (const key of keys) Object.assign(rows.get(key) ?? {}, { segment });
+    },
+  };
+  return {
+    catalog,
+    summaries: () => Object.fromEntries([...rows].map(([key, { summary }]) => [key, summary])),
+  };
+}
+
+function storage() {
+  const [log, data] = [new LogStream(), new LogStream()];
+  const own = async (send?: LogTransport, snapshotBytes = Number.POSITIVE_INFINITY) => {
+    const { catalog, summaries } = memoryCatalog();
+    const events: string[] = [];
+    const logs = {
+      partitions: memoryLogStore(log, send),
+      data: memoryLogStore(data, send),
+      nodes: memoryLogStore(),
+      isConnected: () => true,
+      close: async () => undefined,
+    };
+    const partition = new Partition(0, {
+      node: 'n',
+      logs,
+      catalog,
+      ports,
+      log: recordingLog().log,
+      snapshotBytes,
+      onFenced: () => events.push('fenced'),
+      onDataLoss: (what) => events.push(`lost ${what}`),
+    });
+    const loaded = await partition.load();
+    // A claim fails if the previous owner appends a record at the same moment.
+    if (!loaded.ok && loaded.error.code === 'PARTITION_MOVED') return own(send, snapshotBytes);
+    valueIn(loaded);
+    const write = (change: KeyWrite) =>
+      new Promise<Result<void>>((done) => partition.write(change, done));
+    const add = (key: string, item: number) => write({ key, summary: item, item: String(item) });
+    const items = async (key: string) => valueIn(await partition.read(key))?.map(Number);
+    return { partition, write, add, items, summaries, events };
+  };
+  return { log, data, own };
+}
+
+describe('a partition', () => {
+  it('refuses the writes of an owner that another has replaced', async () => {
+    const { own } = storage();
+    const first = await own();
+    await first.add('a', 1);
+    const second = await own();
+    expect(await first.add('a', 2)).toMatchObject({ error: { code: 'PARTITION_MOVED' } });
+    expect([first.events, await second.items('a')]).toEqual([['fenced'], [1]]);
+  });
+
+  it('puts concurrent writes in one record', async () => {
+    const { own, log } = storage();
+    const owner = await own();
+    await Promise.all([owner.add('a', 1), owner.add('b', 2), owner.add('a', 3)]);
+    expect([log.last('0')?.sequence, await owner.items('a')]).toEqual([2, [1, 3]]);
+  });
+
+  it('appends a write once although its reply was lost', async () => {
+    const { own } = storage();
+    let losses = 0;
+    const owner = await own(async (operation, key, serve) => {
+      const result = serve();
+      if (operation !== 'append' || losses-- <= 0) return result;
+      return failure('STATE_UNAVAILABLE', {
+        operation,
+        key,
+        reason: 'timeout',
+        mayHaveHappened: true,
+      });
+    });
+    losses = 2;
+    valueIn(await owner.add('a', 1));
+    expect([owner.events, await (await own()).items('a')]).toEqual([[], [1]]);
+  });
+
+  it('waits while the log is full, and loses nothing', async () => {
+    const { own, log } = storage();
+    const owner = await own();
+    log.maxBytes = 0;
+    const written = owner.add('a', 1);
+    await expect.poll(() => owner.partition.problem).toContain('maximum bytes exceeded');
+    log.maxBytes = 1_000_000;
+    valueIn(await written);
+    expect(await (await own()).items('a')).toEqual([1]);
+  });
+
+  it('frees the log and the objects of deleted keys at a snapshot', async () => {
+    const { own, log, data } = storage();
+    const owner = await own();
+    valueIn(await owner.partition.objects.put('large', Buffer.alloc(1_200_000, 7)));
+    await owner.write({ key: 'a', summary: 1, item: '1', objects: ['large'] });
+    await owner.partition.snapshot();
+    expect(valueIn(await owner.partition.objects.get('large'))).toHaveLength(1_200_000);
+    await owner.write({ key: 'a', summary: null });
+    await owner.partition.snapshot();
+    expect([data.names(), log.next('0', 0)]).toEqual([[], log.last('0')]);
+  });
+
+  it('reports a segment that the storage has lost', async () => {
+    const { own, data } = storage();
+    const first = await own();
+    await first.add('a', 1);
+    await first.partition.snapshot();
+    data.rollBack(2);
+    expect((await own()).events).toEqual([expect.stringMatching(/^lost segment/)]);
+  });
+
+  it.each([1, 2, 3, 4, 5])(
+    'equals a plain map through writes, deletions, snapshots and takeovers (seed %i)',
+    async (seed) => {
+      let state = seed;
+      const below = (limit: number) => {
+        state = (state * 48_271) % 2_147_483_647;
+        return state % limit;
+      };
+      // Delayed requests let writes overlap with snapshots.
+      const slow: LogTransport = async (_operation, _log, serve) => {
+        for (let turns = below(3); turns > 0; turns--) await new Promise(setImmediate);
+        return serve();
+      };
+      const { own, data } = storage();
+      const model = new Map<string, number[]>();
+      let owner = await own(slow, 4_000);
+      for (let step = 1; step <= 400; step++) {
+        const key = `k${below(12)}`;
+        if (below(6) === 0) {
+          model.delete(key);
+          valueIn(await owner.write({ key, summary: null }));
+        } else {
+          model.set(key, [...(model.get(key) ?? []), step]);
+          valueIn(await owner.add(key, step));
+        }
+        if (below(40) === 0) {
+          owner.partition.close();
+          owner = await own(slow, 4_000);
+        }
+        const read = `k${below(12)}`;
+        expect(await owner.items(read), `${read} after step ${step}`).toEqual(model.get(read));
+      }
+      await owner.partition.settled();
+      const last = await own();
+      expect(last.summaries()).toEqual(
+        Object.fromEntries([...model].map(([key, items]) => [key, items.at(-1)])),
+      );
+      expect([last.events, data.names().length > 0]).toEqual([[], true]);
+    },
+  );
+});
+
+describe('partitions are assigned so that', () => {
+  const ready = (count: number) =>
+    Array.from({ length: count }, (_, at) => [`n-${at}` as NodeId, { state: 'ready' }] as const);
+
+  it('a new node takes partitions, and no other partition moves', () => {
+    const [before, after] = [
+      assignPartitions(ready(3), 64).owners,
+      assignPartitions(ready(4), 64).owners,
+    ];
+    const moved = after.filter((owner, partition) => owner !== before[partition]);
+    expect(new Set(moved)).toEqual(new Set(['n-3']));
+    expect(moved.length).toBeLessThan(26);
+  });
+
+  it('a standby node gets some only if no node is ready, and a stopping node never', () => {
+    const others = [
+      ['n-standby' as NodeId, { state: 'standby' }],
+      ['n-stopping' as NodeId, { state: 'stopping' }],
+    ] as const;
+    expect(new Set(assignPartitions([...ready(1), ...others], 64).owners)).toEqual(
+      new Set(['n-0']),
+    );
+    expect(new Set(assignPartitions(others, 64).owners)).toEqual(new Set(['n-standby']));
+  });
+});
+
+it('the partition of a key is part of the stored format', () => {
+  expect(
+    ['', 'run-0000000000000001', 'run-0123456789abcdef'].map((key) => partitionOf(key, 64)),
+  ).toMatchInlineSnapshot(`
+    [
+      11,
+      6,
+      26,
+    ]
+  `);
+  expect(partitionOf(runIdInPartition(realPorts.random, 17, 64), 64)).toBe(17);
+});
