@@ -10,6 +10,7 @@ import { membershipChecker } from './membership.ts';
 import { noLossChecker } from './no-loss.ts';
 import { orderChecker } from './order.ts';
 import { ownershipChecker } from './ownership.ts';
+import { partitionChecker } from './partitions.ts';
 import { restartChecker } from './restarts.ts';
 import { runChecker } from './runs.ts';
 import { virtualActorsChecker } from './virtual-actors.ts';
@@ -22,6 +23,7 @@ export const CHECKERS: readonly MakeChecker[] = [
   watchChecker,
   restartChecker,
   runChecker,
+  partitionChecker,
   journalChecker,
   membershipChecker,
   ownershipChecker,

@@ -23,6 +23,7 @@ export const INVARIANTS = [
   ...(['order', 'no loss', 'asks', 'watch', 'restarts', 'journal', 'runs', 'effects'] as const),
   ...(['membership', 'one owner', 'owned again', 'lease', 'fence', 'hand-over'] as const),
   ...(['delegation', 'placement', 'acknowledged work', 'reminders', 'liveness'] as const),
+  ...(['partitions', 'one run', 'durability'] as const),
 ];
 
 /** Reports a violation of an invariant. */

@@ -1,5 +1,6 @@
 /**
- * Checks that every event confirmed as durable survives every crash unchanged, and that damage from
+ * Checks that every event confirmed as durable survives every crash unchanged until its stream
+ * is deleted, and that damage from
  * a false flush or a bit flip is detected and reported. Sequence numbers have no gaps, in the
  * journal or in a stream. A run's history starts with `run.started`. A batch of events is stored
  * entirely or not at all.
@@ -40,7 +41,7 @@ export function journalChecker(report: Report): Checker {
     disks.set(name, known);
     return known;
   };
-  const check = (name: string, disk: Disk): void => {
+  const check = (name: string, disk: Disk, deleted: number): void => {
     for (const [sequence, { digest, stream }] of disk.confirmed) {
       const found = disk.found.get(sequence);
       if (found === digest || disk.unreadable.has(stream)) continue;
@@ -55,7 +56,7 @@ export function journalChecker(report: Report): Checker {
       );
     }
     const last = Math.max(0, ...disk.found.keys());
-    if (disk.found.size !== last && disk.unreadable.size === 0) {
+    if (disk.found.size + deleted < last && disk.unreadable.size === 0) {
       report(
         'journal',
         `${name}: found ${disk.found.size} events, but the last sequence number is ${last}`,
@@ -70,6 +71,15 @@ export function journalChecker(report: Report): Checker {
           if (fact.what.startsWith('flushes')) disk.isLossy = true;
           else disk.isFlipped = true;
           disk.isDamaged = true;
+          return;
+        }
+        case 'disk wiped':
+        case 'disk replaced':
+          return void disks.delete(fact.node);
+        case 'journal forgetting': {
+          const { confirmed } = at(fact.node);
+          for (const [sequence, { stream }] of confirmed)
+            if (stream === fact.stream) confirmed.delete(sequence);
           return;
         }
         case 'journal opened': {
@@ -105,9 +115,7 @@ export function journalChecker(report: Report): Checker {
             report('journal', `${fact.stream}: event ${fact.streamSequence} follows ${before}`);
           }
           const isRun = fact.stream.startsWith('run/');
-          // Only the first event is checked: a run that returns from another node starts again in
-          // mid-stream.
-          if (isRun && fact.streamSequence === 1 && fact.type !== 'run.started') {
+          if (isRun && (fact.streamSequence === 1) !== (fact.type === 'run.started')) {
             report('journal', `${fact.stream}: event ${fact.streamSequence} is ${fact.type}`);
           }
           return;
@@ -116,7 +124,7 @@ export function journalChecker(report: Report): Checker {
           const disk = at(fact.node);
           if (disk.isLossy) deleteFrom(disk.confirmed, Math.max(0, ...disk.found.keys()) + 1);
           disk.isLossy = false;
-          check(fact.node, disk);
+          check(fact.node, disk, fact.deleted ?? 0);
           return;
         }
       }

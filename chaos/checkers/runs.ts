@@ -1,57 +1,74 @@
 /**
- * Checks that every run finishes once, with the right value or an error code, and succeeds only
- * after its completion is journaled. A run whose start is journaled finishes even if its node
- * fails. An at-most-once effect happens at most once.
+ * Checks that every request ends once, with the right value or an error code, and that a run is
+ * acknowledged, or succeeds, only after its partition's log has that event. A run whose start is
+ * logged finishes, whichever nodes fail. An at-most-once effect happens at most once.
  */
+import { clientOfPayment } from '../workloads/runs.ts';
 import type { Checker, Report } from './checker.ts';
+import { LossAllowance } from './loss-allowance.ts';
 
 export function runChecker(report: Report): Checker {
+  const allowance = new LossAllowance();
   const open = new Set<string>();
   const ended = new Set<string>();
   const effects = new Map<string, number>();
-  /** The streams of runs whose completion is journaled. */
-  const recorded = new Set<string>();
-  /** Runs that are journaled as started but not completed, by node. */
-  const unfinished = new Map<string, Set<string>>();
-  const record = (node: string, type: string, stream: string): void => {
-    const [name = ''] = node.split('#');
-    const own = unfinished.get(name) ?? new Set();
-    unfinished.set(name, own);
-    if (type === 'run.started') own.add(stream);
-    if (type === 'run.completed' || type === 'run.moved') own.delete(stream);
-  };
+  /** The runs whose start, and whose completion, a log has ever taken. */
+  const started = new Set<string>();
+  const completed = new Set<string>();
+  /** The types of the events that the cluster has of each run. */
+  const histories = new Map<string, readonly string[]>();
   return {
     observe: (fact) => {
-      if (fact.kind === 'run began') open.add(fact.run);
-      if (fact.kind === 'journaled' && fact.type === 'run.completed') recorded.add(fact.stream);
-      // A run that the journal lost counts as never started. Each incarnation rereads its journal.
-      if (fact.kind === 'journal reading') unfinished.delete(fact.node.split('#')[0] ?? '');
-      if (fact.kind === 'journaled' || fact.kind === 'journal found')
-        record(fact.node, fact.type, fact.stream);
-      if (fact.kind === 'effect') {
-        const times = (effects.get(fact.key) ?? 0) + 1;
-        effects.set(fact.key, times);
-        if (times > 1) report('effects', `${fact.key} took effect ${times} times`);
-      }
-      if (fact.kind === 'node ended') {
-        for (const run of open) if (run.startsWith(`${fact.node} `)) open.delete(run);
-      }
-      if (fact.kind !== 'run ended') return;
-      const { run, code, isRight } = fact;
-      if (!open.delete(run))
-        report('runs', `${run} finished ${ended.has(run) ? 'twice' : 'without starting'}`);
-      ended.add(run);
-      if (code === 'INTERNAL') report('runs', `${run} failed with an internal error`);
-      if (code === undefined && !isRight) report('runs', `${run} returned a wrong value`);
-      if (code === undefined && !recorded.has(`run/${fact.runId}`)) {
-        report('runs', `${run} succeeded before its completion was journaled`);
+      allowance.observe(fact);
+      switch (fact.kind) {
+        case 'run began':
+          return void open.add(fact.run);
+        case 'run logged': {
+          const { runId, after, types } = fact;
+          const before = histories.get(runId) ?? [];
+          if (after === before.length) histories.set(runId, [...before, ...types]);
+          if (types.includes('run.started')) started.add(runId);
+          if (types.includes('run.completed')) completed.add(runId);
+          return;
+        }
+        case 'run deleted':
+          return void histories.delete(fact.runId);
+        case 'run lost events':
+          return void histories.set(
+            fact.runId,
+            histories.get(fact.runId)?.slice(0, fact.left) ?? [],
+          );
+        case 'run acknowledged':
+          if (!started.has(fact.runId))
+            report('runs', `${fact.client} was acknowledged before its start was logged`);
+          return;
+        case 'effect': {
+          const times = (effects.get(fact.key) ?? 0) + 1;
+          effects.set(fact.key, times);
+          if (times > 1 && !allowance.coversClient(clientOfPayment(fact.key)))
+            report('effects', `${fact.key} took effect ${times} times`);
+          return;
+        }
+        case 'node ended':
+          for (const run of open) if (run.startsWith(`${fact.node} `)) open.delete(run);
+          return;
+        case 'run ended': {
+          const { run, runId, code, isRight } = fact;
+          if (!open.delete(run))
+            report('runs', `${run} finished ${ended.has(run) ? 'twice' : 'without starting'}`);
+          ended.add(run);
+          if (code === 'INTERNAL') report('runs', `${run} failed with an internal error`);
+          if (code === undefined && !isRight) report('runs', `${run} returned a wrong value`);
+          if (code === undefined && !completed.has(runId))
+            report('runs', `${run} succeeded before its completion was logged`);
+        }
       }
     },
     finish: () => {
       for (const run of open) report('runs', `${run} never finished`);
-      for (const [node, runs] of unfinished)
-        for (const run of runs)
-          if (!recorded.has(run)) report('runs', `${run} of ${node} was never resumed`);
+      for (const [runId, types] of histories)
+        if (types.length > 0 && !types.includes('run.completed') && !allowance.covers(runId))
+          report('runs', `${runId} was never resumed`);
     },
   };
 }

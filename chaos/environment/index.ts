@@ -20,6 +20,6 @@ export {
   type SimulatedProcesses,
   simulatedProcesses,
 } from './simulated-processes.ts';
-export { type SimulatedState, simulatedState } from './simulated-state.ts';
+export { type LogRequest, type SimulatedState, simulatedState } from './simulated-state.ts';
 export { type SimulatedStreams, simulatedStreams } from './simulated-streams.ts';
 export { type SimulatedThreads, simulatedThreads } from './simulated-threads.ts';

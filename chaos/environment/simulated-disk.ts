@@ -128,6 +128,16 @@ export class SimulatedDisk {
     return unflushed.slice(kept).some(({ isConfirmed }) => isConfirmed);
   }
 
+  /** Loses everything, as when the disk is replaced. */
+  wipe(): void {
+    this.generation++;
+    this.#rows = new Map();
+    this.#head = undefined;
+    this.#note = undefined;
+    this.#oldNotes = [];
+    this.#unflushed = [];
+  }
+
   /** Flips one bit in a random row and returns that row's sequence number. */
   flip(random: Random): number | undefined {
     const sequences = [...this.#rows.keys()];

@@ -51,10 +51,20 @@ export interface ConnectionListener {
   readonly broken: (by: 'server' | 'cut') => void;
 }
 
+/** A request that the stream of the partitions has served. `code` is set if it failed. */
+export interface LogRequest {
+  readonly member: string;
+  readonly operation: string;
+  readonly log: string;
+  readonly code: string | undefined;
+}
+
 export class SimulatedStateServer {
   readonly bucket = new StateBucket();
   readonly logs = { partitions: new LogStream(), data: new LogStream(), nodes: new LogStream() };
   readonly listeners = new Set<ConnectionListener>();
+  readonly logListeners: ((request: LogRequest) => void)[] = [];
+  readonly crashListeners: (() => () => void)[] = [];
   readonly counts = { requests: 0, requestsLost: 0, answersLost: 0, cut: 0, writesLost: 0 };
   readonly time: SimulatedTime;
   readonly faults: StateFaults;
@@ -84,8 +94,13 @@ export class SimulatedStateServer {
   crash(lostWrites: number): number {
     this.setDown(true);
     this.bucket.flush(this.time.clock.monotonicMs() - this.faults.flushMs);
+    const afterwards = this.crashListeners.map((listener) => listener());
     const lost = this.bucket.rollBack(lostWrites);
     this.counts.writesLost += lost;
+    // Each stream has files of its own, so each loses a different amount.
+    for (const stream of lostWrites > 0 ? Object.values(this.logs) : [])
+      stream.rollBack(Math.floor(this.#random.next() ** 2 * (lostWrites + 1)));
+    for (const listener of afterwards) listener();
     return lost;
   }
 

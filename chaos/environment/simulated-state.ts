@@ -21,13 +21,14 @@ import type { SimulatedTime } from './simulated-clock.ts';
 import type { SimulatedLife } from './simulated-life.ts';
 import {
   emptyLane,
+  type LogRequest,
   type Member,
   SimulatedStateServer,
   type StateFaults,
 } from './simulated-state-server.ts';
 import { simulatedWatch } from './simulated-state-watch.ts';
 
-export type { StateFaults } from './simulated-state-server.ts';
+export type { LogRequest, StateFaults } from './simulated-state-server.ts';
 
 export interface SimulatedState {
   /** Opens one process's connection to the state. */
@@ -44,13 +45,21 @@ export interface SimulatedState {
   readonly setDown: (isDown: boolean) => void;
   /**
    * Takes the server down and discards up to `lostWrites` acknowledged but unflushed writes, whose
-   * revisions will be reused. Returns the number lost.
+   * revisions will be reused, from the state and from each log stream. Returns the number that the
+   * state lost.
    */
   readonly crash: (lostWrites: number) => number;
   /** Heals all partitions and brings the server back. */
   readonly heal: () => void;
   /** Reports every write when it is applied, in order, for checkers. */
   readonly onWrite: (listener: (write: BucketWrite) => void) => () => void;
+  /** Reports every request to the partitions' logs when it has been served. */
+  readonly onLogRequest: (listener: (request: LogRequest) => void) => void;
+  /** Calls a listener before each crash, and the function that it returns after the crash. */
+  readonly onCrash: (listener: () => () => void) => void;
+  /** The server's data, for checkers. */
+  readonly logs: SimulatedStateServer['logs'];
+  readonly has: (key: string) => boolean;
   readonly counts: {
     requests: number;
     requestsLost: number;
@@ -79,6 +88,10 @@ export function simulatedState(time: SimulatedTime, random: Random): SimulatedSt
     crash: (lostWrites) => server.crash(lostWrites),
     heal: () => server.heal(),
     onWrite: (listener) => server.bucket.onWrite(listener),
+    onLogRequest: (listener) => void server.logListeners.push(listener),
+    onCrash: (listener) => void server.crashListeners.push(listener),
+    logs: server.logs,
+    has: (key) => server.bucket.keys(key).includes(key),
     joinLogs: (name, life) =>
       logConnection(server, { name, life, requests: emptyLane(), answers: emptyLane() }),
     join: (name, life) =>
@@ -128,8 +141,16 @@ function logConnection(server: SimulatedStateServer, member: Member): ClusterLog
   const call = requester(server, member, () => isClosed);
   const send: LogTransport = (operation, log, serve) =>
     call(operation, log, operation === 'append', serve);
+  const observed: LogTransport = (operation, log, serve) =>
+    send(operation, log, () => {
+      const result = serve();
+      const code = result.ok ? undefined : result.error.code;
+      for (const listener of server.logListeners)
+        listener({ member: member.name, operation, log, code });
+      return result;
+    });
   return {
-    partitions: memoryLogStore(server.logs.partitions, send),
+    partitions: memoryLogStore(server.logs.partitions, observed),
     data: memoryLogStore(server.logs.data, send),
     nodes: memoryLogStore(server.logs.nodes, send),
     isConnected: () => !server.isDown,

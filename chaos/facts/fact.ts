@@ -1,6 +1,7 @@
 /** Facts are the history of a simulation: workloads emit them, and checkers and coverage marks observe them. */
 import type { ClusterFact } from './cluster-facts.ts';
 import type { DelegationFact } from './delegation-facts.ts';
+import type { PartitionFact } from './partition-facts.ts';
 import type { VirtualFact } from './virtual-actor-facts.ts';
 
 /**
@@ -11,6 +12,7 @@ import type { VirtualFact } from './virtual-actor-facts.ts';
 export type Fact =
   | ClusterFact
   | DelegationFact
+  | PartitionFact
   | VirtualFact
   | {
       readonly kind: 'sent';
@@ -85,8 +87,14 @@ export type Fact =
     }
   /** A full read of the journal starts. A `journal found` fact follows for each event. */
   | { readonly kind: 'journal reading'; readonly node: string }
-  /** The full read has finished. */
-  | { readonly kind: 'journal read'; readonly node: string }
+  /** The full read has finished. `deleted` counts the tombstones of deleted events on the disk. */
+  | { readonly kind: 'journal read'; readonly node: string; readonly deleted?: number }
+  /** The node is deleting the events that a stream has so far. */
+  | { readonly kind: 'journal forgetting'; readonly node: string; readonly stream: string }
+  /** The journal could not take an append. */
+  | { readonly kind: 'journal refused'; readonly node: string; readonly stream: string }
+  /** The node lost its disk to a fault, or was given an empty one after healing. */
+  | { readonly kind: 'disk wiped' | 'disk replaced'; readonly node: string }
   | {
       readonly kind: 'journal unreadable';
       readonly node: string;

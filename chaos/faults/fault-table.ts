@@ -38,6 +38,7 @@ import { slowState } from './slow-state.ts';
 import { starveNode } from './starve-node.ts';
 import { stopNode } from './stop-node.ts';
 import { swizzleClog } from './swizzle-clog.ts';
+import { wipeNode } from './wipe-node.ts';
 
 const ALL: readonly Fault[] = [
   noop,
@@ -78,6 +79,7 @@ const ALL: readonly Fault[] = [
   fillMemory,
   forgedPackets,
   killActor,
+  wipeNode,
 ];
 
 /** All faults by name. */

@@ -76,6 +76,8 @@ export interface SimulatedControls {
   /** Whether the shared state is unreplicated and can therefore lose acknowledged writes. */
   readonly isStateForgetful: boolean;
   readonly disk: (id: NodeId) => SimulatedDisk;
+  /** Replaces the disk of a node that is down with an empty one. */
+  readonly wipe: (id: NodeId) => void;
   /** Tells the checkers that the shared state lost this many acknowledged writes. */
   readonly rolledBack: (writes: number) => void;
   /** Tells the checkers that data confirmed as durable may be lost or corrupted. */

@@ -8,7 +8,7 @@ const RESUME_MS = 200;
 
 export const loseWrites: Fault = {
   name: 'lose-writes',
-  title: 'Crashes the shared state, which loses its latest acknowledged writes',
+  title: 'Crashes the shared state and the logs, which lose their latest acknowledged writes',
   target: 'cluster',
   attributes: Type.Object(
     {

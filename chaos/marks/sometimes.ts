@@ -7,6 +7,7 @@ import type { SimulatedBus, SimulatedDisk } from '../environment/index.ts';
 import type { Fact } from '../facts/fact.ts';
 import { CLUSTER_SOMETIMES, type ClusterSometimes } from './cluster-marks.ts';
 import { DELEGATION_SOMETIMES, type DelegationSometimes } from './delegation-marks.ts';
+import { PARTITION_SOMETIMES, type PartitionSometimes } from './partition-marks.ts';
 import { VIRTUAL_SOMETIMES, type VirtualSometimes } from './virtual-actor-marks.ts';
 
 /** The marks that a sweep without a plan must reach. */
@@ -51,6 +52,7 @@ export type Sometimes =
   | (typeof RUN_SOMETIMES)[number]
   | ClusterSometimes
   | DelegationSometimes
+  | PartitionSometimes
   | VirtualSometimes;
 
 /** All marks that a plan can require. */
@@ -59,6 +61,7 @@ export const ALL_SOMETIMES: readonly Sometimes[] = [
   ...RUN_SOMETIMES,
   ...CLUSTER_SOMETIMES,
   ...DELEGATION_SOMETIMES,
+  ...PARTITION_SOMETIMES,
   ...VIRTUAL_SOMETIMES,
 ];
 

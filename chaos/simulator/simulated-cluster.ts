@@ -13,6 +13,7 @@ import { distributeSkills, Ledger } from '../workloads/delegated-skills.ts';
 import { FencedStore } from '../workloads/fenced-store.ts';
 import { type ClusterContext, KIND } from '../workloads/key-owner.ts';
 import { QUIET_KEY, VIRTUAL_KEYS, VirtualActorShared } from '../workloads/virtual-actors.ts';
+import { NODE_LEASES } from './log-observer.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 
 export interface SimulatedClusterOptions {
@@ -124,7 +125,9 @@ export class SimulatedCluster {
     void joined.keys('').then((keys) => {
       if (!keys.ok)
         return violate('shutdown', `the shared state is unavailable: ${keys.error.message}`);
-      const left = keys.value.filter((key) => /^(actors\.)?own\./.test(key));
+      const left = keys.value.filter(
+        (key) => /^(actors\.)?own\./.test(key) || key.startsWith(NODE_LEASES),
+      );
       if (left.length > 0) violate('nothing left', `leases remain on ${left.join(', ')}`);
     });
     await time.advance(STATE_TIMEOUT_MS);

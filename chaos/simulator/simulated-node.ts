@@ -62,10 +62,12 @@ import {
   simulatedThreads,
 } from '../environment/index.ts';
 import type { Fact } from '../facts/fact.ts';
+import type { PartitionStep } from '../facts/partition-facts.ts';
 import { delegatedImplementations } from '../workloads/delegated-skills.ts';
 import { DelegationWorkload } from '../workloads/delegation.ts';
 import { type ClusterContext, KeyOwnerWorkload } from '../workloads/key-owner.ts';
-import { observedJournal, RunWorkload, readBack } from '../workloads/runs.ts';
+import { observedJournal, readBack } from '../workloads/observed-journal.ts';
+import { RunWorkload } from '../workloads/runs.ts';
 import { bankClient, SIMULATED_PACKAGES, SIMULATED_SKILLS } from '../workloads/skills.ts';
 import { VirtualActorWorkload, virtualFactOf } from '../workloads/virtual-actors.ts';
 
@@ -108,7 +110,7 @@ const ASKS_MAX = 10_000;
 /** A low limit on delegated tasks, so that it is reached and a leaked slot is noticed. */
 const TASKS_MAX = 6;
 /** Few partitions and a short log, so that every seed takes many snapshots. */
-const PARTITIONS = 8;
+export const PARTITIONS = 8;
 const SNAPSHOT_BYTES = 24 * 1024;
 /** Faults kill threads far more often than a real node's restart intensity allows. */
 export const STRATEGY = {
@@ -121,6 +123,12 @@ provideModule(SANDBOX_KEEPER.url, { default: sandboxKeeper });
 provideModule(VERIFIER_WORKER.url, { default: verifierWorker });
 /** Must match the log message in `runs/cluster/run-ownership.ts`. */
 const FAILOVER_MESSAGE = 'resuming the runs of a partition';
+/** Must match the log messages in `cluster/partitions/partitions.ts` and `runs/cluster/run-restorer.ts`. */
+const STEP_MESSAGES: Readonly<Record<string, PartitionStep>> = {
+  'partition handed over': 'handover',
+  'partition was claimed by another node, or its log lost records': 'fencing',
+  'runs that the cluster lacked were copied from this node': 'restore',
+};
 
 /** Returns the labels of a node. */
 const labelsOf = (node: NodeId): Readonly<Record<string, string>> => ({
@@ -302,7 +310,13 @@ export class SimulatedNode {
 
   /** Emits the contents of the journal as facts. */
   async readBack(): Promise<void> {
-    if (this.#journal) await readBack(this.name, this.#journal, this.#options.emit);
+    const { disk, emit } = this.#options;
+    if (this.#journal) await readBack(this.name, this.#journal, disk, emit);
+  }
+
+  /** Returns the partitions that the node holds. */
+  async partitions(): Promise<readonly number[]> {
+    return (await this.#node?.status())?.partitions?.owned ?? [];
   }
 
   /** Stops the workloads and shuts the node down gracefully. */
@@ -585,14 +599,23 @@ export class SimulatedNode {
   }
 
   #observedLog(log: Log): Log {
+    const noteStep = (message: string): void => {
+      const step = STEP_MESSAGES[message];
+      if (step) this.#options.emit({ kind: 'partition step', step, node: this.id });
+    };
     return {
       ...log,
+      warn: (message, fields) => {
+        noteStep(message);
+        log.warn(message, fields);
+      },
       info: (message, fields = {}) => {
         if (message === FAILOVER_MESSAGE)
           this.#options.emit({ kind: 'runs adopted', node: this.name });
         log.info(message, fields);
       },
       debug: (message, fields = {}) => {
+        noteStep(message);
         const fact = virtualFactOf(this.name, message, fields);
         if (fact) this.#options.emit(fact);
         log.debug(message, fields);

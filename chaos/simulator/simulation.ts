@@ -35,6 +35,7 @@ import type { Fact } from '../facts/fact.ts';
 import type { FaultEnvironment } from '../faults/fault.ts';
 import { ClusterMarks } from '../marks/cluster-marks.ts';
 import { DelegationMarks } from '../marks/delegation-marks.ts';
+import { PartitionMarks } from '../marks/partition-marks.ts';
 import { marksOfCounters, marksOfFact, type Sometimes } from '../marks/sometimes.ts';
 import { VirtualMarks } from '../marks/virtual-actor-marks.ts';
 import { type FaultRunner, runSchedule } from '../plans/fault-runner.ts';
@@ -47,11 +48,13 @@ import {
 } from '../plans/fault-schedule.ts';
 import { flakySpec, resetFlakyGroups } from '../workloads/flaky-supervisors.ts';
 import { bindMessagingWorkload, hubAt, hubSpecs, type Place } from '../workloads/messaging.ts';
-import { hasActors, hasCluster } from '../workloads/names.ts';
+import { hasActors, hasCluster, hasRuns } from '../workloads/names.ts';
 import { EventLog } from './event-log.ts';
+import { LogObserver } from './log-observer.ts';
 import { SimulatedCluster } from './simulated-cluster.ts';
 import { type SimulatedNetwork, simulatedNetwork } from './simulated-network.ts';
 import { SimulatedNode, STRATEGY } from './simulated-node.ts';
+import { SimulatedRuns } from './simulated-runs.ts';
 import {
   type ResolvedOptions,
   resolveOptions,
@@ -67,6 +70,8 @@ const UNREPLICATED_SHARE = 0.75;
 const HEAL_MS = 40_000;
 /** The fraction of normal traffic that continues during healing. */
 const HEALING_TRAFFIC = 0.15;
+/** Work must resume within this time after nodes are lost. */
+const REPLACED_MS = 10_000;
 const ASK_MS = 5_000;
 const VIOLATIONS_MAX = 20;
 const BOUNDS_MS = 500;
@@ -108,6 +113,7 @@ class Simulation {
   readonly #nodeIds: readonly NodeId[];
   readonly #nodes = new Map<NodeId, SimulatedNode>();
   readonly #cluster: SimulatedCluster;
+  readonly #runs: SimulatedRuns;
   readonly #incarnations = new Map<NodeId, number>();
   readonly #clocks: ReadonlyMap<NodeId, DriftingClock>;
   readonly #disks: ReadonlyMap<NodeId, SimulatedDisk>;
@@ -115,7 +121,12 @@ class Simulation {
   readonly #violations: Violation[] = [];
   readonly #checkers: readonly Checker[];
   readonly #seen = new Set<Sometimes>();
-  readonly #marks = [new ClusterMarks(), new DelegationMarks(), new VirtualMarks()] as const;
+  readonly #marks = [
+    new ClusterMarks(),
+    new DelegationMarks(),
+    new PartitionMarks(),
+    new VirtualMarks(),
+  ] as const;
   #longestMs = 0;
   #isHealing = false;
   #isQuiet = false;
@@ -164,6 +175,15 @@ class Simulation {
       nodes: () => [...this.#nodes.values()].filter(({ isAlive }) => isAlive),
       restart: ({ id }) => this.#start(id),
     });
+    this.#runs = new SimulatedRuns({
+      time: this.#time,
+      random: this.#random.fork('keys'),
+      emit: (fact) => this.#emit(fact),
+      isQuiet: () => this.#isHealing,
+      maySleep: this.#maySleep(),
+      nodes: () => [...this.#nodes.values()].filter(({ isAlive }) => isAlive),
+    });
+    new LogObserver(state, (fact) => this.#emit(fact));
   }
 
   async run(): Promise<SimulationResult> {
@@ -181,6 +201,7 @@ class Simulation {
       traffic: () => (this.#isQuiet ? 0 : this.#isHealing ? HEALING_TRAFFIC : 1),
     });
     for (const id of this.#nodeIds) this.#start(id);
+    if (hasRuns(workload)) this.#runs.start();
     if (this.#options.plan?.steadyState && hasActors(workload)) {
       await this.#time.advance(STARTED_MS);
       await this.#checkLiveness(places);
@@ -192,6 +213,8 @@ class Simulation {
     this.#watchBounds();
     await this.#time.advance(forMs);
     await this.#heal(faults, places);
+    if (hasRuns(workload)) await this.#runs.verify();
+    if (workload === 'runs') await this.#replaceAllNodes();
     for (const checker of this.#checkers) checker.finish(this.#time.clock.monotonicMs());
     if (hasCluster(workload)) await this.#checkStarts();
     await this.#end();
@@ -232,8 +255,8 @@ class Simulation {
       clock: this.#clock(id),
       disk: this.#disk(id),
       brokenServices: this.#brokenServices(id),
-      hasRuns: hasActors(this.#options.workload),
-      maySleep: this.#schedule.every(({ fault }) => fault !== 'clock-jump'),
+      hasRuns: hasRuns(this.#options.workload),
+      maySleep: this.#maySleep(),
       hasCluster: hasCluster(this.#options.workload),
       cluster: this.#cluster.terms,
       emit: (fact) => this.#emit(fact),
@@ -244,6 +267,15 @@ class Simulation {
       onEnd: (ended, reason) => this.#restartLater(ended, reason),
     });
     this.#nodes.set(id, node);
+  }
+
+  #maySleep(): boolean {
+    return this.#schedule.every(({ fault }) => fault !== 'clock-jump');
+  }
+
+  #wipe(id: NodeId): void {
+    this.#disk(id).wipe();
+    this.#emit({ kind: 'disk wiped', node: id });
   }
 
   #launch(node: SimulatedNode, system: ActorSystem): void {
@@ -293,6 +325,7 @@ class Simulation {
     this.#log.add('', `${kind} ${Object.values(facts).join(' ')}`);
     for (const what of marksOfFact(fact)) if (what) this.#seen.add(what);
     for (const marks of this.#marks) for (const what of marks.observe(fact)) this.#seen.add(what);
+    this.#runs.observe(fact);
     const nowMs = this.#time.clock.monotonicMs();
     for (const checker of this.#checkers) checker.observe(fact, nowMs);
   }
@@ -355,6 +388,7 @@ class Simulation {
         state: this.#network.state,
         isStateForgetful: this.#network.isStateForgetful,
         disk: (id) => this.#disk(id),
+        wipe: (id) => this.#wipe(id),
         rolledBack: (writes) => this.#emit({ kind: 'state lost writes', writes }),
         damage: (node, what) => this.#emit({ kind: 'disk damage', node, what }),
       },
@@ -373,14 +407,30 @@ class Simulation {
       this.#emit({ kind: 'phase', phase: 'healing' });
       await this.#cluster.verify();
     }
-    if (!hasActors(this.#options.workload)) {
+    if (!hasRuns(this.#options.workload)) {
       this.#isQuiet = true;
       return;
     }
     await this.#time.advance((this.#options.plan?.rollback?.withinMs ?? HEAL_MS) - QUIET_MS);
     this.#isQuiet = true;
     await this.#time.advance(QUIET_MS);
-    await this.#checkLiveness(places);
+    await this.#checkLiveness(hasActors(this.#options.workload) ? places : []);
+  }
+
+  /**
+   * Checks that nothing depends on a disk, by reading every run from empty nodes. Unlike a wipe by
+   * a fault, this excuses no loss: the healed cluster has had time to restore what it lacked.
+   */
+  async #replaceAllNodes(): Promise<void> {
+    for (const [id, node] of this.#nodes) {
+      await node.readBack();
+      node.crash();
+      this.#disk(id).wipe();
+      this.#emit({ kind: 'disk replaced', node: id });
+    }
+    for (const id of this.#nodeIds) this.#start(id);
+    await this.#time.advance(REPLACED_MS);
+    await this.#runs.verify();
   }
 
   /**

@@ -1,17 +1,14 @@
-/**
- * A client that keeps starting runs on one simulated node, and helpers that report the node's
- * journal as facts.
- */
-import { createHash } from 'node:crypto';
+/** A client that keeps starting runs on one simulated node, and reports what it is told as facts. */
 import {
   canonicalJson,
+  DEFAULT_TENANT,
   type Journal,
-  type JournalEvent,
   type Json,
   type Plan,
   type Ports,
-  type RecordedEvent,
+  type StructuredOutcome,
 } from '../../contracts/index.ts';
+import { type RunEvent, runIdForKey } from '../../runs/index.ts';
 import type { SkeinNode } from '../../runtime/index.ts';
 import type { SimulatedLife } from '../environment/index.ts';
 import type { Fact } from '../facts/fact.ts';
@@ -38,6 +35,15 @@ const BATCH_SHARE = 0.3;
 /** A stream that is only appended to in batches, to check that appends are atomic. */
 export const BATCH_STREAM = 'batches';
 export const BATCH_EVENTS = 3;
+/** The label that names the request of a run: its idempotency key, if it has one. */
+export const CLIENT_LABEL = 'client';
+const SIGNAL = 'go';
+
+/** Returns the client that a payment was made for. */
+export const clientOfPayment = (payment: string): string => payment.split(' step ')[0] as string;
+
+const describeOutcome = (outcome: StructuredOutcome): string =>
+  outcome.ok ? canonicalJson(outcome.value) : outcome.error.code;
 
 export class RunWorkload {
   readonly #options: RunWorkloadOptions;
@@ -55,6 +61,41 @@ export class RunWorkload {
     return outcome.ok ? undefined : outcome.error.message;
   }
 
+  /** Executes the run of an idempotency key, which pays twice. It may wait for a signal in between. */
+  async submit(key: string, waits: boolean): Promise<void> {
+    const pause = waits ? { pause: 'signal' as const } : {};
+    await this.#execute({ skill: 'pay', input: null, wanted: 200, times: 2, key, ...pause });
+  }
+
+  /** Signals the run of an idempotency key. Every signal for one run has the same key. */
+  async signal(runKey: string): Promise<void> {
+    const { node, life, emit } = this.#options;
+    const [runId, key] = [runIdForKey(DEFAULT_TENANT, runKey), `signal-${runKey}`];
+    const sent = await node.runs.signal(runId, SIGNAL, { by: 'client', idempotencyKey: key });
+    if (sent.ok && life.isAlive) emit({ kind: 'signal acknowledged', runId, key });
+  }
+
+  /** Reads a run's events and outcome, and emits them. */
+  async read(runId: string): Promise<void> {
+    const { name, node, life, emit } = this.#options;
+    const signals: string[] = [];
+    const read = await node.runs.follow(runId, (event) => {
+      if (event.type === 'run.signalled') signals.push(event.idempotency?.key ?? '');
+    });
+    if (!life.isAlive) return;
+    if (!read.ok)
+      return emit({ kind: 'run unreadable', node: name, runId, reason: read.error.message });
+    const { correlationId } = read.value;
+    emit({
+      kind: 'run read',
+      node: name,
+      runId,
+      correlationId,
+      outcome: describeOutcome(read.value),
+      signals,
+    });
+  }
+
   #next(): void {
     const { ports, isQuiet } = this.#options;
     ports.timers.after(-Math.log(1 - ports.random.next()) * EVERY_MS, () => {
@@ -70,23 +111,25 @@ export class RunWorkload {
     await this.#options.journal.append(BATCH_STREAM, events);
   }
 
-  async #execute({ skill, input, wanted, times = 1, verify = false, naps = false }: RunSpec) {
+  async #execute(spec: RunSpec): Promise<StructuredOutcome> {
+    const { skill, input, wanted, times = 1, verify = false, pause, key } = spec;
     const { name, emit, life, node } = this.#options;
     const run = `${name} run ${++this.#count}`;
+    const client = key ?? run.replace(/[# ]/g, '-');
     const steps: Plan['steps'] = Array.from({ length: times }, (_, at) => ({
       id: `s${at}`,
       skill,
-      input: skill === 'pay' ? `${run} step ${at}` : input,
-      ...(at > 0 ? { needs: [at === 1 && naps ? 'nap' : `s${at - 1}`] } : {}),
+      input: skill === 'pay' ? `${client} step ${at}` : input,
+      ...(at > 0 ? { needs: [at === 1 && pause ? 'nap' : `s${at - 1}`] } : {}),
       ...(verify ? { verify: { replicas: 2, quorum: 2 } } : {}),
       retry: { attempts: 3, minMs: 50, maxMs: 500 },
     }));
     // A sleeping run is suspended, and may resume on another node.
-    if (naps && times > 1)
+    if (pause && times > 1)
       steps.push({
         id: 'nap',
-        skill: 'sleep',
-        input: { for: NAP },
+        skill: pause,
+        input: pause === 'sleep' ? { for: NAP } : { name: SIGNAL, within: NAP },
         needs: ['s0'],
         retry: NO_RETRY,
       });
@@ -94,12 +137,28 @@ export class RunWorkload {
     const plan = { plan: skill, steps, output, grants: GRANTS, budget: { wallMs: RUN_WALL_MS } };
     this.#active++;
     emit({ kind: 'run began', run });
-    const outcome = await node.execute({ target: { kind: 'plan', plan } });
+    let isCompleted = false;
+    const onEvent = (event: RunEvent): void => {
+      isCompleted ||= event.type === 'run.completed';
+      if (event.type !== 'run.started' || !life.isAlive) return;
+      const { runId, correlationId } = event;
+      const isForwarded = key === undefined && event.node !== node.id;
+      emit({ kind: 'run acknowledged', client, node: name, runId, correlationId, isForwarded });
+    };
+    const request = {
+      target: { kind: 'plan', plan },
+      labels: { [CLIENT_LABEL]: client },
+      ...(key === undefined ? {} : { idempotencyKey: key }),
+    } as const;
+    const outcome = await node.execute(request, onEvent);
     this.#active--;
     if (life.isAlive) {
       const isRight = outcome.ok && (wanted === undefined || outcome.value === wanted);
       const code = outcome.ok ? undefined : outcome.error.code;
       emit({ kind: 'run ended', run, runId: outcome.runId, code, isRight });
+      // Without the last event, the outcome only says why the client is no longer attached.
+      if (outcome.ok || (isCompleted && code !== 'RUN_INTERRUPTED'))
+        emit({ kind: 'outcome received', runId: outcome.runId, outcome: describeOutcome(outcome) });
     }
     return outcome;
   }
@@ -117,8 +176,8 @@ export class RunWorkload {
     if (roll < 0.55) return { skill: 'draw', input: null, verify };
     if (roll < 0.65) return { skill: 'count', input: `counter-${Math.floor(roll * 1_000) % 3}` };
     const times = 1 + (Math.floor(roll * 100) % 8);
-    const naps = random.next() < 0.4 && this.#options.maySleep;
-    if (roll < 0.85) return { skill: 'pay', input: null, wanted: 200, verify, times, naps };
+    const pause = random.next() < 0.4 && this.#options.maySleep ? 'sleep' : undefined;
+    if (roll < 0.85) return { skill: 'pay', input: null, wanted: 200, verify, times, pause };
     const [skill] = (['tire', 'wait', 'fault'] as const).slice(Math.floor(random.next() * 3));
     return { skill: skill ?? 'wait', input: null };
   }
@@ -130,73 +189,8 @@ interface RunSpec {
   readonly wanted?: Json;
   readonly times?: number;
   readonly verify?: boolean;
-  /** The run sleeps after its first step. */
-  readonly naps?: boolean;
-}
-
-const digestOf = ({ type, body }: JournalEvent): string =>
-  createHash('sha1')
-    .update(canonicalJson([type, body]))
-    .digest('hex')
-    .slice(0, 12);
-
-const foundFact = (node: string, event: RecordedEvent): Fact => {
-  const { sequence, stream, streamSequence, type } = event;
-  const digest = digestOf(event);
-  return { kind: 'journal found', node, sequence, stream, streamSequence, type, digest };
-};
-
-/** Reads the whole journal and emits its events as facts. */
-export async function readBack(
-  node: string,
-  journal: Journal,
-  emit: (fact: Fact) => void,
-): Promise<void> {
-  const streams = new Set<string>();
-  emit({ kind: 'journal reading', node });
-  for (let at = 0, isMore = true; isMore; ) {
-    const page = await journal.follow('', at);
-    const { sequence } = page.ok
-      ? page.value
-      : (page.error.details as { readonly sequence?: number });
-    if (sequence === undefined) return;
-    if (page.ok) for (const { stream } of page.value.events) streams.add(stream);
-    else emit({ kind: 'journal unreadable', node, sequence, reason: page.error.message });
-    isMore = sequence > at;
-    at = sequence;
-  }
-  for (const stream of streams) {
-    const read = await journal.read(stream);
-    if (read.ok) for (const event of read.value) emit(foundFact(node, event));
-    else emit({ kind: 'journal unreadable', node, stream, reason: read.error.message });
-  }
-  emit({ kind: 'journal read', node });
-}
-
-/** Wraps a journal so that every confirmed event is emitted as a fact. */
-export function observedJournal(
-  journal: Journal,
-  { name, emit, life }: Pick<RunWorkloadOptions, 'name' | 'emit' | 'life'>,
-): Journal {
-  return {
-    ...journal,
-    append: async (stream, events, options) => {
-      const appended = await journal.append(stream, events, options);
-      if (!appended.ok || !life.isAlive) return appended;
-      const { firstSequence, lastStreamSequence } = appended.value;
-      for (const [at, event] of events.entries()) {
-        emit({
-          kind: 'journaled',
-          node: name,
-          sequence: firstSequence + at,
-          stream,
-          type: event.type,
-          code: (event.body as { readonly error?: { readonly code?: string } } | null)?.error?.code,
-          streamSequence: lastStreamSequence - events.length + 1 + at,
-          digest: digestOf(event),
-        });
-      }
-      return appended;
-    },
-  };
+  /** The skill with which the run waits after its first step. */
+  readonly pause?: 'sleep' | 'signal' | undefined;
+  /** The idempotency key. */
+  readonly key?: string;
 }

@@ -98,12 +98,14 @@ export const SIMULATED_SKILLS: ReadonlyMap<string, SimulatedSkill> = new Map(
   Object.entries(implementations).map(([name, body]) => [sourceOf(name), body]),
 );
 
-/** Like the built-in `sleep`, this has no code: the run itself waits. */
+/** Like the built-in `sleep` and `signal`, these have no code: the run itself waits. */
 const sleep = { name: 'sleep', version: '1.0.0', description: 'waits', input: true, output: true };
+const signal = { ...sleep, name: 'signal' };
 
 export const SIMULATED_PACKAGES = [
   ...(Object.keys(manifests) as SimulatedSkillName[]).map(packageNamed),
   packageOf(sleep, sourceOf('sleep')),
+  packageOf(signal, sourceOf('signal')),
 ];
 
 export interface Bank {

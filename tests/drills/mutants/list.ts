@@ -2,6 +2,7 @@
 import { CLUSTER } from './cluster.ts';
 import { DELEGATION } from './delegation.ts';
 import type { Mutant } from './mutant.ts';
+import { PARTITIONS } from './partitions.ts';
 import { VIRTUAL } from './virtual.ts';
 
 const ACTORS: readonly Mutant[] = [
@@ -134,7 +135,7 @@ const ACTORS: readonly Mutant[] = [
   {
     name: 'a run finishes before its events are durable',
     file: 'runs/engine/run.ts',
-    from: 'void replicateAtEnd(written, this.args).then((writeError) => this.#finish(end, writeError));',
+    from: 'void written.then((writeError) => this.#finish(end, writeError));',
     to: 'this.#finish(end, undefined);',
   },
   {
@@ -154,27 +155,6 @@ const ACTORS: readonly Mutant[] = [
     file: 'runs/engine/run.ts',
     from: 'return this.#failed(call, interruptedExecution(call), before.hasReached !== false);',
     to: 'return this.#attempt(call);',
-  },
-  {
-    name: "a node overwrites another node's entries for the same run",
-    file: 'runs/failover/replica-store.ts',
-    from: 'if (entry?.log === own.log) return canonicalJson(entry) === canonicalJson(value);',
-    to: '',
-    profile: 'gone-nodes',
-  },
-  {
-    name: 'a restarted node reuses its log numbers',
-    file: 'runs/failover/run-replication.ts',
-    from: '      this.#number = Math.max(this.#number, number);\n',
-    to: '',
-    profile: 'crash-loop',
-  },
-  {
-    name: 'a side effect starts before its start is replicated',
-    file: 'runs/engine/run.ts',
-    from: 'const isShared = !writeError && hasSideEffects(call.skill);',
-    to: 'const isShared = false;',
-    profile: 'gone-nodes',
   },
   {
     name: 'a replay performs real effects instead of reading the effect log',
@@ -214,4 +194,10 @@ const ACTORS: readonly Mutant[] = [
   },
 ];
 
-export const MUTANTS: readonly Mutant[] = [...ACTORS, ...CLUSTER, ...DELEGATION, ...VIRTUAL];
+export const MUTANTS: readonly Mutant[] = [
+  ...ACTORS,
+  ...CLUSTER,
+  ...DELEGATION,
+  ...PARTITIONS,
+  ...VIRTUAL,
+];

@@ -44,6 +44,14 @@ const runEnded = (code: string | undefined, isRight = true): Fact => ({
   code,
   isRight,
 });
+const LOGGED: Fact = {
+  kind: 'run logged',
+  node: 'n-1',
+  runId: 'r',
+  after: 0,
+  types: ['run.started', 'run.completed'],
+  client: undefined,
+};
 const EFFECT: Fact = { kind: 'effect', key: 'n-1#1 run 1' };
 
 const journaled = (sequence: number, digest = 'd'): Fact => ({
@@ -86,7 +94,7 @@ const CASES: readonly (readonly [
     runChecker,
     [
       [1, BEGAN],
-      [2, journaled(2)],
+      [2, LOGGED],
       [2, runEnded(undefined)],
     ],
     undefined,
@@ -106,7 +114,7 @@ const CASES: readonly (readonly [
     runChecker,
     [
       [1, BEGAN],
-      [1, journaled(2)],
+      [1, LOGGED],
       [2, runEnded(undefined)],
       [3, runEnded(undefined)],
     ],
@@ -165,6 +173,28 @@ const CASES: readonly (readonly [
       [3, READ],
     ],
     'event 2 was confirmed but is missing',
+  ],
+  [
+    'a stream that was deleted',
+    journalChecker,
+    [
+      [1, journaled(1)],
+      [2, { kind: 'journal forgetting', node: 'n-1#1', stream: 'run/r' }],
+      [3, READING],
+      [3, READ],
+    ],
+    undefined,
+  ],
+  [
+    'a missing event after another stream was deleted',
+    journalChecker,
+    [
+      [1, journaled(1)],
+      [2, { kind: 'journal forgetting', node: 'n-1#1', stream: 'run/s' }],
+      [3, READING],
+      [3, READ],
+    ],
+    'event 1 was confirmed but is missing',
   ],
   [
     'a changed confirmed event',
