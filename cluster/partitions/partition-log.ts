@@ -43,6 +43,8 @@ export class PartitionLog {
   #written = 0;
   #sequence = 0;
   #isClosed = false;
+  /** Set while the store may have lost records. It reuses their sequences, which then fence nothing. */
+  #isDoubted = false;
   #turn: Promise<unknown> = Promise.resolve();
   /** Why the current append is being retried, if it is. */
   problem: string | undefined;
@@ -108,6 +110,11 @@ export class PartitionLog {
     return this.#store.trim(this.#name, upTo + 1);
   }
 
+  /** Makes the next append check that the log still ends with this owner's last record. */
+  distrust(): void {
+    this.#isDoubted = true;
+  }
+
   /** Makes pending and later appends fail. */
   close(): void {
     this.#isClosed = true;
@@ -124,7 +131,8 @@ export class PartitionLog {
     const after = this.#sequence;
     const bytes = Buffer.from(`{"id":"${id}","after":${after},${members}}`);
     while (!this.#isClosed) {
-      let appended = await this.#store.append(this.#name, bytes, after);
+      let appended = this.#isDoubted ? await this.#checkEnd(id) : undefined;
+      appended ??= await this.#store.append(this.#name, bytes, after);
       if (!appended.ok && appended.error.code === 'JOURNAL_CONFLICT')
         appended = await this.#afterConflict(id, appended);
       if (appended.ok) {
@@ -134,10 +142,23 @@ export class PartitionLog {
       }
       if (appended.error.code === 'PARTITION_MOVED') break;
       this.problem = appended.error.message;
+      this.#isDoubted = true;
       await sleep(this.#ports.timers, RETRY_MS);
     }
     this.#isClosed = true;
     return this.#moved();
+  }
+
+  /** Returns the result of an append if the log's last record decides it, and undefined if it may be sent. */
+  async #checkEnd(id: string): Promise<Result<number> | undefined> {
+    this.#isDoubted = false;
+    // A claim may follow any record.
+    if (this.#written === 1) return undefined;
+    const last = await this.#store.last(this.#name);
+    if (!last.ok) return last;
+    const found = last.value && parse(last.value)?.id;
+    if (last.value && found === id) return success(last.value.sequence);
+    return found === `${this.#writer}.${this.#written - 1}` ? undefined : this.#moved();
   }
 
   /** The conflicting record may be an earlier try of the same append, whose reply was lost. */

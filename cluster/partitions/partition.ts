@@ -34,7 +34,7 @@ export interface PartitionParts {
   readonly log: Log;
   /** The length of the log, in bytes, at which a snapshot is taken. It bounds the time of a takeover. */
   readonly snapshotBytes?: number | undefined;
-  /** Called once if another node has claimed the partition, or the log has lost records. */
+  /** Called once if another node has claimed the partition, or the store has lost some of its data. */
   readonly onFenced: () => void;
   /** Called when acknowledged data turns out to be missing from the cluster's storage. */
   readonly onDataLoss: (what: string) => void;
@@ -69,6 +69,7 @@ const MISSING_TRIES = 3;
 const MISSING_RETRY_MS = 500;
 /** Keeps a manifest within the size of a record. Objects beyond this number are deleted from memory alone. */
 const GARBAGE_LISTED_MAX = 2_000;
+const SUSPECTS_MAX = 4_000;
 
 /** A partition that this node owns. */
 export class Partition {
@@ -90,6 +91,9 @@ export class Partition {
   #flushing: Promise<void> | undefined;
   #snapshotting: Promise<void> | undefined;
   #isOpen = true;
+  /** How often the store may have lost writes, and that count when the segments were last checked. */
+  #doubts = 0;
+  #checkedDoubts = 0;
 
   constructor(number: number, parts: PartitionParts) {
     this.number = number;
@@ -116,17 +120,25 @@ export class Partition {
     if (!records.ok) return records;
     this.#manifest =
       records.value.findLast(({ body }) => body.snapshot)?.body.snapshot ?? EMPTY_MANIFEST;
+    const listed = this.#manifest.segments.length;
     const loaded = await this.#loadSegments();
     if (!loaded.ok) return loaded;
+    let hasLost = this.#manifest.segments.length < listed;
     let previous = this.#manifest.upTo;
     for (const { sequence, bytes, body } of records.value) {
       if (sequence <= this.#manifest.upTo) continue;
-      if (body.after !== previous)
+      if (body.after !== previous) {
+        hasLost = true;
         onDataLoss(`a record before sequence ${sequence} of partition ${this.number}`);
+      }
       previous = sequence;
       this.#apply((body.writes ?? []).map(decodeWrite), bytes);
     }
     this.#applied = this.#log.sequence;
+    if (hasLost) {
+      const suspects = new Set([...(this.#manifest.suspects ?? []), ...this.#tail.keys()]);
+      this.#manifest = { ...this.#manifest, suspects: [...suspects].slice(-SUSPECTS_MAX) };
+    }
     // The offset spreads the periodic snapshots of a node's partitions over time.
     this.#snapshotAtMs =
       ports.clock.monotonicMs() + SNAPSHOT_EVERY_MS * (0.5 + ports.random.next() / 2);
@@ -161,11 +173,31 @@ export class Partition {
     return this.moved();
   }
 
-  /** Checks that no other node has claimed the partition. Returns false if that is unknown. */
+  /** Returns whether a key may lack items that its summary counts, because the store has lost data. */
+  isSuspect(key: string): boolean {
+    return this.#manifest.suspects?.includes(key) === true;
+  }
+
+  /** Notes that the store may have lost acknowledged writes. No snapshot is taken until `verify` succeeds. */
+  distrust(): void {
+    this.#doubts++;
+    this.#log.distrust();
+  }
+
+  /**
+   * Checks that no other node has claimed the partition and, after `distrust`, that its latest
+   * segments exist. The partition closes if not. Returns false if that is unknown.
+   */
   async verify(): Promise<boolean> {
-    const current = await this.#log.isCurrent();
-    if (current.ok && !current.value) this.#fence();
-    return current.ok;
+    const doubts = this.#doubts;
+    if (!(await this.#verifyLog())) return false;
+    if (this.#checkedDoubts !== doubts && this.#isOpen) {
+      const missing = await this.#missingSegments();
+      if (!missing.ok) return false;
+      if (missing.value.some((each) => this.#manifest.segments.includes(each))) this.#fence();
+      this.#checkedDoubts = doubts;
+    }
+    return this.#doubts === doubts;
   }
 
   /** Takes a snapshot if the log is long enough or the last snapshot is old. */
@@ -174,6 +206,7 @@ export class Partition {
     const nowMs = ports.clock.monotonicMs();
     // A very long history is rewritten only after the log has grown by a part of its size.
     const isLong = this.#tailCost >= Math.max(snapshotBytes, this.#largestBytes / 2);
+    if (this.#checkedDoubts !== this.#doubts) return;
     if (nowMs >= this.#notBeforeMs && (isLong || nowMs >= this.#snapshotAtMs)) void this.snapshot();
   }
 
@@ -199,6 +232,24 @@ export class Partition {
   /** Returns the failure of an operation that needs this partition after it has closed. */
   moved(): Result<never> {
     return failure('PARTITION_MOVED', { partition: this.number });
+  }
+
+  async #verifyLog(): Promise<boolean> {
+    const current = await this.#log.isCurrent();
+    if (current.ok && !current.value) this.#fence();
+    return current.ok;
+  }
+
+  /** A store loses its latest writes, and the manifest lists the segments in the order of their writing. */
+  async #missingSegments(): Promise<Result<readonly string[]>> {
+    const missing: string[] = [];
+    for (const segment of this.#manifest.segments.toReversed()) {
+      const found = await this.#segments.has(segment);
+      if (!found.ok) return found;
+      if (found.value) break;
+      missing.push(segment);
+    }
+    return success(missing);
   }
 
   #fence(): void {
@@ -257,8 +308,12 @@ export class Partition {
 
   async #loadSegments(): Promise<Result<void>> {
     const { catalog } = this.#parts;
+    // The catalog may have the keys of a segment that the store has lost.
+    const missing = await this.#missingSegments();
+    if (!missing.ok) return missing;
     if (!this.#isOpen) return this.moved();
-    const intact = catalog.retain(this.number, this.#manifest.segments);
+    const stored = this.#manifest.segments.filter((segment) => !missing.value.includes(segment));
+    const intact = catalog.retain(this.number, stored);
     const lacking = this.#manifest.segments.filter((segment) => !intact.has(segment));
     for (let at = 0; at < lacking.length; at += LOAD_AT_ONCE) {
       const indexes = new Map<string, readonly IndexRow[]>();
@@ -296,7 +351,7 @@ export class Partition {
       const found = await read();
       if (!found.ok || found.value !== undefined) return found;
       // A later owner deletes the segments that it has replaced.
-      const isVerified = await this.verify();
+      const isVerified = await this.#verifyLog();
       if (!this.#isOpen || !isVerified) return this.moved();
       if (!this.#manifest.segments.includes(segment)) return found;
       if (tries < MISSING_TRIES) await sleep(this.#parts.ports.timers, MISSING_RETRY_MS);
@@ -313,6 +368,7 @@ export class Partition {
     for (const [key, { segment, writes }] of this.#tail)
       tail.set(key, { segment, writes: [...writes] });
     const cost = this.#tailCost;
+    const doubts = this.#checkedDoubts;
     const written: string[] = [];
     const snapshot = await writeSnapshot({
       before: this.#manifest,
@@ -322,18 +378,15 @@ export class Partition {
       read: (segment) => this.#readSegment(segment, () => this.#segments.readEntries(segment)),
       onSegment: (segment) => written.push(segment),
     });
-    if (!snapshot.ok || !this.#isOpen) {
-      this.#notBeforeMs = ports.clock.monotonicMs() + SNAPSHOT_RETRY_MS;
-      if (!snapshot.ok)
-        log.debug('snapshot failed', { partition: this.number, error: snapshot.error });
-      const garbage = [...this.#manifest.garbage, ...written.flatMap(objectsOf)];
-      this.#manifest = { ...this.#manifest, garbage };
-      return this.#collectGarbage();
-    }
+    if (!snapshot.ok)
+      log.debug('snapshot failed', { partition: this.number, error: snapshot.error });
+    if (!snapshot.ok || !this.#isOpen || this.#doubts !== doubts) return this.#discard(written);
     const { manifest } = snapshot.value;
-    const listed = { ...manifest, garbage: manifest.garbage.slice(0, GARBAGE_LISTED_MAX) };
-    const committed = await this.#log.append(`"snapshot":${JSON.stringify(listed)}`);
+    const committed = await this.#commit(manifest);
     if (!committed.ok || !this.#isOpen) return this.#fence();
+    // The new segments may have been lost while the commit waited. The previous snapshot is still whole.
+    if (this.#doubts !== doubts)
+      return (await this.#commit(this.#manifest)).ok ? this.#discard(written) : this.#fence();
     this.#adopt(snapshot.value, tail);
     this.#applied = Math.max(this.#applied, committed.value);
     this.#tailCost -= cost;
@@ -341,6 +394,19 @@ export class Partition {
     // If this fails, the next snapshot trims these records too.
     await this.#log.trim(manifest.upTo);
     await this.#collectGarbage();
+  }
+
+  #commit(manifest: Manifest): Promise<Result<number>> {
+    const listed = { ...manifest, garbage: manifest.garbage.slice(0, GARBAGE_LISTED_MAX) };
+    return this.#log.append(`"snapshot":${JSON.stringify(listed)}`);
+  }
+
+  /** Deletes the segments of a snapshot that is not used. */
+  #discard(segments: readonly string[]): Promise<void> {
+    this.#notBeforeMs = this.#parts.ports.clock.monotonicMs() + SNAPSHOT_RETRY_MS;
+    const garbage = [...this.#manifest.garbage, ...segments.flatMap(objectsOf)];
+    this.#manifest = { ...this.#manifest, garbage };
+    return this.#collectGarbage();
   }
 
   /** Switches to a committed snapshot. Writes that arrived while it was taken stay in the tail. */

@@ -105,7 +105,10 @@ export class Partitions {
       own: () => ({ ...parts.own(), partitions: [...this.#slots.keys()] }),
       onChange: () => this.reconsider(),
       onInterrupted: () => this.verifyAll(),
-      onDisconnected: () => this.#mayHaveLost('recent'),
+      onDisconnected: () => {
+        this.verifyAll();
+        this.#mayHaveLost('recent');
+      },
     });
   }
 
@@ -239,7 +242,10 @@ export class Partitions {
 
   /** Serves no partition until its log has confirmed that this node is still the owner. */
   verifyAll(): void {
-    for (const slot of this.#slots.values()) slot.isVerified = false;
+    for (const slot of this.#slots.values()) {
+      slot.isVerified = false;
+      slot.partition.distrust();
+    }
   }
 
   /** Drops all partitions without a handover. Those that are still assigned here are loaded again. */

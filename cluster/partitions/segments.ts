@@ -76,6 +76,11 @@ export class Segments {
     return items.ok ? this.#objects.put(`index.${segment}`, zstdCompressSync(index)) : items;
   }
 
+  /** Returns whether a segment was written completely. */
+  has(segment: string): Promise<Result<boolean>> {
+    return this.#objects.has(`index.${segment}`);
+  }
+
   async readIndex(segment: string): Promise<Result<readonly IndexRow[] | undefined>> {
     const text = await this.#text(`index.${segment}`);
     return text.ok ? success(text.value && JSON.parse(text.value)) : text;

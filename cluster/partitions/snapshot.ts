@@ -22,6 +22,8 @@ export interface Manifest {
   readonly small?: string | undefined;
   /** Objects that are no longer needed. Whoever owns the partition deletes them. */
   readonly garbage: readonly string[];
+  /** Keys that had recent writes when data was found missing, and so may lack their earlier items. */
+  readonly suspects?: readonly string[] | undefined;
 }
 
 export const EMPTY_MANIFEST: Manifest = { upTo: 0, segments: [], garbage: [] };
@@ -97,6 +99,9 @@ export async function writeSnapshot(input: SnapshotInput): Promise<Result<Snapsh
   if (!flushed.ok) return flushed;
   const kept = before.segments.filter((segment) => !touched.has(segment));
   const all = [...kept, ...added.map(({ segment }) => segment)];
-  const manifest = { upTo, segments: all, small, garbage };
+  const suspects = before.suspects?.filter(
+    (key) => !tail.get(key)?.writes.some(({ summary }) => summary === null),
+  );
+  const manifest = { upTo, segments: all, small, garbage, suspects };
   return success({ manifest, removed: [...touched], added, largestBytes });
 }

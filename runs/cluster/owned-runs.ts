@@ -165,9 +165,15 @@ export class OwnedRuns {
         (length === 0 && row.elapsed === null && changedAtMs === row.changed)
       );
     };
-    return this.#guard(first.run, 'write', async () =>
-      success(copies.filter(isAhead).map(({ run }) => run)),
-    );
+    return this.#guard(first.run, 'write', async () => {
+      const runs: RunId[] = [];
+      for (const copy of copies) {
+        const lacks = isAhead(copy) ? success(true) : await this.#parts.history.hasGap(copy.run);
+        if (!lacks.ok) return lacks;
+        if (lacks.value) runs.push(copy.run);
+      }
+      return success(runs);
+    });
   }
 
   /** Adds to the partition what a node's copy of a run has beyond it, and returns whether there was anything. */

@@ -92,9 +92,17 @@ export class PartitionedJournal {
       },
       read: async (stream, options) => {
         if (!stream.startsWith(RUN_STREAMS)) return local.read(stream, options);
-        const exists = await this.#prepareRead(stream.slice(RUN_STREAMS.length));
-        if (!exists.ok) return exists;
-        return exists.value ? local.read(stream, options) : success([]);
+        const run = stream.slice(RUN_STREAMS.length);
+        const readCached = async (): ReturnType<Journal['read']> => {
+          const exists = await this.#prepareRead(run);
+          if (!exists.ok) return exists;
+          return exists.value ? local.read(stream, options) : success([]);
+        };
+        const found = await readCached();
+        if (found.ok || found.error.code !== 'JOURNAL_CORRUPT') return found;
+        // A damaged copy is fetched from the partition again.
+        const dropped = await this.#locks.take(run, () => this.journal.forget([stream]));
+        return dropped.ok ? readCached() : found;
       },
       // Only the cached copies are deleted.
       forget: (streams) => {
@@ -131,6 +139,18 @@ export class PartitionedJournal {
     const state = this.#stateOf(run);
     const stored = state.ok ? await this.#itemsOf(state.value).read(run) : state;
     return stored.ok ? stored.value.spans : [];
+  }
+
+  /** Returns whether the partition has lost events from the middle or the start of a run. */
+  async hasGap(run: string): Promise<Result<boolean>> {
+    const partition = this.#parts.partitionOf(run);
+    if (!partition.ok) return partition;
+    const length = partition.value.isSuspect(run)
+      ? this.#parts.catalog.row(run)?.length
+      : undefined;
+    if (length === undefined) return success(false);
+    const stored = await new HistoryItems(partition.value, this.#parts.ports).read(run);
+    return stored.ok ? success(stored.value.events.length < length) : stored;
   }
 
   /** Deletes a run from its partition, unless it has been resumed meanwhile. Fails with PARTITION_MOVED. */

@@ -143,6 +143,62 @@ describe('a partition', () => {
     expect((await own()).events).toEqual([expect.stringMatching(/^lost segment/)]);
   });
 
+  it('closes when a check finds that the storage has lost its latest segment', async () => {
+    const { own, data } = storage();
+    const first = await own();
+    await first.add('a', 1);
+    await first.partition.snapshot();
+    data.rollBack(1);
+    first.partition.distrust();
+    await first.partition.verify();
+    expect(first.events).toEqual(['fenced']);
+  });
+
+  it('remembers the keys that may lack items of a lost segment, until they are deleted', async () => {
+    const { own, data } = storage();
+    const first = await own();
+    await first.add('a', 1);
+    await first.partition.snapshot();
+    await first.add('a', 2);
+    data.rollBack(2);
+    await (await own()).partition.snapshot();
+    const last = await own();
+    expect([last.partition.isSuspect('a'), last.partition.isSuspect('b')]).toEqual([true, false]);
+    await last.write({ key: 'a', summary: null });
+    await last.partition.snapshot();
+    expect(last.partition.isSuspect('a')).toBe(false);
+  });
+
+  it('keeps the previous snapshot if the storage loses the next one during its commit', async () => {
+    const { own, data } = storage();
+    let crash = (): void => undefined;
+    const owner = await own(async (operation, log, serve) => {
+      if (operation === 'append' && log === '0') crash();
+      return serve();
+    });
+    await owner.add('a', 1);
+    await owner.partition.snapshot();
+    await owner.add('a', 2);
+    crash = () => {
+      crash = () => undefined;
+      data.rollBack(2);
+      owner.partition.distrust();
+    };
+    await owner.partition.snapshot();
+    const next = await own();
+    expect([next.events, await next.items('a')]).toEqual([[], [1, 2]]);
+  });
+
+  it('does not append after a claim that has the sequence of its own lost record', async () => {
+    const { own, log } = storage();
+    const first = await own();
+    await first.add('a', 1);
+    log.rollBack(1);
+    await own();
+    first.partition.distrust();
+    expect(await first.add('a', 2)).toMatchObject({ error: { code: 'PARTITION_MOVED' } });
+  });
+
   it.each([1, 2, 3, 4, 5])(
     'equals a plain map through writes, deletions, snapshots and takeovers (seed %i)',
     async (seed) => {
