@@ -74,14 +74,16 @@ export interface Journal {
   ) => Promise<Result<readonly RecordedEvent[]>>;
   /**
    * Reads, in order, the events after `afterSequence` in streams whose names start with `prefix`,
-   * or with any of several. Views use it to follow the journal. It scans at most `limit` events (default 10,000). A page
+   * or with one of `morePrefixes`. Views use it to follow the journal. It scans at most `limit`
+   * events (default 10,000). A page
    * ends before a damaged event. The next call fails with JOURNAL_CORRUPT and that event's
    * sequence, from which a follower may continue.
    */
   readonly follow: (
-    prefix: string | readonly string[],
+    prefix: string,
     afterSequence: number,
     limit?: number,
+    morePrefixes?: readonly string[],
   ) => Promise<Result<JournalPage>>;
   /**
    * Deletes whole streams, whose names can then be reused. The hash chain continues across the gap.

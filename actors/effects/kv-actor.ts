@@ -41,7 +41,8 @@ export const kvActor = defineActor({
   receive: {
     get: (store, at: { space: string; key: string }, ctx) =>
       ctx.replyLater(guarded(() => store.get(at.space, at.key))),
-    put: (store, request: PutRequest, ctx) => ctx.replyLater(guarded(() => put(store, request))),
+    put: (store, { space, ...request }: PutRequest, ctx) =>
+      ctx.replyLater(guarded(() => put(store, { space, ...request }))),
     // Links between nodes limit the depth and the keys of a value, so other nodes use JSON text.
     getJson: (store, at: { space: string; key: string }, ctx) =>
       ctx.replyLater(guarded(async () => JSON.stringify(await store.get(at.space, at.key)))),

@@ -90,7 +90,7 @@ export function moduleKind(
     if (ended.value.erase && receipts.length === 0) ctx.erase();
     else if (ended.value.erase) eraseAllButReceipts(state, ctx);
     if (receipts.length > 0) {
-      const usedBytes = bytesOf([{ ...state, receipts: [] }, ctx.listReminders()]);
+      const usedBytes = bytesOf([{ ...state, receipts: [] }, ctx.listReminders?.() ?? []]);
       state.receipts = bounded(receipts, STATE_BYTES_MAX - usedBytes);
     }
     return success(reply);
@@ -143,7 +143,7 @@ function eraseAllButReceipts(state: ModuleState, ctx: VirtualContext): void {
   state.data = null;
   state.version = null;
   state.isErased = true;
-  for (const { name } of ctx.listReminders()) ctx.cancelReminder(name);
+  for (const { name } of ctx.listReminders?.() ?? []) ctx.cancelReminder(name);
   ctx.remind(EXPIRY, { afterMs: LIMITS.erasedReceiptsMs });
   ctx.passivate();
 }

@@ -63,7 +63,7 @@ export interface VirtualContext {
   /** Cancels a reminder, and returns whether it existed. */
   readonly cancelReminder: (name: string) => boolean;
   /** Returns a copy of the pending reminders, including the changes of this turn. */
-  readonly listReminders: () => readonly {
+  readonly listReminders?: () => readonly {
     readonly name: string;
     readonly dueAtMs: number;
     readonly payload?: unknown;

@@ -33,8 +33,8 @@ export function upcasting<J extends JournalReader>(journal: J, dataDir: string):
       const events = await journal.read(stream, options);
       return events.ok ? upcastAll(events.value) : events;
     },
-    follow: async (prefix, afterSequence, limit) => {
-      const page = await journal.follow(prefix, afterSequence, limit);
+    follow: async (...args) => {
+      const page = await journal.follow(...args);
       if (!page.ok) return page;
       const events = await upcastAll(page.value.events);
       return events.ok ? success({ ...page.value, events: events.value }) : events;

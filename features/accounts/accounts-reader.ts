@@ -2,7 +2,7 @@
 import type { Result } from '../../contracts/index.ts';
 import type { DisputeFile } from './dispute-file.ts';
 import type { Ledger } from './ledger/ledger.ts';
-import type { Seal } from './ledger/settlement.ts';
+import type { AnySeal } from './ledger/settlement.ts';
 import type { Dispute } from './ledger/tables.ts';
 
 /** The balance of one account in a node's ledger. */
@@ -22,7 +22,7 @@ export interface AccountsReader {
   /** Lists every account in the ledger with its balance. */
   balances(): Promise<Result<readonly Balance[]>>;
   /** Returns the owner's signature over the ledger, with which others can verify an export. */
-  seal(): Promise<Result<Seal>>;
+  seal(): Promise<Result<AnySeal>>;
   /** Lists the disputes over wrong results from other nodes, including dismissed ones. */
   disputes(): Promise<Result<readonly Dispute[]>>;
   /** Returns the evidence for a dispute. Fails with DISPUTE_NOT_FOUND or TAPE_MISSING. */

@@ -11,7 +11,7 @@ import type { NodeLog, NodeRecords } from '../../store/index.ts';
 import type { AccountsReader, Balance } from './accounts-reader.ts';
 import { type DisputeFile, disputeFileOf } from './dispute-file.ts';
 import { LEDGER_STREAM, Ledger } from './ledger/ledger.ts';
-import { replicatedSealOf, type Seal } from './ledger/settlement.ts';
+import { type AnySeal, replicatedSealOf } from './ledger/settlement.ts';
 import type { Dispute } from './ledger/tables.ts';
 
 export interface ReplicatedAccountsParts {
@@ -86,7 +86,10 @@ export class ReplicatedAccounts {
   }
 }
 
-async function sealFrom(ledger: Ledger, { node, key, read }: NodeRecords): Promise<Result<Seal>> {
+async function sealFrom(
+  ledger: Ledger,
+  { node, key, read }: NodeRecords,
+): Promise<Result<AnySeal>> {
   const unsigned = await ledger.read((state) => key && replicatedSealOf(state, key));
   if (!unsigned.ok) return unsigned;
   const afterStreamSequence = Math.max(0, (unsigned.value?.entries ?? 0) - 1);

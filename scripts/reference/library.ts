@@ -64,6 +64,7 @@ export const RELATED_TYPES: ReadonlySet<string> = new Set([
   'AccountsApi',
   'Balance',
   'Entry',
+  'AnySeal',
   'Seal',
   'Order',
   'Move',

@@ -161,9 +161,9 @@ export function journalReader(
           file,
         });
       }),
-    follow: (prefix, afterSequence, limit) =>
+    follow: (prefix, afterSequence, limit, morePrefixes = []) =>
       guarded(() => {
-        const accepted = acceptFollow(prefix, afterSequence, limit);
+        const accepted = acceptFollow([prefix, ...morePrefixes], afterSequence, limit);
         if (!accepted.ok) return accepted;
         currentSequence = afterSequence + 1;
         const readable = (after: number) => upTo(readableTo(), rowsAfter(after));

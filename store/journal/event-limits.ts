@@ -131,7 +131,7 @@ export function acceptRead(
 
 /** Validates a `follow` call, which has the same page size limit as `read`. */
 export function acceptFollow(
-  prefix: string | readonly string[],
+  prefixes: readonly string[],
   afterSequence: number,
   limit = 10_000,
 ): Result<{
@@ -139,9 +139,8 @@ export function acceptFollow(
   readonly afterSequence: number;
   readonly limit: number;
 }> {
-  const prefixes = [prefix].flat();
-  if (prefixes.some((each) => typeof each !== 'string'))
-    return invalid('prefix', prefix, 'a string');
+  for (const prefix of prefixes)
+    if (typeof prefix !== 'string') return invalid('prefix', prefix, 'a string');
   if (!isCount(afterSequence))
     return invalid('afterSequence', afterSequence, 'a non-negative integer');
   const badLimit = checkLimit(limit, JOURNAL_BOUNDS.readEvents);

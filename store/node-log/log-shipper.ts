@@ -66,7 +66,8 @@ export class LogShipper {
   async ship(store: LogStore, onShipped: () => void): Promise<void> {
     const { journal, pause, log } = this.#parts;
     for (;;) {
-      const page = await journal.follow(NODE_STREAM_PREFIXES, this.shippedTo, SCAN_EVENTS);
+      const [prefix = '', ...more] = NODE_STREAM_PREFIXES;
+      const page = await journal.follow(prefix, this.shippedTo, SCAN_EVENTS, more);
       if (!page.ok && page.error.code === 'JOURNAL_CORRUPT') {
         // A damaged event must not keep all later ones on this disk alone.
         log.error('a damaged journal event is not replicated', { error: page.error });

@@ -28,7 +28,7 @@ import {
 import { makeFolder, realPorts } from '../../../host/index.ts';
 import { BILL_DAYS, type Bill } from '../bills.ts';
 import type { Entry } from '../ledger/postings.ts';
-import { type Seal, type Settlement, verifyLedgerExport } from '../ledger/settlement.ts';
+import { type AnySeal, type Settlement, verifyLedgerExport } from '../ledger/settlement.ts';
 import { describeOrder, showBalances } from './balances.ts';
 
 export interface CheckOptions extends EachNodeOptions {
@@ -62,7 +62,7 @@ export const exportCommand = (folder: string, options: EachNodeOptions) =>
   });
 
 async function exportLedger({ ask }: NodeClient, folder: string) {
-  const seal = await ask<Seal>('seal');
+  const seal = await ask<AnySeal>('seal');
   const fileOf = (ending: string) => join(folder, `${seal.keeper}.${ending}`);
   const write = (ending: string, lines: readonly string[]) =>
     appendFileSync(fileOf(ending), lines.map((line) => `${line}\n`).join(''), { mode: 0o600 });

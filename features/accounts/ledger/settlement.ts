@@ -60,7 +60,9 @@ const SealSchema = Type.Object(
   { additionalProperties: false },
 );
 /** A node's signature over the Merkle root of its ledger. */
-export type Seal = Static<typeof SealSchema>;
+export type AnySeal = Static<typeof SealSchema>;
+/** The signature with which a ledger's owner vouches for an export. */
+export type Seal = Omit<AnySeal, 'format'> & { format: typeof FORMAT };
 const checkSeal = checker(SealSchema);
 const sealed = (root: string): Buffer => Buffer.from(`${FORMAT}\0${root}`);
 
@@ -92,7 +94,7 @@ export function sealOf(state: LedgerState, { publicKey, sign }: NodeKey): Seal {
 }
 
 /** Returns the seal of another node's ledger, without that node's signature over the last entry. */
-export function replicatedSealOf(state: LedgerState, key: Uint8Array): Omit<Seal, 'signature'> {
+export function replicatedSealOf(state: LedgerState, key: Uint8Array): Omit<AnySeal, 'signature'> {
   const { keeper, entries, root } = settlementOf(state);
   return { format: REPLICATED_FORMAT, keeper, entries, root, key: keyText(key) };
 }
@@ -107,7 +109,7 @@ export async function verifyLedgerExport(
 ): Promise<Settlement | string> {
   const tables = new Tables();
   try {
-    let opened: { readonly seal: Seal; readonly books: LedgerState } | undefined;
+    let opened: { readonly seal: AnySeal; readonly books: LedgerState } | undefined;
     let last: unknown = null;
     for await (const line of lines) {
       const value = canonicalIn(line);
@@ -142,7 +144,7 @@ export async function verifyLedgerExport(
   }
 }
 
-function readSeal(value: unknown): Seal | string {
+function readSeal(value: unknown): AnySeal | string {
   const seal = checkSeal(value);
   if (!seal.ok) return 'the first line is not a seal written by `skein accounts export`';
   const { format, keeper, root } = seal.value;
@@ -151,7 +153,7 @@ function readSeal(value: unknown): Seal | string {
     : `the seal was not signed by ${keeper}`;
 }
 
-function isSignatureOf({ keeper, key: text, signature }: Seal, message: Buffer): boolean {
+function isSignatureOf({ keeper, key: text, signature }: AnySeal, message: Buffer): boolean {
   const [key, bytes] = [parseKeyText(text), Buffer.from(signature, 'base64url')];
   const isOwn = key && nodeIdOf(key) === keeper && bytes.toString('base64url') === signature;
   return Boolean(isOwn && isSignedBy(key, message, bytes));

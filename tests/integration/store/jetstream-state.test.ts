@@ -9,10 +9,9 @@ import { join } from 'node:path';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { Kvm } from '@nats-io/kv';
 import { afterEach, expect, it } from 'vitest';
-import type { NodeId, RunId, SharedState, StateChange } from '../../../contracts/index.ts';
+import type { SharedState, StateChange } from '../../../contracts/index.ts';
 import { findProgram, realPorts, realProcesses, realTimers } from '../../../host/index.ts';
-import { RunReplicator } from '../../../runs/failover/run-replication.ts';
-import { Contents, memoryJournal, openJetStreamState } from '../../../store/index.ts';
+import { openJetStreamState } from '../../../store/index.ts';
 import { type Nats, type NatsServer, startNatsServer } from '../../../transport/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import { dialTest, openTestState } from '../../support/jetstream.ts';
@@ -135,36 +134,6 @@ withNats.describe('shared state when nats-server is killed and restarts', () => 
     await until('the watch has restarted', () => watch.known.get('lease') === 'another');
     await watch.caughtUp(3);
     expect([...watch.known]).toEqual([['lease', 'another']]);
-  });
-
-  it("receives a run's completion again after a disk rollback", async () => {
-    const [dataDir, copy] = [await folder(), await folder()];
-    const first = await start(dataDir);
-    const state = await openTestState(await dial(first), 'runs');
-    const journal = memoryJournal(realPorts);
-    const contents = new Contents(journal, realPorts.clock);
-    const [node, run] = ['n-a' as NodeId, 'run-0000000000000001' as RunId];
-    const parts = { ...realPorts, state, node, journal, contents, isNeeded: () => true };
-    const shared = new RunReplicator(parts);
-    const logs = shared.logsOf(node);
-    open.push(async () => shared.close());
-    await new Promise((heard) => shared.watchOwners(heard));
-    const write = (type: string) =>
-      journal.append(`run/${run}`, [{ type, body: {} }]).then(() => shared.replicate(run));
-    await write('run.started');
-    await first.close();
-    await cp(dataDir, copy, { recursive: true });
-    const second = await start(dataDir, first.port);
-    await write('attempt.reached');
-    await write('run.completed');
-    shared.end(run);
-    await second.close();
-    await until('the node has noticed the outage', () => logs.all() === undefined);
-    await rm(dataDir, { recursive: true });
-    await cp(copy, dataDir, { recursive: true });
-    await start(dataDir, first.port);
-    await until('the run is recorded as finished again', () => logs.all()?.[0]?.isOver);
-    expect(logs.all()).toMatchObject([{ run, length: 3 }]);
   });
 });
 

@@ -1,98 +1,155 @@
-/** Which node carries out a control operation on a run, and for which callers. */
+/** How requests about runs reach the owners of their partitions, over a simulated network. */
 import { expect, it } from 'vitest';
-import { failure, type RunId, success, valueIn } from '../../../contracts/index.ts';
-import { ClusterRuns, type ClusterRunsParts } from '../../../runs/cluster/cluster-runs.ts';
+import { failure, type NodeId, type RunId, success, valueIn } from '../../../contracts/index.ts';
+import { clusterApprovals } from '../../../runs/cluster/cluster-approvals.ts';
+import { ClusterRuns } from '../../../runs/cluster/cluster-runs.ts';
+import { PeerCalls } from '../../../runs/cluster/peer-calls.ts';
+import { peerMethods } from '../../../runs/cluster/peer-methods.ts';
+import { RunRouter } from '../../../runs/cluster/run-router.ts';
 import { settled, testCluster } from '../../../testing.ts';
 
 const runId = 'run-0123456789abcdef' as RunId;
+const NAMES = ['n-1', 'n-2', 'n-3'] as NodeId[];
 
-it('a run is retried by the node that has its newest history', async () => {
-  const cluster = testCluster({ nodes: ['n-1', 'n-2'], seed: 1 });
-  const tried: string[] = [];
-  const [asked] = ['n-1', 'n-2'].map((name, at) => {
-    const { system } = cluster.node(name);
-    const state = at === 0 ? 'running' : 'failed';
-    const run = {
-      runId,
-      plan: 'p',
-      correlationId: 'c',
-      tenant: 't',
-      node: name,
-      state,
-      code: null,
+/** Three nodes and two partitions. `ownedBy` returns what a node serves, and every run is in partition 0. */
+function setUp(
+  ownedBy: (node: NodeId) => object,
+  approvalsOf: (node: NodeId) => object = () => ({}),
+) {
+  const cluster = testCluster({ nodes: NAMES, seed: 1 });
+  const view = { owner: 'n-2' as NodeId | undefined, outage: undefined as string | undefined };
+  const nodes = NAMES.map((node) => {
+    const { system } = cluster.node(node);
+    const others = () => NAMES.filter((each) => each !== node);
+    const partitions = {
+      count: 2,
+      of: () => 0,
+      ownerOf: () => view.owner,
+      otherOwners: others,
+      changed: () => new Promise(() => undefined),
+      onChange: () => () => undefined,
     };
-    const times = { startedAtMs: 1, changedAtMs: 10 + at, elapsedMs: null };
-    const parts = {
+    const { clock, timers } = system;
+    const router = new RunRouter({
+      node,
+      clock,
+      timers,
+      partitions: () => partitions as never,
+      outage: () => view.outage,
+      isStopping: () => false,
+    });
+    const [owned, own] = [ownedBy(node), approvalsOf(node)];
+    const calls = new PeerCalls(
       system,
-      members: () => ['n-1', 'n-2'].map((node) => ({ node, status: 'alive' })),
-      query: async () => success({ run: { ...run, ...times } }),
-      control: {
-        retry: async () => {
-          tried.push(name);
-          return at === 0
-            ? failure('RUN_CONFLICT', { runId, state, wish: 'retry' })
-            : success(undefined);
-        },
-      },
-    } as unknown as ClusterRunsParts;
-    return new ClusterRuns(parts);
+      peerMethods({ owned, approvals: own, isOwn: (from: NodeId) => from === 'n-1' } as never),
+    );
+    const runs = new ClusterRuns({ system, router, calls, owned, others } as never);
+    return { runs, approvals: clusterApprovals({ own, router, calls, others } as never) };
   });
-  const retried = await settled(cluster, (asked as ClusterRuns).retry(runId, { by: 'ada' }));
-  expect([retried.ok, tried]).toEqual([true, ['n-1', 'n-2']]);
+  type Node = (typeof nodes)[number];
+  return {
+    view,
+    nodes: nodes as [Node, Node, Node],
+    on: <T>(work: Promise<T>) => settled(cluster, work),
+  };
+}
+
+it('an operation follows its partition to the next owner', async () => {
+  const tried: string[] = [];
+  const { nodes, view, on } = setUp((node) => ({
+    steer: async () => {
+      tried.push(node);
+      view.owner = 'n-3' as NodeId;
+      return node === 'n-2' ? failure('PARTITION_MOVED', { partition: 0 }) : success(undefined);
+    },
+  }));
+  expect([(await on(nodes[0].runs.retry(runId, { by: 'ada' }))).ok, tried]).toEqual([
+    true,
+    ['n-2', 'n-3'],
+  ]);
 });
 
-it('only nodes of the same operator may fork a run', async () => {
-  const names = ['n-1', 'n-2', 'n-3'];
-  const cluster = testCluster({ nodes: names, seed: 1 });
-  const missing = async () => failure('RUN_NOT_FOUND', { runId });
-  const [own, , stranger] = names.map((name) => {
-    const answer = name === 'n-2' ? async () => success({ runId }) : missing;
-    return new ClusterRuns({
-      system: cluster.node(name).system,
-      members: () => names.map((node) => ({ node, status: 'alive' })),
-      query: answer,
-      control: { fork: answer },
-      isOwn: (node: string) => node === 'n-1',
-    } as unknown as ClusterRunsParts);
+it('after an unknown outcome a signal is sent again under the same key, and a fork is not', async () => {
+  const sent: unknown[] = [];
+  const { nodes, on } = setUp(() => ({
+    steer: async (operation: string, _run: string, args: unknown[]) => {
+      sent.push([operation, args.at(-1)]);
+      return sent.length === 2 ? success(undefined) : failure('NODE_AWAY', { reason: 'no reply' });
+    },
+  }));
+  valueIn(await on(nodes[0].runs.signal(runId, 'go', { by: 'ada' })));
+  expect(await on(nodes[0].runs.fork(runId, { by: 'ada' }))).toMatchObject({
+    error: { code: 'NODE_AWAY' },
   });
-  const forkBy = (asker?: ClusterRuns) =>
-    settled(cluster, (asker as ClusterRuns).fork(runId, { by: 'ada' }));
-  expect(await forkBy(own)).toMatchObject({ ok: true });
-  expect(await forkBy(stranger)).toMatchObject({ error: { code: 'ARGUMENT_INVALID' } });
+  expect(sent).toEqual([
+    ['signal', { by: 'ada', idempotencyKey: expect.any(String) }],
+    sent[0],
+    ['fork', { by: 'ada' }],
+  ]);
+});
+
+it('a request for a partition without an owner fails with a retryable error', async () => {
+  const { nodes, view, on } = setUp(() => ({}));
+  Object.assign(view, { owner: undefined, outage: 'NATS is unreachable' });
+  expect(await on(nodes[0].runs.cancel(runId, 'ada'))).toMatchObject({
+    error: { code: 'CLUSTER_UNAVAILABLE', retryable: true },
+  });
+});
+
+it('a list fails rather than leave out a partition', async () => {
+  const covered: Record<string, number[]> = { 'n-1': [0] };
+  const { nodes, view, on } = setUp((node) => ({
+    queryAll: async () => success({ partitions: covered[node] ?? [], value: [] }),
+  }));
+  view.outage = 'NATS is unreachable';
+  expect(await on(nodes[0].runs.query({ kind: 'runs' }))).toMatchObject({
+    error: { code: 'CLUSTER_UNAVAILABLE' },
+  });
+  covered['n-3'] = [1];
+  expect(await on(nodes[0].runs.query({ kind: 'runs' }))).toEqual(success([]));
+});
+
+it("only nodes of the owner's operator may make a fork read its files", async () => {
+  const { nodes, on } = setUp(() => ({ steer: async () => success({ runId }) }));
+  const [own, , stranger] = nodes;
+  for (const how of [{ skills: true }, { target: { kind: 'skill', skill: './secret' } }] as const) {
+    expect(await on(own.runs.fork(runId, { by: 'ada', ...how }))).toMatchObject({ ok: true });
+    expect(await on(stranger.runs.fork(runId, { by: 'ada', ...how }))).toMatchObject({
+      error: { code: 'ARGUMENT_INVALID' },
+    });
+  }
+  expect(await on(stranger.runs.fork(runId, { by: 'ada' }))).toMatchObject({ ok: true });
 });
 
 it('a tenant sees only its own approvals, on every node', async () => {
-  const names = ['n-1', 'n-2'];
-  const cluster = testCluster({ nodes: names, seed: 1 });
-  const [asked] = names.map((name) => {
-    const list = async (_limit: number, wanted?: string) =>
-      success(
-        ['ada', 'eve']
-          .filter((tenant) => (wanted ?? tenant) === tenant)
-          .map((tenant) => ({
-            approval: `${tenant} on ${name}`,
-            state: 'waiting',
-            requestedAtMs: 1,
-            approvedBy: [],
-            actionHash: '',
-            call: '',
-            correlationId: '',
-            risk: 'high',
-            expiresAtMs: 2,
-            approversNeeded: 1,
-            args: [],
-            request: {
-              principal: { name: 'pay', version: '1.0.0', tenant, contentHash: '' },
-              resource: { type: 'Host', id: 'bank' },
-            },
-          })),
-      );
-    return new ClusterRuns({
-      system: cluster.node(name).system,
-      approvals: { list },
-      members: () => names.map((node) => ({ node, status: 'alive' })),
-    } as unknown as ClusterRunsParts);
+  const approval = (node: string, tenant: string) => ({
+    approval: `${tenant} on ${node}`,
+    state: 'waiting',
+    requestedAtMs: 1,
+    approvedBy: [],
+    actionHash: '',
+    call: '',
+    correlationId: '',
+    risk: 'high',
+    expiresAtMs: 2,
+    approversNeeded: 1,
+    args: [],
+    request: {
+      principal: { name: 'pay', version: '1.0.0', tenant, contentHash: '' },
+      resource: { type: 'Host', id: 'bank' },
+    },
   });
-  const found = valueIn(await settled(cluster, (asked as ClusterRuns).approvals.list(9, 'eve')));
-  expect(found.map(({ approval }) => approval).sort()).toEqual(['eve on n-1', 'eve on n-2']);
+  const { nodes, on } = setUp(
+    () => ({}),
+    (node) => ({
+      list: async (_limit: number, wanted?: string) =>
+        success(
+          ['ada', 'eve']
+            .filter((tenant) => (wanted ?? tenant) === tenant)
+            .map((tenant) => approval(node, tenant)),
+        ),
+    }),
+  );
+  const found = valueIn(await on(nodes[0].approvals.list(9, 'eve')));
+  expect(found.map((each) => each.approval).sort()).toEqual(NAMES.map((node) => `eve on ${node}`));
 });

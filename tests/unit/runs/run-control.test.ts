@@ -34,7 +34,7 @@ function setUp(rules: readonly FailureRule[] = []) {
       rest: runs.rest.bind(runs),
       wake: runs.wake.bind(runs),
       close: runs.close.bind(runs),
-      leave: runs.leave.bind(runs),
+      suspend: runs.suspend.bind(runs),
       wakeDue: runs.wakeDue.bind(runs),
     };
   };
@@ -93,7 +93,7 @@ describe('a started run', () => {
   it('completes its handover if it finishes while being handed to another node', async () => {
     const { runs, begin, on } = setUp();
     const { runId, ended } = await begin(chain('adds'));
-    const left = runs.leave([runId]);
+    const left = runs.suspend((each) => each === runId);
     expect(await on(ended)).toMatchObject({ ok: true });
     await expect(on(left)).resolves.toBeUndefined();
   });

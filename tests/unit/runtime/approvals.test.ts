@@ -1,15 +1,18 @@
 /** Approvals that other nodes used while this node was down. */
+
 import { expect, it } from 'vitest';
 import type { Json, RunId } from '../../../contracts/index.ts';
+import { RunOwnership } from '../../../runs/cluster/run-ownership.ts';
+import { RunApprovals } from '../../../runs/engine/run-approvals.ts';
 import { runStream } from '../../../runs/history/run-log.ts';
-import { approvalsOf, reconcileApprovals } from '../../../runtime/policy/node-approvals.ts';
+import { approvalsOf } from '../../../runtime/policy/node-approvals.ts';
 import { approvalActor } from '../../../sandbox/index.ts';
 import { Contents, memoryJournal } from '../../../store/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import { testSystem } from '../../support/systems.ts';
 import { runOn } from '../../support/virtual-run.ts';
 
-it('approvals are reconciled at startup from the histories of the runs that used them', async () => {
+it('approvals are reconciled from the histories of their runs, and leave with those runs', async () => {
   const { system, time } = testSystem();
   const journal = memoryJournal(time);
   const contents = new Contents(journal, time.clock);
@@ -21,6 +24,7 @@ it('approvals are reconciled at startup from the histories of the runs that used
     call: 'kv.set',
     args: [],
     correlationId: 'c',
+    askedBy: `${runId}/pay/0`,
     risk: 'medium',
     decision: 'd',
     policyHash: 'p',
@@ -47,9 +51,28 @@ it('approvals are reconciled at startup from the histories of the runs that used
     onEvent: () => undefined,
   };
   const approvals = system.spawn(approvalActor, parts);
-  const index = { find: async () => ({ ok: true, value: { runId } }) as never };
-  await runOn(time, reconcileApprovals({ system, approvals, index, journal }));
+  const ids = { approvals, journal, contents, system };
+  const runs = { approvals: new RunApprovals(ids as never) };
+  const partitions = (held: boolean) => () => ({
+    of: () => 0,
+    held: () => held,
+    ownerOf: () => (held ? system.node : 'n-2'),
+  });
+  const reconcile = (held: boolean) => {
+    const parts = {
+      system,
+      runs,
+      approvals: approvalsOf(system, approvals),
+      approvalsRef: approvals,
+      partitions: partitions(held),
+    };
+    return runOn(time, new RunOwnership(parts as never).reconcileApprovals());
+  };
+  await reconcile(true);
   const known = valueIn(await runOn(time, approvalsOf(system, approvals).list()));
   const states = known.map(({ approval, state }) => `${approval} ${state}`);
   expect(states.sort()).toEqual(['a-used used', 'a-waits waiting']);
+  await reconcile(false);
+  const left = valueIn(await runOn(time, approvalsOf(system, approvals).list()));
+  expect(left.map(({ approval }) => approval)).toEqual(['a-used']);
 });
