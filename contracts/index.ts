@@ -149,6 +149,7 @@ export {
   type StateEntry,
   type StateWrite,
 } from './shared-state.ts';
+export { formatSize } from './size.ts';
 export type { Capabilities, ResourceContract, SkillManifest, SkillPackage } from './skill.ts';
 export { sharedStateOver, type WriteRequest } from './state-requests.ts';
 export {

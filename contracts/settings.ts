@@ -335,7 +335,7 @@ const SETTINGS = {
     'node',
     '--journal-size <size>',
     sizeInMiB(16, 1_048_576, 'byte'),
-    'journal size above which the oldest finished runs are deleted early; default 10GiB',
+    'journal size above which the oldest finished runs are deleted early, or in a cluster only their cached copies; default 10GiB',
   ),
   labels: setting(
     'node',
@@ -397,6 +397,12 @@ const SETTINGS = {
     '--replicas <n>',
     wholeNumber(1, 5),
     'number of copies of the cluster’s data in JetStream, also applied to existing streams; default 3 if NATS has three servers, otherwise 1',
+  ),
+  clusterStorageMiB: setting(
+    'cluster',
+    '--cluster-storage <size>',
+    sizeInMiB(16, 16_777_216, 'MiB'),
+    'size limit of the cluster’s retained runs in JetStream, which can be raised but not lowered; default 10GiB, or less if NATS cannot reserve that',
   ),
   join: setting(
     'cluster',

@@ -1,16 +1,16 @@
 /**
  * Backs up a data directory while it is in use. The backup is itself a data directory, and work in
  * progress resumes from it as after a power failure. Each database is a point-in-time snapshot, and
- * the nodes of a group are copied before their shared data. All other files are written atomically,
- * so a plain copy is safe.
+ * the nodes of a group are copied before their shared data, so that JetStream has everything that a
+ * journal has. All other files are written atomically, so a plain copy is safe.
  */
 
 import { constants, existsSync } from 'node:fs';
 import { copyFile, readdir, rm, stat } from 'node:fs/promises';
-import { join, relative } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import { failure, type Result, reasonOf, success } from '../contracts/index.ts';
 import { refuseNewerData } from '../data-directory/index.ts';
-import { makeFolder, pidIn, whilePaused } from '../host/index.ts';
+import { makeFolder, pidIn, realClock, whilePaused } from '../host/index.ts';
 import type { BackedUp } from '../runtime/index.ts';
 import { copyDatabase } from '../store/index.ts';
 
@@ -22,8 +22,10 @@ export interface NodeBackup {
 
 /** Excludes derived files, process state and the side files of databases. */
 const EXCLUDED =
-  /^(nodes|logs|reports|migration\.lock|(runs|accounts)\.db.*|.*\.pid|.*\.partial|.*\.new|.*\.db-(wal|shm|journal|head))$/;
+  /^(nodes|logs|reports|migration\.lock|(runs|partitions|node-logs|accounts)\.db.*|.*\.pid|.*\.partial|.*\.new|.*\.db-(wal|shm|journal|head))$/;
 const DATABASE = /\.db$/;
+/** A file of the server that is this old is copied ahead. Any later write then changes its time. */
+const SETTLED_MS = 2_000;
 
 /**
  * `folder` must not exist, and is removed on failure. Fails with FILE_UNWRITABLE, or as a node's
@@ -87,14 +89,52 @@ async function copyFolder(from: string, to: string, excluded?: RegExp): Promise<
   for (const entry of entries) {
     const [source, target] = [join(from, entry.name), join(to, entry.name)];
     if (excluded?.test(entry.name)) continue;
-    if (entry.isFile()) parts.push(await copyOne(source, target));
+    if (entry.isFile())
+      parts.push(
+        await copyOne(source, target, DATABASE.test(source) ? copyDatabase : copyPlainFile),
+      );
     if (!entry.isDirectory()) continue;
-    // The server is paused during the copy. Only data that a power failure would also lose is
-    // missing.
-    const server = pidIn(join(source, 'nats-server.pid'));
-    parts.push(await whilePaused(server, 'nats-server', () => copyFolder(source, target)));
+    const isServer = excluded !== undefined && entry.name === 'nats';
+    parts.push(await (isServer ? copyServer(source, target) : copyFolder(source, target)));
   }
   return sumOf(parts);
+}
+
+/**
+ * Copies the managed nats-server's folder as of one moment. The cluster is unavailable while the
+ * server is paused, so the files that have not changed recently are copied before that.
+ */
+async function copyServer(from: string, to: string): Promise<BackedUp> {
+  const copy = async (name: string): Promise<BackedUp> => {
+    makeFolder(dirname(join(to, name)));
+    return copyOne(join(from, name), join(to, name), copyPlainFile);
+  };
+  const settledMs = realClock.wallMs() - SETTLED_MS;
+  const early = new Map<string, BackedUp & { readonly changedMs: number }>();
+  // The running server may delete a folder while it is listed.
+  for (const [name, changedMs] of await filesIn(from).catch(() => []))
+    if (changedMs < settledMs) early.set(name, { ...(await copy(name)), changedMs });
+  return whilePaused(pidIn(join(from, 'nats-server.pid')), 'nats-server', async () => {
+    const now = await filesIn(from);
+    for (const [name, { changedMs }] of early) {
+      if (now.get(name) === changedMs) continue;
+      early.delete(name);
+      await rm(join(to, name), { force: true });
+    }
+    const parts: BackedUp[] = [];
+    for (const name of now.keys()) parts.push(early.get(name) ?? (await copy(name)));
+    return sumOf(parts);
+  });
+}
+
+/** Returns when each file below a folder last changed, by its relative path. */
+async function filesIn(folder: string): Promise<ReadonlyMap<string, number>> {
+  const files = new Map<string, number>();
+  for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {
+    const path = join(entry.parentPath, entry.name);
+    if (entry.isFile()) files.set(relative(folder, path), (await stat(path)).ctimeMs);
+  }
+  return files;
 }
 
 const sumOf = (parts: readonly BackedUp[]): BackedUp => ({
@@ -102,11 +142,16 @@ const sumOf = (parts: readonly BackedUp[]): BackedUp => ({
   bytes: parts.reduce((sum, { bytes }) => sum + bytes, 0),
 });
 
-async function copyOne(from: string, to: string): Promise<BackedUp> {
-  const flags = constants.COPYFILE_FICLONE | constants.COPYFILE_EXCL;
+const copyPlainFile = (from: string, to: string): Promise<void> =>
+  copyFile(from, to, constants.COPYFILE_FICLONE | constants.COPYFILE_EXCL);
+
+async function copyOne(
+  from: string,
+  to: string,
+  copy: (from: string, to: string) => Promise<unknown>,
+): Promise<BackedUp> {
   try {
-    if (DATABASE.test(from)) await copyDatabase(from, to);
-    else await copyFile(from, to, flags);
+    await copy(from, to);
     return { files: 1, bytes: (await stat(to)).size };
   } catch (thrown) {
     // Workspace files of runs can be deleted during the backup.

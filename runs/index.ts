@@ -58,6 +58,13 @@ export type { BudgetReport, ReportOptions, RunReport } from './history/run-repor
 export { reportRun } from './history/run-report.ts';
 export type { RunFilter, RunState, RunSummary } from './history/run-summary.ts';
 export type { RunTable } from './history/run-table.ts';
+export {
+  describeUsage,
+  STORAGE_ADVICE,
+  STORAGE_RATIOS,
+  type StorageUsage,
+  storageLevelOf,
+} from './history/storage-usage.ts';
 export { StoredTraces, spansIn, TRACE_ENDED, traceIn } from './history/stored-traces.ts';
 export { ValueMover } from './history/value-mover.ts';
 export { referencesOf } from './plan/conditions.ts';

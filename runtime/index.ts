@@ -60,6 +60,7 @@ export {
   JOURNAL_UNWRITABLE,
   NATS_UNREACHABLE,
   STORAGE_FULL,
+  withoutStorageFull,
 } from './readiness.ts';
 export {
   FAULT_LEASE_MS,

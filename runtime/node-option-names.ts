@@ -44,6 +44,7 @@ export const START_NODE_OPTIONS = knownOptions<NodeOptions>({
     natsCredsFile: true,
     natsCaFile: true,
     replicas: true,
+    storageMiB: true,
     directHost: true,
     trustedKeys: true,
     memberKeysFile: true,

@@ -47,6 +47,11 @@ export interface ClusterMembership {
    */
   readonly replicas?: number;
   /**
+   * The size limit of the cluster's retained runs in JetStream, from 16. It raises the limit of an
+   * existing cluster, and never lowers it. Default: 10,240, or less if NATS cannot reserve that.
+   */
+  readonly storageMiB?: number;
+  /**
    * The address on which nodes of other machines may connect directly. Default: local nodes only.
    */
   readonly directHost?: string;

@@ -122,7 +122,8 @@ export class NodeParts {
       clock,
       timers,
       onWork: () => this.advertise(),
-      hasRoom: () => this.partitioned?.isFull !== true,
+      fullStorage: () =>
+        (this.partitioned?.isFull && this.partitioned.status().storage) || undefined,
     });
     this.membership = opened.cluster && this.#openMembership(opened.cluster);
     this.localIndex = new RunIndex(journal, timers, this.#fileOf(RUNS_FILE));

@@ -54,6 +54,13 @@ const STATE_UNAVAILABLE = 'the cluster state in JetStream is unavailable';
 /** The warning of a node whose cluster has no room for new runs. */
 export const STORAGE_FULL = "the cluster's storage is full, so new runs are refused";
 
+/** Returns the other problems of a degraded node, if it has any. */
+export function withoutStorageFull(degraded: string | undefined): string | undefined {
+  return degraded === `${DEGRADED}${STORAGE_FULL}`
+    ? undefined
+    : degraded?.replace(`${STORAGE_FULL}; `, '');
+}
+
 /** Returns whether a reason means that the node can serve no request, not even an operator's. */
 export const isOutOfService = (reason: string): boolean =>
   [ACTORS_DOWN, NATS_UNREACHABLE, NATS_REJECTS, STATE_UNAVAILABLE].some((start) =>

@@ -232,6 +232,7 @@ export class RunningNode implements SkeinNode {
       dataDir: this.#options.dataDir,
       stores,
       place: parts.membership,
+      partitions: () => parts.partitioned?.status(),
       index: parts.index,
       rules: parts.services.rules,
       pool: parts.services.pool,

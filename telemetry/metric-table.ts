@@ -89,6 +89,14 @@ export const METRICS = {
     'Copies of the least replicated JetStream stream of the cluster, by state: configured, or current (in sync).',
     'state',
   ),
+  skein_partitions_owned: gauge('Partitions that the node holds. Reported only in a cluster.'),
+  skein_partitions_unowned: gauge('Partitions that no node serves, as far as this node knows.'),
+  skein_cluster_storage_bytes: gauge(
+    'Size of the JetStream stream that holds retained runs, or of the stream of their logs if that is filling up and is fuller.',
+  ),
+  skein_cluster_storage_limit_bytes: gauge(
+    'Size limit of that stream. New runs are refused from 90 % of it.',
+  ),
   skein_delegations_total: total(
     'Skill calls delegated to other nodes, by outcome: offer refused, completed, lost with the node, failed, or result not accepted.',
     'outcome',

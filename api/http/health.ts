@@ -17,6 +17,8 @@ interface Health {
  */
 const STATUS_MS = 1_000;
 const latest = new WeakMap<ControlClient, Promise<Health>>();
+/** A status is slowest during an outage, so a late one is replaced by the last that arrived. */
+const lastKnown = new WeakMap<ControlClient, Health>();
 
 export async function healthOf(node: ControlClient): Promise<Health> {
   if (!(await node.isAnswering(true))) return { ready: false };
@@ -25,11 +27,12 @@ export async function healthOf(node: ControlClient): Promise<Health> {
     latest.get(node) ??
     node.get<GroupStatus | NodeStatus>('/v1/status').then((status) => {
       timers.after(STATUS_MS, () => latest.delete(node));
-      return status.ok ? judge(status.value) : { ready: true };
+      if (status.ok) lastKnown.set(node, judge(status.value));
+      return lastKnown.get(node) ?? { ready: true };
     });
   latest.set(node, pending);
   const health = await within(timers, STATUS_MS, pending);
-  return health === 'late' ? { ready: true } : health;
+  return health === 'late' ? (lastKnown.get(node) ?? { ready: true }) : health;
 }
 
 /**

@@ -45,7 +45,11 @@ export function addClusterCommands(program: CliCommand): void {
     .helpGroup(HELP_GROUPS.common)
     .example('skein status --watch')
     .option('--watch', 'refresh every second')
-    .option('--wait <time>', 'wait up to this long for readiness; exit with 1 on timeout', timeSpan)
+    .option(
+      '--wait <time>',
+      'wait up to this long for readiness and partition owners; exit with 1 on timeout',
+      timeSpan,
+    )
     .handle(async (options: StatusOptions) => (await import('./status.ts')).statusCommand(options));
   program
     .add('invite', 'Create an invitation for a node or group to join')

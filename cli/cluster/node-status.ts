@@ -2,6 +2,7 @@
 
 import type { ControlClient } from '../../api/control/client.ts';
 import { counted, printable, skeinError } from '../../contracts/index.ts';
+import { describeUsage, STORAGE_ADVICE, storageLevelOf } from '../../runs/history/storage-usage.ts';
 import type { HaltStatus, NodeStatus } from '../../runtime/index.ts';
 import type { HaltOrder, SandboxLevel } from '../../sandbox/index.ts';
 import { describeScope } from '../../sandbox/kill-switch/describe-scope.ts';
@@ -53,6 +54,7 @@ export function nodeLines(status: NodeStatus): string[] {
     addLine(`  cluster ${cluster.name}  NATS ${state} at ${cluster.nats}`);
     if (cluster.natsCredsFile) addLine(`    credentials in ${cluster.natsCredsFile}`);
     for (const line of replicationLines(cluster.replication, 4)) addLine(line);
+    for (const line of partitionLines(status.partitions, 4)) addLine(line);
     const slow = cluster.slowConsumers;
     if (slow?.lastAtMs) {
       const last = new Date(slow.lastAtMs).toISOString();
@@ -100,6 +102,32 @@ export function replicationLines(
     ...warnings.map((warning) => red(detail(`warning: ${warning}`))),
     detail(powerLoss),
   ].map((line) => `${' '.repeat(indent)}${line}`);
+}
+
+/** Formats who owns the partitions and how full their storage is. `names` replaces node IDs. */
+export function partitionLines(
+  partitions: NodeStatus['partitions'],
+  indent: number,
+  names: ReadonlyMap<string | null, string> = new Map(),
+): readonly string[] {
+  if (!partitions || partitions.count === 0) return [];
+  const { count, owners, unowned, storage, outage } = partitions;
+  const shares = Object.entries(owners)
+    .map(([node, held]) => `${names.get(node) ?? printable(node)} ${held}`)
+    .sort();
+  const level = storageLevelOf(storage);
+  const line = (text: string): string => `${' '.repeat(indent)}${wrap(text, indent + 2)}`;
+  const warning = level === 'full' ? 'new runs are refused' : 'it is filling up';
+  // Without JetStream, the node knows only the leases that it last saw.
+  if (outage !== null) return [red(line(`partitions: unavailable, because ${printable(outage)}`))];
+  return [
+    line(
+      `partitions: ${count - unowned.length} of ${count} owned${shares.length > 0 ? ` (${shares.join(', ')})` : ''}`,
+    ),
+    ...(unowned.length > 0 ? [red(line(`without an owner: ${unowned.join(', ')}`))] : []),
+    ...(storage ? [line(`storage: ${describeUsage(storage)}`)] : []),
+    ...(level === 'ok' ? [] : [red(line(`warning: ${warning}. ${STORAGE_ADVICE}.`))]),
+  ];
 }
 
 function healthOf(node: string, health: NonNullable<NodeStatus['cluster']>['health']): string {

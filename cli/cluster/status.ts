@@ -19,7 +19,7 @@ import {
 import { clientOf } from '../shared/running.ts';
 import { drawLines, refreshUntilStopped } from '../shared/screen.ts';
 import { table } from '../shared/table.ts';
-import { groupOrderLines, nodeLines, replicationLines } from './node-status.ts';
+import { groupOrderLines, nodeLines, partitionLines, replicationLines } from './node-status.ts';
 
 export interface StatusOptions extends GlobalOptions {
   readonly watch?: boolean;
@@ -51,14 +51,14 @@ export async function statusCommand(options: StatusOptions): Promise<number> {
 }
 
 /**
- * Waits until the node is ready, or until every node of the group is ready and sees the others.
- * Returns false on timeout.
+ * Waits until the node is ready, or until every node of the group is ready and sees the others, and
+ * until every partition has an owner. Returns false on timeout.
  */
 async function readyWithin(client: ControlClient, waitMs: number): Promise<boolean> {
   const endMs = realPorts.clock.monotonicMs() + waitMs;
   for (;;) {
     const status = await client.get<Status>('/v1/status');
-    if (status.ok && (await isReadyNow(status.value, memberReportsOf))) return true;
+    if (status.ok && (await isReadyNow(status.value, statusOf))) return true;
     if (realPorts.clock.monotonicMs() >= endMs) return false;
     await sleep(realPorts.timers, POLL_MS);
   }
@@ -70,24 +70,33 @@ async function readyWithin(client: ControlClient, waitMs: number): Promise<boole
  */
 export async function isReadyNow(
   status: Status,
-  membersOf: (node: Node) => Promise<readonly Pick<Member, 'node' | 'status'>[]>,
+  viewOf: (node: Node) => Promise<NodeStatus | undefined>,
 ): Promise<boolean> {
-  if (!('nodes' in status)) return status.readiness.isReady;
+  if (!('nodes' in status)) return status.readiness.isReady && areAllOwned(status);
   const { nodes, parts = [] } = status;
   if (parts.length > 1 || nodes.some((node) => stateOf(node) !== 'ready')) return false;
-  const views = await Promise.all(nodes.map(membersOf));
-  return views.every((members) =>
-    nodes.every(({ node }) =>
-      members.some((each) => each.node === node && each.status === 'alive'),
-    ),
+  const views = await Promise.all(nodes.map(viewOf));
+  return views.every(
+    (view) =>
+      view !== undefined &&
+      areAllOwned(view) &&
+      nodes.every(({ node }) =>
+        view.cluster?.members.some((each) => each.node === node && each.status === 'alive'),
+      ),
   );
 }
 
+/** A node that is in no cluster has no partitions. */
+const areAllOwned = ({ partitions }: NodeStatus): boolean =>
+  !partitions || (partitions.count > 0 && partitions.unowned.length === 0);
+
 async function linesOf(client: ControlClient, status: Status): Promise<readonly string[]> {
   if (!('nodes' in status)) return nodeLines(status);
-  const cluster = await clusterSeenBy(status.nodes);
+  const { cluster, partitions } = (await clusterSeenBy(status.nodes)) ?? {};
+  const names = new Map(status.nodes.map(({ node, name }) => [node, name]));
   return [
     ...groupLines(status, cluster?.members),
+    ...partitionLines(partitions, 2, names),
     ...replicationLines(cluster?.replication, 2),
     ...(await groupOrderLines(client)).map((line) => `  ${line}`),
   ];
@@ -95,30 +104,29 @@ async function linesOf(client: ControlClient, status: Status): Promise<readonly 
 
 async function jsonOf(status: Status): Promise<object> {
   if (!('nodes' in status)) return status;
-  return { ...status, replication: (await clusterSeenBy(status.nodes))?.replication ?? null };
+  const { cluster, partitions = null } = (await clusterSeenBy(status.nodes)) ?? {};
+  return { ...status, replication: cluster?.replication ?? null, partitions };
 }
 
 type Member = NonNullable<NodeStatus['cluster']>['members'][number];
 
 /**
- * The supervisor knows neither the replicas nor more than the IDs of members outside the group, so
- * a node is asked.
+ * The supervisor does not know the replicas, the storage or much about members outside the group,
+ * so a node is asked.
  */
-async function clusterSeenBy(nodes: readonly Node[]): Promise<NodeStatus['cluster'] | undefined> {
+async function clusterSeenBy(nodes: readonly Node[]): Promise<NodeStatus | undefined> {
   // The node that reported last is the least likely to be hung.
   const ready = nodes
     .filter(({ state }) => state === 'ready')
     .sort((one, other) => (one.heardMsAgo ?? 0) - (other.heardMsAgo ?? 0));
   const witness = ready.find((node) => otherIds(nodes, [node]).length > 0) ?? ready[0];
-  if (!witness) return undefined;
-  const status = await new ControlClient(witness.dataDir).get<NodeStatus>('/v1/status');
-  return status.ok ? status.value.cluster : undefined;
+  return witness && statusOf(witness);
 }
 
-/** Returns the members that a node sees, or none if it does not respond. */
-async function memberReportsOf({ dataDir }: Node): Promise<readonly Member[]> {
+/** Returns a node's own status, or undefined if it does not respond. */
+async function statusOf({ dataDir }: Node): Promise<NodeStatus | undefined> {
   const status = await new ControlClient(dataDir).get<NodeStatus>('/v1/status');
-  return (status.ok && status.value.cluster?.members) || [];
+  return status.ok ? status.value : undefined;
 }
 
 const HEADER = ['name', 'node', 'pid', 'state', 'seen', 'up', 'load', 'runs', 'restarts'];

@@ -1,6 +1,7 @@
 /** Opens the JetStream streams that hold a cluster's partitions, their data and the nodes' logs. */
 import {
   type ClusterLogs,
+  formatSize,
   LIMITS,
   LOG_STREAMS,
   type Log,
@@ -16,21 +17,30 @@ import type { ClusterStateOptions } from './cluster-state.ts';
 
 type Stores = Record<keyof typeof LOG_STREAMS, LogStore>;
 
+interface StorageSetting {
+  /** The size limit of the retained runs. */
+  readonly storageMiB?: number | undefined;
+}
+
+const MIB = 1_048_576;
+
 /**
- * Opens the three streams, creating them if necessary. `maxBytes` applies to the data stream. Fails
+ * Opens the three streams, creating them if necessary. `storageMiB` applies to the data stream. Fails
  * with NATS_FAILED.
  */
 export async function openLogStreams({
-  maxBytes,
+  storageMiB,
   ...shared
-}: Omit<JetStreamLogOptions, 'name' | 'defaultBytes'>): Promise<Result<Stores>> {
+}: Omit<JetStreamLogOptions, 'name' | 'defaultBytes' | 'maxBytes'> & StorageSetting): Promise<
+  Result<Stores>
+> {
   const open = (name: keyof Stores, defaultBytes: number, limit?: number) =>
     openJetStreamLog({ ...shared, name: LOG_STREAMS[name], defaultBytes, maxBytes: limit });
   const partitions = await open('partitions', LIMITS.stateBytes);
   if (!partitions.ok) return partitions;
   const nodes = await open('nodes', LIMITS.largeStateBytes);
   if (!nodes.ok) return nodes;
-  const data = await open('data', LIMITS.clusterStorageBytes, maxBytes);
+  const data = await open('data', LIMITS.clusterStorageBytes, storageMiB && storageMiB * MIB);
   if (!data.ok) return data;
   return success({ partitions: partitions.value, data: data.value, nodes: nodes.value });
 }
@@ -40,7 +50,7 @@ export async function openLogStreams({
  * secret. Fails with NATS_FAILED or NATS_CREDENTIALS_UNUSABLE.
  */
 export async function openClusterLogs(
-  { cluster, secret, replicas, ports, refused }: ClusterStateOptions,
+  { cluster, secret, replicas, ports, refused, storageMiB }: ClusterStateOptions & StorageSetting,
   log: Log,
 ): Promise<Result<ClusterLogs>> {
   const name = `${nodeKeyOf(cluster.keySeed).id}/logs`;
@@ -53,11 +63,13 @@ export async function openClusterLogs(
     cluster: cluster.name,
     replicas,
     values,
+    storageMiB,
   });
   if (!stores.ok) {
     await nats.value.close();
     return stores;
   }
+  if (storageMiB !== undefined) await warnIfNotApplied(stores.value.data, storageMiB * MIB, log);
   const faults = { timers: ports.timers, hit: faultHit, isCut: () => activeFaults().isStateCut };
   return success({
     partitions: breakableLogs(stores.value.partitions, faults),
@@ -65,5 +77,20 @@ export async function openClusterLogs(
     nodes: breakableLogs(stores.value.nodes, faults),
     isConnected: () => nats.value.isConnected(),
     close: () => nats.value.close(),
+  });
+}
+
+async function warnIfNotApplied(data: LogStore, wanted: number, log: Log): Promise<void> {
+  const usage = await data.usage();
+  if (!usage.ok || usage.value.maxBytes === wanted) return;
+  const { maxBytes } = usage.value;
+  // A stream without a limit reports -1.
+  const isLarger = maxBytes < 0 || maxBytes > wanted;
+  log.warn('--cluster-storage was not applied', {
+    wanted: formatSize(wanted),
+    limit: maxBytes < 0 ? 'none' : formatSize(maxBytes),
+    reason: isLarger
+      ? 'the limit of an existing cluster is never lowered'
+      : 'NATS cannot reserve that much, or this node may not change its streams',
   });
 }

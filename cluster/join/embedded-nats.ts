@@ -28,6 +28,7 @@ export async function startEmbeddedNats(
   dataDir: string,
   access: ServerAccess,
   log: Log,
+  storageMiB?: number,
 ): Promise<Result<NatsServer>> {
   const found = await findProgram({ program: 'nats-server', debianPackage: 'nats-server' });
   if (!found.ok) return found;
@@ -56,7 +57,7 @@ export async function startEmbeddedNats(
    * a way to delete a bucket.
    */
   const ensureBuckets = async (): Promise<void> => {
-    const made = await createBuckets(server.value.url, access, log);
+    const made = await createBuckets(server.value.url, access, log, storageMiB);
     hasSucceeded ||= made.ok;
     failures = made.ok ? 0 : failures + 1;
     if (!made.ok && failures === 1 && !isClosed)
@@ -89,6 +90,7 @@ async function createBuckets(
   url: string,
   access: ServerAccess,
   log: Log,
+  storageMiB: number | undefined,
 ): Promise<Result<unknown>> {
   const { cluster } = access;
   const keySeed = adminSeedOf(access);
@@ -101,7 +103,7 @@ async function createBuckets(
     openJetStreamObjects({ ...opening, name: PACKAGES_BUCKET }),
   ]);
   // The log streams come last, because they adapt to the storage that is left.
-  made.push(await openLogStreams({ nats: nats.value, cluster }));
+  made.push(await openLogStreams({ nats: nats.value, cluster, storageMiB }));
   await nats.value.close();
   return made.find(({ ok }) => !ok) ?? success(undefined);
 }

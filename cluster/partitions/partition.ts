@@ -370,6 +370,7 @@ export class Partition {
     const cost = this.#tailCost;
     const doubts = this.#checkedDoubts;
     const written: string[] = [];
+    const unused: string[] = [];
     const snapshot = await writeSnapshot({
       before: this.#manifest,
       tail,
@@ -377,10 +378,13 @@ export class Partition {
       segments: this.#segments,
       read: (segment) => this.#readSegment(segment, () => this.#segments.readEntries(segment)),
       onSegment: (segment) => written.push(segment),
+      onUnused: (object) => unused.push(object),
     });
     if (!snapshot.ok)
       log.debug('snapshot failed', { partition: this.number, error: snapshot.error });
-    if (!snapshot.ok || !this.#isOpen || this.#doubts !== doubts) return this.#discard(written);
+    // While in doubt, the log may have lost a deletion, so the objects of deleted keys stay.
+    if (!this.#isOpen || this.#doubts !== doubts) return this.#discard(written);
+    if (!snapshot.ok) return this.#discard(written, unused);
     const { manifest } = snapshot.value;
     const committed = await this.#commit(manifest);
     if (!committed.ok || !this.#isOpen) return this.#fence();
@@ -401,10 +405,10 @@ export class Partition {
     return this.#log.append(`"snapshot":${JSON.stringify(listed)}`);
   }
 
-  /** Deletes the segments of a snapshot that is not used. */
-  #discard(segments: readonly string[]): Promise<void> {
+  /** Deletes the segments of a snapshot that is not used, and the `unused` objects. */
+  #discard(segments: readonly string[], unused: readonly string[] = []): Promise<void> {
     this.#notBeforeMs = this.#parts.ports.clock.monotonicMs() + SNAPSHOT_RETRY_MS;
-    const garbage = [...this.#manifest.garbage, ...segments.flatMap(objectsOf)];
+    const garbage = [...this.#manifest.garbage, ...segments.flatMap(objectsOf), ...unused];
     this.#manifest = { ...this.#manifest, garbage };
     return this.#collectGarbage();
   }

@@ -46,6 +46,8 @@ export interface SnapshotInput {
   readonly read: (segment: string) => Promise<Result<readonly KeyEntry[] | undefined>>;
   /** Called before each segment is written, so that it can be deleted if the snapshot fails. */
   readonly onSegment: (segment: string) => void;
+  /** Called with each object of a deleted key. It can be removed even if the snapshot fails, which frees space in a full stream. */
+  readonly onUnused: (object: string) => void;
 }
 
 /** Writes the segments of the next snapshot. Fails with STATE_UNAVAILABLE. */
@@ -61,7 +63,10 @@ export async function writeSnapshot(input: SnapshotInput): Promise<Result<Snapsh
 
   const take = (key: string, old: KeyEntry | undefined): void => {
     const applied = applyWrites(old, tail.get(key)?.writes ?? []);
-    for (const name of applied.garbage) garbage.push(name);
+    for (const name of applied.garbage) {
+      garbage.push(name);
+      input.onUnused(name);
+    }
     if (applied.entry) waiting.push(applied.entry);
   };
   const flush = async (): Promise<Result<void>> => {

@@ -21,9 +21,21 @@ import {
 } from '../../contracts/index.ts';
 import { groupDirOf } from '../../data-directory/index.ts';
 import type { BusyActor } from '../../kernel/index.ts';
-import { rulesInForce } from '../../runs/index.ts';
+import {
+  describeUsage,
+  rulesInForce,
+  STORAGE_ADVICE,
+  STORAGE_RATIOS,
+  type StorageUsage,
+  storageLevelOf,
+} from '../../runs/index.ts';
 import type { Alert, Membership, SkeinNode, StandingAlert } from '../../runtime/index.ts';
-import { JOURNAL_UNWRITABLE, NATS_UNREACHABLE, readTenants } from '../../runtime/index.ts';
+import {
+  JOURNAL_UNWRITABLE,
+  NATS_UNREACHABLE,
+  readTenants,
+  withoutStorageFull,
+} from '../../runtime/index.ts';
 import type { Notify } from '../../sandbox/index.ts';
 import type { DownNode } from '../../supervisor/index.ts';
 import {
@@ -74,6 +86,9 @@ export interface AlertFacts {
         readonly awaitedMs: number;
         /** The age of the latest event of each running run. */
         readonly changedMsAgo: readonly number[];
+        readonly storage?: StorageUsage | null | undefined;
+        /** The number of partitions that no node serves. */
+        readonly unowned?: number | undefined;
       }
     | undefined;
 }
@@ -209,12 +224,36 @@ function clusterAlerts(
     summary: `${counted(stalledCount, 'running run has', 'running runs have')} made no progress for 15 minutes`,
     advice: 'skein top, and skein runs --state running',
   };
+  const unowned = {
+    name: 'partitions have no owner',
+    summary: `${counted(cluster.unowned ?? 0, 'partition has', 'partitions have')} no owner: their runs cannot be read or continued`,
+    advice: 'skein status, and skein doctor',
+  };
   return [
     ...unreachable,
+    ...(cluster.unowned ? [unowned] : []),
+    ...storageAlerts(cluster.storage),
     ...(isBurning || isAcute ? [failing] : []),
     ...(awaitedMs > HOUR_MS ? [awaited] : []),
     ...(stalledCount > 0 ? [stalled] : []),
   ];
+}
+
+/** The warning stays while the storage is full, so that it is not reported as resolved. */
+function storageAlerts(usage: StorageUsage | null | undefined): readonly Alert[] {
+  const level = storageLevelOf(usage);
+  if (!usage || level === 'ok') return [];
+  const filling = {
+    name: 'cluster storage is filling up',
+    summary: `the cluster's storage is filling up (${describeUsage(usage)}): new runs are refused from ${100 * STORAGE_RATIOS.full} %`,
+    advice: STORAGE_ADVICE,
+  };
+  const full = {
+    name: 'cluster storage is full',
+    summary: `the cluster's storage is full (${describeUsage(usage)}): new runs are refused`,
+    advice: STORAGE_ADVICE,
+  };
+  return level === 'full' ? [full, filling] : [filling];
 }
 
 function stuckAlert({ address, turn, waiting }: BusyActor): readonly Alert[] {
@@ -265,7 +304,7 @@ export function alertObserver(parts: ObserverParts): AlertsParts['observe'] {
   const { id } = node;
   const forgedIn = lastMinute(clock);
   return async ({ lastMs, shortMs, longMs }) => {
-    const [{ threads, waitingCalls }, { cluster, quarantined, policy, readiness }] =
+    const [{ threads, waitingCalls }, { cluster, quarantined, policy, readiness, partitions }] =
       await Promise.all([node.activity(), node.status()]);
     const refused = Object.entries(cluster?.refused ?? {});
     const forged = refused.reduce(
@@ -274,7 +313,8 @@ export function alertObserver(parts: ObserverParts): AlertsParts['observe'] {
     );
     const own = {
       troubles: readiness.troubles,
-      degraded: readiness.degraded,
+      // One node reports full storage for the whole cluster.
+      degraded: withoutStorageFull(readiness.degraded),
       node: id,
       busy: threads.flatMap(({ actors }) => actors),
       waitingCalls,
@@ -309,7 +349,14 @@ export function alertObserver(parts: ObserverParts): AlertsParts['observe'] {
     const changedMsAgo = (running.ok ? running.value : []).map((run) => nowMs - run.changedAtMs);
     const awaitedMs = Math.max(0, ...waits);
     const members = { dead: place?.dead() ?? [], heard: place?.members().length ?? 1 };
-    return { ...own, brokenRules, cluster: { ...members, ends, awaitedMs, changedMsAgo } };
+    const storage = partitions?.storage;
+    // An outage has an alert of its own.
+    const unowned = partitions?.outage === null ? partitions.unowned.length : 0;
+    return {
+      ...own,
+      brokenRules,
+      cluster: { ...members, ends, awaitedMs, changedMsAgo, storage, unowned },
+    };
   };
 }
 

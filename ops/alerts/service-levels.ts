@@ -4,6 +4,7 @@
  */
 import { stringify } from 'yaml';
 import { ERROR_TABLE, type ErrorCode } from '../../contracts/index.ts';
+import { STORAGE_ADVICE, STORAGE_RATIOS } from '../../runs/index.ts';
 import { METRICS, type MetricName } from '../../telemetry/index.ts';
 
 /** The number of finished runs, by error code or OK. */
@@ -83,6 +84,9 @@ const alert = (
 const windows = ['5m', '30m', '1h', '6h'] as const;
 const shareOver = (window: string): string => `skein:runs_not_well:ratio_${window}`;
 
+const storageAbove = (ratio: number): string =>
+  `max(skein_cluster_storage_bytes / skein_cluster_storage_limit_bytes) >= ${ratio}`;
+
 /** The alerts that do not depend on the SLO. */
 const ALERTS: readonly Rule[] = [
   alert(
@@ -108,8 +112,29 @@ const ALERTS: readonly Rule[] = [
     'ticket',
     ['skein_degraded == 1', '10m'],
     [
-      '{{ $labels.instance }} cannot reach its blob store',
-      'New large values are kept in the journal, and older ones may be unreadable. skein status shows the reason.',
+      '{{ $labels.instance }} is degraded',
+      'It cannot reach its blob store, or a stream of the cluster is full. skein status shows the reason.',
+    ],
+  ),
+  alert(
+    'SkeinClusterStorageFillingUp',
+    'ticket',
+    [storageAbove(STORAGE_RATIOS.warning), '10m'],
+    ["The cluster's storage is filling up", `${STORAGE_ADVICE}.`],
+  ),
+  alert(
+    'SkeinClusterStorageFull',
+    'page',
+    [storageAbove(STORAGE_RATIOS.full), '1m'],
+    ["The cluster's storage is full, so new runs are refused", `${STORAGE_ADVICE}.`],
+  ),
+  alert(
+    'SkeinPartitionsUnowned',
+    'page',
+    ['max(skein_partitions_unowned) > 0', '2m'],
+    [
+      'Some partitions have no owner',
+      'Their runs cannot be read or continued. Run skein status and skein doctor.',
     ],
   ),
   alert(

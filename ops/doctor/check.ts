@@ -23,6 +23,7 @@ export const LAYERS = [
   'clock',
   'wire version',
   'slow consumer',
+  'partitions',
   'running node',
 ] as const;
 export type Layer = (typeof LAYERS)[number];

@@ -4,7 +4,7 @@
  */
 import { counted, ERROR_TABLE } from '../../contracts/index.ts';
 import { realProcesses } from '../../host/index.ts';
-import { DEGRADED } from '../../runtime/index.ts';
+import { DEGRADED, withoutStorageFull } from '../../runtime/index.ts';
 import { type SandboxLevel, startSandbox } from '../../sandbox/index.ts';
 import { type GroupNode, partsOf } from '../../supervisor/index.ts';
 import {
@@ -107,7 +107,8 @@ export const runningNodeCheck: Check = {
         `${node} is disconnected from NATS`,
         'See the checks above, starting with "server".',
       );
-    const { troubles, degraded } = status.readiness;
+    const { troubles } = status.readiness;
+    const degraded = withoutStorageFull(status.readiness.degraded);
     if (troubles.length > 0)
       return fail(
         `${node} is running (process ${pid}) but unhealthy: ${troubles.join('; ')}`,
@@ -182,9 +183,9 @@ async function checkGroup(
       'Requests between these nodes fail. Check the network between them, and see `skein runbook partition`.',
     );
   const degraded = nodes.flatMap(({ name, facts }) =>
-    (facts?.warnings ?? []).flatMap((each) =>
-      each.startsWith(DEGRADED) ? `${name} is ${each}` : [],
-    ),
+    (facts?.warnings ?? [])
+      .map(withoutStorageFull)
+      .flatMap((each) => (each?.startsWith(DEGRADED) ? `${name} is ${each}` : [])),
   );
   if (bad.length === 0 && degraded.length > 0) return warn(degraded.join('; '), STORE_ADVICE);
   if (weak.length > 0)

@@ -21,6 +21,7 @@ import { clockCheck } from './clock.ts';
 import { dataDirectoryCheck } from './data-directory.ts';
 import { jetStreamCheck } from './jetstream.ts';
 import { runningNodeCheck, sandboxCheck, slowConsumerCheck } from './node-checks.ts';
+import { partitionsCheck } from './partitions.ts';
 import { policyCheck } from './policy.ts';
 import { nodeVersionCheck, programCheck } from './programs.ts';
 import { replicasCheck } from './replicas.ts';
@@ -79,6 +80,7 @@ const CHECKS: readonly Check[] = [
   clockCheck,
   wireVersionCheck,
   slowConsumerCheck,
+  partitionsCheck,
   runningNodeCheck,
 ];
 

@@ -255,6 +255,7 @@ function starterOf({
     natsCreds: access.credsFile,
     natsCa: access.caFile,
     replicas: settings.replicas,
+    clusterStorageMiB: settings.clusterStorageMiB,
   };
   const recovers = recoversOnce(settings.recoverJournal === true);
   return (node) => {

@@ -75,7 +75,7 @@ const JETSTREAM: readonly ManifestEntry[] = [
   folder(/^jetstream$/, 'nats-server', () => [
     folder(/^\$G$|^[A-Za-z0-9_-]{1,64}$/, 'nats-server', () => [
       folder(/^(streams|templates)$/, 'nats-server', () => [
-        folder(/^(KV|OBJ)_SKEIN_[\w-]+$/, 'nats-server', () => STREAM),
+        folder(/^((KV|OBJ)_)?SKEIN_[\w-]+$/, 'nats-server', () => STREAM),
       ]),
     ]),
   ]),
@@ -107,6 +107,8 @@ export const DATA_DIRECTORY: readonly ManifestEntry[] = [
   database('journal'),
   database('kv'),
   database('memories'),
+  database('node-logs'),
+  database('partitions'),
   database('runs'),
   database('state'),
   file(/^node\.key(\.partial)?$/, 'node key'),

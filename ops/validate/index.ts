@@ -13,6 +13,7 @@ import {
   membersCheck,
   natsCheck,
   nodeCheck,
+  partitionsCheck,
   refusedPacketsCheck,
   sandboxesCheck,
   threadsCheck,
@@ -61,6 +62,7 @@ const allChecks = (featureChecks: readonly ValidationCheck[]): readonly Validati
   sandboxesCheck,
   natsCheck,
   membersCheck,
+  partitionsCheck,
   refusedPacketsCheck,
   deadLettersCheck,
 ];

@@ -1,5 +1,6 @@
 /** Validation checks for a running node. */
 import { counted, sleep } from '../../contracts/index.ts';
+import { describeUsage, STORAGE_ADVICE } from '../../runs/index.ts';
 import type { NodeStatus } from '../../runtime/index.ts';
 import {
   fail,
@@ -82,6 +83,18 @@ export const membersCheck = running('members', ({ cluster }) => {
     `${suspects.map(({ node }) => node).join(', ')} of the ${cluster.members.length} members may be down`,
     'Check that these nodes are running and that the network to them is not overloaded.',
   );
+});
+
+/** `partitions.db` is not checked, because a node rebuilds it from the partitions when it is damaged. */
+export const partitionsCheck = running('partitions', ({ partitions }) => {
+  if (!partitions) return skip(NO_CLUSTER);
+  const { count, unowned, storage, isFull, outage } = partitions;
+  const advice = 'Run `skein status --wait 1m`, and then `skein doctor`.';
+  if (outage !== null || count === 0)
+    return fail(`the partitions are unavailable: ${outage ?? 'not connected yet'}`, advice);
+  if (unowned.length > 0) return fail(`${unowned.length} of ${count} have no owner`, advice);
+  const found = `all ${count} have an owner${storage ? `; storage: ${describeUsage(storage)}` : ''}`;
+  return isFull ? fail(`${found}, so new runs are refused`, `${STORAGE_ADVICE}.`) : pass(found);
 });
 
 export const refusedPacketsCheck = running('refused-packets', ({ cluster }) => {

@@ -2,6 +2,7 @@
 import { LAYOUT_KEY, readLayout } from '../../cluster/index.ts';
 import { type ClusterLogs, type Result, type SharedState, success } from '../../contracts/index.ts';
 import { LogObjects } from '../../store/index.ts';
+import { type StorageUsage, storageLevelOf } from '../history/storage-usage.ts';
 
 export interface StorageAccess {
   readonly openState: () => Promise<Result<SharedState>>;
@@ -9,15 +10,6 @@ export interface StorageAccess {
   /** The number of partitions, if this node is the first of its cluster. */
   readonly partitions: number;
 }
-
-/** The size of the fuller one of the streams that hold runs. */
-export interface StorageUsage {
-  readonly bytes: number;
-  readonly maxBytes: number;
-}
-
-/** Beyond this share, no new run is admitted. The rest is reserved for runs that have started. */
-const FULL_RATIO = 0.9;
 
 export class ClusterStorage {
   readonly state: SharedState;
@@ -51,7 +43,7 @@ export class ClusterStorage {
 
   /** Whether the storage has no room for new runs. If a measurement fails, the previous one stands. */
   get isFull(): boolean {
-    return this.usage !== undefined && this.usage.bytes >= this.usage.maxBytes * FULL_RATIO;
+    return storageLevelOf(this.usage) === 'full';
   }
 
   /** Measures the streams, and returns a name that changes whenever one is replaced or data is found missing. */
@@ -66,7 +58,9 @@ export class ClusterStorage {
     if (!data.ok) return data;
     if (!layout.ok) return layout;
     // A stream without a limit reports -1.
-    const limited = [data.value, log.value].filter(({ maxBytes }) => maxBytes > 0);
+    const limited = [data.value, log.value].filter(
+      (usage) => usage.maxBytes > 0 && (usage === data.value || storageLevelOf(usage) !== 'ok'),
+    );
     const [fuller] = limited.toSorted((a, b) => b.bytes / b.maxBytes - a.bytes / a.maxBytes);
     this.usage = fuller && { bytes: fuller.bytes, maxBytes: fuller.maxBytes };
     return success(`${log.value.identity} ${data.value.identity} ${layout.value.losses}`);

@@ -27,10 +27,11 @@ import type { RunControl } from '../engine/run-control.ts';
 import type { RunPlacement } from '../engine/run-placement.ts';
 import { type KeepSettings, periodsOf } from '../history/retention.ts';
 import type { RunIndex } from '../history/run-index.ts';
+import { type StorageUsage, storageLevelOf } from '../history/storage-usage.ts';
 import type { StoredTraces } from '../history/stored-traces.ts';
 import { clusterApprovals } from './cluster-approvals.ts';
 import { ClusterRuns } from './cluster-runs.ts';
-import { ClusterStorage, type StorageAccess, type StorageUsage } from './cluster-storage.ts';
+import { ClusterStorage, type StorageAccess } from './cluster-storage.ts';
 import { ForwardedRuns } from './forwarded-run.ts';
 import type { RunQuery } from './merge-results.ts';
 import { OwnedRuns } from './owned-runs.ts';
@@ -80,6 +81,10 @@ export interface PartitionStatus {
   readonly count: number;
   /** The partitions that the node holds and keeps. */
   readonly owned: readonly number[];
+  /** The number of partitions that each node holds, as far as this node knows. */
+  readonly owners: Readonly<Record<string, number>>;
+  /** The partitions that no node serves, including those that this node is still loading. */
+  readonly unowned: readonly number[];
   /** The size of the storage for runs, or null while it is unknown. */
   readonly storage: StorageUsage | null;
   /** Whether the storage is too full for new runs. */
@@ -214,7 +219,18 @@ export class PartitionedRuns {
   }
 
   status(): PartitionStatus {
+    const partitions = this.#partitions;
+    const owners: Record<string, number> = {};
+    const unowned: number[] = [];
+    for (let at = 0; partitions && at < partitions.count; at++) {
+      const owner = partitions.ownerOf(at);
+      if (owner === undefined || (owner === this.#parts.system.node && !partitions.held(at)))
+        unowned.push(at);
+      else owners[owner] = (owners[owner] ?? 0) + 1;
+    }
     return {
+      owners,
+      unowned,
       count: this.#partitions?.count ?? 0,
       owned: this.#partitions?.assignedNumbers().toSorted((a, b) => a - b) ?? [],
       storage: this.#storage?.usage ?? null,
@@ -369,7 +385,7 @@ export class PartitionedRuns {
       }
       ownership.evictOne();
       if (keep && partitions.isSettled && partitions.isWritable())
-        await ownership.deleteExpired(periodsOf(keep));
+        await ownership.deleteExpired(periodsOf(keep), storageLevelOf(storage.usage) !== 'ok');
     };
     const tick = async (): Promise<void> => {
       await check().catch((thrown: unknown) =>

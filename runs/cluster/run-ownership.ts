@@ -86,19 +86,25 @@ export class RunOwnership {
     }
   }
 
-  /** Deletes the expired runs of this node's partitions from the cluster. */
-  async deleteExpired(periods: RetentionPeriods): Promise<void> {
+  /** Deletes the expired runs of this node's partitions from the cluster. Only a snapshot frees their space, so one is taken at once if `isShortOfSpace`. */
+  async deleteExpired(periods: RetentionPeriods, isShortOfSpace: boolean): Promise<void> {
     const { catalog, history, clock, system } = this.#parts;
+    const partitions = this.#parts.partitions();
+    const changed = new Set<number>();
     let deleted = 0;
     for (let isMore = true; isMore; ) {
       const found = await catalog.expired(periods, clock.wallMs(), DELETED_AT_ONCE);
       const results = await Promise.all(
         (found.ok ? found.value : []).map(({ runId }) => history.deleteFinished(runId)),
       );
+      for (const { runId } of found.ok ? found.value : []) changed.add(partitions.of(runId));
       deleted += results.filter(({ ok }) => ok).length;
       isMore = results.length === DELETED_AT_ONCE && results.every(({ ok }) => ok);
     }
     if (deleted > 0) system.log.info('finished runs deleted from the cluster', { runs: deleted });
+    // Each snapshot needs free space until it is committed, so they are taken one at a time.
+    if (isShortOfSpace)
+      for (const partition of changed) await partitions.held(partition)?.snapshot();
   }
 
   /** Removes from the catalog one partition that has long been on another node. */

@@ -17,6 +17,7 @@ import {
   type Timers,
 } from '../../contracts/index.ts';
 import type { DrainReport, NodeFacts } from '../../supervisor/index.ts';
+import { describeUsage, STORAGE_ADVICE, type StorageUsage } from '../history/storage-usage.ts';
 
 /** Returns the node's load as a ratio. At 1 or more, the node is fully loaded. */
 export const loadOf = (activeRuns: number): number =>
@@ -28,8 +29,8 @@ export interface RunGateOptions {
   readonly timers: Timers;
   /** Called when the node starts draining, and when it accepts runs again. */
   readonly onWork: (work: 'ready' | 'draining') => void;
-  /** Returns whether the cluster can store the event history of another run. Default: it can. */
-  readonly hasRoom?: () => boolean;
+  /** Returns the usage of the cluster's storage if it is too full for another run. */
+  readonly fullStorage?: () => StorageUsage | undefined;
 }
 
 /** Decides whether the node accepts a run, and drains the node. */
@@ -62,9 +63,9 @@ export class RunGate {
    * new ones. Fails with JOURNAL_UNAVAILABLE, OVERLOADED or NODE_DRAINING.
    */
   admit(run: RunId, given: unknown, tenant: string = DEFAULT_TENANT): SkeinError | undefined {
-    if (this.#options.hasRoom?.() === false) {
-      const reason =
-        "the cluster has no space for another run's event history; wait for runs to finish, or cancel some";
+    const full = this.#options.fullStorage?.();
+    if (full) {
+      const reason = `the cluster's storage is full (${describeUsage(full)}), and the rest is reserved for runs that have started. ${STORAGE_ADVICE}`;
       return skeinError('JOURNAL_UNAVAILABLE', { reason });
     }
     const bytes = estimateBytes(given);

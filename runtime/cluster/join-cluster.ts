@@ -54,6 +54,8 @@ export interface JoinOptions {
   readonly natsCredsFile?: string;
   readonly natsCaFile?: string;
   readonly replicas?: number;
+  /** The size limit of the retained runs, which only the administrator of an embedded server may set. */
+  readonly storageMiB?: number;
   /** Public keys of the only other nodes that are members. */
   readonly trustedKeys?: readonly string[] | undefined;
   /** Allows sending salted hashes of this machine and its network to the inviting node. */
@@ -129,7 +131,12 @@ export async function joinOrCreateCluster(options: JoinOptions): Promise<Result<
   const settings = mergeSettings({ ...kept.value, cluster }, options, invitation.value);
   const server =
     settings.nats === undefined
-      ? await startEmbeddedNats(dataDir, { cluster, keySeed, members: members.allowed() }, log)
+      ? await startEmbeddedNats(
+          dataDir,
+          { cluster, keySeed, members: members.allowed() },
+          log,
+          options.storageMiB,
+        )
       : success(undefined);
   if (!server.ok) return server;
   members.onChange((allowed) => {

@@ -10,8 +10,8 @@ import {
   openClusterState,
   type SharedBucket,
 } from '../../cluster/index.ts';
-import type { ClusterLogs } from '../../contracts/index.ts';
 import {
+  type ClusterLogs,
   failure,
   type Journal,
   type Log,
@@ -19,6 +19,7 @@ import {
   PACKAGES_BUCKET,
   type Result,
   type SharedState,
+  settingOf,
   success,
 } from '../../contracts/index.ts';
 import type { NodeSecret } from '../../data-directory/index.ts';
@@ -56,7 +57,7 @@ import {
   type TrustStore,
   withoutPassword,
 } from '../../transport/index.ts';
-import type { NodeOptions } from '../node-options.ts';
+import type { ClusterMembership, NodeOptions } from '../node-options.ts';
 import { joinOrCreateCluster, memberEntryOf } from './join-cluster.ts';
 import type { DelegationStatus } from './node-delegation.ts';
 import { labelProblem } from './node-labels.ts';
@@ -147,6 +148,14 @@ export async function openCluster(
   const { natsCredsFile, natsCaFile, directHost, whileAway, memberKeysFile } = cluster;
   const label = labelProblem(cluster.labels ?? {});
   if (label) return failure('ARGUMENT_INVALID', { argument: 'labels', ...label });
+  const { storageMiB } = cluster;
+  const { takes, read } = settingOf('clusterStorageMiB').kind;
+  if (storageMiB !== undefined && read(String(storageMiB)) !== storageMiB)
+    return failure('ARGUMENT_INVALID', {
+      argument: 'storageMiB',
+      found: String(storageMiB),
+      expected: takes,
+    });
   const nats = {
     natsCredsFile: natsCredsFile && resolve(natsCredsFile),
     natsCaFile: natsCaFile && resolve(natsCaFile),
@@ -157,7 +166,7 @@ export async function openCluster(
   const isDefault = virtual?.replicas === DEFAULT_REPLICAS && cluster.natsUrl === undefined;
   const replicas = cluster.replicas ?? (isDefault ? undefined : virtual?.replicas);
   const openShared = (options: ClusterOptions): Result<Shared> =>
-    openSharedParts(options, replicas, log);
+    openSharedParts(options, { replicas, storageMiB }, log);
   if (memberKeysFile !== undefined) {
     const { name = 'default', natsUrl = '' } = cluster;
     const shared = openShared({ ...facts, name, natsUrl, memberKeysFile: resolve(memberKeysFile) });
@@ -184,6 +193,7 @@ export async function openCluster(
     natsUrl,
     join: invitation,
     replicas,
+    storageMiB,
     log,
     trustedKeys: cluster.trustedKeys,
     readGuard,
@@ -224,7 +234,7 @@ type Shared = Omit<Cluster, 'slowConsumers' | 'invite' | 'close'>;
 /** Builds the parts that depend only on the member list and the cluster secret next to it. */
 function openSharedParts(
   options: ClusterOptions,
-  replicas: number | undefined,
+  { replicas, storageMiB }: Pick<ClusterMembership, 'replicas' | 'storageMiB'>,
   log: Log,
 ): Result<Shared> {
   const { name, memberKeysFile } = options;
@@ -241,7 +251,7 @@ function openSharedParts(
     operatorOf: (node) => members.operatorOf(node),
     join: (system) => joinCluster(system, options, { streams: realStreams }),
     openState: (bucket, by) => openClusterState(shared, bucket, by),
-    openLogs: (by) => openClusterLogs(shared, by),
+    openLogs: (by) => openClusterLogs({ ...shared, storageMiB }, by),
     openPackages: async (by, store) => {
       const state = await openClusterState(shared, 'skills', by);
       if (!state.ok) return state;

@@ -69,6 +69,7 @@ export const membershipOf = (settings: Settings): ClusterMembership => ({
   natsCredsFile: settings.natsCreds,
   natsCaFile: settings.natsCa,
   replicas: settings.replicas,
+  storageMiB: settings.clusterStorageMiB,
   directHost: settings.directHost,
   trustedKeys: settings.trustedKeys,
   memberKeysFile: settings.memberKeys,

@@ -9,7 +9,7 @@ import { LIMITS } from '../../contracts/index.ts';
 import type { Stores } from '../../data-directory/index.ts';
 import { watchEventLoop } from '../../host/index.ts';
 import type { ActorRef, SystemCounts } from '../../kernel/index.ts';
-import type { RunTable } from '../../runs/index.ts';
+import type { PartitionStatus, RunTable } from '../../runs/index.ts';
 import type { NodeTree } from '../../supervisor/index.ts';
 import type { Metrics } from '../../telemetry/index.ts';
 import { METRICS, type MetricName } from '../../telemetry/index.ts';
@@ -27,7 +27,13 @@ export type Reading = readonly [name: MetricName, value: number, labels?: Attrib
 export function observeNode({ meter, onHealth }: Metrics, parts: ObservedParts): void {
   onHealth(parts.readiness);
   const machine = machineReadings(parts.dataDir === 'memory' ? undefined : parts.dataDir);
-  const read = () => Promise.all([workReadings(parts), clusterReadings(parts.place), machine()]);
+  const read = () =>
+    Promise.all([
+      workReadings(parts),
+      clusterReadings(parts.place),
+      machine(),
+      partitionReadings(parts),
+    ]);
   const instruments = new Map<MetricName, Observable>();
   for (const [name, { kind, help: description }] of Object.entries(METRICS)) {
     if (kind === 'gauge')
@@ -94,7 +100,25 @@ async function clusterReadings(place: NodeCluster | undefined): Promise<readonly
   ];
 }
 
+/** Reads the metrics of partitions. A node has none until it has connected to them. */
+function partitionReadings({ node, partitions }: ObservedParts): readonly Reading[] {
+  const status = partitions();
+  if (!status || status.count === 0) return [];
+  const { owners, unowned, storage } = status;
+  const readings: Reading[] = [
+    ['skein_partitions_owned', owners[node.system.node] ?? 0],
+    ['skein_partitions_unowned', unowned.length],
+  ];
+  if (storage)
+    readings.push(
+      ['skein_cluster_storage_bytes', storage.bytes],
+      ['skein_cluster_storage_limit_bytes', storage.maxBytes],
+    );
+  return readings;
+}
+
 export interface ObservedParts {
+  readonly partitions: () => PartitionStatus | undefined;
   readonly dataDir: string;
   readonly place: NodeCluster | undefined;
   readonly node: Pick<SkeinNode, 'system' | 'facts' | 'halts' | 'threads'>;

@@ -34,7 +34,7 @@ export interface JetStreamLogOptions {
   readonly cluster: string;
   readonly name: string;
   readonly replicas?: number | undefined;
-  /** Raises the stream's size limit to this value. */
+  /** Replaces `defaultBytes`, and raises the limit of an existing stream if the server allows it. */
   readonly maxBytes?: number | undefined;
   /** The size limit of a new stream, which is lowered until the server can reserve it. */
   readonly defaultBytes: number;
@@ -66,8 +66,11 @@ async function ensureLogStream(jsm: JetStreamManager, options: JetStreamLogOptio
   const { stream, subjectPrefix } = logStreamOf(cluster, name);
   // `ensureStream` waits for an election in progress, and keeps the larger of the two limits.
   const existing = await findStream(jsm, stream).catch(() => undefined);
-  const fixedBytes = maxBytes ?? existing?.config.max_bytes;
-  for (let bytes = fixedBytes ?? defaultBytes; ; bytes = Math.floor(bytes / 4)) {
+  for (
+    let bytes = maxBytes ?? existing?.config.max_bytes ?? defaultBytes;
+    ;
+    bytes = Math.floor(bytes / 4)
+  ) {
     const config = {
       name: stream,
       subjects: [`${subjectPrefix}>`],
@@ -85,7 +88,7 @@ async function ensureLogStream(jsm: JetStreamManager, options: JetStreamLogOptio
       return void (await ensureStream(jsm, config, replicas));
     } catch (thrown) {
       const isTooLarge = thrown instanceof JetStreamApiError && NO_STORAGE.has(thrown.code);
-      if (!isTooLarge || fixedBytes !== undefined || bytes <= STREAM_BYTES_MIN) throw thrown;
+      if (!isTooLarge || existing || bytes <= STREAM_BYTES_MIN) throw thrown;
     }
   }
 }

@@ -2,7 +2,7 @@
  * `skein backup` of a data directory in use. A waiting run resumes from the copy, on other ports
  * and without the original.
  */
-import { readdirSync, writeFileSync } from 'node:fs';
+import { globSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { processesWith } from '../support/processes.ts';
@@ -33,6 +33,8 @@ async function backUpAndRestore(name: string, more: readonly string[]): Promise<
     return stdout.includes(run) && stdout.includes('waiting for signal go until');
   });
 
+  const finished = await skein(['run', 'hello', '--input', '{"name":"early"}', '--json'], data);
+  const [early = ''] = /run-\w+/.exec(finished.stdout) ?? [];
   const busy = Array.from({ length: 3 }, () =>
     skein(['run', 'hello', '--input', '{"name":"a"}'], data),
   );
@@ -51,9 +53,15 @@ async function backUpAndRestore(name: string, more: readonly string[]): Promise<
   // A stopped single node stores the signal for its next start. A stopped group does not.
   const isSingleNode = more.length === 0;
   if (isSingleNode) await send();
+  // Without their journals, the nodes of a group find the runs only in the copy of JetStream.
+  for (const node of isSingleNode ? [] : readdirSync(join(copy, 'nodes'))) {
+    expect(readdirSync(join(copy, 'nodes', node))).not.toContain('partitions.db');
+    for (const file of globSync(join(copy, 'nodes', node, 'journal.db*'))) rmSync(file);
+  }
   const second = await startSkeinUp(copy, []);
   if (!isSingleNode) await send();
   expect((await skein(['runs', 'follow', run], copy)).stdout).toContain('Hello, you!');
+  expect((await skein(['runs', 'follow', early], copy)).stdout).toContain('Hello, early!');
   second.up.kill('SIGINT');
   await second.ended;
   // A stopped data directory can be backed up too.

@@ -202,13 +202,25 @@ withNats.describe('the validation checks of a running node', FULL, () => {
   it('pass on a healthy node', async () => {
     const reports = await runChecks(data, { status });
     expect(idsOf(reports, 'fail')).toEqual([]);
-    const running = ['node', 'threads', 'sandboxes', 'nats', 'members', 'refused-packets'];
+    const running = [
+      'node',
+      'threads',
+      'sandboxes',
+      'nats',
+      'members',
+      'partitions',
+      'refused-packets',
+    ];
     expect(idsOf(reports, 'pass')).toEqual(expect.arrayContaining([...running, 'dead-letters']));
     expect(idsOf(reports, 'skip')).toEqual(expect.arrayContaining(['journal', 'key-value']));
   });
 
   it.each<[string, (status: NodeStatus) => Partial<NodeStatus>]>([
     ['threads', ({ sandboxes }) => ({ sandboxes: sandboxes.slice(1) })],
+    [
+      'partitions',
+      ({ partitions }) => ({ partitions: partitions && { ...partitions, unowned: [7] } }),
+    ],
     ['dead-letters', () => ({ deadLetters: 101 })],
     [
       'members',

@@ -1,5 +1,6 @@
 import { stripVTControlCharacters } from 'node:util';
 import { expect, it } from 'vitest';
+import { partitionLines } from '../../../cli/cluster/node-status.ts';
 import { groupLines, isReadyNow } from '../../../cli/cluster/status.ts';
 import { skeinError } from '../../../contracts/index.ts';
 import { VERSION } from '../../../host/package-file.ts';
@@ -117,10 +118,45 @@ it('`--wait` is satisfied only when every node of a group sees the others as ali
     isReadyNow({ nodes, parts } as never, async ({ name }) => {
       const status = name === 'n2' ? seenByN2 : 'alive';
       const other = status ? [{ node: 'n-n1abcdef', status }] : [];
-      return [...other, { node: 'n-n2abcdef', status: 'alive' }] as never;
+      return { cluster: { members: [...other, { node: 'n-n2abcdef', status: 'alive' }] } } as never;
     });
   expect(await isReady('alive')).toBe(true);
   expect(await isReady('suspect')).toBe(false);
   expect(await isReady(undefined)).toBe(false);
   expect(await isReady('alive', ['n1', 'n1, n2'])).toBe(false);
+});
+
+it('`--wait` is satisfied only when every partition has an owner', async () => {
+  const view = (partitions: object) =>
+    ({
+      readiness: { isReady: true },
+      cluster: { members: [{ node: 'n-n1abcdef', status: 'alive' }] },
+      partitions,
+    }) as never;
+  for (const [partitions, expected] of [
+    [{ count: 64, unowned: [] }, true],
+    [{ count: 64, unowned: [7] }, false],
+    [{ count: 0, unowned: [] }, false],
+  ] as const) {
+    const viewOf = async () => view(partitions);
+    expect(await isReadyNow(view(partitions), viewOf)).toBe(expected);
+    expect(await isReadyNow({ nodes: [node('n1', {})] } as never, viewOf)).toBe(expected);
+  }
+});
+
+it('shows the partitions of each node, those without an owner, and the storage', () => {
+  const partitions = {
+    count: 64,
+    owned: [],
+    owners: { 'n-a': 40, 'n-b': 22 },
+    unowned: [3, 9],
+    storage: { bytes: 8 * 2 ** 30, maxBytes: 10 * 2 ** 30 },
+    isFull: false,
+    outage: null,
+  };
+  const text = partitionLines(partitions, 2, new Map([['n-a', 'n1']])).join('\n');
+  expect(text).toContain('partitions: 62 of 64 owned (n-b 22, n1 40)');
+  expect(text).toContain('without an owner: 3, 9');
+  expect(text).toContain('storage: 8 GiB of 10 GiB used, 80 %');
+  expect(text).toContain('warning: it is filling up');
 });

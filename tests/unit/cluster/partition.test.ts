@@ -134,6 +134,20 @@ describe('a partition', () => {
     expect([data.names(), log.next('0', 0)]).toEqual([[], log.last('0')]);
   });
 
+  it('frees the objects of deleted keys although a full stream has no room for a snapshot', async () => {
+    const { own, data } = storage();
+    const owner = await own();
+    valueIn(await owner.partition.objects.put('large', Buffer.alloc(10_000, 7)));
+    await owner.write({ key: 'a', summary: 1, item: '1', objects: ['large'] });
+    await owner.add('b', 2);
+    data.maxBytes = 10_010;
+    await owner.write({ key: 'a', summary: null });
+    await owner.partition.snapshot();
+    expect(data.names()).toEqual([]);
+    await owner.partition.snapshot();
+    expect([data.names().length > 0, await (await own()).items('b')]).toEqual([true, [2]]);
+  });
+
   it('reports a segment that the storage has lost', async () => {
     const { own, data } = storage();
     const first = await own();

@@ -13,7 +13,7 @@ function setUp() {
     node: 'n-a' as NodeId,
     ...time,
     onWork: (work) => reported.push(work),
-    hasRoom: () => now.hasRoom,
+    fullStorage: () => (now.hasRoom ? undefined : { bytes: 95, maxBytes: 100 }),
   });
   return { gate, time, said: reported, now };
 }
