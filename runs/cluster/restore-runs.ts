@@ -42,11 +42,16 @@ export interface RestoreParts {
   readonly damage?: SkeinError | undefined;
 }
 
+interface OfferParts extends RestoreParts {
+  /** Called for each unfinished run of which the cluster has everything that this node has. */
+  readonly onUnfinished: (run: RunId) => void;
+}
+
 /** Which runs are offered: the unfinished ones, those that changed recently as well, or all. */
 export type RestoreScope = 'unfinished' | 'recent' | 'all';
 
 /** JetStream syncs its files every two minutes, so an older write survives a power failure. */
-const UNSYNCED_MS = 180_000;
+export const UNSYNCED_MS = 180_000;
 const PAGE = 2_000;
 const AT_ONCE = 32;
 const PROGRESS_MS = 5_000;
@@ -59,10 +64,7 @@ const PERMANENT: ReadonlySet<string> = new Set([
 ]);
 
 /** Offers runs, and returns how many the cluster took. Fails if some could not be offered. */
-export async function restoreRuns(
-  parts: RestoreParts,
-  scope: RestoreScope,
-): Promise<Result<number>> {
+export async function restoreRuns(parts: OfferParts, scope: RestoreScope): Promise<Result<number>> {
   const { index, partitions, clock, log } = parts;
   const last = await index.lastChange();
   if (!last.ok) return last;
@@ -97,11 +99,11 @@ export async function restoreRuns(
 
 /** Offers runs of one partition. */
 async function offer(
-  parts: RestoreParts,
+  parts: OfferParts,
   runs: readonly RunSummary[],
   limited: ReturnType<typeof limitConcurrency>,
 ): Promise<Result<number>> {
-  const { local, index, history, log } = parts;
+  const { local, log, onUnfinished } = parts;
   const extents: CopyExtent[] = [];
   for (const { runId: run, elapsedMs, changedAtMs } of runs) {
     const own = elapsedMs === null ? await ownHistory(local, run) : undefined;
@@ -120,8 +122,7 @@ async function offer(
       if (!sent.ok && !PERMANENT.has(sent.error.code)) return sent;
       if (!sent.ok)
         log.error('run could not be copied to the cluster', { run: run.runId, error: sent.error });
-      // The copy of an unfinished run goes stale once another node owns it, and would never expire.
-      else if (run.elapsedMs === null && (await history.evict(run.runId))) index.drop([run.runId]);
+      else if (run.elapsedMs === null) onUnfinished(run.runId);
       return success(sent.ok && sent.value);
     }),
   );

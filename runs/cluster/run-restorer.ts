@@ -1,7 +1,15 @@
 /** Decides when a node offers the runs in its journal to the cluster, and which. */
-import { type Result, reasonOf, success, type Timers, within } from '../../contracts/index.ts';
+import {
+  type Result,
+  type RunId,
+  reasonOf,
+  success,
+  type TimerHandle,
+  type Timers,
+  within,
+} from '../../contracts/index.ts';
 import { resolveDamage } from '../../store/index.ts';
-import { type RestoreParts, type RestoreScope, restoreRuns } from './restore-runs.ts';
+import { type RestoreParts, type RestoreScope, restoreRuns, UNSYNCED_MS } from './restore-runs.ts';
 
 export interface RunRestorerParts extends RestoreParts {
   readonly timers: Timers;
@@ -25,6 +33,7 @@ export class RunRestorer {
   #working: Promise<void> | undefined;
   #wake: () => void = () => undefined;
   #failures = 0;
+  #eviction: TimerHandle | undefined;
   #isClosed = false;
 
   constructor(parts: RunRestorerParts) {
@@ -49,11 +58,13 @@ export class RunRestorer {
       this.#failures = 0;
       this.#wake();
     }
+    this.#eviction?.cancel();
     this.#working ??= this.#work();
   }
 
   close(): void {
     this.#isClosed = true;
+    this.#eviction?.cancel();
     this.#wake();
   }
 
@@ -67,12 +78,14 @@ export class RunRestorer {
       }
       const scope = this.#wanted;
       [this.#current, this.#wanted] = [scope, undefined];
-      const problem = await this.#offer(scope).then(
+      const unfinished: RunId[] = [];
+      const problem = await this.#offer(scope, (run) => unfinished.push(run)).then(
         (done) => (done.ok ? undefined : done.error.message),
         reasonOf,
       );
       this.#current = undefined;
       if (this.#isClosed) break;
+      if (problem === undefined && !this.#wanted) this.#evictLater(unfinished);
       if (problem === undefined) this.#failures = 0;
       else {
         const failures = this.#failures + (partitions.isWritable() ? 1 : 0);
@@ -93,16 +106,34 @@ export class RunRestorer {
     this.#working = undefined;
   }
 
-  async #offer(wanted: RestoreScope): Promise<Result<unknown>> {
+  /**
+   * The copy of an unfinished run goes stale once another node owns it, and would never expire. It is
+   * kept until NATS has synced its events, because the new owner may not have read them.
+   */
+  #evictLater(runs: readonly RunId[]): void {
+    const { timers, history, index, partitions } = this.#parts;
+    const foreign = runs.filter((run) => !partitions.held(partitions.of(run)));
+    const evict = async (): Promise<void> => {
+      for (const run of foreign)
+        if (!this.#isClosed && !this.#working && (await history.evict(run))) index.drop([run]);
+    };
+    if (foreign.length > 0) this.#eviction = timers.after(UNSYNCED_MS, () => void evict());
+  }
+
+  async #offer(wanted: RestoreScope, onUnfinished: (run: RunId) => void): Promise<Result<unknown>> {
     const { local, storageIdentity, log } = this.#parts;
-    if (wanted === 'unfinished') return restoreRuns({ ...this.#parts, damage: undefined }, wanted);
+    if (wanted === 'unfinished')
+      return restoreRuns({ ...this.#parts, damage: undefined, onUnfinished }, wanted);
     const identity = await storageIdentity();
     if (!identity.ok) return identity;
     const marked = await local.read(MARKER);
     const isKnown = marked.ok && marked.value.at(-1)?.body === identity.value;
     // A journal that has only been a cache has lost nothing that matters.
     const damage = isKnown ? undefined : this.#damage;
-    const restored = await restoreRuns({ ...this.#parts, damage }, isKnown ? wanted : 'all');
+    const restored = await restoreRuns(
+      { ...this.#parts, damage, onUnfinished },
+      isKnown ? wanted : 'all',
+    );
     if (!restored.ok) return restored;
     if (restored.value > 0)
       log.warn('runs that the cluster lacked were copied from this node', { runs: restored.value });
