@@ -36,15 +36,16 @@ export { findProgram, hasProgram } from './find-program.ts';
 export { type HttpClient, type HttpReply, realHttpClient } from './http-client.ts';
 export { keepAlive } from './keep-alive.ts';
 export { makeFolder } from './make-folder.ts';
+export { outlivingParent } from './outlive-parent.ts';
 export { packageFile, VERSION } from './package-file.ts';
 export { openParentPipe } from './parent-pipe.ts';
 export {
-  endLeftover,
   endNoted,
   notedIn,
   noteProcess,
   pidIn,
   SUPERVISOR_FILE,
+  stopLeftover,
   whilePaused,
 } from './pid-file.ts';
 export { processOver, realProcesses } from './processes.ts';

@@ -1,5 +1,11 @@
 /** PID files, and the handling of processes that a previous process left running. */
 import { readFileSync, writeFileSync } from 'node:fs';
+import { sleep, type Timers } from '../contracts/index.ts';
+import { keepAlive } from './keep-alive.ts';
+import { signalProcess } from './signal-process.ts';
+
+const STOP_MS = 3_000;
+const POLL_MS = 20;
 
 /** The PID file of the group's supervisor in a data directory. */
 export const SUPERVISOR_FILE = 'supervisor.pid';
@@ -14,16 +20,24 @@ export function pidIn(file: string): number | undefined {
 }
 
 /**
- * Kills a process with SIGKILL, even if it is stopped. The PID may have been reused, so its command
- * line must contain `mark`.
- * @returns whether a process was killed
+ * Stops a process with SIGTERM, or with SIGKILL if it has not exited after a while, and waits for it.
+ * The PID may have been reused, so its command line must contain `mark`.
+ * @returns whether there was such a process
  */
-export function endLeftover(pid: number | undefined, mark: string): boolean {
-  try {
-    return commandLineHas(pid, mark) && process.kill(Number(pid), 'SIGKILL');
-  } catch {
-    return false;
+export async function stopLeftover(
+  pid: number | undefined,
+  mark: string,
+  timers: Timers,
+): Promise<boolean> {
+  if (pid === undefined || !commandLineHas(pid, mark)) return false;
+  const release = keepAlive();
+  for (const signal of ['SIGTERM', 'SIGKILL'] as const) {
+    if (commandLineHas(pid, mark)) signalProcess(pid, signal);
+    for (let waitedMs = 0; waitedMs < STOP_MS && commandLineHas(pid, mark); waitedMs += POLL_MS)
+      await sleep(timers, POLL_MS);
   }
+  release();
+  return true;
 }
 
 /**

@@ -37,7 +37,9 @@ const RUNS_PER_PARTITION = 64;
 
 type Attempt =
   | { readonly kind: 'over'; readonly answer: Result<RunAnswer> }
-  | { readonly kind: 'not accepted'; readonly why: SkeinError };
+  | { readonly kind: 'not accepted'; readonly why: SkeinError }
+  /** The node stopped while it was forwarding the run to its owner. */
+  | { readonly kind: 'unknown'; readonly why: SkeinError; readonly answer: Result<RunAnswer> };
 
 export class GroupRuns {
   readonly #group: Pick<GroupOperator, 'nodes' | 'onChange'>;
@@ -106,6 +108,7 @@ export class GroupRuns {
     let runId: RunId | undefined;
     const untilMs = this.#ports.clock.monotonicMs() + ASSIGN_TIMEOUT_MS;
     let why: SkeinError | undefined;
+    let mayHaveStarted = false;
     for (;;) {
       for (const skipped = new Set<string>(); ; ) {
         const node = this.#ownerOf(given.runId ?? runId, skipped) ?? this.#next(skipped);
@@ -113,11 +116,18 @@ export class GroupRuns {
         if (needsId) runId ??= this.#runIdOn(node);
         const request = runId ? { ...given, runId } : given;
         const attempt = await this.#attempt(node, request, onEvent, signal);
-        if (attempt.kind === 'over') return attempt.answer;
+        if (attempt.kind === 'over') {
+          const hasStarted = mayHaveStarted && errorIn(attempt.answer)?.code === 'RUN_CONFLICT';
+          return hasStarted && runId ? this.#rejoin(runId, 0, onEvent, signal) : attempt.answer;
+        }
+        // A conflict over a caller's ID would not show whose run it is.
+        if (attempt.kind === 'unknown' && given.runId !== undefined) return attempt.answer;
         skipped.add(node.name);
         why = attempt.why;
-        // A refused run has certainly not started, so it may get an ID that belongs to another node.
-        if (REFUSALS.has(why.code) || why.code === 'HALTED') runId = undefined;
+        const isRefused = REFUSALS.has(why.code) || why.code === 'HALTED';
+        mayHaveStarted ||= !isRefused;
+        // A run that has certainly not started may get an ID that belongs to another node.
+        if (!mayHaveStarted) runId = undefined;
       }
       // Waiting does not free disk space.
       if (why?.code === 'JOURNAL_UNAVAILABLE') return { ok: false, error: why };
@@ -197,6 +207,8 @@ export class GroupRuns {
         : { kind: 'over', answer: rejoined };
     }
     if (delivered > 0) return { kind: 'over', answer };
+    const error = errorIn(answer);
+    if (error?.code === 'NODE_AWAY') return { kind: 'unknown', why: error, answer };
     const why = answer.ok ? refusal(answer.value.outcome) : answer.error;
     const isOver = why === undefined || (!answer.ok && !NOT_DELIVERED.has(why.code));
     return isOver ? { kind: 'over', answer } : { kind: 'not accepted', why };
@@ -327,13 +339,16 @@ function isOfOneNode({ code, details }: SkeinError): boolean {
   return String(scope).startsWith('node ') || isOwnOrder(String(order));
 }
 
+/** Returns the error of the request, or else of its run. */
+function errorIn(answer: Result<RunAnswer>): SkeinError | undefined {
+  if (!answer.ok) return answer.error;
+  const { outcome } = answer.value;
+  return outcome.ok ? undefined : outcome.error;
+}
+
 /** Returns the run's ID if the node stopped reporting on a run that has not finished. */
 function interruption(answer: Result<RunAnswer>): string | undefined {
-  const error = answer.ok
-    ? answer.value.outcome.ok
-      ? undefined
-      : answer.value.outcome.error
-    : answer.error;
+  const error = errorIn(answer);
   return error?.code === 'RUN_INTERRUPTED'
     ? (error as SkeinError<'RUN_INTERRUPTED'>).details.runId
     : undefined;

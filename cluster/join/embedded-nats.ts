@@ -1,6 +1,6 @@
 /**
  * The managed nats-server of a node or group that has no NATS URL configured. It exits with the
- * process that started it.
+ * process that started it, or after the last of its `dependents`.
  */
 
 import { statfs } from 'node:fs/promises';
@@ -29,6 +29,7 @@ export async function startEmbeddedNats(
   access: ServerAccess,
   log: Log,
   storageMiB?: number,
+  dependents?: () => readonly number[],
 ): Promise<Result<NatsServer>> {
   const found = await findProgram({ program: 'nats-server', debianPackage: 'nats-server' });
   if (!found.ok) return found;
@@ -47,6 +48,7 @@ export async function startEmbeddedNats(
     access,
     log,
     isAlive,
+    dependents,
   });
   if (!server.ok) return server;
   let isClosed = false;

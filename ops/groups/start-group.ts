@@ -169,6 +169,7 @@ export async function startGroupWith(
   const unusable = lines.find((line) => !line.ok);
   if (unusable?.ok === false)
     log.error('node could not be added to the member list', { error: unusable.error });
+  let nodePids = (): readonly number[] => [];
   const way = await joinOrCreateCluster({
     ...membershipOf(settings),
     cluster: settings.cluster,
@@ -177,6 +178,8 @@ export async function startGroupWith(
     keySeed: keySeed.value,
     log,
     recovers: settings.recoverJournal,
+    // Nodes that outlive their supervisor cannot work without NATS.
+    dependents: settings.unsupervised === 0 ? undefined : () => nodePids(),
     nodes: lines.flatMap((line) => (line.ok ? [line.value] : [])),
   });
   if (!way.ok) return way;
@@ -206,6 +209,7 @@ export async function startGroupWith(
     nodes: settingsOf(nodes),
     start: starterOf({ dataDir, settings, way: way.value, atWork, readsStderr: !!onStderr }),
   });
+  nodePids = () => supervisor.nodes().flatMap(({ pid }) => pid ?? []);
   let stopping: Promise<void> | undefined;
   return success({
     supervisor,

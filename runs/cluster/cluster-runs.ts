@@ -64,6 +64,8 @@ const UNAVAILABLE: ReadonlySet<string> = new Set(['CLUSTER_UNAVAILABLE', 'NODE_A
 /** Routes each request about runs to the owners of their partitions. */
 export class ClusterRuns implements RunControl {
   readonly #parts: ClusterRunsParts;
+  /** The new runs that no owner has acknowledged or refused yet. */
+  readonly #starting = new Set<Promise<void>>();
 
   constructor(parts: ClusterRunsParts) {
     this.#parts = parts;
@@ -76,9 +78,18 @@ export class ClusterRuns implements RunControl {
     left: AbortSignal | undefined,
   ): Promise<Result<StructuredOutcome>> {
     const { owned, forwarded, system } = this.#parts;
+    const { promise: starting, resolve } = Promise.withResolvers<void>();
+    const acknowledge = (): void => {
+      if (this.#starting.delete(starting)) resolve();
+    };
+    const onOwnerEvent: OnEvent = (event) => {
+      acknowledge();
+      onEvent(event);
+    };
+    this.#starting.add(starting);
     let isRepeat = false;
     return this.#attach(
-      { runId: run.definition.runId, onEvent, left, delivered: 0 },
+      { runId: run.definition.runId, onEvent: onOwnerEvent, left, delivered: 0 },
       async (owner, deliver, detach) => {
         const wasSent = isRepeat;
         isRepeat = true;
@@ -92,7 +103,12 @@ export class ClusterRuns implements RunControl {
           { runId: run.definition.runId, deliver, detach },
         );
       },
-    );
+    ).finally(acknowledge);
+  }
+
+  /** Settles when the runs that are on their way to an owner have started, or have been refused. */
+  async started(): Promise<void> {
+    await Promise.all(this.#starting);
   }
 
   readonly follow: RunControl['follow'] = async (

@@ -249,9 +249,13 @@ export class PartitionedRuns {
     this.#partitions?.reconsider();
   }
 
-  /** Settles when other nodes have taken this node's partitions, or none is there to take them. */
+  /**
+   * Settles when other nodes have taken this node's partitions, or none is there to take them, and
+   * the runs that this node has accepted have reached their owners.
+   */
   async handedOver(): Promise<void> {
     await this.#partitions?.handedOver();
+    await this.#attached?.cluster.started();
   }
 
   /** Gives up the partitions, so that other nodes can take them at once. */

@@ -69,6 +69,8 @@ export interface JoinOptions {
   readonly journal?: Journal | undefined;
   /** Whether such a migration may quarantine a damaged journal of a group. */
   readonly recovers?: boolean | undefined;
+  /** Returns the IDs of the processes that still need the embedded server if this one dies. */
+  readonly dependents?: (() => readonly number[]) | undefined;
 }
 
 /** A data directory's membership in a cluster. */
@@ -136,6 +138,7 @@ export async function joinOrCreateCluster(options: JoinOptions): Promise<Result<
           { cluster, keySeed, members: members.allowed() },
           log,
           options.storageMiB,
+          options.dependents,
         )
       : success(undefined);
   if (!server.ok) return server;

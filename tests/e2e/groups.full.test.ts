@@ -6,11 +6,12 @@ import { ControlClient } from '../../api/index.ts';
 import { readInvitation } from '../../cluster/join/invitation.ts';
 import type { GroupStatus } from '../../ops/groups/group-operator.ts';
 import type { OperatorReport } from '../../ops/operator-report.ts';
+import type { RunReport } from '../../runs/history/run-report.ts';
 import type { NodeStatus } from '../../runtime/index.ts';
 import { startNode } from '../../start.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
 import { valueIn } from '../conformance/journal-suite.ts';
-import { startExternalNats } from '../support/external-nats.ts';
+import { jetStreamIn, startExternalNats } from '../support/external-nats.ts';
 import { pauseProcess, processesWith } from '../support/processes.ts';
 import { startLoad } from '../support/run-load.ts';
 import { dataDir, finished, skein, startSkein, startSkeinUp } from '../support/skein-command.ts';
@@ -165,7 +166,7 @@ withNats.describe('a group of three node processes', () => {
     expect((await status()).nodes[1]?.node).toBe(before.nodes[1]?.node);
   });
 
-  it('a drained node accepts no runs until the drain is undone', async () => {
+  it('a drained node executes no runs until the drain is undone, and forwards new ones', async () => {
     // One run per node. The drained node's run moves to another node and stays visible throughout.
     const runs: string[] = [];
     for (const _ of '123') {
@@ -190,14 +191,24 @@ withNats.describe('a group of three node processes', () => {
         return JSON.parse(shown.stdout).run.state === 'succeeded';
       });
     const alone = new ControlClient(join(data.path, 'nodes/n3'));
-    const request = { target: { kind: 'skill', skill: 'hello' } } as const;
-    expect(await alone.run(request, () => undefined)).toMatchObject({
-      value: { outcome: { ok: false, error: { code: 'NODE_DRAINING', retryable: true } } },
-    });
+    const [n1, n2, n3] = (await status()).nodes.map(({ node }) => node);
+    /** Sends a run to n3, and returns the node that executed it. */
+    const executorViaN3 = async () => {
+      const request = {
+        target: { kind: 'skill', skill: 'hello' },
+        input: { name: 'you' },
+      } as const;
+      const { outcome } = valueIn(await alone.run(request, () => undefined));
+      expect(outcome).toMatchObject({ ok: true });
+      const query = { kind: 'run', run: outcome.correlationId };
+      return valueIn(await alone.post<RunReport>('/v1/queries', query)).run.node;
+    };
+    expect([n1, n2]).toContain(await executorViaN3());
     expect(await oneRun()).toMatchObject({ runs: 1, failed: [] });
     expect((await skein(['drain', 'n3', '--undo'], data.path)).code).toBe(0);
     await until('all nodes are ready again', async () => (await states()) === 'ready ready ready');
     await until('n1 sees n3 ready', async () => (await seenBy('n1', 'n3')) === 'ready');
+    await until('n3 executes runs again', async () => (await executorViaN3()) === n3);
     expect(await skein(['drain', 'n9'], data.path)).toMatchObject({ code: 2 });
     const withoutName = await skein(['drain'], data.path);
     expect(withoutName).toMatchObject({ code: 2, stdout: '' });
@@ -382,7 +393,8 @@ withNats.describe('skein up -f', () => {
 
 withNats.it('invite and doctor use the password in the NATS URL without printing it', async () => {
   const own = dataDir();
-  const server = await startExternalNats(() => [
+  const server = await startExternalNats((folder) => [
+    jetStreamIn(folder),
     'authorization { users: [{ user: me, password: hunter2 }] }',
   ]);
   onTestFinished(async () => {

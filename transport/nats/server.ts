@@ -19,7 +19,13 @@ import {
   success,
   type Timers,
 } from '../../contracts/index.ts';
-import { dyingWithParent, endLeftover, makeFolder, pidIn } from '../../host/index.ts';
+import {
+  dyingWithParent,
+  makeFolder,
+  outlivingParent,
+  pidIn,
+  stopLeftover,
+} from '../../host/index.ts';
 import { backoffDelayMs } from '../backoff.ts';
 import type { MemberLine } from '../identity/member-keys.ts';
 import { keyText, nodeKeyOf } from '../identity/node-key.ts';
@@ -48,6 +54,11 @@ export interface NatsServerOptions {
    * restarted.
    */
   readonly isAlive?: (host: string, port: number) => Promise<boolean>;
+  /**
+   * Returns the IDs of the processes for which the server keeps running if this process dies. By
+   * default it exits with this process.
+   */
+  readonly dependents?: (() => readonly number[]) | undefined;
 }
 
 /** A nats-server process that Skein starts and supervises. */
@@ -76,7 +87,6 @@ const STEADY_MS = 30_000;
 /** How many times to try the previous port, where clients expect the server. */
 const PORT_TRIES = 40;
 const PORT_RETRY_MS = 250;
-const TRIES_BEFORE_KILL = 12;
 const PID_FILE = 'nats-server.pid';
 const OUTPUT_BYTES = 4_096;
 const PROBE_INTERVAL_MS = 1_000;
@@ -95,14 +105,13 @@ export async function startNatsServer(options: NatsServerOptions): Promise<Resul
     const { file, isKept } = await writeServerConfig({ dataDir, port: last ?? -1, access });
     if (isKept) log.info('nats-server is using an operator-maintained configuration', { file });
     const slow = new SlowConsumers(clock, log);
-    // Read the previous process ID now, because each start overwrites the file.
-    const previousPid = pidIn(join(dataDir, PID_FILE));
+    // The previous server may have outlived its parent, and two must not share JetStream's files.
+    if (await stopLeftover(pidIn(join(dataDir, PID_FILE)), dataDir, options.timers))
+      log.warn('stopped a leftover nats-server from an earlier start', { port: last });
     let first = await startOnce(options, ['-c', file], slow);
     const isMovable = !first.ok && last !== undefined && options.port === undefined && !isKept;
-    // A previous server may still be shutting down. A frozen one never exits and must be killed.
+    // The previous port may be in use for a moment.
     for (let tries = 1; isMovable && !first.ok && tries < PORT_TRIES; tries++) {
-      if (tries === TRIES_BEFORE_KILL && endLeftover(previousPid, dataDir))
-        log.warn('killed a leftover nats-server from an earlier start', { port: last });
       await sleep(options.timers, PORT_RETRY_MS);
       first = await startOnce(options, ['-c', file], slow);
     }
@@ -143,13 +152,16 @@ function startOnce(
   args: readonly string[],
   slow: SlowConsumers,
 ): Promise<Result<Started>> {
-  const { program, processes, timers } = options;
+  const { program, processes, timers, dependents } = options;
   // A separate process group keeps Ctrl-C from reaching the server, so it serves until its owner
   // stops it.
   const all = [...args, '-P', join(options.dataDir, PID_FILE)];
   const spec = { file: program, args: all, env: {}, isGroup: true };
   // SIGTERM lets the server flush its files.
-  const handle = dyingWithParent(processes, 'TERM').start(spec);
+  const starter = dependents
+    ? outlivingParent(processes, dependents)
+    : dyingWithParent(processes, 'TERM');
+  const handle = starter.start(spec);
   const { promise, resolve } = Promise.withResolvers<Result<Started>>();
   let output = '';
   const fail = (reason: string): void => {

@@ -1,8 +1,11 @@
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { connect } from '@nats-io/transport-node';
 import { afterAll, expect, it } from 'vitest';
+import { ControlClient } from '../../../api/index.ts';
 import { equalNodes } from '../../../ops/groups/group-options.ts';
 import type { RunningGroup } from '../../../ops/groups/start-group.ts';
 import { startNodeGroup } from '../../../start.ts';
@@ -68,6 +71,31 @@ withNats.it('leaves no orphan processes when the supervisor is killed', async ()
   parent.kill('SIGKILL');
   await until('all processes have exited', () => others().length === 0);
 });
+
+withNats.it(
+  'keeps nats-server running for the nodes of a killed supervisor, and no longer',
+  async () => {
+    const folder = join(dataDir, 'unsupervised');
+    const entryPoint = new URL('../../../index.ts', import.meta.url).href;
+    const program = `
+    const { equalNodes, startNodeGroup } = await import(${JSON.stringify(entryPoint)});
+    const group = await startNodeGroup({ dataDir: ${JSON.stringify(folder)}, settings: { cluster: 'orphans', threads: 1, unsupervised: 120_000 }, nodes: equalNodes(1) });
+    await group.value.supervisor.ready();
+    console.log(JSON.stringify({ nats: group.value.nats, pid: group.value.supervisor.nodes()[0].pid }));`;
+    const parent = spawn(process.execPath, ['--input-type=module', '--eval', program]);
+    const [line] = await once(parent.stdout, 'data');
+    const { nats, pid } = JSON.parse(String(line));
+    parent.kill('SIGKILL');
+    await once(parent, 'exit');
+    // The server logs the refusal, and nothing reads its output any more.
+    await expect(connect({ servers: nats })).rejects.toThrow(/Authorization/);
+    const request = { target: { kind: 'skill', skill: 'hello' }, input: { name: 'you' } } as const;
+    const ran = await new ControlClient(join(folder, 'nodes/n1')).run(request, () => undefined);
+    process.kill(pid, 'SIGTERM');
+    expect(ran).toMatchObject({ value: { outcome: { ok: true } } });
+    await until('all processes have exited', () => processesWith(folder).length === 0);
+  },
+);
 
 it('fails immediately and starts no node when NATS refuses the connection', async () => {
   const events: unknown[] = [];

@@ -108,6 +108,21 @@ describe("a group's runs", () => {
     expect(asked).toEqual(['a', 'b']);
   });
 
+  it('start once if a node stops while it forwards them, whether or not the owner got them', async () => {
+    const away = () => answerOf(skeinError('NODE_AWAY', { reason: 'the node is stopping' }));
+    const conflict = skeinError('RUN_CONFLICT', { runId: 'run-1', state: 'begun', wish: 'begin' });
+    for (const atOwner of [answerOf(), answerOf(conflict)]) {
+      const scripts = { a: [away], b: [() => answerOf(DRAINING)], c: [() => atOwner] };
+      const { runs, requests } = fakeGroup(scripts, () => answerOf());
+      expect(await runs.run(REQUEST, nothing)).toEqual(answerOf());
+      const runId = requests[0]?.runId ?? 'none';
+      expect(requests).toEqual(Array(3).fill({ ...REQUEST, runId }));
+    }
+    const { runs, asked } = fakeGroup({ a: [away], b: [() => answerOf(conflict)] });
+    expect(await runs.run({ ...REQUEST, runId: 'run-1' as RunId }, nothing)).toEqual(away());
+    expect(asked).toEqual(['a']);
+  });
+
   it('with a caller-chosen ID start only once, but can be resubmitted if no node started them', async () => {
     const end = Promise.withResolvers<Result<RunAnswer>>();
     const begins: Script = (onEvent) => {
