@@ -26,7 +26,7 @@ withNats.describe('a cluster whose storage is full', () => {
   let waiting: RunId;
 
   const partitions = async () => (await node.status()).partitions;
-  const alerts = async () => (await node.alerts.list()).map(({ name }) => name);
+  const alerts = async () => (await node.alerts.list()).map(({ name }) => name).sort();
 
   async function start(storageMiB: number, keep?: NodeOptions['keep']): Promise<void> {
     await node?.close();
@@ -88,7 +88,7 @@ withNats.describe('a cluster whose storage is full', () => {
       ok: false,
       error: { code: 'JOURNAL_UNAVAILABLE', retryable: true, message },
     });
-    expect(await alerts()).toEqual(['cluster storage is full', 'cluster storage is filling up']);
+    expect(await alerts()).toEqual(['cluster storage is filling up', 'cluster storage is full']);
     expect(await hello('early')).toMatchObject({ ok: true });
     const probe = await fetch(new URL('/readyz', node.metricsUrl));
     expect([probe.status, await probe.text()]).toEqual([200, expect.stringContaining('is full')]);

@@ -173,3 +173,8 @@ it('names --alerts-to when a test notification has no channel', async () => {
     error: { code: 'SERVICE_UNKNOWN', message: expect.stringContaining('--alerts-to') },
   });
 });
+
+it('alerts about partitions without an owner', () => {
+  expect(names(ofCluster({ unowned: 0 }))).toEqual([]);
+  expect(names(ofCluster({ unowned: 2 }))).toEqual(['partitions have no owner']);
+});
