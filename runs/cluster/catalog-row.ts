@@ -1,7 +1,16 @@
 /** The summary that a partition keeps for each run: its index row, and what its owner must know without reading its history. */
-import type { JournalEvent, Json } from '../../contracts/index.ts';
+
+import type {
+  CorrelationId,
+  JournalEvent,
+  Json,
+  NodeId,
+  RunId,
+  TenantId,
+} from '../../contracts/index.ts';
 import type { RunEvent } from '../history/events.ts';
 import { firstRow, type RunRow, rowChanges } from '../history/run-row.ts';
+import type { RunState, RunSummary } from '../history/run-summary.ts';
 
 export interface CatalogRow extends RunRow {
   /** The number of events, and the time of the last. Together they tell whether a cached copy is current. */
@@ -40,6 +49,20 @@ export const decodeRow = (summary: Json): CatalogRow =>
   Object.fromEntries(
     FIELDS.map((field, at) => [field, (summary as readonly Json[])[at]]),
   ) as unknown as CatalogRow;
+
+/** Returns a run as it appears in a list. */
+export const summaryOf = (runId: RunId, row: RunRow): RunSummary => ({
+  runId,
+  plan: row.plan,
+  correlationId: row.correlation as CorrelationId,
+  tenant: row.tenant as TenantId,
+  node: row.node as NodeId,
+  startedAtMs: row.started,
+  state: row.state as RunState,
+  code: row.code,
+  elapsedMs: row.elapsed,
+  changedAtMs: row.changed,
+});
 
 /** Returns when an event happened. A copied event carries its original time in its body. */
 export const timeOf = ({ body }: JournalEvent, writtenAtMs: number): number =>

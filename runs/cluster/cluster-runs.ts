@@ -1,8 +1,8 @@
 /** Starts, queries and controls the runs of a cluster from any of its nodes. */
+
 import {
   failure,
   isCorrelationId,
-  isRunId,
   type NodeId,
   type Result,
   type RunId,
@@ -15,6 +15,7 @@ import type { RunControl } from '../engine/run-control.ts';
 import type { NewRun } from '../engine/run-placement.ts';
 import { isTransient, type RunEvent } from '../history/events.ts';
 import type { RunSummary } from '../history/run-summary.ts';
+import { runIdOf } from '../history/run-table.ts';
 import type { ForwardedRuns } from './forwarded-run.ts';
 import { newestLines, newestRuns, type RunQuery, sumCounts } from './merge-results.ts';
 import type { ControlOperation, OwnedRuns, PartialAnswer } from './owned-runs.ts';
@@ -204,8 +205,7 @@ export class ClusterRuns implements RunControl {
   /** Returns the ID of the run that a run ID or correlation ID names. Fails with RUN_NOT_FOUND. */
   async #locate(id: string): Promise<Result<RunId>> {
     const { router, calls } = this.#parts;
-    // Users often omit the `run-` prefix.
-    const named = [id, `run-${id}`].find(isRunId);
+    const named = runIdOf(id);
     if (named) return success(named);
     const ask = async (owner: NodeId) =>
       checkedReply(

@@ -128,6 +128,8 @@ export class PartitionedRuns {
     this.#parts = parts;
     this.catalog = new RunCatalog({
       file: catalogFile,
+      partitionOf: (run) => partitions()?.of(run) ?? 0,
+      isHeld: (partition) => partitions()?.held(partition) !== undefined,
       timers: ports.timers,
       held: () =>
         partitions()

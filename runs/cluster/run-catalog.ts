@@ -2,6 +2,7 @@
  * The index of the runs in a node's partitions. It is a cache of the summaries in the partitions'
  * segments and logs, and queries see only the partitions that the node holds.
  */
+
 import fs from 'node:fs';
 import type { DatabaseSync, SQLInputValue, StatementSync } from 'node:sqlite';
 import type { Catalog, IndexRow } from '../../cluster/index.ts';
@@ -14,31 +15,34 @@ import {
   type Timers,
 } from '../../contracts/index.ts';
 import { openView, unavailable } from '../../store/index.ts';
-import { ENDED, OPEN, RunTable } from '../history/run-table.ts';
-import { type CatalogRow, decodeRow, FIELDS } from './catalog-row.ts';
+import type { RunSummary } from '../history/run-summary.ts';
+import { ENDED, OPEN, RunTable, runIdOf, UNSUCCEEDED } from '../history/run-table.ts';
+import { type CatalogRow, decodeRow, FIELDS, summaryOf } from './catalog-row.ts';
 
+/** Every index starts with the partition, so that loading one touches few pages, however many other runs there are. */
 const SCHEMA = `
   CREATE TABLE runs (
-    run TEXT PRIMARY KEY, part INTEGER NOT NULL, segment TEXT,
+    run TEXT NOT NULL, part INTEGER NOT NULL, segment TEXT,
     correlation TEXT NOT NULL, tenant TEXT NOT NULL, node TEXT NOT NULL, plan TEXT NOT NULL, skills TEXT NOT NULL, labels TEXT NOT NULL,
     started REAL NOT NULL, state TEXT NOT NULL, code TEXT, elapsed REAL, wake REAL, changed REAL NOT NULL, imported REAL NOT NULL,
-    length INTEGER NOT NULL, last REAL NOT NULL, pinned INTEGER NOT NULL, approvals INTEGER NOT NULL, heard INTEGER NOT NULL DEFAULT 0
+    length INTEGER NOT NULL, last REAL NOT NULL, pinned INTEGER NOT NULL, approvals INTEGER NOT NULL, heard INTEGER NOT NULL DEFAULT 0,
+    PRIMARY KEY (part, run)
   ) STRICT;
-  CREATE INDEX newest ON runs (started, run);
-  CREATE INDEX newest_of_tenant ON runs (tenant, started, run);
+  CREATE INDEX newest ON runs (part, started, run);
+  CREATE INDEX newest_of_tenant ON runs (part, tenant, started, run);
+  CREATE INDEX newest_unsucceeded ON runs (part, started, run) WHERE ${UNSUCCEEDED};
   CREATE INDEX unfinished ON runs (part, state) WHERE ${OPEN};
-  CREATE INDEX wakes ON runs (wake) WHERE wake IS NOT NULL;
-  CREATE INDEX correlations ON runs (correlation);
-  CREATE INDEX ends ON runs (state, changed) WHERE ${ENDED};
-  CREATE INDEX segments ON runs (part, segment);
+  CREATE INDEX wakes ON runs (part, wake) WHERE wake IS NOT NULL;
+  CREATE INDEX correlations ON runs (part, correlation);
+  CREATE INDEX ends ON runs (part, state, changed) WHERE ${ENDED};
   CREATE TABLE intact (part INTEGER, segment TEXT, PRIMARY KEY (part, segment)) STRICT, WITHOUT ROWID`;
 const VIEW = { schema: SCHEMA, version: 1 };
-/** Loading a partition inserts all over the indexes, which is several times slower with the default cache of 2 MiB. */
+/** The cache holds the pages of a partition that is being loaded. */
 const SESSION =
-  'PRAGMA cache_size = -65536; PRAGMA temp_store = MEMORY; CREATE TEMP TABLE held (part INTEGER PRIMARY KEY, staying INTEGER NOT NULL)';
+  'PRAGMA cache_size = -16384; PRAGMA temp_store = MEMORY; CREATE TEMP TABLE held (part INTEGER PRIMARY KEY, staying INTEGER NOT NULL)';
 
 const INSERT = `INSERT OR REPLACE INTO runs (run, part, segment, ${FIELDS.join(', ')}) VALUES (?, ?, ?${', ?'.repeat(FIELDS.length)})`;
-const SELECT_ROW = `SELECT ${FIELDS.join(', ')} FROM runs WHERE run = ?`;
+const SELECT_ROW = `SELECT ${FIELDS.join(', ')} FROM runs WHERE part = ? AND run = ?`;
 /** Changes are written in batches, because most runs change several times within moments. */
 const UNWRITTEN_MAX = 1_000;
 
@@ -52,6 +56,8 @@ export interface RunCatalogParts {
   /** Without it, the catalog is kept in memory. */
   readonly file: string | undefined;
   readonly timers: Pick<Timers, 'immediate'>;
+  readonly partitionOf: (run: string) => number;
+  readonly isHeld: (partition: number) => boolean;
   /** Returns the partitions that the node holds, and whether it keeps each. */
   readonly held: () => readonly (readonly [partition: number, isStaying: boolean])[];
   /** Called when the catalog has failed and starts empty. Every partition must be loaded again. */
@@ -67,8 +73,7 @@ export interface OpenRun {
 
 /** Searches the runs of the partitions that this node holds. */
 export class RunCatalog extends RunTable implements Catalog {
-  // The unary plus keeps SQLite from preferring an index on `part`.
-  protected readonly scope = '+part IN (SELECT part FROM held)';
+  protected readonly scope = 'part IN (SELECT part FROM held)';
   readonly #parts: RunCatalogParts;
   readonly #statements = new Map<string, StatementSync>();
   readonly #unwritten = new Map<string, Change>();
@@ -87,14 +92,28 @@ export class RunCatalog extends RunTable implements Catalog {
   }
 
   protected override get dueScope(): string {
-    return '+part IN (SELECT part FROM held WHERE staying)';
+    return 'part IN (SELECT part FROM held WHERE staying)';
   }
 
   /** Returns a run's summary. The caller must hold its partition. */
   row(run: string): CatalogRow | undefined {
     const change = this.#unwritten.get(run);
     if (change) return change.summary === null ? undefined : decodeRow(change.summary);
-    return this.#guarded(() => this.sql(SELECT_ROW).get(run) as unknown as CatalogRow | undefined);
+    return this.#guarded(
+      () =>
+        this.sql(SELECT_ROW).get(this.#parts.partitionOf(run), run) as unknown as
+          | CatalogRow
+          | undefined,
+    );
+  }
+
+  /** A run ID names its partition, so the pending changes need not be written first. */
+  override async find(id: string): Promise<Result<RunSummary | undefined>> {
+    const runId = runIdOf(id);
+    if (!runId) return super.find(id);
+    const { partitionOf, isHeld } = this.#parts;
+    const row = isHeld(partitionOf(runId)) ? this.row(runId) : undefined;
+    return success(row && summaryOf(runId, row));
   }
 
   /** Returns the runs of a partition that are running or have requested an approval. */
@@ -115,7 +134,7 @@ export class RunCatalog extends RunTable implements Catalog {
       this.sql(
         'DELETE FROM intact WHERE part = ? AND segment NOT IN (SELECT value FROM json_each(?))',
       ).run(partition, JSON.stringify(segments));
-      this.sql(`DELETE FROM runs INDEXED BY segments WHERE part = ?1
+      this.sql(`DELETE FROM runs INDEXED BY newest WHERE part = ?1
         AND (segment IS NULL OR segment NOT IN (SELECT segment FROM intact WHERE part = ?1))`).run(
         partition,
       );
@@ -141,7 +160,12 @@ export class RunCatalog extends RunTable implements Catalog {
   segmentOf(run: string): string | undefined {
     const change = this.#unwritten.get(run);
     if (change) return change.segment;
-    const found = this.#guarded(() => this.sql('SELECT segment FROM runs WHERE run = ?').get(run));
+    const found = this.#guarded(() =>
+      this.sql('SELECT segment FROM runs WHERE part = ? AND run = ?').get(
+        this.#parts.partitionOf(run),
+        run,
+      ),
+    );
     return (found?.segment as string | null | undefined) ?? undefined;
   }
 
@@ -150,7 +174,11 @@ export class RunCatalog extends RunTable implements Catalog {
       for (const segment of removed) this.#markChanged(partition, segment);
       for (const { segment, keys, isIntact } of added) {
         for (const run of keys)
-          this.sql('UPDATE runs SET segment = ? WHERE run = ?').run(segment, run);
+          this.sql('UPDATE runs SET segment = ? WHERE part = ? AND run = ?').run(
+            segment,
+            partition,
+            run,
+          );
         if (isIntact)
           this.sql('INSERT OR IGNORE INTO intact VALUES (?, ?)').run(partition, segment);
       }
@@ -203,7 +231,8 @@ export class RunCatalog extends RunTable implements Catalog {
     this.#database.exec('BEGIN');
     for (const [run, change] of this.#unwritten) {
       if (change.segment !== undefined) this.#markChanged(change.partition, change.segment);
-      if (change.summary === null) this.sql('DELETE FROM runs WHERE run = ?').run(run);
+      if (change.summary === null)
+        this.sql('DELETE FROM runs WHERE part = ? AND run = ?').run(change.partition, run);
       else this.#insert(run, change);
     }
     this.#unwritten.clear();

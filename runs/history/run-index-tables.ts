@@ -5,6 +5,7 @@ import { type Json, LIMITS, type RecordedEvent } from '../../contracts/index.ts'
 import { hashesIn, valuesIn } from '../../store/index.ts';
 import type { RunEvent } from './events.ts';
 import { firstRow, MOVED, rowChanges } from './run-row.ts';
+import { UNSUCCEEDED } from './run-table.ts';
 
 const SCHEMA = `
   CREATE TABLE runs (
@@ -14,6 +15,7 @@ const SCHEMA = `
   ) STRICT;
   CREATE INDEX newest ON runs (started, run);
   CREATE INDEX newest_of_tenant ON runs (tenant, started, run);
+  CREATE INDEX newest_unsucceeded ON runs (started, run) WHERE ${UNSUCCEEDED};
   CREATE INDEX unfinished ON runs (state) WHERE state IN ('running', 'waiting', 'paused');
   CREATE INDEX wakes ON runs (wake) WHERE wake IS NOT NULL;
   CREATE INDEX correlations ON runs (correlation);
@@ -23,7 +25,7 @@ const SCHEMA = `
   CREATE INDEX large ON spoken (run) WHERE large;
   CREATE INDEX speakers ON spoken (run);
   CREATE TABLE place (one INTEGER PRIMARY KEY CHECK (one = 1), sequence INTEGER NOT NULL, hash TEXT NOT NULL) STRICT`;
-export const VIEW = { schema: SCHEMA, version: 10 };
+export const VIEW = { schema: SCHEMA, version: 11 };
 const UNMOVED = 'INSERT OR IGNORE INTO unmoved SELECT hash FROM spoken WHERE run = ? AND large';
 
 /**

@@ -36,6 +36,11 @@ export class RunIndex extends RunTable {
   /** The journal sequence number up to which events are indexed. */
   #indexedUpTo: number | undefined;
 
+  /** Stale copies are deleted too. */
+  protected override get ownedScope(): string {
+    return 'TRUE';
+  }
+
   /** Without `file`, the index is kept in memory. */
   constructor(journal: JournalReader, timers: Pick<Timers, 'immediate'>, file?: string) {
     super(timers);

@@ -1,6 +1,8 @@
 /** The queries on a table with one row per run. A node's own index and a cluster's catalog share them. */
+
 import type { StatementSync } from 'node:sqlite';
 import type { NodeId, Result, RunId, TenantId, Timers } from '../../contracts/index.ts';
+import { isRunId } from '../../contracts/index.ts';
 import { MOVED } from './run-row.ts';
 import type { RunFilter, RunState, RunSummary } from './run-summary.ts';
 
@@ -17,6 +19,10 @@ const DUE_MAX = 50;
 /** The conditions of the partial indexes. SQLite uses such an index only if a query repeats its condition. */
 export const OPEN = `state IN ('running', 'waiting', 'paused')`;
 export const ENDED = `state IN ('succeeded', 'failed', '${MOVED}')`;
+export const UNSUCCEEDED = `state <> 'succeeded'`;
+
+/** Returns the run ID that a user means. Users often omit the `run-` prefix. */
+export const runIdOf = (id: string): RunId | undefined => [id, `run-${id}`].find(isRunId);
 
 /** Searches runs. */
 export abstract class RunTable {
@@ -30,6 +36,11 @@ export abstract class RunTable {
 
   /** An SQL condition that selects the runs which may be woken. */
   protected get dueScope(): string {
+    return this.scope;
+  }
+
+  /** An SQL condition that selects the rows which retention may delete. */
+  protected get ownedScope(): string {
     return this.scope;
   }
 
@@ -53,15 +64,18 @@ export abstract class RunTable {
     // SQLite cannot use an index for `? IS NULL OR …`, so the conditions that have one avoid it.
     const ofTenant = tenant === null ? '?12 IS NULL' : 'tenant = ?12';
     const ofRuns = filter.of ? 'run IN (SELECT value FROM json_each(?10))' : '?10 IS NULL';
-    const source = filter.of
-      ? 'sqlite_autoindex_runs_1'
+    const isUnsucceeded =
+      isOpen || filter.code !== undefined || (state !== null && state !== 'succeeded');
+    const ordered = isUnsucceeded
+      ? 'newest_unsucceeded'
       : tenant === null
         ? 'newest'
         : 'newest_of_tenant';
+    const source = filter.of ? 'sqlite_autoindex_runs_1' : ordered;
     const { longer: { thanMs, atMs } = { thanMs: 0, atMs: 0 }, isOver = false, of, limit } = filter;
     const [, part = null] = /^\*(.+)\*$/s.exec(plan ?? '') ?? [];
     const select = `SELECT ${SUMMARY} FROM runs INDEXED BY ${source}
-         WHERE ${this.scope} AND (?1 IS NULL OR state = ?1) AND (?2 IS NULL OR plan = ?2 OR instr(plan, ?14) > 0) AND started >= ?3
+         WHERE ${this.scope} AND ${isUnsucceeded ? UNSUCCEEDED : 'TRUE'} AND (?1 IS NULL OR state = ?1) AND (?2 IS NULL OR plan = ?2 OR instr(plan, ?14) > 0) AND started >= ?3
            AND (?4 IS NULL OR EXISTS (SELECT 1 FROM json_each(skills) WHERE value = ?4))
            AND (?5 IS NULL OR EXISTS (SELECT 1 FROM json_each(labels) WHERE value = ?5))
            AND (?6 = 0 OR iif(elapsed IS NULL, ?7, changed) - started >= ?6) AND (?8 = 0 OR elapsed IS NOT NULL)
@@ -94,16 +108,14 @@ export abstract class RunTable {
 
   /** Finds a run by its run ID or correlation ID. */
   async find(id: string): Promise<Result<RunSummary | undefined>> {
-    const select = `SELECT ${SUMMARY} FROM runs
-      WHERE (run = ?1 OR correlation = ?1) AND ${this.scope} LIMIT 1`;
-    // Users often omit the `run-` prefix.
-    const named = /^[0-9a-f]{16}$/.test(id) ? `run-${id}` : id;
-    return this.query(() => this.sql(select).get(named) as unknown as RunSummary | undefined);
+    const runId = runIdOf(id);
+    const select = `SELECT ${SUMMARY} FROM runs WHERE ${runId || id.startsWith('run-') ? 'run' : 'correlation'} = ? AND ${this.scope} LIMIT 1`;
+    return this.query(() => this.sql(select).get(runId ?? id) as unknown as RunSummary | undefined);
   }
 
   /** Returns the runs of one trace. There can be several if a peer cluster requested them. */
   async correlated(correlationId: string): Promise<Result<readonly { readonly run: RunId }[]>> {
-    const select = `SELECT run FROM runs WHERE correlation = ? AND ${this.scope} ORDER BY started DESC LIMIT 100`;
+    const select = `SELECT run FROM runs INDEXED BY correlations WHERE correlation = ? AND ${this.scope} ORDER BY started DESC LIMIT 100`;
     return this.query(() => this.sql(select).all(correlationId) as unknown as { run: RunId }[]);
   }
 
@@ -140,7 +152,7 @@ export abstract class RunTable {
   /** Counts the runs that have finished since a time, by error code or OK. */
   async ends(sinceMs: number): Promise<Result<Readonly<Record<string, number>>>> {
     const select = `SELECT coalesce(code, 'OK') AS code, count(*) AS runs FROM runs
-      WHERE ${ENDED} AND changed >= ? AND heard = 0 AND ${this.scope} GROUP BY 1`;
+      WHERE ${ENDED} AND state IN ('succeeded', 'failed') AND changed >= ? AND heard = 0 AND ${this.scope} GROUP BY 1`;
     return this.query(() => {
       const rows = this.sql(select).all(sinceMs);
       return Object.fromEntries(rows.map(({ code, runs }) => [code, runs])) as never;
@@ -169,7 +181,7 @@ export abstract class RunTable {
     // One index range per state, so that a pass with nothing to delete reads no rows.
     const inState = (state: string, before: string) =>
       `SELECT * FROM (SELECT run, correlation, changed FROM runs WHERE ${ENDED} AND state = '${state}' AND changed < ${before}
-        AND imported < ${before} AND (state = '${MOVED}' OR ${this.scope}) ORDER BY changed LIMIT ?3)`;
+        AND imported < ${before} AND ${this.ownedScope} ORDER BY changed LIMIT ?3)`;
     const all = [inState('succeeded', '?1'), inState(MOVED, '?1'), inState('failed', '?2')].join(
       ' UNION ALL ',
     );
