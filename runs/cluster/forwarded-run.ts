@@ -6,7 +6,7 @@
 import type { SkillPackage } from '../../contracts/index.ts';
 import { type Json, keepNewest, type Result, success } from '../../contracts/index.ts';
 import { loadValue, type StoredValue } from '../../store/index.ts';
-import { type PrepareParts, prepareForwarded } from '../engine/prepare-run.ts';
+import { type PrepareParts, underOwnRules } from '../engine/prepare-run.ts';
 import type { RunDefinition } from '../engine/run-args.ts';
 import type { NewRun } from '../engine/run-placement.ts';
 import type { PartitionedJournal } from './partitioned-journal.ts';
@@ -59,7 +59,7 @@ export class ForwardedRuns {
       skills.set(wanted, skill.value as SkillPackage);
     }
     return success({
-      definition: await prepareForwarded({ ...definition, skills }, this.#prepare),
+      definition: await underOwnRules({ ...definition, skills }, this.#prepare),
       context,
       hasChosenId,
     });

@@ -45,7 +45,13 @@ import type { RunGate } from './admission.ts';
 import { restoreApprovals } from './approvals.ts';
 import { isOwnHalt } from './attempt.ts';
 import { compensationOf } from './compensation.ts';
-import { type ExecuteRequest, type Prepared, type PrepareParts, prepare } from './prepare-run.ts';
+import {
+  type ExecuteRequest,
+  type Prepared,
+  type PrepareParts,
+  prepare,
+  underOwnRules,
+} from './prepare-run.ts';
 import type { RemoteSteps } from './remote-protocol.ts';
 import { runActor } from './run-actor.ts';
 import { RunApprovals } from './run-approvals.ts';
@@ -622,7 +628,10 @@ export class NodeRuns {
         const recalled = await loadRun(runId, journal);
         if (!recalled.ok) return isTemporary(recalled.error) ? 'later' : recalled.error;
         if (!recalled.value) return 'skip';
-        const { definition, past, context } = recalled.value;
+        const { definition: stored, past, context } = recalled.value;
+        const definition = this.#parts.placement
+          ? await underOwnRules(stored, this.#parts)
+          : stored;
         // A run that was not executing when it was halted resumes once the halt is lifted.
         if (halted?.({ tenant: definition.tenant })) return 'later';
         if (past.record.paused && !this.#released.has(runId)) return 'skip';

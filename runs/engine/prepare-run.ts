@@ -268,10 +268,10 @@ async function findSkill(
 }
 
 /**
- * Applies this node's rules to a run that another node has prepared: its resource limits, and that an
+ * Applies this node's rules to a run that another node may have prepared: its resource limits, and that an
  * unsandboxed skill runs only if this node has read the same content from its folder.
  */
-export async function prepareForwarded(
+export async function underOwnRules(
   definition: RunDefinition,
   { registry, policy }: PrepareParts,
 ): Promise<RunDefinition> {

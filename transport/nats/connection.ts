@@ -105,6 +105,8 @@ export async function dialNats(options: NatsOptions): Promise<Result<Nats>> {
       maxReconnectAttempts: -1,
       reconnectTimeWait: RECONNECT_MS,
       noEcho: !isEchoed,
+      // Otherwise the client captures two stack traces for every request.
+      noAsyncTraces: true,
       waitOnFirstConnect: isPatient,
       // Keep reconnecting after a rejection: the node may be added to the member list meanwhile.
       ignoreAuthErrorAbort: true,
