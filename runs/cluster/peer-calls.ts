@@ -170,5 +170,7 @@ const runsActor = defineActor({
       ctx.replyLater(calls.serve(request, ctx.askedFrom)),
     part: ({ calls }, wanted: { readonly held: number; readonly at: number }) =>
       calls.part(wanted?.held, wanted?.at),
+    /** Chaos experiments use it to check that nodes reach each other. */
+    ping: () => true,
   },
 });

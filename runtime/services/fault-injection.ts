@@ -161,7 +161,7 @@ export class NodeFaults {
     const ask = async (node: NodeId): Promise<ProbeResult> => {
       const begunMs = clock.monotonicMs();
       const ref = this.#system.refAt(`skein://${node}/main/root/runs`);
-      const answered = ref.ok && (await this.#system.ask(ref.value, 'here', null, { timeoutMs }));
+      const answered = ref.ok && (await this.#system.ask(ref.value, 'ping', null, { timeoutMs }));
       const elapsedMs = clock.monotonicMs() - begunMs;
       return { node, answer: answered ? answered.kind : 'not-delivered', elapsedMs };
     };
