@@ -159,6 +159,7 @@ export class NodeParts {
       approvals: rules.approvals,
       approvalsRef: rules.refs.approvals,
       query: (query) => this.answer(query as Query),
+      onAcquired: () => this.features.runsAcquired(),
     });
     this.clusterRuns = whole?.runs;
     this.control = whole?.runs ?? this.#localControl;
@@ -265,7 +266,7 @@ export class NodeParts {
       pool,
       runIndex: this.index,
       local: { journal: opened.stores.journal, runs: this.localIndex },
-      runControl: this.#localControl,
+      runControl: this.clusterRuns ?? this.#localControl,
       halted: halts.judge,
       policy: rules,
       tenants: effects.tenants,
@@ -321,8 +322,12 @@ export class NodeParts {
       halted: this.services.halts.judge,
       runs: this.runs,
       accounts: {
-        wrongStepsOf: async (run) =>
-          this.features.active('accounts')?.wrongStepsOf(run) ?? success([]),
+        wrongStepsOf: async (run, payers) => {
+          const { features } = this;
+          const accounts =
+            payers.length > 0 ? features.load('accounts') : features.active('accounts');
+          return accounts?.wrongStepsOf(run, payers) ?? success([]);
+        },
       },
       durability: this.partitioned ? 'replicated' : this.durability,
       resumesRuns: options.resumesRuns,

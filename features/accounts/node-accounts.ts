@@ -179,11 +179,22 @@ export class NodeAccounts {
     return this.ledger.read(({ tables }) => tables.all('dispute').map(([, dispute]) => dispute));
   }
 
-  /** Returns the steps of a run that used a wrong result. */
-  async wrongStepsOf(run: string): Promise<Result<readonly string[]>> {
-    const all = this.jobs.barred.length > 0 ? await this.disputes() : success([]);
-    if (!all.ok) return all;
-    const used = all.value.filter(
+  /** Returns the steps of a run that used a wrong result, according to this ledger and those of `payers`. */
+  async wrongStepsOf(
+    run: string,
+    payers: readonly string[] = [],
+  ): Promise<Result<readonly string[]>> {
+    const own = this.jobs.barred.length > 0 ? await this.disputes() : success([]);
+    if (!own.ok) return own;
+    const all = [...own.value];
+    for (const payer of payers) {
+      const accounts = await this.#others.of(payer);
+      const disputes = accounts.ok ? await accounts.value.disputes() : accounts;
+      if (disputes.ok) all.push(...disputes.value);
+      // A node that has never written a record has no log.
+      else if (disputes.error.code !== 'ARGUMENT_INVALID') return disputes;
+    }
+    const used = all.filter(
       ({ isLate, isDismissed, task }) => isLate && !isDismissed && task.startsWith(`${run}/`),
     );
     return success(used.flatMap(({ task }) => task.split('/')[1] ?? []));

@@ -60,7 +60,7 @@ export interface ForwarderParts extends PeerClientPorts {
   readonly permit: (skill: string, forward: Forward) => Promise<Result<unknown>>;
 }
 
-/** The number of most recently failed runs that are checked after a start. */
+/** The number of most recently failed runs that are checked after a start or a takeover. */
 const WITHDRAWN_MAX = 200;
 const DEFAULT_TIMEOUT = '1h';
 /** Limits the polling rate for a peer that replies at once without events. */
@@ -73,6 +73,8 @@ export class Forwarder implements RemoteSteps {
   readonly #parts: ForwarderParts;
   readonly #federation: FederationReader;
   readonly #closed = new AbortController();
+  /** The calls whose cancellation `withdrawAll` is repeating. */
+  readonly #repeating = new Set<string>();
 
   constructor(parts: ForwarderParts) {
     this.#parts = parts;
@@ -148,15 +150,19 @@ export class Forwarder implements RemoteSteps {
   }
 
   /**
-   * Repeats the cancellations after a start, because an earlier incarnation may not have reached
-   * the peers.
+   * Repeats the cancellations after a start or a takeover, because the runs' previous owner may not
+   * have reached the peers.
    */
   async withdrawAll(runs: Pick<RunTable, 'search'>): Promise<void> {
     const peers = this.all();
     if (!peers.ok || peers.value.length === 0) return;
     const failed = await runs.search({ state: 'failed', limit: WITHDRAWN_MAX });
     for (const { runId } of failed.ok ? failed.value : [])
-      for (const call of await this.#openCalls(runId)) void this.#cancel(runId, call);
+      for (const call of await this.#openCalls(runId)) {
+        if (this.#repeating.has(call.task)) continue;
+        this.#repeating.add(call.task);
+        void this.#cancel(runId, call).finally(() => this.#repeating.delete(call.task));
+      }
   }
 
   close(): void {

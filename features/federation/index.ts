@@ -15,11 +15,13 @@ export const feature: FeatureModule = {
       halted,
       permit: policy.permitForward,
     });
+    const withdrawAll = (): void => {
+      if (options.resumesRuns !== false) void forwarder.withdrawAll(runIndex);
+    };
     return {
       hooks: { remoteSteps: forwarder },
-      ready: () => {
-        if (options.resumesRuns !== false) void forwarder.withdrawAll(runIndex);
-      },
+      ready: withdrawAll,
+      runsAcquired: withdrawAll,
       stop: () => forwarder.close(),
     };
   },

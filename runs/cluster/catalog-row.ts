@@ -1,12 +1,13 @@
 /** The summary that a partition keeps for each run: its index row, and what its owner must know without reading its history. */
-
-import type {
-  CorrelationId,
-  JournalEvent,
-  Json,
-  NodeId,
-  RunId,
-  TenantId,
+import Type from 'typebox';
+import {
+  type CorrelationId,
+  checker,
+  type JournalEvent,
+  type Json,
+  type NodeId,
+  type RunId,
+  type TenantId,
 } from '../../contracts/index.ts';
 import type { RunEvent } from '../history/events.ts';
 import { firstRow, type RunRow, rowChanges } from '../history/run-row.ts';
@@ -94,4 +95,42 @@ export function rowAfter(
     }
   }
   return row;
+}
+
+const time = Type.Number();
+const checkRow = checker(
+  Type.Object({
+    correlation: Type.String(),
+    tenant: Type.String(),
+    node: Type.String(),
+    plan: Type.String(),
+    skills: Type.String({ pattern: '^\\[' }),
+    started: time,
+    state: Type.String(),
+    code: Type.Union([Type.String(), Type.Null()]),
+    elapsed: Type.Union([time, Type.Null()]),
+    wake: Type.Union([time, Type.Null()]),
+    changed: time,
+    imported: time,
+    last: time,
+  }),
+);
+
+/**
+ * Returns whether events begin with the start of a run, and give a valid row at every point. The
+ * catalog of every later owner would fail on an invalid one.
+ */
+export function isHistoryOf(run: string, events: readonly JournalEvent[]): boolean {
+  let row: CatalogRow | undefined;
+  for (const event of events) {
+    const { runId, outcome, type = event.type } = Object(event.body);
+    const isStart = event.type === 'run.started';
+    const isEnd = event.type === 'run.completed';
+    if (type !== event.type || isStart !== (row === undefined) || (isStart && runId !== run))
+      return false;
+    if (isEnd && !outcome?.ok && !outcome?.error) return false;
+    row = rowAfter(row, [event], 0);
+    if (!checkRow(row).ok) return false;
+  }
+  return row !== undefined;
 }

@@ -12,6 +12,7 @@ import {
 import type { ActorSystem } from '../../kernel/index.ts';
 import type { LogLine } from '../../telemetry/index.ts';
 import type { RunControl } from '../engine/run-control.ts';
+import type { RevokedAnswer } from '../engine/run-controller.ts';
 import type { NewRun } from '../engine/run-placement.ts';
 import { isTransient, type RunEvent } from '../history/events.ts';
 import type { RunSummary } from '../history/run-summary.ts';
@@ -136,6 +137,20 @@ export class ClusterRuns implements RunControl {
       { ...sent, idempotencyKey: sent.idempotencyKey ?? generated },
     ]);
   };
+
+  /** Fails and compensates a run that used a wrong result, wherever it is by now. Idempotent. */
+  async revoke({ id, task, claim: { node, result } }: RevokedAnswer): Promise<Result<void>> {
+    const { router, calls } = this.#parts;
+    const run = runIdOf(task.split('/')[0] ?? '');
+    if (!run) return success(undefined);
+    const answer: RevokedAnswer = { id, task, claim: { node, result } };
+    return router.atOwner({
+      key: run,
+      send: (owner) => calls.call<void>(owner, 'revoke', { run, answer }, OWNER_MS),
+      isRepeatable: true,
+      isWriting: () => true,
+    });
+  }
 
   /** Answers a query for the whole cluster. Fails with CLUSTER_UNAVAILABLE rather than leave runs out. */
   async query(query: RunQuery): Promise<Result<unknown>> {

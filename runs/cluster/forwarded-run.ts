@@ -4,11 +4,12 @@
  */
 
 import type { SkillPackage } from '../../contracts/index.ts';
-import { type Json, keepNewest, type Result, success } from '../../contracts/index.ts';
+import { failure, type Json, keepNewest, type Result, success } from '../../contracts/index.ts';
 import { loadValue, type StoredValue } from '../../store/index.ts';
-import { type PrepareParts, underOwnRules } from '../engine/prepare-run.ts';
+import { type PrepareParts, readsNodeFiles, underOwnRules } from '../engine/prepare-run.ts';
 import type { RunDefinition } from '../engine/run-args.ts';
 import type { NewRun } from '../engine/run-placement.ts';
+import { skillsOf } from '../engine/tool-calls.ts';
 import type { PartitionedJournal } from './partitioned-journal.ts';
 
 /** A `NewRun` as JSON. */
@@ -45,21 +46,38 @@ export class ForwardedRuns {
     return success({ ...rest, definition, skills: Object.fromEntries(skills) });
   }
 
-  /** Fetches the run's packages. Fails with STATE_UNAVAILABLE or as the journal does. */
-  async unpack({
-    definition,
-    skills: stored,
-    context,
-    hasChosenId,
-  }: ForwardedRun): Promise<Result<NewRun>> {
+  /**
+   * Fetches the run's packages. Fails with STATE_UNAVAILABLE, as the journal does, or with
+   * ARGUMENT_INVALID if a skill is missing or the run would read this node's files without `mayReadFiles`.
+   */
+  async unpack(
+    { definition, skills: stored, context, hasChosenId }: ForwardedRun,
+    mayReadFiles: boolean,
+  ): Promise<Result<NewRun>> {
     const skills = new Map<string, SkillPackage>();
     for (const [wanted, where] of Object.entries(stored)) {
       const skill = await this.#load(where);
       if (!skill.ok) return skill;
       skills.set(wanted, skill.value as SkillPackage);
     }
+    const whole: RunDefinition = { ...definition, skills };
+    const missing = whole.plan.steps
+      .flatMap((step) => [...skillsOf(step), ...(step.undo ? [step.undo.skill] : [])])
+      .find((wanted) => !skills.has(wanted));
+    if (missing !== undefined)
+      return failure('ARGUMENT_INVALID', {
+        argument: 'forwarded run',
+        found: `no package for ${missing.slice(0, 200)}`,
+        expected: 'a package for each skill of the plan',
+      });
+    if (!mayReadFiles && readsNodeFiles(whole))
+      return failure('ARGUMENT_INVALID', {
+        argument: 'run',
+        found: `a plan that reads files or unsandboxed skill folders, and an ID (${whole.runId}) that a node of another group owns`,
+        expected: 'such a plan without a run ID or idempotency key, on a node that is not draining',
+      });
     return success({
-      definition: await underOwnRules({ ...definition, skills }, this.#prepare),
+      definition: await underOwnRules(whole, this.#prepare),
       context,
       hasChosenId,
     });

@@ -15,8 +15,10 @@ import type { ApprovalView, Vote } from '../../sandbox/index.ts';
 import type { NodeApprovals } from '../engine/approvals.ts';
 import type { NodeRuns } from '../engine/node-runs.ts';
 import type { RunControl } from '../engine/run-control.ts';
+import type { RevokedAnswer, RunController } from '../engine/run-controller.ts';
 import type { NewRun } from '../engine/run-placement.ts';
 import { isTransient, type RunEvent } from '../history/events.ts';
+import { isHistoryOf } from './catalog-row.ts';
 import type { RunQuery } from './merge-results.ts';
 import type { PartitionedJournal } from './partitioned-journal.ts';
 import type { RunCatalog } from './run-catalog.ts';
@@ -35,6 +37,8 @@ export type CopyExtent = {
   readonly run: RunId;
   readonly length?: number;
   readonly changedAtMs?: number;
+  /** Set if retention may have deleted the run. It is then not restored if the partition has none of it. */
+  readonly mayBeDeleted?: boolean;
 };
 
 /** A node's copy of a run, with the JSON texts of its values by hash. */
@@ -50,7 +54,7 @@ export interface OwnedRunsParts {
   readonly catalog: RunCatalog;
   readonly history: PartitionedJournal;
   readonly runs: NodeRuns;
-  readonly control: RunControl;
+  readonly control: RunControl & Pick<RunController, 'revoke'>;
   readonly approvals: NodeApprovals;
   /** Answers a query from this node's own data. */
   readonly query: (query: RunQuery) => Promise<Result<unknown>>;
@@ -123,6 +127,11 @@ export class OwnedRuns {
     );
   }
 
+  /** Fails a run that used a wrong result. */
+  revoke(run: RunId, answer: RevokedAnswer): Promise<Result<void>> {
+    return this.#guard(run, 'change', () => this.#parts.control.revoke(answer));
+  }
+
   /** Votes on an approval of a run, and waits until the run's history has the vote. */
   vote(run: RunId, vote: Vote): Promise<Result<ApprovalView>> {
     const { approvals, runs } = this.#parts;
@@ -156,10 +165,10 @@ export class OwnedRuns {
   async lacking(copies: readonly CopyExtent[]): Promise<Result<readonly RunId[]>> {
     const [first] = copies;
     if (!first) return success([]);
-    const isAhead = ({ run, length = 0, changedAtMs = 0 }: CopyExtent): boolean => {
+    const isAhead = ({ run, length = 0, changedAtMs = 0, mayBeDeleted }: CopyExtent): boolean => {
       const row = this.#parts.catalog.row(run);
+      if (!row) return !mayBeDeleted;
       return (
-        !row ||
         length > row.length ||
         changedAtMs > row.changed ||
         (length === 0 && row.elapsed === null && changedAtMs === row.changed)
@@ -177,8 +186,14 @@ export class OwnedRuns {
   }
 
   /** Adds to the partition what a node's copy of a run has beyond it, and returns whether there was anything. */
-  restore({ run, events, values, spans }: RunCopy): Promise<Result<boolean>> {
+  async restore({ run, events, values, spans }: RunCopy): Promise<Result<boolean>> {
     const { history, catalog, runs } = this.#parts;
+    if (!isHistoryOf(run, events))
+      return failure('ARGUMENT_INVALID', {
+        argument: 'copy of a run',
+        found: 'malformed events',
+        expected: `the event history of ${run}`,
+      });
     return this.#guard(run, 'write', async () => {
       const isNew = catalog.row(run) === undefined;
       const restored = await history.restore(run, events, async (hash) => success(values[hash]));

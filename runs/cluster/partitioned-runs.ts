@@ -23,7 +23,7 @@ import type { ActorRef, ActorSystem } from '../../kernel/index.ts';
 import type { NodeApprovals } from '../engine/approvals.ts';
 import type { NodeRuns } from '../engine/node-runs.ts';
 import type { PrepareParts } from '../engine/prepare-run.ts';
-import type { RunControl } from '../engine/run-control.ts';
+import type { RunController } from '../engine/run-controller.ts';
 import type { RunPlacement } from '../engine/run-placement.ts';
 import { type KeepSettings, periodsOf } from '../history/retention.ts';
 import type { RunIndex } from '../history/run-index.ts';
@@ -66,13 +66,15 @@ export interface PartitionedRunsParts {
 /** The node's own engine. */
 export interface LocalEngine {
   readonly runs: NodeRuns;
-  readonly control: RunControl;
+  readonly control: RunController;
   readonly prepare: PrepareParts;
   readonly traces: StoredTraces;
   readonly approvals: NodeApprovals;
   readonly approvalsRef: ActorRef;
   /** Answers a query from this node's own data. */
   readonly query: (query: RunQuery) => Promise<Result<unknown>>;
+  /** Called within seconds after the node has acquired one or more partitions. */
+  readonly onAcquired: () => void;
 }
 
 /** A node's part in the partitions of its cluster. */
@@ -320,7 +322,7 @@ export class PartitionedRuns {
       approvalsRef,
     });
     /** What the next periodic check must attend to. */
-    const due = { hasReleased: false, hasLoss: false };
+    const due = { hasAcquired: false, hasReleased: false, hasLoss: false };
     const partitions: Partitions = new Partitions({
       node,
       count: storage.partitions,
@@ -333,7 +335,10 @@ export class PartitionedRuns {
       isAlive,
       own: () => ({ state: state(), isRestoring: restorer.isRestoring }),
       work: {
-        acquired: (partition) => void ownership.acquired(partition),
+        acquired: (partition) => {
+          void ownership.acquired(partition);
+          due.hasAcquired = true;
+        },
         activityIn: (partition) => ownership.activityIn(partition),
         suspend: (partition) => ownership.suspend(partition),
         released: (partition) => {
@@ -373,6 +378,7 @@ export class PartitionedRuns {
       timers,
       log,
       damage,
+      retentionMs: Math.min(...Object.values(periodsOf(keep))),
       storageIdentity: inspect,
     });
     const check = async (): Promise<void> => {
@@ -384,6 +390,10 @@ export class PartitionedRuns {
         restorer.request('recent');
       }
       identity = now.value;
+      if (due.hasAcquired) {
+        due.hasAcquired = false;
+        engine.onAcquired();
+      }
       if (due.hasReleased) {
         due.hasReleased = false;
         restorer.request('unfinished');

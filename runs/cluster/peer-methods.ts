@@ -9,6 +9,7 @@ import {
 } from '../../contracts/index.ts';
 import type { Vote } from '../../sandbox/index.ts';
 import type { NodeApprovals } from '../engine/approvals.ts';
+import type { RevokedAnswer } from '../engine/run-controller.ts';
 import type { ForkRun } from '../history/fork-run.ts';
 import type { ForwardedRun, ForwardedRuns } from './forwarded-run.ts';
 import type { RunQuery } from './merge-results.ts';
@@ -38,10 +39,11 @@ interface Steering {
 
 export function peerMethods(parts: PeerMethodParts): Readonly<Record<string, PeerMethod>> {
   const { owned, subscriptions, forwarded, approvals, isOwn } = parts;
+  const isForeign = (from: NodeId | undefined): boolean => from !== undefined && !isOwn(from);
   const served: Record<MethodName, PeerMethod['serve']> = {
-    start: ({ run, isRepeat }: { readonly run: ForwardedRun; readonly isRepeat: boolean }) =>
+    start: ({ run, isRepeat }: { readonly run: ForwardedRun; readonly isRepeat: boolean }, from) =>
       subscriptions.open(async (onEvent, left): Promise<Result<StructuredOutcome>> => {
-        const unpacked = await forwarded.unpack(run);
+        const unpacked = await forwarded.unpack(run, !isForeign(from));
         return unpacked.ok ? owned.start(unpacked.value, isRepeat, onEvent, left) : unpacked;
       }),
     follow: ({ run, delivered }: { readonly run: RunId; readonly delivered: number }) =>
@@ -51,10 +53,10 @@ export function peerMethods(parts: PeerMethodParts): Readonly<Record<string, Pee
     steer: async ({ operation, run, args }: Steering, from) => {
       const { target, skills } = Object(args[0]) as ForkRun;
       const readsFiles = operation === 'fork' && (target !== undefined || skills === true);
-      return readsFiles && from !== undefined && !isOwn(from)
-        ? refuseFork(run)
-        : owned.steer(operation, run, args);
+      return readsFiles && isForeign(from) ? refuseFork(run) : owned.steer(operation, run, args);
     },
+    revoke: ({ run, answer }: { readonly run: RunId; readonly answer: RevokedAnswer }) =>
+      owned.revoke(run, answer),
     query: ({ run, query }: { readonly run: RunId; readonly query: RunQuery }) =>
       owned.query(run, query),
     queryAll: (query: RunQuery) => owned.queryAll(query),

@@ -1,7 +1,9 @@
 /** The schemas of the requests and replies about runs that nodes exchange. Both are validated before use. */
-import Type from 'typebox';
+import Type, { type TSchema } from 'typebox';
 import { type Checked, checker, failure, type NodeId, type Result } from '../../contracts/index.ts';
+import { PlanSchema } from '../../contracts/schemas.ts';
 import { LogLineSchema } from '../../telemetry/index.ts';
+import type { ControlOperation } from './owned-runs.ts';
 
 export const APPROVALS_MAX = 100;
 /** The timeout of a request to one of many nodes, and of one that only the owner can answer. */
@@ -14,6 +16,8 @@ const run = Type.String({ pattern: '^run-[0-9a-f]{16}$' });
 const count = Type.Integer({ minimum: 0 });
 const range = { sinceMs: Type.Optional(Type.Number()), untilMs: Type.Optional(Type.Number()) };
 const events = Type.Array(Type.Object({ type: text, body: Type.Unknown() }));
+const budget = PlanSchema.properties.budget;
+const flag = Type.Optional(Type.Boolean());
 const hash = Type.String({ pattern: '^[0-9a-f]{64}$' });
 
 const QuerySchema = Type.Union([
@@ -51,6 +55,21 @@ const QuerySchema = Type.Union([
   Type.Object({ kind: Type.Literal('receipt'), run: text, step: some }),
 ]);
 
+const skill = Type.String();
+const settings = Type.Optional(Type.Object({}));
+/** Preparing a plan rewrites names and references, so only the structure of a step is checked. */
+const PreparedStepSchema = Type.Object({
+  id: text,
+  skill,
+  needs: Type.Optional(Type.Array(text)),
+  tools: Type.Optional(Type.Array(Type.Union([skill, Type.Object({ skill })]))),
+  undo: Type.Optional(Type.Object({ skill })),
+  forEach: settings,
+  retry: settings,
+  verify: settings,
+  place: settings,
+});
+
 const ForwardedRunSchema = Type.Object({
   definition: Type.Object({
     runId: run,
@@ -58,7 +77,9 @@ const ForwardedRunSchema = Type.Object({
     tenant: Type.String({ pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$' }),
     plan: Type.Object({
       plan: text,
-      steps: Type.Array(Type.Object({ id: text, skill: Type.String() })),
+      steps: Type.Array(PreparedStepSchema, { minItems: 1 }),
+      budget,
+      labels: Type.Optional(Type.Record(Type.String(), Type.String())),
     }),
     input: Type.Unknown(),
     terms: Type.Object({ grants: Type.Unknown(), ceilings: Type.Array(Type.Object({})) }),
@@ -75,7 +96,27 @@ const ForwardedRunSchema = Type.Object({
   hasChosenId: Type.Boolean(),
 });
 
-const OPERATIONS = ['cancel', 'pause', 'goOn', 'signal', 'retry', 'fork', 'durability'] as const;
+const steering = (operation: ControlOperation, ...args: TSchema[]) =>
+  Type.Object({ operation: Type.Literal(operation), run, args: Type.Tuple(args) });
+
+const SteeringSchema = Type.Union([
+  steering('cancel', text),
+  steering('pause', text),
+  steering('goOn'),
+  steering('durability'),
+  steering('signal', text, Type.Object({ by: text, idempotencyKey: some })),
+  steering('retry', Type.Object({ by: text, skills: flag, budget })),
+  steering(
+    'fork',
+    Type.Object({
+      by: text,
+      from: some,
+      skills: flag,
+      mayRepeat: flag,
+      target: Type.Optional(Type.Object({ kind: text })),
+    }),
+  ),
+]);
 
 /** Validates the request of each method. */
 export const REQUESTS = {
@@ -83,11 +124,15 @@ export const REQUESTS = {
   follow: checker(Type.Object({ run, delivered: count })),
   poll: checker(text),
   detach: checker(text),
-  steer: checker(
+  steer: checker(SteeringSchema),
+  revoke: checker(
     Type.Object({
-      operation: Type.Union(OPERATIONS.map((operation) => Type.Literal(operation))),
       run,
-      args: Type.Array(Type.Union([text, Type.Object({ by: text })]), { maxItems: 2 }),
+      answer: Type.Object({
+        id: text,
+        task: text,
+        claim: Type.Object({ node: text, result: text }),
+      }),
     }),
   ),
   query: checker(Type.Object({ run, query: QuerySchema })),
@@ -109,7 +154,12 @@ export const REQUESTS = {
   ),
   lacking: checker(
     Type.Array(
-      Type.Object({ run, length: Type.Optional(count), changedAtMs: Type.Optional(Type.Number()) }),
+      Type.Object({
+        run,
+        length: Type.Optional(count),
+        changedAtMs: Type.Optional(Type.Number()),
+        mayBeDeleted: flag,
+      }),
     ),
   ),
   restore: checker(

@@ -40,6 +40,11 @@ export interface RestoreParts {
   readonly log: Log;
   /** Set if the journal has lost its tail. An unfinished run that only this journal has then fails with it. */
   readonly damage?: SkeinError | undefined;
+  /**
+   * Set if the storage has had all runs of this journal. A run that it lacks, and that has not changed
+   * since this time, counts as deleted by retention.
+   */
+  readonly deletedBeforeMs?: number | undefined;
 }
 
 interface OfferParts extends RestoreParts {
@@ -103,12 +108,14 @@ async function offer(
   runs: readonly RunSummary[],
   limited: ReturnType<typeof limitConcurrency>,
 ): Promise<Result<number>> {
-  const { local, log, onUnfinished } = parts;
+  const { local, log, onUnfinished, deletedBeforeMs = 0 } = parts;
   const extents: CopyExtent[] = [];
   for (const { runId: run, elapsedMs, changedAtMs } of runs) {
     const own = elapsedMs === null ? await ownHistory(local, run) : undefined;
-    if (!own) extents.push({ run, changedAtMs });
-    else if (own.ok && own.value.length > 0) extents.push({ run, length: own.value.length });
+    const mayBeDeleted = changedAtMs < deletedBeforeMs;
+    if (!own) extents.push({ run, changedAtMs, mayBeDeleted });
+    else if (own.ok && own.value.length > 0)
+      extents.push({ run, length: own.value.length, mayBeDeleted });
   }
   const [first] = extents;
   const lacking = first

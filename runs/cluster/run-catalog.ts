@@ -8,6 +8,7 @@ import type { DatabaseSync, SQLInputValue, StatementSync } from 'node:sqlite';
 import type { Catalog, IndexRow } from '../../cluster/index.ts';
 import {
   type Json,
+  type NodeId,
   type Result,
   type RunId,
   reasonOf,
@@ -123,10 +124,18 @@ export class RunCatalog extends RunTable implements Catalog {
     return this.query(() => this.sql(select).all(partition) as unknown as readonly OpenRun[]);
   }
 
-  /** Returns whether an unfinished run of the partition depends on this node's files. */
-  hasPinned(partition: number): Promise<Result<boolean>> {
-    const select = `SELECT 1 FROM runs INDEXED BY unfinished WHERE part = ? AND ${OPEN} AND pinned LIMIT 1`;
-    return this.query(() => this.sql(select).get(partition) !== undefined);
+  /**
+   * Returns the unfinished runs of a partition that depend on a node's files. A suspended run that
+   * started on another node has its files there, and must be free to go back.
+   */
+  pinnedTo(node: NodeId, partition: number): Promise<Result<readonly RunId[]>> {
+    const select = `SELECT run FROM runs INDEXED BY unfinished
+      WHERE part = ? AND ${OPEN} AND pinned AND (node = ? OR state = 'running')`;
+    return this.query(() =>
+      this.sql(select)
+        .all(partition, node)
+        .map(({ run }) => run as RunId),
+    );
   }
 
   retain(partition: number, segments: readonly string[]): ReadonlySet<string> {

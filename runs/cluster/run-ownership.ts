@@ -5,6 +5,7 @@ import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
 import type { approvalActor } from '../../sandbox/index.ts';
 import { type NodeApprovals, runOf } from '../engine/approvals.ts';
 import type { NodeRuns } from '../engine/node-runs.ts';
+import { runStream } from '../history/run-log.ts';
 import type { RetentionPeriods } from '../history/run-table.ts';
 import type { StoredTraces } from '../history/stored-traces.ts';
 import type { PartitionedJournal } from './partitioned-journal.ts';
@@ -39,7 +40,7 @@ export class RunOwnership {
 
   /** Resumes the partition's running runs, and makes its waiting approvals known here. Suspended runs cost nothing until they are due. */
   async acquired(partition: number): Promise<void> {
-    const { catalog, runs, system } = this.#parts;
+    const { catalog, history, runs, system } = this.#parts;
     const found = await catalog.toResume(partition);
     const open = found.ok ? found.value : [];
     const running = open.flatMap(({ run, state }) => (state === 'running' ? run : []));
@@ -48,12 +49,16 @@ export class RunOwnership {
     runs.resume(running);
     void runs.wakeDue();
     for (const { run, approvals } of open) if (approvals) await runs.approvals.restore(run);
+    // A workspace is kept only while the node's own journal has its run. Reading the run caches it there.
+    const pinned = await catalog.pinnedTo(system.node, partition);
+    for (const run of pinned.ok ? pinned.value : [])
+      await history.journal.read(runStream(run), { limit: 1 });
   }
 
   async activityIn(partition: number): Promise<'idle' | 'active' | 'pinned'> {
-    const { catalog, runs } = this.#parts;
-    const pinned = await catalog.hasPinned(partition);
-    if (pinned.ok && pinned.value) return 'pinned';
+    const { catalog, runs, system } = this.#parts;
+    const pinned = await catalog.pinnedTo(system.node, partition);
+    if (pinned.ok && pinned.value.length > 0) return 'pinned';
     return runs.isActive(this.#isIn(partition)) ? 'active' : 'idle';
   }
 

@@ -13,6 +13,8 @@ import { type RestoreParts, type RestoreScope, restoreRuns, UNSYNCED_MS } from '
 
 export interface RunRestorerParts extends RestoreParts {
   readonly timers: Timers;
+  /** The shortest time for which a finished run is kept. */
+  readonly retentionMs: number;
   /** Returns a name for the cluster's storage that changes whenever it is replaced or loses data. */
   readonly storageIdentity: () => Promise<Result<string>>;
 }
@@ -121,19 +123,17 @@ export class RunRestorer {
   }
 
   async #offer(wanted: RestoreScope, onUnfinished: (run: RunId) => void): Promise<Result<unknown>> {
-    const { local, storageIdentity, log } = this.#parts;
-    if (wanted === 'unfinished')
-      return restoreRuns({ ...this.#parts, damage: undefined, onUnfinished }, wanted);
+    const { local, storageIdentity, log, clock, retentionMs } = this.#parts;
     const identity = await storageIdentity();
     if (!identity.ok) return identity;
     const marked = await local.read(MARKER);
     const isKnown = marked.ok && marked.value.at(-1)?.body === identity.value;
+    const deletedBeforeMs = isKnown ? clock.wallMs() - retentionMs : undefined;
+    const parts = { ...this.#parts, deletedBeforeMs, onUnfinished };
+    if (wanted === 'unfinished') return restoreRuns({ ...parts, damage: undefined }, wanted);
     // A journal that has only been a cache has lost nothing that matters.
     const damage = isKnown ? undefined : this.#damage;
-    const restored = await restoreRuns(
-      { ...this.#parts, damage, onUnfinished },
-      isKnown ? wanted : 'all',
-    );
+    const restored = await restoreRuns({ ...parts, damage }, isKnown ? wanted : 'all');
     if (!restored.ok) return restored;
     if (restored.value > 0)
       log.warn('runs that the cluster lacked were copied from this node', { runs: restored.value });

@@ -34,6 +34,7 @@ import { withSubPlans } from '../plan/sub-plans.ts';
 import { undoName } from './compensation.ts';
 import type { RemoteSteps } from './remote-protocol.ts';
 import type { RunDefinition } from './run-args.ts';
+import { readsFiles } from './step-items.ts';
 import { ambiguousTool, skillsOf } from './tool-calls.ts';
 
 /**
@@ -266,6 +267,11 @@ async function findSkill(
 ): Promise<Result<SkillPackage>> {
   return isFolder(wanted) ? registry.read(pathOf(base, wanted)) : registry.find(wanted);
 }
+
+/** Returns whether a run names paths on the node that executes it: input files, or the folder of an unsandboxed skill. */
+export const readsNodeFiles = ({ plan, skills }: RunDefinition): boolean =>
+  plan.steps.some(readsFiles) ||
+  [...skills].some(([wanted, { manifest }]) => manifest.sandbox === false && isFolder(wanted));
 
 /**
  * Applies this node's rules to a run that another node may have prepared: its resource limits, and that an

@@ -11,6 +11,7 @@ import {
   type Json,
   KeyedMutex,
   LIMITS,
+  type NodeId,
   type Plan,
   type Result,
   type RunId,
@@ -43,7 +44,13 @@ export interface RunControlParts extends PrepareParts {
   /** Checks the kill switch. Default: nothing is halted. */
   readonly halted?: HaltCheck;
   readonly runs: NodeRuns;
-  readonly accounts: { readonly wrongStepsOf: (run: RunId) => Promise<Result<readonly string[]>> };
+  readonly accounts: {
+    /** `payers` are the other nodes whose ledgers may hold a dispute about the run. */
+    readonly wrongStepsOf: (
+      run: RunId,
+      payers: readonly NodeId[],
+    ) => Promise<Result<readonly string[]>>;
+  };
   readonly system: ActorSystem;
   readonly journal: Journal;
   readonly contents: Contents;
@@ -265,7 +272,9 @@ export class RunController implements RunControl {
     const { plan, folder } = next.value ?? recalled.value.definition;
     const skills = how.skills || next.value ? await this.#skillsOf(plan, folder) : success({});
     if (!skills.ok) return skills;
-    const wrong = await this.#parts.accounts.wrongStepsOf(runId);
+    const isRevoked = found.value.code === 'ANSWER_REVOKED';
+    const payers = isRevoked ? await this.#otherExecutors(runId) : success([]);
+    const wrong = payers.ok ? await this.#parts.accounts.wrongStepsOf(runId, payers.value) : payers;
     if (!wrong.ok) return wrong;
     const parts = {
       journal,
@@ -280,6 +289,17 @@ export class RunController implements RunControl {
     if (forked.ok) runs.resume([forked.value.runId]);
     return forked;
   };
+
+  /** Returns the other nodes that have executed a part of a run. */
+  async #otherExecutors(runId: RunId): Promise<Result<readonly NodeId[]>> {
+    const { journal, system } = this.#parts;
+    const events = await readRun(journal, runId);
+    if (!events.ok) return events;
+    const nodes = events.value
+      .filter(({ type }) => type === 'run.started' || type === 'run.resumed')
+      .map(({ body }) => (body as { readonly node: NodeId }).node);
+    return success([...new Set(nodes)].filter((node) => node !== system.node));
+  }
 
   readonly signal: RunControl['signal'] = async (id, name, sent) => {
     const signal = signalOf(name, sent);
@@ -443,7 +463,7 @@ const resultOf = (error: SkeinError | undefined): Result<void> =>
   error ? { ok: false, error } : success(undefined);
 
 /** A delegated result that a dispute has shown to be wrong. */
-interface RevokedAnswer {
+export interface RevokedAnswer {
   /** The ID of the dispute. */
   readonly id: string;
   /** The call, as `run/step/call`. */

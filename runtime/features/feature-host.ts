@@ -60,6 +60,12 @@ export class FeatureHost {
     for (const entry of this.#parts.features) this.#attached.get(entry)?.ready?.();
   }
 
+  /** Tells the features that the node has acquired partitions. */
+  runsAcquired(): void {
+    if (this.#phase !== 'ready') return;
+    for (const entry of this.#parts.features) this.#attached.get(entry)?.runsAcquired?.();
+  }
+
   async stop(): Promise<void> {
     this.#phase = 'stopped';
     for (const entry of this.#parts.features.toReversed())

@@ -63,6 +63,8 @@ export interface AttachedFeature {
   readonly start?: () => Promise<void> | void;
   /** Runs once the node has resumed its unfinished runs. */
   readonly ready?: () => void;
+  /** Runs shortly after the node has acquired partitions, whose runs other nodes may have executed. */
+  readonly runsAcquired?: () => void;
   /** Runs after the node's actors have stopped, while its stores are still open. */
   readonly stop?: () => Promise<void> | void;
 }

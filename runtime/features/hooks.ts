@@ -40,8 +40,11 @@ export interface NodeHooks {
  */
 export interface AccountsApi {
   // The core needs only this method. start.ts adds the rest of the public type.
-  /** Returns the steps of a run that used a result which was later found to be wrong. */
-  wrongStepsOf(run: string): Promise<Result<readonly string[]>>;
+  /**
+   * Returns the steps of a run that used a result which was later found to be wrong, according to
+   * this node's ledger and those of the nodes in `payers`.
+   */
+  wrongStepsOf(run: string, payers?: readonly string[]): Promise<Result<readonly string[]>>;
 }
 
 /** The memories of all agents. No method rejects; each can fail with STATE_UNAVAILABLE. */

@@ -11,13 +11,15 @@ export interface TestNats extends NatsServer {
   readonly program: string;
 }
 
-export async function startTestNats(): Promise<TestNats> {
+/** Starts an empty server, on a free port unless one is given. */
+export async function startTestNats(port?: number): Promise<TestNats> {
   const found = await findProgram({ program: 'nats-server', debianPackage: 'nats-server' });
   if (!found.ok) throw new Error(found.error.message);
   const dataDir = await mkdtemp(join(tmpdir(), 'skein-nats-'));
   const server = await startNatsServer({
     program: found.value,
     dataDir,
+    ...(port === undefined ? {} : { port }),
     processes: realProcesses,
     clock: realClock,
     timers: realTimers,

@@ -1,0 +1,99 @@
+/** How runs enter a cluster's storage, leave it, and come back to it, on real nodes and a real nats-server. */
+import { expect } from 'vitest';
+import { type RunId, valueIn } from '../../../contracts/index.ts';
+import type { SkeinNode } from '../../../runtime/index.ts';
+import { startNode } from '../../../start.ts';
+import { NatsNodes, startSuspended } from '../../support/nats-nodes.ts';
+import { until } from '../../support/until.ts';
+import { withNats } from '../../support/with-nats.ts';
+
+const hello = (name: string, idempotencyKey = name) =>
+  ({ target: { kind: 'skill', skill: 'hello' }, input: { name }, idempotencyKey }) as const;
+const waiting = { target: { kind: 'skill', skill: 'signal' }, input: { name: 'go' } } as const;
+const NAMES = ['Ada', 'Bob', 'Cy', 'Dee'];
+
+const allRuns = async (node: SkeinNode) => valueIn(await node.query({ kind: 'runs', limit: 100 }));
+const isGone = async (node: SkeinNode, run: RunId): Promise<boolean> => {
+  const found = await node.query({ kind: 'run', run });
+  return !found.ok && found.error.code === 'RUN_NOT_FOUND';
+};
+
+/** Leaves finished runs and a suspended one, and returns a check that a node has them all. */
+async function leaveRuns(at: SkeinNode): Promise<(node: SkeinNode) => Promise<void>> {
+  const outcomes = await Promise.all(NAMES.map((name) => at.execute(hello(name))));
+  expect(outcomes).toMatchObject(NAMES.map((name) => ({ value: { greeting: `Hello, ${name}!` } })));
+  const suspended = await startSuspended(at, waiting);
+  const before = await allRuns(at);
+  return async (node) => {
+    expect(await allRuns(node)).toEqual(before);
+    expect(await Promise.all(NAMES.map((name) => node.execute(hello(name))))).toEqual(outcomes);
+    valueIn(await node.runs.signal(suspended, 'go', { by: 'ada', value: 7 }));
+    expect(valueIn(await node.runs.follow(suspended))).toMatchObject({ ok: true, value: 7 });
+  };
+}
+
+withNats.it(
+  'a standalone node brings its runs and their keys into the cluster that it joins',
+  async () => {
+    await using cluster = await NatsNodes.open();
+    const member = await cluster.start('member');
+    const alone = valueIn(await startNode(cluster.standalone('joiner')));
+    const expectRuns = await leaveRuns(alone).finally(alone.close);
+    await cluster.start('joiner');
+    await until(
+      'the runs are in the cluster',
+      async () => (await allRuns(member)).length > NAMES.length,
+    );
+    await cluster.wipe('joiner');
+    await expectRuns(member);
+  },
+);
+
+withNats.it(
+  'the nodes restore the runs from their journals when the data of NATS is deleted',
+  async () => {
+    await using cluster = await NatsNodes.open();
+    const [a, b] = [await cluster.start('a'), await cluster.start('b')];
+    const expectRuns = await leaveRuns(a);
+    await cluster.wipeNats();
+    // No key may start a second run at any moment of the recovery.
+    const { correlationId } = await until(
+      'the cluster takes requests again',
+      async () => {
+        const outcome = await b.execute(hello('Ada'));
+        return outcome.ok && outcome;
+      },
+      90_000,
+    );
+    // Only what is in NATS again can be on a node that starts empty.
+    const fresh = await cluster.start('fresh');
+    await Promise.all([cluster.wipe('a'), cluster.wipe('b')]);
+    expect((await allRuns(fresh)).map((run) => run.correlationId)).toContain(correlationId);
+    await expectRuns(fresh);
+  },
+);
+
+withNats.it(
+  'retention deletes a run on all nodes and frees its key, and a stale copy does not bring it back',
+  async () => {
+    await using cluster = await NatsNodes.open();
+    const options = { keep: { succeededMs: 1_000 } };
+    const [a, b] = [await cluster.start('a', options), await cluster.start('b', options)];
+    const first = await a.execute(hello('Ada', 'key'));
+    expect(first).toMatchObject({ ok: true });
+    const moved = await startSuspended(b, waiting);
+    await cluster.stop('b');
+    valueIn(await a.runs.signal(moved, 'go', { by: 'ada' }));
+    for (const run of [first.runId, moved]) await until('the run is deleted', () => isGone(a, run));
+    // This node's journal still has the suspended run.
+    const back = await cluster.start('b', options);
+    for (const node of [a, back]) {
+      expect(await allRuns(node)).toEqual([]);
+      expect([await isGone(node, first.runId), await isGone(node, moved)]).toEqual([true, true]);
+    }
+    expect(await back.execute(hello('Bob', 'key'))).toMatchObject({
+      runId: first.runId,
+      value: { greeting: 'Hello, Bob!' },
+    });
+  },
+);
