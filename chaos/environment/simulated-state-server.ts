@@ -70,6 +70,7 @@ export class SimulatedStateServer {
   readonly faults: StateFaults;
   readonly #random: Random;
   readonly #cuts = new Set<{ readonly member: string }>();
+  readonly #stalled = new Map<string, (() => void)[]>();
   #isDown = false;
   #starts = 0;
 
@@ -113,6 +114,17 @@ export class SimulatedStateServer {
     return () => void this.#cuts.delete(cut);
   }
 
+  /** Holds back a member's requests. Returns a function that delivers them in order. */
+  stall(member: string): () => void {
+    if (this.#stalled.has(member)) return () => undefined;
+    const held: (() => void)[] = [];
+    this.#stalled.set(member, held);
+    return () => {
+      this.#stalled.delete(member);
+      for (const deliver of held) deliver();
+    };
+  }
+
   heal(): void {
     this.#cuts.clear();
     this.setDown(false);
@@ -127,10 +139,15 @@ export class SimulatedStateServer {
     const isLost = this.#random.next() < this.faults.requestLoss;
     if (isLost) this.counts.requestsLost++;
     const start = this.#starts;
-    this.#after(member.requests, () => {
-      if (isLost) return;
+    const deliver = (): void => {
       if (this.#isOpen(member, start)) arrive(start);
       else this.counts.cut++;
+    };
+    this.#after(member.requests, () => {
+      if (isLost) return;
+      const held = this.#stalled.get(member.name);
+      if (held) held.push(deliver);
+      else deliver();
     });
   }
 

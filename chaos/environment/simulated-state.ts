@@ -41,6 +41,8 @@ export interface SimulatedState {
    * partition.
    */
   readonly cut: (member: string) => () => void;
+  /** Holds back the member's requests. Returns a function that delivers them, however late. */
+  readonly stall: (member: string) => () => void;
   /** Makes the server unavailable, or available again. All members notice immediately. */
   readonly setDown: (isDown: boolean) => void;
   /**
@@ -84,6 +86,7 @@ export function simulatedState(time: SimulatedTime, random: Random): SimulatedSt
     faults,
     counts: server.counts,
     cut: (member) => server.cut(member),
+    stall: (member) => server.stall(member),
     setDown: (isDown) => server.setDown(isDown),
     crash: (lostWrites) => server.crash(lostWrites),
     heal: () => server.heal(),

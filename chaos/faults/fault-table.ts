@@ -35,6 +35,7 @@ import { reorder } from './reorder.ts';
 import { serverDown } from './server-down.ts';
 import { slowServices } from './slow-services.ts';
 import { slowState } from './slow-state.ts';
+import { stallState } from './stall-state.ts';
 import { starveNode } from './starve-node.ts';
 import { stopNode } from './stop-node.ts';
 import { swizzleClog } from './swizzle-clog.ts';
@@ -80,6 +81,7 @@ const ALL: readonly Fault[] = [
   forgedPackets,
   killActor,
   wipeNode,
+  stallState,
 ];
 
 /** All faults by name. */

@@ -72,7 +72,7 @@ export interface FaultEnvironment {
 }
 
 export interface SimulatedControls {
-  readonly state: Pick<SimulatedState, 'faults' | 'cut' | 'crash' | 'onWrite'>;
+  readonly state: Pick<SimulatedState, 'faults' | 'cut' | 'stall' | 'crash' | 'onWrite'>;
   /** Whether the shared state is unreplicated and can therefore lose acknowledged writes. */
   readonly isStateForgetful: boolean;
   readonly disk: (id: NodeId) => SimulatedDisk;

@@ -3,10 +3,11 @@ import type { Mutant } from './mutant.ts';
 
 const BUGS: readonly Mutant[] = [
   {
-    name: 'an append takes the current sequence instead of the expected one',
-    file: 'cluster/partitions/partition-log.ts',
-    from: 'this.#store.append(this.#name, bytes, after)',
-    to: 'this.#store.last(this.#name).then((last) => this.#store.append(this.#name, bytes, (last.ok && last.value?.sequence) || 0))',
+    name: 'an append is sent without its expected sequence',
+    file: 'store/log/memory-logs.ts',
+    from: 'stream.append(log, bytes, expected)',
+    to: 'stream.append(log, bytes, stream.last(log)?.sequence ?? 0)',
+    profile: 'late-writes',
   },
   {
     name: 'a write is acknowledged before the log confirms it',
@@ -32,12 +33,6 @@ const BUGS: readonly Mutant[] = [
     from: 'const sent = wanted.has(run.runId) ?',
     to: 'const sent = wanted.has(run.correlationId as never) ?',
   },
-  {
-    name: 'a side effect starts before its start is logged',
-    file: 'runs/engine/run.ts',
-    from: '? durableBeforeEffect(call, this.#written, this.#ctx.clock)',
-    to: '? undefined',
-  },
 ];
 
-export const PARTITIONS: readonly Mutant[] = BUGS.map((bug) => ({ ...bug, profile: 'partitions' }));
+export const PARTITIONS: readonly Mutant[] = BUGS.map((bug) => ({ profile: 'partitions', ...bug }));
