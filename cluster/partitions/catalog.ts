@@ -25,6 +25,8 @@ export interface Catalog {
     summary: Json,
     segment: string | undefined,
   ) => void;
+  /** Returns whether the catalog has a key of the partition, from an earlier period of ownership. */
+  readonly hasKeys: (partition: number) => boolean;
   /** Returns the segment that holds a key's older items. */
   readonly segmentOf: (key: string) => string | undefined;
   /** Records that a snapshot has replaced some segments with others. */

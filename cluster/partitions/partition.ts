@@ -118,6 +118,9 @@ export class Partition {
     const { node, ports, onDataLoss } = this.#parts;
     const records = await this.#log.claim<RecordBody>(node);
     if (!records.ok) return records;
+    // A power failure can keep a trim and lose the snapshot before it, which leaves no trace in the log.
+    if (records.value.length === 0 && this.#parts.catalog.hasKeys(this.number))
+      onDataLoss(`the log of partition ${this.number}`);
     this.#manifest =
       records.value.findLast(({ body }) => body.snapshot)?.body.snapshot ?? EMPTY_MANIFEST;
     const listed = this.#manifest.segments.length;

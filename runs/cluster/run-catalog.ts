@@ -166,6 +166,11 @@ export class RunCatalog extends RunTable implements Catalog {
     if (this.#unwritten.size >= UNWRITTEN_MAX) this.#transaction(() => undefined);
   }
 
+  hasKeys(partition: number): boolean {
+    const select = 'SELECT 1 FROM runs WHERE part = ? LIMIT 1';
+    return this.#transaction(() => this.sql(select).get(partition)) !== undefined;
+  }
+
   segmentOf(run: string): string | undefined {
     const change = this.#unwritten.get(run);
     if (change) return change.segment;

@@ -29,6 +29,7 @@ function memoryCatalog() {
     },
     put: (_partition, key, summary, segment) =>
       void (summary === null ? rows.delete(key) : rows.set(key, { summary, segment })),
+    hasKeys: () => rows.size > 0,
     segmentOf: (key) => rows.get(key)?.segment,
     replaceSegments: (_partition, _removed, added) => {
       for (const { segment, keys } of added)
@@ -43,8 +44,12 @@ function memoryCatalog() {
 
 function storage() {
   const [log, data] = [new LogStream(), new LogStream()];
-  const own = async (send?: LogTransport, snapshotBytes = Number.POSITIVE_INFINITY) => {
-    const { catalog, summaries } = memoryCatalog();
+  const own = async (
+    send?: LogTransport,
+    snapshotBytes = Number.POSITIVE_INFINITY,
+    cache = memoryCatalog(),
+  ) => {
+    const { catalog, summaries } = cache;
     const events: string[] = [];
     const logs = {
       partitions: memoryLogStore(log, send),
@@ -71,7 +76,7 @@ function storage() {
       new Promise<Result<void>>((done) => partition.write(change, done));
     const add = (key: string, item: number) => write({ key, summary: item, item: String(item) });
     const items = async (key: string) => valueIn(await partition.read(key))?.map(Number);
-    return { partition, write, add, items, summaries, events };
+    return { partition, write, add, items, summaries, events, cache };
   };
   return { log, data, own };
 }
@@ -146,6 +151,16 @@ describe('a partition', () => {
     expect(data.names()).toEqual([]);
     await owner.partition.snapshot();
     expect([data.names().length > 0, await (await own()).items('b')]).toEqual([true, [2]]);
+  });
+
+  it('reports an empty log to an owner that remembers its keys', async () => {
+    const { own, log } = storage();
+    const first = await own();
+    await first.add('a', 1);
+    log.rollBack(2);
+    expect((await own(undefined, undefined, first.cache)).events).toEqual([
+      'lost the log of partition 0',
+    ]);
   });
 
   it('reports a segment that the storage has lost', async () => {
