@@ -170,9 +170,11 @@ async function checkGroup(
     return why ? [`${name}: ${why}`] : [];
   });
   const parts = partsOf(nodes);
-  if (bad.length === 0 && parts.length > 1)
+  // An isolated node is also unhealthy, because it cannot reach JetStream. If no node can, NATS is the cause.
+  const areRunning = nodes.every(({ state }) => state === 'ready');
+  if (areRunning && bad.length < nodes.length && parts.length > 1)
     return fail(
-      `the nodes are running but partitioned: ${parts.join(' | ')}`,
+      [`the nodes are running but partitioned: ${parts.join(' | ')}`, ...bad].join('. '),
       'Repair the network between the nodes, or their connection to NATS. See `skein runbook partition`.',
     );
   const weak = bad.length === 0 ? await weakLinks(nodes, asked) : [];

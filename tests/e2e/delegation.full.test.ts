@@ -50,6 +50,8 @@ beforeAll(async () => {
     if (!invited.ok) throw new Error(invited.error.message);
     workers.push(startSkein(['up', '--json', '--join', invited.value], folder));
   }
+  const isReady = async (folder: string) => (await statusIn(folder))?.readiness.isReady;
+  for (const folder of folders) await until('a worker has started', () => isReady(folder), 90_000);
   await until('all three members are ready', async () => {
     const { cluster: seen } = await front.status();
     const ready = seen?.members.filter(({ facts }) => facts.state === 'ready');

@@ -144,6 +144,11 @@ withNats.describe('nodes of one cluster', () => {
 
   it("can query and control each other's runs", async () => {
     const { alpha, beta } = await pair();
+    // A node executes its own runs only once it holds partitions, which may be after its start.
+    await until(
+      'beta holds partitions',
+      async () => (await beta.status()).partitions?.owned.length,
+    );
     const begin = (node: SkeinNode, name: string) =>
       new Promise<RunId>((started) => {
         const target = { kind: 'skill', skill: 'signal' } as const;
