@@ -5,7 +5,6 @@ import { verifierActor } from '../../../actors/index.ts';
 import type { SimulatedSkill } from '../../../chaos/environment/index.ts';
 import type { MemberReport } from '../../../cluster/index.ts';
 import { BUILT_IN_HASHES, type Json, LIMITS, type NodeId } from '../../../contracts/index.ts';
-import { DEFAULT_RESOURCES } from '../../../contracts/schemas.ts';
 import type { ActorRef } from '../../../kernel/index.ts';
 import { packageOf } from '../../../skills/index.ts';
 import { settled } from '../../../testing.ts';

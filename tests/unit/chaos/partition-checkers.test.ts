@@ -81,7 +81,7 @@ describe('the checkers of partitions', () => {
 });
 
 describe('a lost run and its repeated effect', () => {
-  const after = (faults: readonly Fact[]) =>
+  const violationsAfter = (faults: readonly Fact[]) =>
     verdicts([logged(), cached('n-1'), PAID, ...faults, PAID, UNREADABLE]);
 
   it.each<[string, readonly Fact[]]>([
@@ -90,7 +90,7 @@ describe('a lost run and its repeated effect', () => {
     ['NATS loses it and the lease of its only node expires', [LOST, lease('n-1', false)]],
     ['NATS loses it while its only node has no lease', [lease('n-1', false), LOST]],
   ])('are allowed if %s', (_when, faults) => {
-    expect(after(faults)).toEqual([]);
+    expect(violationsAfter(faults)).toEqual([]);
   });
 
   it.each<[string, readonly Fact[]]>([
@@ -102,6 +102,6 @@ describe('a lost run and its repeated effect', () => {
     ['its node had returned before the loss', [lease('n-1', false), lease('n-1', true), LOST]],
     ['NATS loses another run', [{ ...LOST, runId: 's' }, wiped('n-1')]],
   ])('are violations if %s', (_when, faults) => {
-    expect(after(faults)).toHaveLength(2);
+    expect(violationsAfter(faults)).toHaveLength(2);
   });
 });
