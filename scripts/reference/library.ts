@@ -64,7 +64,6 @@ export const RELATED_TYPES: ReadonlySet<string> = new Set([
   'AccountsApi',
   'Balance',
   'Entry',
-  'AnySeal',
   'Seal',
   'Order',
   'Move',

@@ -75,7 +75,7 @@ withNats.describe('operator commands', () => {
       const bad = checks.filter((check: { verdict: string }) => check.verdict !== 'ok');
       // The sandbox check warns when the machine lacks a confinement feature.
       expect(bad.filter((check: { layer: string }) => check.layer !== 'sandbox')).toEqual([]);
-      expect(checks).toHaveLength(16);
+      expect(checks).toHaveLength(18);
       expect(readFileSync(report.md, 'utf8')).toContain('# skein doctor: done');
       expect(JSON.parse(readFileSync(report.json, 'utf8'))).toMatchObject({ command: 'doctor' });
       const valid = await skein(['validate'], data.path);
