@@ -106,7 +106,7 @@ withNats.describe('nodes of a cluster', FULL, () => {
       name === 'says' ? [version] : [],
     );
 
-  it('replicate and run what one node publishes, and keep running it without NATS', async () => {
+  it('replicate and run what one node publishes, and keep their copies without NATS', async () => {
     const [one, two] = nodes as [SkeinNode, SkeinNode];
     valueIn(await one.publish(says('1.0.0', 'first')));
     valueIn(await two.publish(says('1.1.0', 'second')));
@@ -135,6 +135,9 @@ withNats.describe('nodes of a cluster', FULL, () => {
       const answer = await one.publish(says('2.0.0', 'third'));
       return !answer.ok && answer.error.code === 'STATE_UNAVAILABLE';
     });
-    for (const node of nodes) expect(await run(node, 'says')).toBe('first');
+    for (const node of nodes) {
+      expect(valueIn(await node.describe('says')).manifest.version).toBe('1.0.0');
+      expect(await run(node, 'says')).toBe('CLUSTER_UNAVAILABLE');
+    }
   });
 });

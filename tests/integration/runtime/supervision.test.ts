@@ -286,7 +286,7 @@ it('a run whose actor fails is resumed from its history', FULL, async () => {
   const outcome = run('reader');
   await until('the call has reached the service', () => held.length === 1);
   const [actor] = node.system.cells.find('root/skein-node/runs')?.localChildren() ?? [];
-  if (actor) node.system.tell(actor.ref, 'approval', undefined);
+  if (actor) node.system.tell(actor.ref, 'reach', undefined);
   const { runId, ...ended } = await outcome;
   expect(ended).toMatchObject({ error: { code: 'RUN_INTERRUPTED' } });
   release();
