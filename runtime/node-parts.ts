@@ -188,6 +188,7 @@ export class NodeParts {
 
   /** Returns the spans of a trace that this node's journal and partitions have. */
   async #storedSpans(id: string): Promise<readonly SpanRecord[]> {
+    await this.traces.written(id);
     const own = await traceIn(this.journal, this.index, id, this.base.ports.clock.wallMs());
     const found = this.partitioned && (await this.index.find(id));
     const run = found?.ok ? found.value?.runId : undefined;

@@ -57,6 +57,8 @@ export class StoredTraces {
   readonly #parts: StoredTracesParts;
   /** The traces to write, and whether the run of each has finished. */
   readonly #due = new Map<CorrelationId, Due>();
+  /** The traces whose spans may have left memory without having reached the journal. */
+  readonly #inTransit = new Map<string, Promise<void>>();
   #writing: Promise<void> = Promise.resolve();
 
   constructor(parts: StoredTracesParts) {
@@ -78,10 +80,22 @@ export class StoredTraces {
       const traces = await this.#parts.collect(due.map(([correlationId]) => correlationId));
       await Promise.all(due.map(([id, run]) => this.#write(id, run, traces.get(id) ?? [])));
     };
-    this.#writing = this.#writing.then(write).catch((thrown: unknown) => {
-      this.#parts.log.debug('traces not stored', { reason: reasonOf(thrown) });
-    });
-    return this.#writing;
+    const writing: Promise<void> = this.#writing
+      .then(write)
+      .catch((thrown: unknown) => {
+        this.#parts.log.debug('traces not stored', { reason: reasonOf(thrown) });
+      })
+      .finally(() => {
+        for (const [id] of due) if (this.#inTransit.get(id) === writing) this.#inTransit.delete(id);
+      });
+    for (const [id] of due) this.#inTransit.set(id, writing);
+    this.#writing = writing;
+    return writing;
+  }
+
+  /** Settles when the journal has every span of the trace that was taken from memory. */
+  async written(correlationId: string): Promise<void> {
+    await this.#inTransit.get(correlationId);
   }
 
   async #write(

@@ -8,20 +8,26 @@ const ROUTES = {
   'create-skein': (machine) => machine.create(),
 };
 
+/** The slow routes run on one Node version each, unless `SKEIN_ALL_INSTALLS` is set. */
+const ONLY_ON = process.env.SKEIN_ALL_INSTALLS ? {} : { 'git URL': 20, 'create-skein': 24 };
+
 describe.each([20, 24, 26])('on Node %i', (major) => {
   describe.each(Object.keys(ROUTES))('an install by %s', (route) => {
     const machine = userMachine(major);
 
-    it('runs the demo with no further step', async () => {
-      const installed = await ROUTES[route](machine);
-      const demo = await machine.run(['npx', 'skein', 'demo', '--once', '--json']);
-      expect(JSON.parse(demo.stdout)).toMatchObject({ ok: true });
-      expect(demo.stderr).not.toContain('Warning');
+    it.runIf((ONLY_ON[route] ?? major) === major)(
+      'runs the demo with no further step',
+      async () => {
+        const installed = await ROUTES[route](machine);
+        const demo = await machine.run(['npx', 'skein', 'demo', '--once', '--json']);
+        expect(JSON.parse(demo.stdout)).toMatchObject({ ok: true });
+        expect(demo.stderr).not.toContain('Warning');
 
-      const doctor = await machine.run(['npx', 'skein', 'doctor']);
-      const stderr = [installed?.stderr, demo.stderr, doctor.stderr].join('');
-      expect(stderr.match(/Downloading node-/g) ?? []).toHaveLength(major === 20 ? 1 : 0);
-      expect(doctor.stdout).toContain(major === 20 ? 'Node 26.' : `Node ${machine.node.version}`);
-    });
+        const doctor = await machine.run(['npx', 'skein', 'doctor']);
+        const stderr = [installed?.stderr, demo.stderr, doctor.stderr].join('');
+        expect(stderr.match(/Downloading node-/g) ?? []).toHaveLength(major === 20 ? 1 : 0);
+        expect(doctor.stdout).toContain(major === 20 ? 'Node 26.' : `Node ${machine.node.version}`);
+      },
+    );
   });
 });

@@ -60,7 +60,14 @@ export async function startSkeinUp(data: string, more: readonly string[]): Promi
   up.stdout?.on('data', (chunk) => {
     output += chunk;
   });
-  await until('skein up is ready', () => /Ctrl-C to stop/.test(output), 150_000);
+  let exit: Finished | undefined;
+  void ended.then((result) => {
+    exit = result;
+  });
+  const isReady = () => /Ctrl-C to stop/.test(output);
+  await until('skein up is ready', () => isReady() || exit, 150_000);
+  if (!isReady())
+    throw new Error(`skein up exited with code ${exit?.code}:\n${exit?.stdout}${exit?.stderr}`);
   return { up, ended };
 }
 

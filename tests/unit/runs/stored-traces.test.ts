@@ -52,6 +52,14 @@ it('stores a trace of any length in full, and only once for repeated requests', 
   expect(await traceIn(journal, index, id)).toEqual(spans);
 });
 
+it('lets a reader wait for spans that are on their way to the journal', async () => {
+  const { journal, index, traces } = setUp([span(1)]);
+  traces.add(id, true);
+  void traces.settle();
+  await traces.written(id);
+  expect(await traceIn(journal, index, id)).toEqual([span(1)]);
+});
+
 it('finds a trace by run ID too, with the stored spans after the derived ones', async () => {
   const { journal, index, traces } = setUp([span(7)]);
   const started = {
