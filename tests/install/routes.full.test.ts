@@ -1,5 +1,6 @@
 /** Every way to install Skein ends in a working demo, on an old Node and on the newest of each supported major version. */
 import { describe, expect, it } from 'vitest';
+import { EXHAUSTIVE } from '../support/tiers.ts';
 import { artifacts, userMachine } from './user-machine.ts';
 
 const ROUTES = {
@@ -8,8 +9,8 @@ const ROUTES = {
   'create-skein': (machine) => machine.create(),
 };
 
-/** The slow routes run on one Node version each, unless `SKEIN_ALL_INSTALLS` is set. */
-const ONLY_ON = process.env.SKEIN_ALL_INSTALLS ? {} : { 'git URL': 20, 'create-skein': 24 };
+/** The slow routes run on one Node version each, except in an exhaustive run. */
+const ONLY_ON = EXHAUSTIVE ? {} : { 'git URL': 20, 'create-skein': 24 };
 
 describe.each([20, 24, 26])('on Node %i', (major) => {
   describe.each(Object.keys(ROUTES))('an install by %s', (route) => {
