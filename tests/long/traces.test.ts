@@ -10,6 +10,7 @@ import { afterAll, expect, it } from 'vitest';
 import type { ExecuteRequest } from '../../runs/engine/prepare-run.ts';
 import { startNode } from '../../start.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
+import { until } from '../support/until.ts';
 
 const RUNS = 1_000;
 const IN_FLIGHT = 8;
@@ -124,6 +125,13 @@ interface Traced {
   readonly spans: readonly SpanRecord[];
 }
 
+/** A query waits only briefly for a busy thread, and shows a span that it still lacks as `lost`. */
+const completeTrace = (correlationId: string) =>
+  until(`the trace ${correlationId} is complete`, async () => {
+    const spans = await node.trace(correlationId);
+    return spans.every(({ name }) => name !== 'lost') && spans;
+  });
+
 /**
  * Runs the scenarios concurrently. Each trace is read right after its run, before it is evicted.
  */
@@ -136,7 +144,7 @@ async function runAll(): Promise<readonly Traced[]> {
       const outcome = await node.execute(kind.request);
       const { correlationId } = outcome;
       const code = outcome.ok ? undefined : outcome.error.code;
-      traced.push({ kind, code, correlationId, spans: await node.trace(correlationId) });
+      traced.push({ kind, code, correlationId, spans: await completeTrace(correlationId) });
     }
   };
   await Promise.all(Array.from({ length: IN_FLIGHT }, work));
