@@ -3,6 +3,3 @@
  * `it('name', FULL, async () => {})`. A file with only slow tests is named `*.full.test.ts` instead.
  */
 export const FULL = { tags: ['full'] };
-
-/** Whether the longest forms of tests run too, as they should before a release. */
-export const EXHAUSTIVE = process.env.SKEIN_EXHAUSTIVE === '1';
