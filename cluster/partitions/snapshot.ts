@@ -20,7 +20,7 @@ export interface Manifest {
   readonly segments: readonly string[];
   /** A segment with room left, which the next snapshot fills up. */
   readonly small?: string | undefined;
-  /** Objects that are no longer needed. Whoever owns the partition deletes them. */
+  /** Objects that are no longer needed. The partition's owner deletes them. */
   readonly garbage: readonly string[];
   /** Keys that had recent writes when data was found missing, and so may lack their earlier items. */
   readonly suspects?: readonly string[] | undefined;
