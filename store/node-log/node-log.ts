@@ -1,6 +1,6 @@
 /**
  * Replicates the journal streams that belong to a node: its audit log, approvals and accounts.
- * Appends settle on the local disk, so a node starts, halts and stops without NATS. Whoever
+ * Appends settle on the local disk, so a node starts, halts and stops without NATS. A caller that
  * acknowledges a record, or acts on it, first waits for `confirm`.
  */
 import {
