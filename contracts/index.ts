@@ -2,6 +2,8 @@
  * The lowest layer: schemas, errors, IDs, limits and interfaces. It has no side effects and imports
  * no other folder.
  */
+
+export { onAbortDuring } from './abort.ts';
 export type { ActorDeclaration, TurnCause, TurnInput, TurnOutput } from './actor-module.ts';
 export { type Address, formatAddress, parseAddress } from './address.ts';
 export { BUILT_IN_HASHES, equivalentHashes, isBuiltInHash } from './built-in-hashes.ts';

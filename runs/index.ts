@@ -23,7 +23,6 @@ export {
   rulesInForce,
 } from './engine/failure-rules-file.ts';
 export { IdempotentStarts, runIdForKey, withIdempotencyKeys } from './engine/idempotent-start.ts';
-export type { RunCounter } from './engine/node-runs.ts';
 export { NodeRuns } from './engine/node-runs.ts';
 export type { ExecuteRequest, PrepareParts } from './engine/prepare-run.ts';
 export { checkTarget, prepare } from './engine/prepare-run.ts';
@@ -31,6 +30,7 @@ export type { Forward, ForwardReply, RemoteSteps } from './engine/remote-protoco
 export type { RunDefinition } from './engine/run-args.ts';
 export type { RetryRun, RunControl } from './engine/run-control.ts';
 export { RunController } from './engine/run-controller.ts';
+export type { RunCounter } from './engine/run-handles.ts';
 export { readRequest } from './engine/run-request.ts';
 export { itemsOf, readsFiles } from './engine/step-items.ts';
 export { toolsOf } from './engine/tool-calls.ts';

@@ -183,7 +183,7 @@ export class NodeLifecycle {
     await partitioned?.open(damage || undefined);
     if (partitioned || base.options.resumesRuns === false) return success(undefined);
     const open = await index.open();
-    if (damage && open.ok) await runs.giveUpAll(open.value, damage);
+    if (damage && open.ok) await runs.events.failAll(open.value, damage);
     const unfinished = await index.unfinished();
     if (!unfinished.ok) return unfinished;
     runs.resume(unfinished.value);

@@ -112,7 +112,7 @@ export class NodeParts {
       members,
       actors: () => this.actors,
       runs: () => this.localIndex,
-      hear: (run, line) => this.runs.publish(run, line),
+      hear: (run, line) => this.runs.handles.publish(run, line),
       onApproval: (event) => this.runs.approvals.changed(event),
     });
     const { rules } = this.services;

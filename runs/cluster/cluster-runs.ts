@@ -4,6 +4,7 @@ import {
   failure,
   isCorrelationId,
   type NodeId,
+  onAbortDuring,
   type Result,
   type RunId,
   type StructuredOutcome,
@@ -274,7 +275,11 @@ export class ClusterRuns implements RunControl {
         onEvent(event);
       };
       const attach = start && isStarting() ? start : follow;
-      return attach(owner, deliver, left ? AbortSignal.any([left, giveUp]) : giveUp);
+      if (!left) return attach(owner, deliver, giveUp);
+      const detach = new AbortController();
+      const attached = attach(owner, deliver, detach.signal);
+      for (const signal of [left, giveUp]) onAbortDuring(attached, signal, () => detach.abort());
+      return attached;
     };
     const result = await router.atOwner({
       key: runId,

@@ -90,7 +90,7 @@ export class OwnedRuns {
         const existing = catalog.row(runId);
         if (isRepeat && existing?.correlation === correlationId)
           return control.follow(runId, onEvent, left);
-        if (existing || runs.known(runId))
+        if (existing || runs.handles.get(runId))
           return failure('RUN_CONFLICT', { runId, state: 'begun', wish: 'begin' });
         if (partitions.isStaying(partitions.of(runId))) return runs.start(run, onEvent, left);
         // The partition's next owner executes the run.

@@ -13,6 +13,7 @@ import {
   NO_USAGE,
   newCorrelationId,
   newRunId,
+  onAbortDuring,
   type Ports,
   plainCopy,
   type Result,
@@ -203,8 +204,7 @@ async function begin(
   const outcome = execute(request, hear, detach.signal);
   const early = await Promise.race([started.promise, outcome]);
   // Repeats wait for the start, so it must be observed even if this caller has left.
-  if (left?.aborted) detach.abort();
-  else left?.addEventListener('abort', () => detach.abort());
+  void onAbortDuring(outcome, left, () => detach.abort());
   return early?.ok === false ? { outcome, refusal: early.error } : { outcome };
 }
 

@@ -12,6 +12,7 @@ import {
   KeyedMutex,
   LIMITS,
   type NodeId,
+  onAbortDuring,
   type Plan,
   type Result,
   type RunId,
@@ -98,14 +99,14 @@ export class RunController implements RunControl {
     const { runId } = found.value;
     const isHere = runs.isHere(found.value);
     // The handle is taken before the history is read, or the run could finish unnoticed in between.
-    const run = runs.take(runId, found.value.tenant);
+    const run = runs.handles.take(runId, found.value.tenant);
     // Events that arrive while the history is being read are delivered after it.
     const late: (readonly [RunEvent, number])[] = [];
     let delivered = 0;
     let hear = (event: RunEvent, place: number): void => void late.push([event, place]);
     const listener = (event: RunEvent, place: number): void => hear(event, place);
     run.listeners.add(listener);
-    const detach = (): void => runs.removeListener(runId, listener);
+    const detach = (): void => runs.handles.removeListener(runId, listener);
     const past = await readRun(journal, runId);
     if (!past.ok) {
       detach();
@@ -128,9 +129,8 @@ export class RunController implements RunControl {
     if (!isWaiting) return over as Result<StructuredOutcome>;
     if (!isHere)
       return failure('RUN_INTERRUPTED', { runId, reason: 'this node is not executing the run' });
-    left?.addEventListener('abort', detach);
     const outcome = run.outcome.promise.then(success, (thrown) => failureOf(thrown));
-    return outcome.finally(() => run.listeners.delete(listener));
+    return onAbortDuring(outcome, left, detach).finally(() => run.listeners.delete(listener));
   };
 
   readonly cancel: RunControl['cancel'] = async (id, by) => {
@@ -138,7 +138,7 @@ export class RunController implements RunControl {
     if (!found.ok) return found;
     const { runId } = found.value;
     const error = skeinError('RUN_CANCELLED', { reason: `${by} cancelled it` });
-    const { ref, done } = this.#parts.runs.known(runId) ?? {};
+    const { ref, done } = this.#parts.runs.handles.get(runId) ?? {};
     if (!ref) return this.#failSuspended(runId, error);
     const sent = await this.#parts.system.ask(ref, 'cancel', error);
     // A run that was finishing by itself needs no cancellation.
@@ -169,7 +169,7 @@ export class RunController implements RunControl {
     const isUsed = used === undefined ? state === 'running' : hashOf(used) === claim.result;
     if (!record || record.undoing || !isUsed) return success(undefined);
     const error = skeinError('ANSWER_REVOKED', { node: claim.node, run: runId, step, dispute });
-    const { ref, done } = runs.known(runId) ?? {};
+    const { ref, done } = runs.handles.get(runId) ?? {};
     if (!ref) return this.#failSuspended(runId, error, { step });
     system.tell(ref, 'halt', error);
     await done;
@@ -192,8 +192,8 @@ export class RunController implements RunControl {
       definition &&
       past &&
       pendingCompensation(definition.plan, { ...past.record, failed: { error } });
-    if (!isToUndo) return runs.giveUp(runId, error, at);
-    const noted = await runs.appendEvent(runId, { type: 'run.undoing', error, ...at });
+    if (!isToUndo) return runs.events.fail(runId, error, at);
+    const noted = await runs.events.append(runId, { type: 'run.undoing', error, ...at });
     if (noted.ok) runs.resume([runId], true);
     return noted;
   }
@@ -202,7 +202,7 @@ export class RunController implements RunControl {
     const found = await this.#find(id, ['running', 'waiting'], 'pause');
     if (!found.ok) return found;
     const { runId } = found.value;
-    return this.#parts.runs.appendEvent(runId, { type: 'run.paused', by });
+    return this.#parts.runs.events.append(runId, { type: 'run.paused', by });
   };
 
   readonly goOn: RunControl['goOn'] = async (id) => {
@@ -212,10 +212,11 @@ export class RunController implements RunControl {
     const { runId } = found.value;
     // The next node to start learns of the resume from the event history.
     const resumed = { type: 'run.resumed', node: system.node } as const;
-    if (resumesRuns === false && !runs.known(runId)) return runs.appendEvent(runId, resumed);
+    if (resumesRuns === false && !runs.handles.get(runId))
+      return runs.events.append(runId, resumed);
     // In a cluster the run may move before it resumes, so the decision is recorded first.
-    const isRecorded = durability === 'replicated' && !runs.known(runId)?.ref;
-    const recorded = isRecorded ? await runs.appendEvent(runId, resumed) : success(undefined);
+    const isRecorded = durability === 'replicated' && !runs.handles.get(runId)?.ref;
+    const recorded = isRecorded ? await runs.events.append(runId, resumed) : success(undefined);
     if (recorded.ok) runs.resume([runId], true);
     return recorded;
   };
@@ -251,7 +252,7 @@ export class RunController implements RunControl {
       output: kept.value,
       skills: skills.value,
     } as const;
-    const noted = await this.#parts.runs.appendEvent(runId, event);
+    const noted = await this.#parts.runs.events.append(runId, event);
     if (noted.ok) this.#parts.runs.resume([runId]);
     return noted;
   };
@@ -331,7 +332,7 @@ export class RunController implements RunControl {
     if (!found.ok) return found;
     const wrong = await this.#checkSignal(runId, signal.name);
     if (wrong) return wrong;
-    const { ref, done } = runs.known(runId) ?? {};
+    const { ref, done } = runs.handles.get(runId) ?? {};
     if (ref) {
       const sent = await system.ask(ref, 'signal', signal);
       if (sent.kind === 'answered') return resultOf(sent.value);
@@ -343,8 +344,8 @@ export class RunController implements RunControl {
     }
     const kept = await this.#store(signal.value);
     if (!kept.ok) return kept;
-    if (runs.known(runId)?.ref) return undefined;
-    const noted = await runs.appendEvent(runId, {
+    if (runs.handles.get(runId)?.ref) return undefined;
+    const noted = await runs.events.append(runId, {
       type: 'run.signalled',
       ...signal,
       value: kept.value,

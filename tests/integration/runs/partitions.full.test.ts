@@ -1,4 +1,5 @@
 /** Runs in partitions, on real nodes with separate data directories and a real nats-server. */
+import { getEventListeners } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -72,6 +73,19 @@ withNats.describe('the runs of a cluster', () => {
     const owned = () => [...nodes.values()].flatMap(ownedBy).toSorted((x, y) => x - y);
     await until('all partitions are owned', () => owned().length === 64);
     expect(owned()).toEqual(Array.from({ length: 64 }, (_, at) => at));
+  });
+
+  it("leave no listener on a caller's signal, wherever they execute", async () => {
+    const { signal } = new AbortController();
+    const requests = [
+      {},
+      ...['a', 'b', 'c', 'd', 'e', 'f'].map((idempotencyKey) => ({ idempotencyKey })),
+    ];
+    for (const request of [...requests, ...requests])
+      expect(
+        await node('a').execute({ ...hello('Ada'), ...request }, undefined, signal),
+      ).toMatchObject({ ok: true });
+    expect(getEventListeners(signal, 'abort')).toEqual([]);
   });
 
   it('execute on the node that was asked, and are readable on every node', async () => {

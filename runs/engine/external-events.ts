@@ -1,0 +1,115 @@
+/** Writes to a run's event history from outside the run: through its actor if it has one, and directly if not. */
+
+import {
+  failure,
+  type Journal,
+  type Json,
+  type KeyedMutex,
+  NO_USAGE,
+  newCorrelationId,
+  type Result,
+  type RunId,
+  type SkeinError,
+  type StructuredOutcome,
+  success,
+} from '../../contracts/index.ts';
+import type { ActorSystem } from '../../kernel/index.ts';
+import { type Contents, resolveDamage } from '../../store/index.ts';
+import type { RunEvent } from '../history/events.ts';
+import { readRun } from '../history/load-run.ts';
+import { runStream } from '../history/run-log.ts';
+import { recordOf } from '../history/run-record.ts';
+import type { RemoteSteps } from './remote-protocol.ts';
+import type { RunHandles } from './run-handles.ts';
+import { logFailure } from './run-request.ts';
+
+export interface ExternalEventsParts {
+  readonly system: ActorSystem;
+  readonly journal: Journal;
+  readonly contents: Contents;
+  readonly peers?: (() => RemoteSteps | undefined) | undefined;
+  readonly handles: RunHandles;
+  /** Keeps an event from being appended to a run while its actor is being started. */
+  readonly locks: KeyedMutex;
+}
+
+/** The events that a run can take while it has an actor. */
+const WHILE_RUNNING: ReadonlySet<string> = new Set(['run.signalled', 'run.approval', 'run.paused']);
+
+const resultOf = (error: SkeinError | undefined): Result<void> =>
+  error ? { ok: false, error } : success(undefined);
+
+/** Appends signals, votes, operators' decisions and failures to event histories. */
+export class ExternalEvents {
+  readonly #parts: ExternalEventsParts;
+
+  constructor(parts: ExternalEventsParts) {
+    this.#parts = parts;
+  }
+
+  /** Appends an event. Fails with RUN_CONFLICT if the run is executing and cannot take it. */
+  append(runId: RunId, event: RunEvent): Promise<Result<void>> {
+    return this.#parts.locks.take(runId, () => this.#append(runId, event));
+  }
+
+  /** Fails a run. Its event history is kept. Returns the journal's errors. */
+  fail(runId: RunId, error: SkeinError, at: { step?: string } = {}): Promise<Result<void>> {
+    return this.#parts.locks.take(runId, () => this.#fail(runId, error, at));
+  }
+
+  /** Fails runs whose event histories may have lost events to journal damage. */
+  async failAll(runs: readonly { readonly run: RunId }[], damage: SkeinError): Promise<void> {
+    for (const { run } of runs) await this.fail(run, damage);
+    await resolveDamage(this.#parts.journal);
+  }
+
+  async #append(runId: RunId, event: RunEvent): Promise<Result<void>> {
+    const { journal, contents, system, handles } = this.#parts;
+    const { type, ...body } = event;
+    const { ref, done } = handles.get(runId) ?? {};
+    if (ref && !WHILE_RUNNING.has(type)) {
+      const wish = type === 'run.retried' ? 'retry' : 'change';
+      return failure('RUN_CONFLICT', { runId, state: 'running', wish });
+    }
+    const sent = ref && (await system.ask(ref, 'append', event));
+    if (sent?.kind === 'unknown') return resultOf(sent.error);
+    if (sent?.kind === 'answered') return resultOf(sent.value);
+    await done;
+    const events = await readRun(journal, runId);
+    if (!events.ok) return events;
+    const reopens = type === 'run.retried' || type === 'run.undoing';
+    const restored = reopens ? await contents.restore(events.value) : undefined;
+    if (restored?.ok === false) return restored;
+    const appended = await journal.append(
+      runStream(runId),
+      [{ type, body: body as unknown as Json }],
+      { expectedStreamSequence: events.value.length },
+    );
+    if (!appended.ok) return appended;
+    if (handles.get(runId)) handles.publish(runId, event, appended.value.lastStreamSequence);
+    return success(undefined);
+  }
+
+  async #fail(runId: RunId, error: SkeinError, at: { step?: string }): Promise<Result<void>> {
+    const { journal, system, handles, peers } = this.#parts;
+    const { ref, done } = handles.get(runId) ?? {};
+    // The run has resumed meanwhile.
+    const sent = ref && (await system.ask(ref, 'cancel', error));
+    if (sent?.kind === 'answered') return resultOf(sent.value);
+    await done;
+    const events = await readRun(journal, runId);
+    const record = events.ok ? recordOf(events.value) : undefined;
+    const { attempts = 0, usage = NO_USAGE, workedMs: elapsedMs = 0, started } = record ?? {};
+    const correlationId = started?.correlationId ?? newCorrelationId(system.random);
+    const facts = { runId, correlationId, attempts, usage, elapsedMs };
+    const outcome: StructuredOutcome = { ok: false, error, ...at, ...facts };
+    const completed = { type: 'run.completed', body: { outcome } as unknown as Json };
+    const written = await journal.append(runStream(runId), [completed]);
+    if (!written.ok) return written;
+    void peers?.()?.withdraw(runId);
+    const run = handles.get(runId);
+    if (run) handles.finish(run, outcome);
+    else logFailure(system.log, outcome);
+    return success(undefined);
+  }
+}
