@@ -49,6 +49,12 @@ printResult({
   value: coldMs,
   budget: 60_000,
 });
+printResult({
+  metric: `preloading of the partitions to take over, ${retained}`,
+  unit: 'ms',
+  value: await elapsedMs(cluster.preloaded),
+  budget: 60_000,
+});
 // The logs then have the usual length, which a takeover must replay.
 await Promise.all(
   cluster.nodes.map((node) => node.call('runs', { count: 700, lanes: 8, isKeyed: true })),
@@ -72,6 +78,7 @@ printResult({
   value: takeoverMs,
   budget: 10_000,
 });
+await asked.call('startListing');
 const replacedMs = await elapsedMs(async () => {
   await cluster.start();
   await cluster.balanced();
@@ -82,6 +89,13 @@ printResult({
   value: replacedMs,
   budget: 60_000,
 });
+printResult({
+  metric: `longest wait for a list while it starts, ${retained}`,
+  unit: 'ms',
+  value: await asked.call('stopListing'),
+  budget: 10_000,
+});
+await cluster.preloaded();
 const peaks = await Promise.all(cluster.nodes.map((node) => node.call('peakMiB')));
 printResult({
   metric: `peak memory of a node, ${retained}`,

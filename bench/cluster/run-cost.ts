@@ -2,8 +2,9 @@
  * Measures what a run of three sandboxed steps costs as a cluster grows: the CPU time of all nodes,
  * their sandboxes and the nats-server, and the bytes exchanged with NATS. 96 runs are in flight,
  * divided among the nodes. A keyed run is forwarded to its owner unless it happens to be asked there.
+ * It takes about seven minutes on two cores. Progress goes to stderr.
  *
- *     node bench/cluster/run-cost.ts [--runs=3000]
+ *     node bench/cluster/run-cost.ts [--runs=3600]
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
@@ -13,19 +14,21 @@ import { startRunNodes } from './parts/run-nodes.ts';
 
 const { values } = parseArgs({
   options: {
-    runs: { type: 'string', default: '3000' },
+    runs: { type: 'string', default: '3600' },
     rounds: { type: 'string' },
     only: { type: 'string' },
   },
 });
 const RUNS = Number(values.runs);
 const IN_FLIGHT = 96;
-/** Each node compiles its own code, so each gets the same warm-up. */
-const WARM_UP_EACH = 2_000;
+/** The same for every size, and long enough for each partition to have taken a snapshot. */
+const WARM_UP = 6_000;
+const IDLE_MS = 5_000;
 /** Traces are stored half a second after their runs. */
 const TRACES_MS = 700;
 const CPU_RATIO_MAX = 1.5;
 const TRAFFIC_RATIO_MAX = 1.1;
+const IDLE_BYTES_PER_NODE_MAX = 10_000;
 
 interface Cost {
   readonly cpuMs: number;
@@ -38,51 +41,57 @@ function clusterCpuMs(): number {
   return processTreeCpuMs() - (user + system) / 1_000;
 }
 
-async function measure(size: number, isAlone = false): Promise<readonly [Cost, Cost]> {
+interface Costs {
+  readonly where: string;
+  readonly run: Cost;
+  readonly 'keyed run': Cost;
+  readonly idleBytes: number;
+}
+
+async function measure(size: number, isAlone = false): Promise<Costs> {
+  const where = isAlone ? 'no cluster' : size === 1 ? '1 node' : `${size} nodes`;
   const cluster = await startRunNodes();
   for (let at = 0; at < size; at++) await cluster.start({ isAlone });
   if (!isAlone) await cluster.balanced();
-  const round = async (each: number, isKeyed: boolean): Promise<Cost> => {
+  const round = async (name: string, count: number, isKeyed: boolean): Promise<Cost> => {
+    process.stderr.write(`${where}: ${count} ${name}\n`);
+    const each = { count: count / size, lanes: IN_FLIGHT / size, isKeyed };
     const [cpuMs, bytes] = [clusterCpuMs(), cluster.natsBytes()];
-    await Promise.all(
-      cluster.nodes.map((node) =>
-        node.call('runs', { count: each, lanes: IN_FLIGHT / size, isKeyed }),
-      ),
-    );
+    await Promise.all(cluster.nodes.map((node) => node.call('runs', each)));
     await sleep(TRACES_MS);
     return {
-      cpuMs: (clusterCpuMs() - cpuMs) / (each * size),
-      bytes: (cluster.natsBytes() - bytes) / (each * size),
+      cpuMs: (clusterCpuMs() - cpuMs) / count,
+      bytes: (cluster.natsBytes() - bytes) / count,
     };
   };
-  await round(WARM_UP_EACH, true);
-  const costs = [await round(RUNS / size, false), await round(RUNS / size, true)] as const;
+  await sleep(IDLE_MS);
+  const before = cluster.natsBytes();
+  await sleep(IDLE_MS);
+  const idleBytes = ((cluster.natsBytes() - before) / IDLE_MS / size) * 1_000;
+  await round('runs to warm up', WARM_UP, true);
+  const run = await round('runs', RUNS, false);
+  const keyed = await round('keyed runs', RUNS, true);
   await cluster.close();
-  return costs;
+  return { where, run, 'keyed run': keyed, idleBytes };
 }
 
 const alone = await measure(1, true);
-const one = await measure(1);
-const three = await measure(3);
-for (const [at, kind] of ['run', 'keyed run'].entries()) {
-  const [base, single, triple] = [alone[at], one[at], three[at]] as readonly [Cost, Cost, Cost];
-  const budget = base.cpuMs * CPU_RATIO_MAX;
-  for (const [where, { cpuMs }] of [
-    ['no cluster', base],
-    ['1 node', single],
-    ['3 nodes', triple],
-  ] as const)
-    printResult({ metric: `CPU per ${kind}, ${where}`, unit: 'ms', value: cpuMs, n: RUNS, budget });
-  for (const [where, { bytes }] of [
-    ['1 node', single],
-    ['3 nodes', triple],
-  ] as const)
-    printResult({
-      metric: `NATS traffic per ${kind}, ${where}`,
-      unit: 'B',
-      value: bytes,
-      n: RUNS,
-      budget: single.bytes * TRAFFIC_RATIO_MAX,
-    });
+const [one, three, six] = [await measure(1), await measure(3), await measure(6)];
+for (const kind of ['run', 'keyed run'] as const) {
+  // Six nodes share the warm-up, which leaves their code uncompiled, so only their traffic counts.
+  for (const { where, [kind]: cost } of [alone, one, three]) {
+    const budget = one[kind].cpuMs * CPU_RATIO_MAX;
+    const metric = `CPU per ${kind}, ${where}`;
+    printResult({ metric, unit: 'ms', value: cost.cpuMs, n: RUNS, budget });
+  }
+  for (const { where, [kind]: cost } of [one, three, six]) {
+    const budget = one[kind].bytes * TRAFFIC_RATIO_MAX;
+    const metric = `NATS traffic per ${kind}, ${where}`;
+    printResult({ metric, unit: 'B', value: cost.bytes, n: RUNS, budget });
+  }
+}
+for (const { where, idleBytes } of [one, three, six]) {
+  const metric = `idle NATS traffic per node and second, ${where}`;
+  printResult({ metric, unit: 'B', value: idleBytes, budget: IDLE_BYTES_PER_NODE_MAX });
 }
 process.exit(0);

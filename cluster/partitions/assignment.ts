@@ -6,6 +6,8 @@ import type { NodeLease } from './node-leases.ts';
 /** The owner that each partition should have, by partition number. */
 export interface Assignment {
   readonly owners: readonly (NodeId | undefined)[];
+  /** The node that would get each partition if its owner left. */
+  readonly successors: readonly (NodeId | undefined)[];
   /** False if no node is ready. Nodes then keep what they hold, and take only partitions without a holder. */
   readonly hasReadyNodes: boolean;
   /** Equal for any two sets of leases that give the same assignment. */
@@ -29,9 +31,7 @@ export function assignPartitions(
   const basis = `${hasReadyNodes} ${count} ${nodes.join()}`;
   if (previous?.basis === basis) return previous;
   const candidates = nodes.map((node) => ({ node, labels: {}, weight: 1 }));
-  const owners = Array.from(
-    { length: count },
-    (_, partition) => place(`partition ${partition}`, candidates)[0]?.node as NodeId | undefined,
-  );
-  return { owners, hasReadyNodes, basis };
+  const ranked = Array.from({ length: count }, (_, at) => place(`partition ${at}`, candidates));
+  const choice = (rank: number) => ranked.map((order) => order[rank]?.node as NodeId | undefined);
+  return { owners: choice(0), successors: choice(1), hasReadyNodes, basis };
 }

@@ -24,6 +24,8 @@ const NodeLeaseSchema = Type.Object({
   partitions: Type.Array(Type.Integer({ minimum: 0 })),
   /** The node may have data that the partitions lack, and is handing it to their owners. */
   isRestoring: Type.Boolean(),
+  /** The node is filling its catalog for the partitions that are assigned to it, so rebalancing waits. */
+  isPreloading: Type.Optional(Type.Boolean()),
 });
 /** What a node announces in its lease. */
 export type NodeLease = Static<typeof NodeLeaseSchema>;
@@ -100,6 +102,11 @@ export class NodeLeases {
   /** Returns the unexpired leases of the other nodes. */
   others(): readonly (readonly [NodeId, NodeLease])[] {
     return [...this.#others].map(([node, { lease }]) => [node, lease]);
+  }
+
+  /** Returns another node's lease. */
+  of(node: NodeId): NodeLease | undefined {
+    return this.#others.get(node)?.lease;
   }
 
   /** Returns whether every other node has renewed its lease since the watch began, and is not restoring data. */

@@ -34,6 +34,22 @@ const ID_BYTES = 9;
 const parse = <Body>({ bytes }: LogRecord): (Envelope & Partial<Body>) | undefined =>
   bytes && JSON.parse(Buffer.from(bytes).toString());
 
+/**
+ * Returns the first record after a sequence, without claiming the log. `body` is undefined if the
+ * record cannot be decrypted. Fails with STATE_UNAVAILABLE.
+ */
+export async function readRecord<Body>(
+  store: LogStore,
+  partition: number,
+  after: number,
+): Promise<Result<(Partial<ReadRecord<Body>> & Pick<LogRecord, 'sequence'>) | undefined>> {
+  const next = await store.next(String(partition), after);
+  if (!next.ok || !next.value) return next.ok ? success(undefined) : next;
+  const { sequence, bytes } = next.value;
+  const body = parse<Body>(next.value);
+  return success(body ? { sequence, bytes: bytes?.byteLength ?? 0, body } : { sequence });
+}
+
 export class PartitionLog {
   readonly #store: LogStore;
   readonly #partition: number;
@@ -69,13 +85,12 @@ export class PartitionLog {
     if (!claimed.ok) return claimed;
     const records: ReadRecord<Body>[] = [];
     for (let after = last.value ? 0 : claimed.value; after < claimed.value; ) {
-      const next = await this.#store.next(this.#name, after);
+      const next = await readRecord<Body>(this.#store, this.#partition, after);
       if (!next.ok) return next;
       // A stream leader that has just been elected may not have the claim yet.
       if (!next.value || next.value.sequence > claimed.value) return this.#moved();
-      const { sequence, bytes } = next.value;
-      const body = parse<Body>(next.value);
-      if (body) records.push({ sequence, bytes: bytes?.byteLength ?? 0, body });
+      const { sequence, bytes = 0, body } = next.value;
+      if (body) records.push({ sequence, bytes, body });
       after = sequence;
     }
     return success(records);

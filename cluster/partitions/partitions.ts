@@ -4,6 +4,7 @@
  *
  *     loading -> held -> leaving -> released
  */
+
 import {
   type ClusterLogs,
   failure,
@@ -21,6 +22,7 @@ import type { Catalog } from './catalog.ts';
 import { type NodeLease, NodeLeases } from './node-leases.ts';
 import { Partition } from './partition.ts';
 import { partitionOf } from './partition-keys.ts';
+import { Preloader } from './preloader.ts';
 
 /** The work that lives in partitions, such as runs. */
 export interface PartitionWork {
@@ -51,7 +53,7 @@ export interface PartitionsParts {
   readonly log: Log;
   readonly snapshotBytes?: number | undefined;
   /** Returns this node's part of its lease. Call `reconsider` when it changes. */
-  readonly own: () => Omit<NodeLease, 'partitions'>;
+  readonly own: () => Pick<NodeLease, 'state' | 'isRestoring'>;
   /** Returns whether gossip considers a node alive. */
   readonly isAlive: (node: NodeId) => boolean;
 }
@@ -81,6 +83,7 @@ export class Partitions {
   readonly count: number;
   readonly #parts: PartitionsParts;
   readonly #leases: NodeLeases;
+  readonly #preloader: Preloader;
   readonly #slots = new Map<number, Slot>();
   readonly #loading = limitConcurrency(LOAD_AT_ONCE);
   readonly #listeners = new Set<() => void>();
@@ -92,7 +95,7 @@ export class Partitions {
   #isClosed = false;
 
   constructor(parts: PartitionsParts) {
-    const { node, count, state, ports, log, isAlive } = parts;
+    const { node, count, state, logs, catalog, ports, log, isAlive } = parts;
     this.count = count;
     this.#parts = parts;
     this.#assignment = assignPartitions([], count);
@@ -102,12 +105,27 @@ export class Partitions {
       ports,
       log,
       isAlive,
-      own: () => ({ ...parts.own(), partitions: [...this.#slots.keys()] }),
+      own: () => ({
+        ...parts.own(),
+        partitions: [...this.#slots.keys()],
+        isPreloading:
+          !this.#leases.isValid() || !this.#incoming().every((each) => this.#preloader.has(each)),
+      }),
       onChange: () => this.reconsider(),
       onInterrupted: () => this.verifyAll(),
       onDisconnected: () => {
         this.verifyAll();
         this.#mayHaveLost('recent');
+      },
+    });
+    this.#preloader = new Preloader({
+      logs,
+      catalog,
+      ports,
+      wanted: () => (this.#isClosed ? [] : [...this.#incoming(), ...this.#standingBy()]),
+      onPreloaded: () => {
+        this.#preloader.advance();
+        this.#leases.announce();
       },
     });
   }
@@ -154,6 +172,22 @@ export class Partitions {
   /** Returns the node that holds or is loading a partition, as far as this node knows. */
   ownerOf(partition: number): NodeId | undefined {
     return this.#slots.has(partition) ? this.#parts.node : this.#holders.get(partition);
+  }
+
+  /** Returns whether this node holds a partition, or keeps its summaries because it may own it next. */
+  isCatalogued(partition: number): boolean {
+    const { owners, successors } = this.#assignment;
+    const { node } = this.#parts;
+    return (
+      this.#slots.has(partition) || owners[partition] === node || successors[partition] === node
+    );
+  }
+
+  /** Returns whether the catalog is ready for every partition that this node may own next. */
+  isPreloaded(): boolean {
+    const { successors } = this.#assignment;
+    const isDue = (at: number) => successors[at] === this.#parts.node && !this.#slots.has(at);
+    return successors.every((_, at) => !isDue(at) || this.#preloader.has(at));
   }
 
   /** Returns the other nodes that hold partitions. */
@@ -231,6 +265,7 @@ export class Partitions {
         if (owner === node && !this.#slots.has(partition) && !this.#holders.has(partition))
           void this.#acquire(partition);
       for (const slot of this.#slots.values()) if (slot.phase !== 'loading') this.#tend(slot);
+      this.#preloader.advance();
       if (!this.#isSettled && this.#leases.areOthersSettled() && !own().isRestoring) {
         this.#isSettled = true;
         work.settled();
@@ -258,6 +293,7 @@ export class Partitions {
     const slots = [...this.#slots.values()];
     const flushed = Promise.all(slots.map(({ partition }) => partition.settled()));
     this.#isClosed = true;
+    this.#preloader.advance();
     await within(this.#parts.ports.timers, FLUSH_MS, flushed);
     this.reload();
     this.#notify();
@@ -279,6 +315,21 @@ export class Partitions {
   #isUnwanted(partition: number): boolean {
     const { owners, hasReadyNodes } = this.#assignment;
     return hasReadyNodes && owners[partition] !== this.#parts.node;
+  }
+
+  /** Returns the partitions that are assigned to this node and are still on another. */
+  #incoming(): readonly number[] {
+    return this.#assignment.owners.flatMap((owner, at) =>
+      owner === this.#parts.node && this.#holders.has(at) && !this.#slots.has(at) ? at : [],
+    );
+  }
+
+  /** Returns the partitions that this node would get if their owners left. Its own are loaded first. */
+  #standingBy(): readonly number[] {
+    if (this.#slots.values().some(({ phase }) => phase === 'loading')) return [];
+    return this.#assignment.successors.flatMap((successor, at) =>
+      successor === this.#parts.node && !this.#slots.has(at) ? at : [],
+    );
   }
 
   async #acquire(number: number): Promise<void> {
@@ -308,6 +359,7 @@ export class Partitions {
       unwantedSinceMs: undefined,
     };
     this.#slots.set(number, slot);
+    this.#preloader.forget(number);
     const loaded = await this.#loading(() => this.#load(partition));
     if (!loaded.ok || !partition.isOpen) {
       if (!loaded.ok) log.debug('partition not loaded', { partition: number, error: loaded.error });
@@ -345,12 +397,13 @@ export class Partitions {
     if (slot.isVerified) this.#notify();
   }
 
-  /** A node that is not ready hands over at once. Rebalancing waits for a quiet moment. */
+  /** A node that is not ready hands over at once. Rebalancing waits for the next owner's catalog, and for a quiet moment. */
   async #handOverIfDue(slot: Slot): Promise<void> {
     const { own, work, ports, log } = this.#parts;
     const { partition } = slot;
     if (own().state === 'ready') {
-      if (slot.isWeighing) return;
+      const next = this.#assignment.owners[partition.number];
+      if (slot.isWeighing || (next && this.#leases.of(next)?.isPreloading)) return;
       slot.unwantedSinceMs ??= ports.clock.monotonicMs();
       const isOverdue = ports.clock.monotonicMs() - slot.unwantedSinceMs >= REBALANCE_WAIT_MS;
       slot.isWeighing = true;

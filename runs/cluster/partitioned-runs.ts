@@ -87,6 +87,8 @@ export interface PartitionStatus {
   readonly owners: Readonly<Record<string, number>>;
   /** The partitions that no node serves, including those that this node is still loading. */
   readonly unowned: readonly number[];
+  /** Whether the node has the summaries of the partitions that it would take over, which makes that fast. */
+  readonly isPreloaded: boolean;
   /** The size of the storage for runs, or null while it is unknown. */
   readonly storage: StorageUsage | null;
   /** Whether the storage is too full for new runs. */
@@ -235,6 +237,7 @@ export class PartitionedRuns {
     return {
       owners,
       unowned,
+      isPreloaded: partitions?.isPreloaded() ?? false,
       count: this.#partitions?.count ?? 0,
       owned: this.#partitions?.assignedNumbers().toSorted((a, b) => a - b) ?? [],
       storage: this.#storage?.usage ?? null,

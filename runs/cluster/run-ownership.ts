@@ -31,7 +31,7 @@ const CACHED_MS = 600_000;
 
 export class RunOwnership {
   readonly #parts: RunOwnershipParts;
-  /** When this node last held each partition. */
+  /** When this node last needed the rows of each partition. */
   readonly #heldAtMs = new Map<number, number>();
 
   constructor(parts: RunOwnershipParts) {
@@ -112,7 +112,7 @@ export class RunOwnership {
       for (const partition of changed) await partitions.held(partition)?.snapshot();
   }
 
-  /** Removes from the catalog one partition that has long been on another node. */
+  /** Removes from the catalog one partition that this node has not needed for a long time. */
   evictOne(): void {
     const { catalog, clock } = this.#parts;
     const partitions = this.#parts.partitions();
@@ -120,7 +120,7 @@ export class RunOwnership {
     let hasEvicted = false;
     for (let partition = 0; partition < partitions.count; partition++) {
       const heldAtMs = this.#heldAtMs.get(partition);
-      if (heldAtMs === undefined || partitions.ownerOf(partition) === this.#parts.system.node)
+      if (heldAtMs === undefined || partitions.isCatalogued(partition))
         this.#heldAtMs.set(partition, nowMs);
       else if (!hasEvicted && nowMs - heldAtMs > CACHED_MS) {
         catalog.retain(partition, []);

@@ -1,5 +1,6 @@
 /** A node in a process of its own, which executes the commands of `run-nodes.ts`. */
 import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { valueIn } from '../../../contracts/index.ts';
 import { startNode } from '../../../start.ts';
 
@@ -37,10 +38,23 @@ async function timed(work: () => Promise<unknown>): Promise<number> {
   return performance.now() - startedMs;
 }
 
+const listPage = () => timed(async () => valueIn(await node.query({ kind: 'runs', limit: 50 })));
+const LIST_EVERY_MS = 200;
+let isListing = false;
+let longestListMs = Promise.resolve(0);
+
+/** A list needs every partition, so its longest wait is the longest time that any was unavailable. */
+async function keepListing(): Promise<number> {
+  let longestMs = 0;
+  for (; isListing; await sleep(LIST_EVERY_MS)) longestMs = Math.max(longestMs, await listPage());
+  return longestMs;
+}
+
 /** The commands that the process serves. */
 export const commands = {
   invite: async (name: string) => valueIn(node.invite(name)),
   owned: async () => node.facts().partitions?.owned.length ?? 0,
+  isPreloaded: async () => (await node.status()).partitions?.isPreloaded === true,
   peakMiB: async () => process.resourceUsage().maxRSS / 1_024,
   /** Executes runs of three steps, and returns the ID of the last. */
   runs: async ({ count, lanes, isKeyed }: { count: number; lanes: number; isKeyed: boolean }) => {
@@ -51,7 +65,15 @@ export const commands = {
     await Promise.all(Array.from({ length: lanes }, lane));
     return last;
   },
-  listMs: () => timed(async () => valueIn(await node.query({ kind: 'runs', limit: 50 }))),
+  listMs: listPage,
+  startListing: async () => {
+    isListing = true;
+    longestListMs = keepListing();
+  },
+  stopListing: () => {
+    isListing = false;
+    return longestListMs;
+  },
   showMs: (run: string) =>
     timed(async () => valueIn(await node.query({ kind: 'run', run, withOutput: true }))),
   close: () => node.close(),

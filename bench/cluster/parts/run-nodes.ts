@@ -32,6 +32,8 @@ export interface RunNodes {
   }) => Promise<RunNode>;
   /** Settles when every node has partitions, and every partition has an owner. */
   readonly balanced: () => Promise<void>;
+  /** Settles when every node has the summaries of the partitions that it would take over. */
+  readonly preloaded: () => Promise<void>;
   readonly stop: (node: RunNode, how: 'close' | 'kill') => Promise<void>;
   readonly natsBytes: () => number;
   readonly close: () => Promise<void>;
@@ -103,6 +105,10 @@ export async function startRunNodes(): Promise<RunNodes> {
     stop,
     balanced: async () =>
       void (await until('the partitions are balanced', isBalanced, BALANCED_MS)),
+    preloaded: async () => {
+      for (const node of nodes)
+        await until('the node has preloaded', () => node.call('isPreloaded'), BALANCED_MS);
+    },
     natsBytes: () => bytes,
     close: async () => {
       await Promise.all([...nodes].map((node) => stop(node, 'close')));

@@ -1,9 +1,11 @@
 /** One partition over in-memory log streams: fencing, snapshots, deletion and lost replies. */
+
 import { describe, expect, it } from 'vitest';
 import type { Catalog } from '../../../cluster/index.ts';
 import { assignPartitions } from '../../../cluster/partitions/assignment.ts';
 import { Partition } from '../../../cluster/partitions/partition.ts';
 import { partitionOf, runIdInPartition } from '../../../cluster/partitions/partition-keys.ts';
+import { Preloader } from '../../../cluster/partitions/preloader.ts';
 import type { KeyWrite } from '../../../cluster/partitions/tail.ts';
 import { failure, type Json, type NodeId, type Result, valueIn } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
@@ -21,14 +23,24 @@ const ports = {
 
 function memoryCatalog() {
   const rows = new Map<string, { summary: Json; segment: string | undefined }>();
+  const intact = new Set<string>();
   const catalog: Catalog = {
-    retain: () => new Set(),
-    addSegments: (_partition, segments) => {
-      for (const [segment, index] of segments)
-        for (const [key, summary] of index) rows.set(key, { summary, segment });
+    retain: (_partition, segments) => {
+      for (const segment of intact) if (!segments.includes(segment)) intact.delete(segment);
+      for (const [key, { segment = '' }] of rows) if (!intact.has(segment)) rows.delete(key);
+      return new Set(intact);
     },
-    put: (_partition, key, summary, segment) =>
-      void (summary === null ? rows.delete(key) : rows.set(key, { summary, segment })),
+    addSegments: (_partition, segments) => {
+      for (const [segment, index] of segments) {
+        for (const [key, summary] of index) rows.set(key, { summary, segment });
+        intact.add(segment);
+      }
+    },
+    put: (_partition, key, summary, segment = undefined) => {
+      intact.delete(segment ?? '');
+      if (summary === null) rows.delete(key);
+      else rows.set(key, { summary, segment });
+    },
     hasKeys: () => rows.size > 0,
     segmentOf: (key) => rows.get(key)?.segment,
     replaceSegments: (_partition, _removed, added) => {
@@ -44,6 +56,26 @@ function memoryCatalog() {
 
 function storage() {
   const [log, data] = [new LogStream(), new LogStream()];
+  const logsOver = (send?: LogTransport) => ({
+    partitions: memoryLogStore(log, send),
+    data: memoryLogStore(data, send),
+    nodes: memoryLogStore(),
+    isConnected: () => true,
+    close: async () => undefined,
+  });
+  const preload = (cache: ReturnType<typeof memoryCatalog>, send?: LogTransport) => {
+    const { promise: done, resolve: onPreloaded } = Promise.withResolvers<void>();
+    const { catalog } = cache;
+    const preloader = new Preloader({
+      logs: logsOver(send),
+      catalog,
+      ports,
+      wanted: () => [0],
+      onPreloaded,
+    });
+    preloader.advance();
+    return { preloader, done };
+  };
   const own = async (
     send?: LogTransport,
     snapshotBytes = Number.POSITIVE_INFINITY,
@@ -51,16 +83,9 @@ function storage() {
   ) => {
     const { catalog, summaries } = cache;
     const events: string[] = [];
-    const logs = {
-      partitions: memoryLogStore(log, send),
-      data: memoryLogStore(data, send),
-      nodes: memoryLogStore(),
-      isConnected: () => true,
-      close: async () => undefined,
-    };
     const partition = new Partition(0, {
       node: 'n',
-      logs,
+      logs: logsOver(send),
       catalog,
       ports,
       log: recordingLog().log,
@@ -78,7 +103,7 @@ function storage() {
     const items = async (key: string) => valueIn(await partition.read(key))?.map(Number);
     return { partition, write, add, items, summaries, events, cache };
   };
-  return { log, data, own };
+  return { log, data, own, preload };
 }
 
 describe('a partition', () => {
@@ -307,4 +332,52 @@ it('the partition of a key is part of the stored format', () => {
     ]
   `);
   expect(partitionOf(runIdInPartition(realPorts.random, 17, 64), 64)).toBe(17);
+});
+
+describe('preloading', () => {
+  it('leaves the owner undisturbed, and the successor only the log to read', async () => {
+    const { own, preload } = storage();
+    const first = await own();
+    await first.add('a', 1);
+    await first.partition.snapshot();
+    const cache = memoryCatalog();
+    await preload(cache).done;
+    expect(cache.summaries()).toEqual({ a: 1 });
+    expect(await first.add('b', 2)).toMatchObject({ ok: true });
+    const reads: string[] = [];
+    const second = await own(
+      async (_operation, key, serve) => {
+        reads.push(key);
+        return serve();
+      },
+      undefined,
+      cache,
+    );
+    expect(second.summaries()).toEqual({ a: 1, b: 2 });
+    // The one read checks that the newest segment exists.
+    expect(reads.filter((key) => key.startsWith('index.'))).toHaveLength(1);
+  });
+
+  it('drops what it has fetched once the partition is being loaded', async () => {
+    const { own, preload } = storage();
+    const first = await own();
+    await first.add('a', 1);
+    await first.partition.snapshot();
+    const cache = memoryCatalog();
+    const [fetched, delivered] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const { preloader, done } = preload(cache, async (_operation, key, serve) => {
+      const result = serve();
+      if (key.startsWith('index.')) {
+        fetched.resolve();
+        await delivered.promise;
+      }
+      return result;
+    });
+    await fetched.promise;
+    preloader.forget(0);
+    await (await own(undefined, undefined, cache)).add('a', 2);
+    delivered.resolve();
+    await done;
+    expect([cache.summaries(), preloader.has(0)]).toEqual([{ a: 2 }, false]);
+  });
 });
