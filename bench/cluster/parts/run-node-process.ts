@@ -1,8 +1,12 @@
-/** A node in a process of its own, which executes the commands of `run-nodes.ts`. */
+/** A node in a process of its own, which executes the commands of `run-nodes.ts`. It may import only the public API. */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { valueIn } from '../../../contracts/index.ts';
-import { startNode } from '../../../start.ts';
+import { type Result, startNode } from '../../../index.ts';
+
+function valueIn<T>(result: Result<T>): T {
+  if (!result.ok) throw new Error(result.error.message);
+  return result.value;
+}
 
 const options = JSON.parse(process.argv[2] ?? '{}');
 const node = valueIn(

@@ -1,7 +1,8 @@
 /** Real nodes with separate data directories and one nats-server, behind a proxy that counts their traffic. */
-import { type ChildProcess, fork } from 'node:child_process';
+import { type ChildProcess, execFileSync, fork } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { stripTypeScriptTypes } from 'node:module';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -41,7 +42,27 @@ export interface RunNodes {
 
 const BALANCED_MS = 120_000;
 
+const ROOT = join(import.meta.dirname, '../../..');
+const NODE_PROCESS = join(ROOT, 'dist/bench-node.js');
+let isBuilt = false;
+
+/** Nodes run the built package, as installed ones do. Stripping types at run time costs 80 MB. */
+function buildOnce(): void {
+  if (isBuilt) return;
+  process.stderr.write('building the package\n');
+  execFileSync(process.execPath, ['--no-warnings', join(ROOT, 'scripts/build.ts')], {
+    stdio: ['ignore', 2, 2],
+  });
+  const source = readFileSync(join(import.meta.dirname, 'run-node-process.ts'), 'utf8');
+  writeFileSync(
+    NODE_PROCESS,
+    stripTypeScriptTypes(source).replace('../../../index.ts', './index.js'),
+  );
+  isBuilt = true;
+}
+
 export async function startRunNodes(): Promise<RunNodes> {
+  buildOnce();
   const folder = mkdtempSync(join(tmpdir(), 'skein-bench-'));
   const nats = await startTestNats();
   const nodes: RunNode[] = [];
@@ -70,11 +91,9 @@ export async function startRunNodes(): Promise<RunNodes> {
     const dataDir = existing ?? join(folder, name);
     const invitation = existing === undefined ? await nodes[0]?.call('invite', name) : undefined;
     const cluster = isAlone ? undefined : invitation ? { join: invitation } : { natsUrl };
-    const child = fork(
-      join(import.meta.dirname, 'run-node-process.ts'),
-      [JSON.stringify({ dataDir, cluster })],
-      { execArgv: ['--disable-warning=ExperimentalWarning'] },
-    );
+    const child = fork(NODE_PROCESS, [JSON.stringify({ dataDir, cluster })], {
+      execArgv: ['--disable-warning=ExperimentalWarning'],
+    });
     const exited = once(child, 'exit').then(() => Promise.reject(new Error(`${name} has exited`)));
     exited.catch(() => undefined);
     const reply = async () => (await Promise.race([once(child, 'message'), exited]))[0].value;

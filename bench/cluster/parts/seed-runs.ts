@@ -92,11 +92,11 @@ export async function seedRuns({
       names.push(name);
     }
     const { log } = await claim(partition);
+    const upTo = log.sequence;
     valueIn(
-      await log.append(
-        `"snapshot":${JSON.stringify({ upTo: log.sequence, segments: names, garbage: [] })}`,
-      ),
+      await log.append(`"snapshot":${JSON.stringify({ upTo, segments: names, garbage: [] })}`),
     );
+    valueIn(await log.trim(upTo));
     process.stderr.write(`\rseeded ${partition + 1} of ${LIMITS.partitions} partitions`);
   }
   process.stderr.write('\n');
