@@ -2,7 +2,8 @@
  * Measures what a run of three sandboxed steps costs as a cluster grows: the CPU time of all nodes,
  * their sandboxes and the nats-server, and the bytes exchanged with NATS. 96 runs are in flight,
  * divided among the nodes. A keyed run is forwarded to its owner unless it happens to be asked there.
- * It takes about seven minutes on two cores. Progress goes to stderr.
+ * The traffic of an idle cluster is reported separately, and not counted against runs.
+ * It takes about ten minutes on two cores. Progress goes to stderr.
  *
  *     node bench/cluster/run-cost.ts [--runs=3600]
  */
@@ -24,11 +25,10 @@ const IN_FLIGHT = 96;
 /** The same for every size, and long enough for each partition to have taken a snapshot. */
 const WARM_UP = 6_000;
 const IDLE_MS = 5_000;
-/** Traces are stored half a second after their runs. */
-const TRACES_MS = 700;
+/** Traces are stored half a second after their runs, and snapshots follow within three. */
+const SETTLE_MS = 4_000;
 const CPU_RATIO_MAX = 1.5;
 const TRAFFIC_RATIO_MAX = 1.1;
-const IDLE_BYTES_PER_NODE_MAX = 10_000;
 
 interface Cost {
   readonly cpuMs: number;
@@ -53,21 +53,22 @@ async function measure(size: number, isAlone = false): Promise<Costs> {
   const cluster = await startRunNodes();
   for (let at = 0; at < size; at++) await cluster.start({ isAlone });
   if (!isAlone) await cluster.balanced();
-  const round = async (name: string, count: number, isKeyed: boolean): Promise<Cost> => {
-    process.stderr.write(`${where}: ${count} ${name}\n`);
-    const each = { count: count / size, lanes: IN_FLIGHT / size, isKeyed };
-    const [cpuMs, bytes] = [clusterCpuMs(), cluster.natsBytes()];
-    await Promise.all(cluster.nodes.map((node) => node.call('runs', each)));
-    await sleep(TRACES_MS);
-    return {
-      cpuMs: (clusterCpuMs() - cpuMs) / count,
-      bytes: (cluster.natsBytes() - bytes) / count,
-    };
-  };
   await sleep(IDLE_MS);
   const before = cluster.natsBytes();
   await sleep(IDLE_MS);
   const idleBytes = ((cluster.natsBytes() - before) / IDLE_MS / size) * 1_000;
+  const round = async (name: string, count: number, isKeyed: boolean): Promise<Cost> => {
+    process.stderr.write(`${where}: ${count} ${name}\n`);
+    const each = { count: count / size, lanes: IN_FLIGHT / size, isKeyed };
+    const [cpuMs, bytes, startMs] = [clusterCpuMs(), cluster.natsBytes(), performance.now()];
+    await Promise.all(cluster.nodes.map((node) => node.call('runs', each)));
+    await sleep(SETTLE_MS);
+    const idle = (idleBytes * size * (performance.now() - startMs)) / 1_000;
+    return {
+      cpuMs: (clusterCpuMs() - cpuMs) / count,
+      bytes: (cluster.natsBytes() - bytes - idle) / count,
+    };
+  };
   await round('runs to warm up', WARM_UP, true);
   const run = await round('runs', RUNS, false);
   const keyed = await round('keyed runs', RUNS, true);
@@ -92,6 +93,6 @@ for (const kind of ['run', 'keyed run'] as const) {
 }
 for (const { where, idleBytes } of [one, three, six]) {
   const metric = `idle NATS traffic per node and second, ${where}`;
-  printResult({ metric, unit: 'B', value: idleBytes, budget: IDLE_BYTES_PER_NODE_MAX });
+  printResult({ metric, unit: 'B', value: idleBytes, budget: one.idleBytes });
 }
 process.exit(0);

@@ -61,6 +61,8 @@ const ENVELOPE_BYTES = 1_024;
  * of the stream forward, without which JetStream has to track every trimmed record.
  */
 const SNAPSHOT_EVERY_MS = 600_000;
+/** A key that was written this recently is likely to change again. */
+const RECENT_MS = 2_000;
 const SNAPSHOT_RETRY_MS = 5_000;
 /** The number of segment indexes that are fetched together. */
 const LOAD_AT_ONCE = 32;
@@ -85,6 +87,7 @@ export class Partition {
   #applied = 0;
   #tailCost = 0;
   #largestBytes = 0;
+  #writtenAtMs = 0;
   #snapshotAtMs = 0;
   #notBeforeMs = 0;
   #queue: Queued[] = [];
@@ -208,7 +211,9 @@ export class Partition {
     const { snapshotBytes = SEGMENT_BYTES, ports } = this.#parts;
     const nowMs = ports.clock.monotonicMs();
     // A very long history is rewritten only after the log has grown by a part of its size.
-    const isLong = this.#tailCost >= Math.max(snapshotBytes, this.#largestBytes / 2);
+    const limit = Math.max(snapshotBytes, this.#largestBytes / 2);
+    // Keys that are still changing would have to be written again, so a pause is worth waiting for.
+    const isLong = this.#tailCost >= (nowMs - this.#writtenAtMs < RECENT_MS ? 2 * limit : limit);
     if (this.#checkedDoubts !== this.#doubts) return;
     if (nowMs >= this.#notBeforeMs && (isLong || nowMs >= this.#snapshotAtMs)) void this.snapshot();
   }
@@ -267,9 +272,11 @@ export class Partition {
 
   #apply(writes: readonly KeyWrite[], bytes: number): void {
     this.#tailCost += bytes + RECORD_COST;
+    this.#writtenAtMs = this.#parts.ports.clock.monotonicMs();
     for (const write of writes) {
       const entry = this.#entryOf(write.key);
       entry.writes.push(write);
+      entry.writtenAtMs = this.#writtenAtMs;
       this.#tail.set(write.key, entry);
       this.#parts.catalog.put(this.number, write.key, write.summary, entry.segment);
       if (write.summary === null) this.#tailCost += DELETE_COST;
@@ -371,6 +378,7 @@ export class Partition {
     for (const [key, { segment, writes }] of this.#tail)
       tail.set(key, { segment, writes: [...writes] });
     const cost = this.#tailCost;
+    const recentSinceMs = ports.clock.monotonicMs() - RECENT_MS;
     const doubts = this.#checkedDoubts;
     const written: string[] = [];
     const unused: string[] = [];
@@ -378,6 +386,7 @@ export class Partition {
       before: this.#manifest,
       tail,
       upTo: this.#applied,
+      isRecent: (key) => (this.#tail.get(key)?.writtenAtMs ?? -Infinity) > recentSinceMs,
       segments: this.#segments,
       read: (segment) => this.#readSegment(segment, () => this.#segments.readEntries(segment)),
       onSegment: (segment) => written.push(segment),

@@ -28,9 +28,12 @@ const NAME_BYTES = 9;
 export const sizeOf = ({ items }: KeyEntry): number =>
   items.reduce((sum, item) => sum + item.length, 0);
 
+export const totalSizeOf = (entries: readonly KeyEntry[]): number =>
+  entries.reduce((sum, entry) => sum + sizeOf(entry), 0);
+
 /** Groups entries into segments of about the target size. An entry is never split. */
 export function packEntries(entries: readonly KeyEntry[]): readonly (readonly KeyEntry[])[] {
-  const total = entries.reduce((sum, entry) => sum + sizeOf(entry), 0);
+  const total = totalSizeOf(entries);
   const target = total / Math.max(1, Math.round(total / SEGMENT_BYTES));
   const groups: KeyEntry[][] = [];
   let bytes = Number.POSITIVE_INFINITY;

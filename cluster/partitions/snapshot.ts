@@ -10,6 +10,7 @@ import {
   SEGMENT_BYTES,
   type Segments,
   sizeOf,
+  totalSizeOf,
 } from './segments.ts';
 import { applyWrites, type TailEntry } from './tail.ts';
 
@@ -42,6 +43,8 @@ export interface SnapshotInput {
   readonly tail: ReadonlyMap<string, TailEntry>;
   readonly upTo: number;
   readonly segments: Segments;
+  /** Returns whether a key is likely to change again. Such keys get a segment of their own, which is cheap to rewrite. */
+  readonly isRecent: (key: string) => boolean;
   /** Reads a segment's entries. Returns undefined if the segment is lost. */
   readonly read: (segment: string) => Promise<Result<readonly KeyEntry[] | undefined>>;
   /** Called before each segment is written, so that it can be deleted if the snapshot fails. */
@@ -70,7 +73,11 @@ export async function writeSnapshot(input: SnapshotInput): Promise<Result<Snapsh
     if (applied.entry) waiting.push(applied.entry);
   };
   const flush = async (): Promise<Result<void>> => {
-    for (const entries of packEntries(waiting)) {
+    const { settled = [], recent = [] } = Object.groupBy(waiting, ({ key }) =>
+      input.isRecent(key) ? 'recent' : 'settled',
+    );
+    const groups = totalSizeOf(settled) < SEGMENT_BYTES / 2 ? [waiting] : [settled, recent];
+    for (const entries of groups.flatMap(packEntries)) {
       const segment = segments.newName();
       input.onSegment(segment);
       const written = await segments.write(segment, entries);
@@ -78,7 +85,7 @@ export async function writeSnapshot(input: SnapshotInput): Promise<Result<Snapsh
       added.push({ segment, keys: entries.map(({ key }) => key) });
       const sizes = entries.map(sizeOf);
       largestBytes = sizes.reduce((most, size) => Math.max(most, size), largestBytes);
-      if (sizes.reduce((sum, size) => sum + size, 0) < SEGMENT_BYTES / 2) small = segment;
+      if (totalSizeOf(entries) < SEGMENT_BYTES / 2) small = segment;
     }
     waiting = [];
     return success(undefined);
@@ -93,7 +100,7 @@ export async function writeSnapshot(input: SnapshotInput): Promise<Result<Snapsh
       take(entry.key, entry);
     }
     // Memory stays bounded, however many segments have changed.
-    const isFull = waiting.reduce((sum, entry) => sum + sizeOf(entry), 0) >= 4 * SEGMENT_BYTES;
+    const isFull = totalSizeOf(waiting) >= 4 * SEGMENT_BYTES;
     const flushed = isFull ? await flush() : undefined;
     if (flushed?.ok === false) return flushed;
   }

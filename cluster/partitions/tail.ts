@@ -20,6 +20,8 @@ export const ITEM_BYTES_MAX = 256 * 1024;
 export interface TailEntry {
   segment: string | undefined;
   readonly writes: KeyWrite[];
+  /** The monotonic time of the last write. */
+  writtenAtMs?: number;
 }
 
 /** A write as it is stored in a log record. */
