@@ -53,6 +53,7 @@ export { LeaseWatch } from './ownership/lease-watch.ts';
 export { forgetLeases, Ownership, type OwnershipOptions } from './ownership/ownership.ts';
 export { type Candidate, place, weightUnderLoad } from './ownership/placement.ts';
 export type { Catalog } from './partitions/catalog.ts';
+export type { Standing } from './partitions/isolation.ts';
 export { LAYOUT_KEY, type Layout, readLayout } from './partitions/layout.ts';
 export type { NodeLease } from './partitions/node-leases.ts';
 export type { Partition } from './partitions/partition.ts';

@@ -13,9 +13,16 @@ export function checkIdempotencyKey(
   if (key === undefined || (typeof key === 'string' && IDEMPOTENCY_KEY.test(key))) return undefined;
   return failure('ARGUMENT_INVALID', {
     argument,
-    found: typeof key === 'string' ? `${key.length} characters` : 'a value that is not a string',
+    found: describe(key),
     expected: '1 to 255 printable ASCII characters without spaces',
   });
+}
+
+function describe(key: unknown): string {
+  if (typeof key !== 'string') return 'a value that is not a string';
+  const at = key.search(/[^\x21-\x7e]/);
+  if (at < 0) return `${key.length} characters`;
+  return `${key[at] === ' ' ? 'a space' : 'another character'} at position ${at + 1}`;
 }
 
 /** The failure for a key that an earlier, different request has used. */

@@ -29,6 +29,11 @@ export const NODE_ERRORS = {
     (d) => `the cluster is unavailable: ${d.reason}`,
     'Retry in a moment, with the same idempotency key. `skein status` and `skein doctor` show whether NATS is reachable and whether a majority of its servers is running.',
   ),
+  CLUSTER_STORAGE_FULL: nodeUnavailable<{ usage: string }>(
+    (d) =>
+      `the cluster's storage is full (${d.usage}), and the rest is reserved for runs that have started. Raise --cluster-storage, or shorten --keep-runs and --keep-failed-runs`,
+    "The cluster's storage in NATS is full. Once the operator has made room, retry with the same idempotency key.",
+  ),
   PARTITION_MOVED: nodeUnavailable<{ partition: number }>(
     (d) => `partition ${d.partition} is moving to another node`,
     'Retry in a moment. Nodes normally retry by themselves; if this persists, check `skein status` for a node that keeps restarting.',

@@ -312,7 +312,12 @@ const SETTINGS = {
     anyText,
     'address that the metrics port binds to; default 127.0.0.1, because metrics reveal skill names',
   ),
-  skills: setting('node', '--skills <dir...>', listOf(file), 'folders of skill packages to load'),
+  skills: setting(
+    'node',
+    '--skills <dir...>',
+    listOf(file),
+    'skill packages to load, one folder each',
+  ),
   schedules: setting(
     'node',
     '--schedules <file>',

@@ -22,6 +22,7 @@ export const PEER_ACTORS = [
   'witness',
   'virtual',
   'halts',
+  'alerts',
 ] as const;
 
 const NAMES: readonly string[] = [...SERVICE_ACTORS, ...PEER_ACTORS, 'gossip', 'gossip-thread'];

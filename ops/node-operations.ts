@@ -1,12 +1,15 @@
 /** Attaches alerts and backups to a node, through the same interface as the optional features. */
 import type { FeatureModule } from '../runtime/index.ts';
-import { Alerts, alertObserver } from './alerts/alerts.ts';
+import { alertObserver, clusterObserverOf } from './alerts/alert-observer.ts';
+import { Alerts } from './alerts/alerts.ts';
+import { shareClusterAlerts } from './alerts/cluster-alerts-actor.ts';
 import { backUp } from './backup.ts';
 
 export const feature: FeatureModule = {
   attach: ({ node, options: { dataDir, alertsTo }, ports, membership, notify, stopping }) => {
     const { clock, timers } = ports;
-    const alerts = new Alerts({
+    const ask = membership && shareClusterAlerts(node.system, () => alerts.ofCluster());
+    const alerts: Alerts = new Alerts({
       node: node.id,
       clock,
       timers,
@@ -14,6 +17,11 @@ export const feature: FeatureModule = {
       notify,
       channel: alertsTo,
       observe: alertObserver({ node, clock, place: membership, dataDir }),
+      fromObserver: async () => {
+        const observer = clusterObserverOf(node.id, membership);
+        if (observer === node.id || !membership?.isConnected()) return [];
+        return (await ask?.(observer)) ?? [];
+      },
     });
     // A node that is stopping would otherwise alert about its own shutdown.
     stopping.addEventListener('abort', () => alerts.close());

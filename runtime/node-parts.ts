@@ -3,14 +3,7 @@
 import { join } from 'node:path';
 import { VERIFIER_WORKER, verifierActor } from '../actors/index.ts';
 import type { MemberReport } from '../cluster/index.ts';
-import {
-  type Journal,
-  LIMITS,
-  type NodeId,
-  type Result,
-  type RunId,
-  success,
-} from '../contracts/index.ts';
+import { type Journal, LIMITS, type Result, type RunId, success } from '../contracts/index.ts';
 import { groupDirOf } from '../data-directory/index.ts';
 import type { ActorRef } from '../kernel/index.ts';
 import {
@@ -122,8 +115,7 @@ export class NodeParts {
       clock,
       timers,
       onWork: () => this.advertise(),
-      fullStorage: () =>
-        (this.partitioned?.isFull && this.partitioned.status().storage) || undefined,
+      fullStorage: () => this.partitioned?.fullStorage(),
     });
     this.membership = opened.cluster && this.#openMembership(opened.cluster);
     this.localIndex = new RunIndex(journal, timers, this.#fileOf(RUNS_FILE));
@@ -367,8 +359,6 @@ export class NodeParts {
     const { options, ports, opened, main } = this.base;
     const { system } = main;
     const isTemporary = options.resumesRuns === false;
-    const statusOf = (node: NodeId) =>
-      this.members().find((member) => member.node === node)?.status;
     const partitioned = new PartitionedRuns({
       system,
       ports,
@@ -390,7 +380,7 @@ export class NodeParts {
         this.members().flatMap(({ node, status }) =>
           node !== system.node && (status === 'alive' || status === 'suspect') ? node : [],
         ),
-      isAlive: (node) => statusOf(node) === 'alive',
+      standingOf: (node) => this.membership?.standingOf(node) ?? 'unreachable',
       isOwn: (node) => operatorOf(node) === OWN_OPERATOR,
     });
     this.admission.onDrain(() => partitioned.handedOver());

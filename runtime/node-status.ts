@@ -34,6 +34,7 @@ export function readinessOf({
     isRefused: place?.isRefused() ?? false,
     isStateAway: channel === 'away',
     storageOutage: partitioned?.outage(),
+    isIsolated: partitioned?.isIsolated,
     isStorageFull: partitioned?.isFull,
     haltedBy: haltedBy ?? undefined,
     journalProblem: base.opened.stores.journalProblem(),

@@ -16,6 +16,8 @@ export interface ReadinessFacts {
   readonly isStateAway?: boolean;
   /** Why the partitions cannot be written, although NATS may be reachable. */
   readonly storageOutage?: string | undefined;
+  /** Whether the node has given up its partitions, because it cannot reach most of the others. */
+  readonly isIsolated?: boolean | undefined;
   /** Whether the cluster's storage is too full for new runs. */
   readonly isStorageFull?: boolean | undefined;
   /** The ID of the order that halts the whole node. */
@@ -51,6 +53,8 @@ export const NATS_UNREACHABLE = 'NATS is unreachable';
 export const JOURNAL_UNWRITABLE = 'the journal is not writable';
 const NATS_REJECTS = 'NATS rejects the node: it is no longer a member of the cluster';
 const STATE_UNAVAILABLE = 'the cluster state in JetStream is unavailable';
+const ISOLATED =
+  'most other nodes are unreachable: they may have evicted this node, or be rejecting a restored backup';
 /** The warning of a node whose cluster has no room for new runs. */
 export const STORAGE_FULL = "the cluster's storage is full, so new runs are refused";
 
@@ -83,6 +87,7 @@ export function judgeReadiness(facts: ReadinessFacts): Readiness {
   else if (facts.storageOutage !== undefined)
     troubles.push(`${STATE_UNAVAILABLE}: ${facts.storageOutage}`.slice(0, 1_000));
   else if (isStateAway) troubles.push(STATE_UNAVAILABLE);
+  else if (facts.isIsolated) troubles.push(ISOLATED);
   if (journalProblem !== undefined)
     troubles.push(`${JOURNAL_UNWRITABLE}: ${journalProblem}`.slice(0, 1_000));
   if (policy?.decidedBy === 'denied')

@@ -239,7 +239,13 @@ export async function activityOfGroup({ operator }: NodesOfGroup, { path }: Call
   return success(await Promise.all(pending));
 }
 
-export const alertsOfGroup = listOfAll<StandingAlert>();
+/** Every node lists the alerts about the cluster, which are returned once. */
+export async function alertsOfGroup(group: NodesOfGroup, call: Call) {
+  const all = await listOfAll<StandingAlert>()(group, call);
+  if (!all.ok) return all;
+  const byName = new Map(all.value.map((alert) => [`${alert.node} ${alert.name}`, alert]));
+  return success([...byName.values()]);
+}
 
 /**
  * Sends a journal query to every readable journal. The journal of a stopped node is read from disk.

@@ -20,9 +20,19 @@ export async function backupCommand(given: string, { data, json }: GlobalOptions
     printLine(
       'The backup contains keys and secrets. Anyone who can read it can impersonate this node.',
     );
+    if (await hasExternalNats(data))
+      printLine(
+        "The cluster's runs and actors are in NATS and not in this backup. Back up its streams too.",
+      );
     printLine(`To restore, stop the original permanently and run: skein --data ${given} up`);
   }
   return 0;
+}
+
+async function hasExternalNats(data: string): Promise<boolean> {
+  const { readClusterJson } = await import('../../cluster/index.ts');
+  const found = readClusterJson(data);
+  return found.ok && found.value?.nats !== undefined;
 }
 
 async function backUpStopped(data: string, folder: string) {

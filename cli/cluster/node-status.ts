@@ -71,6 +71,7 @@ export function nodeLines(status: NodeStatus): string[] {
         `    member ${node}${isSelf}  ${seen}${work}, load ${facts.load}${labels.join('')}${health}`,
       );
     }
+    for (const line of unreachableLines(cluster.unreachable, 4)) addLine(line);
     if (cluster.delegation) addLine(`    ${delegationLine(cluster.delegation)}`);
     for (const line of cluster.delegation ? spotCheckLines(cluster.delegation) : [])
       addLine(`    ${line}`);
@@ -87,6 +88,13 @@ export function nodeLines(status: NodeStatus): string[] {
   for (const { child, reason, action } of supervision?.failures ?? [])
     addLine(`    ${child}: ${reason}; ${action}`);
   return lines;
+}
+
+/** Lists the members that are declared dead. A node of an earlier release reports none. */
+export function unreachableLines(nodes: readonly string[] = [], indent = 2): readonly string[] {
+  const advice = 'Remove a member that is gone for good from member-keys.';
+  const text = wrap(`unreachable: ${printable(nodes.join(', '))}. ${advice}`, indent + 2);
+  return nodes.length > 0 ? [`${' '.repeat(indent)}${red(text)}`] : [];
 }
 
 /** Formats the copies of the cluster's data. A node of an earlier release reports none. */

@@ -19,7 +19,13 @@ import {
 import { clientOf } from '../shared/running.ts';
 import { drawLines, refreshUntilStopped } from '../shared/screen.ts';
 import { table } from '../shared/table.ts';
-import { groupOrderLines, nodeLines, partitionLines, replicationLines } from './node-status.ts';
+import {
+  groupOrderLines,
+  nodeLines,
+  partitionLines,
+  replicationLines,
+  unreachableLines,
+} from './node-status.ts';
 
 export interface StatusOptions extends GlobalOptions {
   readonly watch?: boolean;
@@ -52,7 +58,7 @@ export async function statusCommand(options: StatusOptions): Promise<number> {
 
 /**
  * Waits until the node is ready, or until every node of the group is ready and sees the others, and
- * until every partition has an owner. Returns false on timeout.
+ * until every partition has an owner and every stream a leader. Returns false on timeout.
  */
 async function readyWithin(client: ControlClient, waitMs: number): Promise<boolean> {
   const endMs = realPorts.clock.monotonicMs() + waitMs;
@@ -72,23 +78,24 @@ export async function isReadyNow(
   status: Status,
   viewOf: (node: Node) => Promise<NodeStatus | undefined>,
 ): Promise<boolean> {
-  if (!('nodes' in status)) return status.readiness.isReady && areAllOwned(status);
+  if (!('nodes' in status)) return status.readiness.isReady && isStorageReady(status);
   const { nodes, parts = [] } = status;
   if (parts.length > 1 || nodes.some((node) => stateOf(node) !== 'ready')) return false;
   const views = await Promise.all(nodes.map(viewOf));
   return views.every(
     (view) =>
       view !== undefined &&
-      areAllOwned(view) &&
+      isStorageReady(view) &&
       nodes.every(({ node }) =>
         view.cluster?.members.some((each) => each.node === node && each.status === 'alive'),
       ),
   );
 }
 
-/** A node that is in no cluster has no partitions. */
-const areAllOwned = ({ partitions }: NodeStatus): boolean =>
-  !partitions || (partitions.count > 0 && partitions.unowned.length === 0);
+/** A node that is in no cluster has no partitions. A stream without a copy in sync has no leader yet. */
+const isStorageReady = ({ partitions, cluster }: NodeStatus): boolean =>
+  !partitions ||
+  (partitions.count > 0 && partitions.unowned.length === 0 && cluster?.replication?.current !== 0);
 
 async function linesOf(client: ControlClient, status: Status): Promise<readonly string[]> {
   if (!('nodes' in status)) return nodeLines(status);
@@ -96,6 +103,7 @@ async function linesOf(client: ControlClient, status: Status): Promise<readonly 
   const names = new Map(status.nodes.map(({ node, name }) => [node, name]));
   return [
     ...groupLines(status, cluster?.members),
+    ...unreachableLines(cluster?.unreachable?.filter((node) => !names.has(node))),
     ...partitionLines(partitions, 2, names),
     ...replicationLines(cluster?.replication, 2),
     ...(await groupOrderLines(client)).map((line) => `  ${line}`),

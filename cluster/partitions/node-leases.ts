@@ -109,11 +109,11 @@ export class NodeLeases {
     return this.#others.get(node)?.lease;
   }
 
-  /** Returns whether every other node has renewed its lease since the watch began, and is not restoring data. */
-  areOthersSettled(): boolean {
-    return [...this.#others.values()].every(
-      ({ lease, renewals }) => renewals > 0 && !lease.isRestoring,
-    );
+  /** Returns whether each of some nodes has renewed its lease since the watch began, and is not restoring data. */
+  areSettled(nodes: readonly NodeId[]): boolean {
+    return nodes
+      .flatMap((node) => this.#others.get(node) ?? [])
+      .every(({ lease, renewals }) => renewals > 0 && !lease.isRestoring);
   }
 
   /** Renews the lease now, if what this node announces has changed. */

@@ -19,6 +19,7 @@ import {
 } from '../../contracts/index.ts';
 import { type Assignment, assignPartitions } from './assignment.ts';
 import type { Catalog } from './catalog.ts';
+import { reachOf, type Standing } from './isolation.ts';
 import { type NodeLease, NodeLeases } from './node-leases.ts';
 import { Partition } from './partition.ts';
 import { partitionOf } from './partition-keys.ts';
@@ -54,8 +55,7 @@ export interface PartitionsParts {
   readonly snapshotBytes?: number | undefined;
   /** Returns this node's part of its lease. Call `reconsider` when it changes. */
   readonly own: () => Pick<NodeLease, 'state' | 'isRestoring'>;
-  /** Returns whether gossip considers a node alive. */
-  readonly isAlive: (node: NodeId) => boolean;
+  readonly standingOf: (node: NodeId) => Standing;
 }
 
 interface Slot {
@@ -76,6 +76,8 @@ const REBALANCE_WAIT_MS = 10_000;
 /** How long an outage lasts before requests fail. An election of JetStream takes several seconds. */
 const ELECTION_MS = 8_000;
 const RECONNECT_MS = 2_000;
+/** How long a node stays in a minority before it gives up its partitions. Gossip needs some seconds to recover. */
+const MINORITY_MS = 10_000;
 const FLUSH_MS = 2_000;
 
 /** Acquires and releases this node's partitions, and locates the others. */
@@ -90,12 +92,16 @@ export class Partitions {
   #assignment: Assignment;
   /** The other nodes whose leases list each partition. */
   #holders = new Map<number, NodeId>();
+  /** The leases of the other nodes, except those that are ignored. */
+  #others: readonly (readonly [NodeId, NodeLease])[] = [];
+  #minoritySinceMs: number | undefined;
+  #isIsolated = false;
   #change = Promise.withResolvers<void>();
   #isSettled = false;
   #isClosed = false;
 
   constructor(parts: PartitionsParts) {
-    const { node, count, state, logs, catalog, ports, log, isAlive } = parts;
+    const { node, count, state, logs, catalog, ports, log, standingOf } = parts;
     this.count = count;
     this.#parts = parts;
     this.#assignment = assignPartitions([], count);
@@ -104,9 +110,9 @@ export class Partitions {
       state,
       ports,
       log,
-      isAlive,
+      isAlive: (other) => standingOf(other) === 'alive',
       own: () => ({
-        ...parts.own(),
+        ...this.#own(),
         partitions: [...this.#slots.keys()],
         isPreloading:
           !this.#leases.isValid() || !this.#incoming().every((each) => this.#preloader.has(each)),
@@ -197,7 +203,7 @@ export class Partitions {
 
   /** Returns whether another node would take this node's partitions. */
   hasSuccessor(): boolean {
-    return this.#leases.others().some(([, { state }]) => state === 'ready');
+    return this.#others.some(([, { state }]) => state === 'ready');
   }
 
   /** Returns whether this node holds every partition that is assigned to it. */
@@ -227,6 +233,11 @@ export class Partitions {
       : 'NATS is unreachable';
   }
 
+  /** Whether this node has given up its partitions, because it cannot reach most of the others. */
+  get isIsolated(): boolean {
+    return this.#isIsolated && this.#slots.size === 0;
+  }
+
   /** Returns whether writes are expected to succeed now. */
   isWritable(): boolean {
     return this.#leases.isValid() && !this.#leases.outage && this.#parts.logs.isConnected();
@@ -247,26 +258,30 @@ export class Partitions {
   async handedOver(): Promise<void> {
     this.reconsider();
     const isDone = () =>
-      this.#slots.size === 0 || !this.hasSuccessor() || this.#parts.own().state === 'ready';
+      this.#slots.size === 0 || !this.hasSuccessor() || this.#own().state === 'ready';
     while (!this.#isClosed && !isDone()) await this.changed();
   }
 
   /** Acquires and releases partitions after leases, or this node's own state, have changed. */
   reconsider(): void {
     if (this.#isClosed) return;
-    const { node, own, count, work } = this.#parts;
-    const others = this.#leases.others();
+    const { node, count, work } = this.#parts;
+    const others = this.#readLeases();
     this.#holders = new Map(
       others.flatMap(([holder, { partitions }]) => partitions.map((each) => [each, holder])),
     );
-    this.#assignment = assignPartitions([...others, [node, own()]], count, this.#assignment);
+    this.#assignment = assignPartitions([...others, [node, this.#own()]], count, this.#assignment);
     if (this.#leases.isValid()) {
       for (const [partition, owner] of this.#assignment.owners.entries())
         if (owner === node && !this.#slots.has(partition) && !this.#holders.has(partition))
           void this.#acquire(partition);
       for (const slot of this.#slots.values()) if (slot.phase !== 'loading') this.#tend(slot);
       this.#preloader.advance();
-      if (!this.#isSettled && this.#leases.areOthersSettled() && !own().isRestoring) {
+      if (
+        !this.#isSettled &&
+        this.#leases.areSettled(others.map(([other]) => other)) &&
+        !this.#own().isRestoring
+      ) {
         this.#isSettled = true;
         work.settled();
       }
@@ -298,6 +313,31 @@ export class Partitions {
     this.reload();
     this.#notify();
     await this.#leases.close();
+  }
+
+  #own(): ReturnType<PartitionsParts['own']> {
+    const own = this.#parts.own();
+    return this.#isIsolated && own.state === 'ready' ? { ...own, state: 'standby' } : own;
+  }
+
+  /** Returns the other leases that count, and decides whether this node is isolated. */
+  #readLeases(): readonly (readonly [NodeId, NodeLease])[] {
+    const { standingOf, ports, log } = this.#parts;
+    const leases = this.#leases.others();
+    const { isMinority, ignored } = reachOf(
+      leases.map(([node]) => node),
+      standingOf,
+    );
+    const nowMs = ports.clock.monotonicMs();
+    // During an outage of NATS, the leases are stale and every node is unreachable.
+    this.#minoritySinceMs =
+      isMinority && this.#leases.isValid() ? (this.#minoritySinceMs ?? nowMs) : undefined;
+    const isIsolated = nowMs - (this.#minoritySinceMs ?? nowMs) >= MINORITY_MS;
+    if (isIsolated && !this.#isIsolated)
+      log.warn('most other nodes are unreachable; this node gives up its partitions');
+    this.#isIsolated = isIsolated;
+    this.#others = leases.filter(([node]) => !ignored.has(node));
+    return this.#others;
   }
 
   #notify(): void {
@@ -399,9 +439,9 @@ export class Partitions {
 
   /** A node that is not ready hands over at once. Rebalancing waits for the next owner's catalog, and for a quiet moment. */
   async #handOverIfDue(slot: Slot): Promise<void> {
-    const { own, work, ports, log } = this.#parts;
+    const { work, ports, log } = this.#parts;
     const { partition } = slot;
-    if (own().state === 'ready') {
+    if (this.#own().state === 'ready') {
       const next = this.#assignment.owners[partition.number];
       if (slot.isWeighing || (next && this.#leases.of(next)?.isPreloading)) return;
       slot.unwantedSinceMs ??= ports.clock.monotonicMs();

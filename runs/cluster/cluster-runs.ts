@@ -7,6 +7,7 @@ import {
   onAbortDuring,
   type Result,
   type RunId,
+  type SkeinError,
   type StructuredOutcome,
   success,
 } from '../../contracts/index.ts';
@@ -46,6 +47,7 @@ export interface ClusterRunsParts {
   readonly forwarded: ForwardedRuns;
   /** Returns the other nodes that may be running. */
   readonly others: () => readonly NodeId[];
+  readonly fullStorage: () => SkeinError | undefined;
 }
 
 type OnEvent = (event: RunEvent) => void;
@@ -242,15 +244,18 @@ export class ClusterRuns implements RunControl {
     id: string,
     args: readonly unknown[],
   ): Promise<Result<T>> {
-    const { router, calls } = this.#parts;
+    const { router, calls, fullStorage } = this.#parts;
     const run = await this.#locate(id);
     if (!run.ok) return run;
-    return router.atOwner({
+    const result = await router.atOwner({
       key: run.value,
       send: (owner) => calls.call<T>(owner, 'steer', { operation, run: run.value, args }, OWNER_MS),
       isRepeatable: operation === 'signal' || operation === 'durability',
       isWriting: () => operation !== 'durability',
     });
+    // A run that waits for space records nothing else, so the request times out.
+    const full = !result.ok && UNAVAILABLE.has(result.error.code) ? fullStorage() : undefined;
+    return full ? { ok: false, error: full } : result;
   }
 
   /** Delivers a run's events until it has finished. `start` is tried until the first one arrives. */

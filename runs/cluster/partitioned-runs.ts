@@ -3,7 +3,12 @@
  * uses its journal, catalog and placement, and is attached to that engine afterwards.
  */
 
-import { type NodeLease, Partitions, runIdInPartition } from '../../cluster/index.ts';
+import {
+  type NodeLease,
+  Partitions,
+  runIdInPartition,
+  type Standing,
+} from '../../cluster/index.ts';
 import {
   failure,
   type Journal,
@@ -14,6 +19,7 @@ import {
   type RunId,
   reasonOf,
   type SkeinError,
+  skeinError,
   sleep,
   success,
   type TimerHandle,
@@ -27,7 +33,7 @@ import type { RunController } from '../engine/run-controller.ts';
 import type { RunPlacement } from '../engine/run-placement.ts';
 import { type KeepSettings, periodsOf } from '../history/retention.ts';
 import type { RunIndex } from '../history/run-index.ts';
-import { type StorageUsage, storageLevelOf } from '../history/storage-usage.ts';
+import { describeUsage, type StorageUsage, storageLevelOf } from '../history/storage-usage.ts';
 import type { StoredTraces } from '../history/stored-traces.ts';
 import { clusterApprovals } from './cluster-approvals.ts';
 import { ClusterRuns } from './cluster-runs.ts';
@@ -56,9 +62,9 @@ export interface PartitionedRunsParts {
   /** Undefined for a temporary node, which deletes nothing. */
   readonly keep: KeepSettings | undefined;
   readonly state: () => NodeLease['state'];
-  /** Returns the other nodes that may be running, and whether gossip considers one alive. */
+  /** Returns the other nodes that may be running. */
   readonly others: () => readonly NodeId[];
-  readonly isAlive: (node: NodeId) => boolean;
+  readonly standingOf: (node: NodeId) => Standing;
   /** Returns whether a node belongs to the same operator. */
   readonly isOwn: (node: NodeId) => boolean;
 }
@@ -85,7 +91,7 @@ export interface PartitionStatus {
   readonly owned: readonly number[];
   /** The number of partitions that each node holds, as far as this node knows. */
   readonly owners: Readonly<Record<string, number>>;
-  /** The partitions that no node serves, including those that this node is still loading. */
+  /** The partitions that no node serves, including those that this node is still loading and those of an unreachable node. */
   readonly unowned: readonly number[];
   /** Whether the node has the summaries of the partitions that it would take over, which makes that fast. */
   readonly isPreloaded: boolean;
@@ -197,7 +203,15 @@ export class PartitionedRuns {
       system,
       peerMethods({ owned, subscriptions, forwarded, approvals, query, isOwn }),
     );
-    const cluster = new ClusterRuns({ system, router, calls, owned, forwarded, others });
+    const cluster = new ClusterRuns({
+      system,
+      router,
+      calls,
+      owned,
+      forwarded,
+      others,
+      fullStorage: () => this.fullStorage(),
+    });
     this.#attached = { engine, calls, cluster };
     return {
       runs: cluster,
@@ -226,13 +240,15 @@ export class PartitionedRuns {
 
   status(): PartitionStatus {
     const partitions = this.#partitions;
+    const { system, others } = this.#parts;
+    const reachable = new Set(others());
     const owners: Record<string, number> = {};
     const unowned: number[] = [];
     for (let at = 0; partitions && at < partitions.count; at++) {
       const owner = partitions.ownerOf(at);
-      if (owner === undefined || (owner === this.#parts.system.node && !partitions.held(at)))
-        unowned.push(at);
-      else owners[owner] = (owners[owner] ?? 0) + 1;
+      const isServed = owner === system.node ? partitions.held(at) : owner && reachable.has(owner);
+      if (owner && isServed) owners[owner] = (owners[owner] ?? 0) + 1;
+      else unowned.push(at);
     }
     return {
       owners,
@@ -246,9 +262,20 @@ export class PartitionedRuns {
     };
   }
 
+  /** Returns the error for new work if the cluster's storage is too full for it. */
+  fullStorage(): SkeinError | undefined {
+    const usage = this.isFull ? this.#storage?.usage : undefined;
+    return usage && skeinError('CLUSTER_STORAGE_FULL', { usage: describeUsage(usage) });
+  }
+
   /** Whether the cluster's storage is too full for new runs. */
   get isFull(): boolean {
     return this.#storage?.isFull === true;
+  }
+
+  /** Whether the node has given up its partitions, because it cannot reach most of the others. */
+  get isIsolated(): boolean {
+    return this.#partitions?.isIsolated === true;
   }
 
   /** Reacts to a change of the node's own state. */
@@ -308,7 +335,7 @@ export class PartitionedRuns {
     { engine, calls }: Attached,
     damage: SkeinError | undefined,
   ): Partitions {
-    const { system, ports, local, localIndex, state, isAlive, keep } = this.#parts;
+    const { system, ports, local, localIndex, state, standingOf, keep } = this.#parts;
     const { catalog, history } = this;
     const { log, node } = system;
     const { runs, traces, approvals, approvalsRef } = engine;
@@ -335,7 +362,7 @@ export class PartitionedRuns {
       ports,
       log,
       snapshotBytes: ports.snapshotBytes,
-      isAlive,
+      standingOf,
       own: () => ({ state: state(), isRestoring: restorer.isRestoring }),
       work: {
         acquired: (partition) => {

@@ -17,7 +17,6 @@ import {
   type Timers,
 } from '../../contracts/index.ts';
 import type { DrainReport, NodeFacts } from '../../supervisor/index.ts';
-import { describeUsage, STORAGE_ADVICE, type StorageUsage } from '../history/storage-usage.ts';
 
 /** Returns the node's load as a ratio. At 1 or more, the node is fully loaded. */
 export const loadOf = (activeRuns: number): number =>
@@ -29,8 +28,8 @@ export interface RunGateOptions {
   readonly timers: Timers;
   /** Called when the node starts draining, and when it accepts runs again. */
   readonly onWork: (work: 'ready' | 'draining') => void;
-  /** Returns the usage of the cluster's storage if it is too full for another run. */
-  readonly fullStorage?: () => StorageUsage | undefined;
+  /** Returns an error if the cluster's storage is too full for another run. */
+  readonly fullStorage?: () => SkeinError | undefined;
 }
 
 /** Decides whether the node accepts a run, and drains the node. */
@@ -60,14 +59,11 @@ export class RunGate {
 
   /**
    * Admits a new run with the request `given`. Runs that have already started take priority over
-   * new ones. Fails with JOURNAL_UNAVAILABLE, OVERLOADED or NODE_DRAINING.
+   * new ones. Fails with CLUSTER_STORAGE_FULL, OVERLOADED or NODE_DRAINING.
    */
   admit(run: RunId, given: unknown, tenant: string = DEFAULT_TENANT): SkeinError | undefined {
     const full = this.#options.fullStorage?.();
-    if (full) {
-      const reason = `the cluster's storage is full (${describeUsage(full)}), and the rest is reserved for runs that have started. ${STORAGE_ADVICE}`;
-      return skeinError('JOURNAL_UNAVAILABLE', { reason });
-    }
+    if (full) return full;
     const bytes = estimateBytes(given);
     const heldBy = (isOne: (of: string) => boolean): number =>
       [...this.#held.values()].reduce(

@@ -66,6 +66,7 @@ const NOT_FINAL: ReadonlySet<string> = new Set([
   'NODE_DRAINING',
   'OVERLOADED',
   'CLUSTER_UNAVAILABLE',
+  'CLUSTER_STORAGE_FULL',
   'RUN_CONFLICT',
 ]);
 const MOVED = 'the run is moving to another node';

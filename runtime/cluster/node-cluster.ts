@@ -1,7 +1,7 @@
 /**
  * A node's participation in its cluster. It joins once its threads run and leaves before they stop.
  */
-import type { MemberReport } from '../../cluster/index.ts';
+import type { MemberReport, Standing } from '../../cluster/index.ts';
 import { type NodeId, type Result, success } from '../../contracts/index.ts';
 import { loadOf } from '../../runs/index.ts';
 import type { ReplicaMonitor } from '../../store/index.ts';
@@ -63,9 +63,17 @@ export class NodeCluster {
     return this.#members?.list() ?? [];
   }
 
-  /** Returns the members that have been declared dead. */
+  /** Returns the members that have been declared dead and are still on the member list. */
   dead(): readonly NodeId[] {
-    return this.#members?.dead() ?? [];
+    return this.#members?.dead().filter((node) => this.#parts.operatorOf(node)) ?? [];
+  }
+
+  /** A node that gossip has never seen is not `evicted`, because this node's member list may be behind. */
+  standingOf(node: NodeId): Standing {
+    const status = this.members().find((member) => member.node === node)?.status;
+    if (status === 'alive' || status === 'suspect') return status;
+    const isEvicted = this.#members?.dead().includes(node) && !this.#parts.operatorOf(node);
+    return isEvicted ? 'evicted' : 'unreachable';
   }
 
   isConnected(): boolean {
@@ -120,7 +128,12 @@ export class NodeCluster {
       this.#members,
     );
     const replication = (await this.#replicas?.report()) ?? null;
-    return { ...status, replication, delegation: await this.delegation.status() };
+    return {
+      ...status,
+      replication,
+      unreachable: this.dead(),
+      delegation: await this.delegation.status(),
+    };
   }
 
   /** Announces that the node leaves, and closes the main thread's connections. */

@@ -122,6 +122,8 @@ export interface ClusterStatus {
   readonly peers: readonly PeerLink[];
   /** The members that are not dead and have not left, as this node sees them. */
   readonly members: readonly MemberReport[];
+  /** The members that were declared dead and have not been removed from the member list. */
+  readonly unreachable: readonly NodeId[];
   /** The Lifeguard local health score, from 0 (healthy) to 8. Null while it is unknown. */
   readonly doubt: number | null;
   /** How reliably each other node answers this node's probes. */
@@ -295,7 +297,7 @@ export async function clusterStatusOf(
   joined: Joined | undefined,
   group: ThreadGroup,
   members: NodeMembers | undefined,
-): Promise<Omit<ClusterStatus, 'delegation' | 'replication'>> {
+): Promise<Omit<ClusterStatus, 'delegation' | 'replication' | 'unreachable'>> {
   const { name, natsUrl, natsCredsFile = null, natsCaFile = null, keySeed } = options;
   const [reports, gossip] = await Promise.all([
     group.reports().then((found) => [...found]),

@@ -219,8 +219,7 @@ export class NodeHalts implements HaltControl {
     const self = system.node;
     const { place } = this.#halted ?? {};
     const members = place?.members().map(({ node }) => node) ?? [];
-    // A node that was removed from the member list is not waited for.
-    const dead = place?.dead().filter((node) => cluster?.operatorOf(node)) ?? [];
+    const dead = place?.dead() ?? [];
     const known = [self, ...members, ...dead];
     const { scope } = record.order ?? {};
     const isElsewhere =

@@ -86,7 +86,7 @@ withNats.describe('a cluster whose storage is full', () => {
     const message = expect.stringMatching(/storage is full \(.* of 16 MiB used.*--cluster-storage/);
     expect(await hello()).toMatchObject({
       ok: false,
-      error: { code: 'JOURNAL_UNAVAILABLE', retryable: true, message },
+      error: { code: 'CLUSTER_STORAGE_FULL', retryable: true, message },
     });
     expect(await alerts()).toEqual(['cluster storage is filling up', 'cluster storage is full']);
     expect(await hello('early')).toMatchObject({ ok: true });

@@ -3,6 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Catalog } from '../../../cluster/index.ts';
 import { assignPartitions } from '../../../cluster/partitions/assignment.ts';
+import { reachOf, type Standing } from '../../../cluster/partitions/isolation.ts';
 import { Partition } from '../../../cluster/partitions/partition.ts';
 import { partitionOf, runIdInPartition } from '../../../cluster/partitions/partition-keys.ts';
 import { Preloader } from '../../../cluster/partitions/preloader.ts';
@@ -80,6 +81,7 @@ function storage() {
     send?: LogTransport,
     snapshotBytes = Number.POSITIVE_INFINITY,
     cache = memoryCatalog(),
+    clock = ports.clock,
   ) => {
     const { catalog, summaries } = cache;
     const events: string[] = [];
@@ -87,7 +89,7 @@ function storage() {
       node: 'n',
       logs: logsOver(send),
       catalog,
-      ports,
+      ports: { ...ports, clock },
       log: recordingLog().log,
       snapshotBytes,
       onFenced: () => events.push('fenced'),
@@ -114,6 +116,27 @@ describe('a partition', () => {
     const second = await own();
     expect(await first.add('a', 2)).toMatchObject({ error: { code: 'PARTITION_MOVED' } });
     expect([first.events, await second.items('a')]).toEqual([['fenced'], [1]]);
+  });
+
+  it('does not rewrite settled keys when one that was still changing changes again', async () => {
+    let nowMs = 0;
+    const clock = { ...ports.clock, monotonicMs: () => nowMs };
+    const { write, add, partition, cache } = await storage().own(
+      undefined,
+      undefined,
+      undefined,
+      clock,
+    );
+    for (const key of ['a', 'b'])
+      await write({ key, summary: 1, item: `"${'x'.repeat(200_000)}"` });
+    nowMs += 10_000;
+    await add('busy', 1);
+    await partition.snapshot();
+    const before = ['a', 'busy'].map(cache.catalog.segmentOf);
+    await add('busy', 2);
+    await partition.snapshot();
+    expect(cache.catalog.segmentOf('a')).toBe(before[0]);
+    expect(before).not.toContain(cache.catalog.segmentOf('busy'));
   });
 
   it('puts concurrent writes in one record', async () => {
@@ -381,3 +404,20 @@ describe('preloading', () => {
     expect([cache.summaries(), preloader.has(0)]).toEqual([{ a: 2 }, false]);
   });
 });
+
+it.each([
+  [['alive', 'unreachable'], false, 0],
+  [['unreachable'], false, 0],
+  [['unreachable', 'unreachable'], true, 0],
+  [['suspect', 'suspect'], false, 0],
+  [['evicted'], false, 1],
+  [['alive', 'evicted', 'evicted'], false, 2],
+  [['evicted', 'evicted'], false, 0],
+] as const)(
+  'a node that sees the others as %j is a minority: %s, and ignores %i',
+  (others: readonly Standing[], isMinority, count) => {
+    const holders = others.map((_, at) => String(at) as NodeId);
+    const reach = reachOf(holders, (node) => others[Number(node)] as Standing);
+    expect([reach.isMinority, reach.ignored.size]).toEqual([isMinority, count]);
+  },
+);

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { simulatedTime } from '../../../chaos/environment/index.ts';
 import { failure, type NodeId, success } from '../../../contracts/index.ts';
-import { type AlertFacts, Alerts, alertsIn } from '../../../ops/alerts/alerts.ts';
+import { type AlertFacts, alertsIn } from '../../../ops/alerts/alert-rules.ts';
+import { Alerts } from '../../../ops/alerts/alerts.ts';
 import { recordingLog } from '../../support/systems.ts';
 
 const [A, B] = ['n-a', 'n-b'] as [NodeId, NodeId];
@@ -175,6 +176,9 @@ it('names --alerts-to when a test notification has no channel', async () => {
 });
 
 it('alerts about partitions without an owner', () => {
-  expect(names(ofCluster({ unowned: 0 }))).toEqual([]);
+  expect(names(ofCluster({ unowned: 0, replicaWarnings: [] }))).toEqual([]);
+  expect(names(ofCluster({ replicaWarnings: ['n2 is offline'] }))).toEqual([
+    'replicas are out of sync',
+  ]);
   expect(names(ofCluster({ unowned: 2 }))).toEqual(['partitions have no owner']);
 });

@@ -1,0 +1,107 @@
+import { type Clock, LIMITS, type NodeId } from '../../contracts/index.ts';
+import { groupDirOf } from '../../data-directory/index.ts';
+import { type RunSummary, rulesInForce } from '../../runs/index.ts';
+import type { Membership, SkeinNode } from '../../runtime/index.ts';
+import { readTenants, withoutStorageFull } from '../../runtime/index.ts';
+import type { AlertsParts } from './alerts.ts';
+import type { OutcomeCounts } from './service-levels.ts';
+
+const MINUTE_MS = 60_000;
+
+/** The sources of the observations. */
+interface ObserverParts {
+  readonly node: Pick<SkeinNode, 'id' | 'approvals' | 'query' | 'activity' | 'status'>;
+  readonly clock: Clock;
+  /** Undefined on a standalone node. */
+  readonly place: Membership | undefined;
+  readonly dataDir: string;
+}
+
+/**
+ * Late, duplicate and other-version packets occur in normal operation and do not indicate an
+ * attack.
+ */
+const BENIGN_REJECTIONS: ReadonlySet<string> = new Set(['stale', 'replayed', 'version']);
+
+/** Returns a function that gives a counter's increase over the last minute. */
+function lastMinute({ monotonicMs }: Clock): (total: number) => number {
+  const seen: { readonly atMs: number; readonly total: number }[] = [];
+  return (total) => {
+    const nowMs = monotonicMs();
+    seen.push({ atMs: nowMs, total });
+    while ((seen[1]?.atMs ?? nowMs) <= nowMs - MINUTE_MS) seen.shift();
+    return total - (seen[0]?.total ?? total);
+  };
+}
+
+/** Returns the node that observes the whole cluster: the live member with the lowest ID. */
+export const clusterObserverOf = (self: NodeId, place: Membership | undefined): NodeId =>
+  (place?.members() ?? []).reduce((first, { node }) => (node < first ? node : first), self);
+
+/** Returns a function that observes the node, and the cluster if that is this node's task. */
+export function alertObserver(parts: ObserverParts): AlertsParts['observe'] {
+  const { node, clock, place, dataDir } = parts;
+  const { id } = node;
+  const forgedIn = lastMinute(clock);
+  return async ({ lastMs, shortMs, longMs }) => {
+    const [{ threads, waitingCalls }, { cluster, quarantined, policy, readiness, partitions }] =
+      await Promise.all([node.activity(), node.status()]);
+    const refused = Object.entries(cluster?.refused ?? {});
+    const forged = refused.reduce(
+      (sum, [why, of]) => sum + (BENIGN_REJECTIONS.has(why) ? 0 : of),
+      0,
+    );
+    const own = {
+      troubles: readiness.troubles,
+      // One node reports full storage for the whole cluster.
+      degraded: withoutStorageFull(readiness.degraded),
+      node: id,
+      busy: threads.flatMap(({ actors }) => actors),
+      waitingCalls,
+      forgedPackets: forgedIn(forged),
+      quarantined: quarantined.map(({ skill }) => skill),
+      wrong: cluster?.delegation?.wrong ?? [],
+    };
+    if (place?.isConnected() === false || clusterObserverOf(id, place) !== id) return own;
+    const tenants = readTenants(groupDirOf(dataDir) ?? dataDir);
+    const problem =
+      rulesInForce(dataDir, groupDirOf(dataDir)).problem ??
+      (tenants.ok ? undefined : tenants.error);
+    const brokenRules = (problem?.message ?? policy.problem ?? undefined)?.slice(0, 300);
+    const nowMs = clock.wallMs();
+    // A query would wait for the missing owners, and then fail.
+    const isWhole = !partitions?.unowned.length;
+    const runsIn = async (state: 'paused' | 'running'): Promise<readonly RunSummary[]> => {
+      const found = isWhole && (await node.query({ kind: 'runs', state, limit: 1_000 }));
+      return found && found.ok ? found.value : [];
+    };
+    const endsIn = async (spanMs: number): Promise<OutcomeCounts> => {
+      const ends = isWhole && (await node.query({ kind: 'ends', sinceMs: nowMs - spanMs }));
+      return ends && ends.ok ? ends.value : {};
+    };
+    const asked = await node.approvals.list(LIMITS.mailboxCapacity);
+    const waits = (asked.ok ? asked.value : [])
+      .filter(({ state }) => state === 'waiting')
+      .map(({ requestedAtMs }) => nowMs - requestedAtMs);
+    const ends = {
+      last: await endsIn(lastMs),
+      short: await endsIn(shortMs),
+      long: await endsIn(longMs),
+    };
+    for (const run of await runsIn('paused')) waits.push(nowMs - run.changedAtMs);
+    const changedMsAgo = (await runsIn('running')).map((run) => nowMs - run.changedAtMs);
+    const awaitedMs = Math.max(0, ...waits);
+    const members = { dead: place?.dead() ?? [], heard: place?.members().length ?? 1 };
+    const storage = partitions?.storage;
+    // An outage has an alert of its own.
+    const unowned = partitions?.outage === null ? partitions.unowned.length : 0;
+    const { current = 0, configured, warnings } = cluster?.replication ?? {};
+    const replicaWarnings =
+      partitions?.outage === null && current < (configured ?? 0) ? warnings : [];
+    return {
+      ...own,
+      brokenRules,
+      cluster: { ...members, ends, awaitedMs, changedMsAgo, storage, unowned, replicaWarnings },
+    };
+  };
+}

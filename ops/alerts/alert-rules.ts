@@ -1,0 +1,251 @@
+/** The conditions of the built-in alerts. Pure functions of a node's observations. */
+
+import type { Distrust } from '../../actors/index.ts';
+import { counted, type NodeId } from '../../contracts/index.ts';
+import type { BusyActor } from '../../kernel/index.ts';
+import {
+  describeUsage,
+  STORAGE_ADVICE,
+  STORAGE_RATIOS,
+  type StorageUsage,
+  storageLevelOf,
+} from '../../runs/index.ts';
+import type { Alert } from '../../runtime/index.ts';
+import { JOURNAL_UNWRITABLE, NATS_UNREACHABLE } from '../../runtime/index.ts';
+import type { DownNode } from '../../supervisor/index.ts';
+import {
+  FAST_BURN,
+  failureCauses,
+  type OutcomeCounts,
+  type ServiceLevel,
+  SLO_WINDOW_DAYS,
+  serviceLevelOf,
+} from './service-levels.ts';
+
+/** The observations from which alerts are derived. */
+export interface AlertFacts {
+  readonly node: NodeId;
+  /** The reasons why this node is not ready, other than a drain. */
+  readonly troubles: readonly string[];
+  /** Describes what the node is operating without. */
+  readonly degraded?: string | undefined;
+  /** The node's busy actors, longest mailbox first. */
+  readonly busy: readonly BusyActor[];
+  /** The number of skill calls waiting for a free slot. */
+  readonly waitingCalls: number;
+  /** The number of forged or corrupted packets in the last minute. */
+  readonly forgedPackets: number;
+  /** The skills that are quarantined because their host processes crashed repeatedly. */
+  readonly quarantined: readonly string[];
+  /** The nodes that returned wrong results to this node, with the skill. */
+  readonly wrong: readonly Distrust[];
+  /** The problem in a rules file. The other nodes of the group see the same one. */
+  readonly brokenRules?: string | undefined;
+  /** The nodes of the group that should be running but are not, according to the supervisor. */
+  readonly down: readonly DownNode[];
+  /** Cluster-wide observations. Undefined if another node evaluates them. */
+  readonly cluster?:
+    | {
+        /**
+         * The members declared dead. `heard` is the number of other members, including this node.
+         */
+        readonly dead: readonly NodeId[];
+        readonly heard: number;
+        /** The outcomes of runs in the last minute, five minutes and hour. */
+        readonly ends: {
+          readonly last: OutcomeCounts;
+          readonly short: OutcomeCounts;
+          readonly long: OutcomeCounts;
+        };
+        /** The longest time that an approval request or paused run has been waiting. */
+        readonly awaitedMs: number;
+        /** The age of the latest event of each running run. */
+        readonly changedMsAgo: readonly number[];
+        readonly storage?: StorageUsage | null | undefined;
+        /** The number of partitions that no node serves. */
+        readonly unowned?: number | undefined;
+        /** The faults that cost the cluster's data a copy. */
+        readonly replicaWarnings?: readonly string[] | undefined;
+      }
+    | undefined;
+}
+
+const HOUR_MS = 3_600_000;
+const OBJECTIVE = { percent: 99 };
+/** Longer than any single call can take. */
+const STALLED_MS = 900_000;
+/** An actor counts as stuck after this long on one message while others are queued. */
+const STUCK_MS = 300_000;
+/** Fewer waiting calls indicate only a brief burst. */
+const CALLS_MIN = 10;
+/** Fewer rejected packets may be ordinary network corruption. */
+const FORGED_MIN = 100;
+/** A single failed run in a quiet period must not page the operator. */
+const FAILURES_MIN = 5;
+
+/** The runbook for each reason why a node is not ready. */
+const RUNBOOKS = [
+  [NATS_UNREACHABLE, 'skein runbook nats-away'],
+  [JOURNAL_UNWRITABLE, 'skein runbook full-disk'],
+] as const;
+
+/** Returns the alerts whose conditions hold now. */
+export const alertsIn = (facts: AlertFacts): readonly Alert[] => [
+  ...ownAlerts(facts),
+  ...clusterAlerts(facts),
+];
+
+/** Returns the alerts about the node and its group. */
+function ownAlerts(facts: AlertFacts): readonly Alert[] {
+  const { node, troubles, busy, waitingCalls, forgedPackets, quarantined, down, wrong } = facts;
+  const unready = troubles.map((trouble) => ({
+    // The text after the colon varies, and an alert's name must be stable.
+    name: `${node}: ${trouble.split(':', 1)}`,
+    summary: `${node} is not ready: ${trouble}`,
+    advice: `${RUNBOOKS.find(([of]) => trouble.startsWith(of))?.[1] ?? 'skein status'}, and skein doctor on the node's machine`,
+  }));
+  const full = {
+    name: `${node}: calls are queued`,
+    summary: `${waitingCalls} skill calls are waiting for a free slot on ${node}`,
+    advice: 'skein top shows what occupies the slots; then follow skein runbook runaway-skill',
+  };
+  const forged = {
+    name: `${node}: forged packets`,
+    summary: `${node} rejected ${forgedPackets} packets in the last minute: they were not signed by a member, or were modified in transit`,
+    advice: 'skein runbook forged-packets',
+  };
+  const quarantines = quarantined.map((skill) => ({
+    name: `${skill} is quarantined on ${node}`,
+    summary: `${node} has quarantined ${skill} because its sandbox processes crashed repeatedly`,
+    advice:
+      'skein status shows when the quarantine ends, and skein logs --level error shows why the processes crashed',
+  }));
+  const wrongResults = wrong.map(({ node: by, skill }) => ({
+    name: `${by} returns wrong results for ${skill}`,
+    summary: `${by} returned a wrong result for ${skill}: re-execution on ${node} gave a different result`,
+    advice: 'skein dispute; if the skill is deterministic, remove the node from member-keys',
+  }));
+  const broken = {
+    name: 'a rules file is invalid',
+    summary: `a rules file is invalid, and its last valid version still applies: ${facts.brokenRules}`,
+    advice: 'skein validate',
+  };
+  const degradedAlert = {
+    name: `${node}: degraded`,
+    summary: `${node} is ${facts.degraded}`,
+    advice: 'skein status, and skein doctor',
+  };
+  const downAlerts = down.map(({ name, why, code }) => ({
+    name: `${name} is down`,
+    summary: `${name} ${why}`,
+    advice: `skein runbook ${code === 'JOURNAL_CORRUPT' ? 'damaged-journal' : 'node-does-not-start'}`,
+  }));
+  return [
+    ...(facts.brokenRules === undefined ? [] : [broken]),
+    ...(facts.degraded === undefined ? [] : [degradedAlert]),
+    ...downAlerts,
+    ...unready,
+    ...busy.flatMap(stuckAlert),
+    ...quarantines,
+    ...wrongResults,
+    ...(waitingCalls >= CALLS_MIN ? [full] : []),
+    ...(forgedPackets >= FORGED_MIN ? [forged] : []),
+  ];
+}
+
+/** Returns the alerts about the whole cluster. */
+export function clusterAlerts({ node, down, cluster }: AlertFacts): readonly Alert[] {
+  if (!cluster) return [];
+  const { heard, ends, awaitedMs, changedMsAgo } = cluster;
+  const dead = cluster.dead.filter((each) => !down.some(({ node: of }) => of === each));
+  const isolated = {
+    name: `${node} is isolated`,
+    summary: `${node} cannot reach ${dead.join(', ')}: either they are down, or ${node} is partitioned from them`,
+    advice: 'skein runbook partition',
+  };
+  // A node without a majority cannot tell whether the others are down or it is isolated.
+  const unreachable =
+    dead.length >= heard && dead.length > 0
+      ? [isolated]
+      : dead.map((each) => ({
+          name: `${each} is unreachable`,
+          summary: `${each} is unreachable: its runs fail over to the other nodes`,
+          advice:
+            'skein runbook partition, or skein runbook slow-consumer if the process is running but unresponsive. If the node is gone for good, remove it from member-keys',
+        }));
+  const [last, short, long] = [ends.last, ends.short, ends.long].map((each) =>
+    serviceLevelOf(each, OBJECTIVE),
+  ) as [ServiceLevel, ServiceLevel, ServiceLevel];
+  const isBurning =
+    short.burnRate > FAST_BURN && long.burnRate > FAST_BURN && short.notWell >= FAILURES_MIN;
+  // After a healthy hour, the hourly average takes minutes to reveal a total outage.
+  const isAcute = last.notWell >= FAILURES_MIN && 2 * last.notWell >= last.runs;
+  const [[code = ''] = []] = failureCauses(isAcute ? ends.last : ends.short);
+  const { notWell, runs } = isAcute ? last : short;
+  const failing = {
+    name: 'runs are failing',
+    summary: `${notWell} of ${runs} runs failed in the last ${isAcute ? 'minute' : 'five minutes'}, mostly with ${code}${isAcute ? '' : `: at this burn rate the ${SLO_WINDOW_DAYS}-day error budget lasts two days`}`,
+    advice: 'skein failures, and skein runbook bad-release if a skill has changed',
+  };
+  const awaited = {
+    name: 'operator action is overdue',
+    summary: 'an approval request or a paused run has been waiting for more than an hour',
+    advice: 'skein approvals ls, and skein runs --state paused',
+  };
+  const stalledCount = changedMsAgo.filter((ms) => ms > STALLED_MS).length;
+  const stalled = {
+    name: 'runs are stalled',
+    summary: `${counted(stalledCount, 'running run has', 'running runs have')} made no progress for 15 minutes`,
+    advice: 'skein top, and skein runs --state running',
+  };
+  const unowned = {
+    name: 'partitions have no owner',
+    summary: `${counted(cluster.unowned ?? 0, 'partition has', 'partitions have')} no owner: their runs cannot be read or continued`,
+    advice: 'skein status, and skein doctor',
+  };
+  const { replicaWarnings = [] } = cluster;
+  const replicas = {
+    name: 'replicas are out of sync',
+    summary: `the cluster's data has fewer copies than configured: ${replicaWarnings[0]}`,
+    advice: 'skein status shows which nats-server to restore',
+  };
+  return [
+    ...unreachable,
+    ...(replicaWarnings.length > 0 ? [replicas] : []),
+    ...(cluster.unowned ? [unowned] : []),
+    ...storageAlerts(cluster.storage),
+    ...(isBurning || isAcute ? [failing] : []),
+    ...(awaitedMs > HOUR_MS ? [awaited] : []),
+    ...(stalledCount > 0 ? [stalled] : []),
+  ];
+}
+
+/** The warning stays while the storage is full, so that it is not reported as resolved. */
+function storageAlerts(usage: StorageUsage | null | undefined): readonly Alert[] {
+  const level = storageLevelOf(usage);
+  if (!usage || level === 'ok') return [];
+  const filling = {
+    name: 'cluster storage is filling up',
+    summary: `the cluster's storage is filling up (${describeUsage(usage)}): new runs are refused from ${100 * STORAGE_RATIOS.full} %`,
+    advice: STORAGE_ADVICE,
+  };
+  const full = {
+    name: 'cluster storage is full',
+    summary: `the cluster's storage is full (${describeUsage(usage)}): new runs are refused`,
+    advice: STORAGE_ADVICE,
+  };
+  return level === 'full' ? [full, filling] : [filling];
+}
+
+function stuckAlert({ address, turn, waiting }: BusyActor): readonly Alert[] {
+  if (!turn || turn.forMs < STUCK_MS || waiting === 0) return [];
+  const minutes = Math.floor(turn.forMs / 60_000);
+  return [
+    {
+      name: `${address} is stuck`,
+      summary: `${address} has been processing one message, ${turn.type}, for ${minutes} minutes, with ${waiting} more queued`,
+      advice:
+        'skein top shows which reply the actor is waiting for, and skein profile shows what its thread is doing',
+    },
+  ];
+}
