@@ -5,6 +5,7 @@ export {
   type HandleOf,
   type ReminderTime,
   type VirtualActorDefinition,
+  type VirtualActorStatistics,
   VirtualActors,
   type VirtualContext,
   type VirtualHandle,

@@ -63,6 +63,7 @@ export type { IndexRow } from './partitions/segments.ts';
 export { ITEM_BYTES_MAX, type KeyWrite } from './partitions/tail.ts';
 export { isTransfer, receiveText, sendText, type Transfer } from './transfers.ts';
 export { STATE_BYTES_MAX, snapshotActorState } from './virtual/actor-record.ts';
+export type { TurnObserver, VirtualActorStatistics } from './virtual/actor-statistics.ts';
 export { moveActors } from './virtual/move-actors.ts';
 export { earliest, type Reminder, withoutFired, withReminder } from './virtual/reminders.ts';
 export { NO_HOST } from './virtual/router.ts';

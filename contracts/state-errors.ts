@@ -85,6 +85,26 @@ export const STATE_ERRORS = {
     (d) => `virtual actor ${d.actor} could not be reached in ${d.tries} attempts: ${d.reason}`,
     'The message was not processed, so a retry is safe. If the actor’s node has just failed, use a longer timeout: its lease must expire first.',
   ),
+  ACTOR_OVERLOADED: row(
+    'delivery',
+    429,
+    1,
+    'retryable',
+  )<{ actor: string; ahead: number; waitMs: number }>(
+    (d) =>
+      `${d.actor} is overloaded: with ${d.ahead} messages ahead, this one needs at least ${d.waitMs} ms, which exceeds its timeout`,
+    'The message was not processed, so a retry is safe. An actor handles one message at a time: send fewer, allow a longer timeout, or spread the work over several keys.',
+  ),
+  VIRTUAL_MIGRATION_FAILED: row(
+    'actor',
+    422,
+    1,
+    'final',
+  )<{ actor: string; from: number; to: number; reason: string }>(
+    (d) =>
+      `the state of ${d.actor} cannot be migrated from version ${d.from} to ${d.to}: ${d.reason}`,
+    'The stored state is unchanged. Deploy a definition whose version is at least that of the state, with a working migration for each step.',
+  ),
   VIRTUAL_STATE_INVALID: row(
     'actor',
     422,

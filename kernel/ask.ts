@@ -1,8 +1,10 @@
 /** Pending asks and their results. */
+
 import { invariant, LIMITS, type SkeinError, skeinError } from '../contracts/index.ts';
 import type { Peer } from '../transport/index.ts';
 import type { ActorRef } from './actor-ref.ts';
 import { Deadline, type Deadlines } from './deadlines.ts';
+import { displayAddress } from './display-address.ts';
 
 /**
  * The result of an ask. `answered` carries the reply. `not-delivered` means that the message was
@@ -58,7 +60,7 @@ export class PendingAsk extends Deadline {
   expire(): void {
     const { target, timeoutMs } = this;
     const error = skeinError('ASK_TIMEOUT', {
-      actor: target.address,
+      actor: displayAddress(target),
       timeoutMs: Math.round(timeoutMs),
     });
     this.asks.finish(this, unknown(error));

@@ -1,5 +1,7 @@
 /** Inspects what the actors of a thread are doing. It costs nothing until it is called. */
+
 import type { ActorSystem } from './actor-system.ts';
+import { displayAddress } from './display-address.ts';
 
 /** An actor that is handling a message or has messages waiting. */
 export interface BusyActor {
@@ -23,10 +25,10 @@ export function busyActors({ cells, asks }: ActorSystem, limit: number): readonl
     .sort((a, b) => b.waiting - a.waiting || (b.forMs ?? 0) - (a.forMs ?? 0))
     .slice(0, limit)
     .map(({ cell: { ref, definition, current }, forMs, waiting }) => ({
-      address: ref.address,
+      address: displayAddress(ref),
       kind: definition?.kind ?? '',
       waiting,
       turn: forMs === null || !current ? null : { type: current.type, forMs },
-      asked: (asked.get(ref.incarnation) ?? []).map(({ target }) => target.address),
+      asked: (asked.get(ref.incarnation) ?? []).map(({ target }) => displayAddress(target)),
     }));
 }

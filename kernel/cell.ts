@@ -3,6 +3,7 @@
  * lifecycle transitions. Its base class decides when it runs, `actor-context.ts` defines what a
  * handler may do, and `actor-system.ts` routes messages.
  */
+
 import {
   assertNever,
   type ExitReason,
@@ -19,6 +20,7 @@ import { ActorTimers } from './actor-timers.ts';
 import { answered, unknown } from './ask.ts';
 import { type Child, Children } from './children.ts';
 import { DeathWatch } from './death-watch.ts';
+import { displayAddress } from './display-address.ts';
 import { type Envelope, NO_DEADLINE } from './envelope.ts';
 import { type HandlerTable, handlerTables } from './handler-table.ts';
 import { permits } from './lifecycle.ts';
@@ -442,7 +444,7 @@ export class Cell extends TurnScheduler {
 
   #discardMessages(): void {
     if (this.mailbox.isEmpty && !this.#stash) return;
-    const error = skeinError('ACTOR_STOPPED', { actor: this.ref.address });
+    const error = skeinError('ACTOR_STOPPED', { actor: displayAddress(this.ref) });
     const stashed = this.#stash?.drain() ?? [];
     for (const envelope of [...stashed, ...this.mailbox.drain()]) {
       this.system.undelivered(envelope, error);

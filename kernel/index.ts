@@ -21,6 +21,7 @@ export type { ActorModule } from './children.ts';
 export type { SystemCounts } from './counters.ts';
 export type { DeadLetter } from './dead-letters.ts';
 export { describeDeadlock, findDeadlocks } from './deadlocks.ts';
+export { displayAs } from './display-address.ts';
 export { joinBus } from './join-bus.ts';
 export { keptAcrossRestarts } from './kept-across-restarts.ts';
 export {

@@ -2,9 +2,11 @@
  * Spans for actor messages, using only the OpenTelemetry API. They are created only for sampled
  * messages, so other messages pay for one flag test. Without a provider nothing is recorded.
  */
+
 import { ROOT_CONTEXT, type Span, SpanStatusCode, trace } from '@opentelemetry/api';
 import type { CorrelationId, SkeinError, TraceContext } from '../contracts/index.ts';
 import type { ActorRef } from './actor-ref.ts';
+import { displayAddress } from './display-address.ts';
 import type { Envelope } from './envelope.ts';
 
 const tracer = () => trace.getTracer('skein');
@@ -32,7 +34,10 @@ export function startAsk(
 ): Span {
   return tracer().startSpan(
     `ask ${type}`,
-    { startTime: startMs, attributes: { 'skein.actor': target.address, 'skein.message': type } },
+    {
+      startTime: startMs,
+      attributes: { 'skein.actor': displayAddress(target), 'skein.message': type },
+    },
     parentContext(parent),
   );
 }
@@ -48,7 +53,7 @@ export function startTurn(
     {
       startTime: startMs,
       attributes: {
-        'skein.actor': envelope.target.address,
+        'skein.actor': displayAddress(envelope.target),
         'skein.thread': envelope.target.thread,
         'skein.message': envelope.type,
       },

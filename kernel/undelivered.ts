@@ -2,8 +2,10 @@
  * The cases in which an actor does not process a message. An ask then fails, and a tell becomes a
  * dead letter.
  */
+
 import { reasonOf, type SkeinError, skeinError } from '../contracts/index.ts';
 import type { Cell } from './cell.ts';
+import { displayAddress } from './display-address.ts';
 import type { Envelope } from './envelope.ts';
 import { ACCEPTED, type SendResult } from './send.ts';
 
@@ -24,13 +26,13 @@ export function overflow(cell: Cell, envelope: Envelope, sender: Cell | undefine
   }
   const { capacity, overflow: policy } = cell.mailbox;
   cell.system.counters.mailboxOverflows++;
-  const error = skeinError('MAILBOX_FULL', { actor: cell.ref.address, capacity, policy });
+  const error = skeinError('MAILBOX_FULL', { actor: displayAddress(cell.ref), capacity, policy });
   cell.system.undelivered(outcome.dropped, error);
   return outcome.kind === 'refused' ? { kind: 'refused', error } : ACCEPTED;
 }
 
 export function refuseStopped(cell: Cell, envelope: Envelope): SendResult {
-  const error = skeinError('ACTOR_STOPPED', { actor: cell.ref.address });
+  const error = skeinError('ACTOR_STOPPED', { actor: displayAddress(cell.ref) });
   cell.system.undelivered(envelope, error);
   return { kind: 'refused', error };
 }
@@ -42,13 +44,13 @@ export function refuseStopped(cell: Cell, envelope: Envelope): SendResult {
 export function isExpired(cell: Cell, envelope: Envelope, deadlineMs: number): boolean {
   const lateMs = cell.system.clock.monotonicMs() - deadlineMs;
   if (lateMs < 0) return false;
-  const error = skeinError('DEADLINE_EXPIRED', { actor: cell.ref.address, lateMs });
+  const error = skeinError('DEADLINE_EXPIRED', { actor: displayAddress(cell.ref), lateMs });
   cell.system.undelivered(envelope, error);
   return true;
 }
 
 export function refuseUnhandled(cell: Cell, envelope: Envelope): void {
-  const facts = { actor: cell.ref.address, type: envelope.type, behaviour: cell.behaviour };
+  const facts = { actor: displayAddress(cell.ref), type: envelope.type, behaviour: cell.behaviour };
   cell.system.undelivered(envelope, skeinError('MESSAGE_UNHANDLED', facts));
 }
 
@@ -57,7 +59,7 @@ export function isRefusedRemote(cell: Cell, state: unknown, envelope: Envelope):
   const { fromNode: node, type, payload } = envelope;
   const refuseRemote = cell.definition?.refuseRemote;
   if (node === undefined || refuseRemote === undefined) return false;
-  const actor = cell.ref.address;
+  const actor = displayAddress(cell.ref);
   let error: SkeinError | undefined;
   try {
     error = refuseRemote(state, { node, type, payload }, cell.context);

@@ -1,4 +1,5 @@
 /** The order in which the parts of a node start and stop. */
+
 import { type Result, skeinError, success, within } from '../contracts/index.ts';
 import { closeStores } from '../data-directory/index.ts';
 import { ScheduledRuns } from '../runs/index.ts';
@@ -6,6 +7,7 @@ import { type NodeVirtual, openNodeVirtual } from './cluster/node-virtual.ts';
 import { DRAIN_MS } from './main-thread.ts';
 import type { NodeParts } from './node-parts.ts';
 import { sandboxStatuses } from './node-status.ts';
+import { timeTurns } from './observability/run-metrics.ts';
 import { startExport } from './observability/telemetry-export.ts';
 import { NodeActors, termsOfActors } from './services/package-actors.ts';
 import type { SkeinNode } from './skein-node.ts';
@@ -107,6 +109,7 @@ export class NodeLifecycle {
       dataDir: options.dataDir,
       recovers: options.recoverJournal ?? false,
       halted: parts.services.halts.whole,
+      onTurn: opened.metrics && timeTurns(opened.metrics),
       members: parts.members,
     });
     if (!virtual.ok) return virtual;

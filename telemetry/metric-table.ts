@@ -80,6 +80,24 @@ export const METRICS = {
     'thread',
   ),
 
+  skein_virtual_actors: gauge('Virtual actors that are active on the node.', 'kind'),
+  skein_virtual_activations_total: total('Activations of virtual actors.', 'kind'),
+  skein_virtual_turns_total: total(
+    'Turns of virtual actors, by outcome: ok or failed.',
+    'kind',
+    'outcome',
+  ),
+  skein_virtual_turn_duration_seconds: histogram(
+    'Time from the start of a turn until its changes were durable.',
+    'kind',
+  ),
+  skein_virtual_queued_messages: gauge('Messages that wait for active virtual actors.', 'kind'),
+  skein_virtual_longest_queue: gauge(
+    'Messages that wait for the busiest actor of the type.',
+    'kind',
+  ),
+  skein_virtual_refused_total: total('Messages that were refused with ACTOR_OVERLOADED.', 'kind'),
+
   skein_halt_orders: gauge('Halt orders that are active on the node.'),
   skein_members: gauge('Current cluster members, by status.', 'status'),
   skein_nats_connected: gauge(

@@ -113,10 +113,10 @@ export function moduleKind(
     },
     otherReminder: async (state: ModuleState, fired: FiredReminder, ctx: VirtualContext) => {
       if (state.isErased) return ctx.erase();
-      const { name, sequence, dueAtMs } = fired;
+      const { id, name, sequence, dueAtMs } = fired;
       const payload = (fired.payload ?? null) as Json;
       const cause = { kind: 'reminder', name, sequence, dueAtMs, payload } as const;
-      const ended = await turn(state, cause, `${ctx.address}@${name}/${sequence}`, ctx);
+      const ended = await turn(state, cause, `${ctx.address}@${id}`, ctx);
       // Throwing makes the reminder fire again.
       if (!ended.ok) throw new SkeinException(ended.error);
     },

@@ -60,6 +60,7 @@ export class VirtualActorWorkload {
     const { name, actors, ports, emit } = options;
     this.#actors = actors;
     this.#counter = counterActor({
+      host: name,
       onTurn: (ctx) => this.#onTurn(ctx),
       reminded: ({ key }) => emit({ kind: 'reminder fired', key, by: name }),
       sleep: (ms) => sleep(ports.timers, ms),

@@ -12,6 +12,8 @@ export interface CounterState {
 }
 
 export interface CounterHooks {
+  /** The name of the node. Turns are pipelined if it ends in an odd digit, so that a cluster has both kinds. */
+  readonly host: string;
   /** Called at the start of every turn. */
   readonly onTurn: (ctx: VirtualContext) => void;
   readonly reminded: (ctx: VirtualContext, sequence: number) => void;
@@ -28,9 +30,10 @@ export interface Increment {
 export const FAILED_ID = -1;
 const IDLE_MS = 1_000;
 
-export const counterActor = ({ onTurn: acts, reminded, sleep }: CounterHooks) =>
+export const counterActor = ({ host, onTurn: acts, reminded, sleep }: CounterHooks) =>
   defineVirtualActor({
     kind: 'counter',
+    pipelined: /[13579]$/.test(host),
     initial: (): CounterState => ({ done: [], fired: [] }),
     receive: {
       increment: async (state, { id, slowMs }: Increment, ctx) => {

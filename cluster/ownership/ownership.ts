@@ -131,6 +131,7 @@ export class Ownership {
         return place(key, known, placement).map((candidate) => candidate.node);
       },
       hasCapacity: () =>
+        this.#claims.size < ownedMax ||
         [...this.#claims.values()].filter(({ isIdle }) => !isIdle).length < ownedMax,
     };
   }

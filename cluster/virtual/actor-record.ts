@@ -21,6 +21,8 @@ export interface ActorRecord {
   readonly version: number;
   /** Undefined until a turn changes the initial state. */
   readonly state?: Json;
+  /** The `version` of the definition that wrote the state, if it had one. */
+  readonly stateVersion?: number | undefined;
   readonly reminders: readonly Reminder[];
 }
 
@@ -40,7 +42,7 @@ export function readActorRecord(actor: string, value: Json): Result<ActorRecord>
   if (value === null)
     return failure('VIRTUAL_STATE_INVALID', { actor, reason: UNAUTHENTICATED_RECORD });
   const record = Object(value) as Readonly<Record<string, unknown>>;
-  const { holder, token, version, state, reminders } = record;
+  const { holder, token, version, state, stateVersion, reminders } = record;
   const { revision, nonce } = Object(token) as Readonly<Record<string, unknown>>;
   const isRecord =
     typeof holder === 'string' &&
@@ -48,6 +50,7 @@ export function readActorRecord(actor: string, value: Json): Result<ActorRecord>
     typeof nonce === 'string' &&
     Number.isSafeInteger(version) &&
     (state === undefined || (typeof state === 'object' && state !== null)) &&
+    (stateVersion === undefined || Number.isSafeInteger(stateVersion)) &&
     Array.isArray(reminders) &&
     reminders.length <= LIMITS.virtualReminders &&
     reminders.every(isReminder);

@@ -21,6 +21,8 @@ export interface ActorStoreOptions {
   readonly actor: string;
   readonly holder: string;
   readonly token: FencingToken;
+  /** The version of the states that this activation writes. */
+  readonly stateVersion?: number | undefined;
 }
 
 export type Written = Result<void> & { readonly isCertain?: boolean };
@@ -80,9 +82,9 @@ export class ActorStore {
    * After a failure the stored record is unknown, unless `isCertain` says that it is unchanged.
    */
   async write(content: Pick<ActorRecord, 'state' | 'reminders'>): Promise<Written> {
-    const { state, stateKey, holder, token } = this.#options;
+    const { state, stateKey, holder, token, stateVersion } = this.#options;
     const version = this.#record.version + 1;
-    const record: ActorRecord = { holder, token, version, ...content };
+    const record: ActorRecord = { holder, token, version, stateVersion, ...content };
     const written = await state.update(stateKey, record as unknown as Json, this.#revision);
     if (!written.ok) return this.#failed(written.error);
     this.#record = record;

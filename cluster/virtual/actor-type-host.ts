@@ -14,19 +14,27 @@ import {
   type SharedState,
   type SkeinError,
   SkeinException,
+  skeinError,
   success,
   type TimerHandle,
 } from '../../contracts/index.ts';
-import type { ActorRef, ActorSystem, AskResult } from '../../kernel/index.ts';
+import type { ActorSystem } from '../../kernel/index.ts';
 import type { Deactivate, Hold } from '../ownership/activation.ts';
 import { decideClaim } from '../ownership/claim.ts';
 import type { LeaseTerms } from '../ownership/lease-terms.ts';
 import { Ownership } from '../ownership/ownership.ts';
 import type { Candidate } from '../ownership/placement.ts';
 import { encodeKey } from '../ownership/state-key.ts';
+import {
+  ActorCounters,
+  type TurnObserver,
+  type VirtualActorStatistics,
+} from './actor-statistics.ts';
 import { ActorStore } from './actor-store.ts';
+import { deliverMessage, type LocalMessage } from './deliver-message.ts';
 import { Directory, duePrefix, hostKey } from './directory.ts';
 import { LiveActor, liveDefinition } from './live-actor.ts';
+import { migrate } from './migrations.ts';
 import { type ActivationOutcome, PendingMessages } from './pending-messages.ts';
 import { ReminderIndex } from './reminder-index.ts';
 import { type AnyVirtualDefinition, notHere, type VirtualAnswer } from './virtual-actor.ts';
@@ -44,10 +52,8 @@ export interface HostDependencies {
   readonly handOverAfterMs: number;
   /** Returns the error to report while the node is halted, and otherwise undefined. */
   readonly halted?: () => SkeinError | undefined;
+  readonly onTurn?: TurnObserver | undefined;
 }
-
-/** Sends the message to the local activation. */
-export type SendLocal = (ref: ActorRef) => Promise<AskResult<VirtualAnswer>>;
 
 /** The interval between checks of claims and reminders. */
 const CHECK_INTERVAL_MS = 500;
@@ -61,6 +67,7 @@ const REMINDERS_PER_CHECK = 100;
 /** Errors which mean that the stored record is unusable, so a retry cannot activate the actor. */
 const UNUSABLE_RECORD_CODES: ReadonlySet<string> = new Set([
   'VIRTUAL_STATE_INVALID',
+  'VIRTUAL_MIGRATION_FAILED',
   'TOKEN_STALE',
 ]);
 /**
@@ -70,12 +77,6 @@ const UNUSABLE_RECORD_CODES: ReadonlySet<string> = new Set([
 const HOST_EXPIRY_MS = 7 * 86_400_000;
 const HOSTS_EXPIRED_PER_CHECK = 10;
 const ANNOUNCE_AGAIN_MS = 2_000;
-/** Errors that a retry on another node cannot fix. */
-const NON_RETRYABLE_CODES: ReadonlySet<string> = new Set([
-  'MESSAGE_UNHANDLED',
-  'MESSAGE_INVALID',
-  'DEADLINE_EXPIRED',
-]);
 
 export class ActorTypeHost {
   readonly definition: AnyVirtualDefinition;
@@ -84,6 +85,8 @@ export class ActorTypeHost {
   readonly #kernelDefinition: ReturnType<typeof liveDefinition>;
   readonly #directory: Directory;
   readonly #ownership: Ownership;
+  readonly #counters: ActorCounters;
+  /** The active actors, least recently used first. */
   readonly #live = new Map<string, LiveActor>();
   /** The claimed keys, each with the monotonic time at which it was last needed. */
   readonly #claimed = new Map<string, number>();
@@ -120,6 +123,11 @@ export class ActorTypeHost {
     this.#isHost = isHost;
     this.#dependencies = dependencies;
     this.#kernelDefinition = liveDefinition(definition);
+    this.#counters = new ActorCounters(
+      definition.kind,
+      dependencies.ports.clock,
+      dependencies.onTurn,
+    );
     this.#waiting = new PendingMessages(dependencies.ports.timers);
     this.#directory = new Directory(definition.kind, () => this.#ownership.reconsider());
     const { system, state, ports, log, terms, patienceMs, handOverAfterMs } = dependencies;
@@ -133,6 +141,9 @@ export class ActorTypeHost {
       patienceMs,
       handOverAfterMs,
       node: system.node,
+      // Passivation bounds the number of leases, so that no key has to wait for room.
+      ownedMax: Number.POSITIVE_INFINITY,
+      claimedMax: Number.POSITIVE_INFINITY,
       candidates: () => this.#candidates(),
       ...(requiredLabels === undefined ? {} : { placement: { requiredLabels } }),
       activate: (key, hold) => this.#activate(key, hold),
@@ -175,15 +186,24 @@ export class ActorTypeHost {
   }
 
   /** Runs a message on this node, first activating the actor if no node owns it. Never rejects. */
-  async deliver(key: string, waitMs: number, send: SendLocal): Promise<VirtualAnswer> {
+  async deliver(key: string, waitMs: number, message: LocalMessage): Promise<VirtualAnswer> {
     const error = this.#dependencies.halted?.();
     if (error) return { kind: 'refused', error };
     const live = this.#live.get(key);
-    if (live)
-      return live.isOpen ? answerOf(await send(live.ref)) : notHere('the actor is deactivating');
+    if (live?.isOpen === false) return notHere('the actor is deactivating');
+    if (live) {
+      // The map stays in the order of use.
+      this.#live.delete(key);
+      this.#live.set(key, live);
+      return this.#deliverTo(live, message);
+    }
     const waited = await this.#activated(key, waitMs);
     if (waited.kind === 'answer') return waited.answer;
-    return answerOf(await send(waited.live.ref));
+    return this.#deliverTo(waited.live, message);
+  }
+
+  statistics(): VirtualActorStatistics {
+    return this.#counters.report([...this.#live.values()].map(({ backlog }) => backlog.size));
   }
 
   reconsider(): void {
@@ -229,6 +249,14 @@ export class ActorTypeHost {
     this.#endWatch();
   }
 
+  async #deliverTo(live: LiveActor, message: LocalMessage): Promise<VirtualAnswer> {
+    const { type } = message;
+    if (Object.hasOwn(this.definition.receive, type))
+      return deliverMessage(live, this.#counters, message);
+    const facts = { actor: live.address, type, behaviour: 'receive' };
+    return { kind: 'refused', error: skeinError('MESSAGE_UNHANDLED', facts) };
+  }
+
   // --- claims
 
   async #activated(key: string, waitMs: number): Promise<ActivationOutcome> {
@@ -238,10 +266,6 @@ export class ActorTypeHost {
     if (this.#isElsewhere(key)) return answer(notHere('another node owns the actor'));
     if (!this.#ownership.preferenceOf(key).includes(this.#dependencies.system.node))
       return answer(notHere('this node is not a placement candidate'));
-    if (this.#live.size >= LIMITS.ownedKeys)
-      return answer(
-        notHere(`this node is at its limit of ${this.#live.size} activations of the actor type`),
-      );
     if (this.#waiting.count >= LIMITS.virtualWaiting)
       return answer(
         refused('OVERLOADED', `${this.#waiting.count} messages are waiting for actors to activate`),
@@ -335,6 +359,7 @@ export class ActorTypeHost {
   #periodicCheck(): void {
     if (this.#isClosed) return;
     for (const key of [...this.#claimed.keys()]) this.#checkClaim(key);
+    this.#passivateExcess();
     this.#claimDue();
     this.#maintainHostEntries();
     this.#checkTimer = this.#dependencies.ports.timers.after(CHECK_INTERVAL_MS, () =>
@@ -387,6 +412,8 @@ export class ActorTypeHost {
       throw new SkeinException(error);
     }
     const live = opened.value;
+    this.#counters.activated();
+    this.#passivateExcess(1);
     this.#live.set(key, live);
     this.#waiting.resolve(key, { kind: 'live', live });
     return async () => {
@@ -394,6 +421,17 @@ export class ActorTypeHost {
       this.#live.delete(key);
       this.#disclaim(key);
     };
+  }
+
+  /** Passivates the least recently used idle actors, until there is room for `more`. */
+  #passivateExcess(more = 0): void {
+    let excess = this.#live.size + more - LIMITS.ownedKeys;
+    for (const live of this.#live.values()) {
+      if (excess <= 0) return;
+      if (live.isOpen && live.isBusy) continue;
+      live.deactivate('the node has too many active actors');
+      excess--;
+    }
   }
 
   async #open(key: string, hold: Hold): Promise<Result<LiveActor>> {
@@ -408,8 +446,20 @@ export class ActorTypeHost {
       actor: address,
       token,
       holder: system.node,
+      stateVersion: this.definition.version,
     });
     if (!store.ok) return store;
+    const { record } = store.value;
+    const migrated = migrate(this.definition, address, record);
+    if (!migrated.ok) return migrated;
+    // A migration may be nondeterministic, so no turn sees its result before that is durable.
+    if (migrated.value !== undefined) {
+      const written = await store.value.write({
+        state: migrated.value,
+        reminders: record.reminders,
+      });
+      if (!written.ok) return written;
+    }
     const due = new ReminderIndex(state, this.#dueKey(key), key);
     const indexed = await this.#adoptReminderEntry(key, store.value, due);
     if (!indexed.ok) return indexed;
@@ -425,6 +475,7 @@ export class ActorTypeHost {
       due,
       definition: this.definition,
       kernelDefinition: this.#kernelDefinition,
+      counters: this.#counters,
       store: store.value,
       onEnd: (reason) => {
         log.debug('virtual actor deactivated', { actor: address, reason });
@@ -461,11 +512,3 @@ const refused = (code: 'OVERLOADED', reason: string): VirtualAnswer => {
   const made: { readonly error: SkeinError } = failure(code, { reason });
   return { kind: 'refused', error: made.error };
 };
-
-/** What came of a message to an actor of this node. Where it was certainly not run another try may go elsewhere. */
-function answerOf(result: AskResult<VirtualAnswer>): VirtualAnswer {
-  if (result.kind === 'answered') return result.value;
-  if (result.kind === 'unknown') return { kind: 'unknown', error: result.error };
-  const { error } = result;
-  return NON_RETRYABLE_CODES.has(error.code) ? { kind: 'refused', error } : notHere(error.message);
-}

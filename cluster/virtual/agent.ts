@@ -15,6 +15,8 @@ export interface Delivery {
   readonly payload?: unknown;
   /** How long the message may wait for activation, within the sender's remaining time. */
   readonly waitMs: number;
+  /** The sender's remaining time. Earlier releases do not send it. */
+  readonly leftMs?: number;
 }
 
 /** The reply to a delivery. A large value is replaced by `json` (large-values.ts). */
@@ -52,7 +54,7 @@ async function deliver(
   ctx: ActorContext,
   { isJson = false } = {},
 ): Promise<DeliveryAnswer> {
-  const { kind, key, type, payload, waitMs } = Object(delivery) as Delivery;
+  const { kind, key, type, payload, waitMs, leftMs } = Object(delivery) as Delivery;
   const { system, askedFrom: sender } = ctx;
   const { ask } = ctx.detached();
   const isValid = typeof key === 'string' && typeof type === 'string' && Number.isFinite(waitMs);
@@ -61,11 +63,16 @@ async function deliver(
   if (!isValid || !isKey(kind, key) || type.startsWith('$'))
     return notHere('the delivery is malformed');
   const boundMs = Math.min(Math.max(0, waitMs), WAIT_MS_MAX);
+  const deadlineMs =
+    system.clock.monotonicMs() + (Number(leftMs) > 0 ? Number(leftMs) : WAIT_MS_MAX);
   const body = isJson ? await receiveLarge(system, sender, payload) : success(payload);
   if (!body.ok) return notHere(body.error.message);
-  const answer = await host.deliver(key, boundMs, (ref) =>
-    ask(ref, type, body.value, { timeoutMs: WAIT_MS_MAX }),
-  );
+  const answer = await host.deliver(key, boundMs, {
+    type,
+    payload: body.value,
+    deadlineMs,
+    send: (ref, ticket) => ask(ref, type, ticket, { timeoutMs: WAIT_MS_MAX }),
+  });
   const large = answer.kind === 'answered' && sender && sendIfLarge(system, sender, answer.value);
   return large ? { kind: 'answered-json', json: large.carried } : answer;
 }

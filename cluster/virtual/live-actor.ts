@@ -1,8 +1,8 @@
 /**
- * One activation of a virtual actor: a kernel actor that persists its state at the end of each
- * turn. A turn that changed nothing is answered without a write. If a write definitely failed, the
- * state is rolled back. If its outcome is unknown, the activation ends, because the stored state is
- * then unknown too.
+ * One activation of a virtual actor: a kernel actor that commits its state at the end of each turn.
+ * A turn that changed nothing is answered without a write. If a write definitely failed, the state
+ * is rolled back. If its outcome is unknown, the activation ends, because the stored state is then
+ * unknown too.
  */
 
 import {
@@ -25,14 +25,19 @@ import {
   type ActorRef,
   type ActorSystem,
   defineActor,
+  displayAs,
   type Handlers,
 } from '../../kernel/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
 import type { Hold } from '../ownership/activation.ts';
-import { type StateSnapshot, snapshotActorState } from './actor-record.ts';
+import { snapshotActorState } from './actor-record.ts';
+import type { ActorCounters } from './actor-statistics.ts';
 import type { ActorStore, Written } from './actor-store.ts';
+import { Backlog, type Ticket } from './backlog.ts';
+import { type ActorData, Commits } from './commits.ts';
 import type { ReminderIndex } from './reminder-index.ts';
-import { earliest, type Reminder, withoutFired } from './reminders.ts';
+import { ReminderTimer } from './reminder-timer.ts';
+import { earliest, firingOf, type Reminder, withoutFired } from './reminders.ts';
 import { Turn } from './turn.ts';
 import {
   type AnyVirtualDefinition,
@@ -49,6 +54,7 @@ export interface LiveOptions {
   readonly definition: AnyVirtualDefinition;
   /** Created once per actor type by `liveDefinition`. */
   readonly kernelDefinition: ActorDefinition<LiveActor, LiveActor, Handlers<LiveActor>>;
+  readonly counters: ActorCounters;
   readonly key: string;
   readonly address: string;
   readonly hold: Hold;
@@ -58,16 +64,11 @@ export interface LiveOptions {
   readonly onEnd: (reason: string) => void;
 }
 
-const NONE: TimerHandle = { cancel: () => undefined };
+type Handle = (state: unknown, turn: VirtualContext) => unknown;
+/** A turn whose handler has returned. The wrapper lets the next turn start before `answer` settles. */
+type Handled = { readonly answer: Promise<VirtualAnswer> };
+
 const PASSIVATE_AFTER_IDLE_MS = 60_000;
-/**
- * The first retry delay of a failed reminder. It doubles with each failure, up to 64 times this
- * value.
- */
-const REMINDER_RETRY_MS = 1_000;
-const REMINDER_DOUBLINGS_MAX = 6;
-/** The longest timer for a reminder, so that changes of the wall clock are noticed. */
-const REMINDER_TIMER_MS_MAX = 60_000;
 const DUE = '$due';
 
 /**
@@ -81,8 +82,8 @@ export function liveDefinition(
     ([type, handler]) =>
       [
         type,
-        (live: LiveActor, payload: unknown, ctx: ActorContext) =>
-          live.run(type, (state, turn) => handler(state, payload, turn), ctx),
+        (live: LiveActor, ticket: Ticket, ctx: ActorContext) =>
+          live.receive(ticket, (state, turn) => handler(state, ticket.payload, turn), ctx),
       ] as const,
   );
   const { mailboxCapacity: capacity } = definition;
@@ -100,49 +101,70 @@ export function liveDefinition(
 
 export class LiveActor {
   readonly ref: ActorRef;
+  readonly backlog: Backlog;
   readonly #options: LiveOptions;
   readonly #ended = Promise.withResolvers<void>();
-  readonly #retries = new Map<
-    string,
-    { readonly failures: number; readonly notBeforeMs: number }
-  >();
+  readonly #commits: Commits;
+  readonly #reminderTimer: ReminderTimer;
   #state: unknown;
-  #snapshot: StateSnapshot;
-  #reminders: readonly Reminder[];
   #isOver = false;
   #isDeactivating = false;
-  #isBusy = false;
-  #isDueSent = false;
+  #isInTurn = false;
   #lastActiveMs: number;
-  #idle = NONE;
-  #due = NONE;
+  #idle: TimerHandle | undefined;
 
   /** Starts the activation. Fails with VIRTUAL_STATE_INVALID. */
   static start(options: LiveOptions): Result<LiveActor> {
     const { definition, key, address, store } = options;
     const { state = definition.initial(key), reminders } = store.record;
     const snapshot = snapshotActorState(address, state, reminders);
-    return snapshot.ok ? success(new LiveActor(options, snapshot.value, reminders)) : snapshot;
+    if (!snapshot.ok) return snapshot;
+    return success(new LiveActor(options, { snapshot: snapshot.value, reminders }));
   }
 
-  private constructor(
-    options: LiveOptions,
-    snapshot: StateSnapshot,
-    reminders: readonly Reminder[],
-  ) {
+  private constructor(options: LiveOptions, stored: ActorData) {
+    const { system, ports, kernelDefinition, address } = options;
     this.#options = options;
-    this.#snapshot = snapshot;
-    this.#reminders = reminders;
+    this.backlog = new Backlog(ports.clock);
+    this.#commits = new Commits(stored, {
+      write: (data, before) => this.#write(data, before),
+      onWritten: ({ ok }) => {
+        if (!ok && !this.#isInTurn) this.#restore();
+        this.#reminderTimer.schedule();
+      },
+    });
+    this.#reminderTimer = new ReminderTimer({
+      ports,
+      reminders: () => this.#commits.latest.reminders,
+      notify: () => system.tell(this.ref, DUE).kind === 'accepted',
+    });
     this.#restore();
-    this.#lastActiveMs = options.ports.clock.monotonicMs();
-    this.ref = treeOf(options.system).spawn('activations', options.kernelDefinition, this);
+    this.#lastActiveMs = ports.clock.monotonicMs();
+    this.ref = treeOf(system).spawn('activations', kernelDefinition, this);
+    displayAs(this.ref, address);
     this.#watchIdle();
-    this.#scheduleReminder();
+    this.#reminderTimer.schedule();
+  }
+
+  get address(): string {
+    return this.#options.address;
   }
 
   /** Whether the activation accepts messages. If not, they must be routed elsewhere. */
   get isOpen(): boolean {
     return !this.#isOver && !this.#isDeactivating && this.#options.hold.isHeld();
+  }
+
+  /** Whether a message is waiting, being handled or being committed. */
+  get isBusy(): boolean {
+    return this.#isInTurn || this.backlog.size > 0 || this.#commits.isWriting;
+  }
+
+  /** Starts deactivation. Messages already in the mailbox are still processed. */
+  deactivate(reason: string): void {
+    if (this.#isDeactivating) return;
+    this.#stopTimers();
+    this.#options.onEnd(reason);
   }
 
   /**
@@ -151,9 +173,7 @@ export class LiveActor {
    */
   async stop(drainMs: number): Promise<void> {
     const { system, ports } = this.#options;
-    this.#isDeactivating = true;
-    this.#idle.cancel();
-    this.#due.cancel();
+    this.#stopTimers();
     const reason = { kind: 'normal' } as const;
     system.signal(this.ref, { kind: 'stop', mode: 'drain', reason });
     const timeUp = ports.timers.after(drainMs, () => this.#ended.resolve());
@@ -165,91 +185,122 @@ export class LiveActor {
 
   // --- called by the kernel actor
 
-  async run(
-    type: string,
-    handle: (state: unknown, turn: VirtualContext) => unknown,
-    ctx: ActorContext,
-    reminders = this.#reminders,
-  ): Promise<VirtualAnswer> {
-    const { hold, ports, key, address } = this.#options;
-    if (this.#isOver || !hold.isHeld()) return notHere("the actor's lease has ended");
-    const { clock, random } = ports;
-    const { trace, log } = ctx;
-    const turn = new Turn({ key, address, hold, clock, random, log, trace }, reminders);
-    this.#isBusy = true;
-    try {
-      const value = await this.#withTurnTimeout(handle(this.#state, turn.context));
-      const reply = plainCopy(value);
-      if (!reply.ok)
-        throw new TypeError(`the reply is not JSON data: found ${reply.mismatch.found}`);
-      turn.end();
-      const persisted = turn.wantsErasure
-        ? await this.#erase()
-        : await this.#persist(turn.reminders);
-      if (!persisted.ok) return { kind: 'unknown', error: persisted.error };
-      for (const send of turn.outbox) send();
-      if (turn.wantsPassivation) this.#deactivate('the actor requested passivation');
-      return { kind: 'answered', value: reply.value };
-    } catch (thrown) {
-      turn.end();
-      this.#restore();
-      return { kind: 'unknown', error: this.#errorIn(thrown, type) };
-    } finally {
-      this.#isBusy = false;
-      this.#lastActiveMs = clock.monotonicMs();
-    }
+  /** Handles a message. Its sender gets the answer once the turn is durable. */
+  async receive(ticket: Ticket, handle: Handle, ctx: ActorContext): Promise<unknown> {
+    const { definition, ports } = this.#options;
+    if (!this.backlog.take(ticket)) return notHere('the message was refused');
+    const startMs = ports.clock.monotonicMs();
+    const { answer } = await this.#run(ticket.type, handle, ctx);
+    const reply = definition.pipelined ? ctx.replyLater(answer) : await answer;
+    this.backlog.afterTurn(ticket.type, ports.clock.monotonicMs() - startMs);
+    return reply;
   }
 
   /** Fires the earliest reminder if it is due. */
   async fireDue(ctx: ActorContext): Promise<void> {
-    this.#isDueSent = false;
-    const { definition, ports, log, address } = this.#options;
+    const { definition, ports, log, address: actor } = this.#options;
+    // The reminder may be a change that is about to be rolled back.
+    await this.#commits.settled();
     const nowMs = ports.clock.wallMs();
-    const due = this.#nextReminder();
-    if (!due || due.atMs > nowMs) return this.#scheduleReminder();
-    const { reminder } = due;
-    const { name, sequence, dueAtMs, payload } = reminder;
+    const reminder = this.#reminderTimer.takeDue(nowMs);
+    if (!reminder) return this.#reminderTimer.schedule();
+    const { name } = reminder;
     const handler = definition.reminders?.[name] ?? definition.otherReminder;
-    if (!handler) log.warn('reminder has no handler; dropping it', { actor: address, name });
-    const fired = { name, sequence, dueAtMs, payload };
-    const answer = await this.run(
-      name,
-      (state, turn) => handler?.(state as never, fired, turn),
-      ctx,
-      withoutFired(this.#reminders, reminder, nowMs),
-    );
-    if (answer.kind === 'answered') this.#retries.delete(name);
-    else this.#retryLater(name, answer);
-    this.#scheduleReminder();
+    if (!handler) log.warn('reminder has no handler; dropping it', { actor, name });
+    const handle: Handle = (state, turn) => handler?.(state as never, firingOf(reminder), turn);
+    const answer = await (await this.#run(name, handle, ctx, { reminder, nowMs })).answer;
+    if (answer.kind === 'answered') this.#reminderTimer.succeeded(name);
+    else {
+      const why = 'error' in answer ? answer.error.message : answer.kind;
+      const delayMs = this.#reminderTimer.failed(name);
+      log.warn('reminder failed; will retry', { actor, name, delayMs, why });
+    }
+    this.#reminderTimer.schedule();
   }
 
   stopped(): void {
-    this.#ended.resolve();
-    this.#end('the actor stopped');
+    const end = (): void => {
+      this.#ended.resolve();
+      this.#end('the actor stopped');
+    };
+    if (this.#commits.isWriting) void this.#commits.settled().then(end);
+    else end();
   }
 
   // --- internals
 
-  /** Persists the turn's changes. */
-  async #persist(reminders: readonly Reminder[]): Promise<Result<void>> {
-    const { address, store, due } = this.#options;
-    const snapshot = snapshotActorState(address, this.#state, reminders);
-    if (!snapshot.ok) return this.#rollBack(snapshot);
-    if (snapshot.value.text === this.#snapshot.text) return this.#checkHeld();
+  async #run(
+    type: string,
+    handle: Handle,
+    ctx: ActorContext,
+    fired?: { readonly reminder: Reminder; readonly nowMs: number },
+  ): Promise<Handled> {
+    const { hold, ports, key, address, counters } = this.#options;
+    if (this.#isOver || !hold.isHeld())
+      return { answer: Promise.resolve(notHere("the actor's lease has ended")) };
+    const { clock, random } = ports;
+    const { trace, log } = ctx;
+    const commits = this.#commits;
+    const { latest, failure: earlierFailure } = commits;
+    const durable = commits.settled();
+    const turn = new Turn(
+      { key, address, hold, clock, random, log, trace, durable, fired: fired?.reminder },
+      fired ? withoutFired(latest.reminders, fired.reminder, fired.nowMs) : latest.reminders,
+    );
+    const startMs = clock.monotonicMs();
+    let committed: Promise<Result<void>>;
+    let value: unknown;
+    this.#isInTurn = true;
+    try {
+      const reply = plainCopy(await this.#withTurnTimeout(handle(this.#state, turn.context)));
+      if (!reply.ok)
+        throw new TypeError(`the reply is not JSON data: found ${reply.mismatch.found}`);
+      ({ value } = reply);
+      turn.end();
+      if (turn.wantsErasure) await durable;
+      if (commits.failure !== earlierFailure) throwIfFailed(commits.failure);
+      if (turn.wantsErasure) throwIfFailed(await this.#erase());
+      committed = turn.wantsErasure ? durable : this.#commit(turn.reminders);
+    } catch (thrown) {
+      turn.end();
+      this.#restore();
+      const error = this.#errorIn(thrown, type);
+      // An error can reveal the state that the handler saw, so it waits like any reply.
+      committed = durable.then((earlier) => (earlier.ok ? { ok: false, error } : earlier));
+    }
+    this.#isInTurn = false;
+    const answer = committed.then((result): VirtualAnswer => {
+      this.#lastActiveMs = clock.monotonicMs();
+      counters.turnEnded(result.ok, this.#lastActiveMs - startMs);
+      if (!result.ok) return { kind: 'unknown', error: result.error };
+      for (const send of turn.outbox) send();
+      if (turn.wantsPassivation) this.deactivate('the actor requested passivation');
+      return { kind: 'answered', value };
+    });
+    return { answer };
+  }
+
+  /** @throws SkeinException with VIRTUAL_STATE_INVALID or LEASE_LOST */
+  #commit(reminders: readonly Reminder[]): Promise<Result<void>> {
+    const snapshot = snapshotActorState(this.#options.address, this.#state, reminders);
+    if (!snapshot.ok) throw new SkeinException(snapshot.error);
+    throwIfFailed(this.#checkHeld());
+    return this.#commits.add({ snapshot: snapshot.value, reminders });
+  }
+
+  async #write({ snapshot, reminders }: ActorData, before: ActorData): Promise<Result<void>> {
+    const { store, due } = this.#options;
     const firstMs = earliest(reminders)?.dueAtMs;
     if (firstMs !== undefined) {
-      const beforeMs = earliest(this.#reminders)?.dueAtMs ?? firstMs;
+      const beforeMs = earliest(before.reminders)?.dueAtMs ?? firstMs;
       const indexed = await due.notAfter(Math.min(firstMs, beforeMs));
-      if (!indexed.ok) return this.#rollBack(indexed);
+      if (!indexed.ok) return indexed;
     }
     const held = this.#checkHeld();
     if (!held.ok) return held;
-    const written = await store.write({ state: snapshot.value.state, reminders });
+    const written = await store.write({ state: snapshot.state, reminders });
     if (!written.ok) return this.#notWritten(written);
-    this.#snapshot = snapshot.value;
-    this.#reminders = reminders;
     await due.settle(firstMs);
-    this.#scheduleReminder();
     return written;
   }
 
@@ -265,8 +316,7 @@ export class LiveActor {
   }
 
   #notWritten(failed: Written & { readonly ok: false }): Result<never> {
-    if (failed.isCertain) return this.#rollBack(failed);
-    this.#end(failed.error.message);
+    if (!failed.isCertain) this.#end(failed.error.message);
     return failed;
   }
 
@@ -277,13 +327,8 @@ export class LiveActor {
     return failure('LEASE_LOST', { key, reason: 'the lease expired during a turn' });
   }
 
-  #rollBack<T extends Result<never>>(failed: T): T {
-    this.#restore();
-    return failed;
-  }
-
   #restore(): void {
-    [this.#state] = JSON.parse(this.#snapshot.text) as [unknown];
+    [this.#state] = JSON.parse(this.#commits.latest.snapshot.text) as [unknown];
   }
 
   #errorIn(thrown: unknown, type: string): SkeinError {
@@ -310,56 +355,24 @@ export class LiveActor {
 
   #end(reason: string): void {
     this.#isOver = true;
-    this.#deactivate(reason);
+    this.deactivate(reason);
   }
 
   #watchIdle(): void {
     const { ports, definition } = this.#options;
     const idleMs = definition.passivateAfterIdleMs ?? PASSIVATE_AFTER_IDLE_MS;
     const leftMs = this.#lastActiveMs + idleMs - ports.clock.monotonicMs();
-    if (leftMs <= 0 && !this.#isBusy) return this.#deactivate('the actor was idle');
+    if (leftMs <= 0 && !this.isBusy) return this.deactivate('the actor was idle');
     this.#idle = ports.timers.after(leftMs > 0 ? leftMs : idleMs, () => this.#watchIdle());
   }
 
-  /** Starts deactivation. Messages already in the mailbox are still processed. */
-  #deactivate(reason: string): void {
-    if (this.#isDeactivating) return;
+  #stopTimers(): void {
     this.#isDeactivating = true;
-    this.#idle.cancel();
-    this.#due.cancel();
-    this.#options.onEnd(reason);
+    this.#idle?.cancel();
+    this.#reminderTimer.close();
   }
+}
 
-  #nextReminder(): { readonly reminder: Reminder; readonly atMs: number } | undefined {
-    const all = this.#reminders.map((reminder) => {
-      const notBeforeMs = this.#retries.get(reminder.name)?.notBeforeMs ?? 0;
-      return { reminder, atMs: Math.max(reminder.dueAtMs, notBeforeMs) };
-    });
-    return all.sort((a, b) => a.atMs - b.atMs)[0];
-  }
-
-  #scheduleReminder(): void {
-    this.#due.cancel();
-    const next = this.#nextReminder();
-    if (!next || this.#isDeactivating) return;
-    const { ports } = this.#options;
-    const delayMs = Math.min(Math.max(0, next.atMs - ports.clock.wallMs()), REMINDER_TIMER_MS_MAX);
-    this.#due = ports.timers.after(delayMs, () => this.#sendDue());
-  }
-
-  #sendDue(): void {
-    if (this.#isDueSent || this.#isDeactivating) return;
-    const { system, ports } = this.#options;
-    this.#isDueSent = system.tell(this.ref, DUE).kind === 'accepted';
-    if (!this.#isDueSent) this.#due = ports.timers.after(REMINDER_RETRY_MS, () => this.#sendDue());
-  }
-
-  #retryLater(name: string, answer: VirtualAnswer): void {
-    const { ports, log, address: actor } = this.#options;
-    const failures = (this.#retries.get(name)?.failures ?? 0) + 1;
-    const delayMs = REMINDER_RETRY_MS * 2 ** Math.min(failures - 1, REMINDER_DOUBLINGS_MAX);
-    this.#retries.set(name, { failures, notBeforeMs: ports.clock.wallMs() + delayMs });
-    const why = 'error' in answer ? answer.error.message : answer.kind;
-    log.warn('reminder failed; will retry', { actor, name, delayMs, why });
-  }
+function throwIfFailed(result: Result<void> | undefined): void {
+  if (result?.ok === false) throw new SkeinException(result.error);
 }

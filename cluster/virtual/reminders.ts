@@ -10,7 +10,7 @@ import {
   type Result,
   success,
 } from '../../contracts/index.ts';
-import type { ReminderTime } from './virtual-actor.ts';
+import type { FiredReminder, ReminderTime } from './virtual-actor.ts';
 
 /** A durable timer of a virtual actor. */
 export interface Reminder {
@@ -21,6 +21,8 @@ export interface Reminder {
   /** The number of the next firing, counted from 1. */
   readonly sequence: number;
   readonly payload?: Json;
+  /** Tells this setting of the reminder from earlier ones. Reminders of earlier releases have none. */
+  readonly nonce?: string | undefined;
 }
 
 export const REMINDER_MS_MIN = 100;
@@ -36,10 +38,13 @@ export function withReminder(
     readonly name: string;
     readonly time: ReminderTime;
     readonly payload: Json | undefined;
+    readonly nonce?: string;
+    /** The reminder that is firing, whose sequence continues if it is set again. */
+    readonly fired?: Reminder | undefined;
   },
   nowMs: number,
 ): Result<readonly Reminder[]> {
-  const { name, time, payload } = request;
+  const { name, time, payload, nonce, fired } = request;
   const everyMs = 'everyMs' in time ? time.everyMs : undefined;
   const delayMs = 'everyMs' in time ? time.everyMs : time.afterMs;
   const leastMs = everyMs === undefined ? 0 : REMINDER_MS_MIN;
@@ -66,7 +71,8 @@ export function withReminder(
   const reminder: Reminder = {
     name,
     dueAtMs: Math.round(nowMs + delayMs),
-    sequence: before?.sequence ?? 1,
+    sequence: before?.sequence ?? (fired?.name === name ? fired.sequence + 1 : 1),
+    nonce,
     everyMs,
     payload,
   };
@@ -91,6 +97,15 @@ export function withoutFired(
     return [{ ...fired, dueAtMs, sequence: fired.sequence + 1 }];
   });
 }
+
+/** Returns what a reminder's handler is told about its next firing. */
+export const firingOf = ({ name, sequence, dueAtMs, payload, nonce }: Reminder): FiredReminder => ({
+  name,
+  sequence,
+  dueAtMs,
+  payload,
+  id: `${name}/${sequence}${nonce === undefined ? '' : `-${nonce}`}`,
+});
 
 /** Returns the reminder that is due first. */
 export const earliest = (reminders: readonly Reminder[]): Reminder | undefined =>

@@ -130,11 +130,23 @@ export class Router {
     const spareMs = leftMs - Math.max(ANSWER_MS_MIN, leftMs * ANSWER_SHARE);
     const waitMs = Math.max(0, Math.min(spareMs, WAIT_MS_MAX));
     if (node === this.#system.node)
-      return host.deliver(key, waitMs, (ref) => this.#system.ask(ref, type, payload, options()));
+      return host.deliver(key, waitMs, {
+        type,
+        payload,
+        deadlineMs: endMs,
+        send: (ref, ticket) => this.#system.ask(ref, type, ticket, options()),
+      });
     const agent: VirtualAgent = new ActorRef(node as NodeId, MAIN_THREAD, AGENT_PATH, 0);
     const { kind } = host.definition;
     const large = sendIfLarge(this.#system, agent.node, payload);
-    const delivery: Delivery = { kind, key, type, payload: large?.carried ?? payload, waitMs };
+    const delivery: Delivery = {
+      kind,
+      key,
+      type,
+      payload: large?.carried ?? payload,
+      waitMs,
+      leftMs,
+    };
     const verb = large ? 'deliverJson' : 'deliver';
     const result = await this.#system.ask(agent, verb, delivery, options());
     large?.close();

@@ -8,8 +8,10 @@ import {
   type Log,
   plainCopy,
   type Random,
+  type Result,
   SkeinException,
   type TraceContext,
+  valueIn,
 } from '../../contracts/index.ts';
 import type { Hold } from '../ownership/activation.ts';
 import { type Reminder, withReminder } from './reminders.ts';
@@ -23,7 +25,13 @@ export interface TurnOptions {
   readonly random: Random;
   readonly log: Log;
   readonly trace: TraceContext | undefined;
+  /** Settles when the changes of earlier turns are durable. */
+  readonly durable: Promise<Result<void>>;
+  /** The reminder that has caused the turn, if one has. */
+  readonly fired?: Reminder | undefined;
 }
+
+const NONCE_BYTES = 6;
 
 export class Turn {
   readonly context: VirtualContext;
@@ -44,16 +52,18 @@ export class Turn {
     this.#isOver = true;
   }
 
-  #contextOf({ hold, ...facts }: TurnOptions): VirtualContext {
+  #contextOf({ hold, durable, fired, ...facts }: TurnOptions): VirtualContext {
     return {
       ...facts,
       token: hold.token,
       isHeld: () => hold.isHeld(),
+      committed: () => durable.then(valueIn),
       remind: (name, time, given) => {
         this.#check(facts.address);
         const payload = plainCopy(given);
         if (!payload.ok) throw invalid('payload', payload.mismatch);
-        const wanted = { name, time, payload: payload.value };
+        const nonce = Buffer.from(facts.random.bytes(NONCE_BYTES)).toString('hex');
+        const wanted = { name, time, payload: payload.value, nonce, fired };
         const set = withReminder(this.reminders, wanted, facts.clock.wallMs());
         if (!set.ok) throw new SkeinException(set.error);
         this.reminders = set.value;

@@ -25,8 +25,13 @@ export type ReminderTime = { readonly afterMs: number } | { readonly everyMs: nu
 export interface FiredReminder {
   readonly name: string;
   /**
-   * The number of this firing, counted from 1. A retry has the same number, so it can be used for
-   * deduplication.
+   * Identifies this firing among all that the actor ever has, and is the same in a retry. With the
+   * actor's address, it makes an idempotency key. Skein always sets it.
+   */
+  readonly id?: string;
+  /**
+   * The number of this firing, counted from 1. It continues if the reminder is periodic or its
+   * handler sets it again, and otherwise starts over.
    */
   readonly sequence: number;
   /** The scheduled time, in milliseconds since the Unix epoch. */
@@ -53,6 +58,11 @@ export interface VirtualContext {
   readonly trace: TraceContext | undefined;
   /** Returns whether this activation still holds the actor's lease. */
   readonly isHeld: () => boolean;
+  /**
+   * Resolves when the changes of earlier turns are durable, and rejects if they were rolled back.
+   * The handler of a `pipelined` actor must await it before any external call. Skein always sets it.
+   */
+  readonly committed?: () => Promise<void>;
   /**
    * Sets a durable reminder, replacing any with the same name. It is stored in the same write as
    * the state, and calls `reminders[name]` on whichever node owns the actor when it is due.
@@ -110,6 +120,19 @@ export interface VirtualActorDefinition<S, H extends VirtualHandlers<S>> {
    * change in place.
    */
   readonly initial: (key: string) => S;
+  /** The version of the state's shape, an integer. Raise it when the shape changes. Defaults to 1. */
+  readonly version?: number;
+  /**
+   * Functions that convert a stored state, by the version that each produces. They run in order
+   * when an actor with an older state is activated, and must not be asynchronous.
+   */
+  // biome-ignore lint/suspicious/noExplicitAny: each migration declares the shape that it reads
+  readonly migrations?: Readonly<Record<number, (state: any) => object>>;
+  /**
+   * Starts each turn while earlier ones are still being written, so that many share a write.
+   * Replies and `ctx.tell` still wait until the state is durable. Defaults to false.
+   */
+  readonly pipelined?: boolean;
   /**
    * The message handlers, by message type. Their return values are the replies. A type cannot start
    * with `$`.
@@ -141,6 +164,9 @@ export type AnyVirtualDefinition = VirtualActorDefinition<any, any>;
 const DEFINITION_OPTIONS = knownOptions<VirtualActorDefinition<object, VirtualHandlers<object>>>({
   kind: true,
   initial: true,
+  version: true,
+  migrations: true,
+  pipelined: true,
   receive: true,
   reminders: true,
   otherReminder: true,

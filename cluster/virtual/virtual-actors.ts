@@ -31,8 +31,10 @@ import { type ClaimDelays, DEFAULT_CLAIM_DELAYS } from '../ownership/claim.ts';
 import { acceptTerms, type LeaseTerms } from '../ownership/lease-terms.ts';
 import { claimDelaysOf } from '../ownership/ownership.ts';
 import type { Candidate } from '../ownership/placement.ts';
+import type { TurnObserver, VirtualActorStatistics } from './actor-statistics.ts';
 import { ActorTypeHost } from './actor-type-host.ts';
 import { AGENT_NAME, virtualAgent } from './agent.ts';
+import { checkMigrations } from './migrations.ts';
 import { Router } from './router.ts';
 import type {
   AnyVirtualDefinition,
@@ -63,6 +65,8 @@ export interface VirtualActorsOptions extends Partial<ClaimDelays> {
   readonly terms?: Partial<LeaseTerms>;
   /** Returns an error while the node is halted. It then neither hosts nor calls virtual actors. */
   readonly halted?: () => SkeinError | undefined;
+  /** Receives the duration of every turn, until its changes were durable. */
+  readonly onTurn?: TurnObserver | undefined;
 }
 
 /** The options of `VirtualActors.register`. */
@@ -102,6 +106,7 @@ const OPEN_OPTIONS = knownOptions<VirtualActorsOptions>({
   candidates: true,
   terms: LEASE_TERM_OPTIONS,
   halted: true,
+  onTurn: true,
   patienceMs: true,
   handOverAfterMs: true,
 });
@@ -170,7 +175,9 @@ export class VirtualActors {
     const { host: isHost = true } = options;
     const { kind } = definition;
     const refused =
-      unknownOption('register', REGISTER_OPTIONS, options) ?? this.#checkRegistration(definition);
+      unknownOption('register', REGISTER_OPTIONS, options) ??
+      checkMigrations(definition) ??
+      this.#checkRegistration(definition);
     if (refused) return refused;
     const state = await this.#openedState();
     if (!state.ok) return state;
@@ -180,13 +187,14 @@ export class VirtualActors {
       ...VIRTUAL_CLAIM_DELAYS,
       ...claimDelaysOf(this.#options),
     };
-    const { system, ports, log, candidates, halted } = this.#options;
+    const { system, ports, log, candidates, halted, onTurn } = this.#options;
     const opened = ActorTypeHost.open(definition, isHost, {
       system,
       ports,
       log,
       candidates,
       halted,
+      onTurn,
       state: state.value,
       terms: this.#terms,
       patienceMs,
@@ -248,6 +256,11 @@ export class VirtualActors {
   /** Returns the keys that are active on this node, by actor type. */
   live(): ReadonlyMap<string, readonly string[]> {
     return new Map([...this.#hosts].map(([kind, host]) => [kind, host.liveKeys]));
+  }
+
+  /** Returns what the actors of each registered type have done on this node. */
+  statistics(): readonly VirtualActorStatistics[] {
+    return [...this.#hosts.values()].map((host) => host.statistics());
   }
 
   /** Re-evaluates placement after the candidate nodes have changed. */

@@ -10,7 +10,7 @@ const MINUTE_MS = 60_000;
 
 /** The sources of the observations. */
 interface ObserverParts {
-  readonly node: Pick<SkeinNode, 'id' | 'approvals' | 'query' | 'activity' | 'status'>;
+  readonly node: Pick<SkeinNode, 'id' | 'approvals' | 'query' | 'activity' | 'status' | 'virtual'>;
   readonly clock: Clock;
   /** Undefined on a standalone node. */
   readonly place: Membership | undefined;
@@ -57,6 +57,9 @@ export function alertObserver(parts: ObserverParts): AlertsParts['observe'] {
       degraded: withoutStorageFull(readiness.degraded),
       node: id,
       busy: threads.flatMap(({ actors }) => actors),
+      overloaded: node.virtual
+        .statistics()
+        .flatMap(({ kind, overloaded: actor }) => (actor ? { kind, actor } : [])),
       waitingCalls,
       forgedPackets: forgedIn(forged),
       quarantined: quarantined.map(({ skill }) => skill),

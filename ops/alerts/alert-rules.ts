@@ -31,6 +31,8 @@ export interface AlertFacts {
   readonly degraded?: string | undefined;
   /** The node's busy actors, longest mailbox first. */
   readonly busy: readonly BusyActor[];
+  /** The actor types of which an actor has refused a message in the last minute, with its address. */
+  readonly overloaded?: readonly { readonly kind: string; readonly actor: string }[];
   /** The number of skill calls waiting for a free slot. */
   readonly waitingCalls: number;
   /** The number of forged or corrupted packets in the last minute. */
@@ -120,6 +122,12 @@ function ownAlerts(facts: AlertFacts): readonly Alert[] {
     advice:
       'skein status shows when the quarantine ends, and skein logs --level error shows why the processes crashed',
   }));
+  const overloads = (facts.overloaded ?? []).map(({ kind, actor }) => ({
+    name: `${kind} actors are overloaded on ${node}`,
+    summary: `${actor} on ${node} is refusing messages, because they arrive faster than it handles them`,
+    advice:
+      'skein top shows the longest mailboxes; spread the work over more keys, or slow the senders',
+  }));
   const wrongResults = wrong.map(({ node: by, skill }) => ({
     name: `${by} returns wrong results for ${skill}`,
     summary: `${by} returned a wrong result for ${skill}: re-execution on ${node} gave a different result`,
@@ -146,6 +154,7 @@ function ownAlerts(facts: AlertFacts): readonly Alert[] {
     ...downAlerts,
     ...unready,
     ...busy.flatMap(stuckAlert),
+    ...overloads,
     ...quarantines,
     ...wrongResults,
     ...(waitingCalls >= CALLS_MIN ? [full] : []),

@@ -11,6 +11,7 @@ import {
   forgetLeases,
   type MemberReport,
   moveActors,
+  type TurnObserver,
   VirtualActors,
 } from '../../cluster/index.ts';
 import {
@@ -41,11 +42,12 @@ export interface NodeVirtualParts {
   /** Whether to quarantine a damaged state file and keep its readable part. */
   readonly recovers: boolean;
   readonly halted: () => SkeinError | undefined;
+  readonly onTurn?: TurnObserver | undefined;
 }
 
 /** The state is opened when the first actor type is registered. Fails with ARGUMENT_INVALID. */
 export function openNodeVirtual(parts: NodeVirtualParts): Result<NodeVirtual> {
-  const { system, ports, cluster, members, settings, halted } = parts;
+  const { system, ports, cluster, members, settings, halted, onTurn } = parts;
   const { node, log } = system;
   const opened: (() => Promise<void>)[] = [];
   const actors = VirtualActors.open({
@@ -53,6 +55,7 @@ export function openNodeVirtual(parts: NodeVirtualParts): Result<NodeVirtual> {
     ports,
     log,
     halted,
+    onTurn,
     patienceMs: settings.patienceMs,
     handOverAfterMs: settings.handOverAfterMs,
     // A single process has no competitor, so it never has to wait for a lease to expire.

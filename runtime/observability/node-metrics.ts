@@ -33,6 +33,7 @@ export function observeNode({ meter, onHealth }: Metrics, parts: ObservedParts):
       clusterReadings(parts.place),
       machine(),
       partitionReadings(parts),
+      virtualReadings(parts),
     ]);
   const instruments = new Map<MetricName, Observable>();
   for (const [name, { kind, help: description }] of Object.entries(METRICS)) {
@@ -117,11 +118,22 @@ function partitionReadings({ node, partitions }: ObservedParts): readonly Readin
   return readings;
 }
 
+const virtualReadings = ({ node }: ObservedParts): readonly Reading[] =>
+  node.virtual.statistics().flatMap(({ kind, ...counts }): readonly Reading[] => [
+    ['skein_virtual_actors', counts.active, { kind }],
+    ['skein_virtual_activations_total', counts.activations, { kind }],
+    ['skein_virtual_turns_total', counts.turns, { kind, outcome: 'ok' }],
+    ['skein_virtual_turns_total', counts.failedTurns, { kind, outcome: 'failed' }],
+    ['skein_virtual_queued_messages', counts.queued, { kind }],
+    ['skein_virtual_longest_queue', counts.longestQueue, { kind }],
+    ['skein_virtual_refused_total', counts.refused, { kind }],
+  ]);
+
 export interface ObservedParts {
   readonly partitions: () => PartitionStatus | undefined;
   readonly dataDir: string;
   readonly place: NodeCluster | undefined;
-  readonly node: Pick<SkeinNode, 'system' | 'facts' | 'halts' | 'threads'>;
+  readonly node: Pick<SkeinNode, 'system' | 'facts' | 'halts' | 'threads' | 'virtual'>;
   readonly index: RunTable;
   readonly rules: NodePolicy;
   readonly stores: Stores;

@@ -1,9 +1,11 @@
 /**
- * The counters and histograms of runs, calls and denials. Calls are counted from the events of
+ * The counters and histograms of runs, calls, turns and denials. Calls are counted from the events of
  * runs, so these metrics always agree with the journal.
  */
+
 import type { Meter } from '@opentelemetry/api';
 import { SLOT_WAIT } from '../../actors/index.ts';
+import type { TurnObserver } from '../../cluster/index.ts';
 import type { Clock, Usage } from '../../contracts/index.ts';
 import type { RunCounter } from '../../runs/index.ts';
 import type { Metrics, SpanRecord } from '../../telemetry/index.ts';
@@ -24,6 +26,12 @@ const histogramOf = (meter: Meter, name: MetricName, explicitBucketBoundaries = 
     description: METRICS[name].help,
     advice: { explicitBucketBoundaries },
   });
+
+/** Records the durations of the turns of virtual actors. */
+export function timeTurns({ meter }: Metrics): TurnObserver {
+  const seconds = histogramOf(meter, 'skein_virtual_turn_duration_seconds');
+  return (kind, elapsedMs) => seconds.record(elapsedMs / 1_000, { kind });
+}
 
 export function countRuns({ meter, exemplars }: Metrics, clock: Clock): RunCounter {
   const calls = counterOf(meter, 'skein_calls_total');

@@ -211,6 +211,7 @@ export class VirtualActorHarness {
 
   definitionFor(machine: VirtualMachine, life: SimulatedLife): Counter {
     return counterActor({
+      host: machine.name,
       onTurn: (ctx) => this.#onTurn(ctx, machine, life),
       reminded: () => this.counts.reminders++,
       sleep: (ms) => this.#sleep(machine, life, ms),

@@ -5,8 +5,8 @@ const BUGS: readonly Omit<Mutant, 'profile'>[] = [
   {
     name: 'virtual actors: a change is acknowledged before it is written',
     file: 'cluster/virtual/live-actor.ts',
-    from: 'const written = await store.write({ state: snapshot.value.state, reminders });\n    if (!written.ok) return this.#notWritten(written);',
-    to: 'const written = success(undefined);\n    void store.write({ state: snapshot.value.state, reminders });',
+    from: 'const written = await store.write({ state: snapshot.state, reminders });\n    if (!written.ok) return this.#notWritten(written);',
+    to: 'const written = success(undefined);\n    void store.write({ state: snapshot.state, reminders });',
   },
   {
     name: 'virtual actors: a stale route is not looked up again',

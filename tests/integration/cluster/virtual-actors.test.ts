@@ -3,8 +3,9 @@
  * node stops.
  */
 
+import { setTimeout as delay } from 'node:timers/promises';
 import { afterEach, expect, it } from 'vitest';
-import { place } from '../../../cluster/index.ts';
+import { defineVirtualActor, place } from '../../../cluster/index.ts';
 import type { AskResult } from '../../../kernel/index.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
 import { startNode } from '../../../start.ts';
@@ -98,4 +99,32 @@ it('runs in memory on a node without a cluster', async () => {
     error: { code: 'VIRTUAL_UNREACHABLE' },
   });
   expect(codeIn(await node.virtual.register({ ...counter, kind: 'late' }))).toBe('SYSTEM_STOPPING');
+});
+
+it('reports an overloaded actor in the metrics and the alerts', async () => {
+  const options = { dataDir: 'memory', threads: 1, warmHosts: 0, metrics: { port: 0 } };
+  const node = valueIn(await startNode(options));
+  nodes.push(node);
+  const slow = defineVirtualActor({
+    kind: 'slow',
+    initial: () => ({}),
+    receive: { work: () => delay(100) },
+  });
+  valueIn(await node.virtual.register(slow));
+  const actor = node.virtual.get(slow, 'hot');
+  for (let turns = 0; turns < 3; turns++) await actor.ask('work');
+  const queued = Array.from({ length: 5 }, () =>
+    actor.ask('work', undefined, { timeoutMs: 30_000 }),
+  );
+  expect(await actor.ask('work', undefined, { timeoutMs: 300 })).toMatchObject({
+    kind: 'not-delivered',
+    error: { code: 'ACTOR_OVERLOADED' },
+  });
+  await Promise.all(queued);
+  const metrics = await (await fetch(new URL('/metrics', node.metricsUrl))).text();
+  expect(metrics).toMatch(/^skein_virtual_refused_total\{.*kind="slow".*\} 1$/m);
+  expect(metrics).toMatch(/^skein_virtual_turn_duration_seconds_count\{.*kind="slow".*\} 8$/m);
+  expect(await node.alerts.list()).toMatchObject([
+    { summary: expect.stringContaining(actor.address) },
+  ]);
 });

@@ -1,4 +1,5 @@
 /** The bounds on the idempotency keys and replies that an actor stores. */
+
 import { expect, it } from 'vitest';
 import {
   bounded,
@@ -11,6 +12,7 @@ import { moduleKind } from '../../../actors/module/module-kind.ts';
 import { simulatedTime } from '../../../chaos/environment/index.ts';
 import { Turn } from '../../../cluster/virtual/turn.ts';
 import { type Json, LIMITS, success } from '../../../contracts/index.ts';
+import { realPorts } from '../../../host/index.ts';
 import { counterModule } from '../../support/counter-module.ts';
 
 const receiptsOf = (replies: readonly Json[]): readonly Receipt[] =>
@@ -46,7 +48,13 @@ it("replaces an erased actor's reminders with one that deletes its receipts", as
     find: () => success(counterModule()),
     terms: () => ({ grants: { kv: true }, ceilings: [] }),
   });
-  const options = { key: 't/k', address: 'skein://counter/t/k', clock, hold: {} } as never;
+  const options = {
+    key: 't/k',
+    address: 'skein://counter/t/k',
+    clock,
+    random: realPorts.random,
+    hold: {},
+  } as never;
   const state = kind.initial('t/k');
   const erasing = new Turn(options, [{ name: 'halve', dueAtMs: 1, sequence: 1 }]);
   const message = { type: 'forget', payload: null, idempotencyKey: 'k1' };

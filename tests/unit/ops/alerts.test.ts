@@ -35,6 +35,9 @@ describe('alerts', () => {
     expect(names({ ...HEALTHY, troubles: ['NATS is unreachable'] })).toEqual([
       'n-a: NATS is unreachable',
     ]);
+    expect(names({ ...HEALTHY, overloaded: [{ kind: 'cart', actor: 'skein://cart/7' }] })).toEqual([
+      'cart actors are overloaded on n-a',
+    ]);
     expect(names(ofCluster({ dead: [B] }))).toEqual(['n-b is unreachable']);
     expect(names(ofCluster({ awaitedMs: 3_700_000 }))).toEqual(['operator action is overdue']);
     expect(names(ofCluster({ changedMsAgo: [1, 910_000] }))).toEqual(['runs are stalled']);

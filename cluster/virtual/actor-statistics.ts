@@ -1,0 +1,66 @@
+/** The counters of one actor type on one node, for metrics and alerts. */
+import type { Clock } from '../../contracts/index.ts';
+
+/** What the actors of one type have done on this node since the type was registered. */
+export interface VirtualActorStatistics {
+  readonly kind: string;
+  /** The number of active actors. */
+  readonly active: number;
+  /** The messages that wait for them, in all and for the busiest one. */
+  readonly queued: number;
+  readonly longestQueue: number;
+  readonly activations: number;
+  /** The turns that were answered, and those that threw or could not be committed. */
+  readonly turns: number;
+  readonly failedTurns: number;
+  /** The messages that were refused with ACTOR_OVERLOADED. */
+  readonly refused: number;
+  /** The address of the actor that last refused a message, if that was within a minute. */
+  readonly overloaded: string | null;
+}
+
+/** Receives the time from the start of each turn until its changes were durable. */
+export type TurnObserver = (kind: string, elapsedMs: number) => void;
+
+const OVERLOADED_MS = 60_000;
+
+export class ActorCounters {
+  readonly #kind: string;
+  readonly #clock: Clock;
+  readonly #onTurn: TurnObserver | undefined;
+  readonly #counts = { activations: 0, turns: 0, failedTurns: 0, refused: 0 };
+  #lastRefusal: { readonly actor: string; readonly atMs: number } | undefined;
+
+  constructor(kind: string, clock: Clock, onTurn: TurnObserver | undefined) {
+    this.#kind = kind;
+    this.#clock = clock;
+    this.#onTurn = onTurn;
+  }
+
+  activated(): void {
+    this.#counts.activations++;
+  }
+
+  turnEnded(isAnswered: boolean, elapsedMs: number): void {
+    this.#counts[isAnswered ? 'turns' : 'failedTurns']++;
+    this.#onTurn?.(this.#kind, elapsedMs);
+  }
+
+  refused(actor: string): void {
+    this.#counts.refused++;
+    this.#lastRefusal = { actor, atMs: this.#clock.monotonicMs() };
+  }
+
+  /** `queues` has the number of waiting messages of each active actor. */
+  report(queues: readonly number[]): VirtualActorStatistics {
+    const last = this.#lastRefusal;
+    return {
+      kind: this.#kind,
+      active: queues.length,
+      queued: queues.reduce((sum, each) => sum + each, 0),
+      longestQueue: queues.reduce((most, each) => Math.max(most, each), 0),
+      ...this.#counts,
+      overloaded: last && this.#clock.monotonicMs() - last.atMs < OVERLOADED_MS ? last.actor : null,
+    };
+  }
+}

@@ -1,0 +1,85 @@
+/**
+ * The messages that wait for one actor. A message is refused as soon as those before it must outlast
+ * its timeout, so that its sender learns of the overload early, and knows that it was not processed.
+ */
+import type { Clock } from '../../contracts/index.ts';
+
+/** A waiting message. The kernel's mailbox carries it by reference. */
+export interface Ticket {
+  readonly type: string;
+  readonly payload: unknown;
+  /** The monotonic time at which its sender stops waiting. */
+  readonly deadlineMs: number;
+  readonly refuse: (ahead: number, waitMs: number) => void;
+}
+
+interface TypeLoad {
+  waiting: number;
+  /** The durations of the latest turns. */
+  readonly turnsMs: number[];
+  /** The shortest of them, or 0 while they are few. A message that might still be processed is never refused. */
+  leastMs: number;
+}
+
+const SAMPLES = 8;
+const SAMPLES_MIN = 3;
+const SHED_EVERY_MS = 50;
+
+export class Backlog {
+  readonly #clock: Clock;
+  readonly #tickets = new Set<Ticket>();
+  readonly #types = new Map<string, TypeLoad>();
+  #shedAtMs = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  get size(): number {
+    return this.#tickets.size;
+  }
+
+  /** Adds a message, or refuses it and returns false. Its type must be one that the actor handles. */
+  add(ticket: Ticket): boolean {
+    let waitMs = 0;
+    for (const { waiting, leastMs } of this.#types.values()) waitMs += waiting * leastMs;
+    if (waitMs > 0 && this.#clock.monotonicMs() + waitMs >= ticket.deadlineMs) {
+      ticket.refuse(this.size, waitMs);
+      return false;
+    }
+    this.#tickets.add(ticket);
+    this.#loadOf(ticket.type).waiting++;
+    return true;
+  }
+
+  /** Removes a message, and returns false if it was refused or removed before. */
+  take(ticket: Ticket): boolean {
+    if (!this.#tickets.delete(ticket)) return false;
+    this.#loadOf(ticket.type).waiting--;
+    return true;
+  }
+
+  /** Records the duration of a turn, and refuses the messages that now cannot be reached in time. */
+  afterTurn(type: string, turnMs: number): void {
+    const load = this.#loadOf(type);
+    if (load.turnsMs.push(turnMs) > SAMPLES) load.turnsMs.shift();
+    if (load.turnsMs.length >= SAMPLES_MIN) load.leastMs = Math.min(...load.turnsMs);
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs < this.#shedAtMs) return;
+    this.#shedAtMs = nowMs + SHED_EVERY_MS;
+    let [ahead, waitMs] = [0, 0];
+    for (const ticket of this.#tickets) {
+      const endMs = waitMs + this.#loadOf(ticket.type).leastMs;
+      if (ahead > 0 && endMs > 0 && nowMs + endMs >= ticket.deadlineMs) {
+        this.take(ticket);
+        ticket.refuse(ahead, endMs);
+      } else [ahead, waitMs] = [ahead + 1, endMs];
+    }
+  }
+
+  #loadOf(type: string): TypeLoad {
+    const load = this.#types.get(type) ?? { waiting: 0, turnsMs: [], leastMs: 0 };
+    this.#types.set(type, load);
+    return load;
+  }
+}

@@ -1,0 +1,46 @@
+/** Passes a message to an actor that is active on this node. */
+
+import { skeinError } from '../../contracts/index.ts';
+import type { ActorRef, AskResult } from '../../kernel/index.ts';
+import type { ActorCounters } from './actor-statistics.ts';
+import type { Ticket } from './backlog.ts';
+import type { LiveActor } from './live-actor.ts';
+import { notHere, type VirtualAnswer } from './virtual-actor.ts';
+
+/** A message that has arrived at this node. */
+export interface LocalMessage extends Omit<Ticket, 'refuse'> {
+  /** Asks the activation, with the sender's trace and deadline. */
+  readonly send: (ref: ActorRef, ticket: Ticket) => Promise<AskResult<VirtualAnswer>>;
+}
+
+/** Errors that a retry on another node cannot fix. */
+const NON_RETRYABLE_CODES: ReadonlySet<string> = new Set(['MESSAGE_INVALID', 'DEADLINE_EXPIRED']);
+
+/** Returns the actor's answer, or ACTOR_OVERLOADED as soon as its backlog outlasts the message's timeout. */
+export function deliverMessage(
+  { ref, backlog, address }: LiveActor,
+  counters: ActorCounters,
+  { type, payload, deadlineMs, send }: LocalMessage,
+): Promise<VirtualAnswer> {
+  const { promise, resolve } = Promise.withResolvers<VirtualAnswer>();
+  const refuse = (ahead: number, waitMs: number): void => {
+    counters.refused(address);
+    const facts = { actor: address, ahead, waitMs: Math.round(waitMs) };
+    resolve({ kind: 'refused', error: skeinError('ACTOR_OVERLOADED', facts) });
+  };
+  const ticket: Ticket = { type, payload, deadlineMs, refuse };
+  if (!backlog.add(ticket)) return promise;
+  void send(ref, ticket).then((result) => {
+    backlog.take(ticket);
+    resolve(answerOf(result));
+  });
+  return promise;
+}
+
+/** A message that was certainly not processed may be tried on another node. */
+function answerOf(result: AskResult<VirtualAnswer>): VirtualAnswer {
+  if (result.kind === 'answered') return result.value;
+  if (result.kind === 'unknown') return { kind: 'unknown', error: result.error };
+  const { error } = result;
+  return NON_RETRYABLE_CODES.has(error.code) ? { kind: 'refused', error } : notHere(error.message);
+}
