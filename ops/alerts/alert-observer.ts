@@ -34,9 +34,9 @@ function lastMinute({ monotonicMs }: Clock): (total: number) => number {
   };
 }
 
-/** Returns the node that observes the whole cluster: the live member with the lowest ID. */
+/** Returns the node that observes the whole cluster: the live member with the lowest ID. Members are sorted. */
 export const clusterObserverOf = (self: NodeId, place: Membership | undefined): NodeId =>
-  (place?.members() ?? []).reduce((first, { node }) => (node < first ? node : first), self);
+  place?.members().find(({ node }) => node < self)?.node ?? self;
 
 /** Returns a function that observes the node, and the cluster if that is this node's task. */
 export function alertObserver(parts: ObserverParts): AlertsParts['observe'] {
@@ -75,12 +75,14 @@ export function alertObserver(parts: ObserverParts): AlertsParts['observe'] {
     // A query would wait for the missing owners, and then fail.
     const isWhole = !partitions?.unowned.length;
     const runsIn = async (state: 'paused' | 'running'): Promise<readonly RunSummary[]> => {
-      const found = isWhole && (await node.query({ kind: 'runs', state, limit: 1_000 }));
-      return found && found.ok ? found.value : [];
+      const found = isWhole ? await node.query({ kind: 'runs', state, limit: 1_000 }) : undefined;
+      return found?.ok ? found.value : [];
     };
     const endsIn = async (spanMs: number): Promise<OutcomeCounts> => {
-      const ends = isWhole && (await node.query({ kind: 'ends', sinceMs: nowMs - spanMs }));
-      return ends && ends.ok ? ends.value : {};
+      const ends = isWhole
+        ? await node.query({ kind: 'ends', sinceMs: nowMs - spanMs })
+        : undefined;
+      return ends?.ok ? ends.value : {};
     };
     const asked = await node.approvals.list(LIMITS.mailboxCapacity);
     const waits = (asked.ok ? asked.value : [])
