@@ -283,7 +283,8 @@ export class ClusterRuns implements RunControl {
       if (!left) return attach(owner, deliver, giveUp);
       const detach = new AbortController();
       const attached = attach(owner, deliver, detach.signal);
-      for (const signal of [left, giveUp]) onAbortDuring(attached, signal, () => detach.abort());
+      for (const signal of [left, giveUp])
+        void onAbortDuring(attached, signal, () => detach.abort());
       return attached;
     };
     const result = await router.atOwner({

@@ -215,7 +215,7 @@ export class NodeHalts implements HaltControl {
 
   /** Applies the record here and on all other nodes concurrently, unless it is a local order. */
   async #distribute(record: HaltRecord, timeoutMs: number): Promise<HaltAnswer> {
-    const { system, ports, cluster } = this.#parts;
+    const { system, ports } = this.#parts;
     const self = system.node;
     const { place } = this.#halted ?? {};
     const members = place?.members().map(({ node }) => node) ?? [];
