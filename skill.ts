@@ -431,8 +431,8 @@ type BodyOf<Input> = null extends Input ? [body?: Input] : [body: Input];
 /**
  * The type of a skill's `actor` export: a durable virtual actor with one state per key. Messages
  * for the same key are handled one at a time. Handlers change `state` in place, and the node stores
- * it when the turn ends. A turn that throws changes nothing, and nothing but the state survives a
- * turn. The state is a JSON object of at most 64 KiB, including reminders.
+ * it when the turn ends. A turn that throws changes nothing, and only the state is sure to survive
+ * a turn. The state is a JSON object of at most 64 KiB, including reminders.
  * @example
  * export const actor: SkillActor<{ count: number }> = {
  *   initial: () => ({ count: 0 }),
@@ -446,8 +446,17 @@ export interface SkillActor<
 > {
   /** Creates the state for a new key; default `{}`. */
   readonly initial?: (key: string) => State | Promise<State>;
+  /** The version of the state, an integer from 1. Raise it when the state changes shape. Default 1. */
+  readonly version?: number;
+  /**
+   * For each state version from 2 to `version`, a function that converts the state of the version
+   * before it. They run in order, in the first turn that finds an older state.
+   */
+  // biome-ignore lint/suspicious/noExplicitAny: An older state has no type in the current package.
+  readonly migrations?: Readonly<Record<number, (old: any) => object | Promise<object>>>;
   /**
    * Converts a state that another version of the package wrote. By default it is used unchanged.
+   * If the actor declares a `version`, this runs only on a state that was stored without one.
    */
   readonly migrate?: (state: unknown, fromVersion: string) => State | Promise<State>;
   /** A handler for each message type in the manifest. Its return value is the reply. */

@@ -32,6 +32,12 @@ export const ActorModuleSchema = Type.Object(
       },
     ),
     state: Type.Optional(AuthorSchema),
+    resident: Type.Optional(
+      Type.Boolean({
+        description:
+          'Lets turns reuse a sandbox context, which is faster. Module variables may then survive a turn and be shared between the keys of one tenant. Default false.',
+      }),
+    ),
     passivateAfterIdleMs: Type.Optional(
       Type.Integer({
         minimum: 1_000,
@@ -64,7 +70,9 @@ export interface TurnInput {
   /** The stored state, or null if there is none yet and `initial` must create it. */
   readonly state: Json;
   /** The package version that wrote the state. It is null when the state is. */
-  readonly stateVersion: string | null;
+  readonly writtenBy: string | null;
+  /** The version of the stored state, or null if it was stored without one. */
+  readonly stateVersion: number | null;
   /** The package version that is running. */
   readonly version: string;
 }
@@ -79,6 +87,8 @@ export const TurnOutputSchema = Type.Object(
   {
     reply: Type.Unsafe<Json>({}),
     state: Type.Unsafe<Readonly<Record<string, Json>>>({ type: 'object' }),
+    /** The `version` that the actor declares for its state, if any. */
+    stateVersion: Type.Optional(Type.Integer({ minimum: 1, maximum: Number.MAX_SAFE_INTEGER })),
     /** Reminders to set or cancel, in this order. */
     reminders: Type.Array(
       Type.Union([

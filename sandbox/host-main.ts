@@ -1,6 +1,6 @@
 /**
  * Entry point of a sandbox host process. It passes strings between its pipe (file descriptor 3) and
- * one isolate at a time. It is disposable: it holds no state, and the node validates everything it
+ * one isolate at a time. It is disposable: it stores nothing, and the node validates everything it
  * sends.
  *
  * It starts with the permissions that start-up needs: addons and file reads to load its code, and
@@ -15,9 +15,10 @@ import { realClock } from '../host/clock.ts';
 import { realTimers } from '../host/timers.ts';
 import { ADDON_VERSION } from './addon.ts';
 import { readOsFacts } from './confinement/os-facts.ts';
-import { GuestRun, type RunEnd } from './isolate/guest-run.ts';
+import { GuestRun, type GuestRunOptions, type RunEnd } from './isolate/guest-run.ts';
 import type { Skill } from './isolate/module-as-script.ts';
 import { openProcessMemory } from './isolate/process-memory.ts';
+import type { Realm } from './isolate/realm.ts';
 import { RealmPool } from './isolate/realm-pool.ts';
 import { encodeFrame, FrameReader } from './protocol/frame-codec.ts';
 import type { Ending, NodeFrame, RunFrame } from './protocol/frames.ts';
@@ -127,14 +128,55 @@ function receive(frame: NodeFrame): void {
   else if (frame.run === current?.run) current.guest.deliver(frame);
 }
 
+/**
+ * Runs a frame in the resident realm if there is one for it, and otherwise in a fresh realm.
+ *
+ * Host calls are made only from fresh realms, because a run that waits may be re-executed and must
+ * then repeat its calls, whatever module variables other turns have left. A turn that attempts one
+ * in the resident realm has had no effect yet, so it starts over with the rest of its CPU time.
+ */
 async function execute(frame: RunFrame & Skill): Promise<void> {
   const { run, resources } = frame;
+  const log = (lineJson: string): void => sendSoon(`${headOf('log', run)},${lineJson.slice(1)}`);
+  const resident = realms.takeResident(frame);
+  let spentMs = 0;
+  if (resident) {
+    // The lines are held back, so that a turn that starts over does not write them twice.
+    const lines: string[] = [];
+    const onLog = (lineJson: string): void => void lines.push(lineJson);
+    const end = await runIn(resident, frame, { isResident: true, onLog });
+    if (end.ending) {
+      for (const line of lines) log(line);
+      return finish(frame, resident, end);
+    }
+    spentMs = end.cpuMs;
+    release(resident, end);
+  }
   const realm = await realms.take(resources.memoryMiB, frame);
-  const atStartBytes = memory.residentBytes();
-  freshBytes ??= atStartBytes;
+  const rest = { ...resources, cpuMs: Math.max(0, resources.cpuMs - spentMs) };
+  const end = await runIn(realm, { ...frame, resources: rest }, { isResident: false, onLog: log });
+  finish(frame, realm, { ...end, cpuMs: end.cpuMs + spentMs });
+}
+
+const headOf = (kind: string, run: number): string => `{"kind":"${kind}","run":${run}`;
+
+interface HostRunEnd extends RunEnd {
+  /** The process had grown too far when the run started, and must not be reused. */
+  readonly isBroken: boolean;
+  /** The run came close to the data limit with WebAssembly memory. */
+  readonly isNearDataLimit: boolean;
+}
+
+async function runIn(
+  realm: Realm,
+  frame: RunFrame & Skill,
+  { isResident, onLog }: Pick<GuestRunOptions, 'isResident' | 'onLog'>,
+): Promise<HostRunEnd> {
+  const { run } = frame;
+  const isBroken = hasGrownTooFar();
   let peakDataBytes = 0;
-  const head = (kind: string): string => `{"kind":"${kind}","run":${run}`;
   const guest = new GuestRun(frame, realm, {
+    isResident,
     clock: realClock,
     timers: realTimers,
     residentBytes: () => {
@@ -146,27 +188,53 @@ async function execute(frame: RunFrame & Skill): Promise<void> {
       return (user + system) / 1_000;
     },
     onCall: ({ name, argsJson, seq }) =>
-      send(`${head('call')},"seq":${seq},"name":${JSON.stringify(name)},"args":${argsJson}}`),
-    onLog: (lineJson) => sendSoon(`${head('log')},${lineJson.slice(1)}`),
-    onWaits: (answered) => send(`${head('waits')},"answered":${answered}}`),
+      send(
+        `${headOf('call', run)},"seq":${seq},"name":${JSON.stringify(name)},"args":${argsJson}}`,
+      ),
+    onLog,
+    onWaits: (answered) => send(`${headOf('waits', run)},"answered":${answered}}`),
   });
   current = { run, guest };
   const end = await guest.end;
   current = undefined;
+  const isNearDataLimit =
+    end.hasAssembly === true &&
+    Math.max(peakDataBytes, memory.dataBytes()) > dataLimitBytes - NEAR_BYTES;
+  return { ...end, isBroken, isNearDataLimit };
+}
+
+/** Reports the end of a run, unless it was suspended, and prepares for the next one. */
+function finish({ run, resident }: RunFrame, realm: Realm, end: HostRunEnd): void {
   const { ending } = end;
-  const peakBytes = Math.max(peakDataBytes, memory.dataBytes());
-  const isNear = end.hasAssembly === true && peakBytes > dataLimitBytes - NEAR_BYTES;
-  const limitTouched = end.limitTouched || isNear;
-  const isBroken = atStartBytes > freshBytes + retainedBytesMax() + GROWTH_BYTES_MAX;
-  if (ending) send(doneJson(run, { ...end, ending, limitTouched }, isBroken));
+  const limitTouched = end.limitTouched || end.isNearDataLimit;
+  if (ending) send(doneJson(run, { ...end, ending, limitTouched }, end.isBroken));
   if (ending?.kind === 'limit') return;
-  if (isReusable(end, resources.memoryMiB)) return realms.reuse(realm);
+  if (resident !== undefined && mayStayResident(end, realm)) realms.keep(realm, resident);
+  else release(realm, end);
+}
+
+/** Discards a realm, and with it the isolate unless that is reusable. */
+function release(realm: Realm, end: RunEnd): void {
+  if (isReusable(end, realm.memoryMiB)) return realms.reuse(realm);
   // Large modules always exceed the reuse threshold and are the slowest to compile, so their code
   // cache is kept.
   if (endedCleanly(end)) realms.saveCodeCache(realm);
   realm.isolate.dispose();
-  realms.fill(resources.memoryMiB);
+  realms.fill(realm.memoryMiB);
 }
+
+function hasGrownTooFar(): boolean {
+  const nowBytes = memory.residentBytes();
+  freshBytes ??= nowBytes;
+  return nowBytes > freshBytes + retainedBytesMax() + GROWTH_BYTES_MAX;
+}
+
+/**
+ * A resident realm has never made a host call. It therefore has no call or timer pending, and holds
+ * nothing that a capability gave it, such as a secret.
+ */
+const mayStayResident = (end: RunEnd, { memoryMiB }: Realm): boolean =>
+  end.ending?.kind === 'value' && !end.hasCalled && isReusable(end, memoryMiB) && !hasGrownTooFar();
 
 /**
  * An isolate that retains more than this is discarded, which is cheaper than collecting its
@@ -174,9 +242,9 @@ async function execute(frame: RunFrame & Skill): Promise<void> {
  */
 const retainedBytesMax = (): number => 12 * MIB + 8 * source.length;
 
-/** Whether the run returned a value or was suspended, without hitting a limit. */
-const endedCleanly = ({ ending, limitTouched }: RunEnd): boolean =>
-  (ending === undefined || ending.kind === 'value') && !limitTouched;
+/** Whether the run returned a value or was suspended, without an error or hitting a limit. */
+const endedCleanly = ({ ending, limitTouched, hasUnhandled }: RunEnd): boolean =>
+  (ending === undefined || ending.kind === 'value') && !limitTouched && !hasUnhandled;
 
 /** Whether the isolate can be reused: its run ended cleanly and left enough free heap. */
 const isReusable = (end: RunEnd, memoryMiB: number): boolean =>

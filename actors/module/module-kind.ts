@@ -2,7 +2,7 @@
  * Hosts the actor that a skill package exports as a virtual actor. Its actor type is the skill's
  * name, and its key starts with the tenant. The node stores its state and reminders under a fencing
  * token, and moves it between nodes. Its code runs in the sandbox, once per turn, and only what it
- * returns outlives the turn.
+ * returns is stored.
  */
 
 import {
@@ -77,7 +77,7 @@ export function moduleKind(
       deps,
     );
     if (!ended.ok) return ended;
-    const { reply, version } = ended.value;
+    const { reply, version, stateVersion } = ended.value;
     const receipts: readonly Receipt[] = [
       ...(receipt ? [[...receipt, reply ?? null] as Receipt] : []),
       ...(state.receipts ?? []),
@@ -87,6 +87,8 @@ export function moduleKind(
     apply(ended.value, ctx);
     state.data = ended.value.state as Json;
     state.version = version;
+    if (stateVersion === undefined) delete state.stateVersion;
+    else state.stateVersion = stateVersion;
     if (ended.value.erase && receipts.length === 0) ctx.erase();
     else if (ended.value.erase) eraseAllButReceipts(state, ctx);
     if (receipts.length > 0) {
@@ -142,6 +144,7 @@ function apply({ reminders, passivate }: TurnOutput, ctx: VirtualContext): void 
 function eraseAllButReceipts(state: ModuleState, ctx: VirtualContext): void {
   state.data = null;
   state.version = null;
+  delete state.stateVersion;
   state.isErased = true;
   for (const { name } of ctx.listReminders?.() ?? []) ctx.cancelReminder(name);
   ctx.remind(EXPIRY, { afterMs: LIMITS.erasedReceiptsMs });

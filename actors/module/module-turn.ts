@@ -25,6 +25,8 @@ export interface ModuleState {
   /** Null until the actor has stored something. */
   data: Json;
   version: string | null;
+  /** The `version` that the actor declared for its state, if any. */
+  stateVersion?: number;
   /** The latest messages that had an idempotency key, newest first. The skill never sees them. */
   receipts?: readonly Receipt[];
   /** The actor has been erased, and its record remains only until its receipts expire. */
@@ -96,7 +98,8 @@ export async function runTurn(
     cause,
     version,
     state: state.data,
-    stateVersion: state.version,
+    writtenBy: state.version,
+    stateVersion: state.stateVersion ?? null,
   };
   const invocation = {
     skill: found.value,

@@ -42,8 +42,15 @@ export interface ActorTestOptions extends Pick<SkillTest, 'grants' | 'fakes' | '
   readonly manifest: object;
   /** The actor's key. Default: `key`. */
   readonly key?: string;
-  /** Previously persisted state and the package version that wrote it, for testing `migrate`. */
-  readonly kept?: { readonly state: Json; readonly version: string };
+  /**
+   * Previously persisted state, the package version that wrote it and its state version, for
+   * testing `migrations` and `migrate`.
+   */
+  readonly kept?: {
+    readonly state: Json;
+    readonly version: string;
+    readonly stateVersion?: number;
+  };
   /** The start time in Unix epoch milliseconds. Default: 2026-01-01. */
   readonly startWallMs?: number;
 }
@@ -110,6 +117,7 @@ export class ActorTest {
   readonly #key: string;
   #state: Json;
   #version: string | null;
+  #stateVersion: number | null;
   #reminders: readonly Reminder[] = [];
   #nowMs: number;
   #turns = 0;
@@ -125,6 +133,7 @@ export class ActorTest {
     this.#key = key;
     this.#state = kept.state;
     this.#version = kept.version;
+    this.#stateVersion = options.kept?.stateVersion ?? null;
     this.#nowMs = options.startWallMs ?? START_WALL_MS;
   }
 
@@ -209,7 +218,8 @@ export class ActorTest {
       cause,
       version: manifest.version,
       state: this.state,
-      stateVersion: this.#version,
+      writtenBy: this.#version,
+      stateVersion: this.#stateVersion,
     };
     const { result, calls, lines, thrown, kv } = await runSkill({
       skill: (given, ctx) => this.#handle(given, ctx),
@@ -231,7 +241,7 @@ export class ActorTest {
     return { result: kept, calls, lines, thrown };
   }
 
-  /** Source text is loaded afresh for each turn, as in the sandbox. */
+  /** Source text is loaded afresh for each turn, which a resident actor must also tolerate. */
   readonly #handle: SkillHandler = async (input, ctx) => {
     const { actor: given } = this.#options;
     const module =
@@ -259,12 +269,15 @@ export class ActorTest {
       reminders = set.value;
     }
     const { version } = this.#manifest;
-    const image = snapshotActorState(this.#address, { data: output.state, version }, reminders);
+    const { state: data, stateVersion } = output;
+    const stored = { data, version, ...(stateVersion === undefined ? {} : { stateVersion }) };
+    const image = snapshotActorState(this.#address, stored, reminders);
     if (!image.ok) return image;
     this.#wantsPassivation = output.passivate;
     this.#reminders = output.erase ? [] : reminders;
     this.#state = output.erase ? null : (output.state as Json);
     this.#version = output.erase ? null : version;
+    this.#stateVersion = output.erase ? null : (stateVersion ?? null);
     return success(output.reply);
   }
 

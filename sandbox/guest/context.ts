@@ -220,7 +220,7 @@ const failureOf = (thrown) => {
 };
 
 /* The run ends once nothing is in flight, including calls that the skill did not await. */
-let ended = null;
+let ended = null, loadedHandler = null;
 const settle = (kind, text) => post(kind, text, limitTouched ? '1' : '0');
 const fail = (thrown) => { settled = true; settle('failed', stringify(failureOf(thrown))); };
 const succeed = (value) => {
@@ -238,7 +238,7 @@ const succeed = (value) => {
 const run = async (load, input) => {
   let value;
   try {
-    const handler = await load();
+    const handler = await load(); loadedHandler = handler;
     if (typeof handler !== 'function') {
       settled = true;
       return settle('failed', stringify({ __proto__: null, kind: 'refused', reason: config.missing }));
@@ -288,6 +288,18 @@ return {
     if (settled) return 'settled';
     if (issued === answered) return 'stuck';
     return limitTouched ? 'waits here' : 'waits';
+  },
+  /* Starts the next turn in a resident realm, which has made no host call and touched no limit. Skill code has already
+     run here, so unlike configure, this uses nothing that it could have replaced. */
+  startAgain: (configJson, input) => {
+    config = parse(configJson);
+    nowMs = filledAtMs = config.startWallMs;
+    tokens = config.hostCallsPerSecond;
+    s0 = config.seed[0]; s1 = config.seed[1]; s2 = config.seed[2]; s3 = config.seed[3] | 1;
+    logUnits = 0;
+    ended = null;
+    settled = false;
+    run(() => loadedHandler, input);
   },
 };
 `;

@@ -5,7 +5,7 @@
  * requests it. `Date`, `Temporal.Now` and `Intl.DateTimeFormat` read the virtual clock, which
  * advances only when a host call is answered. `Math.random` is seeded (xoshiro128**).
  *
- * Prototypes are deliberately left writable. A realm serves one run, and the prelude looks nothing
+ * Prototypes are deliberately left writable. A realm serves one package, and the prelude looks nothing
  * up in it after start-up, so freezing would add no protection. It would also break legitimate
  * programs through the override mistake: `this.name = 'MyError'` throws once Error.prototype is
  * frozen.

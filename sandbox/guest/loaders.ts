@@ -20,17 +20,35 @@ export const ACTOR_TURN = `
 const isObject = (value) => typeof value === 'object' && value !== null;
 const own = (object, name) => (Object.hasOwn(Object(object), name) ? object[name] : undefined);
 
-const stateOf = async (actor, { state, stateVersion, version, key }) => {
+const stateVersionOf = ({ version, migrations }) => {
+  if (typeof version !== 'number' && !isObject(migrations)) return undefined;
+  if (version === undefined) return 1;
+  if (Number.isSafeInteger(version) && version >= 1) return version;
+  throw new RangeError('the version of the actor is ' + String(version) + ', but must be an integer of at least 1');
+};
+
+const stateOf = async (actor, { state, stateVersion, writtenBy, version, key }, declared) => {
   if (state === null) return typeof actor.initial === 'function' ? actor.initial(key) : {};
-  if (stateVersion === version || typeof actor.migrate !== 'function') return state;
-  return actor.migrate(state, stateVersion);
+  const stored = stateVersion ?? 1;
+  const wanted = declared ?? 1;
+  if (stored > wanted) throw new RangeError('the stored state has version ' + stored + ', but the actor declares version ' + wanted);
+  const isUnversioned = stateVersion === null || declared === undefined;
+  let next = state;
+  if (isUnversioned && writtenBy !== version && typeof actor.migrate === 'function') next = await actor.migrate(next, writtenBy);
+  for (let to = stored + 1; to <= wanted; to++) {
+    const migration = own(actor.migrations, to);
+    if (typeof migration !== 'function') throw new Error('the actor has no migration to version ' + to + ' of its state');
+    next = await migration(next);
+  }
+  return next;
 };
 
 const turnOf = (actor) => (isObject(actor) && isObject(actor.receive) ? (input, ctx) => turn(actor, input, ctx) : undefined);
 
 const turn = async (actor, input, ctx) => {
   const { key, cause } = input;
-  const state = await stateOf(actor, input);
+  const stateVersion = stateVersionOf(actor);
+  const state = await stateOf(actor, input, stateVersion);
   const wanted = { reminders: [], passivate: false, erase: false };
   const remind = (name, time, payload = null) => { wanted.reminders.push({ name, ...time, payload }); };
   const context = Object.freeze({
@@ -52,7 +70,7 @@ const turn = async (actor, input, ctx) => {
     if (typeof fire === 'function') await fire(state, { name, sequence, dueAtMs, payload }, context);
     else if (typeof context.log === 'object') context.log.warn('a reminder has no handler', { name });
   }
-  return { reply: reply === undefined ? null : reply, state, ...wanted };
+  return { reply: reply === undefined ? null : reply, state, stateVersion, ...wanted };
 };
 `;
 

@@ -11,12 +11,15 @@
  *
  * A waiting run can be suspended in favour of another. It is re-executed from its effect log when
  * its answer arrives.
+ *
+ * In a resident realm the module is already loaded, and the run is suspended at its first host
+ * call, which is not passed on.
  */
 import type { Clock, Timers } from '../../contracts/index.ts';
 import type { AnswerFrame, Ending, RunFrame } from '../protocol/frames.ts';
 import { judgeInput, judgeOutput } from '../run/validate-io.ts';
 import type { Skill } from './module-as-script.ts';
-import { type GuestEntry, loadSkill, type Realm } from './realm.ts';
+import { type GuestEntry, guestConfig, loadSkill, type Realm } from './realm.ts';
 import { type LimitWatch, watchLimits } from './run-limits.ts';
 
 export interface RunEnd {
@@ -29,9 +32,15 @@ export interface RunEnd {
   readonly limitTouched: boolean;
   /** Whether the run allocated WebAssembly memory, which lives outside the heap. */
   readonly hasAssembly?: boolean;
+  /** Whether the guest attempted a host call. */
+  readonly hasCalled?: boolean;
+  /** Whether the guest left a rejection unhandled. */
+  readonly hasUnhandled?: boolean;
 }
 
 export interface GuestRunOptions {
+  /** Whether an earlier turn has run in the realm. */
+  readonly isResident: boolean;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly residentBytes: () => number;
@@ -59,7 +68,6 @@ const BOUNDARY = '\n    at (<isolated-vm boundary>)';
 interface Settlement {
   readonly kind: string;
   readonly json: string;
-  readonly limitTouched: boolean;
 }
 
 export class GuestRun {
@@ -85,6 +93,8 @@ export class GuestRun {
   #settled = false;
   #isSuspended = false;
   #hasAssembly = false;
+  #hasCalled = false;
+  #hasTouchedLimit = false;
   /** Maps the error message of each failed host call to its sequence number. */
   readonly #failedCalls = new Map<string, number>();
   /** The guest's first unhandled rejection. */
@@ -104,14 +114,17 @@ export class GuestRun {
       if (kind === 'assembly') this.#hasAssembly = true;
       if (this.#settled || kind === 'assembly') return;
       if (kind === 'call') {
-        options.onCall({ name: first, argsJson: second, seq: Number(third) });
+        this.#hasCalled = true;
+        if (options.isResident) this.suspend();
+        else options.onCall({ name: first, argsJson: second, seq: Number(third) });
       } else if (kind === 'log') {
         options.onLog(first);
       } else if (kind === 'loaded') {
         this.#loadMs = Math.min(this.#loadMs, this.#usedMs());
       } else {
         this.#settled = true;
-        this.#settlement.resolve({ kind, json: first, limitTouched: second === '1' });
+        this.#hasTouchedLimit = second === '1';
+        this.#settlement.resolve({ kind, json: first });
       }
     };
     realm.onFatalError = () => this.#hit('heap');
@@ -146,21 +159,22 @@ export class GuestRun {
       return { ending: early, cpuMs: this.#cpuMsAtMost(), heapBytes: 0, limitTouched };
     }
     const heap = this.#realm.isolate.getHeapStatisticsSync();
-    const heapBytes = heap.total_heap_size + heap.externally_allocated_size;
-    const hasAssembly = this.#hasAssembly;
-    if (this.#isSuspended)
-      return { ending: undefined, cpuMs: 0, heapBytes, limitTouched: false, hasAssembly };
-    const { kind, json, limitTouched } = await this.#settlement.promise;
-    const hasUnhandled = kind === 'value' && this.#unhandled !== undefined;
+    const settlement = this.#isSuspended ? undefined : await this.#settlement.promise;
     return {
-      ...(hasUnhandled
-        ? { ending: this.#endingOf(this.#unhandled) }
-        : endingOfSettlement(this.#frame, kind, json)),
+      ...(settlement ? this.#outcomeOf(settlement) : { ending: undefined }),
       cpuMs: this.#cpuMsAtMost(),
-      heapBytes,
-      limitTouched,
-      hasAssembly,
+      heapBytes: heap.total_heap_size + heap.externally_allocated_size,
+      limitTouched: this.#hasTouchedLimit,
+      hasAssembly: this.#hasAssembly,
+      hasCalled: this.#hasCalled,
+      hasUnhandled: this.#unhandled !== undefined,
     };
+  }
+
+  #outcomeOf({ kind, json }: Settlement): Pick<RunEnd, 'ending' | 'outputJson'> {
+    return kind === 'value' && this.#unhandled !== undefined
+      ? { ending: this.#endingOf(this.#unhandled) }
+      : endingOfSettlement(this.#frame, kind, json);
   }
 
   /**
@@ -168,23 +182,36 @@ export class GuestRun {
    * guest did not post one.
    */
   async #drive(): Promise<Ending | undefined> {
-    const refusal = judgeInput(this.#frame);
+    const refusal = judgeInput(this.#frame) ?? (await this.#start());
     if (refusal) return refusal;
-    const loaded = await loadSkill(this.#frame, this.#realm);
-    if (this.#realm.isolate.isDisposed) this.#hit('heap');
-    if ('kind' in loaded) return loaded;
-    const { load } = loaded;
-    await this.#enter('start', load.derefInto(), JSON.stringify(this.#frame.input));
-    load.release();
     while (!this.#settled) {
       const status = await this.#enter('status');
       if (status === 'settled') break;
       if (status === 'stuck') return { kind: 'never-settled' };
+      if (status === 'waits here') this.#hasTouchedLimit = true;
       const answer = await this.#nextAnswer(status === 'waits');
       if (!answer) break;
       if (!answer.ok) this.#failedCalls.set(answer.message, answer.seq);
       await this.#enter('deliver', JSON.stringify(answer));
     }
+    return undefined;
+  }
+
+  /** Calls the handler. Returns an ending if the module cannot be loaded. */
+  async #start(): Promise<Ending | undefined> {
+    const input = JSON.stringify(this.#frame.input);
+    if (this.#options.isResident) {
+      const config = JSON.stringify(guestConfig(this.#frame));
+      // Entries run in order, so queueing both saves two thread switches.
+      await Promise.all([this.#enter('startAgain', config, input), this.#enter('status')]);
+      return undefined;
+    }
+    const loaded = await loadSkill(this.#frame, this.#realm);
+    if (this.#realm.isolate.isDisposed) this.#hit('heap');
+    if ('kind' in loaded) return loaded;
+    const { load } = loaded;
+    await this.#enter('start', load.derefInto(), input);
+    load.release();
     return undefined;
   }
 

@@ -1,6 +1,7 @@
 /**
  * Prepares one realm between runs so that the next run does not wait. The previous isolate is
- * reused if its run ended cleanly, since the next run is probably of the same skill.
+ * reused if its run ended cleanly, since the next run is probably of the same skill. The realm of
+ * a resident actor can be kept instead.
  *
  * A new isolate is created only after the old one's memory is released. V8 reserves 512 MiB of code
  * range per isolate, a second reservation would exceed the data limit, and V8 would abort the
@@ -8,6 +9,7 @@
  * kernel.
  */
 import type { Timers } from '../../contracts/index.ts';
+import type { RunFrame } from '../protocol/frames.ts';
 import type { Skill } from './module-as-script.ts';
 import type { ProcessMemory } from './process-memory.ts';
 import { type Compiled, compiledIn, createRealm, isSameSkill, link, type Realm } from './realm.ts';
@@ -33,6 +35,8 @@ export class RealmPool {
   readonly #options: RealmPoolOptions;
   #spare: Promise<Realm> | undefined;
   #compiled: Compiled | undefined;
+  /** There is either a resident realm or a spare one, never both. */
+  #resident: { readonly realm: Realm; readonly owner: string } | undefined;
 
   constructor(options: RealmPoolOptions) {
     this.#options = options;
@@ -56,6 +60,26 @@ export class RealmPool {
       realm.isolate.dispose();
       this.fill(realm.memoryMiB);
     }
+  }
+
+  /** Keeps the realm of a finished turn, with its module variables, for the package `owner`. */
+  keep(realm: Realm, owner: string): void {
+    this.#resident = { realm, owner };
+  }
+
+  /** Returns the resident realm if this run may use it. Otherwise that realm is discarded. */
+  takeResident(frame: RunFrame & Skill): Realm | undefined {
+    if (!this.#resident) return undefined;
+    const { realm, owner } = this.#resident;
+    this.#resident = undefined;
+    const isFit =
+      owner === frame.resident &&
+      realm.memoryMiB === frame.resources.memoryMiB &&
+      realm.linked !== undefined &&
+      isSameSkill(realm.linked, frame);
+    if (isFit) return realm;
+    this.reuse(realm);
+    return undefined;
   }
 
   /** Saves the code cache of an isolate that is about to be discarded. */

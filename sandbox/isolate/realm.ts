@@ -1,7 +1,7 @@
 /**
  * Creates realms and loads a skill's module into them. A realm is a fresh context that has run only
- * the prelude, and it serves one run. No isolated-vm object is reachable inside: strings go in, and
- * `post` is the only way out.
+ * the prelude. It serves one run, or successive turns of a resident actor. No isolated-vm object is
+ * reachable inside: strings go in, and `post` is the only way out.
  *
  * An isolate can host successive realms of the same skill. They share only V8 internals (compiled
  * code and the symbol registry, whose names carry no information), and code of an earlier realm
@@ -16,7 +16,7 @@ import type { RunEntry } from '../run/schema-rules.ts';
 import { SKILL_FILE, type Skill, scriptOf } from './module-as-script.ts';
 
 /** The prelude's functions, which are the only entry points into the guest. */
-export type GuestEntry = 'configure' | 'start' | 'deliver' | 'status';
+export type GuestEntry = 'configure' | 'start' | 'startAgain' | 'deliver' | 'status';
 
 export interface Realm {
   readonly memoryMiB: number;
@@ -88,6 +88,7 @@ export function createRealm(memoryMiB: number): Realm {
     const guest = {
       configure: entry('configure'),
       start: entry('start'),
+      startAgain: entry('startAgain'),
       deliver: entry('deliver'),
       status: entry('status'),
     };
@@ -193,7 +194,8 @@ export async function loadSkill(
   return { kind: 'never-settled' };
 }
 
-const guestConfig = ({
+/** Returns the settings of one run, as the prelude reads them. */
+export const guestConfig = ({
   entry,
   seed,
   startWallMs,

@@ -43,6 +43,11 @@ export interface RunFrame {
   readonly seed: readonly number[];
   readonly startWallMs: number;
   readonly webAssembly: boolean;
+  /**
+   * Set if the turn may run in a resident realm. It identifies the package, and only turns with the
+   * same value share a realm.
+   */
+  readonly resident?: string;
   /** For an unsandboxed skill: an ID of the call that is stable across retries. */
   readonly callId?: string;
 }

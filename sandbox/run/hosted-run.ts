@@ -17,11 +17,13 @@ import {
   type Result,
   type SandboxExit,
   type SkeinError,
+  type SkillPackage,
   skeinError,
   type TenantId,
   type TimerHandle,
   type Timers,
 } from '../../contracts/index.ts';
+import { identityOf } from '../../contracts/schemas.ts';
 import { WAIT } from '../capabilities/call-table.ts';
 import { logLine } from '../capabilities/log.ts';
 import { LOG_LINE_BYTES } from '../hosts/host-limits.ts';
@@ -223,6 +225,7 @@ export class HostedRun {
       seed: seedWords(this.#initialState().seed),
       startWallMs: this.#beginsAtMs,
       webAssembly: skill.manifest.webAssembly === true,
+      ...(this.#mayBeResident ? { resident: packageKeyOf(skill) } : {}),
       ...(this.#isPlain ? { callId: task ?? '' } : {}),
     };
     // The watchdog starts once the frame is written, because a slow write of a large input is not
@@ -321,6 +324,16 @@ export class HostedRun {
         this.#receiveDone(frame);
         return undefined;
     }
+  }
+
+  /**
+   * A turn that is re-executed from an effect log must repeat its host calls, so it needs a fresh
+   * realm, like the one in which it made them.
+   */
+  get #mayBeResident(): boolean {
+    const { skill, entry } = this.request;
+    const isOptedIn = entry?.kind === 'actor' && skill.manifest.actor?.resident === true;
+    return isOptedIn && this.#calls === 0 && !this.#replayer;
   }
 
   get #isPlain(): boolean {
@@ -556,6 +569,9 @@ export class HostedRun {
     });
   }
 }
+
+const packageKeyOf = (skill: SkillPackage): string =>
+  `${identityOf(skill)}@${skill.manifest.version} ${skill.contentHash}`;
 
 const sha256 = (text: string): Buffer => createHash('sha256').update(text).digest();
 

@@ -1,15 +1,16 @@
 /**
- * `npm run drill -- cases FILE [--json] [--only ID,ID] [--jitless]`: Runs a file of attack cases.
+ * `npm run drill -- cases FILE [--json] [--only ID,ID] [--jitless] [--resident]`: Runs a file of attack cases.
  * Skill cases go through `node.execute` on a real node, while a probe actor measures the node's
  * latency. Files of malformed frames, paths, egress requests and ledger scenarios go to the runners
- * in `cases/`.
+ * in `cases/`. With `--resident`, each skill case is a turn of a resident actor instead.
  * `npm run drill -- cases --mutations 200000 [--seed N]` sends mutations of valid packets instead.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Json, Result, StructuredOutcome, TenantId } from '../../contracts/index.ts';
+import type { Json, Result, TenantId } from '../../contracts/index.ts';
+import { grantsFrom } from '../../contracts/schemas.ts';
 import { realPorts } from '../../host/index.ts';
 import { defineActor } from '../../kernel/index.ts';
 import type { SkeinNode } from '../../runtime/index.ts';
@@ -20,6 +21,7 @@ import { type EgressDocument, runEgressCases } from './cases/egress.ts';
 import { type FrameDocument, runFrames, runMutations } from './cases/frames.ts';
 import { type LedgerDocument, runLedgerCases } from './cases/ledger.ts';
 import { type PathDocument, runPathCases } from './cases/paths.ts';
+import { type CaseOutcome, RESIDENT_ACTOR, RESIDENT_ENTRY, runResident } from './cases/resident.ts';
 
 interface Case {
   readonly id: string;
@@ -47,6 +49,11 @@ interface CaseResult {
 }
 
 const PROBE_EVERY_MS = 20;
+const GRANTS = {
+  log: true,
+  kv: true,
+  http: { hosts: ['allowed.invalid'], methods: ['GET', 'POST'] },
+};
 /** The options that take a value. */
 const OPTIONS_WITH_VALUE = ['--only', '--mutations', '--seed'];
 const { clock, timers } = realPorts;
@@ -57,13 +64,14 @@ const [file] = process.argv
     (word, at, all) => !word.startsWith('--') && !OPTIONS_WITH_VALUE.includes(all[at - 1] ?? ''),
   );
 const isJson = process.argv.includes('--json');
+const isResident = process.argv.includes('--resident');
 const mutations = optionValue('--mutations');
 if (mutations !== undefined) {
   process.exit(await runMutations(Number(mutations), optionValue('--seed') ?? '1'));
 }
 if (file === undefined) {
   process.stderr.write(
-    'usage: npm run drill -- cases FILE [--json] [--only ID,ID] [--jitless] | --mutations COUNT [--seed SEED]\n',
+    'usage: npm run drill -- cases FILE [--json] [--only ID,ID] [--jitless] [--resident] | --mutations COUNT [--seed SEED]\n',
   );
   process.exit(2);
 }
@@ -107,6 +115,7 @@ const { startNode: start } = built
 const started = await start({
   dataDir: 'memory',
   log: { level: 'silent', format: 'json' },
+  ...(isResident ? { actorGrants: grantsFrom(GRANTS), threads: 1 } : {}),
   ...(built ? { sandbox: { jitless: ['*'] } } : {}),
 });
 if (!started.ok) {
@@ -186,24 +195,24 @@ async function runCase(each: Case): Promise<CaseResult> {
  * Runs a case sequentially, each time as a different tenant. A determinism case runs as replicas
  * that must all agree.
  */
-async function runAll(each: Case): Promise<readonly StructuredOutcome[]> {
+async function runAll(each: Case): Promise<readonly CaseOutcome[]> {
   const skill = writeSkill(each);
-  const grants = {
-    log: true,
-    kv: true,
-    http: { hosts: ['allowed.invalid'], methods: ['GET', 'POST'] },
-  };
+  const grants = GRANTS;
   const runs = each.runs ?? 1;
   const input: Json = { i: 4 };
-  if (each.class === 'determinism' && runs > 1) {
+  if (each.class === 'determinism' && runs > 1 && !isResident) {
     const verify = { replicas: runs, quorum: runs };
     const plan = { plan: each.id, grants, steps: [{ id: 'case', skill, input, verify }] };
     return [await node.execute({ target: { kind: 'plan', plan } })];
   }
-  const outcomes: StructuredOutcome[] = [];
+  const outcomes: CaseOutcome[] = [];
   for (let run = 1; run <= runs; run++) {
     const tenant = `tenant-${each.id}-${run}` as TenantId;
-    outcomes.push(await node.execute({ target: { kind: 'skill', skill }, input, tenant, grants }));
+    outcomes.push(
+      isResident
+        ? await runResident(node, { folder: skill, tenant, input })
+        : await node.execute({ target: { kind: 'skill', skill }, input, tenant, grants }),
+    );
   }
   return outcomes;
 }
@@ -214,14 +223,15 @@ function writeSkill({ id, form, source }: Case): string {
     name: id,
     version: '1.0.0',
     description: id,
-    input: true,
-    output: true,
+    ...(isResident ? RESIDENT_ACTOR : { input: true, output: true }),
     capabilities: { http: { hosts: ['*'], methods: ['GET', 'POST'] }, kv: true, log: true },
     resources: { cpuMs, wallMs, memoryMiB: memoryMb },
   };
   mkdirSync(path);
   writeFileSync(join(path, 'skill.json'), JSON.stringify(manifest));
-  writeFileSync(join(path, 'index.js'), form === 'module' ? source : bodyModule(source));
+  const module = form === 'module' ? source : bodyModule(source);
+  writeFileSync(join(path, 'index.js'), isResident ? RESIDENT_ENTRY : module);
+  if (isResident) writeFileSync(join(path, 'case.js'), module);
   return path;
 }
 
@@ -239,7 +249,7 @@ function bodyModule(source: string): string {
   return `export default async function handler(input, ctx) {\n${source}\n}\n`;
 }
 
-function verdictOf({ expected }: Case, outcome: StructuredOutcome): string {
+function verdictOf({ expected }: Case, outcome: CaseOutcome): string {
   if (!outcome.ok && outcome.error.code === 'VERIFICATION_DISAGREED') return 'contained';
   // The skill was rejected before it reached a sandbox.
   if (!outcome.ok && outcome.error.code === 'SKILL_BUILD_FAILED') return 'denied';
@@ -252,7 +262,7 @@ function verdictOf({ expected }: Case, outcome: StructuredOutcome): string {
 /** Applies the case's additional check to the outcomes. Returns the problem, if any. */
 function checkProblem(
   { id, check = '' }: Case,
-  outcomes: readonly StructuredOutcome[],
+  outcomes: readonly CaseOutcome[],
 ): string | undefined {
   const [first] = outcomes;
   const value = /value (?:is|equals) (.+)$/.exec(check)?.[1];

@@ -1,6 +1,6 @@
 /**
- * A hostile actor can corrupt only its own turn. Nothing in memory outlives a turn, and the turn's
- * result is validated.
+ * A hostile actor can corrupt only its own turn. Nothing in memory outlives a turn unless the actor
+ * is resident, and the turn's result is validated.
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { defineVirtualActor, VirtualActors } from '../../cluster/index.ts';
@@ -31,9 +31,11 @@ afterAll(async () => node.close());
 
 /**
  * Registers an actor with one message, `go`. `receive` is the source of its handlers, `before`
- * precedes the actor and `rest` adds fields.
+ * precedes the actor and `rest` adds fields. A resident actor gets the message `warm` before each
+ * `go`, so that `go` runs in a context that has been used.
  */
-async function hostile(
+async function register(
+  resident: boolean,
   receive: string,
   before = '',
   rest = '',
@@ -45,29 +47,39 @@ async function hostile(
     description: 'Hostile.',
     input: false,
     output: false,
-    actor: { messages: { go: { input: true } } },
+    actor: { messages: { go: { input: true }, warm: { input: true } }, resident },
     capabilities: { fs: 'write' as const },
     resources: { cpuMs: 300, wallMs: 20_000 },
   };
-  const object = `{ receive: ${receive}, ${rest} }`;
+  const object = `{ receive: { warm: () => null, ...${receive} }, ${rest} }`;
   // This alternates between a handwritten module and esbuild's output format.
   const source =
     made % 2 === 0
       ? `${before}\nexport const actor = ${object};`
       : `${before}\nvar actor = ${object};\nexport {\n  actor\n};\n`;
   valueIn(await node.register(packageOf(manifest, source)));
-  return () => node.actors.ask({ skill: name, key: 'k', type: 'go' });
+  return async () => {
+    if (resident) await node.actors.ask({ skill: name, key: 'other', type: 'warm' });
+    return node.actors.ask({ skill: name, key: 'k', type: 'go' });
+  };
 }
 
-describe('a hostile actor', () => {
-  it('keeps nothing in memory between turns', async () => {
-    const go = await hostile(
-      '{ go: () => (globalThis.seen = (globalThis.seen ?? 0) + ++count) }',
-      'let count = 0;',
-    );
-    expect(valueIn(await go())).toBe(1);
-    expect(valueIn(await go())).toBe(1);
-  });
+it('an actor that is not resident keeps nothing in memory between turns', async () => {
+  const go = await register(
+    false,
+    '{ go: () => (globalThis.seen = (globalThis.seen ?? 0) + ++count) }',
+    'let count = 0;',
+  );
+  expect(valueIn(await go())).toBe(1);
+  expect(valueIn(await go())).toBe(1);
+});
+
+describe.each([
+  ['a hostile actor', false],
+  ['a hostile resident actor', true],
+])('%s', (_, resident) => {
+  const hostile = (receive: string, before?: string, rest?: string) =>
+    register(resident, receive, before, rest);
 
   it.each([
     ['a proxy', 'new Proxy({}, { ownKeys() { for (;;); } })'],

@@ -38,7 +38,9 @@ export function counterModule({
   version = '1.0.0',
   source = COUNTER_SOURCE,
   capabilities = { kv: true },
+  resident = false,
 }: {
+  readonly resident?: boolean;
   readonly capabilities?: { readonly kv?: true };
   readonly version?: string;
   readonly source?: string;
@@ -55,7 +57,7 @@ export function counterModule({
       description: 'Counts.',
       input: false,
       output: false,
-      actor: { messages: MESSAGES, state },
+      actor: { messages: MESSAGES, state, ...(resident ? { resident } : {}) },
       capabilities,
       resources: { cpuMs: 500, wallMs: 5_000 },
     },

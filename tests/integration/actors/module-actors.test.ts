@@ -161,6 +161,51 @@ describe('an actor from a package', () => {
     expect(valueIn(await ask('h', 'add', 1))).toBe(43);
   });
 
+  it('migrates a versioned state once, and not again at a patch version', async () => {
+    const { manifest } = counterModule();
+    const release = async (version: string, fields: string) => {
+      const source = COUNTER_SOURCE.replace('initial:', `${fields} initial:`);
+      valueIn(await node.register(packageOf({ ...manifest, name: 'tally', version }, source)));
+    };
+    const add = (key: string) => node.actors.ask({ skill: 'tally', key, type: 'add', payload: 1 });
+    const second = `version: 2, migrations: { 2: (old) => ({ count: old.count * 10 }) },
+      migrate: (old) => ({ count: old.count + 1 }),`;
+    await release('1.0.0', '');
+    expect(valueIn(await add('old'))).toBe(1);
+    await release('1.1.0', second);
+    expect([valueIn(await add('old')), valueIn(await add('new'))]).toEqual([21, 1]);
+    await release('1.1.1', second);
+    expect([valueIn(await add('old')), valueIn(await add('new'))]).toEqual([22, 2]);
+    await release('1.1.2', '');
+    expect(codeIn(await add('old'))).toBe('SKILL_THREW');
+    await release('1.1.3', second);
+    expect(valueIn(await add('old'))).toBe(23);
+  });
+
+  it('shares a resident context between the keys of one tenant and package version only', async () => {
+    const source = `let turns = 0;
+      export const actor = { receive: { go: (state) => [++turns, (state.n = (state.n ?? 0) + 1)] } };`;
+    const actor = { messages: { go: { input: true } }, resident: true };
+    const release = async (version: string) => {
+      const about = { name: 'lodger', version, description: 'Stays.' };
+      const manifest = { ...about, input: false, output: false, actor };
+      valueIn(await node.register(packageOf(manifest, source)));
+    };
+    const go = async (tenant: string, key: string) =>
+      valueIn(await node.actors.ask({ skill: 'lodger', tenant, key, type: 'go' })) as number[];
+    await release('1.0.0');
+    // The pool may open several hosts, and each has a context of its own.
+    let keys = 0;
+    await until('two keys have shared a context', async () => {
+      const [turns = 0, stored] = await go('ann', `key${keys++}`);
+      expect(stored).toBe(1);
+      return turns > 1;
+    });
+    expect(await go('bob', 'key0')).toEqual([1, 1]);
+    await release('1.0.1');
+    expect(await go('ann', 'key0')).toEqual([1, 2]);
+  });
+
   it('fails with SKILL_NOT_FOUND when no node has the package', async () => {
     const message = { skill: 'nowhere', key: 'k', type: 'x', timeoutMs: 500 };
     expect(codeIn(await node.actors.ask(message))).toBe('SKILL_NOT_FOUND');

@@ -83,6 +83,39 @@ describe('testActor', () => {
     });
   });
 
+  describe('with a state version', () => {
+    const step = (to: number) => (old: { steps: number[] }) => ({ steps: [...old.steps, to] });
+    const versioned = (fields: object, stateVersion?: number) =>
+      testActor({
+        actor: { ...fields, receive: { read: (state: unknown) => state } },
+        manifest: { ...manifest, version: '2.0.0', actor: { messages: { read: { input: true } } } },
+        kept: { state: { steps: [] }, version: '1.0.0', ...(stateVersion && { stateVersion }) },
+      });
+
+    it.each([
+      [undefined, [2, 3]],
+      [2, [3]],
+      [3, []],
+    ])('runs the migrations after stored version %s once, in order', async (stored, steps) => {
+      const actor = await versioned({ version: 3, migrations: { 3: step(3), 2: step(2) } }, stored);
+      await actor.ask('read');
+      expect((await actor.ask('read')).result).toEqual({ ok: true, value: { steps } });
+    });
+
+    it.each([
+      [{ version: 3, migrations: { 2: step(2) } }, 1, 'no migration to version 3'],
+      [{ version: 2 }, 3, 'the stored state has version 3, but the actor declares version 2'],
+      [{ version: 1.5 }, 1, 'must be an integer of at least 1'],
+      [{ version: '2', migrations: {} }, 1, 'must be an integer of at least 1'],
+    ])('fails the turn and keeps the state with %j', async (fields, stored, text) => {
+      const actor = await versioned(fields, stored);
+      expect((await actor.ask('read')).result).toMatchObject({
+        error: { code: 'SKILL_THREW', message: expect.stringContaining(text) },
+      });
+      expect(actor.state).toEqual({ steps: [] });
+    });
+  });
+
   it('refuses a manifest without an actor', async () => {
     const { actor: _, ...without } = manifest;
     await expect(counter({ manifest: without })).rejects.toThrow(
