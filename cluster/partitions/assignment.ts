@@ -16,10 +16,10 @@ export interface Assignment {
 
 /**
  * Assigns partitions by rendezvous hashing, so a node that joins or leaves moves only its own share.
- * Returns `previous` if the candidates are the same.
+ * A ready node that borrows a partition takes precedence. Returns `previous` if the candidates are the same.
  */
 export function assignPartitions(
-  leases: readonly (readonly [NodeId, Pick<NodeLease, 'state'>])[],
+  leases: readonly (readonly [NodeId, Pick<NodeLease, 'state' | 'borrows'>])[],
   count: number,
   previous?: Assignment,
 ): Assignment {
@@ -28,10 +28,20 @@ export function assignPartitions(
   const ready = inState('ready');
   const hasReadyNodes = ready.length > 0;
   const nodes = hasReadyNodes ? ready : inState('standby');
-  const basis = `${hasReadyNodes} ${count} ${nodes.join()}`;
+  // Of several borrowers, the last in this order wins on every node.
+  const borrowed = new Map(
+    leases
+      .filter(([, { state }]) => state === 'ready')
+      .toSorted(([a], [b]) => (a < b ? -1 : 1))
+      .flatMap(([node, { borrows = [] }]) =>
+        borrows.map((partition) => [partition, node] as const),
+      ),
+  );
+  const basis = `${hasReadyNodes} ${count} ${nodes.join()} ${[...borrowed].join()}`;
   if (previous?.basis === basis) return previous;
   const candidates = nodes.map((node) => ({ node, labels: {}, weight: 1 }));
   const ranked = Array.from({ length: count }, (_, at) => place(`partition ${at}`, candidates));
   const choice = (rank: number) => ranked.map((order) => order[rank]?.node as NodeId | undefined);
-  return { owners: choice(0), successors: choice(1), hasReadyNodes, basis };
+  const owners = choice(0).map((owner, at) => borrowed.get(at) ?? owner);
+  return { owners, successors: choice(1), hasReadyNodes, basis };
 }

@@ -2,7 +2,7 @@
  * Handles nodes that renew their leases but cannot talk to the others, such as an evicted member or a
  * restored backup whose packets are rejected. Nobody could use the partitions that they hold.
  */
-import type { NodeId } from '../../contracts/index.ts';
+import type { Clock, Log, NodeId } from '../../contracts/index.ts';
 
 /** How this node's gossip and member list see another node. A `suspect` node may still be working. */
 export type Standing = 'alive' | 'suspect' | 'unreachable' | 'evicted';
@@ -27,4 +27,42 @@ export function reachOf(holders: readonly NodeId[], standingOf: (node: NodeId) =
     isMinority: unreachable.length > reached,
     ignored: new Set(reached >= lost ? evicted : []),
   };
+}
+
+export interface IsolationParts {
+  readonly standingOf: (node: NodeId) => Standing;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+/** How long a node stays in a minority before it gives up its partitions. Gossip needs some seconds to recover. */
+const MINORITY_MS = 10_000;
+
+/** Applies `reachOf` over time. */
+export class Isolation {
+  readonly #parts: IsolationParts;
+  #minoritySinceMs: number | undefined;
+  /** Whether this node has been in a minority for so long that it should hold no partitions. */
+  isIsolated = false;
+
+  constructor(parts: IsolationParts) {
+    this.#parts = parts;
+  }
+
+  /** Updates `isIsolated`, and returns the leases that count. Stale leases, as during an outage of NATS, isolate nobody. */
+  judge<Lease>(
+    leases: readonly (readonly [NodeId, Lease])[],
+    areCurrent: boolean,
+  ): readonly (readonly [NodeId, Lease])[] {
+    const { standingOf, clock, log } = this.#parts;
+    const holders = leases.map(([node]) => node);
+    const { isMinority, ignored } = reachOf(holders, standingOf);
+    const nowMs = clock.monotonicMs();
+    this.#minoritySinceMs = isMinority && areCurrent ? (this.#minoritySinceMs ?? nowMs) : undefined;
+    const isIsolated = nowMs - (this.#minoritySinceMs ?? nowMs) >= MINORITY_MS;
+    if (isIsolated && !this.isIsolated)
+      log.warn('most other nodes are unreachable; this node gives up its partitions');
+    this.isIsolated = isIsolated;
+    return leases.filter(([node]) => !ignored.has(node));
+  }
 }

@@ -22,6 +22,8 @@ const NodeLeaseSchema = Type.Object({
   /** A `standby` node owns partitions only while no node is `ready`. A `stopping` node takes none. */
   state: Type.Union([Type.Literal('ready'), Type.Literal('standby'), Type.Literal('stopping')]),
   partitions: Type.Array(Type.Integer({ minimum: 0 })),
+  /** Partitions that the node needs for a moment, wherever they are assigned. */
+  borrows: Type.Optional(Type.Array(Type.Integer({ minimum: 0 }))),
   /** The node may have data that the partitions lack, and is handing it to their owners. */
   isRestoring: Type.Boolean(),
   /** The node is filling its catalog for the partitions that are assigned to it, so rebalancing waits. */

@@ -19,7 +19,7 @@ import {
 } from '../../contracts/index.ts';
 import { type Assignment, assignPartitions } from './assignment.ts';
 import type { Catalog } from './catalog.ts';
-import { reachOf, type Standing } from './isolation.ts';
+import { Isolation, type Standing } from './isolation.ts';
 import { type NodeLease, NodeLeases } from './node-leases.ts';
 import { Partition } from './partition.ts';
 import { partitionOf } from './partition-keys.ts';
@@ -76,8 +76,6 @@ const REBALANCE_WAIT_MS = 10_000;
 /** How long an outage lasts before requests fail. An election of JetStream takes several seconds. */
 const ELECTION_MS = 8_000;
 const RECONNECT_MS = 2_000;
-/** How long a node stays in a minority before it gives up its partitions. Gossip needs some seconds to recover. */
-const MINORITY_MS = 10_000;
 const FLUSH_MS = 2_000;
 
 /** Acquires and releases this node's partitions, and locates the others. */
@@ -86,16 +84,17 @@ export class Partitions {
   readonly #parts: PartitionsParts;
   readonly #leases: NodeLeases;
   readonly #preloader: Preloader;
+  readonly #isolation: Isolation;
   readonly #slots = new Map<number, Slot>();
   readonly #loading = limitConcurrency(LOAD_AT_ONCE);
   readonly #listeners = new Set<() => void>();
+  /** One entry for each `borrow` in progress. */
+  readonly #borrowed = new Set<{ readonly partition: number }>();
   #assignment: Assignment;
   /** The other nodes whose leases list each partition. */
   #holders = new Map<number, NodeId>();
   /** The leases of the other nodes, except those that are ignored. */
   #others: readonly (readonly [NodeId, NodeLease])[] = [];
-  #minoritySinceMs: number | undefined;
-  #isIsolated = false;
   #change = Promise.withResolvers<void>();
   #isSettled = false;
   #isClosed = false;
@@ -124,6 +123,7 @@ export class Partitions {
         this.#mayHaveLost('recent');
       },
     });
+    this.#isolation = new Isolation({ standingOf, clock: ports.clock, log });
     this.#preloader = new Preloader({
       logs,
       catalog,
@@ -233,9 +233,14 @@ export class Partitions {
       : 'NATS is unreachable';
   }
 
+  /** Whether this node takes partitions while others are ready too. */
+  get isReady(): boolean {
+    return !this.#isClosed && this.#own().state === 'ready';
+  }
+
   /** Whether this node has given up its partitions, because it cannot reach most of the others. */
   get isIsolated(): boolean {
-    return this.#isIsolated && this.#slots.size === 0;
+    return this.#isolation.isIsolated && this.#slots.size === 0;
   }
 
   /** Returns whether writes are expected to succeed now. */
@@ -254,6 +259,27 @@ export class Partitions {
     return () => void this.#listeners.delete(listener);
   }
 
+  /**
+   * Asks for a partition until `release` is called. `isHeld` settles once it is here, or with false
+   * after `waitMs`: pinned work keeps it on its owner, and only a ready node can borrow.
+   */
+  borrow(partition: number, waitMs: number): { isHeld: Promise<boolean>; release: () => void } {
+    const { clock } = this.#parts.ports;
+    const untilMs = clock.monotonicMs() + waitMs;
+    const entry = { partition };
+    this.#borrowed.add(entry);
+    this.reconsider();
+    const wait = async (): Promise<boolean> => {
+      while (!this.isStaying(partition) && this.isReady && clock.monotonicMs() < untilMs)
+        await this.changed();
+      return this.isStaying(partition);
+    };
+    const release = (): void => {
+      if (this.#borrowed.delete(entry)) this.reconsider();
+    };
+    return { isHeld: wait(), release };
+  }
+
   /** Settles when this node holds no partition, or no other node could take one. */
   async handedOver(): Promise<void> {
     this.reconsider();
@@ -266,7 +292,8 @@ export class Partitions {
   reconsider(): void {
     if (this.#isClosed) return;
     const { node, count, work } = this.#parts;
-    const others = this.#readLeases();
+    const others = this.#isolation.judge(this.#leases.others(), this.#leases.isValid());
+    this.#others = others;
     this.#holders = new Map(
       others.flatMap(([holder, { partitions }]) => partitions.map((each) => [each, holder])),
     );
@@ -315,29 +342,12 @@ export class Partitions {
     await this.#leases.close();
   }
 
-  #own(): ReturnType<PartitionsParts['own']> {
-    const own = this.#parts.own();
-    return this.#isIsolated && own.state === 'ready' ? { ...own, state: 'standby' } : own;
-  }
-
-  /** Returns the other leases that count, and decides whether this node is isolated. */
-  #readLeases(): readonly (readonly [NodeId, NodeLease])[] {
-    const { standingOf, ports, log } = this.#parts;
-    const leases = this.#leases.others();
-    const { isMinority, ignored } = reachOf(
-      leases.map(([node]) => node),
-      standingOf,
-    );
-    const nowMs = ports.clock.monotonicMs();
-    // During an outage of NATS, the leases are stale and every node is unreachable.
-    this.#minoritySinceMs =
-      isMinority && this.#leases.isValid() ? (this.#minoritySinceMs ?? nowMs) : undefined;
-    const isIsolated = nowMs - (this.#minoritySinceMs ?? nowMs) >= MINORITY_MS;
-    if (isIsolated && !this.#isIsolated)
-      log.warn('most other nodes are unreachable; this node gives up its partitions');
-    this.#isIsolated = isIsolated;
-    this.#others = leases.filter(([node]) => !ignored.has(node));
-    return this.#others;
+  #own(): Omit<NodeLease, 'partitions'> {
+    const own = {
+      ...this.#parts.own(),
+      borrows: [...new Set([...this.#borrowed].map(({ partition }) => partition))],
+    };
+    return this.#isolation.isIsolated && own.state === 'ready' ? { ...own, state: 'standby' } : own;
   }
 
   #notify(): void {

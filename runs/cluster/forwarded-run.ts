@@ -74,7 +74,7 @@ export class ForwardedRuns {
       return failure('ARGUMENT_INVALID', {
         argument: 'run',
         found: `a plan that reads files or unsandboxed skill folders, and an ID (${whole.runId}) that a node of another group owns`,
-        expected: 'such a plan without a run ID or idempotency key, on a node that is not draining',
+        expected: 'such a plan on a node that is ready, and so can execute it itself',
       });
     return success({
       definition: await underOwnRules(whole, this.#prepare),

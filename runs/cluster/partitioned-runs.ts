@@ -48,6 +48,7 @@ import { RunCatalog } from './run-catalog.ts';
 import { RunOwnership } from './run-ownership.ts';
 import { RunRestorer } from './run-restorer.ts';
 import { clusterUnavailable, RunRouter } from './run-router.ts';
+import { type StartRun, startNearFiles } from './start-near-files.ts';
 import { Subscriptions } from './subscriptions.ts';
 
 export interface PartitionedRunsParts {
@@ -172,9 +173,16 @@ export class PartitionedRuns {
     });
     this.placement = {
       newRunId: (beside) => this.#newRunId(beside),
-      start: (run, onEvent, left) =>
-        this.#attached?.cluster.start(run, onEvent, left) ??
-        Promise.resolve(clusterUnavailable('the node is starting')),
+      start: (run, onEvent, left) => {
+        const start: StartRun = (deliver) =>
+          this.#attached?.cluster.start(run, deliver, left) ??
+          Promise.resolve(clusterUnavailable('the node is starting'));
+        return startNearFiles(run, start, onEvent, {
+          node: system.node,
+          partitions: partitions(),
+          isOwn: parts.isOwn,
+        });
+      },
       isOwned: (run) => this.#partitions?.isStaying(this.#partitions.of(run)) === true,
       isHeld: (run) => this.#partitions?.held(this.#partitions.of(run)) !== undefined,
       mayResume: () => this.#partitions?.isSettled === true,

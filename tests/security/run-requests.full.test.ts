@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { runIdInPartition } from '../../cluster/index.ts';
-import { type Json, type RunId, valueIn } from '../../contracts/index.ts';
+import { type Json, type RunId, type SkeinError, valueIn } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { REQUESTS } from '../../runs/cluster/peer-schemas.ts';
 import type { SkeinNode } from '../../runtime/index.ts';
@@ -48,13 +48,15 @@ withNats.describe('a request of another member', () => {
     return answer.value;
   }
 
-  /** Returns the error code of a call, or OK. A subscription is polled until it ends. */
-  async function codeOf(method: unknown, request: unknown): Promise<string> {
+  /** Returns the error of a call, if it has one. A subscription is polled until it ends. */
+  async function errorOf(method: unknown, request: unknown): Promise<SkeinError | undefined> {
     const reply = JSON.parse(String(await send('call', { method, body: JSON.stringify(request) })));
     const { subscription, end } = Object(reply.value);
-    if (subscription && !end) return codeOf('poll', subscription);
-    return (end ?? reply).error?.code ?? 'OK';
+    if (subscription && !end) return errorOf('poll', subscription);
+    return (end ?? reply).error;
   }
+  const codeOf = async (method: unknown, request: unknown) =>
+    (await errorOf(method, request))?.code ?? 'OK';
 
   const start = (definition: object = {}, step: object = {}, skills?: object) => ({
     isRepeat: false,
@@ -230,9 +232,9 @@ withNats.describe('a request of another member', () => {
       forEach: { items: [file], chunkBytes: 4_096 },
       input: { name: '${item.text}' },
     };
-    const target = { kind: 'plan', plan: { plan: 'read', steps: [step] } } as const;
-    expect(await member.execute({ target, runId: unused })).toMatchObject({
-      error: { code: 'ARGUMENT_INVALID', message: expect.stringContaining('another group') },
+    expect(await errorOf('start', start({}, step))).toMatchObject({
+      code: 'ARGUMENT_INVALID',
+      message: expect.stringContaining('another group'),
     });
   });
 });

@@ -1,6 +1,6 @@
 /** Runs in partitions, on real nodes with separate data directories and a real nats-server. */
 import { getEventListeners } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -111,6 +111,26 @@ withNats.describe('the runs of a cluster', () => {
       expect(new Set(outcomes.map(({ correlationId }) => correlationId)).size).toBe(1);
     }
     expect(await allRuns(node('c'))).toHaveLength(before + 20);
+  });
+
+  it('execute on the node that was asked if they read its files, whatever their key', async () => {
+    const file = join(folder, 'name.txt');
+    writeFileSync(file, 'Ada');
+    const forEach = { items: [file], chunkBytes: 4_096 };
+    const steps = [{ id: 'a', skill: 'hello', forEach, input: { name: '${item.text}' } }];
+    const share = ownedBy(node('b'));
+    for (let key = 0; key < 8; key++) {
+      const target = { kind: 'plan', plan: { plan: 'read', steps } } as const;
+      const outcome = await node('b').execute({ target, idempotencyKey: `file-${key}` });
+      expect(outcome).toMatchObject({ ok: true, value: [{ greeting: 'Hello, Ada!' }] });
+      const { run } = valueIn(await node('a').query({ kind: 'run', run: outcome.runId }));
+      expect(run.node).toBe(node('b').id);
+    }
+    await until(
+      'the partitions are back',
+      () => [...nodes.values()].flatMap(ownedBy).length === 64,
+    );
+    expect(ownedBy(node('b'))).toEqual(share);
   });
 
   it('carry inputs and outputs that are larger than a message', async () => {
