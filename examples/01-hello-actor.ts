@@ -1,14 +1,7 @@
 // An actor has state and one handler for each message. Sending an unknown or mistyped message is a
 // compile error.
 import assert from 'node:assert/strict';
-import {
-  type ActorContext,
-  ActorSystem,
-  createLog,
-  defineActor,
-  newNodeId,
-  realPorts,
-} from 'skein';
+import { type ActorContext, ActorSystem, defineActor } from 'skein';
 
 const greeter = defineActor({
   kind: 'greeter',
@@ -25,8 +18,7 @@ const greeter = defineActor({
   },
 });
 
-const log = createLog({ level: 'warn', format: 'plain', clock: realPorts.clock, bindings: {} });
-const system = new ActorSystem({ node: newNodeId(realPorts.random), ports: realPorts, log });
+const system = new ActorSystem();
 const ref = system.spawn(greeter, { greeting: 'Hello' }, { name: 'greeter' });
 
 system.tell(ref, 'greet', 'Grace');
@@ -35,4 +27,4 @@ assert.deepEqual(answer, { kind: 'answered', value: 'Hello, Ada!' });
 assert.deepEqual(await system.ask(ref, 'met', undefined), { kind: 'answered', value: 2 });
 console.log(answer.kind, answer.value);
 
-await system.shutdown({ drainMs: 100 });
+await system.shutdown();

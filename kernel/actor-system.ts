@@ -13,6 +13,7 @@ import {
   type Log,
   MAIN_THREAD,
   type NodeId,
+  newNodeId,
   type Ports,
   parseAddress,
   type Random,
@@ -27,6 +28,8 @@ import {
   type TraceContext,
   unknownOption,
 } from '../contracts/index.ts';
+import { realPorts } from '../host/index.ts';
+import { createLog } from '../telemetry/index.ts';
 import type { Peer } from '../transport/index.ts';
 import type { ActorDefinition, ChildExit, Handlers, ProtocolOf } from './actor.ts';
 import type { AskOptions, Payload, SpawnOptions } from './actor-context.ts';
@@ -59,9 +62,12 @@ import * as tracing from './tracing.ts';
 
 /** The identity and dependencies of an actor system. */
 export interface SystemOptions {
-  readonly node: NodeId;
-  readonly ports: Ports;
-  readonly log: Log;
+  /** The node ID in the addresses of the actors. Default: a random one. */
+  readonly node?: NodeId;
+  /** The clock, timers and randomness. Default: those of the machine. */
+  readonly ports?: Ports;
+  /** Default: warnings and errors go to stderr. */
+  readonly log?: Log;
   /** The name of this thread. Default `main`. */
   readonly thread?: ThreadName;
   /** The incarnation of the thread, from 0. Refs from an earlier one are stale. */
@@ -77,6 +83,7 @@ export interface SystemEnd {
 }
 
 const ROOT = 'root';
+const DRAIN_MS = 1_000;
 const NO_OPTIONS: AskOptions & { readonly trace?: TraceContext } = {};
 
 /**
@@ -99,11 +106,12 @@ const endingSpan =
  * Hosts the actors of one thread. Code outside any actor uses it to spawn top-level actors and send
  * them messages.
  * @example
+ * const system = new ActorSystem();
  * const ref = system.spawn(counter, { start: 0 });
  * system.tell(ref, 'add', 2);
  * const result = await system.ask(ref, 'add', 1);
  * if (result.kind === 'answered') console.log(result.value);
- * await system.shutdown({ drainMs: 1_000 });
+ * await system.shutdown();
  */
 export class ActorSystem {
   readonly node: NodeId;
@@ -137,14 +145,15 @@ export class ActorSystem {
   #hasEnded = false;
   #end: (end: SystemEnd) => void = () => undefined;
 
-  constructor(options: SystemOptions) {
+  constructor(options: SystemOptions = {}) {
     assertKnownOptions('ActorSystem', SYSTEM_OPTIONS, options);
-    this.node = options.node;
+    const { clock, timers, random } = options.ports ?? realPorts;
+    this.node = options.node ?? newNodeId(random);
     this.thread = options.thread ?? MAIN_THREAD;
-    this.clock = options.ports.clock;
-    this.timers = options.ports.timers;
-    this.random = options.ports.random;
-    this.log = options.log;
+    this.clock = clock;
+    this.timers = timers;
+    this.random = random;
+    this.log = options.log ?? createLog({ level: 'warn', format: 'plain', clock, bindings: {} });
     this.epoch = options.epoch ?? 0;
     this.#lastIncarnation = this.epoch * 2 ** 32;
     this.#remote = new Remote(this);
@@ -251,14 +260,14 @@ export class ActorSystem {
 
   /**
    * Stops all actors: the youngest top-level actor first, each with its children before the next.
-   * Actors may process their mailboxes for up to `drainMs` in total. Messages that remain become
-   * dead letters.
+   * Actors may process their mailboxes for up to `drainMs` in total, by default 1,000. Messages
+   * that remain become dead letters.
    */
-  async shutdown(options: { readonly drainMs: number }): Promise<SystemEnd> {
+  async shutdown(options: { readonly drainMs?: number } = {}): Promise<SystemEnd> {
     if (!this.#isStopping) {
       this.#isStopping = true;
       this.#root.signal({ kind: 'stop', mode: 'drain', reason: { kind: 'shutdown' } });
-      this.timers.after(options.drainMs, () => this.#killAll({ kind: 'shutdown' }));
+      this.timers.after(options.drainMs ?? DRAIN_MS, () => this.#killAll({ kind: 'shutdown' }));
     }
     return this.terminated;
   }
