@@ -1,5 +1,6 @@
 /** `skein`: actors, supervisors and nodes for programs. */
 export {
+  type ActorNames,
   defineVirtualActor,
   type FiredReminder,
   type HandleOf,

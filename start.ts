@@ -1,7 +1,7 @@
 /** The public functions that start nodes, with the optional features attached. */
 import type { Result } from './contracts/index.ts';
 import type { PublicAccounts } from './features/accounts/index.ts';
-import { NODE_FEATURES } from './features.ts';
+import { loadHttpExtensions, NODE_FEATURES } from './features.ts';
 import { type RunningGroup, type StartGroupOptions, startGroupWith } from './ops/index.ts';
 import {
   type NodeOptions,
@@ -16,8 +16,9 @@ declare module './runtime/features/hooks.ts' {
 
 /**
  * Starts a node in this process. The promise settles when the node accepts runs and has resumed
- * those that were unfinished; a failure is returned, not thrown. `ports` replaces the machine, for
- * simulation.
+ * those that were unfinished; a failure is returned, not thrown. `skein` commands on the data
+ * directory reach the node, and the option `http` serves the HTTP API and the console. `ports`
+ * replaces the machine, for simulation; `control` is then false by default.
  *
  * @example
  * const started = await startNode({ dataDir: '.skein' });
@@ -29,8 +30,18 @@ declare module './runtime/features/hooks.ts' {
  * });
  * await node.close();
  */
-export const startNode = (options: NodeOptions, ports?: NodePorts): Promise<Result<SkeinNode>> =>
-  startNodeWith(NODE_FEATURES, options, ports);
+export async function startNode(
+  options: NodeOptions,
+  ports?: NodePorts,
+): Promise<Result<SkeinNode>> {
+  const { dataDir, http, control = http !== undefined || ports === undefined } = options;
+  if (!control || dataDir === 'memory') return startNodeWith(NODE_FEATURES, options, ports);
+  // The module loads while the node waits for its threads.
+  const api = import('./api/index.ts');
+  return startNodeWith(NODE_FEATURES, options, ports, async (node) =>
+    (await api).serveEmbedded(node, options, loadHttpExtensions),
+  );
+}
 
 /**
  * Starts a group of node processes on this machine, with a supervisor that restarts them. The promise

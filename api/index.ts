@@ -9,3 +9,4 @@ export { askAll, stoppedNode } from './control/group-queries.ts';
 export { ALIVE_PATH, controlSocket, RELEASE_GRACE_MS } from './control/protocol.ts';
 export { callInProcess } from './control/routes.ts';
 export { startControlServer, startGroupServer } from './control/server.ts';
+export { serveEmbedded } from './embedded.ts';

@@ -39,6 +39,7 @@ export { GOSSIP_HEAP_MIB, GOSSIP_MAIN_URL, Members } from './membership/members.
 export type { PeerHealthReport } from './membership/peer-health.ts';
 export { runGossipThread } from './membership/run-gossip-thread.ts';
 export { statementSignerOf } from './membership/statement.ts';
+export { type ActorNames, NameRegistry } from './names/actor-names.ts';
 export type { Activate, Hold } from './ownership/activation.ts';
 export { candidatesAmong } from './ownership/candidates.ts';
 export { Fence, type FencingToken } from './ownership/fence.ts';

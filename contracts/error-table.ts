@@ -257,9 +257,16 @@ export const ERROR_TABLE = {
     (d) => `actor ${d.actor} failed while handling ${d.type}: ${d.reason}`,
     'Search the logs for the correlation ID to find the cause. The actor’s supervisor has already handled the failure.',
   ),
-  NAME_TAKEN: actorError<{ actor: string }>(
-    (d) => `an actor already exists at ${d.actor}`,
-    'Choose another name, or omit the name to have one generated.',
+  NAME_TAKEN: actorError<{ actor: string; name?: string }>(
+    (d) =>
+      d.name === undefined
+        ? `an actor already exists at ${d.actor}`
+        : `the name ${d.name} is already registered for actor ${d.actor}`,
+    'Choose another name, or use the actor that has this one. When you spawn an actor, you can omit the name to have one generated.',
+  ),
+  NAME_NOT_FOUND: noRecipient<{ name: string }>(
+    (d) => `no actor is registered under the name ${d.name}`,
+    'Register the actor with `node.names.register`. A name is released when its actor stops or its node dies.',
   ),
   SPAWN_FAILED: actorError<{ actor: string; reason: string }>(
     (d) => `actor ${d.actor} could not be started: ${d.reason}`,

@@ -23,6 +23,7 @@ export const PEER_ACTORS = [
   'virtual',
   'halts',
   'alerts',
+  'names',
 ] as const;
 
 const NAMES: readonly string[] = [...SERVICE_ACTORS, ...PEER_ACTORS, 'gossip', 'gossip-thread'];

@@ -36,6 +36,7 @@ export type {
 export type { AccountsApi, AlertsApi, MemoriesApi } from './features/hooks.ts';
 export { joinGuardReader, standaloneHook } from './features/standalone-hooks.ts';
 export type { HaltAnswer, HaltReleased, HaltStatus } from './halt/node-halts.ts';
+export type { NodeEndpoints } from './node-endpoints.ts';
 export type { EffectSettings, NodeOptions } from './node-options.ts';
 export { delegationTermsOf } from './node-options.ts';
 export type { NodePorts } from './node-ports.ts';

@@ -81,9 +81,12 @@ export class NodeLifecycle {
     await parts.traces.settle();
     await this.#endExport();
     await parts.virtual?.close();
+    await parts.names.close();
     await halts.close();
     await parts.partitioned?.close();
     await main.system.shutdown({ drainMs: DRAIN_MS * 2 });
+    // Callers have their outcomes by now, and the next node on this directory must find the socket free.
+    await parts.endpoints?.close();
     await parts.features.stop();
     await skills.close();
     await place?.leave();

@@ -36,6 +36,17 @@ export const START_NODE_OPTIONS = knownOptions<NodeOptions>({
   actorGrants: optionsOfSchema(GrantSchema),
   policyFile: true,
   metrics: knownOptions<Nested<'metrics'>>({ port: true, host: true }),
+  control: true,
+  http: knownOptions<Nested<'http'>>({
+    port: true,
+    host: true,
+    names: true,
+    tls: knownOptions<NonNullable<Nested<'http'>['tls']>>({
+      cert: true,
+      key: true,
+      clientCa: true,
+    }),
+  }),
   cluster: knownOptions<ClusterMembership>({
     name: true,
     join: true,

@@ -109,6 +109,18 @@ export interface VirtualSettings
   readonly replicas?: number;
 }
 
+/** Where a node serves the HTTP API and the console. */
+export interface HttpSettings {
+  /** 0 picks a free port, which `node.httpUrl` shows. */
+  readonly port: number;
+  /** Default `127.0.0.1`. Any address other than loopback needs `tls`. */
+  readonly host?: string;
+  /** Host names to accept in addition to `host` and the loopback names. */
+  readonly names?: readonly string[];
+  /** PEM text. With `clientCa`, clients need a certificate from that CA as well as an API key. */
+  readonly tls?: { readonly cert: string; readonly key: string; readonly clientCa?: string };
+}
+
 /** The options of `startNode`. */
 export interface NodeOptions {
   /** The data directory, created if it is missing. With `memory`, nothing is persisted. */
@@ -174,6 +186,13 @@ export interface NodeOptions {
    * host is loopback.
    */
   readonly metrics?: MetricsOptions;
+  /**
+   * Opens the control socket, through which `skein` commands on the data directory reach the node.
+   * Default: true, unless `dataDir` is `memory`.
+   */
+  readonly control?: boolean;
+  /** Serves the HTTP API and the console from this process. It needs a data directory. */
+  readonly http?: HttpSettings;
   /** Makes the node a member of a cluster. Default: it runs alone. */
   readonly cluster?: ClusterMembership;
   /**

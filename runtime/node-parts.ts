@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { VERIFIER_WORKER, verifierActor } from '../actors/index.ts';
-import type { MemberReport } from '../cluster/index.ts';
+import type { MemberReport, NameRegistry } from '../cluster/index.ts';
 import { type Journal, LIMITS, type Result, type RunId, success } from '../contracts/index.ts';
 import { groupDirOf } from '../data-directory/index.ts';
 import type { ActorRef } from '../kernel/index.ts';
@@ -29,11 +29,13 @@ import { Contents } from '../store/index.ts';
 import type { SpanRecord } from '../telemetry/index.ts';
 import { OWN_OPERATOR } from '../transport/index.ts';
 import { NodeCluster } from './cluster/node-cluster.ts';
+import { openNodeNames } from './cluster/node-names.ts';
 import type { NodeVirtual } from './cluster/node-virtual.ts';
 import type { Cluster } from './cluster/open-cluster.ts';
 import { WITNESS, witnessActor } from './cluster/witness-actor.ts';
 import type { FeatureContext } from './features/feature.ts';
 import { FeatureHost } from './features/feature-host.ts';
+import type { NodeEndpoints } from './node-endpoints.ts';
 import { deduplicateSpans, startTraces, type Trace } from './observability/node-traces.ts';
 import { countRuns } from './observability/run-metrics.ts';
 import { answerQuery } from './queries/answer-query.ts';
@@ -72,8 +74,10 @@ export class NodeParts {
   readonly control: RunControl;
   readonly approvals: NodeApprovals;
   readonly retention: Retention;
+  readonly names: NameRegistry;
   readonly partitioned: PartitionedRuns | undefined;
-  /** These three are set during startup. */
+  /** These four are set during startup. */
+  endpoints: NodeEndpoints | undefined;
   virtual: NodeVirtual | undefined;
   actors: NodeActors | undefined;
   schedules: ScheduledRuns | undefined;
@@ -158,6 +162,7 @@ export class NodeParts {
     this.approvals = whole?.approvals ?? rules.approvals;
     const receipts = () => this.features.load('receipts');
     base.main.tree.start('peers', WITNESS, witnessActor, { receipts });
+    this.names = openNodeNames(system, opened.cluster, this.membership);
     this.retention = this.#openRetention();
   }
 

@@ -17,6 +17,7 @@ import { loadSkillPackage } from '../skills/index.ts';
 import type { ThreadGroup } from '../supervisor/index.ts';
 import { cannotInvite } from './cluster/open-cluster.ts';
 import { startMainThread } from './main-thread.ts';
+import type { OpenEndpoints } from './node-endpoints.ts';
 import { NodeLifecycle } from './node-lifecycle.ts';
 import {
   CONTRACT_OPTIONS,
@@ -44,6 +45,7 @@ export class RunningNode implements SkeinNode {
   readonly metricsUrl: string | undefined;
   readonly ended: Promise<SystemEnd>;
   readonly approvals: SkeinNode['approvals'];
+  readonly names: SkeinNode['names'];
   readonly #execute: ReturnType<typeof withIdempotencyKeys>;
   readonly halts: SkeinNode['halts'];
   readonly trace: SkeinNode['trace'];
@@ -77,6 +79,7 @@ export class RunningNode implements SkeinNode {
     this.#parts = parts;
     this.#lifecycle = new NodeLifecycle(parts);
     this.approvals = parts.approvals;
+    this.names = parts.names;
     this.halts = parts.services.halts;
     this.trace = parts.trace;
     this.runs = parts.control;
@@ -85,10 +88,18 @@ export class RunningNode implements SkeinNode {
   }
 
   /** Starts everything that the first run needs, or returns why the node cannot work. */
-  async begin(phase: (name: string) => void): Promise<Result<void>> {
+  async begin(phase: (name: string) => void, openEndpoints?: OpenEndpoints): Promise<Result<void>> {
     const started = await this.#lifecycle.start(this, phase);
-    if (started.ok) void this.#closeAfterFailure();
+    if (!started.ok) return started;
+    const endpoints = await openEndpoints?.(this);
+    if (endpoints?.ok === false) return endpoints;
+    this.#parts.endpoints = endpoints?.value;
+    void this.#closeAfterFailure();
     return started;
+  }
+
+  get httpUrl(): string | undefined {
+    return this.#parts.endpoints?.httpUrl;
   }
 
   get accounts(): SkeinNode['accounts'] {

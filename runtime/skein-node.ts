@@ -1,7 +1,7 @@
 /** The public interface of a node. */
 
 import type { CallContract, ProfileRequest, Quarantine, SandboxStatus } from '../actors/index.ts';
-import type { VirtualActors } from '../cluster/index.ts';
+import type { ActorNames, VirtualActors } from '../cluster/index.ts';
 import type {
   CapabilityGrants,
   Ceiling,
@@ -84,12 +84,16 @@ export interface SkeinNode {
   readonly threads: ThreadGroup;
   /** Registers and calls virtual actors, which are addressed by type and key on any node. */
   readonly virtual: VirtualActors;
+  /** Registers plain actors under names, and finds them from any node. */
+  readonly names: ActorNames;
   /** Calls the sandboxed actors that skill packages define. */
   readonly actors: Pick<NodeActors, 'ask' | 'active'>;
   /** Describes the damaged files that `recoverJournal` quarantined at startup. */
   readonly recovered: readonly string[];
   /** The Prometheus endpoint, if the node was started with `metrics`. */
   readonly metricsUrl: string | undefined;
+  /** The URL of the HTTP API and the console, if the node was started with `http`. */
+  readonly httpUrl: string | undefined;
   /**
    * Runs a plan or a skill and returns its outcome. Never rejects: a failure is an outcome with
    * `ok: false`.

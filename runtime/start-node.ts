@@ -31,6 +31,7 @@ import { openNodeLog } from './cluster/open-node-log.ts';
 import type { FeatureEntry } from './features/feature.ts';
 import { joinGuardReader, standaloneHook } from './features/standalone-hooks.ts';
 import { inheritOrders } from './halt/inherit-orders.ts';
+import { invalidEndpoints, type OpenEndpoints } from './node-endpoints.ts';
 import { START_NODE_OPTIONS } from './node-option-names.ts';
 import type { NodeOptions } from './node-options.ts';
 import { type NodePorts, realNode } from './node-ports.ts';
@@ -88,11 +89,13 @@ export async function startNodeWith(
   features: readonly FeatureEntry[],
   options: NodeOptions,
   ports: NodePorts = realNode,
+  openEndpoints?: OpenEndpoints,
 ): Promise<Result<SkeinNode>> {
   const unknown = unknownOption('startNode', START_NODE_OPTIONS, options);
   if (unknown) return unknown;
   // A simulated node may do without worker threads.
-  const wrong = ports === realNode ? invalidOption(options) : undefined;
+  const wrong =
+    invalidEndpoints(options) ?? (ports === realNode ? invalidOption(options) : undefined);
   if (wrong) return wrong;
   const otlp = ports.otlp?.() ?? success(undefined);
   if (!otlp.ok) return otlp;
@@ -160,7 +163,7 @@ export async function startNodeWith(
     cluster: cluster.value,
     otlp: otlp.value,
   });
-  const ready = await node.begin(phase);
+  const ready = await node.begin(phase, openEndpoints);
   if (ready.ok) return success(node);
   await node.close();
   return ready;

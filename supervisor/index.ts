@@ -1,5 +1,6 @@
 /** Supervision trees for actors, worker threads and node processes. */
 export type { ChildSpec } from './child-spec.ts';
+export { followChild } from './follow-child.ts';
 export { type ClusterOptions, type Joined, joinCluster, natsAccessOf } from './join-cluster.ts';
 export {
   type DownNode,

@@ -21,6 +21,7 @@ import {
 } from '../kernel/index.ts';
 import { backoffDelayMs } from '../transport/index.ts';
 import { CHILD_OPTIONS, type ChildSpec } from './child-spec.ts';
+import { exposeChildren } from './follow-child.ts';
 import { refuseRemoteControl } from './remote-control.ts';
 import { judgeRestart } from './restart-intensity.ts';
 import { affectedBy, DEFAULT_STRATEGY, STRATEGY_OPTIONS, type Strategy } from './strategy.ts';
@@ -108,6 +109,7 @@ export const supervisor = defineActor({
       recentRestartsMs: [],
       totalRestarts: 0,
     };
+    exposeChildren(ctx, state.children);
     for (const spec of args.children ?? []) startChild(state, spec, ctx);
     return state;
   },

@@ -2,14 +2,14 @@
  * Serves the control routes of a node or a group to commands of the same user on the same machine.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { failure, type Ports, type Result } from '../../contracts/index.ts';
+import { failure, type Ports, type Result, success } from '../../contracts/index.ts';
 import { withWorkingDir } from '../../host/index.ts';
 import type { GroupOperator } from '../../ops/index.ts';
 import type { SkeinNode } from '../../runtime/index.ts';
 import type { Call } from './group-queries.ts';
 import { GroupRuns } from './group-runs.ts';
 import { PendingResponses } from './pending-responses.ts';
-import { WORKING_DIR_HEADER } from './protocol.ts';
+import { controlSocket, WORKING_DIR_HEADER } from './protocol.ts';
 import { pathParameters, type Route, routeOf } from './routes.ts';
 import {
   type ControlServer,
@@ -20,12 +20,19 @@ import {
   startLines,
 } from './socket.ts';
 
-/** Opens a node's control socket. Fails with NODE_RUNNING or CONFIG_INVALID. */
-export const startControlServer = (
+const openServers = new WeakMap<SkeinNode, ControlServer>();
+
+/**
+ * Opens a node's control socket, or returns it if the node already listens there. Fails with
+ * NODE_RUNNING, CONFIG_INVALID or FILE_UNWRITABLE.
+ */
+export async function startControlServer(
   node: SkeinNode,
   dataDir: string,
   nextSupervisor?: NextSupervisor,
-): Promise<Result<ControlServer>> => {
+): Promise<Result<ControlServer>> {
+  const open = openServers.get(node);
+  if (open?.path === controlSocket(dataDir).path) return success(open);
   const pending = new PendingResponses();
   node.onDrain(() => pending.allSent());
   const answer = (request: IncomingMessage, response: ServerResponse): Promise<void> => {
@@ -35,10 +42,22 @@ export const startControlServer = (
     if (route?.isLines && !route.path.endsWith('/follow')) pending.add(response);
     return serve(request, response, route, (call) => route?.node?.(node, call));
   };
-  return listenForControl(dataDir, answer, nextSupervisor);
-};
+  const listening = await listenForControl(dataDir, answer, nextSupervisor);
+  if (!listening.ok) return listening;
+  let closed: Promise<void> | undefined;
+  const server: ControlServer = {
+    path: listening.value.path,
+    close: () => {
+      if (openServers.get(node) === server) openServers.delete(node);
+      closed ??= listening.value.close();
+      return closed;
+    },
+  };
+  openServers.set(node, server);
+  return success(server);
+}
 
-/** Opens the control socket of a group's supervisor. Fails with NODE_RUNNING or CONFIG_INVALID. */
+/** Opens the control socket of a group's supervisor. Fails as `startControlServer` does. */
 export function startGroupServer(
   operator: GroupOperator,
   dataDir: string,
@@ -68,6 +87,14 @@ async function serve(
   answer: (call: Call) => ReturnType<Route['group']> | undefined,
 ): Promise<void> {
   const path = pathOf(request);
+  if (!route && routeOf(request.method, path)) {
+    const found = `a single node (process ${process.pid}), which only its owner can stop or restart`;
+    const expected = 'the directory of a node group, as `skein up --nodes` starts it';
+    return sendResult(
+      response,
+      failure('ARGUMENT_INVALID', { argument: '--data', found, expected }),
+    );
+  }
   if (!route) {
     const found = `${request.method} ${path.slice(0, 100)}`;
     const expected = 'a route of the control socket';

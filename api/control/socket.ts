@@ -37,7 +37,8 @@ export type NextSupervisor = () => ((stream: ByteStream) => void) | undefined;
 
 /**
  * Listens on the control socket, replacing a stale socket file. Fails with NODE_RUNNING if a live
- * process answers there, or with CONFIG_INVALID. By default no supervisor may attach.
+ * process answers there, or with CONFIG_INVALID or FILE_UNWRITABLE. By default no supervisor may
+ * attach.
  */
 export async function listenForControl(
   dataDir: string,
@@ -46,7 +47,13 @@ export async function listenForControl(
 ): Promise<Result<ControlServer>> {
   const socket = controlSocket(dataDir);
   const { folder, path } = socket;
-  makeFolder(folder);
+  const unusable = (thrown: unknown): Failure =>
+    failure('FILE_UNWRITABLE', { file: path, reason: reasonOf(thrown) });
+  try {
+    makeFolder(folder);
+  } catch (thrown) {
+    return unusable(thrown);
+  }
   const problem = await folderProblem(socket);
   if (problem) return problem;
   if (await isListening(path)) return failure('NODE_RUNNING', { dataDir, pid: 0 });
@@ -64,11 +71,16 @@ export async function listenForControl(
     upgraded.push(stream);
     take(stream);
   });
-  await new Promise<void>((listening, failed) => {
-    server.once('error', failed);
-    server.listen(path, listening);
-  });
-  await chmod(path, 0o600);
+  try {
+    await new Promise<void>((listening, failed) => {
+      server.once('error', failed);
+      server.listen(path, listening);
+    });
+    await chmod(path, 0o600);
+  } catch (thrown) {
+    await closeServer(server, upgraded);
+    return unusable(thrown);
+  }
   return success({ path, close: () => closeServer(server, upgraded) });
 }
 

@@ -173,6 +173,10 @@ export type ExperimentView = Static<typeof ExperimentSchema>;
 /** The experiment that this process is running, by data directory. */
 const running = new Map<string, { readonly id: string; readonly stop: AbortController }>();
 
+/** Ends the experiment that this process is running, so that it does not outlive its server. */
+export const endExperimentOn = (dataDir: string): void =>
+  running.get(dataDir)?.stop.abort('the shutdown of the HTTP API');
+
 /** Caches the summaries of finished experiments, whose reports are large and never change. */
 let summaries: ReadonlyMap<string, ExperimentSummaryView> = new Map();
 

@@ -2,6 +2,7 @@
 export { API_KEYS_FILE, type ApiKey, ApiKeys, ROLES } from './api-keys.ts';
 export { permit } from './auth.ts';
 export type { HttpContext, HttpExtension, PublicExchange, RawExchange } from './extension.ts';
+export { startGateway } from './gateway.ts';
 export { refuseTooComplex } from './limits.ts';
 export {
   type ApiRequest,

@@ -1,6 +1,6 @@
 /**
- * The HTTP API server of a node or group. It runs as its own process and reaches the node through
- * the control socket, as the CLI does, so that no client can stall a run.
+ * The HTTP API server of a node or group. It reaches the node through the control socket, as the
+ * CLI does, so that it can run as its own process, where no client can stall a run.
  */
 import { createServer, type Server } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
@@ -17,6 +17,7 @@ import {
 import { ControlClient } from '../control/client.ts';
 import type { ApiKeys } from './api-keys.ts';
 import { LOOPBACK } from './auth.ts';
+import { endExperimentOn } from './experiments.ts';
 import type { HttpExtension } from './extension.ts';
 import { Quotas } from './quotas.ts';
 import { createRouter } from './router.ts';
@@ -73,7 +74,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<Resul
     return failure('ARGUMENT_INVALID', {
       argument: 'host',
       found: `the non-loopback address ${host} without TLS`,
-      expected: '--tls-cert and --tls-key',
+      expected: '--tls-cert and --tls-key, or `http.tls` in a program',
     });
   const node = new ControlClient(dataDir, () => undefined);
   const quotas = new Quotas(dataDir, ports, onTrouble);
@@ -110,6 +111,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<Resul
         auth.tls = renewed;
       }),
     close: async () => {
+      endExperimentOn(dataDir);
       for (const extension of mounted.toReversed()) await extension.close?.();
       await new Promise<void>((resolve) => {
         server.close(() => resolve());

@@ -8,12 +8,11 @@ import {
   ApiKeys,
   type HttpServer,
   type HttpTls,
-  startHttpServer,
+  startGateway,
 } from '../../api/http/index.ts';
 import { failure, printable, type Result, reasonOf, success } from '../../contracts/index.ts';
 import { loadHttpExtensions } from '../../features.ts';
 import { openParentPipe, realPorts } from '../../host/index.ts';
-import { VERSION } from '../../host/package-file.ts';
 import { type QueryAnswers, readTenants, type Tenant } from '../../runtime/index.ts';
 import { askJournals } from '../shared/ask-node.ts';
 import {
@@ -54,34 +53,23 @@ export async function serveCommand(options: ServeOptions): Promise<number> {
     const reason = 'the directory does not exist; `skein up` creates it';
     return reportError(failure('FILE_UNREADABLE', { file: data, reason }).error, json);
   }
-  const keys = new ApiKeys(data, realPorts, ({ message }) =>
-    printNote(`warning: ${message}; the previous keys remain valid`),
-  );
-  const known = keys.list();
-  if (!known.ok) return reportError(known.error, json);
   const tls = tlsFrom(options);
   if (!tls.ok) return reportError(tls.error, json);
-  const started = await startHttpServer({
+  const started = await startGateway({
     dataDir: data,
-    keys,
     host,
     port,
     names,
-    ports: realPorts,
-    ...(tls.value ? { tls: tls.value } : {}),
-    version: VERSION,
+    tls: tls.value,
     extensions: await loadHttpExtensions(),
-    onTrouble: ({ message }) =>
-      printNote(
-        `warning: ${message}; the last valid configuration applies, and without one no runs are started`,
-      ),
+    warn: (message) => printNote(`warning: ${message}`),
   });
   if (!started.ok) return reportError(started.error, json);
-  const { url, close, renew } = started.value;
+  const { url, close, renew, hasKeys } = started.value;
   watchTls(options, renew);
   if (json) printJson({ ready: { url, pid: process.pid } });
   else printLine(`Serving ${data} at ${bold(url)}. Press Ctrl-C to stop.`);
-  if (known.value.length === 0 && !parent)
+  if (!hasKeys && !parent)
     printNote(`There are no API keys yet. To create one: skein keys create NAME --data ${data}`);
   await new Promise<void>((stopped) => onStopSignal(async () => stopped()));
   await close();

@@ -124,6 +124,7 @@ export const DATA_DIRECTORY: readonly ManifestEntry[] = [
   file(/^last-start\.json(\.partial)?$/, 'last start'),
   file(/^failure-rules\.sound\.yaml(\.partial)?$/, 'failure rules'),
   file(/^supervisor\.pid$/, 'node group'),
+  file(/^control\.sock$/, 'control socket'),
   file(/^faults-barred$/, 'faults'),
   folder(/^workspaces$/, 'run workspaces', () => ANYTHING),
   folder(/^halts$/, 'kill switch', () => [

@@ -80,6 +80,7 @@ export const RELATED_TYPES: ReadonlySet<string> = new Set([
   'KeepSettings',
   'EffectSettings',
   'MetricsOptions',
+  'HttpSettings',
   'ClusterMembership',
   'VirtualSettings',
   'LeaseTerms',

@@ -1,0 +1,49 @@
+/** Opens the control socket and the HTTP API of a node that a program has started. */
+import { resolve } from 'node:path';
+import { type Result, success } from '../contracts/index.ts';
+import type { NodeEndpoints, NodeOptions, SkeinNode } from '../runtime/index.ts';
+import { startControlServer } from './control/server.ts';
+import type { HttpExtension } from './http/extension.ts';
+
+/**
+ * Opens the endpoints that the options ask for. If only the default asks for the control socket, a
+ * failure is logged and the node runs without it. Fails as `startControlServer` and `startGateway` do.
+ */
+export async function serveEmbedded(
+  node: SkeinNode,
+  options: Pick<NodeOptions, 'dataDir' | 'control' | 'http'>,
+  loadExtensions: () => Promise<readonly HttpExtension[]>,
+): Promise<Result<NodeEndpoints | undefined>> {
+  const { http } = options;
+  const { log } = node.system;
+  const dataDir = resolve(options.dataDir);
+  const control = await startControlServer(node, dataDir);
+  if (!control.ok) {
+    if (http || options.control) return control;
+    log.warn('the control socket could not be opened, so the CLI cannot reach this node', {
+      reason: control.error.message,
+    });
+    return success(undefined);
+  }
+  if (!http) return success({ httpUrl: undefined, close: control.value.close });
+  const { startGateway } = await import('./http/index.ts');
+  const gateway = await startGateway({
+    dataDir,
+    host: http.host ?? '127.0.0.1',
+    port: http.port,
+    names: http.names,
+    tls: http.tls,
+    extensions: await loadExtensions(),
+    warn: (message) => log.warn(message),
+  });
+  if (!gateway.ok) {
+    await control.value.close();
+    return gateway;
+  }
+  if (!gateway.value.hasKeys)
+    log.warn(`the HTTP API has no keys yet; create one: skein keys create NAME --data ${dataDir}`);
+  return success({
+    httpUrl: gateway.value.url,
+    close: () => gateway.value.close().finally(control.value.close),
+  });
+}
