@@ -460,7 +460,8 @@ export class SimulatedNode {
     const { journal, damage } = opened.value;
     if (life.isAlive) emit({ kind: 'journal opened', node: name, damagedAt: damage?.sequence });
     this.#journal = journal;
-    if (life.isAlive) await this.readBack();
+    // The node may crash, and its disk be wiped, before the whole journal has been read.
+    if (life.isAlive) await readBack(name, journal, disk, (fact) => life.isAlive && emit(fact));
     const observed = observedJournal(journal, { name, emit, life });
     const { journal: watched, problem } = watchJournal(observed, { clock, timers });
     this.#journal = watched;

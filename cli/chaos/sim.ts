@@ -19,7 +19,7 @@ import {
   sweep,
   sweepPool,
 } from '../../chaos/index.ts';
-import { failure, type Result, reasonOf, success } from '../../contracts/index.ts';
+import { counted, failure, type Result, reasonOf, success } from '../../contracts/index.ts';
 import { realClock } from '../../host/index.ts';
 import {
   bold,
@@ -218,9 +218,10 @@ function progressOf(report: SweepProgress, seeds: number, elapsedMs: number): st
 function show(report: SweepReport, options: SimOptions, ratio: number): void {
   const { failed, seeds, virtualHours, events, equalHashes, neverSeen, transitions } = report;
   for (const each of failed.slice(0, FAILURES_SHOWN)) showFailure(each, options);
-  const words = failed.length === 0 ? green('0 violations') : red(`${failed.length} seeds failed`);
+  const words =
+    failed.length === 0 ? green('0 violations') : red(`${counted(failed.length, 'seed')} failed`);
   printLine(
-    `${bold(`${seeds} seeds`)}: ${words}, ${virtualHours.toFixed(1)} virtual hours (${ratio} : 1), ${events} events`,
+    `${bold(counted(seeds, 'seed'))}: ${words}, ${virtualHours.toFixed(1)} virtual hours (${ratio} : 1), ${events} events`,
   );
   if (options.twice) printLine(`  ${equalHashes} of ${seeds} seeds were deterministic`);
   const { taken, all, never } = transitions;
