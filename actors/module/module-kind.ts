@@ -70,9 +70,9 @@ export function moduleKind(
     ctx: VirtualContext,
     receipt?: readonly [string, string],
   ): Promise<Result<Json>> => {
-    const { address, trace } = ctx;
+    const { address, trace, committed } = ctx;
     const ended = await runTurn(
-      { skill, ...partsOf(ctx.key), address, cause, task, trace },
+      { skill, ...partsOf(ctx.key), address, cause, task, trace, committed },
       state,
       deps,
     );
@@ -99,6 +99,7 @@ export function moduleKind(
   };
   return defineVirtualActor<ModuleState, ModuleHandlers>({
     kind: skill,
+    pipelined: true,
     initial: () => ({ data: null, version: null }),
     receive: {
       message: async (state, { type, payload = null, idempotencyKey: key }, ctx) => {

@@ -56,17 +56,25 @@ export interface ModuleTurn {
    */
   readonly task: string;
   readonly trace: TraceContext | undefined;
+  /** Resolves when the state that the turn starts from is durable. */
+  readonly committed?: (() => Promise<void>) | undefined;
 }
 
 /** A turn must end before its activation is abandoned for taking too long. */
 const ASK_MS = LIMITS.virtualTurnMs - 1_000;
 const WALL_MS_MAX = LIMITS.virtualTurnMs - 5_000;
 
+/** Capabilities through which nothing that depends on the state can leave the node, except log lines. */
+const CONTAINED: ReadonlySet<string> = new Set(['log', 'clock', 'random']);
+const hasSideEffects = ({ capabilities = {}, sandbox }: SkillPackage['manifest']): boolean =>
+  sandbox === false || Object.keys(capabilities).some((name) => !CONTAINED.has(name));
+
 const checkTurn = checker(TurnOutputSchema);
 
 /**
  * Executes a turn without changing the stored state. Fails with the errors of a skill call,
  * MESSAGE_UNHANDLED or VIRTUAL_STATE_INVALID.
+ * @throws SkeinException if the state is rolled back while the turn waits for it.
  */
 export async function runTurn(
   turn: ModuleTurn,
@@ -92,6 +100,7 @@ export async function runTurn(
   }
   const contract = contractOf(manifest, deps.terms(turn.tenant));
   if (!contract.ok) return contract;
+  if (hasSideEffects(manifest)) await turn.committed?.();
   const { resources } = contract.value;
   const input: TurnInput = {
     key: turn.key,

@@ -54,6 +54,7 @@ it("replaces an erased actor's reminders with one that deletes its receipts", as
     clock,
     random: realPorts.random,
     hold: {},
+    durable: Promise.resolve(success(undefined)),
   } as never;
   const state = kind.initial('t/k');
   const erasing = new Turn(options, [{ name: 'halve', dueAtMs: 1, sequence: 1 }]);
