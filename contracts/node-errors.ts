@@ -27,7 +27,7 @@ export const NODE_ERRORS = {
   ),
   CLUSTER_UNAVAILABLE: nodeUnavailable<{ reason: string }>(
     (d) => `the cluster is unavailable: ${d.reason}`,
-    'Retry in a moment, with the same idempotency key. `skein status` and `skein doctor` show whether NATS is reachable and whether a majority of its servers is running.',
+    'Retry in a moment, with the same idempotency key. `skein status` and `skein doctor` show whether NATS and the other nodes are reachable, and whether a majority of the NATS servers is running.',
   ),
   CLUSTER_STORAGE_FULL: nodeUnavailable<{ usage: string }>(
     (d) =>

@@ -92,7 +92,7 @@ export const STATE_ERRORS = {
     'retryable',
   )<{ actor: string; ahead: number; waitMs: number }>(
     (d) =>
-      `${d.actor} is overloaded: with ${d.ahead} messages ahead, this one needs at least ${d.waitMs} ms, which exceeds its timeout`,
+      `${d.actor} is overloaded: with ${d.ahead} messages ahead, this one needs at least ${d.waitMs} ms, more than is left of its timeout`,
     'The message was not processed, so a retry is safe. An actor handles one message at a time: send fewer, allow a longer timeout, or spread the work over several keys.',
   ),
   VIRTUAL_MIGRATION_FAILED: row(

@@ -3,7 +3,7 @@
 import { type Result, skeinError, success, within } from '../contracts/index.ts';
 import { closeStores } from '../data-directory/index.ts';
 import { ScheduledRuns } from '../runs/index.ts';
-import { type NodeVirtual, openNodeVirtual } from './cluster/node-virtual.ts';
+import { ISOLATED_ERROR, type NodeVirtual, openNodeVirtual } from './cluster/node-virtual.ts';
 import { DRAIN_MS } from './main-thread.ts';
 import type { NodeParts } from './node-parts.ts';
 import { sandboxStatuses } from './node-status.ts';
@@ -111,7 +111,9 @@ export class NodeLifecycle {
       settings: options.virtual ?? {},
       dataDir: options.dataDir,
       recovers: options.recoverJournal ?? false,
-      halted: parts.services.halts.whole,
+      halted: () =>
+        parts.services.halts.whole() ??
+        (parts.partitioned?.isIsolated ? ISOLATED_ERROR : undefined),
       onTurn: opened.metrics && timeTurns(opened.metrics),
       members: parts.members,
     });

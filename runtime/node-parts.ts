@@ -31,6 +31,7 @@ import { OWN_OPERATOR } from '../transport/index.ts';
 import { NodeCluster } from './cluster/node-cluster.ts';
 import { openNodeNames } from './cluster/node-names.ts';
 import type { NodeVirtual } from './cluster/node-virtual.ts';
+import { ISOLATED_ERROR } from './cluster/node-virtual.ts';
 import type { Cluster } from './cluster/open-cluster.ts';
 import { WITNESS, witnessActor } from './cluster/witness-actor.ts';
 import type { FeatureContext } from './features/feature.ts';
@@ -387,6 +388,7 @@ export class NodeParts {
         ),
       standingOf: (node) => this.membership?.standingOf(node) ?? 'unreachable',
       isOwn: (node) => operatorOf(node) === OWN_OPERATOR,
+      onIsolated: () => void this.virtual?.actors.halt(ISOLATED_ERROR),
     });
     this.admission.onDrain(() => partitioned.handedOver());
     return partitioned;

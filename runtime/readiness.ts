@@ -53,7 +53,8 @@ export const NATS_UNREACHABLE = 'NATS is unreachable';
 export const JOURNAL_UNWRITABLE = 'the journal is not writable';
 const NATS_REJECTS = 'NATS rejects the node: it is no longer a member of the cluster';
 const STATE_UNAVAILABLE = 'the cluster state in JetStream is unavailable';
-const ISOLATED =
+/** The reason of a node that has given up its partitions and virtual actors. */
+export const ISOLATED =
   'most other nodes are unreachable: they may have evicted this node, or be rejecting a restored backup';
 /** The warning of a node whose cluster has no room for new runs. */
 export const STORAGE_FULL = "the cluster's storage is full, so new runs are refused";
@@ -67,7 +68,7 @@ export function withoutStorageFull(degraded: string | undefined): string | undef
 
 /** Returns whether a reason means that the node can serve no request, not even an operator's. */
 export const isOutOfService = (reason: string): boolean =>
-  [ACTORS_DOWN, NATS_UNREACHABLE, NATS_REJECTS, STATE_UNAVAILABLE].some((start) =>
+  [ACTORS_DOWN, NATS_UNREACHABLE, NATS_REJECTS, STATE_UNAVAILABLE, ISOLATED].some((start) =>
     reason.startsWith(start),
   );
 

@@ -1,11 +1,11 @@
 /**
  * Measures what a run of three sandboxed steps costs as a cluster grows: the CPU time of all nodes,
- * their sandboxes and the nats-server, and the bytes exchanged with NATS. 96 runs are in flight,
- * divided among the nodes. A keyed run is forwarded to its owner unless it happens to be asked there.
- * The traffic of an idle cluster is reported separately, and not counted against runs.
- * It takes about ten minutes on two cores. Progress goes to stderr.
+ * their sandboxes and the nats-server, and the bytes exchanged with NATS beyond the idle traffic.
+ * Each node has 64 runs in flight, so none is idle enough to be delegated to. A keyed run is
+ * forwarded to its owner unless it happens to be asked there. It takes about eight minutes on two
+ * cores. Progress goes to stderr.
  *
- *     node bench/cluster/run-cost.ts [--runs=3600]
+ *     node bench/cluster/run-cost.ts [--runs=2400]
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
@@ -15,13 +15,13 @@ import { startRunNodes } from './parts/run-nodes.ts';
 
 const { values } = parseArgs({
   options: {
-    runs: { type: 'string', default: '3600' },
+    runs: { type: 'string', default: '2400' },
     rounds: { type: 'string' },
     only: { type: 'string' },
   },
 });
 const RUNS = Number(values.runs);
-const IN_FLIGHT = 96;
+const IN_FLIGHT_EACH = 64;
 /** The same for every size, and long enough for each partition to have taken a snapshot. */
 const WARM_UP = 6_000;
 const IDLE_MS = 5_000;
@@ -59,7 +59,7 @@ async function measure(size: number, isAlone = false): Promise<Costs> {
   const idleBytes = ((cluster.natsBytes() - before) / IDLE_MS / size) * 1_000;
   const round = async (name: string, count: number, isKeyed: boolean): Promise<Cost> => {
     process.stderr.write(`${where}: ${count} ${name}\n`);
-    const each = { count: count / size, lanes: IN_FLIGHT / size, isKeyed };
+    const each = { count: count / size, lanes: IN_FLIGHT_EACH, isKeyed };
     const [cpuMs, bytes, startMs] = [clusterCpuMs(), cluster.natsBytes(), performance.now()];
     await Promise.all(cluster.nodes.map((node) => node.call('runs', each)));
     await sleep(SETTLE_MS);

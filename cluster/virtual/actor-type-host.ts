@@ -88,6 +88,8 @@ export class ActorTypeHost {
   readonly #counters: ActorCounters;
   /** The active actors, least recently used first. */
   readonly #live = new Map<string, LiveActor>();
+  /** Those of them that are being passivated to make room. */
+  readonly #passivating = new Set<string>();
   /** The claimed keys, each with the monotonic time at which it was last needed. */
   readonly #claimed = new Map<string, number>();
   readonly #waiting: PendingMessages;
@@ -419,18 +421,18 @@ export class ActorTypeHost {
     return async () => {
       await live.stop(this.#dependencies.halted?.() ? 0 : LIMITS.virtualDrainMs);
       this.#live.delete(key);
+      this.#passivating.delete(key);
       this.#disclaim(key);
     };
   }
 
   /** Passivates the least recently used idle actors, until there is room for `more`. */
   #passivateExcess(more = 0): void {
-    let excess = this.#live.size + more - LIMITS.ownedKeys;
-    for (const live of this.#live.values()) {
-      if (excess <= 0) return;
-      if (live.isOpen && live.isBusy) continue;
+    for (const [key, live] of this.#live) {
+      if (this.#live.size - this.#passivating.size + more <= LIMITS.ownedKeys) return;
+      if (live.isBusy) continue;
+      this.#passivating.add(key);
       live.deactivate('the node has too many active actors');
-      excess--;
     }
   }
 

@@ -114,7 +114,7 @@ function ownAlerts(facts: AlertFacts): readonly Alert[] {
   const forged = {
     name: `${node}: forged packets`,
     summary: `${node} rejected ${forgedPackets} packets in the last minute: they were not signed by a member, or were modified in transit`,
-    advice: 'skein runbook forged-packets',
+    advice: 'skein runbook forged-packets. If you have evicted a member, stop it',
   };
   const quarantines = quarantined.map((skill) => ({
     name: `${skill} is quarantined on ${node}`,

@@ -68,6 +68,8 @@ export interface PartitionedRunsParts {
   readonly standingOf: (node: NodeId) => Standing;
   /** Returns whether a node belongs to the same operator. */
   readonly isOwn: (node: NodeId) => boolean;
+  /** Called about once a second while `isIsolated` is true. */
+  readonly onIsolated: () => void;
 }
 
 /** The node's own engine. */
@@ -450,6 +452,7 @@ export class PartitionedRuns {
     [this.#storage, this.#partitions, this.#restorer] = [storage, partitions, restorer];
     this.#newRuns = Math.floor(ports.random.next() * storage.partitions) * RUNS_PER_PARTITION;
     restorer.request('recent');
+    partitions.onChange(() => partitions.isIsolated && this.#parts.onIsolated());
     partitions.start();
     void tick();
     return partitions;

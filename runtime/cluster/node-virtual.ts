@@ -19,12 +19,17 @@ import {
   type Result,
   type SharedState,
   type SkeinError,
+  skeinError,
   success,
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import { memoryState, openSqliteState } from '../../store/index.ts';
 import type { VirtualSettings } from '../node-options.ts';
+import { ISOLATED } from '../readiness.ts';
 import type { Cluster } from './open-cluster.ts';
+
+/** An isolated node hosts no actors, because their leases would keep them from the nodes that can reach each other. */
+export const ISOLATED_ERROR = skeinError('CLUSTER_UNAVAILABLE', { reason: ISOLATED });
 
 export interface NodeVirtual {
   readonly actors: VirtualActors;

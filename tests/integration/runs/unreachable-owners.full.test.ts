@@ -1,4 +1,5 @@
 /** Nodes that still renew their leases in NATS, but whose packets the other members reject. */
+
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -6,6 +7,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { valueIn } from '../../../contracts/index.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
 import { startNode } from '../../../start.ts';
+import { counterOf } from '../../drills/activation/counter.ts';
 import { startTestNats, type TestNats } from '../../support/nats.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
@@ -88,15 +90,24 @@ withNats.describe('a partition owner that the others reject', () => {
     await stop('copy');
   });
 
-  it('loses its partitions if it is evicted, and raises no alert', {
+  it('loses its partitions and actors if it is evicted, and raises no alert', {
     timeout: 120_000,
   }, async () => {
     await start('c');
     await balanced();
+    const counter = counterOf(node('c').id);
+    valueIn(await node('c').virtual.register(counter));
+    const increment = (at: string) =>
+      node(at).virtual.singleton(counter).ask('increment', undefined, { timeoutMs: 60_000 });
+    expect(await increment('c')).toMatchObject({ value: { count: 1 } });
     const list = join(folder, 'a', 'member-keys');
     writeFileSync(list, readFileSync(list, 'utf8').replace(/^group \S+ c\n/m, ''));
     await expectAllServed();
     for (const name of ['a', 'b'])
       expect(await alertsOf(name)).not.toContain(`${node('c').id} is unreachable`);
+    await until('the evicted node notices', () => node('c').facts().troubles.length > 0, 60_000);
+    expect(await increment('c')).toMatchObject({ error: { code: 'CLUSTER_UNAVAILABLE' } });
+    valueIn(await node('a').virtual.register(counter));
+    expect(await increment('a')).toMatchObject({ value: { count: 2 } });
   });
 });

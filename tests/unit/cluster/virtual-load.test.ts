@@ -27,6 +27,16 @@ it('passivates the least recently used actors instead of refusing a key', async 
   expect(answer(await run(deposit('cold')))).toBe(2);
 });
 
+it('passivates only the excess after a burst of new keys', async () => {
+  const { actors, run, time } = await world();
+  const asks = times(2_500, (at) =>
+    actors.get(account, `k${at}`).ask('deposit', 1, { timeoutMs: 50_000 }),
+  );
+  expect(new Set((await run(Promise.all(asks))).map(errorOf))).toEqual(new Set(['answered']));
+  await time.advance(2_000);
+  expect(actors.live().get('account')).toHaveLength(LIMITS.ownedKeys);
+});
+
 describe('a pipelined actor', () => {
   async function pipelined() {
     const store = { writes: 0, gate: Promise.resolve() };
