@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { simulatedTime } from '../../../chaos/environment/index.ts';
-import { LIMITS, type NodeId, type RunId } from '../../../contracts/index.ts';
+import { LIMITS, type NodeId, type RunId, skeinError } from '../../../contracts/index.ts';
 import { RunGate } from '../../../runs/engine/admission.ts';
 
 const RUN = 'run-0000000000000000' as RunId;
@@ -13,7 +13,8 @@ function setUp() {
     node: 'n-a' as NodeId,
     ...time,
     onWork: (work) => reported.push(work),
-    fullStorage: () => (now.hasRoom ? undefined : { bytes: 95, maxBytes: 100 }),
+    fullStorage: () =>
+      now.hasRoom ? undefined : skeinError('CLUSTER_STORAGE_FULL', { usage: '95 %' }),
   });
   return { gate, time, said: reported, now };
 }
@@ -31,7 +32,7 @@ describe('admission control for runs', () => {
     const { gate, now } = setUp();
     expect(gate.admit(RUN, null)).toBeUndefined();
     now.hasRoom = false;
-    expect(gate.admit(RUN, null)).toMatchObject({ code: 'JOURNAL_UNAVAILABLE', retryable: true });
+    expect(gate.admit(RUN, null)).toMatchObject({ code: 'CLUSTER_STORAGE_FULL', retryable: true });
     expect(gate.enter()).toBeUndefined();
   });
 

@@ -1,6 +1,13 @@
 /** How requests about runs reach the owners of their partitions, over a simulated network. */
 import { expect, it } from 'vitest';
-import { failure, type NodeId, type RunId, success, valueIn } from '../../../contracts/index.ts';
+import {
+  failure,
+  type NodeId,
+  type RunId,
+  skeinError,
+  success,
+  valueIn,
+} from '../../../contracts/index.ts';
 import { clusterApprovals } from '../../../runs/cluster/cluster-approvals.ts';
 import { ClusterRuns } from '../../../runs/cluster/cluster-runs.ts';
 import { PeerCalls } from '../../../runs/cluster/peer-calls.ts';
@@ -43,7 +50,8 @@ function setUp(
       system,
       peerMethods({ owned, approvals: own, isOwn: (from: NodeId) => from === 'n-1' } as never),
     );
-    const runs = new ClusterRuns({ system, router, calls, owned, others } as never);
+    const fullStorage = () => Object(view).fullStorage;
+    const runs = new ClusterRuns({ system, router, calls, owned, others, fullStorage } as never);
     return { runs, approvals: clusterApprovals({ own, router, calls, others } as never) };
   });
   type Node = (typeof nodes)[number];
@@ -93,6 +101,17 @@ it('a request for a partition without an owner fails with a retryable error', as
   Object.assign(view, { owner: undefined, outage: 'NATS is unreachable' });
   expect(await on(nodes[0].runs.cancel(runId, 'ada'))).toMatchObject({
     error: { code: 'CLUSTER_UNAVAILABLE', retryable: true },
+  });
+});
+
+it('an operation that gets no answer while the storage is full names that cause', async () => {
+  const { nodes, view, on } = setUp(() => ({ steer: () => new Promise(() => undefined) }));
+  Object.assign(view, {
+    owner: 'n-2',
+    fullStorage: skeinError('CLUSTER_STORAGE_FULL', { usage: '99 %' }),
+  });
+  expect(await on(nodes[0].runs.cancel(runId, 'ada'))).toMatchObject({
+    error: { code: 'CLUSTER_STORAGE_FULL', retryable: true },
   });
 });
 
