@@ -105,7 +105,9 @@ it('a request for a partition without an owner fails with a retryable error', as
 });
 
 it('an operation that gets no answer while the storage is full names that cause', async () => {
-  const { nodes, view, on } = setUp(() => ({ steer: () => new Promise(() => undefined) }));
+  const { nodes, view, on } = setUp(() => ({
+    steer: async () => failure('NODE_AWAY', { reason: 'no reply' }),
+  }));
   Object.assign(view, {
     owner: 'n-2',
     fullStorage: skeinError('CLUSTER_STORAGE_FULL', { usage: '99 %' }),
