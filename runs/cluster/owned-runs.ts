@@ -8,7 +8,9 @@ import {
   type JournalEvent,
   type Result,
   type RunId,
+  SkeinException,
   type StructuredOutcome,
+  skeinError,
   success,
 } from '../../contracts/index.ts';
 import type { ApprovalView, Vote } from '../../sandbox/index.ts';
@@ -194,7 +196,7 @@ export class OwnedRuns {
         found: 'malformed events',
         expected: `the event history of ${run}`,
       });
-    return this.#guard(run, 'write', async () => {
+    return this.#guard(run, 'write', async (partitions) => {
       const isNew = catalog.row(run) === undefined;
       const restored = await history.restore(run, events, async (hash) => success(values[hash]));
       if (!restored.ok || !restored.value) return restored;
@@ -202,6 +204,10 @@ export class OwnedRuns {
       const { state, wake = null, approvals } = catalog.row(run) ?? {};
       if (approvals && state !== 'succeeded' && state !== 'failed')
         await runs.approvals.restore(run);
+      // Attached callers have missed the restored events, which may include the outcome. This error makes them follow the run again.
+      const waiting = runs.handles.get(run);
+      const moved = skeinError('PARTITION_MOVED', { partition: partitions.of(run) });
+      if (waiting && !waiting.ref) runs.handles.reject(waiting, new SkeinException(moved));
       if (state === 'running') runs.resume([run]);
       runs.wakeBy(wake);
       return restored;
