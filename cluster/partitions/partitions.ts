@@ -128,7 +128,7 @@ export class Partitions {
       logs,
       catalog,
       ports,
-      wanted: () => (this.#isClosed ? [] : [...this.#incoming(), ...this.#standingBy()]),
+      wanted: () => this.#toPreload(),
       onPreloaded: () => {
         this.#preloader.advance();
         this.#leases.announce();
@@ -191,9 +191,7 @@ export class Partitions {
 
   /** Returns whether the catalog is ready for every partition that this node may own next. */
   isPreloaded(): boolean {
-    const { successors } = this.#assignment;
-    const isDue = (at: number) => successors[at] === this.#parts.node && !this.#slots.has(at);
-    return successors.every((_, at) => !isDue(at) || this.#preloader.has(at));
+    return this.#standingBy().every((partition) => this.#preloader.has(partition));
   }
 
   /** Returns the other nodes that hold partitions. */
@@ -374,12 +372,18 @@ export class Partitions {
     );
   }
 
-  /** Returns the partitions that this node would get if their owners left. Its own are loaded first. */
+  /** Returns the partitions that this node would get if their owners left. */
   #standingBy(): readonly number[] {
-    if (this.#slots.values().some(({ phase }) => phase === 'loading')) return [];
     return this.#assignment.successors.flatMap((successor, at) =>
       successor === this.#parts.node && !this.#slots.has(at) ? at : [],
     );
+  }
+
+  /** Returns the partitions to preload, most urgent first. Those that it stands by for wait while it loads its own. */
+  #toPreload(): readonly number[] {
+    if (this.#isClosed) return [];
+    const isLoading = this.#slots.values().some(({ phase }) => phase === 'loading');
+    return [...this.#incoming(), ...(isLoading ? [] : this.#standingBy())];
   }
 
   async #acquire(number: number): Promise<void> {

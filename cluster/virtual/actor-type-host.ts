@@ -88,7 +88,7 @@ export class ActorTypeHost {
   readonly #counters: ActorCounters;
   /** The active actors, least recently used first. */
   readonly #live = new Map<string, LiveActor>();
-  /** Those of them that are being passivated to make room. */
+  /** The keys of the active actors that are being passivated to make room. */
   readonly #passivating = new Set<string>();
   /** The claimed keys, each with the monotonic time at which it was last needed. */
   readonly #claimed = new Map<string, number>();
