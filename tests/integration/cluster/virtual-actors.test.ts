@@ -6,6 +6,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterEach, expect, it } from 'vitest';
 import { defineVirtualActor, place } from '../../../cluster/index.ts';
+import { newCorrelationId } from '../../../contracts/index.ts';
 import type { AskResult } from '../../../kernel/index.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
 import { startNode } from '../../../start.ts';
@@ -127,4 +128,19 @@ it('reports an overloaded actor in the metrics and the alerts', async () => {
   expect(await node.alerts.list()).toMatchObject([
     { summary: expect.stringContaining(actor.address) },
   ]);
+});
+
+it('names the kind and key of an actor in its trace', async () => {
+  const node = valueIn(await startNode({ dataDir: 'memory', threads: 1, warmHosts: 0 }));
+  nodes.push(node);
+  const counter = counterOf(node.id);
+  valueIn(await node.virtual.register(counter));
+  const actor = node.virtual.get(counter, 'a/b');
+  const correlationId = newCorrelationId(node.system.random);
+  const trace = { correlationId, spanId: 'b'.repeat(16), sampled: true };
+  expect(await actor.ask('increment', undefined, { trace })).toMatchObject({ kind: 'answered' });
+  const turn = await until('the turn is in the trace', async () =>
+    (await node.trace(correlationId)).find(({ name }) => name.startsWith('turn ')),
+  );
+  expect(turn.attributes['skein.actor']).toBe(actor.address);
 });
