@@ -4,6 +4,11 @@
  */
 
 import { createParser, type EventSourceMessage } from 'eventsource-parser';
+import type { ActorClient, AnyDurableActor } from './actor.ts';
+import { actorClient } from './api/client/actor-client.ts';
+import { type ClientOptions, Connection, type ConnectionOptions } from './api/client/connection.ts';
+import { refuseUnknown, requestBody, SkeinHttpError } from './api/client/http-error.ts';
+import type { ActorDetailView, ActorPageView, ActorTypeView } from './api/http/actor-inspection.ts';
 import type { AlertView, NodeView } from './api/http/cluster.ts';
 import type {
   ExperimentCheckView,
@@ -14,40 +19,41 @@ import type { ForecastView } from './api/http/forecasts.ts';
 import type { ApprovalOfCaller } from './api/http/governance.ts';
 import type { NodeDetailView } from './api/http/nodes.ts';
 import type { LogLineView } from './api/http/run-details.ts';
-import type { CallView, RunSummaryView, RunView } from './api/http/run-views.ts';
+import type { RunStatisticsView, RunTotalsView } from './api/http/run-search.ts';
+import type { CallView, ListedRunView, RunSummaryView, RunView } from './api/http/run-views.ts';
+import type { ScheduleStatusView } from './api/http/schedules.ts';
 import type { RunWish } from './api/http/tenant-runs.ts';
 import type { SpanView, StretchView, TraceView } from './api/http/traces.ts';
 import { canonicalJson } from './contracts/canonical-json.ts';
-import { nearest } from './contracts/nearest.ts';
 
 export type {
+  ActorDetailView,
+  ActorPageView,
+  ActorTypeView,
   AlertView,
   ApprovalOfCaller,
   CallView,
+  ClientOptions,
+  ConnectionOptions,
   ExperimentCheckView,
   ExperimentSummaryView,
   ExperimentView,
   ForecastView,
+  ListedRunView,
   LogLineView,
   NodeDetailView,
   NodeView,
+  RunStatisticsView,
   RunSummaryView,
+  RunTotalsView,
   RunView,
   RunWish,
+  ScheduleStatusView,
   SpanView,
   StretchView,
   TraceView,
 };
-
-/** The options of {@link SkeinClient}. */
-export interface ClientOptions {
-  /** The base URL of the HTTP API, as printed by `skein serve`. */
-  readonly url: string;
-  /** An API key from `skein keys create`. It determines the tenant and the role. */
-  readonly key: string;
-  /** Defaults to the global `fetch`. */
-  readonly fetch?: typeof globalThis.fetch;
-}
+export { SkeinHttpError };
 
 /**
  * An event of a run. `number` is its position in the stream. It is null for a transient event, such
@@ -60,21 +66,26 @@ export interface RunEventView {
   readonly [name: string]: unknown;
 }
 
-/** An error response from the HTTP API, or the error of a failed run. */
-export class SkeinHttpError extends Error {
-  /** A stable error code; see docs/reference/errors.md. */
-  readonly code: string;
-  readonly status: number;
-  /** Whether a retry can succeed. */
-  readonly retryable: boolean;
-
-  constructor(problem: { code: string; status: number; detail: string; retryable: boolean }) {
-    super(`${problem.code}: ${problem.detail}`);
-    this.name = 'SkeinHttpError';
-    this.code = problem.code;
-    this.status = problem.status;
-    this.retryable = problem.retryable;
-  }
+/** Selects runs. A run must match every field that is set. */
+export interface RunSearch {
+  readonly state?: string | undefined;
+  /** A plan name, or `*part*` to match part of it. */
+  readonly plan?: string | undefined;
+  readonly skill?: string | undefined;
+  /** The error code of a failed run. */
+  readonly code?: string | undefined;
+  /** A label, in the form `team=a`. */
+  readonly label?: string | undefined;
+  /** Several labels, all of which a run must have. */
+  readonly labels?: readonly string[] | undefined;
+  /** Selects runs that started at or after this time, such as `2027-01-31T12:00:00Z`. */
+  readonly since?: string | undefined;
+  /** Selects runs that started before this time. */
+  readonly until?: string | undefined;
+  /** Excludes runs started by chaos experiments. */
+  readonly withoutExperiments?: true | undefined;
+  /** Excludes cancelled runs, whose state is `failed`. */
+  readonly withoutCancelled?: true | undefined;
 }
 
 /** A registered skill. */
@@ -143,28 +154,23 @@ export interface Verdict {
 const keyHeader = (key: string | undefined): Record<string, string> =>
   key === undefined ? {} : { 'idempotency-key': key };
 
+/** Encodes a query string. An array repeats its parameter. */
+const queryOf = (parameters: object): URLSearchParams =>
+  new URLSearchParams(
+    Object.entries(parameters).flatMap(([name, value]) =>
+      [value ?? []].flat().map((each) => [name, `${each}`]),
+    ),
+  );
+
 const RECONNECT_MS = 1_000;
 const FINISHED: ReadonlySet<string> = new Set(['succeeded', 'failed']);
-
-/**
- * The server rejects unknown fields in a request. These options never reach it, so the client
- * rejects them in the same way.
- */
-function refuseUnknown(of: string, options: object, known: readonly string[]): void {
-  const given = Object.entries(options).filter(([, value]) => value !== undefined);
-  const [name] = given.find(([each]) => !known.includes(each)) ?? [];
-  if (name === undefined) return;
-  const near = nearest(name, known);
-  const expected = near ? `${near}, the nearest known option` : `one of ${known.join(', ')}`;
-  const detail = `invalid argument ${name}: found an option that ${of} does not have, expected ${expected}`;
-  throw new SkeinHttpError({ code: 'ARGUMENT_INVALID', status: 400, detail, retryable: false });
-}
 
 /**
  * A client for the HTTP API, acting as the tenant of its API key.
  *
  * Methods reject with a {@link SkeinHttpError} if the server returns an error, and with the error
- * from `fetch` if it is unreachable. Only `events` retries by itself.
+ * from `fetch` if it is unreachable. Only `events` and the clients from `actor` keep retrying.
+ * Given several URLs, a read or a request with an idempotency key tries each node once.
  *
  * @example
  * const skein = new SkeinClient({ url: 'http://127.0.0.1:7420', key });
@@ -172,18 +178,59 @@ function refuseUnknown(of: string, options: object, known: readonly string[]): v
  * console.log(await skein.output(run.id));
  */
 export class SkeinClient {
-  readonly #options: ClientOptions;
+  readonly #connection: Connection;
 
-  constructor(options: ClientOptions) {
-    refuseUnknown('SkeinClient', options, ['url', 'key', 'fetch']);
-    this.#options = options;
+  constructor(options: ClientOptions | ConnectionOptions) {
+    this.#connection = new Connection(options);
   }
 
   /**
-   * Starts a run of a plan or a single skill. The run continues if the client disconnects.
+   * Returns the typed client of a durable actor. After a lost connection or a retryable error, a
+   * call is retried under one idempotency key until its timeout, and `events` resumes by itself.
+   *
+   * @example
+   * const lobby = skein.actor<typeof room>('room', 'lobby');
+   * await lobby.call.say({ text: 'hi' });
+   * for await (const event of lobby.events({ after: 0 })) console.log(event.payload);
+   */
+  actor<Actor extends AnyDurableActor>(kind: Actor['kind'], key: string): ActorClient<Actor> {
+    return actorClient(this.#connection, kind, key);
+  }
+
+  /**
+   * Creates a token with which a browser can use one actor and nothing else. Every node of the
+   * cluster accepts it until it expires; it cannot be revoked.
+   *
+   * @example
+   * const { token } = await skein.createToken('room', 'lobby', { methods: ['say'] });
+   */
+  async createToken<Actor extends AnyDurableActor = AnyDurableActor>(
+    kind: Actor['kind'],
+    key: string,
+    options: {
+      /** The methods that the token may call. Default: all. An empty list allows only subscribing. */
+      readonly methods?: readonly (object extends Actor['methods']
+        ? string
+        : keyof Actor['methods'])[];
+      /** Whether the token may subscribe. Default true. */
+      readonly events?: boolean;
+      /** Default 15 minutes, at most one hour. */
+      readonly expiresInMs?: number;
+    } = {},
+  ): Promise<{ readonly token: string; readonly expiresAt: string }> {
+    refuseUnknown('createToken', options, ['methods', 'events', 'expiresInMs']);
+    const path = `/v1/actors/${encodeURIComponent(kind)}/tokens`;
+    const body = requestBody({ key, ...options });
+    const response = await this.#connection.send({ path, body, isRepeatable: true });
+    return response.json() as Promise<{ token: string; expiresAt: string }>;
+  }
+
+  /**
+   * Starts a run of a plan, or of a registered workflow or skill. The run continues if the client disconnects.
    *
    * Resolves once the run has started, or with `waitMs` once it has finished or that time has
-   * passed. A run that fails does not reject: check `state` and `error`. Requests with the same
+   * passed. If a workflow has continued as new by then, the result is its latest run.
+   * A run that fails does not reject: check `state` and `error`. Requests with the same
    * `idempotencyKey` start only one run; reusing a key for a different request rejects with
    * IDEMPOTENCY_KEY_REUSED.
    *
@@ -220,25 +267,41 @@ export class SkeinClient {
   }
 
   /**
-   * Lists runs, newest first. Pass `next` as `cursor` to get the next page; it is null on the last
-   * page. Pages neither skip nor repeat runs while new ones start.
+   * Lists runs, by default newest first. Pass `next` as `cursor` to get the next page; it is null on
+   * the last page. Pages neither skip nor repeat runs while new ones start.
    *
    * @example
    * const { runs, next } = await skein.list({ state: 'failed', limit: 50 });
    */
   list(
-    filter: Readonly<
-      Partial<Record<'state' | 'plan' | 'skill' | 'code' | 'label' | 'cursor', string>>
-    > & {
+    filter: RunSearch & {
+      /** `slowest` sorts by execution time, with unfinished runs last. */
+      readonly order?: 'newest' | 'oldest' | 'slowest';
       readonly limit?: number;
-      /** Excludes runs started by chaos experiments. */
-      readonly withoutExperiments?: true;
+      readonly cursor?: string | undefined;
     } = {},
-  ): Promise<{ readonly runs: readonly RunSummaryView[]; readonly next: string | null }> {
-    const query = new URLSearchParams(
-      Object.entries(filter).map(([name, value]) => [name, `${value}`]),
-    );
-    return this.#request(`/v1/runs?${query}`);
+  ): Promise<{ readonly runs: readonly ListedRunView[]; readonly next: string | null }> {
+    return this.#request(`/v1/runs?${queryOf(filter)}`);
+  }
+
+  /**
+   * Counts all matching runs by state and error code, and returns their latency percentiles. With
+   * `since` and `bucketMs`, it also returns these figures for each interval of start time.
+   *
+   * @example
+   * const { total, buckets } = await skein.statistics({ since: '2027-01-31T00:00:00Z', bucketMs: 3_600_000 });
+   */
+  statistics(filter: RunSearch & { readonly bucketMs?: number } = {}): Promise<RunStatisticsView> {
+    return this.#request(`/v1/run-statistics?${queryOf(filter)}`);
+  }
+
+  /** Lists the schedules that start runs for the tenant, ordered by name. */
+  async schedules(): Promise<readonly ScheduleStatusView[]> {
+    return (await this.#request<{ schedules: ScheduleStatusView[] }>('/v1/schedules')).schedules;
+  }
+  /** Pauses or resumes a schedule, or starts its run now. Rejects with SCHEDULE_NOT_FOUND. */
+  steerSchedule(name: string, action: 'pause' | 'resume' | 'run'): Promise<ScheduleStatusView> {
+    return this.#request(`/v1/schedules/${encodeURIComponent(name)}/${action}`, {});
   }
 
   /** Cancels a run and its running steps. The run fails with RUN_CANCELLED. */
@@ -298,6 +361,28 @@ export class SkeinClient {
   }
 
   /**
+   * Reads a workflow's state through a handler that it has registered with `ctx.query`. It works on
+   * running and finished runs, and changes nothing. Rejects with QUERY_NOT_FOUND for an unknown name.
+   * `decodeValue` of `skein/workflow` restores values such as a `Date` or a `Map`.
+   *
+   * @example
+   * const progress = await skein.query(run.id, 'progress');
+   */
+  async query(id: string, name: string, input: unknown = null): Promise<unknown> {
+    const path = `/v1/runs/${encodeURIComponent(id)}/query`;
+    const body = requestBody({ name, input });
+    const response = await this.#connection.send({ path, body, isRepeatable: true });
+    return ((await response.json()) as { readonly value: unknown }).value;
+  }
+  /**
+   * Moves an unfinished workflow to the current version of its code. Rejects with WORKFLOW_DIVERGED,
+   * and changes nothing, if that code replays the run's history differently.
+   */
+  upgrade(id: string): Promise<RunView> {
+    return this.#runAction(id, 'upgrade');
+  }
+
+  /**
    * Yields a run's past and future events, starting after event number `after`, until the run
    * finishes or `signal` aborts. After a lost connection it reconnects, without skipping or
    * repeating a numbered event.
@@ -332,16 +417,21 @@ export class SkeinClient {
 
   /**
    * Waits for a run to finish and returns its output. If the run fails, rejects with a {@link
-   * SkeinHttpError} that has the run's error code.
+   * SkeinHttpError} that has the run's error code. It follows a workflow that continues as new.
    *
    * @example
    * const output = await skein.output(run.id);
    */
   async output(id: string): Promise<unknown> {
     let run = await this.get(id);
-    while (!FINISHED.has(run.state)) {
-      for await (const _ of this.events(id));
-      run = await this.get(id);
+    while (!FINISHED.has(run.state) || run.workflow?.continuedAs) {
+      const path = `/v1/runs/${encodeURIComponent(run.id)}`;
+      // A request that waits skips to the latest continuation.
+      if (run.workflow?.continuedAs) run = await this.#request(`${path}?waitMs=1`);
+      else {
+        for await (const _ of this.events(run.id));
+        run = await this.#request(path);
+      }
     }
     if (run.error) throw new SkeinHttpError({ ...run.error, status: 200, retryable: false });
     return run.output;
@@ -515,6 +605,36 @@ export class SkeinClient {
     return this.#request(`/v1/approvals/${encodeURIComponent(approval)}/vote`, body);
   }
 
+  /** Lists the actor types and their activity. The counts omit the `unavailable` nodes. */
+  actorTypes(): Promise<{
+    readonly types: readonly ActorTypeView[];
+    readonly unavailable: readonly string[];
+  }> {
+    return this.#request('/v1/actor-types');
+  }
+
+  /**
+   * Lists the tenant's stored actors of a type, ordered by key. Pass a page's `next` as `after`.
+   *
+   * @example
+   * const { actors, next } = await skein.storedActors('cart', { prefix: 'a', limit: 50 });
+   */
+  async storedActors(
+    kind: string,
+    options: { readonly prefix?: string; readonly after?: string; readonly limit?: number } = {},
+  ): Promise<ActorPageView> {
+    refuseUnknown('storedActors', options, ['prefix', 'after', 'limit']);
+    const given = Object.entries(options).filter(([, value]) => value !== undefined);
+    const query = new URLSearchParams(given.map(([name, value]) => [name, `${value}`]));
+    return this.#request(`/v1/actor-types/${encodeURIComponent(kind)}/actors?${query}`);
+  }
+
+  /** Returns an actor's stored state, reminders and failed durable messages, without activating it. */
+  inspectActor(kind: string, key: string): Promise<ActorDetailView> {
+    const query = new URLSearchParams({ key });
+    return this.#request(`/v1/actor-types/${encodeURIComponent(kind)}/actor?${query}`);
+  }
+
   /** Lists the tenant's active skill actors. */
   async actors(): Promise<readonly { readonly skill: string; readonly key: string }[]> {
     return (
@@ -527,7 +647,7 @@ export class SkeinClient {
    * its reply.
    *
    * With an `idempotencyKey` the call is safe to retry: the actor processes the message once, and a
-   * repeat gets the first reply. An actor remembers its last 256 keys.
+   * repeat gets the first reply. An actor remembers each key for at least 24 hours.
    *
    * @example
    * const reply = await skein.ask('cart', 'ada', 'add', { item: 'tea' });
@@ -556,23 +676,12 @@ export class SkeinClient {
   async #send(
     path: string,
     body?: object,
-    more: Record<string, string> = {},
+    headers: Record<string, string> = {},
     signal: AbortSignal | null = null,
   ): Promise<Response> {
-    const { url, key, fetch = globalThis.fetch } = this.#options;
-    const headers = { authorization: `Bearer ${key}`, ...more };
-    const requestUrl = `${url.replace(/\/$/, '')}${path}`;
-    const response = await (body === undefined
-      ? fetch(requestUrl, { headers, signal })
-      : fetch(requestUrl, { method: 'POST', headers, body: JSON.stringify(body) }));
-    if (response.ok) return response;
-    const none = { code: 'HTTP_STATUS', status: response.status, detail: response.statusText };
-    const problem = await response.json().catch(() => undefined);
-    throw new SkeinHttpError({
-      ...none,
-      retryable: response.status >= 500,
-      ...(problem as object),
-    });
+    const isRepeatable = body === undefined || 'idempotency-key' in headers;
+    const text = body && requestBody(body);
+    return this.#connection.send({ path, body: text, headers, signal, isRepeatable });
   }
 }
 

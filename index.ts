@@ -1,4 +1,6 @@
 /** `skein`: actors, supervisors and nodes for programs. */
+
+export { aiSdkTool } from './api/ai-sdk-tool.ts';
 export {
   type ActorNames,
   defineVirtualActor,
@@ -38,8 +40,15 @@ export {
   type RunningGroup,
   type StartGroupOptions,
 } from './ops/index.ts';
+export { declarationsOf, searchTools, type ToolDescription } from './runs/code/index.ts';
 export { type ExecuteRequest, type Goal, planFor } from './runs/index.ts';
-export type { NodeOptions, Query, SkeinNode } from './runtime/index.ts';
+export type {
+  CodeOutcome,
+  NodeOptions,
+  Query,
+  RunCodeOptions,
+  SkeinNode,
+} from './runtime/index.ts';
 export { startNode, startNodeGroup } from './start.ts';
 export {
   type ChildSpec,

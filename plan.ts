@@ -3,7 +3,11 @@
  * or a reference to a missing output field does not compile. The result is the same plan that YAML
  * would describe.
  */
+
 import type { Plan, Step } from './contracts/index.ts';
+import { stringifyJson } from './contracts/stringify-json.ts';
+import { branchesOnPlaceholders } from './runs/plan/builder/branches.ts';
+import { Placeholders } from './runs/plan/builder/placeholders.ts';
 
 /** The type of a skill: its default export, or `Handler` from its `skill-types.d.ts`. */
 type Work = (input: never, ctx: never) => unknown;
@@ -75,7 +79,8 @@ export interface PlanTerms<I> extends Omit<Plan, 'plan' | 'input' | 'steps' | 'o
 
 /**
  * Builds a plan. Export it as the file's default export and run the file with `skein run`. `steps`
- * runs once, when the file is loaded, and only declares the steps; no skill is called then.
+ * runs once, when the file is loaded, and only declares the steps; no skill is called then. If it
+ * branches on a `Later` reference, the process emits a `SkeinPlanWarning`.
  * @example
  * export default plan('order', {
  *   input: { item: 'tea' },
@@ -87,21 +92,48 @@ export interface PlanTerms<I> extends Omit<Plan, 'plan' | 'input' | 'steps' | 'o
  */
 export function plan<I>(name: string, { steps: make, input, ...terms }: PlanTerms<I>): Plan {
   const steps: object[] = [];
+  const placeholders = new Placeholders();
   const add = (step: object, id: string): never => {
     steps.push(step);
-    return reference(`steps.${id}`);
+    return placeholders.root(`steps.${id}`);
   };
   const output = make({
-    input: reference('input'),
+    input: placeholders.root('input'),
     step: (id, skill, given, more) => add({ id, skill, input: given, ...more }, id),
     each: (id, skill, items, given, { inFlight, ...more } = {}) => {
       const forEach = { items, ...(inFlight === undefined ? {} : { inFlight }) };
-      const of = given(reference('item'), reference('index'));
+      const of = given(placeholders.root('item'), placeholders.root('index'));
       return add({ id, skill, forEach, input: of, ...more }, id);
     },
   });
   // Serializing turns each reference into its `${…}` text.
-  return JSON.parse(JSON.stringify({ plan: name, input, ...terms, steps, output })) as Plan;
+  const fields = { plan: name, input, ...terms, steps, output };
+  const built = JSON.parse(JSON.stringify(fields)) as Plan;
+  const [tested, unused] = [branchesOnPlaceholders(make), placeholders.dropped()];
+  // Arithmetic on a placeholder gives NaN, which the warning explains better.
+  if (tested.length + unused.length > 0) warnOfLostLogic(name, tested, unused);
+  else refuseLostValue(name, fields);
+  return built;
+}
+
+function refuseLostValue(name: string, fields: object): void {
+  const json = stringifyJson(fields);
+  if (!json.ok)
+    throw new TypeError(
+      `Plan ${name} has ${json.found} at ${json.pointer}, which is not JSON data.`,
+    );
+}
+
+/** A branch also leaves an unused field, so unused fields are reported only if no branch was found. */
+function warnOfLostLogic(name: string, tested: readonly string[], unused: readonly string[]): void {
+  const finding =
+    tested.length > 0
+      ? `branches on ${tested.join(', ')}`
+      : `reads ${unused.join(', ')} without passing it to a step or to the output`;
+  process.emitWarning(
+    `Plan ${name} ${finding}. While the plan is built, that is a placeholder and not the value, so a condition or calculation on it is not part of the plan and will not run. Put the condition in a step's \`when\`, or write a workflow (skein/workflow).`,
+    { type: 'SkeinPlanWarning', code: 'SKEIN_PLAN_PLACEHOLDER' },
+  );
 }
 
 /**
@@ -110,17 +142,3 @@ export function plan<I>(name: string, { steps: make, input, ...terms }: PlanTerm
  * step<Order>('buy', './order', { amount: quote.price }, { when: `${path(quote.price)} < 10` });
  */
 export const path = (value: Later<unknown>): string => String(value).slice(2, -1);
-
-const PLAIN = /^[A-Za-z_$][\w$-]*$/;
-
-function reference(place: string): never {
-  const text = (): string => `\${${place}}`;
-  return new Proxy({} as never, {
-    get: (_target, key) => {
-      if (key === 'toJSON' || key === 'toString' || key === Symbol.toPrimitive) return text;
-      if (typeof key === 'symbol') return undefined;
-      if (/^\d+$/.test(key)) return reference(`${place}[${key}]`);
-      return reference(PLAIN.test(key) ? `${place}.${key}` : `${place}[${JSON.stringify(key)}]`);
-    },
-  });
-}

@@ -25,7 +25,7 @@ export interface HttpRequest {
   readonly body?: string;
   /** Default 10,000, at most 60,000. */
   readonly timeoutMs?: number;
-  /** Rejects with the retryable code HTTP_STATUS if the status is 429 or at least 500. */
+  /** Rejects with the retryable code HTTP_STATUS if the status is 408, 429, at least 500, or 409 with `Retry-After`. */
   readonly failWhenUnwell?: boolean;
   /**
    * `manual`, the default, returns a redirect as it is. `follow` follows up to 3, checks each like
@@ -33,6 +33,10 @@ export interface HttpRequest {
    * credentials are not sent to another origin.
    */
   readonly redirect?: 'manual' | 'follow';
+  /** Stops reading server-sent events after a JSON-RPC response, even if the stream stays open. */
+  readonly until?: 'json-rpc-response';
+  /** Adds `cookies` to the response. */
+  readonly listCookies?: boolean;
 }
 
 /** The result of `ctx.http.request`. */
@@ -40,7 +44,17 @@ export interface HttpResponse {
   readonly status: number;
   /** The header names are in lower case. */
   readonly headers: Record<string, string>;
+  /** With `listCookies`, the value of each `Set-Cookie` header. `headers` joins them with commas. */
+  readonly cookies?: string[];
+  /** The text, decompressed and decoded by its charset. For other content, see `encoding`. */
   readonly body: string;
+  /** Set if the content is binary or is not valid in its charset. `body` then holds it in base64. */
+  readonly encoding?: 'base64';
+  /**
+   * The bytes of a text that had a byte order mark or another charset than UTF-8. It is null if they
+   * contain a secret, or do not fit into the result beside the text.
+   */
+  readonly originalBase64?: string | null;
 }
 
 /** The options of `ctx.fs.read` and `ctx.fs.write`. */
@@ -59,21 +73,37 @@ export interface ListedFile {
 export interface ToolCall {
   readonly id: string;
   readonly tool: string;
-  /** The arguments. They are absent if the model did not produce valid JSON. */
+  /**
+   * The arguments. They are absent if the model did not produce valid JSON. A number that would be
+   * rounded, such as a 64-bit ID, is a string with the same digits.
+   */
   readonly input?: unknown;
+  /**
+   * Reasoning and signatures that the model needs to continue after this call. Send the call back
+   * unchanged. Only the model that produced the data receives it.
+   */
+  readonly providerData?: {
+    readonly model: string;
+    readonly message?: object;
+    readonly call?: object;
+    /** The arguments as JSON, if `input` has a string in place of a long number. */
+    readonly arguments?: string;
+  };
 }
 
 /** One message in a conversation with a model. */
 export interface ModelMessage {
   readonly role: 'system' | 'user' | 'assistant' | 'tool';
   readonly content: string;
+  /** Distinguishes participants that have the same role. */
+  readonly name?: string;
   /** In an assistant message, the tool calls that the model requested. */
   readonly calls?: readonly ToolCall[];
   /** In a tool message, the `id` of the call that produced the content. */
   readonly call?: string;
 }
 
-/** The argument of `ctx.llm.complete`. */
+/** The argument of `ctx.llm.complete`. An option that the model cannot honour fails with SERVICE_REFUSED. */
 export interface CompletionRequest {
   /** The model's name in the node's configuration. */
   readonly model: string;
@@ -87,15 +117,56 @@ export interface CompletionRequest {
     readonly description: string;
     /** The JSON Schema of the tool's arguments, which must be an object. */
     readonly input: object;
+    /** Asks the provider to enforce the schema. */
+    readonly strict?: boolean;
   }[];
   /** If false, the model sees the tools but must answer without calling them. */
   readonly mayCall?: boolean;
+  /** Requires a call of any tool (true), or of the named tool. */
+  readonly mustCall?: boolean | string;
+  /** If false, the model requests at most one call per answer. */
+  readonly parallelCalls?: boolean;
   /**
    * The maximum number of output tokens. Default: 1,024 or the grant's limit, whichever is less.
    */
   readonly maxTokens?: number;
   /** From 0 to 2. Default: the provider's default. */
   readonly temperature?: number;
+  /** Nucleus sampling, from 0 to 1. */
+  readonly topP?: number;
+  /** From -2 to 2. */
+  readonly frequencyPenalty?: number;
+  /** From -2 to 2. */
+  readonly presencePenalty?: number;
+  readonly seed?: number;
+  /** Sequences that end the answer. */
+  readonly stop?: readonly string[];
+  /** How much a reasoning model thinks. Reasoning counts against `maxTokens`. */
+  readonly reasoningEffort?: 'none' | 'minimal' | 'low' | 'medium' | 'high' | 'xhigh' | 'max';
+  /** Turns on the provider's JSON mode: any JSON object, or JSON that matches `schema`. */
+  readonly responseFormat?: {
+    readonly type: 'json';
+    readonly schema?: object;
+    readonly name?: string;
+    readonly description?: string;
+    readonly strict?: boolean;
+  };
+  /** Identifies the end user to the provider. */
+  readonly user?: string;
+  /** Fields that only OpenAI's API has. They are sent unchanged. */
+  readonly openai?: {
+    readonly store?: boolean;
+    readonly metadata?: Readonly<Record<string, string>>;
+    readonly verbosity?: string;
+    readonly prompt_cache_key?: string;
+    readonly prompt_cache_retention?: string;
+    readonly safety_identifier?: string;
+  };
+  /**
+   * Returns a refusal, or an answer that reached the token limit before any text, instead of
+   * failing. The `input` of a truncated tool call is then its partial text.
+   */
+  readonly acceptIncomplete?: boolean;
   /**
    * Streams the text to clients that follow the run. The skill still receives the complete
    * response.
@@ -114,6 +185,8 @@ export interface CompletionResponse {
   readonly text: string;
   /** The tool calls that the model requests, in order. */
   readonly calls?: readonly ToolCall[];
+  /** With `acceptIncomplete`, why the model refused to answer. */
+  readonly refusal?: string;
   readonly finishReason: string | null;
   /**
    * The provider's token counts, or an estimate of four characters per token if it reports none.
@@ -129,6 +202,8 @@ export interface EmbeddingRequest {
   readonly texts: readonly string[];
   /** The length of each vector. Default: the model's default. */
   readonly dimensions?: number;
+  /** Identifies the end user to the provider. */
+  readonly user?: string;
   /** Default 60,000. */
   readonly timeoutMs?: number;
 }
@@ -361,6 +436,35 @@ export interface PlainContext {
 /** The type of the default export of a skill that runs without the sandbox. */
 export type PlainHandler = Handler<never, unknown, SkillContext & PlainContext>;
 
+/** Selects entries of an actor's storage. Keys are ordered by their UTF-8 bytes. */
+export interface StorageRange {
+  /** Only keys that start with this. */
+  readonly prefix?: string;
+  /** The first key, inclusive. */
+  readonly start?: string;
+  /** The last key, exclusive. */
+  readonly end?: string;
+  /** The most entries to return, up to 10,000. Default 1,000. */
+  readonly limit?: number;
+  /** Returns the last entries of the range, in descending order. */
+  readonly reverse?: boolean;
+}
+
+/**
+ * The ordered key-value storage of one actor. A turn sees its own changes, which are committed with
+ * its state or not at all. A key has 1 to 1,024 bytes, and a value is JSON.
+ */
+export interface ActorStorage {
+  /** Returns the value, or undefined if the key does not exist. */
+  readonly get: <T = unknown>(key: string) => Promise<T | undefined>;
+  /** Stores a copy of the value. */
+  readonly put: (key: string, value: unknown) => Promise<void>;
+  /** Deletes a key. It does nothing if the key does not exist. */
+  readonly delete: (key: string) => Promise<void>;
+  /** Returns entries in the order of their keys. */
+  readonly range: <T = unknown>(range?: StorageRange) => Promise<[key: string, value: T][]>;
+}
+
 /**
  * The additional context of an actor's turn. Its operations take effect only if the turn succeeds.
  */
@@ -370,7 +474,7 @@ export interface TurnContext {
   /**
    * Sets a durable timer that calls `reminders[name]`, even if the actor was passivated or its node
    * failed. It replaces a reminder of the same name. A name has at most 64 letters, digits, `.`,
-   * `_` and `-`. An actor may have 64 reminders, and the shortest period is 100 ms.
+   * `_` and `-`. The shortest period is 100 ms.
    * @example
    * ctx.remind('expire', { afterMs: 86_400_000 });
    */
@@ -383,8 +487,18 @@ export interface TurnContext {
   readonly cancelReminder: (name: string) => void;
   /** Unloads the actor from memory after this turn. The next message or reminder reactivates it. */
   readonly passivate: () => void;
-  /** Deletes the actor's state and reminders when this turn ends. */
+  /** Deletes the actor's state, storage and reminders when this turn ends. */
   readonly erase: () => void;
+  /** The actor's ordered key-value storage, for data that does not fit into its state. */
+  readonly storage: ActorStorage;
+  /** Publishes an event to the actor's subscribers. */
+  readonly publish: (type: string, payload?: unknown) => void;
+  /**
+   * Sends a durable message to an actor of the same tenant. It changes the receiver's state exactly
+   * once, and is retried until its turn succeeds. A kind other than the actor's own needs the `actor`
+   * capability.
+   */
+  readonly send: (kind: string, key: string, type: string, payload?: unknown) => void;
 }
 
 /** The argument of a reminder handler. */
@@ -431,8 +545,8 @@ type BodyOf<Input> = null extends Input ? [body?: Input] : [body: Input];
 /**
  * The type of a skill's `actor` export: a durable virtual actor with one state per key. Messages
  * for the same key are handled one at a time. Handlers change `state` in place, and the node stores
- * it when the turn ends. A turn that throws changes nothing, and only the state is sure to survive
- * a turn. The state is a JSON object of at most 64 KiB, including reminders.
+ * it when the turn ends. A turn that throws changes nothing, and only the state and storage are sure to
+ * survive a turn. The state is a JSON object of at most 64 KiB.
  * @example
  * export const actor: SkillActor<{ count: number }> = {
  *   initial: () => ({ count: 0 }),

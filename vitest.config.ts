@@ -1,8 +1,15 @@
+import { pathToFileURL } from 'node:url';
 import { defineConfig } from 'vitest/config';
+import { bundledPackages } from './scripts/bundle-packages.ts';
 
 const SEED = 'tests/support/property-seed.ts';
 /** Nodes that lack CPU time raise alerts of their own, so the runbooks run after all else, with only the low-priority sweeps beside them. */
 const LAST = ['tests/long/runbooks.full.test.ts', 'tests/long/sweeps.test.ts'];
+/** An experiment judges a cluster by its response times, so these run without other tests beside them. */
+const ALONE = ['tests/e2e/chaos.full.test.ts'];
+
+const fastImports = new URL('tests/support/fast-imports.js', import.meta.url);
+fastImports.searchParams.set('packages', pathToFileURL(await bundledPackages()).href);
 
 /**
  * One project for each kind of test. `scripts/test-tiers.ts` divides them between `npm test` and `npm run test:full`. `long` holds tests
@@ -19,6 +26,8 @@ const project = (name: string, options: object = {}) => ({
     isolate: false,
     // Node runs the sources itself, as it does for users, and its compile cache is shared by all workers.
     experimental: { viteModuleRunner: false, nodeLoader: false },
+    // Worker threads inherit this option.
+    execArgv: [`--import=${fastImports}`],
     tags: [{ name: 'full', description: 'Slow: runs in `npm run test:full`.' }],
     setupFiles: [SEED],
     // These limits catch hangs, and are far above what a busy machine needs.
@@ -36,7 +45,8 @@ export default defineConfig({
       project('integration'),
       project('security'),
       project('simulation', { testTimeout: 300_000 }),
-      project('e2e'),
+      project('e2e', { exclude: ALONE }),
+      project('alone', { include: ALONE, sequence: { groupOrder: 2 } }),
       project('install', {
         globalSetup: 'tests/install/artifacts.ts',
         testTimeout: 900_000,

@@ -17,10 +17,17 @@ import {
   type SkillPackage,
   type StepPlace,
   type TenantId,
+  type TraceHeaders,
   type Usage,
 } from '../contracts/index.ts';
 import type { ActorRef, AskResult } from '../kernel/index.ts';
-import type { EffectTape, RunEntry, TapedEffect, Withheld } from '../sandbox/index.ts';
+import type {
+  EffectTape,
+  HeldExecution,
+  RunEntry,
+  TapedEffect,
+  Withheld,
+} from '../sandbox/index.ts';
 import type { OfAttempt } from './run-protocol.ts';
 
 export interface ExecutionRequest {
@@ -41,11 +48,15 @@ export interface ExecutionRequest {
   readonly timeLeftMs?: number;
   /** The key-value store to use instead of that of the executing node. */
   readonly kv?: ActorRef;
+  /** Identifies the storage that a turn may read, among the node's `OpenStorages`. */
+  readonly storage?: number;
   /**
    * Identifies the call across all its attempts and nodes. Services receive it as an idempotency
    * key.
    */
   readonly task?: string;
+  /** The W3C Trace Context of the client that caused this work. */
+  readonly callerTrace?: TraceHeaders | undefined;
   /** The generation of the node's policy when the call was dispatched. */
   readonly policyGeneration?: number;
   /** The run whose budget the call's host calls are charged to. Default: no budget applies. */
@@ -54,8 +65,12 @@ export interface ExecutionRequest {
   readonly reach?: { readonly run: ActorRef } & OfAttempt;
   /** Makes this a replay, in which host calls are answered from the effect log. */
   readonly tape?: EffectTape;
+  /** See `RunRequest.resumes`. */
+  readonly resumes?: HeldExecution;
   /** See `RunRequest.isAudit`. */
   readonly isAudit?: true;
+  /** See `RunRequest.mayReuseContext`. */
+  readonly mayReuseContext?: true;
 }
 
 /** A call to be executed, with its skill and placement. */
@@ -70,6 +85,8 @@ export interface Invocation extends ExecutionRequest {
   readonly confidence?: number;
   /** The nodes that may run the call. Default: this node, while it has capacity. */
   readonly place?: StepPlace;
+  /** Calls of one skill and tenant with the same lane go to one sandbox host, which keeps state for them. */
+  readonly lane?: string;
 }
 
 /** The result of an executed call, with its resource usage and effect log. */

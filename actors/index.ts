@@ -21,6 +21,7 @@ export { hasLabels } from './delegation/placement.ts';
 export { costOf, forSkill, type Quote, quoteOf } from './delegation/quote.ts';
 export type { JobTerms, SkillName, Task } from './delegation/task.ts';
 export { QuestionSchema } from './delegation/task.ts';
+export { announce } from './effects/announce.ts';
 export { effectsActor, linesActor } from './effects/effects-actor.ts';
 export { kvActor } from './effects/kv-actor.ts';
 export {
@@ -30,6 +31,7 @@ export {
   maxCompletionCost,
   maxEmbeddingCost,
 } from './effects/metered-effects.ts';
+export { answerReads, type ReadableStorage } from './effects/storage-reads.ts';
 export {
   ATTEMPT_MS,
   type Execution,
@@ -43,8 +45,13 @@ export {
 } from './execution.ts';
 export { type ActorMessage, readActorMessage } from './module/actor-message.ts';
 export { ActorWaits } from './module/deadlock-detection.ts';
+export { inspectionOfModule } from './module/module-inspection.ts';
 export { type ModuleKind, moduleKey, moduleKind } from './module/module-kind.ts';
 export type { TurnDependencies } from './module/module-turn.ts';
+export { sandboxedTurns } from './module/sandboxed-turn.ts';
+export { trustedTurns } from './module/trusted-turn.ts';
+export type { KindDependencies, TurnServices } from './module/turn-calls.ts';
+export { checkOwnMessages, failureOfStopped } from './module/turn-output.ts';
 export {
   type CallContract,
   type ContractTerms,
@@ -81,3 +88,11 @@ export {
 } from './verification/verification.ts';
 export { verifierActor } from './verification/verifier-actor.ts';
 export { VERIFIER_WORKER, verifierWorker } from './verification/verifier-worker.ts';
+export { activationCall, reportsIn, type WorkflowProgram } from './workflow/activation-call.ts';
+export { type LocalCall, LocalCalls, type LocalCallsParts } from './workflow/local-calls.ts';
+export { readTools, ToolRegistry, type ToolSet } from './workflow/tool-registry.ts';
+export {
+  WorkflowLanes,
+  type WorkflowSandbox,
+  type WorkflowSession,
+} from './workflow/workflow-lanes.ts';

@@ -33,6 +33,7 @@ export async function serveEmbedded(
     port: http.port,
     names: http.names,
     tls: http.tls,
+    behindProxy: http.behindProxy,
     extensions: await loadExtensions(),
     warn: (message) => log.warn(message),
   });

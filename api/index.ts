@@ -6,7 +6,22 @@ export { layOutGraph } from './console/graph-layout.ts';
 export { ControlClient, type ControlRun, type RunAnswer } from './control/client.ts';
 export type { NodeSnapshot } from './control/group-queries.ts';
 export { askAll, stoppedNode } from './control/group-queries.ts';
+export {
+  clusterNodesOf,
+  isNodeId,
+  memberState,
+  membersSeenBy,
+  nodeNames,
+  renameNodes,
+} from './control/members.ts';
 export { ALIVE_PATH, controlSocket, RELEASE_GRACE_MS } from './control/protocol.ts';
+export { RemoteApi } from './control/remote-api.ts';
 export { callInProcess } from './control/routes.ts';
-export { startControlServer, startGroupServer } from './control/server.ts';
+export { startControlServer, startGroupServer, startSingleRunServer } from './control/server.ts';
 export { serveEmbedded } from './embedded.ts';
+export type {
+  ExperimentCheckView,
+  ExperimentSummaryView,
+  ExperimentView,
+} from './http/experiments.ts';
+export { checkListenAddress } from './http/listen-address.ts';

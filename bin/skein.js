@@ -1,6 +1,7 @@
 #!/usr/bin/env node
 // The launcher. It switches to a suitable Node if necessary, then loads the CLI: the sources in a checkout, `dist/` in an installed package.
-import { existsSync } from 'node:fs';
+import { isUtf8 } from 'node:buffer';
+import { existsSync, readFileSync } from 'node:fs';
 import module from 'node:module';
 import { constants } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -12,11 +13,26 @@ const QUIET_FLAG = '--disable-warning=ExperimentalWarning';
 const launcher = fileURLToPath(import.meta.url);
 const root = dirname(dirname(launcher));
 
+refuseUndecodedArguments();
 if (!runsSandboxes(process.versions.node)) await switchNode();
 enableCompileCache();
 hideExperimentalWarnings();
 const { main } = await import(await mainFile());
 await main(process.argv.slice(2));
+
+/**
+ * Node replaces the bytes of an argument that are not UTF-8. Only the kernel still has them.
+ * @returns {void}
+ */
+function refuseUndecodedArguments() {
+  const changed = process.argv.slice(2).find((argument) => argument.includes('\ufffd'));
+  const original = '/proc/self/cmdline';
+  if (changed === undefined || !existsSync(original) || isUtf8(readFileSync(original))) return;
+  console.error(
+    `error ARGUMENT_INVALID: the argument ${JSON.stringify(changed.slice(0, 80))} is not UTF-8\n  Use UTF-8 in the terminal or script that runs the command.`,
+  );
+  process.exit(2);
+}
 
 /**
  * Runs the command under a suitable Node and exits. It returns only when there is none and this Node can at least load the CLI.

@@ -4,6 +4,7 @@
  */
 export type { Checker, MakeChecker, Report } from './checkers/checker.ts';
 export type { Fact } from './facts/fact.ts';
+export { disablesNode } from './faults/fault.ts';
 export { FAULTS } from './faults/fault-table.ts';
 export { type LiveNode, plannedId } from './live/environment.ts';
 export {
@@ -26,7 +27,7 @@ export {
 } from './live/report.ts';
 export type { ExperimentReport } from './live/results.ts';
 export { type FaultPlan, loadProfile, readFaultPlan } from './plans/fault-plan.ts';
-export { describeEvent } from './plans/fault-schedule.ts';
+export { describeEvent, type FaultEvent } from './plans/fault-schedule.ts';
 export { simulate } from './simulator/simulation.ts';
 export type { SimulationOptions } from './simulator/simulation-options.ts';
 export { type Shrunk, shrink } from './sweep/shrink.ts';

@@ -4,6 +4,7 @@ import { FEATURES } from '../features.ts';
 import { VERSION } from '../host/package-file.ts';
 import { addChaosCommands } from './chaos/commands.ts';
 import { addClusterCommands } from './cluster/commands.ts';
+import { addConfigCommands } from './config/commands.ts';
 import { addDemoCommand } from './demo/commands.ts';
 import { addGatewayCommands } from './gateway/commands.ts';
 import { HELP } from './help.ts';
@@ -36,6 +37,7 @@ export async function buildProgram(args: readonly string[] = []): Promise<CliCom
   addRunCommands(program);
   addSkillCommands(program);
   addClusterCommands(program);
+  addConfigCommands(program);
   addGatewayCommands(program);
   addObserveCommands(program);
   addPolicyCommands(program);

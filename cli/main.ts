@@ -69,7 +69,7 @@ async function exitCodeOf(thrown: unknown, isJson: boolean): Promise<number> {
 }
 
 /** These commands change files of the data directory without opening its stores, which would refuse a newer format. */
-const EDIT_DATA_FILES = ['keys', 'invite', 'peers', 'cohort', 'chaos', 'serve'];
+const EDIT_DATA_FILES = ['keys', 'invite', 'members', 'peers', 'cohort', 'chaos', 'serve'];
 /**
  * Long-running commands keep working when their output cannot be written, for example on a full
  * disk.

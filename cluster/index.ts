@@ -1,8 +1,18 @@
 /** Cluster formation: joining, membership, key ownership and virtual actors. */
 
+export { Admission, admissionKeyOf } from './join/admission.ts';
+export { type Credentials, readCredentials, writeCredentials } from './join/admission-file.ts';
+export { type BucketAccess, connectToBucket, connectToExisting } from './join/bucket-connection.ts';
 export { openClusterLogs } from './join/cluster-logs.ts';
 export { ALL_HEAD, ClusterMembers } from './join/cluster-members.ts';
-export type { ClusterJson, SharedBucket } from './join/cluster-state.ts';
+export {
+  claimCluster,
+  hasUnrecordedCluster,
+  notAMember,
+  readClusterRecord,
+  secretIdOf,
+} from './join/cluster-record.ts';
+export type { ClusterJson, ClusterState, SharedBucket } from './join/cluster-state.ts';
 export {
   CLUSTER_JSON,
   ensureClusterJson,
@@ -13,10 +23,13 @@ export {
   writeClusterJson,
 } from './join/cluster-state.ts';
 export { startEmbeddedNats } from './join/embedded-nats.ts';
+export { Incarnation } from './join/incarnation.ts';
 export type { Invitation } from './join/invitation.ts';
 export {
   ALL_MEMBERS,
+  changeList,
   invite,
+  machineName,
   memberListsOf,
   OWN_HEAD,
   OWN_LIST,
@@ -24,9 +37,26 @@ export {
   ticketOf,
 } from './join/invitation.ts';
 export type { Applicant, JoinGuard, JoinRefusal, ReadJoinGuard } from './join/join-guard.ts';
+export {
+  hasJoinSecret,
+  type JoinSecretSource,
+  type JoinSecrets,
+  newJoinSecret,
+  readJoinSecret,
+} from './join/join-secret.ts';
+export { MembershipCheck } from './join/membership-check.ts';
+export { followReport, type MembershipReport } from './join/membership-report.ts';
+export { joinWithSecret, unlock, WRONG_SECRET } from './join/secret-join.ts';
 export type { TrustedKeysOptions } from './join/trusted-keys.ts';
 export { listTrustedKeys } from './join/trusted-keys.ts';
-export { isPublishable, MemberLists, membersBy, readSigned, signed } from './member-lists.ts';
+export {
+  fetchList,
+  isPublishable,
+  MemberLists,
+  membersBy,
+  readSigned,
+  signed,
+} from './member-lists.ts';
 export { epochOf, Gossip, gossipSubject } from './membership/gossip.ts';
 export type { GossipReport } from './membership/gossip-control.ts';
 export {
@@ -37,6 +67,7 @@ export {
 } from './membership/member.ts';
 export { GOSSIP_HEAP_MIB, GOSSIP_MAIN_URL, Members } from './membership/members.ts';
 export type { PeerHealthReport } from './membership/peer-health.ts';
+export { Presence } from './membership/presence.ts';
 export { runGossipThread } from './membership/run-gossip-thread.ts';
 export { statementSignerOf } from './membership/statement.ts';
 export { type ActorNames, NameRegistry } from './names/actor-names.ts';
@@ -51,21 +82,23 @@ export {
   type LeaseTerms,
 } from './ownership/lease-terms.ts';
 export { LeaseWatch } from './ownership/lease-watch.ts';
-export { forgetLeases, Ownership, type OwnershipOptions } from './ownership/ownership.ts';
+export { Ownership, type OwnershipOptions } from './ownership/ownership.ts';
 export { type Candidate, place, weightUnderLoad } from './ownership/placement.ts';
 export type { Catalog } from './partitions/catalog.ts';
 export type { Standing } from './partitions/isolation.ts';
 export { LAYOUT_KEY, type Layout, readLayout } from './partitions/layout.ts';
-export type { NodeLease } from './partitions/node-leases.ts';
 export type { Partition } from './partitions/partition.ts';
 export { partitionOf, runIdInPartition } from './partitions/partition-keys.ts';
 export { Partitions, type PartitionWork } from './partitions/partitions.ts';
+export type { NodeLease } from './partitions/run-lease.ts';
 export type { IndexRow } from './partitions/segments.ts';
 export { ITEM_BYTES_MAX, type KeyWrite } from './partitions/tail.ts';
 export { isTransfer, receiveText, sendText, type Transfer } from './transfers.ts';
-export { STATE_BYTES_MAX, snapshotActorState } from './virtual/actor-record.ts';
+export type { ActorListOptions, ActorQueries } from './virtual/actor-queries.ts';
+export { snapshotActorState } from './virtual/actor-record.ts';
 export type { TurnObserver, VirtualActorStatistics } from './virtual/actor-statistics.ts';
 export { moveActors } from './virtual/move-actors.ts';
+export { ACTORS_FILE } from './virtual/placement/open-placement.ts';
 export { earliest, type Reminder, withoutFired, withReminder } from './virtual/reminders.ts';
 export { NO_HOST } from './virtual/router.ts';
 export {

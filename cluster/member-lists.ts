@@ -6,6 +6,7 @@
  */
 import {
   type Clock,
+  isSafeName,
   type Json,
   LIMITS,
   type Log,
@@ -15,6 +16,7 @@ import {
   success,
   type TimerHandle,
   type Timers,
+  valueIn,
 } from '../contracts/index.ts';
 import {
   CONTESTED,
@@ -36,6 +38,8 @@ export interface MemberListsOptions {
   readonly state: SharedState;
   /** Returns the local group's current list. */
   readonly own: () => readonly MemberLine[];
+  /** The key that signs the roster, if the local group has joined with a join secret. */
+  readonly admissionKey?: string | undefined;
   /** Called with all members and invitations from the local list and the lists that it trusts. */
   readonly onMembers: (members: readonly MemberLine[]) => void;
   /**
@@ -50,7 +54,8 @@ export interface MemberListsOptions {
   readonly log: Log;
 }
 
-const PREFIX = 'list.';
+/** The prefix of a published list's key. Its signer's public key follows. */
+export const LIST_PREFIX = 'list.';
 const DOMAIN = 'skein members 2\0';
 /** How often to check that the local list is still published for nodes that start later. */
 const REPUBLISH_CHECK_MS = 5_000;
@@ -95,6 +100,34 @@ export function membersBy(
   }
   return [...members.values()];
 }
+
+/**
+ * Returns the local entries of a group that has joined with a join secret. The members on the
+ * roster have one operator, so their lists count as parts of the local one.
+ */
+export function withRoster(
+  own: readonly MemberLine[],
+  { self, admissionKey }: { readonly self: string; readonly admissionKey: string },
+  listOf: (group: string) => readonly MemberLine[] | undefined,
+): readonly MemberLine[] {
+  const roster = listOf(admissionKey) ?? [];
+  const settled = new Set([admissionKey, ...roster.map(({ key }) => key)]);
+  const listed = [
+    ...own,
+    ...roster.flatMap(({ key, name }) => (key === self ? [] : qualified(listOf(key) ?? [], name))),
+  ];
+  return [
+    ...roster.map(({ key, name }): MemberLine => ({ kind: 'node', key, name })),
+    ...listed.filter(({ key }) => !settled.has(key)),
+  ];
+}
+
+/** Every group calls its first node `n1`, so the nodes of another group get its name as a prefix. */
+const qualified = (lines: readonly MemberLine[], group: string): readonly MemberLine[] =>
+  lines.map((line) => {
+    const name = `${group}.${line.name}`;
+    return line.kind === 'node' && isSafeName(name) ? { ...line, name } : line;
+  });
 
 /** Enough for a thousand admitted groups with one node each, and the group that admitted them. */
 const MEMBERS_PER_GROUP = 2_500;
@@ -142,7 +175,7 @@ export const isPublishable = (lines: readonly MemberLine[]): boolean =>
   JSON.stringify(textOf(lines)).length + SIGNED_BYTES <= LIMITS.stateValueBytes;
 /** The size of a signed list without its text. */
 const SIGNED_BYTES = 200;
-const placeOf = (key: string): string => `${PREFIX}${key}`;
+const placeOf = (key: string): string => `${LIST_PREFIX}${key}`;
 
 /**
  * Verifies a signed value. Returns undefined unless the key `by` signed it for this place and
@@ -172,6 +205,19 @@ function readList(cluster: string, by: string, value: Json): SignedList | undefi
   return content && { number: content.number, lines: parseMemberList(content.text).lines };
 }
 
+/**
+ * Reads the list that a group has published, if any.
+ * @throws SkeinException when JetStream fails
+ */
+export async function fetchList(
+  state: SharedState,
+  cluster: string,
+  by: string,
+): Promise<readonly MemberLine[] | undefined> {
+  const entry = valueIn(await state.get(placeOf(by)));
+  return entry && readList(cluster, by, entry.value)?.lines;
+}
+
 /** Publishes the local member list and follows the signed lists of other groups. */
 export class MemberLists {
   readonly #options: MemberListsOptions;
@@ -196,7 +242,7 @@ export class MemberLists {
   /** Starts watching the lists. Fails with STATE_UNAVAILABLE. */
   static start(options: MemberListsOptions): Result<MemberLists> {
     const lists = new MemberLists(options);
-    const watched = options.state.watch(PREFIX, (change) => lists.#onStateChange(change));
+    const watched = options.state.watch(LIST_PREFIX, (change) => lists.#onStateChange(change));
     if (!watched.ok) return watched;
     lists.#unwatch = watched.value;
     lists.#scheduleRepublish();
@@ -233,7 +279,8 @@ export class MemberLists {
   }
 
   #onStateChange(change: StateChange): void {
-    if (change.kind === 'entry') this.#acceptList(change.key.slice(PREFIX.length), change.value);
+    if (change.kind === 'entry')
+      this.#acceptList(change.key.slice(LIST_PREFIX.length), change.value);
     if (change.kind !== 'caught-up') return;
     this.changed();
     this.#caughtUp.resolve();
@@ -269,8 +316,15 @@ export class MemberLists {
   #recompute(): void {
     this.#recomputeTimer?.cancel();
     this.#recomputeTimer = undefined;
-    const members = membersBy(this.#options.own(), (group) => this.#lists.get(group)?.lines);
-    this.#groups = new Set(members.flatMap(({ kind, key }) => (kind === 'group' ? [key] : [])));
+    const { own, admissionKey } = this.#options;
+    const listOf = (group: string) => this.#lists.get(group)?.lines;
+    const members = membersBy(
+      admissionKey ? withRoster(own(), { self: this.#self, admissionKey }, listOf) : own(),
+      listOf,
+    );
+    const roster = admissionKey ? (listOf(admissionKey) ?? []) : [];
+    const groups = [...members, ...roster, ...own()].filter(({ kind }) => kind === 'group');
+    this.#groups = new Set(groups.map(({ key }) => key));
     const current = writeMemberLines(members).join('\n');
     if (current !== this.#lastReported) this.#options.onMembers(members);
     this.#lastReported = current;
@@ -301,7 +355,7 @@ export class MemberLists {
     this.#published = undefined;
     this.#version = Math.max(Math.floor(clock.wallMs()), this.#version + 1);
     const value = signList(this.#options, { number: this.#version, lines: own() });
-    const put = await state.put(`${PREFIX}${this.#self}`, value);
+    const put = await state.put(`${LIST_PREFIX}${this.#self}`, value);
     if (put.ok) this.#published = text;
     else log.warn('member list could not be published; will retry', { error: put.error });
   }
@@ -313,7 +367,7 @@ export class MemberLists {
   #scheduleRepublish(): void {
     const { timers, state, cluster } = this.#options;
     this.#republishTimer = timers.after(REPUBLISH_CHECK_MS, async () => {
-      const found = await state.get(`${PREFIX}${this.#self}`);
+      const found = await state.get(`${LIST_PREFIX}${this.#self}`);
       if (this.#isClosed) return;
       if (found.ok) {
         const stored = readList(cluster, this.#self, found.value?.value ?? null);

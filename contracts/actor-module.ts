@@ -75,9 +75,41 @@ export interface TurnInput {
   readonly stateVersion: number | null;
   /** The package version that is running. */
   readonly version: string;
+  /** The storage reads at which earlier executions of this turn stopped, each with its answer. */
+  readonly reads?: readonly (readonly [request: string, answer: string])[];
+  /** The turn may read its storage through host calls. Otherwise it stops at an unanswered read. */
+  readonly canRead?: true;
 }
 
-const reminderName = Type.String({ pattern: '^[A-Za-z0-9._-]{1,64}$' });
+const bound = Type.Optional(Type.String({ maxLength: LIMITS.actorStorageKeyBytes }));
+
+/**
+ * A request to read an actor's storage. A key is answered with `[value]` or `[]`, and a range with
+ * `{ entries, isLast }`. `after` is the last key of the previous answer.
+ */
+export const StorageReadSchema = Type.Union([
+  Type.Object({ key: Type.String() }, closed),
+  Type.Object(
+    {
+      prefix: bound,
+      start: bound,
+      end: bound,
+      after: bound,
+      reverse: Type.Boolean(),
+      limit: Type.Integer({ minimum: 1 }),
+    },
+    closed,
+  ),
+]);
+/** A turn's request to read one key or a range of its storage. */
+export type StorageRead = Static<typeof StorageReadSchema>;
+
+const json = Type.Unsafe<Json>({});
+const messageType = Type.String({ pattern: '^[a-z][A-Za-z0-9_-]{0,63}$' });
+const text = Type.String({ maxLength: 300 });
+const mismatch = Type.Object({ pointer: text, found: text, expected: text }, closed);
+
+const safeName = Type.String({ pattern: '^[A-Za-z0-9._-]{1,64}$' });
 
 /**
  * The output of one turn. The skill is untrusted, so any other shape fails with
@@ -94,7 +126,7 @@ export const TurnOutputSchema = Type.Object(
       Type.Union([
         Type.Object(
           {
-            name: reminderName,
+            name: safeName,
             afterMs: Type.Number({ minimum: 0 }),
             payload: Type.Unsafe<Json>({}),
           },
@@ -102,18 +134,58 @@ export const TurnOutputSchema = Type.Object(
         ),
         Type.Object(
           {
-            name: reminderName,
+            name: safeName,
             everyMs: Type.Number({ minimum: 0 }),
             payload: Type.Unsafe<Json>({}),
           },
           closed,
         ),
-        Type.Object({ name: reminderName, cancel: Type.Literal(true) }, closed),
+        Type.Object({ name: safeName, cancel: Type.Literal(true) }, closed),
       ]),
-      { maxItems: 2 * LIMITS.virtualReminders },
     ),
     passivate: Type.Boolean(),
     erase: Type.Boolean(),
+    /** Changes to the storage. An entry without a value is deleted. */
+    writes: Type.Optional(
+      Type.Array(
+        Type.Object(
+          {
+            key: Type.String({ minLength: 1, maxLength: LIMITS.actorStorageKeyBytes }),
+            value: Type.Optional(json),
+          },
+          closed,
+        ),
+      ),
+    ),
+    events: Type.Optional(Type.Array(Type.Object({ type: safeName, payload: json }, closed))),
+    /** Durable messages to actors of the same tenant. */
+    messages: Type.Optional(
+      Type.Array(
+        Type.Object(
+          {
+            kind: Type.String({ pattern: '^[a-z][a-z0-9_-]{0,63}$' }),
+            key: Type.String({ minLength: 1, maxLength: LIMITS.stateKeyLength }),
+            type: messageType,
+            payload: json,
+          },
+          closed,
+        ),
+      ),
+    ),
+    /**
+     * Why the turn did not finish: it needs these reads, its input is invalid, or it produced an
+     * invalid value. All other fields are then ignored.
+     */
+    stopped: Type.Optional(
+      Type.Object(
+        {
+          reads: Type.Optional(Type.Array(Type.String())),
+          input: Type.Optional(mismatch),
+          output: Type.Optional(mismatch),
+        },
+        closed,
+      ),
+    ),
   },
   closed,
 );

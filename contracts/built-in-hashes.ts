@@ -13,11 +13,13 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
   'ask_model@1.3.0': [
     '8976b214a10b4708150df6e6d2ba1a5a4699a5c51b37f1535ae55a62869425a9', // 7ea7b46b
     '94a7c58c170d46017a2308a0a111bb714668314bce7ac47f5de7345f4519e6dd',
+    '7c7c30cbf933e85279bc8efba5d169ba0cb8975955a4e03881156c76fbd31988',
   ],
   'file_parse@1.0.0': [
     '83ad0675be00266483b8ee20fbb55c2ef2b1f4ab10ce82911baa8882102d438d', // 7ea7b46b
     'c991cff2e0721d8cf8c8e618dfa032700f61fc8501771f1dee2649a3d58a5c69',
     '0cc244b14344a41253e73dca8c53819f372c2d4512870b6afd38bba9ccfed07d',
+    '8cb3ac3607787510530aca84e80b2fbc8a453af25df23ba0ee5b2c8032486d27',
   ],
   'forget@1.0.0': [
     'a72c7ec311b00cc5ce0f37e0784fb7b638514c03d5c10b62c4f242e4230f94d8', // 7ea7b46b
@@ -32,6 +34,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
     '85a23ec5334d431a8421755857f47a3b6a71d696b63cdac00c483ed60ba9594e', // 10e3ca1
     'fdff18739bb2fd31878ec9dc4ea9323038c99ea18dccf64f2acf8d5e9b5ddff0', // 7ea7b46b
     'db240a304bbeaa26f8b0d8c3456439fa9d8c4823d7bbecd7f58e4de2efb6db13',
+    '99de28c252be8045af961db91b08520871a04cc6bec8d345650ac907dd9672f3',
   ],
   'json_transform@1.0.0': [
     'b7afff7588f929f67fb5dd78809d238dff80642fb2485db86b0c60c2308163de', // 10e3ca1
@@ -43,6 +46,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
   'mcp_call@1.0.0': [
     '1dff0ed355fc0a6b112c96762f4edee53b8cde6ba89bcbad0b627f9ef04b4cad', // 7ea7b46b
     'bb83d7d3d890336ced1df82cca6add125e4c16441205a7f344f552d9a4986c9f',
+    '6f46d76c9934f7fe461b54583465f92891b4676314be05431f731469ef32b2e7',
   ],
   'media_probe@1.0.0': [
     '7a6ad74f067268e62b7115f53ef241da3491c3b23cd9ee6d9fdb1db168a669aa', // 7ea7b46b
@@ -52,6 +56,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
   'notify@1.0.0': [
     '82c0f1c048b9b35fa2754c81540d97ddfed6d615af3140754f9f263f2ca07d32', // 7ea7b46b
     '0adb5a26dcfef9d58e931028e34416bbdd0da9ef94bda648aee25fcf6b1f6808',
+    'db9112f23df4c9ca5876894bc6fae277335759246bda40f21cc538f4791d47f6',
   ],
   'recall@1.0.0': [
     '756292080061d534fd07393f143250b17bd9738e826509cb5c34f3138707299d', // 7ea7b46b
@@ -60,6 +65,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
   'remember@1.0.0': [
     '6a4f3d7ecf394ee4289d1f1d37a6385354e65024b4bac8d98c3f7eca24a43a93', // 7ea7b46b
     'c99dc8ddf8b50e0e19d9a009d3ccc3c33c779ac20082c320bf83aaa86776850d',
+    'a9e65ef50c5aa984b5d256eef52fe904234b9ec79910aeaa99b1640fb08cb586',
   ],
   'signal@1.1.0': [
     'cfe122196fae825350e9f7cb4f89827d247493cf0d437893f74b27ca0be3332a', // 7ea7b46b
@@ -76,6 +82,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
   'text_embed@1.0.0': [
     '6f89dff66b2a1378d60cadc4c883a5430bf4ded3d6b4051ce59f1b9978e3563f', // 7ea7b46b
     '19b7a1faa8f04e5cded20b9d592d86101fcb91fc2b4a4c97708ba79bca112dfd',
+    '6d5e9770da66a73a61634b14b43c359ab4f26fe638fcca81f3be128d22d6c20d',
   ],
   'text_search@1.1.0': [
     '7b344fe71bd48825638ce1f101e97d375d5ba0b91b59e4670d9e1fcf4d97efb9', // 7ea7b46b
@@ -84,6 +91,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
   'vector_search@1.0.0': [
     '5c9bfbbdb5f5dcd743e03fcbf42e3dc9b4426643685d915d98b00edb952158b0', // 7ea7b46b
     '1203ed6abe243af8c9fe93366ba25d83e4532eda652f9e1128e4b3a910fbe4be',
+    '620a76f2bda8461ff9d3a3ec4ad692452ad2d89f1e14b0a8c9551dd5719d0249',
   ],
 };
 

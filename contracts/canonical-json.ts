@@ -6,17 +6,10 @@
  */
 import { failure, reasonOf } from './errors.ts';
 import { type Result, success } from './outcome.ts';
+import { RefusedPart } from './refused-part.ts';
 
 /** Deeper nesting is rejected, so that no value can overflow the stack of a reader. */
 const DEPTH_MAX = 512;
-
-class NotJson extends Error {
-  readonly found: string;
-  constructor(found: string) {
-    super(found);
-    this.found = found;
-  }
-}
 
 /**
  * Returns the canonical text of a value that is known to be JSON. Keys are usually sorted already,
@@ -30,22 +23,39 @@ export const canonicalJson = (value: unknown): string =>
  * have thousands of levels.
  */
 function sortedText(value: unknown): string {
+  if (typeof value === 'string') return quoted(value);
   if (typeof value !== 'object' || value === null) return JSON.stringify(value);
   if (Array.isArray(value)) return `[${value.map(sortedText).join(',')}]`;
   const record = value as Record<string, unknown>;
   let text = '';
-  for (const key of Object.keys(record).sort())
+  for (const key of sortedKeys(record))
     if (record[key] !== undefined)
-      text += `${text && ','}${JSON.stringify(key)}:${sortedText(record[key])}`;
+      text += `${text && ','}${quoted(key)}:${sortedText(record[key])}`;
   return `{${text}}`;
+}
+
+/** Above this many keys, the built-in sort is faster. */
+const INSERTION_SORT_MAX = 16;
+
+/** Most objects have few keys, which an insertion sort orders without the built-in's set-up. */
+function sortedKeys(record: object): readonly string[] {
+  const keys = Object.keys(record);
+  if (keys.length > INSERTION_SORT_MAX) return keys.sort();
+  for (let next = 1; next < keys.length; next++) {
+    const key = keys[next] as string;
+    let at = next;
+    for (; at > 0 && (keys[at - 1] as string) > key; at--) keys[at] = keys[at - 1] as string;
+    keys[at] = key;
+  }
+  return keys;
 }
 
 function isInOrder(value: unknown): boolean {
   if (typeof value !== 'object' || value === null) return true;
   if (Array.isArray(value)) return value.every(isInOrder);
   let before = '';
-  for (const [key, member] of Object.entries(value)) {
-    if (key < before || !isInOrder(member)) return false;
+  for (const key of Object.keys(value)) {
+    if (key < before || !isInOrder((value as Record<string, unknown>)[key])) return false;
     before = key;
   }
   return true;
@@ -55,14 +65,16 @@ function isInOrder(value: unknown): boolean {
  * Returns the canonical text of an arbitrary value. As in `JSON.stringify`, an `undefined` property
  * is omitted and `-0` is written as `0`. Anything else that JSON cannot represent (functions,
  * bigint, NaN, class instances, lone surrogates, cycles, array holes) is rejected.
- * @returns the text, or ARGUMENT_INVALID naming `argument` and what was found
+ * @returns the text, or ARGUMENT_INVALID naming `argument`, the path and what was found
  */
 export function checkedCanonicalJson(value: unknown, argument: string): Result<string> {
   try {
     return success(write(value, 0));
   } catch (thrown) {
-    const found = thrown instanceof NotJson ? thrown.found : reasonOf(thrown);
-    return failure('ARGUMENT_INVALID', { argument, found, expected: 'a JSON value' });
+    const problem = RefusedPart.is(thrown)
+      ? { pointer: thrown.pointer, found: thrown.message }
+      : { found: reasonOf(thrown) };
+    return failure('ARGUMENT_INVALID', { argument, ...problem, expected: 'a JSON value' });
   }
 }
 
@@ -71,16 +83,16 @@ function write(value: unknown, depth: number): string {
     case 'string':
       return writeString(value);
     case 'number':
-      if (!Number.isFinite(value)) throw new NotJson(String(value));
+      if (!Number.isFinite(value)) throw new RefusedPart(String(value));
       return String(value);
     case 'boolean':
       return value ? 'true' : 'false';
     case 'object':
       if (value === null) return 'null';
-      if (depth === DEPTH_MAX) throw new NotJson(`nesting or a cycle deeper than ${DEPTH_MAX}`);
+      if (depth === DEPTH_MAX) throw new RefusedPart(`nesting or a cycle deeper than ${DEPTH_MAX}`);
       return Array.isArray(value) ? writeArray(value, depth + 1) : writeObject(value, depth + 1);
     default:
-      throw new NotJson(typeof value);
+      throw new RefusedPart(typeof value);
   }
 }
 
@@ -90,10 +102,12 @@ function write(value: unknown, depth: number): string {
  */
 const PLAIN = /^[ !#-[\]-~]{0,64}$/;
 
+const quoted = (text: string): string => (PLAIN.test(text) ? `"${text}"` : JSON.stringify(text));
+
 /** A lone surrogate has no UTF-8 encoding, so it would be read back as a different character. */
 function writeString(text: string): string {
   if (PLAIN.test(text)) return `"${text}"`;
-  if (!text.isWellFormed()) throw new NotJson('a lone surrogate in a string');
+  if (!text.isWellFormed()) throw new RefusedPart('a lone surrogate in a string');
   return JSON.stringify(text);
 }
 
@@ -101,20 +115,29 @@ function writeArray(values: readonly unknown[], depth: number): string {
   let text = '[';
   for (let at = 0; at < values.length; at++) {
     if (at > 0) text += ',';
-    text += write(values[at], depth);
+    try {
+      text += write(values[at], depth);
+    } catch (thrown) {
+      throw RefusedPart.under(at, thrown);
+    }
   }
   return `${text}]`;
 }
 
 function writeObject(value: object, depth: number): string {
-  if (!isPlain(value)) throw new NotJson(`an instance of ${value.constructor?.name ?? 'a class'}`);
+  if (!isPlain(value))
+    throw new RefusedPart(`an instance of ${value.constructor?.name ?? 'a class'}`);
   const record = value as Record<string, unknown>;
   let text = '{';
-  for (const key of Object.keys(record).sort()) {
+  for (const key of sortedKeys(record)) {
     const member = record[key];
     if (member === undefined) continue;
     if (text.length > 1) text += ',';
-    text += `${writeString(key)}:${write(member, depth)}`;
+    try {
+      text += `${writeString(key)}:${write(member, depth)}`;
+    } catch (thrown) {
+      throw RefusedPart.under(key, thrown);
+    }
   }
   return `${text}}`;
 }

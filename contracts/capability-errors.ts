@@ -26,7 +26,7 @@ export const CAPABILITY_ERRORS = {
   ),
   WORKSPACE_FULL: overLimit<Limit>(
     over('the size of the run’s workspace'),
-    'Delete files that the run no longer needs, or ask the operator for a larger workspace.',
+    'Delete files that the run no longer needs, or split the work into several runs. The size of a workspace is fixed.',
   ),
   SECRET_UNAVAILABLE: denied<{ name: string; reason: string }>(
     (d) => `secret ${d.name} cannot be used: ${d.reason}`,
@@ -60,10 +60,10 @@ export const CAPABILITY_ERRORS = {
     429,
     1,
     'retryable',
-  )<{ service: string; limit?: number; retryAfterMs?: number }>(
+  )<{ service: string; limit?: number; retryAfterMs?: number; reason?: string }>(
     (d) =>
       d.limit === undefined
-        ? `${d.service} is overloaded or is rate-limiting this node`
+        ? `${d.service} is overloaded or is rate-limiting this node${d.reason ? `: ${d.reason}` : ''}`
         : `this node has reached its rate limit of ${d.limit} calls per minute to ${d.service}`,
     'Retry in a minute, or ask the operator to raise perMinute in the file given by --effects. For alerts, also start the node with --alerts-to CHANNEL.',
   ),
@@ -72,7 +72,18 @@ export const CAPABILITY_ERRORS = {
     422,
     1,
     'final',
-  )<{ service: string; reason: string; mayCost?: true }>(
+  )<{
+    service: string;
+    reason: string;
+    mayCost?: true;
+    isPartial?: true;
+    /** The HTTP status of the service's response, or 400 if the request was refused before it was sent. */
+    status?: number;
+    /** The service's own error code. */
+    serviceCode?: string;
+    /** The tokens that a model used for an answer that is unusable. */
+    usage?: { inputTokens: number; outputTokens: number };
+  }>(
     (d) => `${d.service} rejected the call: ${d.reason}`,
     'Check the request, and the service’s URL and secret in the file given by --effects. For alerts, also start the node with --alerts-to CHANNEL.',
   ),

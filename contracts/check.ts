@@ -6,6 +6,7 @@ import { createRequire } from 'node:module';
 import type { Static, TSchema } from 'typebox';
 import type * as Compiler from './compiler.ts';
 import { nearest } from './nearest.ts';
+import { DURATION_PATTERN } from './settings.ts';
 
 /** A validation error: its location, what was found and what was expected. */
 export interface Mismatch {
@@ -43,7 +44,7 @@ export function checker<S extends TSchema>(schema: S): (value: unknown) => Check
     compiled ??= compile(schema);
     const validator = compiled;
     if (validator.Check(value)) return { ok: true, value: value as Static<S> };
-    const errors = validator.Errors(value) as SchemaError[];
+    const errors = validator.Errors(value)[1] as SchemaError[];
     return { ok: false, mismatch: firstMismatch(errors, value, schema) };
   };
 }
@@ -112,6 +113,8 @@ function fieldsOf(schema: unknown, unknown: string): string {
 
 /** A longer pattern is omitted, because the example explains more. */
 const PATTERN_SHOWN_MAX = 40;
+const DURATION_EXPECTED =
+  'a duration such as 500ms, 30s, 90m, 12h or 7d: a whole number from 1 to 999999 and one unit';
 
 function expectation({ keyword, params, message }: SchemaError, schema: unknown): string {
   const { examples, takes } = (schema ?? {}) as {
@@ -120,6 +123,7 @@ function expectation({ keyword, params, message }: SchemaError, schema: unknown)
     readonly takes?: string;
   };
   if (takes !== undefined) return takes;
+  if (keyword === 'pattern' && params.pattern === DURATION_PATTERN) return DURATION_EXPECTED;
   if (keyword === 'pattern' && examples) {
     const pattern = String(params.pattern);
     const exactly = pattern.length > PATTERN_SHOWN_MAX ? '' : ` (${pattern})`;

@@ -2,4 +2,4 @@
  * The schema compiler is a separate module so that `check.ts` can load it synchronously on first
  * use.
  */
-export { Compile } from 'typebox/compile';
+export { Compile } from 'typebox/schema';

@@ -1,21 +1,26 @@
 /** Parses YAML or JSON and maps validation errors to line numbers. */
-import { isCollection, isPair, isScalar, LineCounter, parseDocument, visit } from 'yaml';
+import { isCollection, isPair, LineCounter, parseDocument } from 'yaml';
 import type { Checked, Mismatch } from './check.ts';
 import { reasonOf } from './errors.ts';
+import { positionAt } from './text-position.ts';
+import { type BrokenRule, brokenRule, falseSpace } from './yaml-rules.ts';
 
-export type DocumentError = Mismatch & { readonly line?: number };
+export type DocumentError = Mismatch & { readonly line?: number; readonly column?: number };
 
 export type ReadDocument<T> =
   | { readonly ok: true; readonly value: T }
   | { readonly ok: false; readonly error: DocumentError };
 
 /**
- * Parses and validates a YAML or JSON document in linear time. Tags and merge keys have no effect.
+ * Parses and validates a YAML or JSON document in linear time. What would be changed or ignored,
+ * such as a 64-bit ID, a merge key or a second document, is rejected.
  */
 export function readDocument<T>(
-  text: string,
+  written: string,
   check: (value: unknown) => Checked<T>,
 ): ReadDocument<T> {
+  // YAML allows a lone carriage return as a line break, but the parser does not.
+  const text = written.replace(/^\ufeff/, '').replace(/\r(?!\n)/g, '\n');
   const lines = new LineCounter();
   if (nestingOf(text) > NESTING_MAX) {
     const found = `brackets nested deeper than ${NESTING_MAX}`;
@@ -25,18 +30,19 @@ export function readDocument<T>(
     const document = parseDocument(text, {
       lineCounter: lines,
       prettyErrors: false,
-      logLevel: 'silent',
+      // At the level `silent`, the parser ignores a second document.
+      logLevel: 'error',
       // The parser's check for duplicate keys is quadratic. `brokenRule` does it in linear time.
       uniqueKeys: false,
+      // A key such as `1.10` or `007` keeps its spelling.
+      stringKeys: true,
+      resolveKnownTags: false,
     });
-    const [broken = brokenRule(document)] = document.errors.map(({ pos, message }) => ({
-      at: pos[0],
-      found: `a syntax error (${message})`,
-      expected: 'YAML or JSON',
-    }));
+    const broken =
+      falseSpace(text, document) ?? syntaxError(text, document) ?? brokenRule(document);
     if (broken) {
       const { at, ...error } = broken;
-      return { ok: false, error: { pointer: '/', line: lines.linePos(at).line, ...error } };
+      return { ok: false, error: { pointer: '/', ...positionAt(text, at), ...error } };
     }
     if (document.contents === null) {
       const found = 'an empty file';
@@ -60,45 +66,33 @@ export function readDocument<T>(
  */
 const NESTING_MAX = 500;
 
-/** The parser walks the whole document to resolve each alias. */
-const ALIASES_MAX = 100;
+/** A line with content, as opposed to a blank line, a comment or a document marker. */
+const CONTENT_LINE = /^(?!(?:---|\.\.\.)?[ \t]*(?:#|$))/m;
 
-interface BrokenRule {
-  readonly at: number;
-  readonly found: string;
-  readonly expected: string;
+function syntaxError(
+  text: string,
+  document: ReturnType<typeof parseDocument>,
+): BrokenRule | undefined {
+  const first = document.errors.find(
+    ({ code, pos }) => code !== 'MULTIPLE_DOCS' || CONTENT_LINE.test(text.slice(pos[0])),
+  );
+  if (!first) return undefined;
+  const fence = text.search(/^```/m);
+  if (fence >= 0)
+    return {
+      at: fence,
+      found: 'a Markdown code fence',
+      expected: 'only the YAML or JSON inside it',
+    };
+  const reason = SYNTAX_ERRORS[first.code] ?? first.message;
+  return { at: first.pos[0], found: `a syntax error (${reason})`, expected: 'YAML or JSON' };
 }
 
-function brokenRule(document: ReturnType<typeof parseDocument>): BrokenRule | undefined {
-  let broken: BrokenRule | undefined;
-  let aliases = 0;
-  visit(document, {
-    Alias: (_, { range }) => {
-      if (++aliases <= ALIASES_MAX) return undefined;
-      broken = {
-        at: range?.[0] ?? 0,
-        found: 'too many aliases',
-        expected: `at most ${ALIASES_MAX}`,
-      };
-      return visit.BREAK;
-    },
-    Map: (_, { items }) => {
-      const seen = new Set<string>();
-      for (const { key } of items) {
-        if (!isScalar(key)) continue;
-        const name = String(key.value);
-        if (seen.has(name)) {
-          const found = `the key ${JSON.stringify(name.slice(0, 80))} twice`;
-          broken = { at: key.range?.[0] ?? 0, found, expected: 'unique keys' };
-          return visit.BREAK;
-        }
-        seen.add(name);
-      }
-      return undefined;
-    },
-  });
-  return broken;
-}
+/** The parser's own messages for these errors name its options and functions. */
+const SYNTAX_ERRORS: Readonly<Record<string, string>> = {
+  MULTIPLE_DOCS: 'A second document starts here, but a file holds only one',
+  NON_STRING_KEY: 'A key is not a string; put a value that starts with { or [ in quotes',
+};
 
 function nestingOf(text: string): number {
   let depth = 0;

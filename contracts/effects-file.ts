@@ -61,7 +61,7 @@ const ChannelSchema = Type.Union([
       smtp: Type.String({
         maxLength: 2_000,
         description:
-          '`smtps://user@mail.example.com`, or an smtp: URL, which uses STARTTLS if the server offers it.',
+          '`smtps://user@mail.example.com`, or an smtp: URL, which uses STARTTLS if the server offers it. With a `secret`, STARTTLS is required unless the secret sets `plain: true`.',
       }),
       from: Type.String({ minLength: 3, maxLength: 300 }),
       to: Type.Array(Type.String({ minLength: 3, maxLength: 300 }), { minItems: 1, maxItems: 50 }),
@@ -98,6 +98,12 @@ const ModelSchema = Type.Object(
     ),
     maxTokens: Type.Optional(
       Type.Integer({ minimum: 1, description: 'Maximum tokens in one completion.' }),
+    ),
+    maxTokensField: Type.Optional(
+      Type.Union([Type.Literal('max_tokens'), Type.Literal('max_completion_tokens')], {
+        description:
+          'The field of an OpenAI-style request that limits the tokens; default: `max_completion_tokens` for OpenAI’s hosts and reasoning models, otherwise `max_tokens`.',
+      }),
     ),
     price: Type.Optional(
       Type.Object(

@@ -22,7 +22,12 @@ export interface ErrorRow<D> {
   readonly advice: string;
 }
 
-export type Place = { readonly file?: string; readonly line?: number; readonly pointer?: string };
+export type Place = {
+  readonly file?: string;
+  readonly line?: number;
+  readonly column?: number;
+  readonly pointer?: string;
+};
 
 export const row =
   (
@@ -59,8 +64,8 @@ export const nodeUnavailable = row('node', 503, 3, 'retryable');
 export const cannotStart = row('node', 500, 2, 'final');
 
 /** Formats the location of a problem. The pointer `/` means the whole document, and is left out. */
-export const at = ({ file, line, pointer }: Place): string => {
-  const where = [file, line === undefined ? undefined : `line ${line}`, pointer].filter(
+export const at = ({ file, line, column, pointer }: Place): string => {
+  const where = [file, line && `line ${line}`, column && `column ${column}`, pointer].filter(
     (part) => part !== undefined && part !== '' && part !== '/',
   );
   return where.length === 0 ? '' : `${where.join(', ')}: `;
@@ -71,3 +76,12 @@ export const mismatch = (details: Mismatch): string =>
 export type Limit = { readonly limit: number; readonly unit: string; readonly used?: number };
 export const over = (what: string) => (details: Limit) =>
   `${what} exceeded the limit of ${details.limit} ${details.unit}${details.used === undefined ? '' : ` (used ${details.used})`}`;
+
+/** Formats the path of a problem inside an argument, unless it only repeats the argument's name. */
+export const within = ({
+  argument,
+  pointer = '/',
+}: Place & { readonly argument: string }): string =>
+  ['', '/', `/${argument}`, `/${argument.replaceAll('.', '/')}`].includes(pointer)
+    ? ''
+    : ` at ${pointer}`;

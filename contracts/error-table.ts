@@ -8,6 +8,7 @@
  */
 
 import { CAPABILITY_ERRORS } from './capability-errors.ts';
+import { CODE_ERRORS } from './code-errors.ts';
 import {
   actorError,
   badInput,
@@ -28,6 +29,7 @@ import {
   skillError,
   supervision,
   undelivered,
+  within,
 } from './error-row.ts';
 import { FEDERATION_ERRORS } from './federation-errors.ts';
 import { HTTP_ERRORS } from './http-errors.ts';
@@ -36,6 +38,8 @@ import { NODE_ERRORS } from './node-errors.ts';
 import { PACKAGE_ERRORS } from './package-errors.ts';
 import { POLICY_ERRORS } from './policy-errors.ts';
 import { STATE_ERRORS } from './state-errors.ts';
+import { thrownText } from './thrown-text.ts';
+import { WORKFLOW_ERRORS } from './workflow-errors.ts';
 
 export type { ErrorCategory, ErrorRow } from './error-row.ts';
 
@@ -43,6 +47,9 @@ const RUN_STATE_PHRASES: Readonly<Record<string, string>> = {
   succeeded: 'has succeeded',
   failed: 'has failed',
   begun: 'has already started',
+  continued: 'is continuing as a new run',
+  'a plan': 'executes a plan, not workflow code',
+  'past its failure': 'made further calls after the one that failed',
   'taken back': 'was rolled back',
 };
 
@@ -61,7 +68,7 @@ function describeDivergence(found: string, expected: string): string {
 /** Every error code with its message, advice, exit code and HTTP status. */
 export const ERROR_TABLE = {
   ARGUMENT_INVALID: badInput<Mismatch & { argument: string }>(
-    (d) => `invalid argument ${d.argument}: found ${d.found}, expected ${d.expected}`,
+    (d) => `invalid argument ${d.argument}${within(d)}: found ${d.found}, expected ${d.expected}`,
     'Correct the argument named in the message. On the command line, `skein help COMMAND` lists the arguments.',
   ),
   ADDRESS_INVALID: badInput<{ address: string; expected: string }>(
@@ -87,7 +94,7 @@ export const ERROR_TABLE = {
   ),
   MANIFEST_INVALID: badInput<Mismatch>(
     mismatch,
-    'Correct skill.json at the location in the message. `skein skills init NAME` creates a complete example to compare with.',
+    'Correct the manifest at the location in the message: skill.json, or the name and options in the file of a workflow or actor. `skein skills init NAME` creates a complete example to compare with.',
   ),
   FAULT_PLAN_INVALID: badInput<Mismatch>(
     mismatch,
@@ -96,6 +103,15 @@ export const ERROR_TABLE = {
   CONFIG_INVALID: badInput<Mismatch>(
     mismatch,
     'Correct the configuration at the location in the message.',
+  ),
+  CONFIG_CONFLICT: row(
+    'input',
+    409,
+    1,
+    'final',
+  )<{ reason: string }>(
+    (d) => `cannot apply the configuration: ${d.reason}`,
+    'Run `skein apply` on a member, and review the new diff.',
   ),
   INPUT_INVALID: badInput<Mismatch & { of: string }>(
     (d) => `invalid input for ${d.of}: ${mismatch(d)}`,
@@ -152,7 +168,7 @@ export const ERROR_TABLE = {
     'final',
   )<{ runId: string; reason: string }>(
     (d) => `${d.runId} has not finished: ${d.reason}`,
-    'The run is not lost. A suspended run resumes when its wait ends, and an interrupted one when its node restarts. `skein runs show ID` shows its state.',
+    'The run is not lost. A suspended run resumes when its wait ends, and an interrupted one on another node or when its node restarts. `skein runs show ID` shows its state.',
   ),
   SIGNAL_MISSED: runError<{ step: string; signal: string }>(
     (d) => `step ${d.step}: timed out waiting for the signal ${d.signal}`,
@@ -299,11 +315,13 @@ export const ERROR_TABLE = {
     message: string;
     at?: string;
     stack?: string;
+    /** The `cause`, `errors` and other properties of the thrown value, bounded and printable. */
+    properties?: unknown;
     /** The `status` property of the thrown error, usually an HTTP status. */
     status?: number;
   }>(
-    (d) => `${d.skill} threw ${d.name}: ${d.message}${d.at === undefined ? '' : ` (${d.at})`}`,
-    'The skill’s own code threw this error. `skein replay ID` reproduces it locally, optionally in a debugger. A step’s `retry` policy applies if the error has `retryable: true`, or a `status` of 429 or at least 500.',
+    (d) => `${d.skill} threw ${thrownText(d)}`,
+    'The code of the skill or actor threw this error. For a run, `skein replay ID` reproduces it locally, optionally in a debugger, and a step’s `retry` policy applies if the error has `retryable: true`, or a `status` of 429 or at least 500.',
   ),
   SKILL_REFUSED: skillError<{ skill: string; reason: string }>(
     (d) => `skill ${d.skill} could not be loaded: ${d.reason}`,
@@ -315,7 +333,7 @@ export const ERROR_TABLE = {
   ),
   SKILL_CPU_EXCEEDED: overLimit<Limit>(
     over('the skill’s CPU time'),
-    'Do less work in one call (each host call costs about 0.2 ms), or raise resources.cpuMs in skill.json.',
+    'Do less work in one call (each host call costs about 0.2 ms), or raise resources.cpuMs in skill.json, up to 60,000.',
   ),
   SKILL_WALL_EXCEEDED: row(
     'sandbox',
@@ -324,19 +342,19 @@ export const ERROR_TABLE = {
     'retryable',
   )<Limit>(
     over('the skill’s time waiting for host calls'),
-    'A service that the skill called was slow. Retry, or raise resources.wallMs in skill.json.',
+    'A service that the skill called was slow. Retry, or raise resources.wallMs in skill.json, up to 300,000.',
   ),
   SKILL_HEAP_EXCEEDED: overLimit<Limit>(
     over('the skill’s memory'),
-    'Keep less data in memory at once, or raise resources.memoryMiB in skill.json.',
+    'Keep less data in memory at once, or raise resources.memoryMiB in skill.json, up to 1,024.',
   ),
   SKILL_INPUT_TOO_LARGE: overLimit<Limit>(
     over('the skill’s input'),
-    'Send less, split the input with forEach.chunkBytes in the plan, or raise resources.inputBytes in skill.json.',
+    'Send less, split the input with forEach.chunkBytes in the plan, or raise resources.inputBytes in skill.json, up to 32 MiB.',
   ),
   SKILL_OUTPUT_TOO_LARGE: overLimit<Limit>(
     over('the skill’s output'),
-    'Return less, or raise resources.outputBytes in skill.json.',
+    'Return less, or raise resources.outputBytes in skill.json (`limits.outputBytes` in an actor file), up to 32 MiB. An actor’s output includes what its turn stores, publishes and sends.',
   ),
   SKILL_OUTPUT_INVALID: skillError<{
     skill: string;
@@ -346,15 +364,15 @@ export const ERROR_TABLE = {
   }>(
     (d) =>
       `invalid output from ${d.skill}: ${d.pointer || '/'}: found ${d.found}, expected ${d.expected}`,
-    'Return plain JSON data that matches the output schema in skill.json.',
+    'Return, store and publish only plain JSON data that matches its schema, in skill.json or in the actor file.',
   ),
   HOST_CALLS_EXCEEDED: overLimit<Limit>(
     over('the skill’s host calls'),
-    'Make fewer calls through ctx, or raise resources.hostCalls or resources.hostCallsPerSecond in skill.json.',
+    'Make fewer calls through ctx, or raise resources.hostCalls or resources.hostCallsPerSecond in skill.json, up to 100,000.',
   ),
   LOG_EXCEEDED: overLimit<Limit>(
     over('the skill’s log output'),
-    'Log less, or raise resources.logBytes in skill.json.',
+    'An earlier release failed this call at its log limit. Retry the run: lines beyond resources.logBytes are dropped.',
   ),
   SANDBOX_DIED: row(
     'sandbox',
@@ -424,7 +442,7 @@ export const ERROR_TABLE = {
 
   CAPABILITY_DENIED: denied<{ capability: string; reason: string }>(
     (d) => `capability ${d.capability} is denied: ${d.reason}`,
-    'A capability must be requested in `capabilities` in skill.json, granted in `grants` in the plan, and allowed by the operator’s policy if there is one.',
+    'A capability must be requested in `capabilities` in skill.json, granted in `grants` in the plan, and allowed by the operator’s policy if there is one. An actor has no plan: it requests the capability in its definition, and a policy file must permit it.',
   ),
   HOST_CALL_INVALID: denied<{ capability: string; reason: string }>(
     (d) => `invalid call to ${d.capability}: ${d.reason}`,
@@ -522,6 +540,8 @@ export const ERROR_TABLE = {
     'The step is executed several times to compare the outputs, and too many of these executions hit a limit or were interrupted. Retry. If the skill runs close to its CPU limit, raise resources.cpuMs in skill.json.',
   ),
 
+  ...WORKFLOW_ERRORS,
+  ...CODE_ERRORS,
   ...FEDERATION_ERRORS,
   ...LEDGER_ERRORS,
   ...PACKAGE_ERRORS,

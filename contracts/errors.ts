@@ -1,4 +1,5 @@
 /** Creates errors from the table in `error-table.ts`, and converts thrown values to them. */
+import { causesText } from './causes.ts';
 import { ERROR_TABLE, type ErrorCode, type ErrorDetails, type ErrorRow } from './error-table.ts';
 import type { Failure, Result, SkeinError } from './outcome.ts';
 import { escapeLoneSurrogates } from './printable.ts';
@@ -47,6 +48,11 @@ export class SkeinException extends Error {
     this.name = error.code;
     this.error = error;
   }
+
+  /** The code of `error`. */
+  get code(): SkeinError['code'] {
+    return this.error.code;
+  }
 }
 
 /**
@@ -56,6 +62,16 @@ export class SkeinException extends Error {
 export function valueIn<T>(result: Result<T>): T {
   if (result.ok) return result.value;
   throw new SkeinException(result.error);
+}
+
+/** Runs `work`, and returns a `SkeinException` that it throws as a failure. This reverses `valueIn`. */
+export async function resultOf<T>(work: () => T | Promise<T>): Promise<Result<T>> {
+  try {
+    return { ok: true, value: await work() };
+  } catch (thrown) {
+    if (thrown instanceof SkeinException) return { ok: false, error: thrown.error };
+    throw thrown;
+  }
 }
 
 /**
@@ -89,3 +105,6 @@ export function reasonOf(thrown: unknown): string {
     return 'threw a value that cannot be read';
   }
 }
+
+/** Describes what an actor's own code has thrown, with its causes. Never throws. */
+export const reasonWithCauses = (thrown: unknown): string => reasonOf(thrown) + causesText(thrown);

@@ -9,7 +9,29 @@ export const HTTP_ERRORS = {
     'final',
   )<{ reason: string }>(
     (d) => `the request has no valid API key: ${d.reason}`,
-    'Send the header `Authorization: Bearer KEY`. Create a key with `skein keys create NAME`.',
+    'Send the header `Authorization: Bearer KEY`, or give the CLI the key in SKEIN_API_KEY or --key-file. Create a key with `skein keys create NAME`.',
+  ),
+  TOKEN_INVALID: row(
+    'input',
+    401,
+    2,
+    'final',
+  )<{ reason: string }>(
+    (d) => `the actor token is not valid: ${d.reason}`,
+    'Send the token exactly as `POST /v1/actors/{id}/tokens` returned it, to a node of the same cluster.',
+  ),
+  TOKEN_EXPIRED: row(
+    'input',
+    401,
+    2,
+    'final',
+  )<{ expiredAt: string }>(
+    (d) => `the actor token expired at ${d.expiredAt}`,
+    'Fetch a new token. The client does so by itself if its `token` option is a function.',
+  ),
+  TOKEN_OUT_OF_SCOPE: denied<{ wanted: string; allowed: string }>(
+    (d) => `the actor token does not allow ${d.wanted}; it allows ${d.allowed}`,
+    'Create a token for this actor and method, or use an API key.',
   ),
   ROLE_MISSING: denied<{ role: string; has: string }>(
     (d) =>
@@ -27,7 +49,7 @@ export const HTTP_ERRORS = {
   ),
   STRANGER_REFUSED: denied<{ header: string; found: string }>(
     (d) => `the ${d.header} header is ${d.found}, which is not an allowed name for this server`,
-    'Use the address that `skein serve` prints, or allow another name with `skein serve --name NAME`.',
+    'Use the address that `skein serve` prints, or allow another name with `skein serve --name NAME` or `--http-name NAME`.',
   ),
   PATH_UNKNOWN: missing<{ found: string; expected: string }>(
     (d) => `the API does not serve ${d.found}: expected ${d.expected}`,

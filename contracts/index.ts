@@ -4,17 +4,46 @@
  */
 
 export { onAbortDuring } from './abort.ts';
-export type { ActorDeclaration, TurnCause, TurnInput, TurnOutput } from './actor-module.ts';
+export type {
+  ActorEvent,
+  ActorEventPage,
+  ActorInspection,
+  ActorListing,
+  ActorTypeListing,
+  StorageRange,
+  VirtualStorage,
+} from './actor-data.ts';
+export type {
+  ActorDeclaration,
+  StorageRead,
+  TurnCause,
+  TurnInput,
+  TurnOutput,
+} from './actor-module.ts';
 export { type Address, formatAddress, parseAddress } from './address.ts';
+export { adviceFor } from './advice.ts';
 export { BUILT_IN_HASHES, equivalentHashes, isBuiltInHash } from './built-in-hashes.ts';
 export { canonicalJson, checkedCanonicalJson } from './canonical-json.ts';
 export type { CapabilityGrants, Ceiling } from './ceiling.ts';
 export { type Checked, checker, closed, fits, type Mismatch, preview } from './check.ts';
+export type { CodeProblem } from './code-errors.ts';
+export type { CodeFailure, CodeInput, CodeLog } from './code-protocol.ts';
 export { KeyedMutex, limitConcurrency, RequestCoalescer } from './concurrency.ts';
 export { counted } from './counted.ts';
+export { type DecodedText, decodeText, encodingOf, firstInvalidByte } from './decode-text.ts';
 export type { EffectsFile, LlmModel, NotifyChannel } from './effects-file.ts';
 export { ERROR_TABLE, type ErrorCode, type ErrorDetails } from './error-table.ts';
-export { errorOf, failure, reasonOf, SkeinException, skeinError, valueIn } from './errors.ts';
+export {
+  errorOf,
+  failure,
+  reasonOf,
+  reasonWithCauses,
+  resultOf,
+  SkeinException,
+  skeinError,
+  valueIn,
+} from './errors.ts';
+export { isExactNumber, parseKeepingDigits } from './exact-number.ts';
 export type { ActiveFaults, FaultHits, KillFault, ServiceFault, Toxic } from './faults.ts';
 export { checkIdempotencyKey, keyReused } from './idempotency.ts';
 export {
@@ -80,6 +109,7 @@ export {
   type LogUsage,
   type Replication,
 } from './log-store.ts';
+export { markdownText, xmlText } from './markup.ts';
 export { nearest } from './nearest.ts';
 export {
   addUsage,
@@ -95,6 +125,7 @@ export {
   type Usage,
   whyFailed,
 } from './outcome.ts';
+export { jsonArgumentError, parseJson } from './parse-json.ts';
 export { estimateBytes, type PlainCopy, plainCopy } from './plain-copy.ts';
 export type { Budget, Plan, Retry, Step, StepPlace, Verify } from './plan.ts';
 export type {
@@ -121,6 +152,15 @@ export type {
   WhileAway,
 } from './ports.ts';
 export { escapeLoneSurrogates, printable } from './printable.ts';
+export { RateWindows } from './rate-windows.ts';
+export { RefusedPart } from './refused-part.ts';
+export {
+  decodeValue,
+  encodeThrown,
+  encodeValue,
+  UnsupportedValueError,
+  VALUE_TAG,
+} from './rich-values.ts';
 export { cursorAfter, parseCursor, type RunPosition } from './run-cursor.ts';
 export { isSameResult } from './same-result.ts';
 export {
@@ -129,6 +169,7 @@ export {
   type Kind,
   LABEL,
   type LogLevel,
+  S3_URL,
   type SandboxLevelSetting,
   type Scope,
   type SettingName,
@@ -164,6 +205,26 @@ export {
 } from './supervision.ts';
 export { isSystemActor, PEER_ACTORS, SERVICE_ACTORS, SYSTEM_ACTOR_NAMES } from './system-actors.ts';
 export type { Price, Terms } from './terms-file.ts';
+export { thrownText } from './thrown-text.ts';
 export { sleep, within } from './timeout.ts';
+export { parseTimestamp, TIMESTAMP_EXPECTED } from './timestamp.ts';
 export { TokenBucket } from './token-bucket.ts';
 export type { TraceContext } from './trace-context.ts';
+export {
+  readTraceHeaders,
+  type TraceHeaders,
+  traceHeadersOf,
+  traceparentFields,
+} from './trace-headers.ts';
+export type {
+  Activation,
+  ActivationBatch,
+  ActivationReport,
+  CommandKind,
+  FlowGate,
+  WorkflowEnding,
+  WorkflowGuest,
+  WorkflowHost,
+  WorkflowInput,
+  WorkflowStatus,
+} from './workflow-protocol.ts';

@@ -95,7 +95,11 @@ export const LIMITS = {
   skillInputBytes: 1 * MIB,
   skillOutputBytes: 1 * MIB,
   skillOutputDepth: 64,
-  skillOutputNodes: 100_000,
+  /**
+   * Objects and arrays in one output or request. Each takes about 64 bytes of memory, so these fill
+   * half of a thread's heap. Other values are limited only by the size of the JSON.
+   */
+  skillOutputNodes: 4 * MIB,
   skillLogBytes: 256 * KIB,
   skillHostCalls: 1_000,
   skillHostCallsInFlight: 64,
@@ -131,6 +135,10 @@ export const LIMITS = {
   skillWallMsMax: 300_000,
   skillMemoryMiBMax: 1_024,
   skillIoBytesMax: 32 * MIB,
+  /** A file that `forEach` passes compressed. Text of this size usually shrinks to fit an input. */
+  compressedFileBytes: 64 * MIB,
+  skillLogBytesMax: 4 * MIB,
+  skillHostCallsMax: 100_000,
   skillSourceBytes: 10 * MIB,
   manifestBytes: 256 * KIB,
   /**
@@ -154,7 +162,19 @@ export const LIMITS = {
   tools: 64,
   turns: 100,
   callsOfTurn: 32,
+  /** The tools in one request to a model, and the tool calls in one of its messages, as in OpenAI's API. */
+  modelTools: 128,
   runWallMs: 600_000,
+  /** The commands and signals in the history of one workflow run, and the size of its inputs as JSON. */
+  workflowEvents: 50_000,
+  workflowHistoryBytes: 256 * MIB,
+  /** Calls that one workflow run executes at once. Further calls wait for their turn. */
+  workflowCallsInFlight: 64,
+  /** Levels of child workflows. */
+  workflowDepth: 32,
+  /** The CPU time of a workflow's own code between two waits, and its memory. */
+  workflowCpuMs: 1_000,
+  workflowMemoryMiB: 128,
   retryAttempts: 10,
   verifyReplicas: 9,
   /** A waiting run costs about 200 KiB. Its computation is limited separately, by slots. */
@@ -211,18 +231,31 @@ export const LIMITS = {
   ownedKeys: 1_000,
   /** Keys that a node is waiting to own while other nodes hold them. */
   claimedKeys: 10_000,
-  /** Virtual actor types per node. Each needs a watch. */
+  /** Virtual actor types per node. Each has its own partitions. */
   virtualKinds: 100,
-  /** Messages per actor type that wait on a node while their actors are activated. */
+  /** Messages per actor type that wait on a node while their partitions are loaded. */
   virtualWaiting: 10_000,
-  /** Reminders per virtual actor. They are stored in its record. */
-  virtualReminders: 64,
-  /** The idempotency keys that a package's actor remembers. Each takes 40 bytes of its record. */
+  /** The key-value storage and the reminders of one virtual actor. */
+  actorStorageBytes: 100 * MIB,
+  actorStorageKeyBytes: KIB,
+  /** The storage reads that a sandboxed turn requests at once. */
+  actorReadBatch: 500,
+  /** One stored value, or the payload of a reminder, event or durable message. */
+  actorValueBytes: 2 * MIB,
+  /** What one turn of a virtual actor may write, or read with one `range`. */
+  actorTurnBytes: 32 * MIB,
+  /** How many events of an actor are kept for subscribers, and for how long. */
+  actorEvents: 10_000,
+  /** The most actors in one page of `skein actors ls KIND` or the HTTP API. */
+  actorsPerPage: 500,
+  actorEventsMs: 86_400_000,
+  /** A durable actor remembers its idempotency keys this long, and this many whatever their age. */
+  actorReceiptsMs: 86_400_000,
   actorReceipts: 256,
-  /** The total size of the replies that are stored with those keys. */
-  actorReplyBytes: 32 * KIB,
-  /** How long those keys outlive an erased actor. */
-  erasedReceiptsMs: 86_400_000,
+  /** How long it remembers a key that the client has generated. A call's timeout is at most 10 minutes. */
+  actorTransientReceiptsMs: 900_000,
+  /** The largest reply that is stored with a key. */
+  actorReplyBytes: 128 * KIB,
   /** A longer turn ends the virtual actor's activation, because it blocks every other message. */
   virtualTurnMs: 30_000,
   /** How long a virtual actor may drain its mailbox before it is handed over to another node. */

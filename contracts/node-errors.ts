@@ -21,6 +21,10 @@ export const NODE_ERRORS = {
     (d) => `the process listening on ${d.endpoint} did not respond within ${d.waitedMs} ms`,
     'Check with ps or top whether the process is hung, stopped or starved of CPU. A group restarts a hung node automatically; `skein up --take-over` replaces a hung supervisor. `skein halt --all --local` still works in the meantime.',
   ),
+  API_UNREACHABLE: nodeUnavailable<{ url: string; reason: string }>(
+    (d) => `the HTTP API at ${d.url} is unreachable: ${d.reason}`,
+    'Check --url or SKEIN_URL, or try the URL of another node. For a private certificate authority, set SKEIN_CA_FILE to its PEM file.',
+  ),
   NODE_AWAY: nodeUnavailable<{ reason: string }>(
     (d) => `temporarily unavailable: ${d.reason}`,
     'Retry in a moment. `skein status` shows the health of each node.',
@@ -75,6 +79,10 @@ export const NODE_ERRORS = {
     (d) => `the cluster invitation cannot be used: ${d.reason}`,
     'An invitation is valid for one join, within one day. A rejected attempt does not use it up. Create a new one with `skein invite NAME` on any node or group of the cluster.',
   ),
+  NOT_A_MEMBER: cannotStart<{ cluster: string; reason: string }>(
+    (d) => `this node is not a member of cluster ${d.cluster}: ${d.reason}`,
+    'Start the node with the cluster’s join secret (--join-secret-file) or an invitation (--join). To create a separate cluster on the same NATS, choose another --cluster name. See docs/guides/joining.md.',
+  ),
   NODE_START_FAILED: row(
     'node',
     500,
@@ -106,6 +114,16 @@ export const NODE_ERRORS = {
   )<{ by: string }>(
     (d) => `fault injection is disabled here: ${d.by} stopped all experiments`,
     'When it is safe, allow fault injection again with `skein chaos stop --unblock`.',
+  ),
+  FAULTS_NOT_ACCEPTED: row(
+    'node',
+    403,
+    1,
+    'final',
+  )<{ from: string; to: string }>(
+    (d) =>
+      `${d.to} accepts no fault requests from ${d.from}, because they have different operators`,
+    'Run the experiment from a node of the same operator. Guests can neither inject faults nor receive them.',
   ),
   FAULTS_UNDER_WAY: row(
     'node',

@@ -48,7 +48,12 @@ export const ErrorSchema = Type.Object(
 export const OutcomeSchema = Type.Union(
   [
     Type.Object(
-      { ok: Type.Literal(true), value: Type.Unknown(), ...facts },
+      {
+        ok: Type.Literal(true),
+        value: Type.Unknown(),
+        continuedAs: Type.Optional(facts.runId),
+        ...facts,
+      },
       { additionalProperties: false },
     ),
     Type.Object(

@@ -93,7 +93,12 @@ export interface OutcomeFacts {
 
 /** The result of a run, with its resource usage. */
 export type StructuredOutcome =
-  | ({ readonly ok: true; readonly value: unknown } & OutcomeFacts)
+  | ({
+      readonly ok: true;
+      readonly value: unknown;
+      /** The run with which a workflow continues after `continueAsNew`. `value` is then null. */
+      readonly continuedAs?: RunId;
+    } & OutcomeFacts)
   | ({
       readonly ok: false;
       readonly error: SkeinError;

@@ -3,6 +3,7 @@
  * validation and use.
  */
 import type { Mismatch } from './check.ts';
+import { LIMITS } from './limits.ts';
 import type { Json } from './outcome.ts';
 
 /** A pure JSON copy of a value, or the reason that it cannot be copied. */
@@ -11,8 +12,20 @@ export type PlainCopy =
   | { readonly ok: false; readonly mismatch: Mismatch };
 
 const DEPTH_MAX = 128;
-/** Arrays are bounded because a sparse array can claim any length. */
-const LENGTH_MAX = 1_000_000;
+/**
+ * No more values fit into the largest message as JSON. They are counted because a sparse array can
+ * claim any length, and shared references can expand exponentially.
+ */
+const VALUES_MAX = LIMITS.messageBytes / 2;
+
+const FIELD = { enumerable: true, writable: true, configurable: true };
+
+/** What a copy has taken so far, and the keys that lead to the current part. */
+interface Progress {
+  readonly path: (string | number)[];
+  values: number;
+  objects: number;
+}
 
 class NotPlain extends Error {
   readonly mismatch: Mismatch;
@@ -28,7 +41,7 @@ class NotPlain extends Error {
  */
 export function plainCopy(value: unknown): PlainCopy {
   try {
-    return { ok: true, value: copy(value, '', 0) };
+    return { ok: true, value: copy(value, { path: [], values: 0, objects: 0 }) };
   } catch (thrown) {
     return { ok: false, mismatch: mismatchIn(thrown) };
   }
@@ -62,24 +75,57 @@ function mismatchIn(thrown: unknown): Mismatch {
   return { pointer: '/', found: 'a value that cannot be read', expected: 'JSON data' };
 }
 
-function copy(value: unknown, pointer: string, depth: number): Json | undefined {
-  const refuse = (found: string, expected = 'JSON data'): never => {
-    throw new NotPlain({ pointer: pointer || '/', found, expected });
-  };
+function refuse({ path }: Progress, found: string, expected = 'JSON data'): never {
+  throw new NotPlain({ pointer: `/${path.join('/')}`, found, expected });
+}
+
+function count(progress: Progress, values: number): void {
+  progress.values += values;
+  if (progress.values > VALUES_MAX)
+    refuse(progress, 'more values', `at most ${VALUES_MAX} in total`);
+}
+
+function copy(value: unknown, progress: Progress): Json | undefined {
   if (value === null || value === undefined) return value;
   if (typeof value === 'string' || typeof value === 'boolean') return value;
-  if (typeof value === 'number') return Number.isFinite(value) ? value : refuse(String(value));
-  if (typeof value !== 'object') return refuse(`a ${typeof value}`);
-  if (depth >= DEPTH_MAX)
-    return refuse('deeper nesting', `at most ${DEPTH_MAX} levels and no cycle`);
-  if (Array.isArray(value)) {
-    if (value.length > LENGTH_MAX) refuse(`${value.length} items`, `at most ${LENGTH_MAX} items`);
-    return Array.from(value, (part, at) => copy(part, `${pointer}/${at}`, depth + 1) ?? null);
-  }
+  if (typeof value === 'number')
+    return Number.isFinite(value) ? value : refuse(progress, String(value));
+  if (typeof value !== 'object') return refuse(progress, `a ${typeof value}`);
+  if (progress.path.length >= DEPTH_MAX)
+    return refuse(progress, 'deeper nesting', `at most ${DEPTH_MAX} levels and no cycle`);
+  if (++progress.objects > LIMITS.skillOutputNodes)
+    refuse(progress, 'more objects and arrays', `at most ${LIMITS.skillOutputNodes} in total`);
+  return Array.isArray(value) ? copyArray(value, progress) : copyObject(value, progress);
+}
+
+function copyPart(part: unknown, key: string | number, progress: Progress): Json | undefined {
+  progress.path.push(key);
+  const copied = copy(part, progress);
+  progress.path.pop();
+  return copied;
+}
+
+function copyArray(parts: readonly unknown[], progress: Progress): Json {
+  const { length } = parts;
+  count(progress, length);
+  const copied: Json[] = [];
+  for (let at = 0; at < length; at++) copied.push(copyPart(parts[at], at, progress) ?? null);
+  return copied;
+}
+
+function copyObject(value: object, progress: Progress): Json {
   const prototype = Object.getPrototypeOf(value);
-  if (prototype !== null && prototype !== Object.prototype) return refuse('a class instance');
-  const entries = Object.entries(value).map(
-    ([key, part]) => [key, copy(part, `${pointer}/${key}`, depth + 1)] as const,
-  );
-  return Object.fromEntries(entries.filter(([, part]) => part !== undefined)) as Json;
+  if (prototype !== null && prototype !== Object.prototype)
+    return refuse(progress, 'a class instance');
+  const keys = Object.keys(value);
+  const copied: Record<string, Json> = {};
+  for (const key of keys) {
+    const part = copyPart((value as Record<string, unknown>)[key], key, progress);
+    if (part === undefined) continue;
+    // An assignment to an inherited name such as `__proto__` would not create a field.
+    if (key in copied) Object.defineProperty(copied, key, { ...FIELD, value: part });
+    else copied[key] = part;
+  }
+  count(progress, keys.length);
+  return copied;
 }

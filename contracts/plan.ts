@@ -4,6 +4,7 @@
  */
 
 import Type, { type Static } from 'typebox';
+import { BudgetSchema, SPENDING } from './budget.ts';
 import { GrantSchema } from './ceiling.ts';
 import { closed } from './check.ts';
 import { LIMITS } from './limits.ts';
@@ -148,28 +149,6 @@ export const StepPlaceSchema = Type.Object(
   closed,
 );
 
-/** The resources that a budget can limit. */
-const SPENDING = {
-  cpuMs: Type.Optional(
-    Type.Integer({ minimum: 1, description: 'CPU time, including verification.' }),
-  ),
-  attempts: Type.Optional(
-    Type.Integer({ minimum: 1, description: 'Skill executions, including retries.' }),
-  ),
-  egressBytes: Type.Optional(
-    Type.Integer({ minimum: 0, description: 'Bytes sent to and received from the network.' }),
-  ),
-  tokens: Type.Optional(
-    Type.Integer({ minimum: 0, description: 'Input and output tokens of language models.' }),
-  ),
-  cost: Type.Optional(
-    Type.Number({
-      exclusiveMinimum: 0,
-      description: 'Spending on language models, in the currency of their prices.',
-    }),
-  ),
-};
-
 /** A skill that a step's skill may call as a tool. */
 export const ToolSchema = Type.Union([
   Type.String({ minLength: 1, maxLength: 200 }),
@@ -260,20 +239,6 @@ export const StepSchema = Type.Object(
       Type.Object(SPENDING, {
         ...closed,
         description: 'The part of the run’s budget that this step may spend.',
-      }),
-    ),
-  },
-  closed,
-);
-
-export const BudgetSchema = Type.Object(
-  {
-    wallMs: Type.Optional(Type.Integer({ minimum: 1, maximum: LIMITS.runWallMs })),
-    ...SPENDING,
-    whenSpent: Type.Optional(
-      Type.Union([Type.Literal('fail'), Type.Literal('pause')], {
-        description:
-          'What happens when the budget is exhausted. With pause, `skein runs resume` continues the run with a fresh budget of the same size.',
       }),
     ),
   },

@@ -16,6 +16,11 @@ export type { Random };
 export interface Clock {
   readonly wallMs: () => number;
   readonly monotonicMs: () => number;
+  /**
+   * Calls `listener` after the wall clock has jumped, because it was set or the machine was
+   * suspended. Timers do not notice that. Returns a function that removes the listener.
+   */
+  readonly onJump?: (listener: () => void) => () => void;
 }
 
 /** A pending timer that can be cancelled. */
@@ -45,8 +50,14 @@ export interface FramePort {
    * Default: false.
    */
   readonly isAway?: () => boolean;
-  /** `ageMs` is how long the frame was queued at its sender, or 0 if the port does not know. */
-  readonly onFrame: (receive: (frame: Uint8Array, ageMs?: number) => void) => void;
+  /**
+   * `ageMs` is how long the frame was queued at its sender, or 0 if the port does not know. A receiver
+   * that `borrows` keeps no reference to a frame, so the port may reuse its memory.
+   */
+  readonly onFrame: (
+    receive: (frame: Uint8Array, ageMs?: number) => void,
+    options?: { readonly borrows?: boolean },
+  ) => void;
   readonly onClose: (closed: (reason: string) => void) => void;
   /**
    * Delivers received frames immediately. Without this method they are delivered on a later tick.

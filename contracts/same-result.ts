@@ -1,6 +1,7 @@
 import { canonicalJson } from './canonical-json.ts';
 import { skeinError } from './errors.ts';
 import type { Json, Result, SkeinError } from './outcome.ts';
+import type { ThrownDetails } from './thrown-text.ts';
 
 /**
  * Compares a replayed result with the recorded one. A failure's message is rendered again from its
@@ -11,18 +12,47 @@ export function isSameResult(now: Result<Json>, recorded: Result<Json>): boolean
   if (recorded.ok || recorded.error.code !== now.error.code) return false;
   if (recorded.error.message === now.error.message) return true;
   try {
-    return currentMessageOf(recorded.error) === currentMessageOf(now.error);
+    return isSameError(now.error, recorded.error);
   } catch {
     // A recording is a file, and its details may not fit the template.
     return false;
   }
 }
 
-/** Leaves out the hint that the sandbox appends to a ReferenceError, which may be reworded too. */
-function currentMessageOf(error: SkeinError): string {
-  if (error.code !== 'SKILL_THREW') return skeinError(error.code, error.details).message;
-  const { details } = error as SkeinError<'SKILL_THREW'>;
-  if (details.name !== 'ReferenceError') return skeinError('SKILL_THREW', details).message;
-  const message = details.message.replace(/^(\w+ is not defined): .*/s, '$1');
-  return skeinError('SKILL_THREW', { ...details, message }).message;
+function isSameError(now: SkeinError, recorded: SkeinError): boolean {
+  if (now.code === 'SKILL_THREW' || now.code === 'WORKFLOW_THREW')
+    return isSameThrow(now.details as Thrown, recorded.details as Thrown);
+  return (
+    skeinError(now.code, now.details).message ===
+    skeinError(recorded.code, recorded.details).message
+  );
+}
+
+type Thrown = ThrownDetails & { readonly at?: string };
+
+/** How earlier releases described a thrown value that is not an error, without its content. */
+const PLACEHOLDER = /^(threw an object that is no Error|threw a function|it is no Error)$/;
+
+/** Earlier releases recorded no properties, so they count only if the recording has them. */
+function isSameThrow(now: Thrown, recorded: Thrown): boolean {
+  if (PLACEHOLDER.test(recorded.message)) return now.name === recorded.name;
+  // Earlier releases did not redact the message, and the secret itself is not known here.
+  const [start = '', ...redacted] = now.message.split('[secret]');
+  if (redacted.length > 0 && !recorded.message.includes('[secret]'))
+    return now.at === recorded.at && recorded.message.startsWith(start);
+  const properties = recorded.properties === undefined ? undefined : now.properties;
+  return comparable({ ...now, properties }) === comparable(recorded);
+}
+
+/** Leaves out what the sandbox adds to a message, which may be reworded too. */
+function comparable({ name, message, at, properties = null }: Thrown): string {
+  const own =
+    name === 'ReferenceError' ? message.replace(/^(\w+ is not defined): .*/s, '$1') : message;
+  const isPrimitive = /^(object|undefined|number|bigint|boolean)$/.test(name);
+  return canonicalJson([
+    name,
+    isPrimitive ? own.replace(/^threw /, '') : own,
+    at ?? null,
+    properties as Json,
+  ]);
 }

@@ -3,7 +3,8 @@
  * only query a node need not load them.
  */
 
-export { TurnOutputSchema } from './actor-module.ts';
+export { StorageReadSchema, TurnOutputSchema } from './actor-module.ts';
+export { BudgetSchema } from './budget.ts';
 export { CeilingSchema, commonGrants, GrantSchema, grantsFrom, smaller } from './ceiling.ts';
 export { checkManifest, invalidJson } from './check-manifest.ts';
 export { readDocument } from './document.ts';
@@ -11,7 +12,7 @@ export { EffectsFileSchema } from './effects-file.ts';
 export { ActiveFaultsSchema, KillFaultSchema } from './faults.ts';
 export { type MemoryVerb, memoryRequestProblem } from './memory-requests.ts';
 export { ErrorSchema, OutcomeSchema, UsageSchema } from './outcome-schema.ts';
-export { BudgetSchema, PEER_NAME, PlanSchema, RetrySchema, StepSchema } from './plan.ts';
+export { PEER_NAME, PlanSchema, RetrySchema, StepSchema } from './plan.ts';
 export { type SchedulesFile, SchedulesFileSchema } from './schedules-file.ts';
 export { settingFields } from './setting-fields.ts';
 export {
@@ -22,3 +23,4 @@ export {
   VersionSchema,
 } from './skill.ts';
 export { checkTerms, PriceSchema } from './terms-file.ts';
+export { TraceHeadersSchema } from './trace-headers-schema.ts';

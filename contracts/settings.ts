@@ -75,10 +75,13 @@ function sizeInMiB(minimum: number, maximum: number, precision: 'byte' | 'MiB'):
 
 const UNITS_MS = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000, ms: 1 } as const;
 
+/** The pattern of a duration, which the manifests of `sleep` and `signal` also use. */
+export const DURATION_PATTERN = '^[1-9][0-9]{0,5}(ms|s|m|h|d)$';
+
 /** A duration with a unit, parsed to milliseconds. */
 export const timeSpan: Kind<number> = {
   takes: 'a duration such as 500ms, 30s, 5m, 1h, 7d',
-  schema: { type: 'string', pattern: '^[1-9][0-9]{0,5}(ms|s|m|h|d)$' },
+  schema: { type: 'string', pattern: DURATION_PATTERN },
   read: (text) => {
     const [, count, unit] = /^(\d{1,6})(ms|s|m|h|d)$/.exec(text) ?? [];
     return Number(count) * UNITS_MS[unit as keyof typeof UNITS_MS] || undefined;
@@ -90,7 +93,7 @@ export const timeSpan: Kind<number> = {
 };
 
 /** A duration in milliseconds that may be 0. */
-const timeSpanOrNone: Kind<number> = {
+export const timeSpanOrNone: Kind<number> = {
   ...timeSpan,
   takes: `${timeSpan.takes}, 0s`,
   schema: { type: 'string', pattern: '^[0-9]{1,6}(ms|s|m|h|d)$' },
@@ -118,15 +121,24 @@ const file: Kind<string> = {
   read: (text, folder = '.') => (text === '' ? undefined : resolve(folder, text)),
 };
 
+/** The pattern of an address in S3-compatible storage: an endpoint, a bucket and an optional prefix. */
+export const S3_URL = 's3\\+https?://[^\\s/?#]+(/[A-Za-z0-9_-][A-Za-z0-9_.:=-]{0,127}){1,16}/?';
 const STORE_URL =
   '(nats|tls)://[^\\s/?#]+/[A-Za-z0-9_-]{1,64}|ipfs\\+https?://[^\\s/?#]+(/[A-Za-z0-9_-]{1,64}){1,8}';
 const store: Kind<string> = {
-  takes: 'a folder, nats://HOST:PORT/BUCKET or ipfs+http://HOST:PORT/FOLDER',
-  schema: { type: 'string', pattern: `^(${STORE_URL}|[^:]+)$`, maxLength: 4_096 },
+  takes:
+    'a folder, nats://HOST:PORT/BUCKET, s3+https://HOST/BUCKET/PREFIX or ipfs+http://HOST:PORT/FOLDER',
+  schema: {
+    anyOf: [`^(${STORE_URL}|[^:]+)$`, `^${S3_URL}$`].map((pattern) => ({
+      type: 'string',
+      pattern,
+      maxLength: 4_096,
+    })),
+  },
   read: (text, folder) => {
     if (!text.includes(':')) return file.read(text, folder);
-    const isValid = URL.canParse(text) && !/%(?![0-9a-f]{2})/i.test(text);
-    return isValid && new RegExp(`^(${STORE_URL})$`).test(text) ? text : undefined;
+    const isValid = URL.canParse(text.replace(/^\w+\+/, '')) && !/%(?![0-9a-f]{2})/i.test(text);
+    return isValid && new RegExp(`^(${STORE_URL}|${S3_URL})$`).test(text) ? text : undefined;
   },
   write: (value) => [value],
 };
@@ -245,6 +257,12 @@ const SETTINGS = {
     booleanFlag,
     'run only skills signed by a trusted key; also applies to skills run from folders',
   ),
+  ownConfig: setting(
+    'rules',
+    '--own-config',
+    booleanFlag,
+    "use only this data directory's policy, tenants, approvers, signers, keys and added skills, not the cluster's",
+  ),
   sandboxLevel: setting(
     'rules',
     '--sandbox-level <level>',
@@ -261,7 +279,7 @@ const SETTINGS = {
     'rules',
     '--store <place>',
     store,
-    'blob store for published packages and large values of finished runs: a folder, nats://HOST:PORT/BUCKET or ipfs+http://HOST:PORT/FOLDER',
+    'blob store for published packages and large values of finished runs: a folder, nats://HOST:PORT/BUCKET, s3+https://HOST/BUCKET/PREFIX or ipfs+http://HOST:PORT/FOLDER',
     { isSecret: true },
   ),
   threads: setting(
@@ -305,6 +323,12 @@ const SETTINGS = {
     '--alerts-to <channel>',
     anyText,
     'notification channel from --effects that receives alerts when they fire and resolve',
+  ),
+  exportAudit: setting(
+    'node',
+    '--export-audit',
+    booleanFlag,
+    'send the audit log to the OTLP endpoint for logs',
   ),
   metricsHost: setting(
     'node',
@@ -378,6 +402,15 @@ const SETTINGS = {
     textLike('^[A-Za-z0-9_-]{1,64}$', '1 to 64 letters, digits, - and _'),
     'name of the cluster to join; default: the name in the invitation, or "default"',
   ),
+  nodeName: setting(
+    'cluster',
+    '--node-name <name>',
+    textLike(
+      '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$',
+      '1 to 64 letters, digits, dots, - and _, starting with a letter or digit',
+    ),
+    'name of this node or group in its cluster; default with a join secret: the host name',
+  ),
   nats: setting(
     'cluster',
     '--nats <url>',
@@ -414,6 +447,19 @@ const SETTINGS = {
     '--join <invitation>',
     anyText,
     'join a cluster with an invitation from `skein invite`, which includes the cluster’s name and NATS URL',
+    { isSecret: true },
+  ),
+  joinSecretFile: setting(
+    'cluster',
+    '--join-secret-file <file>',
+    file,
+    'file with the reusable secret with which any number of nodes create or join the cluster at --nats',
+  ),
+  joinSecret: setting(
+    'cluster',
+    '--join-secret <secret>',
+    textLike('^[^\\0]{1,8192}$', 'a join secret'),
+    'the join secret itself; set the variable instead of the flag, which other users can see',
     { isSecret: true },
   ),
   shareDevice: setting(

@@ -1,7 +1,6 @@
 /**
  * The interface of the shared state: small values on which all nodes of a cluster agree, with
- * totally ordered writes. Leases, the virtual actor directory, kill switches and reminders are
- * built on it.
+ * totally ordered writes. Leases, actor names and kill switches are built on it.
  *
  * Every write gets a revision, which increases across the whole state and serves as a fencing
  * token. There are two caveats. A write whose reply was lost has an unknown outcome: see

@@ -6,10 +6,10 @@
 import Type, { type Static } from 'typebox';
 import { ActorModuleSchema } from './actor-module.ts';
 import { AuthorSchema } from './author-schema.ts';
+import { BudgetSchema } from './budget.ts';
 import { closed } from './check.ts';
 import { LIMITS } from './limits.ts';
 
-const MIB = 1024 * 1024;
 /** A host with an optional port, without a scheme or path. */
 export const HostSchema = Type.String({
   minLength: 1,
@@ -147,15 +147,15 @@ export const ResourceSchema = Type.Object(
       `Size of the output as JSON; default ${LIMITS.skillOutputBytes}.`,
     ),
     logBytes: limited(
-      4 * MIB,
+      LIMITS.skillLogBytesMax,
       `Total size of the log lines of one call; default ${LIMITS.skillLogBytes}.`,
     ),
     hostCalls: limited(
-      100_000,
+      LIMITS.skillHostCallsMax,
       `Total host calls (calls through ctx); default ${LIMITS.skillHostCalls}.`,
     ),
     hostCallsPerSecond: limited(
-      100_000,
+      LIMITS.skillHostCallsMax,
       `Rate limit and burst size of host calls; default ${LIMITS.skillHostCallsPerSecond}.`,
     ),
   },
@@ -170,6 +170,7 @@ export interface ResourceContract {
   readonly inputBytes: number;
   readonly outputBytes: number;
   readonly outputDepth: number;
+  /** The objects and arrays in the output. Other values count only against `outputBytes`. */
   readonly outputNodes: number;
   readonly logBytes: number;
   readonly hostCalls: number;
@@ -219,6 +220,25 @@ const ExampleSchema = Type.Object(
   closed,
 );
 
+const WorkflowSchema = Type.Object(
+  {
+    budget: Type.Optional(BudgetSchema),
+    uses: Type.Optional(
+      Type.Array(Type.String({ maxLength: 200 }), {
+        maxItems: LIMITS.planSteps,
+        description: 'The relative paths of the skills and workflows that the code calls.',
+      }),
+    ),
+    flow: Type.Optional(Type.Literal(true, { description: 'The code uses flow control.' })),
+    sealed: Type.Optional(
+      Type.Literal(true, {
+        description: 'The code can neither start children nor continue as new.',
+      }),
+    ),
+  },
+  { ...closed, description: 'Marks a workflow. Skein derives it from the workflow’s file.' },
+);
+
 /** The schema of `skill.json`. */
 export const ManifestSchema = Type.Object(
   {
@@ -236,6 +256,7 @@ export const ManifestSchema = Type.Object(
     input: AuthorSchema,
     output: AuthorSchema,
     actor: Type.Optional(ActorModuleSchema),
+    workflow: Type.Optional(WorkflowSchema),
     capabilities: Type.Optional(CapabilitySchema),
     resources: Type.Optional(ResourceSchema),
     effects: Type.Optional(
@@ -262,6 +283,12 @@ export const ManifestSchema = Type.Object(
       Type.Literal(true, {
         description:
           'The skill uses WebAssembly. Its memory counts towards memoryMiB. It needs V8’s compilers, so it cannot run with --jitless.',
+      }),
+    ),
+    reuseContext: Type.Optional(
+      Type.Boolean({
+        description:
+          'Calls of one tenant may share a V8 context, so that the module and its libraries are not evaluated for each call. The output and the host calls must not depend on module variables. Default false.',
       }),
     ),
     examples: Type.Optional(Type.Array(ExampleSchema, { maxItems: 50 })),

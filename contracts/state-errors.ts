@@ -31,6 +31,11 @@ export const STATE_ERRORS = {
       `${d.file} was written by a newer release of Skein: its format is ${d.format}, and this release reads formats up to ${d.known}`,
     'The data was not changed. Use the newer release, or restore a `skein backup` from before the upgrade.',
   ),
+  CLUSTER_NOT_UPGRADED: badInput<{ node: string; format: number; known: number }>(
+    (d) =>
+      `node ${d.node} still runs a release of data format ${d.format} in this cluster, and this release writes format ${d.known}`,
+    'Stop every node of the older release, and then start this one again. See docs/guides/upgrading.md.',
+  ),
   RUN_HISTORY_INCOMPLETE: runError<{ runId: string; format: number; lacks: string }>(
     (d) =>
       `run ${d.runId} was recorded in data format ${d.format}, which did not store its ${d.lacks}`,
@@ -49,7 +54,7 @@ export const STATE_ERRORS = {
   )<{ operation: string; key: string; reason: string; mayHaveHappened: boolean }>(
     (d) =>
       `${d.operation} of ${d.key} failed: the cluster’s shared state is unavailable (${d.reason}); ${d.mayHaveHappened ? 'the write may or may not have happened' : 'nothing was written'}`,
-    'Check that nats-server is running with JetStream enabled. If the write may have happened, read the key before you write it again.',
+    'Check that nats-server is running with JetStream enabled. If a stream is full, delete data that is no longer needed. If the write may have happened, read the key before you write it again.',
   ),
   STORE_UNAVAILABLE: row(
     'journal',
@@ -64,6 +69,23 @@ export const STATE_ERRORS = {
     (d) => `${d.name} in the blob store ${d.store} cannot be used: ${d.reason}`,
     'Check that --store is the store that the object was written to. If it is, restore the object named by `skein runs show` from a backup. If the object is a skill package, you can publish it again instead.',
   ),
+  BACKUP_FAILED: row(
+    'journal',
+    503,
+    1,
+    'retryable',
+  )<{ target: string; reason: string }>(
+    (d) => `the backup to ${d.target} failed: ${d.reason}`,
+    'The cluster was not changed, and the target holds no usable backup. Fix the cause and run the command again.',
+  ),
+  BACKUP_UNUSABLE: journal<{ source: string; reason: string }>(
+    (d) => `the backup ${d.source} cannot be used: ${d.reason}`,
+    'Check the address and its credentials. If the backup is incomplete or damaged, use another one.',
+  ),
+  RESTORE_FAILED: journal<{ cluster: string; reason: string }>(
+    (d) => `cluster ${d.cluster} was not restored: ${d.reason}`,
+    'Stop all nodes of the cluster, fix the cause, and run the command again. Add --replace to delete the streams of this cluster that NATS already has.',
+  ),
   LEASE_HELD: writeConflict<{ key: string; reason: string }>(
     (d) => `the lease on ${d.key} cannot be acquired: ${d.reason}`,
     'Send the request to the current owner, or wait for its lease to expire.',
@@ -76,6 +98,10 @@ export const STATE_ERRORS = {
     (d) =>
       `${d.resource} rejected the stale fencing token ${d.token}: it has already seen token ${d.highest}`,
     'The writer is no longer the owner and must stop. The new owner repeats the write.',
+  ),
+  ACTOR_TYPE_NOT_FOUND: missing<{ kind: string }>(
+    (d) => `no actor type ${d.kind} was found`,
+    'Check the name, and that a node hosts the type. A type without tenants is visible only to operators.',
   ),
   VIRTUAL_KIND_UNKNOWN: missing<{ kind: string }>(
     (d) => `the virtual actor type ${d.kind} is not registered on this node`,
@@ -95,6 +121,25 @@ export const STATE_ERRORS = {
       `${d.actor} is overloaded: with ${d.ahead} messages ahead, this one needs at least ${d.waitMs} ms, more than is left of its timeout`,
     'The message was not processed, so a retry is safe. An actor handles one message at a time: send fewer, allow a longer timeout, or spread the work over several keys.',
   ),
+  ACTOR_STORAGE_FULL: row(
+    'actor',
+    413,
+    1,
+    'final',
+  )<{ actor: string; what: string; bytes: number; limit: number }>(
+    (d) => `${d.what} of ${d.actor} would take ${d.bytes} bytes, over the limit of ${d.limit}`,
+    'Delete entries that the actor no longer needs, write less in one turn, or spread the data over several keys.',
+  ),
+  EVENTS_EXPIRED: row(
+    'actor',
+    410,
+    1,
+    'final',
+  )<{ actor: string; after: number; last: number }>(
+    (d) =>
+      `${d.actor} has no stored event that follows number ${d.after}; its latest is number ${d.last}`,
+    'An actor keeps its last 10,000 events for 24 hours. Read its current state, and subscribe again from its latest event.',
+  ),
   VIRTUAL_MIGRATION_FAILED: row(
     'actor',
     422,
@@ -111,7 +156,7 @@ export const STATE_ERRORS = {
     1,
     'final',
   )<{ actor: string; reason: string }>(
-    (d) => `the state of virtual actor ${d.actor} cannot be saved: ${d.reason}`,
-    'The state of a virtual actor must be plain JSON data within the size limit. Split larger state across several actor keys.',
+    (d) => `the state of virtual actor ${d.actor} cannot be used: ${d.reason}`,
+    'The state of a virtual actor must be plain JSON data within the size limit; keep more in `ctx.storage`. If a newer version wrote it, add or publish that version on every node.',
   ),
 } as const;

@@ -24,6 +24,9 @@ export const PEER_ACTORS = [
   'halts',
   'alerts',
   'names',
+  'actor-types',
+  'management',
+  'config',
 ] as const;
 
 const NAMES: readonly string[] = [...SERVICE_ACTORS, ...PEER_ACTORS, 'gossip', 'gossip-thread'];

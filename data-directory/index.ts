@@ -1,6 +1,7 @@
 /** A node's data directory: its stores, its key, how it was last started, and format migrations. */
 
 export { IGNORE_TEXT, makeDataDir } from './create-directory.ts';
+export { type FailedStarts, StartAttempt } from './failed-starts.ts';
 export { describeFormat } from './formats/describe.ts';
 export { detectFormat } from './formats/detect.ts';
 export { isClaimedWith } from './formats/format-1/claim.ts';
@@ -8,7 +9,11 @@ export { withAdoptedSpaces } from './formats/format-1/folder-values.ts';
 export { readOwnNames, unmigratedRegistry } from './formats/format-1/registries.ts';
 export { readMarker, refuseNewerData, writeMarker } from './formats/marker.ts';
 export { prepareDataDir, underLock } from './formats/migrate.ts';
-export { migrateClusterState } from './formats/migrate-cluster.ts';
+export {
+  checkClusterFormat,
+  migrateClusterState,
+  pendingFormat,
+} from './formats/migrate-cluster.ts';
 export { nodeIdIn, upcasting } from './formats/upcast.ts';
 export type { LastStart } from './last-start.ts';
 export {
@@ -20,6 +25,6 @@ export {
   writeLastStart,
 } from './last-start.ts';
 export type { NodeSecret } from './node-key-file.ts';
-export { inspectNodeKey, KEY_FILE, keySeedOf, openNodeKey } from './node-key-file.ts';
+export { inspectNodeKey, KEY_FILE, keySeedOf, openNodeKey, writeNodeKey } from './node-key-file.ts';
 export type { Stores } from './stores.ts';
 export { closeStores, openStores } from './stores.ts';

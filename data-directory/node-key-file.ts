@@ -46,6 +46,10 @@ export function keySeedOf(dataDir: string, random: Random, name = KEY_FILE): Res
   return written.ok ? success(written.value.seed) : written;
 }
 
+/** Stores an incarnation that the cluster has raised. Fails with FILE_UNWRITABLE. */
+export const writeNodeKey = (dataDir: string, secret: NodeSecret): Result<NodeSecret> =>
+  write(join(dataDir, KEY_FILE), secret);
+
 function write(file: string, secret: NodeSecret): Result<NodeSecret> {
   try {
     makeDataDir(dirname(file));

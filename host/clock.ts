@@ -25,8 +25,31 @@ export function wallClock(
   };
 }
 
+const JUMP_POLL_MS = 1_000;
+const jumpListeners = new Set<() => void>();
+let jumpPoll: NodeJS.Timeout | undefined;
+
+/** Node has no event for a change of the system clock, so one timer per thread polls for it. */
+function onJump(listener: () => void): () => void {
+  let offsetMs = Date.now() - performance.now();
+  jumpListeners.add(listener);
+  jumpPoll ??= setInterval(() => {
+    const beforeMs = offsetMs;
+    offsetMs = Date.now() - performance.now();
+    if (Math.abs(offsetMs - beforeMs) > CLOCK_STEP_MS)
+      for (const each of [...jumpListeners]) each();
+  }, JUMP_POLL_MS).unref();
+  return () => {
+    jumpListeners.delete(listener);
+    if (jumpListeners.size > 0) return;
+    clearInterval(jumpPoll);
+    jumpPoll = undefined;
+  };
+}
+
 /** The system clock, unless an injected fault skews it. */
 export const realClock = new DriftingClock({
   wallMs: wallClock({ timeOrigin: performance.timeOrigin, now: () => performance.now() }, Date.now),
   monotonicMs: () => performance.now(),
+  onJump,
 });

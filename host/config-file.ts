@@ -1,8 +1,8 @@
 /** Reads configuration files in YAML or JSON. */
-import { readFileSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { type Checked, failure, LIMITS, type Result, reasonOf } from '../contracts/index.ts';
 import { readDocument } from '../contracts/schemas.ts';
-import { readBounded } from './read-bounded.ts';
+import { readBounded, readTextFile } from './text-file.ts';
 
 /**
  * Reads and validates a configuration file. Fails with FILE_UNREADABLE, or CONFIG_INVALID with the
@@ -29,7 +29,8 @@ export function readConfigSync<T>(file: string, check: (value: unknown) => Check
       return unreadable(
         `the file has ${stats.size} bytes, over the limit of ${LIMITS.manifestBytes}`,
       );
-    return configIn(readFileSync(file, 'utf8'), file, check);
+    const text = readTextFile(file);
+    return text.ok ? configIn(text.value, file, check) : text;
   } catch (thrown) {
     return unreadable(reasonOf(thrown));
   }

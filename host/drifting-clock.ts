@@ -9,6 +9,7 @@ const ROUNDING_MS = 1e-6;
 /** Wraps an accurate clock, and matches it until a skew or rate is set. */
 export class DriftingClock implements Clock {
   readonly #true: Clock;
+  readonly #listeners = new Set<() => void>();
   #skewMs = 0;
   #rate = 1;
   /** This clock's reading and the true time at the last change of rate. */
@@ -27,6 +28,15 @@ export class DriftingClock implements Clock {
     return this.#true.wallMs() + driftMs + this.#skewMs;
   };
 
+  readonly onJump = (listener: () => void): (() => void) => {
+    const stop = this.#true.onJump?.(listener);
+    this.#listeners.add(listener);
+    return () => {
+      stop?.();
+      this.#listeners.delete(listener);
+    };
+  };
+
   /**
    * Returns the true time in which this clock advances by `delayMs` at its current rate, rounded
    * up.
@@ -38,11 +48,12 @@ export class DriftingClock implements Clock {
   /** Sets the offset of the wall clock. The monotonic clock is unaffected. */
   jump(skewMs: number): void {
     this.#skewMs = skewMs;
+    for (const listener of [...this.#listeners]) listener();
   }
 
   /** Resets the wall clock to the true time. */
   correct(): void {
-    this.#skewMs = this.#true.monotonicMs() - this.monotonicMs();
+    this.jump(this.#true.monotonicMs() - this.monotonicMs());
   }
 
   /**

@@ -4,7 +4,7 @@
  * nothing.
  */
 
-import { execFile } from 'node:child_process';
+import { type ExecFileOptions, execFile } from 'node:child_process';
 import { constants, existsSync } from 'node:fs';
 import { access, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
 import { homedir } from 'node:os';
@@ -23,7 +23,8 @@ export interface WantedProgram {
   readonly env?: Readonly<Record<string, string | undefined>>;
 }
 
-const run = promisify(execFile);
+const run = (file: string, args: readonly string[], options: ExecFileOptions): Promise<unknown> =>
+  promisify(execFile)(file, args, options);
 const SERVER_FOLDERS = ['/usr/local/sbin', '/usr/sbin', '/usr/local/bin', '/usr/bin'];
 const UNPACKED_FOLDERS = ['usr/bin', 'usr/sbin'];
 const DOWNLOAD_TIMEOUT_MS = 120_000;

@@ -1,35 +1,44 @@
 /**
- * The HTTP client for egress. It resolves names and connects to one given address, which the caller
- * has already checked. It uses no proxy, redirects, cookies or keep-alive, and bounds both time and
- * size.
+ * The HTTP client for egress. It resolves names and connects to given addresses, which the caller
+ * has already checked. It uses no redirects, cookies or keep-alive, and bounds both time and size.
  */
 import { lookup } from 'node:dns/promises';
-import { type ClientRequest, request as plainRequest, type RequestOptions } from 'node:http';
-import { request as secureRequest } from 'node:https';
-import { isIP } from 'node:net';
+import type { IncomingMessage } from 'node:http';
 import type { SkeinError } from '../contracts/index.ts';
+import { BodyTooLarge, DecompressionError, decompressed } from './content-encoding.ts';
+import { exchange } from './http-exchange.ts';
+import { originOf, ProxyError, proxyFor, proxyResolves } from './proxy-settings.ts';
+import { responseText } from './response-text.ts';
+
+/** Stands for the address of a name that only the proxy can resolve. It is never dialled. */
+export const RESOLVED_BY_PROXY = 'resolved by the proxy';
 
 export interface HttpSend {
   readonly address: string;
+  /** Further checked addresses, for when `address` does not accept the connection. */
+  readonly otherAddresses?: readonly string[];
   readonly port: number;
   /** The name that the server's certificate must match. */
   readonly hostname: string;
   readonly hostHeader: string;
   readonly secure: boolean;
-  /** The trusted certificate authorities as PEM. Default: those of Node.js. */
+  /** The trusted certificate authorities as PEM. Default: those of Node.js and `SSL_CERT_*`. */
   readonly ca?: string;
   readonly path: string;
   readonly method: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: string;
   readonly timeoutMs: number;
-  /** The maximum size of the response body. */
+  /** The maximum size of the response body, after decompression. */
   readonly maxBytes: number;
   readonly signal: AbortSignal;
   /**
-   * Receives each chunk of a 2xx response as it arrives. The reply still contains the whole body.
+   * Receives each decompressed chunk of a 2xx response as it arrives. The reply still contains the
+   * whole body.
    */
   readonly onBody?: ((chunk: Uint8Array) => void) | undefined;
+  /** Ends the body after a chunk for which it returns true, although the server may send more. */
+  readonly isLastChunk?: (chunk: Uint8Array) => boolean;
 }
 
 /** The outcome of an HTTP request. */
@@ -38,10 +47,18 @@ export type HttpReply = { readonly bytes: number } & (
       readonly kind: 'answered';
       readonly status: number;
       readonly headers: Readonly<Record<string, string>>;
+      /** The value of each `Set-Cookie` header, which `headers` joins with commas. */
+      readonly cookies?: readonly string[];
+      /** The decoded text. If `isBinary` is set, invalid bytes are replaced with U+FFFD. */
       readonly body: string;
+      /** The decompressed bytes, if they differ from `body` in UTF-8. */
+      readonly raw?: Uint8Array;
+      /** The body is not text, or is not valid in its charset. */
+      readonly isBinary?: true;
     }
   | { readonly kind: 'timeout' }
-  | { readonly kind: 'failed'; readonly reason: string }
+  /** `isUnsent` proves that the server has not received the request. */
+  | { readonly kind: 'failed'; readonly reason: string; readonly isUnsent?: true }
   /** A wrapper that meters egress has rejected the request. */
   | { readonly kind: 'refused'; readonly error: SkeinError }
   /** The response exceeded `maxBytes`. A retry would not help. */
@@ -50,112 +67,162 @@ export type HttpReply = { readonly bytes: number } & (
 
 /** Resolves host names and sends HTTP requests to a given address. */
 export interface HttpClient {
-  /** Returns all addresses of a host. Rejects if there are none or the lookup takes over 5 s. */
-  readonly resolve: (hostname: string) => Promise<readonly string[]>;
+  /**
+   * Returns all addresses of a host. Rejects if there are none or the lookup takes over 5 s, unless
+   * the operator lets the proxy for `url` resolve names. The address is then RESOLVED_BY_PROXY.
+   */
+  readonly resolve: (hostname: string, url?: URL) => Promise<readonly string[]>;
   /** Never rejects. */
   readonly send: (request: HttpSend) => Promise<HttpReply>;
 }
 
-const HEADER_BYTES_MAX = 16 * 1024;
 const RESOLVE_MS = 5_000;
 /**
  * A timer that fires this late means that this process was paused, not that the service is slow.
  */
 const PAUSE_MS = 500;
 
-/** The HTTP client that uses the real network. */
-export const realHttpClient: HttpClient = {
-  resolve: (hostname) =>
-    new Promise((resolve, reject) => {
-      const deadline = setTimeout(() => reject(new Error('the DNS lookup timed out')), RESOLVE_MS);
-      lookup(hostname, { all: true, verbatim: true })
-        .then((found) => resolve(found.map(({ address }) => address)), reject)
-        .finally(() => clearTimeout(deadline));
-    }),
-  send: (request) =>
-    new Promise((resolve) => {
-      // The request was aborted during the DNS lookup, so nothing is sent.
-      if (request.signal.aborted)
-        return resolve({ kind: 'failed', reason: 'the request was aborted', bytes: 0 });
-      const exchange = open(request);
-      let bytes = Buffer.byteLength(request.body ?? '');
-      const end = (reply: HttpReply): void => {
-        clearTimeout(deadline);
-        resolve(reply);
-        exchange.destroy();
-      };
-      const fail = (reason: string) => end({ kind: 'failed', reason, bytes });
-      let deadline: NodeJS.Timeout;
-      let pausedMs = 0;
-      const waitFor = (ms: number): void => {
-        const dueMs = performance.now() + ms;
-        deadline = setTimeout(() => {
-          const lateMs = Math.round(performance.now() - dueMs);
-          // This process was stopped or starved of CPU, so the response may have arrived unread.
-          if (lateMs >= PAUSE_MS) {
-            pausedMs += lateMs;
-            return waitFor(PAUSE_MS);
-          }
-          if (pausedMs === 0) return end({ kind: 'timeout', bytes });
-          fail(`this node was paused for ${pausedMs} ms while it waited for the response`);
-        }, ms);
-      };
-      waitFor(request.timeoutMs);
-      exchange.on('error', (error: NodeJS.ErrnoException) =>
-        fail(error.code ?? 'the connection failed'),
-      );
-      exchange.on('response', (response) => {
-        const chunks: Buffer[] = [];
-        let received = 0;
-        const isGood = Math.floor((response.statusCode ?? 0) / 100) === 2;
-        response.on('error', () => fail('the response was cut off'));
-        response.on('aborted', () => fail('the response was cut off'));
-        response.on('data', (chunk: Buffer) => {
-          received += chunk.length;
-          bytes += chunk.length;
-          if (received > request.maxBytes) end({ kind: 'too-large', bytes });
-          else {
-            chunks.push(chunk);
-            if (isGood) request.onBody?.(chunk);
-          }
-        });
-        response.on('end', () =>
-          end({
-            kind: 'answered',
-            status: response.statusCode ?? 0,
-            headers: flat(response.headers),
-            body: Buffer.concat(chunks).toString('utf8'),
-            bytes,
-          }),
-        );
-      });
-      exchange.end(request.body);
-    }),
-};
+type Lookup = (hostname: string) => Promise<readonly string[]>;
 
-function open(request: HttpSend): ClientRequest {
-  const { address, port, hostname, hostHeader, secure, path, method, signal, body } = request;
-  // Node sends the body of a GET, HEAD or DELETE without a length, so the server would parse it as
-  // another request.
-  const framed = body === undefined ? {} : { 'content-length': String(Buffer.byteLength(body)) };
-  const headers = { ...request.headers, ...framed };
-  const options: RequestOptions & { servername?: string } = {
-    host: address,
-    port,
-    path,
-    method,
-    headers: { ...headers, host: hostHeader, 'accept-encoding': 'identity' },
-    agent: false,
-    maxHeaderSize: HEADER_BYTES_MAX,
-    signal,
-    // The address is always numeric. If it ever were not, this prevents a lookup that bypasses the
-    // egress guard.
-    lookup: (_name, _options, done) => done(new Error('not a checked address'), '', 0),
+const systemLookup: Lookup = (hostname) =>
+  new Promise((resolve, reject) => {
+    const deadline = setTimeout(() => reject(new Error('the DNS lookup timed out')), RESOLVE_MS);
+    lookup(hostname, { all: true, verbatim: true })
+      .then((found) => resolve(found.map(({ address }) => address)), reject)
+      .finally(() => clearTimeout(deadline));
+  });
+
+/** Creates a client for the real network, with the proxy and certificate variables of `env`. */
+export function createHttpClient(env: NodeJS.ProcessEnv, lookUp = systemLookup): HttpClient {
+  return {
+    resolve: (hostname, url) =>
+      lookUp(hostname).catch((thrown: unknown) => {
+        if (!url || !proxyFor(originOf(url), [], env)) throw thrown;
+        if (proxyResolves(env)) return [RESOLVED_BY_PROXY];
+        throw new ProxyError(
+          `${hostname} cannot be resolved, so its address cannot be checked; if only the proxy can resolve it, set SKEIN_PROXY_RESOLVES=1`,
+        );
+      }),
+    send: (request) => send(request, env),
   };
-  if (!secure) return plainRequest(options);
-  // SNI does not allow IP addresses. The certificate is then checked against the address that was
-  // dialled.
-  return secureRequest({ ...options, servername: isIP(hostname) ? '' : hostname, ca: request.ca });
+}
+
+/** The HTTP client that uses the real network. */
+export const realHttpClient: HttpClient = createHttpClient(process.env);
+
+async function send(request: HttpSend, env: NodeJS.ProcessEnv): Promise<HttpReply> {
+  // The request was aborted during the DNS lookup, so nothing is sent.
+  if (request.signal.aborted)
+    return { kind: 'failed', reason: 'the request was aborted', isUnsent: true, bytes: 0 };
+  const { address, otherAddresses = [] } = request;
+  const addresses = address === RESOLVED_BY_PROXY ? [] : [address, ...otherAddresses];
+  const connection = new AbortController();
+  const close = (): void => connection.abort();
+  request.signal.addEventListener('abort', close);
+  const deadline = new Deadline(request.timeoutMs, close);
+  const count = { bytes: Buffer.byteLength(request.body ?? '') };
+  let isConnected = false;
+  const onConnected = (): void => {
+    isConnected = true;
+  };
+  let response: IncomingMessage | undefined;
+  try {
+    const { signal } = connection;
+    response = await exchange({ ...request, addresses, signal, onConnected }, env);
+    return await read(response, request, count, signal);
+  } catch (thrown) {
+    const { bytes } = count;
+    if (thrown instanceof BodyTooLarge) return { kind: 'too-large', bytes };
+    if (deadline.hasPassed && deadline.pausedMs === 0) return { kind: 'timeout', bytes };
+    const reason = deadline.hasPassed
+      ? `this node was paused for ${deadline.pausedMs} ms while it waited for the response`
+      : failureReason(thrown, response !== undefined);
+    return { kind: 'failed', reason, bytes, ...(isConnected ? {} : { isUnsent: true }) };
+  } finally {
+    deadline.cancel();
+    request.signal.removeEventListener('abort', close);
+    close();
+  }
+}
+
+function failureReason(thrown: unknown, hasResponse: boolean): string {
+  if (thrown instanceof ProxyError || thrown instanceof DecompressionError) return thrown.message;
+  if (hasResponse) return 'the response was cut off';
+  return (thrown as NodeJS.ErrnoException).code ?? 'the connection failed';
+}
+
+/** A timeout that does not count the time for which this process was paused. */
+class Deadline {
+  hasPassed = false;
+  pausedMs = 0;
+  readonly #onPassed: () => void;
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(ms: number, onPassed: () => void) {
+    this.#onPassed = onPassed;
+    this.#waitFor(ms);
+  }
+
+  cancel(): void {
+    clearTimeout(this.#timer);
+  }
+
+  #waitFor(ms: number): void {
+    const dueMs = performance.now() + ms;
+    this.#timer = setTimeout(() => {
+      const lateMs = Math.round(performance.now() - dueMs);
+      // This process was stopped or starved of CPU, so the response may have arrived unread.
+      if (lateMs >= PAUSE_MS) {
+        this.pausedMs += lateMs;
+        return this.#waitFor(PAUSE_MS);
+      }
+      this.hasPassed = true;
+      this.#onPassed();
+    }, ms);
+  }
+}
+
+/** Reads the body, and adds its decompressed size to `count`. */
+async function read(
+  response: IncomingMessage,
+  { maxBytes, onBody, isLastChunk }: HttpSend,
+  count: { bytes: number },
+  signal: AbortSignal,
+): Promise<HttpReply> {
+  const status = response.statusCode ?? 0;
+  const headers = flat(response.headers);
+  // A range of a compressed body cannot be decompressed alone.
+  const plain =
+    status === 206 ? undefined : decompressed(response, maxBytes, headers['content-encoding']);
+  const chunks: Buffer[] = [];
+  let received = 0;
+  for await (const chunk of plain ?? response) {
+    received += chunk.length;
+    count.bytes += chunk.length;
+    if (received > maxBytes) throw new BodyTooLarge();
+    chunks.push(chunk);
+    if (status >= 200 && status < 300) onBody?.(chunk);
+    if (isLastChunk?.(chunk)) break;
+  }
+  // A body without a length ends when its connection closes, which an abort also causes.
+  signal.throwIfAborted();
+  if (plain && received > 0) {
+    delete headers['content-encoding'];
+    delete headers['content-length'];
+  }
+  const cookies = response.headers['set-cookie'];
+  const raw = Buffer.concat(chunks);
+  const { text, isExact } = responseText(raw, headers['content-type']);
+  return {
+    kind: 'answered',
+    status,
+    headers,
+    ...(cookies ? { cookies } : {}),
+    body: text ?? raw.toString(),
+    ...(isExact ? {} : { raw }),
+    ...(text === undefined ? { isBinary: true } : {}),
+    bytes: count.bytes,
+  };
 }
 
 const flat = (headers: NodeJS.Dict<string | string[]>): Record<string, string> =>

@@ -7,6 +7,7 @@ import { realClock } from './clock.ts';
 import { realRandom } from './random.ts';
 import { realTimers } from './timers.ts';
 
+export { connectToAny } from './connect-to-any.ts';
 export { stopAt } from './debugger.ts';
 export { dyingWithParent } from './die-with-parent.ts';
 export { DriftingClock } from './drifting-clock.ts';
@@ -33,7 +34,12 @@ export { breakableServices } from './faults/services.ts';
 export { breakableLogs, breakableState } from './faults/state.ts';
 export { fileStamp } from './file-stamp.ts';
 export { findProgram, hasProgram } from './find-program.ts';
-export { type HttpClient, type HttpReply, realHttpClient } from './http-client.ts';
+export {
+  type HttpClient,
+  type HttpReply,
+  RESOLVED_BY_PROXY,
+  realHttpClient,
+} from './http-client.ts';
 export { keepAlive } from './keep-alive.ts';
 export { makeFolder } from './make-folder.ts';
 export { outlivingParent } from './outlive-parent.ts';
@@ -50,7 +56,9 @@ export {
 } from './pid-file.ts';
 export { processOver, realProcesses } from './processes.ts';
 export { type ProfileKind, writeProfile } from './profile.ts';
+export { originOf, ProxyError } from './proxy-settings.ts';
 export { readGreeting } from './read-greeting.ts';
+export { responseText } from './response-text.ts';
 export { RingReader, RingWriter, ringMemory } from './ring.ts';
 export { runProgram } from './run-program.ts';
 export { isProcessAlive } from './socket-folders.ts';
@@ -58,6 +66,7 @@ export { realStreams, streamOver } from './streams.ts';
 export { type TaskPool, taskPool } from './task-pool.ts';
 export type { ThreadMain, ThreadStart } from './thread-entry.ts';
 export { type RealThreadsOptions, realThreads } from './threads.ts';
+export { tlsOptions } from './tls-options.ts';
 export { realClock, realRandom, realTimers };
 
 /** The machine's clock, timers and randomness, for an `ActorSystem` that runs without a node. */
@@ -67,6 +76,9 @@ export { ConfigReloader, FileChanges } from './config-reloader.ts';
 export { fingerprintOf } from './fingerprint.ts';
 export { callKubo } from './kubo.ts';
 export { moduleBeside } from './module-beside.ts';
-export { readBounded } from './read-bounded.ts';
+export { S3Client, S3Error } from './s3-client.ts';
 export { signalProcess } from './signal-process.ts';
+export { contained, isContained, uncontained } from './stray-errors.ts';
+export { readBounded, readTextFile, textOf } from './text-file.ts';
+export { linesOf } from './text-lines.ts';
 export { currentWorkingDir, withWorkingDir } from './working-dir.ts';

@@ -51,6 +51,12 @@ export function ringPort({ port, outgoing, incoming }: RingEnd): FramePort {
   let pendingLarge = 0;
   let receive: ((frame: Uint8Array) => void) | undefined;
   let closed: ((reason: string) => void) | undefined;
+  /**
+   * The memory that a borrowing receiver gets every frame in. V8 answers a stream of new buffers with
+   * full garbage collections.
+   */
+  let lent: Buffer | undefined;
+  let isLending = false;
   let isOpen = true;
   let isTurnPlanned = false;
   /**
@@ -100,11 +106,27 @@ export function ringPort({ port, outgoing, incoming }: RingEnd): FramePort {
       receive?.(frame);
       return true;
     }
-    const frame = ring.in.read();
+    // A receiver that pulls is still reading the lent memory.
+    const lends = lent !== undefined && !isLending;
+    const frame = ring.in.read(lends ? lend : undefined);
     if (frame === undefined) return false;
     if (frame === 'elsewhere') pendingLarge++;
+    else if (lends) receiveLent(frame);
     else receive?.(frame);
     return true;
+  };
+  const lend = (bytes: number): Uint8Array => {
+    if (!lent || lent.length < bytes)
+      lent = Buffer.allocUnsafeSlow(2 ** Math.ceil(Math.log2(bytes)));
+    return lent.subarray(0, bytes);
+  };
+  const receiveLent = (frame: Uint8Array): void => {
+    isLending = true;
+    try {
+      receive?.(frame);
+    } finally {
+      isLending = false;
+    }
   };
   const pull = (): void => {
     while (receive && isOpen && takeOne());
@@ -161,8 +183,9 @@ export function ringPort({ port, outgoing, incoming }: RingEnd): FramePort {
       drainBacklog();
     },
     backlogBytes: () => backlogBytes,
-    onFrame: (take) => {
+    onFrame: (take, { borrows = false } = {}) => {
       receive = take;
+      lent = borrows ? Buffer.alloc(0) : undefined;
       planTurn();
     },
     onClose: (tell) => {

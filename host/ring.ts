@@ -157,8 +157,11 @@ export class RingReader extends RingEnd {
   /**
    * Returns a copy of the next frame, `elsewhere` for the marker of an out-of-band frame, or
    * undefined if the ring is empty.
+   * @param allocate returns the memory for the copy
    */
-  read(): Uint8Array | 'elsewhere' | undefined {
+  read(
+    allocate: (bytes: number) => Uint8Array = Buffer.allocUnsafe,
+  ): Uint8Array | 'elsewhere' | undefined {
     if (this.#tail === this.#head) {
       this.#tail = this.load(TAIL);
       if (this.#tail === this.#head) return undefined;
@@ -170,7 +173,7 @@ export class RingReader extends RingEnd {
     }
     const waiting = ((this.#tail - this.#head) | 0) * UNIT;
     invariant(length >= 0 && length <= waiting - UNIT, 'a frame must lie between head and tail');
-    const frame = this.#copyOut(this.at(this.#head + 1), length);
+    const frame = this.#copyOut(this.at(this.#head + 1), allocate(length));
     this.#free(unitsOf(length));
     return frame;
   }
@@ -195,8 +198,8 @@ export class RingReader extends RingEnd {
     return this.load(WAITS) === 1 && Atomics.compareExchange(this.words, WAITS, 1, 0) === 1;
   }
 
-  #copyOut(offset: number, length: number): Uint8Array {
-    const frame = Buffer.allocUnsafe(length);
+  #copyOut(offset: number, frame: Uint8Array): Uint8Array {
+    const { length } = frame;
     const first = Math.min(length, this.data.byteLength - offset);
     frame.set(this.data.subarray(offset, offset + first));
     if (first < length) frame.set(this.data.subarray(0, length - first), first);

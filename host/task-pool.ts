@@ -7,8 +7,8 @@ import type * as Library from 'piscina';
 
 /** A pool of threads that run the same function. */
 export interface TaskPool<I, O> {
-  /** Rejects if the task throws. */
-  readonly run: (input: I) => Promise<O>;
+  /** Rejects if the task throws. Aborting `signal` ends the task's thread, and rejects too. */
+  readonly run: (input: I, signal?: AbortSignal) => Promise<O>;
   readonly close: () => Promise<void>;
 }
 
@@ -31,7 +31,7 @@ export function taskPool<I, O>(
     recordTiming: false,
   });
   return {
-    run: (input) => pool.run(input) as Promise<O>,
+    run: (input, signal) => pool.run(input, { signal }) as Promise<O>,
     close: () => pool.close(),
   };
 }

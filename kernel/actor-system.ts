@@ -449,6 +449,7 @@ export class ActorSystem {
    * @internal
    */
   undelivered(envelope: Envelope, error: SkeinError): void {
+    this.counters.undelivered++;
     if (envelope.asker) return this.answer(envelope, notDelivered(error));
     const letter = this.deadLetters.record(envelope, error, this.clock.wallMs());
     this.log.debug('dead letter', { ...letter, reason: error.code });

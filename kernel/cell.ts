@@ -8,6 +8,7 @@ import {
   assertNever,
   type ExitReason,
   reasonOf,
+  reasonWithCauses,
   type SkeinError,
   skeinError,
   type TraceContext,
@@ -212,6 +213,7 @@ export class Cell extends TurnScheduler {
     const handler = this.#handlers?.[envelope.type];
     if (!handler) return refuseUnhandled(this, envelope);
     if (envelope.fromNode !== undefined && isRefusedRemote(this, this.#state, envelope)) return;
+    this.system.counters.delivered++;
     this.current = envelope;
     this.#isStashed = false;
     if (envelope.trace?.sampled) this.#tracedTurn(envelope, handler);
@@ -278,7 +280,7 @@ export class Cell extends TurnScheduler {
 
   #threw(envelope: Envelope, thrown: unknown, end?: (error: SkeinError) => void): void {
     this.#endTurn();
-    const reason = reasonOf(thrown);
+    const reason = reasonWithCauses(thrown);
     const facts = { actor: this.ref.address, type: envelope.type, reason };
     const error = skeinError('ACTOR_FAILED', facts);
     end?.(error);
@@ -334,7 +336,7 @@ export class Cell extends TurnScheduler {
   }
 
   #spawnFailed(thrown: unknown): void {
-    const facts = { actor: this.ref.address, reason: reasonOf(thrown) };
+    const facts = { actor: this.ref.address, reason: reasonWithCauses(thrown) };
     this.#fail(exitOf(thrown, skeinError('SPAWN_FAILED', facts)));
   }
 

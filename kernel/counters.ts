@@ -6,6 +6,10 @@ export interface SystemCounts {
   readonly actors: number;
   readonly pendingAsks: number;
   readonly deadLetters: number;
+  /** Messages that were passed to a handler. */
+  readonly delivered: number;
+  /** Dead letters, and asks that no handler received. */
+  readonly undelivered: number;
   /** Messages dropped because a mailbox was full. */
   readonly mailboxOverflows: number;
   /** Child failures by cause, from a closed set such as `actor` and `thread_hung`. */
@@ -13,6 +17,8 @@ export interface SystemCounts {
 }
 
 export class Counters {
+  delivered = 0;
+  undelivered = 0;
   mailboxOverflows = 0;
   readonly failures: Record<string, number> = {};
 

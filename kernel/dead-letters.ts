@@ -43,7 +43,7 @@ export class DeadLetters {
   }
 
   list(): readonly DeadLetter[] {
-    return Array.from(this.#entries.values(), (entry) => entry.letter);
+    return [...this.#entries.values()].map((entry) => entry.letter);
   }
 
   /**

@@ -1,14 +1,21 @@
 /** Operating a cluster: node groups, diagnostics, validation, backups and alerts. */
 
-export type { OutcomeCounts } from './alerts/service-levels.ts';
+export { grafanaDashboard } from './alerts/grafana-dashboard.ts';
+export { objectivesOf } from './alerts/objectives.ts';
+export { prometheusRules } from './alerts/prometheus-rules.ts';
+export type { OutcomeCounts, ServiceLevel } from './alerts/service-levels.ts';
 export {
   failureCauses,
-  grafanaDashboard,
-  prometheusRules,
+  latencyLevelOf,
   SLO_WINDOW_DAYS,
   serviceLevelOf,
 } from './alerts/service-levels.ts';
-export { backUp, stoppedNodes } from './backup.ts';
+export { DEFAULT_TARGETS, type Targets } from './alerts/targets.ts';
+export { archiveAt } from './backup/archive.ts';
+export { createBackup } from './backup/create-backup.ts';
+export { backUp, stoppedNodes } from './backup/data-directory.ts';
+export type { BackupSummary } from './backup/manifest.ts';
+export { Backup, refuseUsedFolder } from './backup/restore-backup.ts';
 export type { CheckReport } from './doctor/check.ts';
 export { runDoctor } from './doctor/run-doctor.ts';
 export { readClusterFile } from './groups/cluster-file.ts';
@@ -18,6 +25,14 @@ export type { StartGroupOptions } from './groups/group-options.ts';
 export { equalNodes } from './groups/group-options.ts';
 export type { RunningGroup } from './groups/start-group.ts';
 export { startGroupWith } from './groups/start-group.ts';
+export {
+  admissionOf,
+  type ClusterAccess,
+  type ClusterMember,
+  listMembers,
+  removeMembers,
+  withClusterAccess,
+} from './members/index.ts';
 export type { Nuked } from './nuke/index.ts';
 export { dataDirsIn, nuke, refuseInUse } from './nuke/index.ts';
 export type { NukePlan } from './nuke/plan.ts';

@@ -3,7 +3,7 @@ import type { FeatureModule } from '../runtime/index.ts';
 import { alertObserver, clusterObserverOf } from './alerts/alert-observer.ts';
 import { Alerts } from './alerts/alerts.ts';
 import { shareClusterAlerts } from './alerts/cluster-alerts-actor.ts';
-import { backUp } from './backup.ts';
+import { backUp } from './backup/data-directory.ts';
 
 export const feature: FeatureModule = {
   attach: ({ node, options: { dataDir, alertsTo }, ports, membership, notify, stopping }) => {
@@ -19,8 +19,8 @@ export const feature: FeatureModule = {
       observe: alertObserver({ node, clock, place: membership, dataDir }),
       fromObserver: async () => {
         const observer = clusterObserverOf(node.id, membership);
-        if (observer === node.id || !membership?.isConnected()) return [];
-        return (await ask?.(observer)) ?? [];
+        if (membership?.isConnected() === false) return undefined;
+        return observer === node.id ? [] : ask?.(observer);
       },
     });
     // A node that is stopping would otherwise alert about its own shutdown.

@@ -2,7 +2,16 @@
 
 import { readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { failure, type Json, LIMITS, type Result, reasonOf, success } from '../contracts/index.ts';
+import {
+  failure,
+  type Json,
+  LIMITS,
+  markdownText,
+  printable,
+  type Result,
+  reasonOf,
+  success,
+} from '../contracts/index.ts';
 import { refuseNewerData } from '../data-directory/index.ts';
 import { makeFolder } from '../host/index.ts';
 
@@ -84,7 +93,7 @@ export function markdownOf({
 }: OperatorReport): string {
   const rows = phases.map(
     ({ name, elapsedMs: atMs, ok, detail }) =>
-      `| ${Math.round(atMs)} | ${cell(name)} | ${ok ? 'ok' : 'failed'} | ${cell(detail ?? '')} |`,
+      `| ${Math.round(atMs)} | ${markdownText(name)} | ${ok ? 'ok' : 'failed'} | ${markdownText(detail ?? '')} |`,
   );
   return [
     `# skein ${command}: ${outcome}`,
@@ -98,10 +107,9 @@ export function markdownOf({
     '## Facts',
     '',
     // An indented block cannot be closed by anything in the data, unlike a fenced one.
-    ...(JSON.stringify(facts, null, 2) ?? 'null').split('\n').map((line) => `    ${line}`),
+    ...(JSON.stringify(facts, null, 2) ?? 'null')
+      .split('\n')
+      .map((line) => `    ${printable(line)}`),
     '',
   ].join('\n');
 }
-
-const cell = (text: string): string =>
-  text.replaceAll('\\', '\\\\').replaceAll('|', '\\|').replace(/\s+/g, ' ');

@@ -11,6 +11,7 @@ export {
   withoutStaleMatches,
 } from './cluster/merge-results.ts';
 export { PartitionedRuns, type PartitionStatus } from './cluster/partitioned-runs.ts';
+export { isResult } from './cluster/peer-calls.ts';
 export { loadOf, RunGate } from './engine/admission.ts';
 export { type NodeApprovals, restoreApprovals, runOf } from './engine/approvals.ts';
 export { undoName } from './engine/compensation.ts';
@@ -27,19 +28,20 @@ export { NodeRuns } from './engine/node-runs.ts';
 export type { ExecuteRequest, PrepareParts } from './engine/prepare-run.ts';
 export { checkTarget, prepare } from './engine/prepare-run.ts';
 export type { Forward, ForwardReply, RemoteSteps } from './engine/remote-protocol.ts';
-export type { RunDefinition } from './engine/run-args.ts';
+export type { RunDefinition, WorkflowParts } from './engine/run-args.ts';
 export type { RetryRun, RunControl } from './engine/run-control.ts';
 export { RunController } from './engine/run-controller.ts';
 export type { RunCounter } from './engine/run-handles.ts';
-export { readRequest } from './engine/run-request.ts';
+export { CodeTargetSchema, readRequest } from './engine/run-request.ts';
 export { itemsOf, readsFiles } from './engine/step-items.ts';
 export { toolsOf } from './engine/tool-calls.ts';
+export { FlowControl } from './flow/flow-control.ts';
 export type { RunEvent, RunStarted } from './history/events.ts';
 export { isTransient } from './history/events.ts';
 export type { Forked, ForkRun } from './history/fork-run.ts';
 export { outcomeOf, readRun } from './history/load-run.ts';
 export type { RecordedCall, RunRecording } from './history/recording.ts';
-export { readRecording, recordingOf } from './history/recording.ts';
+export { calleeOf, isPackageCall, readRecording, recordingOf } from './history/recording.ts';
 export type { Difference, Replayed } from './history/replay.ts';
 export {
   differences,
@@ -49,6 +51,7 @@ export {
   tapeFileOf,
   whyNotReplayable,
 } from './history/replay.ts';
+export { type ReplayedWorkflow, replayWorkflow } from './history/replay-workflow.ts';
 export type { KeepSettings } from './history/retention.ts';
 export { Retention } from './history/retention.ts';
 export { RunIndex } from './history/run-index.ts';
@@ -56,7 +59,21 @@ export type { CallRecord } from './history/run-record.ts';
 export { recordOf } from './history/run-record.ts';
 export type { BudgetReport, ReportOptions, RunReport } from './history/run-report.ts';
 export { reportRun } from './history/run-report.ts';
-export type { RunFilter, RunState, RunSummary } from './history/run-summary.ts';
+export {
+  BUCKETS_MAX,
+  percentileOf,
+  type RunStatisticsQuery,
+  type RunTotals,
+  sumTotals,
+} from './history/run-statistics.ts';
+export type {
+  ListPosition,
+  RunFilter,
+  RunOrder,
+  RunSelection,
+  RunState,
+  RunSummary,
+} from './history/run-summary.ts';
 export type { RunTable } from './history/run-table.ts';
 export {
   describeUsage,
@@ -67,6 +84,7 @@ export {
 } from './history/storage-usage.ts';
 export { StoredTraces, spansIn, TRACE_ENDED, traceIn } from './history/stored-traces.ts';
 export { ValueMover } from './history/value-mover.ts';
+export type { RecordedStep, RecordedWorkflow } from './history/workflow-recording.ts';
 export { referencesOf } from './plan/conditions.ts';
 export { checkPlan, mergeInput, readPlan, unreadInputWarning } from './plan/plan-file.ts';
 export { dependenciesOf } from './plan/plan-graph.ts';
@@ -76,5 +94,7 @@ export { referencesIn, resolveReferences, stepOf } from './plan/references.ts';
 export type { PeerRules } from './plan/remote-steps.ts';
 export { nameIn, ofPeer, serves, skillsIn } from './plan/remote-steps.ts';
 export { analysePlan } from './plan/static-analysis.ts';
-export type { Schedules, ScheduleView } from './schedules.ts';
-export { readSchedules, ScheduledRuns } from './schedules.ts';
+export type { Schedule, Schedules, ScheduleView } from './schedules.ts';
+export { checkSchedule, readSchedules, ScheduledRuns } from './schedules.ts';
+export { FIRST_LABEL } from './workflow/definition.ts';
+export { finalOutcome } from './workflow/follow-continuations.ts';

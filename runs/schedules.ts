@@ -1,16 +1,20 @@
 /**
  * Runs plans on cron schedules. Each schedule is a virtual actor, which one node of the cluster
- * hosts and another takes over if that node fails. The schedules file defines what runs and when.
+ * hosts and another takes over if that node fails. The configuration defines what runs and when.
  * The actor stores what has happened.
  */
 
 import { hash } from 'node:crypto';
-import { dirname, resolve } from 'node:path';
+import { basename, dirname, resolve } from 'node:path';
 import { Cron } from 'croner';
+import Type from 'typebox';
 import { defineVirtualActor, type VirtualActors, type VirtualContext } from '../cluster/index.ts';
 import type { StructuredOutcome } from '../contracts/index.ts';
 import {
+  type Clock,
   checker,
+  closed,
+  DEFAULT_TENANT,
   failure,
   type Json,
   LIMITS,
@@ -29,10 +33,12 @@ import { SchedulesFileSchema } from '../contracts/schemas.ts';
 import { readConfig } from '../host/config-file.ts';
 import { readBounded } from '../host/index.ts';
 import type { ExecuteRequest } from './engine/prepare-run.ts';
+import { readRequest } from './engine/run-request.ts';
 import type { RunEvent } from './history/events.ts';
 import type { RunReport } from './history/run-report.ts';
-import type { RunState } from './history/run-summary.ts';
-import { readPlan, rejectPlanModule } from './plan/plan-file.ts';
+import type { RunState, RunSummary } from './history/run-summary.ts';
+import { checkPlan, isModule, readPlan, rejectPlanModule } from './plan/plan-file.ts';
+import { FIRST_LABEL } from './workflow/definition.ts';
 
 /** A plan and the times at which it runs. */
 export interface Schedule {
@@ -50,6 +56,13 @@ export interface ScheduleView {
   readonly name: string;
   readonly cron: string;
   readonly timeZone: string;
+  /** The tenant whose runs it starts. */
+  readonly tenant: string;
+  /** The name of the plan, workflow or skill that it runs. */
+  readonly target: string;
+  /** The names of the skills that it calls directly. */
+  readonly skills: readonly string[];
+  readonly overlap: Schedule['overlap'];
   readonly isPaused: boolean;
   /** Null while the schedule is paused. */
   readonly nextAtMs: number | null;
@@ -81,6 +94,8 @@ interface ScheduleState {
 const check = checker(SchedulesFileSchema);
 /** An occurrence that is later than this counts as missed, because no node was available. */
 const LATE_MS = 60_000;
+/** A generous bound on the difference between the clocks of two nodes. */
+const CLOCK_SKEW_MS = 3_600_000;
 const WAIT_MS = 2_000;
 const PLAN_TRIES = 30;
 
@@ -120,11 +135,36 @@ export async function readSchedules(file: string): Promise<Result<Schedules>> {
   return success(schedules);
 }
 
+const checkFields = checker(
+  Type.Object(
+    {
+      cron: Type.String({ maxLength: 200 }),
+      timeZone: Type.String({ maxLength: 64 }),
+      request: Type.Unknown(),
+      overlap: Type.Enum(['skip', 'wait', 'allow']),
+      catchUpMs: Type.Number({ minimum: 0 }),
+    },
+    closed,
+  ),
+);
+
+/** Validates a schedule that does not come from a file. Fails with CONFIG_INVALID or ARGUMENT_INVALID. */
+export function checkSchedule(value: unknown, name: string): Result<Schedule> {
+  const checked = checkFields(value);
+  if (!checked.ok) return failure('CONFIG_INVALID', { file: name, ...checked.mismatch });
+  const wrong = timesProblem(checked.value.cron, checked.value.timeZone);
+  if (wrong)
+    return failure('CONFIG_INVALID', { file: name, ...wrong, pointer: `/${wrong.pointer}` });
+  const request = readRequest(checked.value.request);
+  return request.ok ? success({ ...checked.value, request: request.value }) : request;
+}
+
 async function planIn(name: string, file: string): Promise<Result<ExecuteRequest['target']>> {
-  const module = rejectPlanModule(name);
+  const module = await rejectPlanModule(name, dirname(file));
   if (module) return module;
   const path = resolve(dirname(file), name);
   const text = await readBounded(path, LIMITS.planBytes);
+  if (text.ok && isModule(name)) return success({ kind: 'skill', skill: path });
   const plan = text.ok ? readPlan(text.value, path) : text;
   return plan.ok ? success({ kind: 'plan', plan: plan.value, folder: dirname(path) }) : plan;
 }
@@ -138,6 +178,9 @@ function timesProblem(cron: string, timeZone: string) {
   }
   const expected = 'a cron expression, such as 0 2 * * * for 02:00 every day';
   try {
+    // The library also takes a date, which would occur only once.
+    if (timesOf({ cron, timeZone }).getOnce())
+      return { pointer: 'cron', found: `${cron.slice(0, 60)}, which is a single date`, expected };
     if (nextAfter({ cron, timeZone }, 0) !== undefined) return undefined;
     return { pointer: 'cron', found: `${cron.slice(0, 60)}, which never occurs`, expected };
   } catch (thrown) {
@@ -146,8 +189,14 @@ function timesProblem(cron: string, timeZone: string) {
 }
 
 type Times = Pick<Schedule, 'cron' | 'timeZone'>;
+/** As in Vixie cron, a time that a daylight saving change skips or repeats runs once. */
 const timesOf = ({ cron, timeZone }: Times): Cron =>
-  new Cron(cron, { timezone: timeZone, paused: true, mode: '5-or-6-parts' });
+  new Cron(cron, {
+    timezone: timeZone,
+    paused: true,
+    mode: '5-or-6-parts',
+    fixedTimeRule: 'no-wildcard',
+  });
 const nextAfter = (times: Times, atMs: number): number | undefined =>
   timesOf(times).nextRun(new Date(atMs))?.getTime();
 /** Returns the latest occurrence before `atMs`. */
@@ -157,18 +206,26 @@ const lastBefore = (times: Times, atMs: number): number | undefined =>
 export interface ScheduledParts {
   readonly log: Log;
   readonly schedules: Schedules;
+  /** Whether a schedule that this node lacks is known to be removed. Default: it is. */
+  readonly isRemoved?: (name: string) => boolean;
   readonly node: {
     readonly execute: (
       request: ExecuteRequest,
       onEvent: (event: RunEvent) => void,
       left: AbortSignal,
     ) => Promise<StructuredOutcome>;
-    readonly query: (query: {
-      readonly kind: 'run';
-      readonly run: string;
-    }) => Promise<Result<RunReport>>;
+    readonly query: {
+      (query: { readonly kind: 'run'; readonly run: string }): Promise<Result<RunReport>>;
+      (query: {
+        readonly kind: 'runs';
+        readonly label: string;
+        readonly sinceMs: number;
+        readonly limit: number;
+      }): Promise<Result<readonly RunSummary[]>>;
+    };
   };
   readonly timers: Timers;
+  readonly clock: Clock;
 }
 
 /** Manages the virtual actors behind a node's schedules, and lets operators control them. */
@@ -176,17 +233,45 @@ export class ScheduledRuns {
   readonly #parts: ScheduledParts;
   readonly #virtual: VirtualActors;
   readonly #actor: ReturnType<typeof scheduleActor>;
+  readonly #schedules: Map<string, Schedule>;
+  readonly #stopWatching: (() => void) | undefined;
+  /** The times with which each schedule's actor was last told to plan. */
+  #planned: ReadonlyMap<string, string> = new Map();
+  #opening: Promise<Result<void>> | undefined;
 
   constructor(virtual: VirtualActors, parts: ScheduledParts) {
-    this.#parts = parts;
+    this.#schedules = new Map(parts.schedules);
+    this.#parts = { ...parts, schedules: this.#schedules };
     this.#virtual = virtual;
-    this.#actor = scheduleActor(parts);
+    this.#actor = scheduleActor(this.#parts);
+    this.#stopWatching = parts.clock.onJump?.(() => {
+      for (const name of this.#planned.keys()) void this.#plan(name);
+    });
   }
 
-  async open(): Promise<Result<void>> {
-    const registered = await this.#virtual.register(this.#actor);
-    if (!registered.ok) return registered;
-    for (const name of this.#parts.schedules.keys()) void this.#plan(name);
+  close(): void {
+    this.#stopWatching?.();
+  }
+
+  open(): Promise<Result<void>> {
+    return this.replace(new Map(this.#schedules));
+  }
+
+  /** Replaces the schedules while the node runs. Fails like `VirtualActors.register`. */
+  async replace(schedules: Schedules): Promise<Result<void>> {
+    this.#schedules.clear();
+    for (const [name, schedule] of schedules) this.#schedules.set(name, schedule);
+    if (!this.#opening && schedules.size === 0) return success(undefined);
+    this.#opening ??= this.#virtual.register(this.#actor);
+    const registered = await this.#opening;
+    if (!registered.ok) {
+      this.#opening = undefined;
+      return registered;
+    }
+    const before = this.#planned;
+    this.#planned = new Map([...this.#schedules].map(([name, each]) => [name, timesText(each)]));
+    for (const [name, times] of this.#planned)
+      if (before.get(name) !== times) void this.#plan(name);
     return success(undefined);
   }
 
@@ -202,7 +287,9 @@ export class ScheduledRuns {
   /** Returns each schedule with its next due time and its last run. */
   async list(): Promise<Result<readonly ScheduleView[]>> {
     const views: ScheduleView[] = [];
-    for (const name of this.#parts.schedules.keys()) {
+    // The schedules can be replaced while this waits.
+    for (const name of [...this.#schedules.keys()]) {
+      if (!this.#schedules.has(name)) continue;
       const view = await this.#ask(name, 'show');
       if (!view.ok) return view;
       views.push(view.value);
@@ -233,12 +320,15 @@ export class ScheduledRuns {
     const answer = await this.#virtual.get(this.#actor, name).ask(type);
     if (answer.kind !== 'answered') return { ok: false, error: answer.error };
     const { times, nextAtMs, isPaused, last, skipped, error } = answer.value;
-    const { cron, timeZone } = schedule;
-    const state = last && (await stateOf(last.runId, this.#parts.node));
+    const { cron, timeZone, overlap, request } = schedule;
+    const state = last && (await stateOf(last, this.#parts.node));
     return success({
       name,
       cron,
       timeZone,
+      tenant: request.tenant ?? DEFAULT_TENANT,
+      ...namesIn(request.target),
+      overlap,
       isPaused,
       skipped,
       error,
@@ -248,23 +338,46 @@ export class ScheduledRuns {
   }
 }
 
-/** Returns a run's state, or undefined if the run is no longer known. */
+function namesIn(target: ExecuteRequest['target']): Pick<ScheduleView, 'target' | 'skills'> {
+  const nameOf = (skill: string): string => basename(skill).replace(/@.*/, '');
+  if (target.kind === 'skill')
+    return { target: basename(target.skill), skills: [nameOf(target.skill)] };
+  const checked = target.kind === 'plan' ? checkPlan(target.plan) : undefined;
+  if (!checked?.ok) return { target: target.kind, skills: [] };
+  const { plan, steps } = checked.value;
+  return { target: plan, skills: [...new Set(steps.map(({ skill }) => nameOf(skill)))] };
+}
+
+/**
+ * Returns a run's state, or undefined if the run is no longer known. A workflow that has continued
+ * as new is in the state of its latest run.
+ */
 async function stateOf(
-  run: string,
+  { runId: run, atMs }: NonNullable<ScheduleState['last']>,
   { query }: ScheduledParts['node'],
 ): Promise<RunState | undefined> {
   const found = await query({ kind: 'run', run });
-  return found.ok ? found.value.run.state : undefined;
+  if (found.ok && !found.value.workflow?.continuedAs) return found.value.run.state;
+  // Labels have no index, so without a start time this would read every retained run.
+  const sinceMs = atMs - CLOCK_SKEW_MS;
+  const newest = await query({ kind: 'runs', label: `${FIRST_LABEL}=${run}`, sinceMs, limit: 1 });
+  const [latest] = newest.ok ? newest.value : [];
+  if (latest?.state !== 'succeeded') return latest?.state;
+  // That run may itself have just continued.
+  const last = await query({ kind: 'run', run: latest.runId });
+  return last.ok && last.value.workflow?.continuedAs ? 'running' : 'succeeded';
 }
 
 const timesText = ({ cron, timeZone }: Times): string => `${cron} ${timeZone}`;
 
-function scheduleActor({ schedules, node }: ScheduledParts) {
+function scheduleActor({ schedules, node, isRemoved = () => true }: ScheduledParts) {
   const setNext = (stored: ScheduleState, schedule: Schedule, ctx: VirtualContext): void => {
     const nowMs = ctx.clock.wallMs();
-    stored.times = timesText(schedule);
-    stored.nextAtMs = nextAfter(schedule, nowMs) ?? nowMs + LATE_MS;
-    ctx.remind('due', { afterMs: stored.nextAtMs - nowMs });
+    const nextAtMs = nextAfter(schedule, nowMs);
+    stored.times = nextAtMs === undefined ? '' : timesText(schedule);
+    if (nextAtMs === undefined) return void ctx.cancelReminder('due');
+    stored.nextAtMs = nextAtMs;
+    ctx.remind('due', { afterMs: nextAtMs - nowMs });
   };
   /**
    * Starts the run of one occurrence exactly once. Its ID is derived from the time, so a run that
@@ -277,7 +390,7 @@ function scheduleActor({ schedules, node }: ScheduledParts) {
     key: string,
   ): Promise<void> => {
     const runId = `run-${hash('sha256', `${key} ${atMs}`).slice(0, 16)}` as RunId;
-    const isBegun = (await stateOf(runId, node)) !== undefined;
+    const isBegun = (await stateOf({ runId, atMs }, node)) !== undefined;
     const error = isBegun ? undefined : await beginRun({ ...request, runId }, node);
     // Throwing makes the reminder fire again.
     if (error?.retryable) throw new SkeinException(error);
@@ -285,7 +398,7 @@ function scheduleActor({ schedules, node }: ScheduledParts) {
     if (!error) stored.last = { runId, atMs };
   };
   const isBusy = async ({ last }: ScheduleState): Promise<boolean> => {
-    const state = last && (await stateOf(last.runId, node));
+    const state = last && (await stateOf(last, node));
     return Boolean(state) && state !== 'succeeded' && state !== 'failed';
   };
   return defineVirtualActor({
@@ -299,10 +412,14 @@ function scheduleActor({ schedules, node }: ScheduledParts) {
       error: null,
     }),
     receive: {
-      /** Sent when a node starts, because the schedule's times may have changed. */
+      /** Sent when a node starts, learns of a change or sees its clock jump. */
       plan: (stored, _none: undefined, ctx) => {
         const schedule = schedules.get(ctx.key);
-        if (schedule && stored.times !== timesText(schedule)) setNext(stored, schedule, ctx);
+        if (!schedule) return;
+        // After the clock was set back, earlier occurrences than the planned one lie ahead.
+        const isSetBack =
+          (nextAfter(schedule, ctx.clock.wallMs() + CLOCK_SKEW_MS) ?? Infinity) < stored.nextAtMs;
+        if (isSetBack || stored.times !== timesText(schedule)) setNext(stored, schedule, ctx);
       },
       show: (stored) => stored,
       run: async (stored, _none: undefined, ctx) => {
@@ -324,8 +441,9 @@ function scheduleActor({ schedules, node }: ScheduledParts) {
     reminders: {
       due: async (stored, { dueAtMs }, ctx) => {
         const schedule = schedules.get(ctx.key);
-        // The schedule has been removed from the file.
-        if (!schedule) return ctx.erase();
+        if (!schedule && isRemoved(ctx.key)) return ctx.erase();
+        // This node has not received the schedule yet.
+        if (!schedule) return ctx.remind('due', { afterMs: WAIT_MS });
         const nowMs = ctx.clock.wallMs();
         const atMs = Math.max(stored.nextAtMs, lastBefore(schedule, nowMs) ?? dueAtMs);
         const isMissed = nowMs - atMs > Math.max(LATE_MS, schedule.catchUpMs);

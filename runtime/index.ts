@@ -6,6 +6,18 @@ export { joinOrCreateCluster, memberEntryOf, readStoredCluster } from './cluster
 export { NodeCluster } from './cluster/node-cluster.ts';
 export { type Cluster, cannotInvite } from './cluster/open-cluster.ts';
 export { WITNESS, witnessActor } from './cluster/witness-actor.ts';
+export {
+  API_KEYS_FILE,
+  type ApiKey,
+  checkKeys,
+  hasRole,
+  KEYS_RECHECK_MS,
+  REVOKED_KEYS_FILE,
+  ROLES,
+  type Role,
+  readKeys,
+  readRevokedKeys,
+} from './config/api-keys-file.ts';
 export { readEffects } from './config/effects-file.ts';
 export { readCeiling } from './config/resource-limits-file.ts';
 export { membershipOf, nodeOptionsOf } from './config/settings.ts';
@@ -15,6 +27,16 @@ export {
   type Tenant,
   TenantLimits,
 } from './config/tenants-file.ts';
+export type { ApplyReport, ApplyRequest, ConfigChange } from './configuration/apply.ts';
+export { CachedConfig, type FollowedItems } from './configuration/config-cache.ts';
+export type { ConfigControl, ConfigView } from './configuration/config-control.ts';
+export {
+  type ConfigFiles,
+  configFilesIn,
+  FILE_SECTIONS,
+  readConfigFile,
+} from './configuration/config-files.ts';
+export type { NodeReach } from './configuration/config-peers.ts';
 export type {
   AttachedFeature,
   FeatureContext,
@@ -36,6 +58,9 @@ export type {
 export type { AccountsApi, AlertsApi, MemoriesApi } from './features/hooks.ts';
 export { joinGuardReader, standaloneHook } from './features/standalone-hooks.ts';
 export type { HaltAnswer, HaltReleased, HaltStatus } from './halt/node-halts.ts';
+export type { ClusterNode } from './members/cluster-nodes.ts';
+export type { NamedMember } from './members/member-names.ts';
+export type { MemberOverview } from './members/member-requests.ts';
 export type { NodeEndpoints } from './node-endpoints.ts';
 export type { EffectSettings, NodeOptions } from './node-options.ts';
 export { delegationTermsOf } from './node-options.ts';
@@ -51,6 +76,7 @@ export {
   policyToSkipApproval,
 } from './policy/explain.ts';
 export type { PolicyStatus, PolicyView } from './policy/node-policy.ts';
+export type { ActorPage, ActorViewer } from './queries/actor-browser.ts';
 export type { Forecast, ForecastStep, Span } from './queries/forecast.ts';
 export type { JournalQuery, Query, QueryAnswers } from './queries/query.ts';
 export { askStoppedNode } from './queries/stopped-node.ts';
@@ -63,15 +89,28 @@ export {
   STORAGE_FULL,
   withoutStorageFull,
 } from './readiness.ts';
+export type { CodeOutcome, CodeTools, RunCodeOptions } from './services/code-options.ts';
 export {
   FAULT_LEASE_MS,
   FAULTS_BARRED_FILE,
   type FaultIntent,
   type FaultRequest,
-  type ProbeResult,
 } from './services/fault-injection.ts';
+export {
+  FaultRequestSchema,
+  type FaultTarget,
+  ProbeRequestSchema,
+  type ProbeResult,
+  type ProcessFault,
+  type RelayedAnswers,
+  type RelayedRequest,
+  RelaySchema,
+  SELF_TIMED_MS_MAX,
+} from './services/fault-requests.ts';
+export type { EventPoll, SubscriptionReport } from './services/gateway-support.ts';
 export type { RegistryReport } from './services/node-skills.ts';
 export { openRegistry, SIGNERS_FILE } from './services/open-registry.ts';
-export type { ActiveActor } from './services/package-actors.ts';
+export type { ActiveActor, LiveActor } from './services/package-actors.ts';
+export { PROCESS_FAULT_TEXT } from './services/process-faults.ts';
 export type { NodeStatus, SkeinNode } from './skein-node.ts';
 export { startNodeWith } from './start-node.ts';

@@ -9,6 +9,7 @@ import type { NodeParts } from './node-parts.ts';
 import { sandboxStatuses } from './node-status.ts';
 import { timeTurns } from './observability/run-metrics.ts';
 import { startExport } from './observability/telemetry-export.ts';
+import { ActorBrowser } from './queries/actor-browser.ts';
 import { NodeActors, termsOfActors } from './services/package-actors.ts';
 import type { SkeinNode } from './skein-node.ts';
 
@@ -29,7 +30,7 @@ export class NodeLifecycle {
   async start(node: Pick<SkeinNode, 'execute' | 'query'>, phase: OnPhase): Promise<Result<void>> {
     const parts = this.#parts;
     const { membership: place, services } = parts;
-    const { options, ports, main } = parts.base;
+    const { ports, main } = parts.base;
     const linked = await main.linked();
     if (!linked.ok) return linked;
     const prepared = await services.effects.prepare();
@@ -40,27 +41,33 @@ export class NodeLifecycle {
     const joined = await place?.join();
     if (joined?.ok === false) return joined;
     if (place) phase('cluster connection');
+    await parts.config.start();
     const virtual = this.#openVirtual();
     if (!virtual.ok) return virtual;
     await this.#openHalts(virtual.value);
     if (place) phase('halt orders');
+    const added = await parts.base.opened.skills.addActorFiles();
+    if (!added.ok) return added;
     this.#enter(phase);
     const hosted = await this.#hostActors(virtual.value);
     if (!hosted.ok) return hosted;
-    const { schedules = new Map() } = options;
-    parts.schedules = new ScheduledRuns(virtual.value.actors, {
-      schedules,
-      node,
-      timers: ports.timers,
-      log: main.system.log,
-    });
     for (const status of await sandboxStatuses(parts)) if (!status.ok) return status;
     phase('sandbox hosts');
-    if (schedules.size > 0) {
-      const opened = await parts.schedules.open();
+    parts.schedules = new ScheduledRuns(virtual.value.actors, {
+      schedules: new Map(),
+      isRemoved: (name) => parts.config.isScheduleRemoved(name),
+      node,
+      timers: ports.timers,
+      clock: ports.clock,
+      log: main.system.log,
+    });
+    const { schedules, config } = parts;
+    if (config.schedules.size > 0) {
+      const opened = await this.#deferDuringLoss(() => schedules.replace(config.schedules));
       if (!opened.ok) return opened;
     }
     await this.#startExport();
+    parts.faultRelay.open((server) => place?.openFaultChannel(server));
     return this.#resumeRuns().finally(() => parts.features.ready());
   }
 
@@ -71,12 +78,15 @@ export class NodeLifecycle {
     const { skills, metrics, cluster, stores, values } = parts.base.opened;
     const { rules, halts, effects } = parts.services;
     parts.stopping.abort();
+    parts.faultRelay.close();
     parts.partitioned?.reconsider();
     // Other nodes stop sending work. What they have already delegated is finished first, if that is quick.
     place?.describe('draining');
     const idle = place?.delegation.idle();
     if (idle) await within(ports.timers, DRAIN_MS, idle);
+    await parts.config.close();
     rules.close();
+    parts.schedules?.close();
     await parts.runs.close(CALLS_MS);
     await parts.traces.settle();
     await this.#endExport();
@@ -116,6 +126,7 @@ export class NodeLifecycle {
         (parts.partitioned?.isIsolated ? ISOLATED_ERROR : undefined),
       onTurn: opened.metrics && timeTurns(opened.metrics),
       members: parts.members,
+      snapshotBytes: ports.snapshotBytes,
     });
     if (!virtual.ok) return virtual;
     parts.virtual = virtual.value;
@@ -133,11 +144,22 @@ export class NodeLifecycle {
       place: parts.membership,
       runs: parts.runs,
       virtual: actors,
+      definitions: parts.base.opened.skills.definitions,
       onWhole: () => {
         parts.advertise();
         actors.reconsider();
+        void this.#addHaltedActorFiles();
       },
     });
+  }
+
+  /** Adds the actor files that the node could not evaluate because it started while halted. */
+  async #addHaltedActorFiles(): Promise<void> {
+    const { actors, base, services } = this.#parts;
+    const { skills, log } = base.opened;
+    if (!actors || !skills.hasActorFilesLeft || services.halts.whole()) return;
+    for (const result of [await skills.addActorFiles(), await actors.host()])
+      if (!result.ok) log.error('cannot add an actor file', { reason: result.error.message });
   }
 
   /** The node becomes a member only after it has read the cluster's halt orders, so that it gets no work before. */
@@ -154,24 +176,54 @@ export class NodeLifecycle {
   #hostActors(virtual: NodeVirtual): Promise<Result<void>> {
     const parts = this.#parts;
     const { options, opened, main } = parts.base;
-    const { pool, effects, rules } = parts.services;
+    const { pool, effects, rules, kv } = parts.services;
     const actors = new NodeActors({
       system: main.system,
       registry: opened.skills.registry,
       pool,
       log: opened.log,
       virtual: virtual.actors,
+      services: { ...effects.poolArgs, ...rules.poolArgs, kv },
       isAlone: parts.membership === undefined,
+      halted: parts.services.halts.judge,
       terms: termsOfActors(effects.tenants, options, () => rules.hasFile),
     });
     parts.actors = actors;
+    parts.actorBrowser = new ActorBrowser({
+      system: main.system,
+      members: parts.members,
+      virtual: virtual.actors,
+      hasTenants: (kind) => actors.hasTenants(kind),
+    });
     opened.skills.onTaken(() => actors.host());
-    return actors.host();
+    return this.#deferDuringLoss(() => actors.host());
+  }
+
+  /**
+   * A node starts although NATS has lost data, so that it can report that. A step that fails meanwhile
+   * is repeated once the data is back or the loss is accepted.
+   */
+  async #deferDuringLoss(step: () => Promise<Result<void>>): Promise<Result<void>> {
+    const { cluster, log } = this.#parts.base.opened;
+    const monitor = cluster?.lossMonitor;
+    const done = await step();
+    if (done.ok || done.error.code !== 'STATE_UNAVAILABLE' || !monitor?.loss) return done;
+    const repeat = async (): Promise<void> => {
+      await monitor.usable();
+      if (this.#parts.stopping.signal.aborted) return;
+      const repeated = await step();
+      if (repeated.ok) return;
+      log.error('a deferred startup step failed; will retry', { error: repeated.error });
+      return repeat();
+    };
+    void repeat();
+    return success(undefined);
   }
 
   async #startExport(): Promise<void> {
     const { options, ports, opened, main } = this.#parts.base;
     this.#endExport = await startExport(opened.otlp, main.system.node, {
+      exportsAudit: options.exportAudit,
       dataDir: options.dataDir,
       journal: opened.stores.journal,
       keyValue: opened.stores.keyValue,
@@ -196,6 +248,7 @@ export class NodeLifecycle {
     if (!unfinished.ok) return unfinished;
     runs.resume(unfinished.value);
     void runs.wakeDue();
+    await this.#parts.flow.hostIfNeeded();
     return success(undefined);
   }
 }

@@ -11,6 +11,7 @@ import type {
 import type { KeepSettings, Schedules } from '../runs/index.ts';
 import type { SandboxSettings } from '../sandbox/index.ts';
 import type { Logging, MetricsOptions } from '../telemetry/index.ts';
+import type { Tools } from '../workflow.ts';
 
 /** How a node joins a cluster. */
 export interface ClusterMembership {
@@ -24,6 +25,15 @@ export interface ClusterMembership {
    * its own.
    */
   readonly join?: string;
+  /**
+   * The reusable secret, of at least 16 characters, with which any number of nodes create or join
+   * the cluster at `natsUrl`. Cannot be combined with `join` or `trustedKeys`.
+   */
+  readonly joinSecret?: string;
+  /** A file that holds the join secret, instead of `joinSecret`. */
+  readonly joinSecretFile?: string;
+  /** The name by which commands and the console show the node. Default with a join secret: the host name. */
+  readonly nodeName?: string;
   /**
    * Allows sending salted hashes of this machine and its network to the inviting node. Default
    * false.
@@ -102,8 +112,10 @@ export interface EffectSettings {
 
 /** Lease and storage settings of virtual actors. */
 export interface VirtualSettings
-  extends Partial<Pick<VirtualActorsOptions, 'patienceMs' | 'handOverAfterMs'>> {
-  /** The timing of each active actor's lease. */
+  extends Partial<
+    Pick<VirtualActorsOptions, 'patienceMs' | 'handOverAfterMs' | 'activeMiB' | 'partitions'>
+  > {
+  /** The timing of the lease with which the node holds its actors. */
   readonly terms?: Partial<LeaseTerms>;
   /** The earlier name of `cluster.replicas`, which takes precedence. */
   readonly replicas?: number;
@@ -113,8 +125,10 @@ export interface VirtualSettings
 export interface HttpSettings {
   /** 0 picks a free port, which `node.httpUrl` shows. */
   readonly port: number;
-  /** Default `127.0.0.1`. Any address other than loopback needs `tls`. */
+  /** Default `127.0.0.1`. Any address other than loopback needs `tls` or `behindProxy`. */
   readonly host?: string;
+  /** Allows plain HTTP on any address, because a proxy terminates TLS. Default false. */
+  readonly behindProxy?: boolean;
   /** Host names to accept in addition to `host` and the loopback names. */
   readonly names?: readonly string[];
   /** PEM text. With `clientCa`, clients need a certificate from that CA as well as an API key. */
@@ -142,6 +156,13 @@ export interface NodeOptions {
   readonly recoverJournal?: boolean;
   /** Plans that run on a schedule. */
   readonly schedules?: Schedules;
+  /** A schedules file, which is reloaded when it changes. It takes the place of `schedules`. */
+  readonly schedulesFile?: string | undefined;
+  /**
+   * Uses only the node's own policy, tenants, approvers, signers, keys and added skills, instead of
+   * the cluster's. Default false.
+   */
+  readonly ownConfig?: boolean | undefined;
   /**
    * Retention of finished runs, and the journal's size limit. Default: 30 days for succeeded runs,
    * 90 for failed ones, 10 GiB.
@@ -149,7 +170,8 @@ export interface NodeOptions {
   readonly keep?: KeepSettings;
   /**
    * The blob store for published packages and for large values of finished runs: a folder,
-   * `nats://HOST:PORT/BUCKET` or `ipfs+http://HOST:PORT/FOLDER`. Default: the cluster's NATS and
+   * `nats://HOST:PORT/BUCKET`, `s3+https://HOST/BUCKET/PREFIX` or
+   * `ipfs+http://HOST:PORT/FOLDER`. Default: the cluster's NATS and
    * the journal.
    */
   readonly store?: string | undefined;
@@ -157,6 +179,11 @@ export interface NodeOptions {
   readonly resumesRuns?: boolean;
   /** Folders of skill packages to load in addition to the built-in skills. */
   readonly skillFolders?: readonly string[];
+  /**
+   * Functions of this program that workflows may call by name. They run outside the sandbox. Every node
+   * of a cluster needs the same ones.
+   */
+  readonly tools?: Tools;
   /**
    * The YAML file of trusted signers, reloaded when it changes. Default: `trusted-signers.yaml` in
    * the data directory. Without the file, no signer is trusted.
@@ -202,6 +229,8 @@ export interface NodeOptions {
   readonly terms?: Terms;
   /** The channel of `effects.notify` that receives alerts. Default: alerts are only logged. */
   readonly alertsTo?: string | undefined;
+  /** Sends the audit log to the OTLP endpoint for logs. Default false. */
+  readonly exportAudit?: boolean | undefined;
   /** Lease and storage settings of virtual actors. */
   readonly virtual?: VirtualSettings;
   /** Called after each startup phase. */

@@ -8,6 +8,7 @@ import { groupDirOf } from '../data-directory/index.ts';
 import type { ActorRef } from '../kernel/index.ts';
 import {
   type ClusterRuns,
+  FlowControl,
   failureRules,
   type NodeApprovals,
   NodeRuns,
@@ -24,6 +25,7 @@ import {
   spansIn,
   traceIn,
   ValueMover,
+  type WorkflowParts,
 } from '../runs/index.ts';
 import { Contents } from '../store/index.ts';
 import type { SpanRecord } from '../telemetry/index.ts';
@@ -34,17 +36,22 @@ import type { NodeVirtual } from './cluster/node-virtual.ts';
 import { ISOLATED_ERROR } from './cluster/node-virtual.ts';
 import type { Cluster } from './cluster/open-cluster.ts';
 import { WITNESS, witnessActor } from './cluster/witness-actor.ts';
+import { NodeConfig } from './configuration/node-config.ts';
+import { RegistryItems } from './configuration/registry-items.ts';
 import type { FeatureContext } from './features/feature.ts';
 import { FeatureHost } from './features/feature-host.ts';
 import type { NodeEndpoints } from './node-endpoints.ts';
 import { deduplicateSpans, startTraces, type Trace } from './observability/node-traces.ts';
 import { countRuns } from './observability/run-metrics.ts';
+import type { ActorBrowser } from './queries/actor-browser.ts';
 import { answerQuery } from './queries/answer-query.ts';
 import type { Query, QueryAnswers } from './queries/query.ts';
 import { NodeFaults } from './services/fault-injection.ts';
+import { FaultRelay } from './services/fault-relay.ts';
 import { type NodeBase, type NodeServices, startServices } from './services/node-services.ts';
 import type { NodeActors } from './services/package-actors.ts';
 import { abandonCalls } from './services/sandbox-managers.ts';
+import { openWorkflows } from './services/workflow-services.ts';
 import type { SkeinNode } from './skein-node.ts';
 
 /** The run index. It is rebuilt from the journal when it is missing. */
@@ -56,8 +63,10 @@ const CATALOG_FILE = 'partitions.db';
 export class NodeParts {
   readonly base: NodeBase;
   readonly durability: 'memory' | 'fsynced';
+  readonly config: NodeConfig;
   readonly services: NodeServices;
   readonly faults: NodeFaults;
+  readonly faultRelay: FaultRelay;
   readonly admission: RunGate;
   readonly features: FeatureHost;
   /** Undefined for a node that is in no cluster, as are `partitioned` and `clusterRuns`. */
@@ -69,6 +78,8 @@ export class NodeParts {
   readonly journal: Journal;
   readonly trace: Trace;
   readonly traces: StoredTraces;
+  readonly flow: FlowControl;
+  readonly workflows: WorkflowParts;
   readonly runs: NodeRuns;
   readonly clusterRuns: ClusterRuns | undefined;
   /** Reaches the runs of the whole cluster, as does `approvals`. */
@@ -81,6 +92,7 @@ export class NodeParts {
   endpoints: NodeEndpoints | undefined;
   virtual: NodeVirtual | undefined;
   actors: NodeActors | undefined;
+  actorBrowser: ActorBrowser | undefined;
   schedules: ScheduledRuns | undefined;
   /** Aborted as soon as the node begins to stop. */
   readonly stopping = new AbortController();
@@ -105,7 +117,9 @@ export class NodeParts {
       journal,
       context: () => this.#featureContext(),
     });
+    this.config = this.#openConfig();
     this.services = startServices(base, {
+      config: this.config,
       features: this.features,
       members,
       actors: () => this.actors,
@@ -115,6 +129,13 @@ export class NodeParts {
     });
     const { rules } = this.services;
     this.faults = new NodeFaults(dataDir, system, journal, rules.refs);
+    this.faultRelay = new FaultRelay({
+      self: system.node,
+      life: opened.cluster?.options.life ?? 0,
+      threads: base.main.names,
+      faults: this.faults,
+      operatorOf: (other) => opened.cluster?.operatorOf(other),
+    });
     this.admission = new RunGate({
       node: system.node,
       clock,
@@ -146,6 +167,13 @@ export class NodeParts {
       findElsewhere: this.membership?.delegation.find,
       peers: () => this.features.configured('remoteSteps'),
     };
+    this.flow = new FlowControl({
+      virtual: () => this.virtual?.actors,
+      control: () => this.control,
+      find: (run) => node.query({ kind: 'runs', of: [run], limit: 1 }),
+      index: this.index,
+    });
+    this.workflows = { ...openWorkflows(base, this.services, () => this.actors), flow: this.flow };
     this.runs = this.#openRuns();
     this.#localControl = this.#openControl();
     const whole = this.partitioned?.attach({
@@ -156,7 +184,10 @@ export class NodeParts {
       approvals: rules.approvals,
       approvalsRef: rules.refs.approvals,
       query: (query) => this.answer(query as Query),
-      onAcquired: () => this.features.runsAcquired(),
+      onAcquired: () => {
+        void this.flow.hostIfNeeded();
+        this.features.runsAcquired();
+      },
     });
     this.clusterRuns = whole?.runs;
     this.control = whole?.runs ?? this.#localControl;
@@ -214,6 +245,36 @@ export class NodeParts {
         this.partitioned?.outage() !== undefined && this.partitioned.history.isBehind(run),
     });
   };
+
+  #openConfig(): NodeConfig {
+    const { options, opened, main } = this.base;
+    return new NodeConfig({
+      system: main.system,
+      options,
+      cluster: opened.cluster,
+      cache: opened.configCache,
+      journal: opened.stores.journal,
+      registry: new RegistryItems(opened.skills.registry, async (name) => this.actors?.host(name)),
+      membership: () => this.membership,
+      rateOf: (tenant) => {
+        const limits = this.services.effects.tenants.of(tenant);
+        return limits.ok ? limits.value.runsPerSecond : undefined;
+      },
+      install: () => this.#installConfig(),
+    });
+  }
+
+  /** Tenants and approvers need no installation, because each use reads them. */
+  async #installConfig(): Promise<void> {
+    const { config, services } = this;
+    const { skills, log } = this.base.opened;
+    if (config.isPolicyUnknown) await services.rules.awaitCluster();
+    else await services.rules.follow(config.document('policy'));
+    skills.followSigners(config.document('signers'));
+    const replaced = await this.schedules?.replace(config.schedules);
+    if (replaced?.ok === false)
+      log.error('cannot start the schedules', { reason: replaced.error.message });
+  }
 
   #openMembership(cluster: Cluster): NodeCluster {
     const { options, ports, opened, main } = this.base;
@@ -292,6 +353,7 @@ export class NodeParts {
       system,
       pool,
       verifier: this.#startVerifiers(pool),
+      workflows: this.workflows,
       approvals: rules.refs.approvals,
       effects: effects.poolArgs.effects,
       peers: () => this.features.configured('remoteSteps'),
@@ -320,6 +382,7 @@ export class NodeParts {
       index: this.index,
       halted: this.services.halts.judge,
       runs: this.runs,
+      workflows: this.workflows,
       accounts: {
         wrongStepsOf: async (run, payers) => {
           const { features } = this;

@@ -84,5 +84,5 @@ export const realNode: NodePorts = {
   http: realHttpClient,
   createLog: (options) => createLog({ ...options, clock }),
   startTracing,
-  otlp: () => exportConfigFrom(process.env),
+  otlp: () => ({ ok: true, value: exportConfigFrom(process.env) }),
 };

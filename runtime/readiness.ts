@@ -1,4 +1,7 @@
 /** Decides whether a node is ready for work, and why not. A pure function. */
+import type { MembershipReport } from '../cluster/index.ts';
+import { counted } from '../contracts/index.ts';
+import { describeLoss, STATE_LOST } from '../store/index.ts';
 
 export interface ReadinessFacts {
   readonly work: 'ready' | 'draining' | 'drained';
@@ -12,8 +15,14 @@ export interface ReadinessFacts {
   readonly isConnected: boolean | null;
   /** Whether NATS is reachable but rejects the node's credentials. */
   readonly isRefused?: boolean;
+  /** What the last check of the node's membership has found. */
+  readonly membership?: MembershipReport | undefined;
+  /** Whether another process has started with this node's key. */
+  readonly isSuperseded?: boolean | undefined;
   /** Whether NATS is reachable but the cluster state in JetStream is not. */
   readonly isStateAway?: boolean;
+  /** What NATS has lost of the cluster's streams, unless an operator has accepted it. */
+  readonly stateLoss?: string | undefined;
   /** Why the partitions cannot be written, although NATS may be reachable. */
   readonly storageOutage?: string | undefined;
   /** Whether the node has given up its partitions, because it cannot reach most of the others. */
@@ -52,6 +61,9 @@ export const NATS_UNREACHABLE = 'NATS is unreachable';
 /** The prefix of the reason of a node that cannot write its journal. */
 export const JOURNAL_UNWRITABLE = 'the journal is not writable';
 const NATS_REJECTS = 'NATS rejects the node: it is no longer a member of the cluster';
+const NOT_A_MEMBER = 'the node is not a member of the cluster: ';
+const SUPERSEDED =
+  "another process has started with this node's key, so other nodes reject this one; stop one of the two, and restart the other";
 const STATE_UNAVAILABLE = 'the cluster state in JetStream is unavailable';
 /** The reason of a node that has given up its partitions and virtual actors. */
 export const ISOLATED =
@@ -68,9 +80,16 @@ export function withoutStorageFull(degraded: string | undefined): string | undef
 
 /** Returns whether a reason means that the node can serve no request, not even an operator's. */
 export const isOutOfService = (reason: string): boolean =>
-  [ACTORS_DOWN, NATS_UNREACHABLE, NATS_REJECTS, STATE_UNAVAILABLE, ISOLATED].some((start) =>
-    reason.startsWith(start),
-  );
+  [
+    ACTORS_DOWN,
+    NATS_UNREACHABLE,
+    NATS_REJECTS,
+    NOT_A_MEMBER,
+    SUPERSEDED,
+    STATE_LOST,
+    STATE_UNAVAILABLE,
+    ISOLATED,
+  ].some((start) => reason.startsWith(start));
 
 /** Returns whether work should be sent to the node, and the reasons if not. */
 export function judgeReadiness(facts: ReadinessFacts): Readiness {
@@ -85,19 +104,51 @@ export function judgeReadiness(facts: ReadinessFacts): Readiness {
   const missing = threads.wanted - threads.linked;
   if (missing > 0) troubles.push(`${missing} of ${threads.wanted} worker threads are down`);
   if (isConnected === false) troubles.push(isRefused ? NATS_REJECTS : NATS_UNREACHABLE);
+  else if (facts.stateLoss !== undefined) troubles.push(describeLoss(facts.stateLoss));
   else if (facts.storageOutage !== undefined)
     troubles.push(`${STATE_UNAVAILABLE}: ${facts.storageOutage}`.slice(0, 1_000));
   else if (isStateAway) troubles.push(STATE_UNAVAILABLE);
   else if (facts.isIsolated) troubles.push(ISOLATED);
+  const { refusal, warning } = facts.membership ?? {};
+  if (refusal !== undefined) troubles.push(`${NOT_A_MEMBER}${refusal}`);
+  if (facts.isSuperseded) troubles.push(SUPERSEDED);
   if (journalProblem !== undefined)
     troubles.push(`${JOURNAL_UNWRITABLE}: ${journalProblem}`.slice(0, 1_000));
   if (policy?.decidedBy === 'denied')
     troubles.push(`everything is denied: ${policy.problem ?? 'no audit log'}`.slice(0, 1_000));
   const drain = work === 'draining' ? ['the node is draining'] : ['the node is drained'];
   const reasons = [...troubles, ...(work === 'ready' ? [] : drain)];
-  const problems = [facts.isStorageFull && STORAGE_FULL, facts.nodeLogProblem, storeProblem]
+  const problems = [
+    facts.isStorageFull && STORAGE_FULL,
+    facts.nodeLogProblem,
+    storeProblem,
+    warning,
+  ]
     .filter(Boolean)
     .join('; ');
   const degraded = problems && { degraded: `${DEGRADED}${problems}`.slice(0, 1_000) };
   return { isReady: reasons.length === 0, reasons, troubles, ...degraded };
+}
+
+export interface WarningFacts {
+  /** The members that stopped without leaving. */
+  readonly dead: readonly string[];
+  /** The items in which the node or its files differ from the cluster's configuration. */
+  readonly drift: readonly { readonly name: string }[];
+}
+
+const NAMED_MAX = 10;
+const listed = (names: readonly string[]): string =>
+  [...names.slice(0, NAMED_MAX), ...(names.length > NAMED_MAX ? ['…'] : [])].join(', ');
+
+/**
+ * Returns the problems that leave a node ready. Every node sees a dead member, so failing their
+ * probes for it would take the whole cluster out of its load balancer.
+ */
+export function warningsOf({ dead, drift }: WarningFacts): readonly string[] {
+  const members = `${counted(dead.length, 'member is', 'members are')} dead: ${listed(dead)}`;
+  const items = `configuration drift: ${listed(drift.map(({ name }) => name))}`;
+  return [...(dead.length > 0 ? [members] : []), ...(drift.length > 0 ? [items] : [])].map(
+    (problem) => `warning: ${problem}`,
+  );
 }

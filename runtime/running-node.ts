@@ -12,11 +12,12 @@ import {
   unknownOption,
 } from '../contracts/index.ts';
 import type { ActorSystem, SystemEnd } from '../kernel/index.ts';
-import { type ScheduledRuns, withIdempotencyKeys } from '../runs/index.ts';
-import { loadSkillPackage } from '../skills/index.ts';
+import { finalOutcome, type ScheduledRuns, withIdempotencyKeys } from '../runs/index.ts';
+import { loadPackageIn } from '../skills/index.ts';
 import type { ThreadGroup } from '../supervisor/index.ts';
 import { cannotInvite } from './cluster/open-cluster.ts';
 import { startMainThread } from './main-thread.ts';
+import { ClusterNodes } from './members/cluster-nodes.ts';
 import type { OpenEndpoints } from './node-endpoints.ts';
 import { NodeLifecycle } from './node-lifecycle.ts';
 import {
@@ -29,12 +30,16 @@ import type { NodeOptions } from './node-options.ts';
 import { NodeParts } from './node-parts.ts';
 import type { NodePorts } from './node-ports.ts';
 import { factsOf, readinessOf, statusOf } from './node-status.ts';
+import { supervisorReportOf } from './node-threads.ts';
 import { activityOf, profileThread } from './observability/node-activity.ts';
 import { observeNode } from './observability/node-metrics.ts';
 import type { OpenedNode } from './opened-node.ts';
+import type { ActorBrowser } from './queries/actor-browser.ts';
 import { isClusterQuery, type Query, type QueryAnswers } from './queries/query.ts';
+import { GatewaySupport, tokenKeyFrom } from './services/gateway-support.ts';
+import { NodeCode } from './services/node-code.ts';
 import type { NodeActors } from './services/package-actors.ts';
-import { promote } from './services/promotions.ts';
+import { RegistryCommands } from './services/registry-commands.ts';
 import type { SkeinNode } from './skein-node.ts';
 
 export class RunningNode implements SkeinNode {
@@ -51,10 +56,15 @@ export class RunningNode implements SkeinNode {
   readonly trace: SkeinNode['trace'];
   readonly runs: SkeinNode['runs'];
   readonly faults: SkeinNode['faults'];
+  readonly gateway: GatewaySupport;
+  readonly config: SkeinNode['config'];
+  readonly members: ClusterNodes;
+  readonly #registry: RegistryCommands;
   readonly #options: NodeOptions;
   readonly #opened: OpenedNode;
   readonly #parts: NodeParts;
   readonly #lifecycle: NodeLifecycle;
+  readonly #code: NodeCode;
   #closing: Promise<void> | undefined;
 
   /** Spawns the node's actors. They do nothing before `begin`. */
@@ -78,12 +88,39 @@ export class RunningNode implements SkeinNode {
     const parts = new NodeParts({ options, ports, opened, main }, this);
     this.#parts = parts;
     this.#lifecycle = new NodeLifecycle(parts);
+    this.config = parts.config;
+    this.#registry = new RegistryCommands(parts);
     this.approvals = parts.approvals;
     this.names = parts.names;
     this.halts = parts.services.halts;
     this.trace = parts.trace;
     this.runs = parts.control;
-    this.faults = parts.faults;
+    this.faults = {
+      inject: (request) => parts.faults.inject(request),
+      reach: (nodes, timeoutMs) => parts.faults.reach(nodes, timeoutMs),
+      holdRestartsWith: (hold) => parts.faults.holdRestartsWith(hold),
+      relay: (to, request, timeoutMs) => parts.faultRelay.send(to, request, timeoutMs),
+    };
+    this.#code = new NodeCode({
+      node: this,
+      tools: parts.workflows.tools,
+      registry: opened.skills.registry,
+      newRunId: () => parts.runs.newRunId(),
+      isInCluster: opened.cluster !== undefined,
+    });
+    const tokenKey = opened.cluster?.tokenKey ?? tokenKeyFrom(opened.secret.seed);
+    this.gateway = new GatewaySupport(tokenKey, () => this.virtual, this.system);
+    this.members = new ClusterNodes({
+      system: main.system,
+      cluster: opened.cluster,
+      membership: parts.membership,
+      target: {
+        node: this,
+        uptimeMs: () => ports.clock.monotonicMs() - opened.startedMs,
+        restarts: async () =>
+          (await supervisorReportOf(main.system, main.supervisor))?.totalRestarts ?? 0,
+      },
+    });
     this.#observe();
   }
 
@@ -119,6 +156,11 @@ export class RunningNode implements SkeinNode {
     return this.#parts.virtual.actors;
   }
 
+  get actorBrowser(): ActorBrowser {
+    invariant(this.#parts.actorBrowser, 'the node has started');
+    return this.#parts.actorBrowser;
+  }
+
   get schedules(): ScheduledRuns {
     invariant(this.#parts.schedules, 'the node has started');
     return this.#parts.schedules;
@@ -133,31 +175,30 @@ export class RunningNode implements SkeinNode {
     request,
     onEvent = () => undefined,
     detach = undefined,
-  ) => this.#execute(request, onEvent, detach);
+  ) =>
+    this.#execute(request, onEvent, detach).then((outcome) =>
+      finalOutcome(outcome, this.runs.follow, onEvent, detach),
+    );
+
+  readonly runCode: SkeinNode['runCode'] = (source, options = {}) =>
+    this.#code.run(source, options);
+  readonly describeTools: SkeinNode['describeTools'] = (tools) => this.#code.describe(tools);
+  readonly publicTools: SkeinNode['publicTools'] = () => this.#code.publicTools();
 
   readonly describe: SkeinNode['describe'] = async (skill) =>
-    skill.includes('/') ? loadSkillPackage(skill) : this.#opened.skills.registry.find(skill);
+    skill.includes('/')
+      ? loadPackageIn(this.#opened.skills.definitions, skill)
+      : this.#opened.skills.registry.find(skill);
 
-  readonly register: SkeinNode['register'] = async (skill) => {
-    const registered = await this.#opened.skills.registry.register(skill);
-    const hosted = registered.ok ? await this.#parts.actors?.host(skill.manifest.name) : undefined;
-    return hosted?.ok === false ? hosted : registered;
-  };
-
+  readonly register: SkeinNode['register'] = (skill) => this.#registry.register(skill);
   readonly publish: SkeinNode['publish'] = async (text, options) =>
-    unknownOption('publish', PUBLISH_OPTIONS, options) ??
-    this.#opened.skills.publish(text, options);
-  readonly remove: SkeinNode['remove'] = (name, version) =>
-    this.#opened.skills.registry.remove(name, version);
+    unknownOption('publish', PUBLISH_OPTIONS, options) ?? this.#registry.publish(text, options);
+  readonly remove: SkeinNode['remove'] = (name, version) => this.#registry.remove(name, version);
   readonly yank: SkeinNode['yank'] = (name, version, reason) =>
-    this.#opened.skills.yank(name, version, reason);
-  readonly promote: SkeinNode['promote'] = (promotion) =>
-    promote(promotion, {
-      registry: this.#opened.skills.registry,
-      key: this.#opened.secret.key,
-      clock: this.system.clock,
-      receipts: this.#parts.features.load('receipts'),
-    });
+    this.#registry.yank(name, version, reason);
+  readonly promote: SkeinNode['promote'] = (promotion) => this.#registry.promote(promotion);
+  readonly countRefusedPromotion: SkeinNode['countRefusedPromotion'] = () =>
+    this.#registry.countPromotion('refused');
   readonly registry: SkeinNode['registry'] = () => this.#opened.skills.report();
   readonly skills: SkeinNode['skills'] = () => this.#opened.skills.registry.list();
 
@@ -174,7 +215,7 @@ export class RunningNode implements SkeinNode {
     const unknown = unknownOption('query', QUERY_OPTIONS, query);
     if (unknown) return Promise.resolve(unknown);
     const { clusterRuns: runsOfAll, answer } = this.#parts;
-    const found = runsOfAll && isClusterQuery(query) ? runsOfAll.query(query) : answer(query);
+    const found = runsOfAll && isClusterQuery(query) ? runsOfAll.answer(query) : answer(query);
     return found as Promise<Result<QueryAnswers[Q['kind']]>>;
   };
 
@@ -236,12 +277,14 @@ export class RunningNode implements SkeinNode {
 
   #observe(): void {
     const parts = this.#parts;
-    const { metrics, stores } = this.#opened;
+    const { metrics, stores, cluster, failedStarts } = this.#opened;
     if (!metrics) return;
     observeNode(metrics, {
       node: this,
       dataDir: this.#options.dataDir,
       stores,
+      failedStarts,
+      isStateLost: () => cluster?.lossMonitor?.loss !== undefined,
       place: parts.membership,
       partitions: () => parts.partitioned?.status(),
       index: parts.index,

@@ -11,6 +11,7 @@ import type {
   StructuredOutcome,
 } from '../contracts/index.ts';
 import type { ActorSystem, DeadLetter, SystemEnd } from '../kernel/index.ts';
+import type { ToolDescription } from '../runs/code/index.ts';
 import type {
   ExecuteRequest,
   NodeApprovals,
@@ -28,15 +29,21 @@ import type {
   TreeReport,
 } from '../supervisor/index.ts';
 import type { ClusterStatus } from './cluster/open-cluster.ts';
+import type { ConfigControl } from './configuration/config-control.ts';
 import type { BackedUp } from './features/feature-types.ts';
 import type { AccountsApi, AlertsApi, MemoriesApi } from './features/hooks.ts';
 import type { HaltControl, HaltStatus } from './halt/node-halts.ts';
+import type { ClusterNodes } from './members/cluster-nodes.ts';
 import type { NodeActivity } from './observability/node-activity.ts';
 import type { Trace } from './observability/node-traces.ts';
 import type { PolicyStatus } from './policy/node-policy.ts';
+import type { ActorBrowser } from './queries/actor-browser.ts';
 import type { Query, QueryAnswers } from './queries/query.ts';
 import type { Readiness } from './readiness.ts';
+import type { CodeOutcome, CodeTools, RunCodeOptions } from './services/code-options.ts';
 import type { NodeFaults } from './services/fault-injection.ts';
+import type { FaultRelay } from './services/fault-relay.ts';
+import type { GatewaySupport } from './services/gateway-support.ts';
 import type { RegistryReport } from './services/node-skills.ts';
 import type { NodeActors } from './services/package-actors.ts';
 
@@ -86,8 +93,14 @@ export interface SkeinNode {
   readonly virtual: VirtualActors;
   /** Registers plain actors under names, and finds them from any node. */
   readonly names: ActorNames;
-  /** Calls the sandboxed actors that skill packages define. */
-  readonly actors: Pick<NodeActors, 'ask' | 'active'>;
+  /** Registers trusted durable actors, and calls both them and the sandboxed ones of skill packages. */
+  readonly actors: Pick<NodeActors, 'ask' | 'active' | 'live' | 'actor' | 'register'>;
+  /** @internal Lists and inspects the cluster's actors as a tenant sees them. */
+  readonly actorBrowser: Pick<ActorBrowser, 'types' | 'list' | 'inspect' | 'probe'>;
+  /** @internal Lists the cluster's nodes by name, and passes an operator's requests on to them. */
+  readonly members: Pick<ClusterNodes, 'names' | 'list' | 'ask'>;
+  /** @internal Serves the tokens and subscriptions of HTTP gateways. */
+  readonly gateway: GatewaySupport;
   /** Describes the damaged files that `recoverJournal` quarantined at startup. */
   readonly recovered: readonly string[];
   /** The Prometheus endpoint, if the node was started with `metrics`. */
@@ -112,6 +125,24 @@ export interface SkeinNode {
     onEvent?: (event: RunEvent) => void,
     left?: AbortSignal,
   ) => Promise<StructuredOutcome>;
+  /**
+   * Runs the body of an async function, given as TypeScript or JavaScript text, as a durable workflow
+   * in the sandbox. The code has the variables `tools` and `input`. Never rejects.
+   * @example
+   * const outcome = await node.runCode('return (await tools.search({ q: input.q })).length', {
+   *   tools: { search },
+   *   input: { q: 'tea' },
+   * });
+   * console.log(outcome.ok ? outcome.value : outcome.error.message, outcome.logs);
+   */
+  readonly runCode: (source: string, options?: RunCodeOptions) => Promise<CodeOutcome>;
+  /**
+   * Describes tools for `declarationsOf` and `searchTools`. Fails with ARGUMENT_INVALID or
+   * SKILL_NOT_FOUND.
+   */
+  readonly describeTools: (tools: CodeTools) => Result<readonly ToolDescription[]>;
+  /** @internal Describes the tools that code from HTTP and MCP may call. */
+  readonly publicTools: () => readonly ToolDescription[];
   /** Follows, cancels, pauses, signals, retries and forks runs. */
   readonly runs: RunControl;
   /** The alerts of the node and its cluster. */
@@ -119,14 +150,19 @@ export interface SkeinNode {
   /** The ledger in which the node pays other nodes, and its disputes with them. */
   readonly accounts: AccountsApi;
   /** Injects faults for a live chaos experiment. */
-  readonly faults: Pick<NodeFaults, 'inject' | 'reach'>;
+  readonly faults: Pick<NodeFaults, 'inject' | 'reach' | 'holdRestartsWith'> & {
+    /** Sends a request of the experiment to another node of the same operator. */
+    readonly relay: FaultRelay['send'];
+  };
   /** The memories of all tenants' agents. */
   readonly memories: MemoriesApi;
+  /** Reads and changes the configuration of the node's cluster. */
+  readonly config: ConfigControl;
   /** Lists, pauses and triggers scheduled plans. */
   readonly schedules: Pick<ScheduledRuns, 'list' | 'steer'>;
   /** Finds a skill by `name`, `name@range` or folder path. Fails with SKILL_NOT_FOUND. */
   readonly describe: (skill: string) => Promise<Result<SkillPackage>>;
-  /** Stores a skill package, so that it survives restarts. */
+  /** Stores a skill package on every node of the cluster, or only on this one if it is a guest. */
   readonly register: (skill: SkillPackage) => Promise<Result<SkillPackage>>;
   /**
    * Publishes a signed package, given as the text of its file, to every node that trusts its
@@ -153,6 +189,8 @@ export interface SkeinNode {
    * FILE_UNWRITABLE.
    */
   readonly promote: (promotion: Promotion) => Result<Generation>;
+  /** Counts a promotion that the caller's own comparison of the versions has refused, in `skein_promotions_total`. */
+  readonly countRefusedPromotion: () => void;
   /**
    * Lists every skill that the node holds or has refused, with its origin, its signer and whether
    * it may run.
@@ -181,7 +219,8 @@ export interface SkeinNode {
    */
   readonly trace: Trace;
   /**
-   * Copies the data directory into a new folder while the node runs. Fails with FILE_UNWRITABLE.
+   * Copies the data directory into a new folder while the node runs. The streams of an external NATS
+   * are not copied: use `skein backup` for those. Fails with FILE_UNWRITABLE.
    */
   readonly backUp: (folder: string) => Promise<Result<BackedUp>>;
   /** Returns the status that `skein status` shows. */

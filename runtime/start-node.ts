@@ -4,8 +4,10 @@
  */
 
 import { resolve } from 'node:path';
+import { readTools } from '../actors/index.ts';
 import {
   failure,
+  type Log,
   type NodeId,
   type Result,
   settingOf,
@@ -13,12 +15,12 @@ import {
   unknownOption,
 } from '../contracts/index.ts';
 import { checkTerms } from '../contracts/schemas.ts';
-import { closeStores } from '../data-directory/index.ts';
+import { closeStores, StartAttempt } from '../data-directory/index.ts';
 import { VERSION } from '../host/index.ts';
 import { unresolvedDamage } from '../store/index.ts';
 import {
   type ExportConfig,
-  ignoredExporters,
+  ignoredSettings,
   LOG_FOLDER,
   type Logging,
   type Metrics,
@@ -28,6 +30,7 @@ import {
 import { withoutPassword } from '../transport/index.ts';
 import { hasOwnValues, openClusterKeyValue, shareOwnValues } from './cluster/cluster-key-value.ts';
 import { openNodeLog } from './cluster/open-node-log.ts';
+import { readCache } from './configuration/config-cache.ts';
 import type { FeatureEntry } from './features/feature.ts';
 import { joinGuardReader, standaloneHook } from './features/standalone-hooks.ts';
 import { inheritOrders } from './halt/inherit-orders.ts';
@@ -75,10 +78,11 @@ async function openMetrics(
   { metrics }: NodeOptions,
   otlp: ExportConfig | undefined,
   node: NodeId,
+  log: Log,
 ): Promise<Result<Metrics | undefined>> {
   if (!metrics && !otlp?.metrics) return success(undefined);
   if (!otlp?.metrics) return startMetrics(metrics, VERSION);
-  return startMetrics(metrics, VERSION, await metricPush(node, VERSION, otlp.metricsEveryMs));
+  return startMetrics(metrics, VERSION, await metricPush(node, VERSION, log, otlp.metricsEveryMs));
 }
 
 /**
@@ -93,12 +97,40 @@ export async function startNodeWith(
 ): Promise<Result<SkeinNode>> {
   const unknown = unknownOption('startNode', START_NODE_OPTIONS, options);
   if (unknown) return unknown;
+  const { dataDir, resumesRuns = true } = options;
+  const isCounted = typeof dataDir === 'string' && dataDir !== 'memory' && resumesRuns;
+  const attempt = isCounted ? new StartAttempt(dataDir, ports.clock) : undefined;
+  const started = await openNode(features, options, ports, { openEndpoints, attempt });
+  if (started.ok) attempt?.succeeded();
+  else attempt?.failed(started.error.code);
+  return started;
+}
+
+interface StartHooks {
+  readonly openEndpoints: OpenEndpoints | undefined;
+  readonly attempt: StartAttempt | undefined;
+}
+
+async function openNode(
+  features: readonly FeatureEntry[],
+  options: NodeOptions,
+  ports: NodePorts,
+  { openEndpoints, attempt }: StartHooks,
+): Promise<Result<SkeinNode>> {
   // A simulated node may do without worker threads.
   const wrong =
     invalidEndpoints(options) ?? (ports === realNode ? invalidOption(options) : undefined);
   if (wrong) return wrong;
+  const tools = readTools(options.tools);
+  if (!tools.ok) return tools;
   const otlp = ports.otlp?.() ?? success(undefined);
   if (!otlp.ok) return otlp;
+  if (options.exportAudit && !otlp.value?.logs)
+    return failure('ARGUMENT_INVALID', {
+      argument: 'exportAudit',
+      found: 'no OpenTelemetry export of logs',
+      expected: 'OTEL_EXPORTER_OTLP_ENDPOINT or OTEL_EXPORTER_OTLP_LOGS_ENDPOINT to be set',
+    });
   const startedMs = ports.clock.monotonicMs();
   const phase = (name: string) =>
     options.onPhase?.({ name, elapsedMs: ports.clock.monotonicMs() - startedMs });
@@ -111,19 +143,22 @@ export async function startNodeWith(
   const stores = await ports.openStores(dataDir, recoverJournal, phase);
   if (!stores.ok) return stores;
   opened.push(() => closeStores(stores.value));
+  const failedStarts = attempt?.begin();
   const { journal, recovered } = stores.value;
   const damage = await unresolvedDamage(journal, recovered[0]);
   phase('journal');
   const orders = dataDir === 'memory' ? success(undefined) : inheritOrders(dataDir);
   if (!orders.ok) return failed(orders);
+  const configCache = dataDir === 'memory' ? success(undefined) : readCache(dataDir);
+  if (!configCache.ok) return failed(configCache);
   const secret = ports.openKey(dataDir);
   if (!secret.ok) return failed(secret);
   const logging = loggingOf(options);
   const bindings = { node: secret.value.key.id, thread: 'main' };
   const log = ports.createLog({ ...logging, bindings });
-  const exporters = ports.otlp ? ignoredExporters(process.env) : [];
-  if (exporters.length > 0)
-    log.warn('unsupported OpenTelemetry exporters are ignored', { exporters });
+  const ignored = ports.otlp ? ignoredSettings(process.env) : [];
+  if (ignored.length > 0)
+    log.warn('unsupported OpenTelemetry settings are ignored', { settings: ignored });
   const store =
     options.store === undefined
       ? undefined
@@ -132,7 +167,7 @@ export async function startNodeWith(
   if (!skills.ok) return failed(skills);
   opened.push(() => skills.value.close());
   phase('skills');
-  const metrics = await openMetrics(options, otlp.value, secret.value.key.id);
+  const metrics = await openMetrics(options, otlp.value, secret.value.key.id, log);
   if (!metrics.ok) return failed(metrics);
   opened.push(async () => metrics.value?.close());
   const cluster = options.cluster
@@ -151,11 +186,13 @@ export async function startNodeWith(
   const node = new RunningNode(options, ports, {
     features,
     startedMs,
+    failedStarts,
     log,
     logging,
-    secret: secret.value,
+    secret: { ...secret.value, life: cluster.value?.options.life ?? secret.value.life },
     values,
     damage,
+    configCache: configCache.value,
     skills: skills.value,
     stores: { ...stores.value, journal: { ...(nodeLog?.journal ?? journal), store } },
     nodeLog,

@@ -20,6 +20,7 @@ import type { Skill } from './isolate/module-as-script.ts';
 import { openProcessMemory } from './isolate/process-memory.ts';
 import type { Realm } from './isolate/realm.ts';
 import { RealmPool } from './isolate/realm-pool.ts';
+import { WorkflowInstances } from './isolate/workflow-instances.ts';
 import { encodeFrame, FrameReader } from './protocol/frame-codec.ts';
 import type { Ending, NodeFrame, RunFrame } from './protocol/frames.ts';
 
@@ -74,6 +75,17 @@ const memory = openProcessMemory();
 const dataLimitBytes = Number(process.argv[2] ?? Number.POSITIVE_INFINITY);
 const realms = new RealmPool({ timers: realTimers, memory, dataLimitBytes });
 realms.fill(DEFAULT_MEMORY_MIB);
+const processCpuMs = (): number => {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1_000;
+};
+const workflows = new WorkflowInstances({
+  realms,
+  clock: realClock,
+  timers: realTimers,
+  residentBytes: () => memory.residentBytes(),
+  processCpuMs,
+});
 let current: { readonly run: number; readonly guest: GuestRun } | undefined;
 const os = process.platform === 'linux' ? readOsFacts() : undefined;
 const pipe = new Socket({ fd: 3, readable: true, writable: true });
@@ -131,21 +143,32 @@ function receive(frame: NodeFrame): void {
 /**
  * Runs a frame in the resident realm if there is one for it, and otherwise in a fresh realm.
  *
- * Host calls are made only from fresh realms, because a run that waits may be re-executed and must
+ * An actor makes host calls only from fresh realms, because a run that waits may be re-executed and must
  * then repeat its calls, whatever module variables other turns have left. A turn that attempts one
- * in the resident realm has had no effect yet, so it starts over with the rest of its CPU time.
+ * in the resident realm has had no effect yet, so it starts over with the rest of its CPU time. So does
+ * a turn with an unhandled rejection, because the promise may belong to an earlier turn.
  */
 async function execute(frame: RunFrame & Skill): Promise<void> {
   const { run, resources } = frame;
+  if (frame.entry === 'workflow') {
+    const end = await workflows.run(frame);
+    return send(doneJson(run, { ...end, ending: end.ending as Ending }, false));
+  }
   const log = (lineJson: string): void => sendSoon(`${headOf('log', run)},${lineJson.slice(1)}`);
   const resident = realms.takeResident(frame);
+  // The node then sends the turns one by one, and the first of them leaves a resident realm.
+  if (frame.batch && !resident) return send(doneJson(run, NO_TURNS, false));
+  if (resident && frame.entry === 'skill')
+    return finish(frame, resident, await runIn(resident, frame, { isResident: true, onLog: log }));
   let spentMs = 0;
+  let hadUnhandled = false;
   if (resident) {
     // The lines are held back, so that a turn that starts over does not write them twice.
     const lines: string[] = [];
     const onLog = (lineJson: string): void => void lines.push(lineJson);
     const end = await runIn(resident, frame, { isResident: true, onLog });
-    if (end.ending) {
+    hadUnhandled = end.hasUnhandled === true;
+    if (end.ending && (!hadUnhandled || frame.batch)) {
       for (const line of lines) log(line);
       return finish(frame, resident, end);
     }
@@ -155,8 +178,21 @@ async function execute(frame: RunFrame & Skill): Promise<void> {
   const realm = await realms.take(resources.memoryMiB, frame);
   const rest = { ...resources, cpuMs: Math.max(0, resources.cpuMs - spentMs) };
   const end = await runIn(realm, { ...frame, resources: rest }, { isResident: false, onLog: log });
+  if (hadUnhandled && end.ending?.kind === 'value' && frame.log) log(STRAY_REJECTION);
   finish(frame, realm, { ...end, cpuMs: end.cpuMs + spentMs });
 }
+
+const STRAY_REJECTION = JSON.stringify({
+  level: 'warn',
+  message: 'a promise of an earlier turn was rejected and not handled; the module was reloaded',
+});
+
+const NO_TURNS = {
+  ending: { kind: 'value', value: [] },
+  cpuMs: 0,
+  heapBytes: 0,
+  limitTouched: false,
+} as const;
 
 const headOf = (kind: string, run: number): string => `{"kind":"${kind}","run":${run}`;
 
@@ -183,10 +219,7 @@ async function runIn(
       if (frame.webAssembly) peakDataBytes = Math.max(peakDataBytes, memory.dataBytes());
       return memory.residentBytes();
     },
-    processCpuMs: () => {
-      const { user, system } = process.cpuUsage();
-      return (user + system) / 1_000;
-    },
+    processCpuMs,
     onCall: ({ name, argsJson, seq }) =>
       send(
         `${headOf('call', run)},"seq":${seq},"name":${JSON.stringify(name)},"args":${argsJson}}`,
@@ -229,12 +262,11 @@ function hasGrownTooFar(): boolean {
   return nowBytes > freshBytes + retainedBytesMax() + GROWTH_BYTES_MAX;
 }
 
-/**
- * A resident realm has never made a host call. It therefore has no call or timer pending, and holds
- * nothing that a capability gave it, such as a secret.
- */
 const mayStayResident = (end: RunEnd, { memoryMiB }: Realm): boolean =>
-  end.ending?.kind === 'value' && !end.hasCalled && isReusable(end, memoryMiB) && !hasGrownTooFar();
+  end.ending?.kind === 'value' &&
+  end.mayKeepRealm === true &&
+  isReusable(end, memoryMiB) &&
+  !hasGrownTooFar();
 
 /**
  * An isolate that retains more than this is discarded, which is cheaper than collecting its

@@ -22,14 +22,16 @@ export {
 } from './capabilities/dispatch.ts';
 export { keyValueSpace } from './capabilities/kv.ts';
 export type { SandboxLevel } from './confinement/sandbox-level.ts';
+export { diagnostics, isInstance } from './diagnostics.ts';
 export { addressRefusal } from './egress/addresses.ts';
 export type { FileRequest } from './files/file-request.ts';
 export { parsePath } from './files/path-name.ts';
 export { fileText } from './files/serve-file.ts';
 export { type WorkspaceOwner, Workspaces } from './files/workspaces.ts';
+export { type ActorTurnHandler, compileActorTurn } from './guest/actor-turn.ts';
 export { GUEST_ENCODE } from './guest/encode.ts';
-export { ACTOR_TURN } from './guest/loaders.ts';
 export type { HostAtWork, LeasedHost as HostProcess } from './hosts/host-process.ts';
+export { scriptOf } from './isolate/module-as-script.ts';
 export {
   activeOrders,
   expiredRecordIds,
@@ -69,6 +71,7 @@ export {
   HaltScopeSchema,
   isOwnOrder,
   LEASE,
+  OLDER_RELEASES_ORDER,
   readHaltRecord,
   signOrder,
   signRelease,
@@ -90,7 +93,7 @@ export {
 } from './policy/approval.ts';
 export { approvalActor } from './policy/approval-actor.ts';
 export type { ApprovalView } from './policy/approval-store.ts';
-export { approvalTerms } from './policy/approvers-file.ts';
+export { APPROVERS_FILE, approvalTerms, approversIn } from './policy/approvers-file.ts';
 export { auditActor } from './policy/audit-actor.ts';
 export { storableAuditEvent } from './policy/audit-event.ts';
 export type { AuditSummary } from './policy/audit-summary.ts';
@@ -104,12 +107,13 @@ export {
   type PolicyRefs,
   runPolicyOf,
   type SkillPolicy,
-  warmPolicy,
 } from './policy/policy-agent.ts';
 export {
   type ActionFacts,
   type AuditFact,
   actionHash,
+  guardedCall,
+  guardedToolCall,
   type RunPolicy,
   WHOLE_RUN,
   withinDecision,
@@ -128,13 +132,17 @@ export {
   checkPolicyFile,
   isPolicyFile,
   POLICY_FILE,
+  policyIn,
   readPolicyFile,
 } from './policy/read-policy-file.ts';
+export { printable } from './printable.ts';
+export { commandDigest } from './protocol/command-digest.ts';
 export { encodeFrame, FrameReader } from './protocol/frame-codec.ts';
 export type { AnswerFrame, CallFrame, Ending, NodeFrame, RunFrame } from './protocol/frames.ts';
+export type { HeldExecution } from './run/approval-hold.ts';
 export { callRate } from './run/call-rate.ts';
-export type { EffectTape, TapedEffect } from './run/effect-log.ts';
-export { HostedRun } from './run/hosted-run.ts';
+export { type EffectTape, isDelivered, type TapedEffect } from './run/effect-log.ts';
+export { HostedRun, seedWords } from './run/hosted-run.ts';
 export type { RunQueue } from './run/run-queue.ts';
 export {
   CALL_DEADLINE_PASSED,
@@ -144,18 +152,25 @@ export {
   type RunRequest,
   type Withheld,
 } from './run/run-request.ts';
-export type { RunEntry } from './run/schema-rules.ts';
-export { insteadOf, MISSING_GLOBALS } from './run/thrown-error.ts';
+export type { BatchedTurn, RunEntry } from './run/schema-rules.ts';
+export {
+  insteadOf,
+  MISSING_GLOBALS,
+  strayErrorText,
+  thrownDetails,
+  thrownError,
+  withoutMap,
+} from './run/thrown-error.ts';
 export { judgeInput, judgeOutput } from './run/validate-io.ts';
 export { type Sandbox, type SandboxOptions, startSandbox } from './sandbox.ts';
 export { redactor } from './secrets/redact.ts';
 export { SecretStore, type Secrets, secretsFor } from './secrets/secret-store.ts';
 export type { ServiceParts } from './services/endpoint.ts';
 export { postJson, RateLimiter } from './services/endpoint.ts';
+export { statusFailure } from './services/error-response.ts';
 export type {
   Completion,
   Embedding,
-  ModelRequest,
   Models,
   TokenPrice,
   TokenUse,

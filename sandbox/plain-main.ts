@@ -4,6 +4,8 @@
  * log and the event history work the same. The module is loaded once and keeps its connections. The
  * process exits when the pipe closes.
  */
+
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -12,9 +14,17 @@ import { pathToFileURL } from 'node:url';
 import { format } from 'node:util';
 import { realTimers } from '../host/timers.ts';
 import type { PlainHandler } from '../skill.ts';
+import { diagnostics } from './diagnostics.ts';
 import { PlainRun } from './plain/plain-run.ts';
 import { encodeFrame, FrameReader } from './protocol/frame-codec.ts';
-import type { HostFrame, NodeFrame, RunFrame } from './protocol/frames.ts';
+import {
+  type HostFrame,
+  type NodeFrame,
+  type RunFrame,
+  STRAY_LENGTH_MAX,
+  STRAYS_MAX,
+} from './protocol/frames.ts';
+import { strayErrorText } from './run/thrown-error.ts';
 
 const FRAME_BYTES_MAX = 128 * 1024 * 1024;
 const LEVELS = { log: 'info', debug: 'debug', info: 'info', warn: 'warn', error: 'error' } as const;
@@ -34,30 +44,47 @@ pipe.on('data', (chunk: Buffer) => {
 let current: { readonly number: number; readonly run: PlainRun } | undefined;
 let loaded: Promise<PlainHandler> | undefined;
 
-// An unhandled rejection between calls terminates the process, as in any Node program. The next
-// call gets a new one.
-process.on('unhandledRejection', (reason) => {
-  if (!current) throw reason;
-  current.run.fail(reason);
-});
-/** Set after an uncaught exception, which leaves the module in an unreliable state. */
+/** The number of the run that started the code which is executing. */
+const origin = new AsyncLocalStorage<number>();
+let latestRun = 0;
+let strays = 0;
+
+/** An unhandled error fails the run that caused it, or is logged under that run if it has ended. */
+function onUnhandled(thrown: unknown): void {
+  // Code whose origin is unknown certainly belongs to the current run only if that is the first.
+  const run = origin.getStore() ?? (latestRun === 1 ? 1 : undefined);
+  if (current && current.number === run) return current.run.fail(thrown);
+  if (++strays > STRAYS_MAX) return;
+  const message = strayErrorText(thrown).slice(0, STRAY_LENGTH_MAX).toWellFormed();
+  send({ kind: 'stray', run: run ?? latestRun, message });
+}
+
+/**
+ * Set after an uncaught exception, which leaves the module in an unreliable state. The process is
+ * replaced after its next run, because exiting could fail a run that is already on its way.
+ */
 let isBroken = false;
+process.on('unhandledRejection', onUnhandled);
 process.on('uncaughtException', (thrown) => {
-  if (!current) {
-    console.error(thrown);
-    process.exit(1);
-  }
   isBroken = true;
-  current.run.fail(thrown);
+  onUnhandled(thrown);
 });
 for (const [name, level] of Object.entries(LEVELS))
   Reflect.set(console, name, (...values: readonly unknown[]) => {
     try {
-      current?.run.calls.ctx.log[level](format(...values));
+      current?.run.calls.ctx.log[level](formatted(values));
     } catch {
-      // Logging is not granted, or the log limit has been reached.
+      // Logging is not granted.
     }
   });
+
+function formatted(values: readonly unknown[]): string {
+  try {
+    return format(...values);
+  } catch {
+    return values.map((value) => diagnostics.text(value)).join(' ');
+  }
+}
 
 send({ kind: 'ready', isolatedVm: '', node: process.version, missing: [] });
 
@@ -74,7 +101,9 @@ async function execute(frame: RunFrame): Promise<void> {
     loaded ??= moduleOf(source);
     return loaded;
   };
-  const run = new PlainRun(frame, load, { timers: realTimers, send });
+  latestRun = frame.run;
+  strays = 0;
+  const run = origin.run(frame.run, () => new PlainRun(frame, load, { timers: realTimers, send }));
   current = { number: frame.run, run };
   const { ending, limitTouched } = await run.end;
   current = undefined;

@@ -1,6 +1,7 @@
 /** Truncates untrusted text and escapes it for display, so that one record stays on one line. */
 import { type Json, type Result, type SkeinError, printable as shown } from '../contracts/index.ts';
 
+/** Cuts untrusted text to `maxLength` characters, and escapes its control characters. */
 export function printable(text: string, maxLength: number): string {
   const kept = text.length > maxLength ? `${text.slice(0, maxLength)}…` : text;
   return shown(kept);

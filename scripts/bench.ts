@@ -5,23 +5,26 @@
  *     --json       prints JSON lines instead of a table
  *     --rounds=N   sets the number of rounds (default 5)
  *     --only=A,B   measures only Skein and these baselines
+ *     --packed     measures the `runs` suite on the packed package, installed outside the checkout
+ *     --smoke      checks that the benchmarks work, with one round and shorter loads
  *     --record     saves the results in bench/recorded.json
- *     --gate       fails if a ratio has fallen below 0.7 of the recorded one
+ *     --gate       fails if a ratio has fallen below 0.7 of the recorded one, or if none was compared
  *     --report     writes docs/internals/benchmarks.md from the new and the recorded results;
  *                  without a suite or --record, it measures nothing
  */
 import { spawn, spawnSync } from 'node:child_process';
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import os from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { parseArgs } from 'node:util';
+import { installPacked } from '../bench/harness/packed.ts';
 import {
   currentCommit,
   currentMachine,
+  gate,
   merged,
   readRecorded,
-  regressions,
   sourceHash,
   writeRecorded,
 } from '../bench/harness/record.ts';
@@ -45,14 +48,16 @@ const FOLDERS = [
   'sandbox',
   'policy',
   'runs',
+  'actors',
   'api',
   'agents',
   'accounts',
 ] as const;
 const SINGLE = ['journal'] as const;
-const FILE_LIMIT_MS = 20 * 60_000;
+const FILE_LIMIT_MS = 60 * 60_000;
 
 if (process.argv[2] === 'profile') {
+  process.argv.splice(2, 1);
   await import('./profile.ts');
   process.exit(0);
 }
@@ -63,6 +68,8 @@ const { values: options, positionals } = parseArgs({
     json: { type: 'boolean', default: false },
     rounds: { type: 'string' },
     only: { type: 'string' },
+    packed: { type: 'boolean', default: false },
+    smoke: { type: 'boolean', default: false },
     record: { type: 'boolean', default: false },
     gate: { type: 'boolean', default: false },
     report: { type: 'boolean', default: false },
@@ -70,6 +77,20 @@ const { values: options, positionals } = parseArgs({
 });
 
 const printStatus = (text: string): boolean => process.stderr.write(`${text}\n`);
+
+function refuse(reason: string): never {
+  printStatus(reason);
+  process.exit(2);
+}
+
+if (options.rounds !== undefined && !/^[1-9]\d*$/.test(options.rounds))
+  refuse(`--rounds must be a positive integer, not ${options.rounds}.`);
+if (options.smoke && (options.record || options.report || options.gate))
+  refuse('The results of --smoke are not comparable. Omit it to use --record, --report or --gate.');
+if (options.smoke) {
+  options.rounds ??= '1';
+  process.env.BENCH_SMOKE = '1';
+}
 
 function chosenFiles(): readonly string[] {
   if (options.report && !options.record && positionals.length === 0) return [];
@@ -82,17 +103,20 @@ function chosenFiles(): readonly string[] {
   }));
   const unknown = chosen.filter(({ files }) => files.length === 0).map(({ name }) => name);
   if (unknown.length === 0) return chosen.flatMap(({ files }) => files);
-  printStatus(`Unknown benchmark ${unknown.join(', ')}. Available: ${all.join(', ')}`);
-  process.exit(2);
+  refuse(`Unknown benchmark ${unknown.join(', ')}. Available: ${all.join(', ')}`);
 }
 
 function installBaselines(): void {
-  if (existsSync(join(bench, 'node_modules'))) return;
+  const { dependencies } = JSON.parse(readFileSync(join(bench, 'package.json'), 'utf8'));
+  if (Object.keys(dependencies).every((name) => existsSync(join(bench, 'node_modules', name))))
+    return;
   printStatus('Installing the baseline systems ...');
   const args = ['ci', '--prefix', bench, '--no-audit', '--no-fund', '--ignore-scripts'];
   const { status } = spawnSync('npm', args, { cwd: root, stdio: ['ignore', 'ignore', 'inherit'] });
   if (status !== 0) printStatus('The installation failed. Missing baselines will be skipped.');
 }
+
+const isPacked = (file: string): boolean => options.packed && file.startsWith('runs/');
 
 /** Runs one benchmark file, and returns its results and whether it succeeded. */
 async function measure(file: string): Promise<{ lines: readonly Line[]; isComplete: boolean }> {
@@ -111,8 +135,9 @@ async function measure(file: string): Promise<{ lines: readonly Line[]; isComple
   const closed = new Promise<number | null>((resolve) => child.once('close', resolve));
   const lines: Line[] = [];
   for await (const line of createInterface(child.stdout)) {
-    lines.push(JSON.parse(line) as Line);
-    if (options.json) process.stdout.write(`${line}\n`);
+    const result: Line = { ...JSON.parse(line), ...(isPacked(file) && { isPacked: true }) };
+    lines.push(result);
+    if (options.json) process.stdout.write(`${JSON.stringify(result)}\n`);
   }
   return { lines, isComplete: (await closed) === 0 };
 }
@@ -120,6 +145,12 @@ async function measure(file: string): Promise<{ lines: readonly Line[]; isComple
 const files = chosenFiles();
 // The `sandbox` suite downloads its own baseline.
 if (files.some((file) => file.includes('/') && !file.startsWith('sandbox/'))) installBaselines();
+if (options.packed) {
+  if (!files.some(isPacked))
+    refuse('--packed applies only to the suite `runs`. Name it, or no suite.');
+  printStatus('Packing and installing Skein ...');
+  process.env.BENCH_SKEIN = installPacked(root);
+}
 const loadBefore = Number(os.loadavg()[0]?.toFixed(2));
 const sources = sourceHash();
 const found: Line[] = [];
@@ -133,10 +164,9 @@ if (!options.json && found.length > 0) process.stdout.write(`\n${plainTable(foun
 
 const before = readRecorded(recordedFile);
 if (options.gate) {
-  const regressed = regressions(before, found);
-  for (const each of regressed) printStatus(`Regression: ${each}`);
-  printStatus(regressed.length === 0 ? 'No regressions.' : `Regressions: ${regressed.length}`);
-  if (regressed.length > 0) process.exitCode = 1;
+  const { isPassed, report } = gate(before, found);
+  for (const line of report) printStatus(line);
+  if (!isPassed) process.exitCode = 1;
 }
 if (options.record || options.report) {
   if (sources !== sourceHash()) {

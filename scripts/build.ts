@@ -9,12 +9,12 @@ const dist = join(root, 'dist');
 /** Entry points that need a current Node. The others run on Node 20. */
 const GUARDED_ENTRIES = ['index.js', 'testing.js'];
 
-/** The client shares no chunk with the node and imports no Node module, so it runs wherever `fetch` exists. */
-async function buildClient(): Promise<void> {
+/** These entry points share no chunk with the node and import no Node module, so they run in a browser too. */
+async function buildPortableEntries(): Promise<void> {
   await build({
     absWorkingDir: root,
-    entryPoints: ['client.ts'],
-    outfile: join(dist, 'client.js'),
+    entryPoints: ['actor.ts', 'client.ts', 'workflow.ts'],
+    outdir: dist,
     bundle: true,
     format: 'esm',
     platform: 'neutral',
@@ -45,7 +45,8 @@ function copyAddon(): void {
 
 fs.rmSync(dist, { recursive: true, force: true });
 run('types', process.execPath, ['node_modules/typescript/bin/tsc', '-p', 'tsconfig.build.json']);
-await buildClient();
 await bundleInto(dist);
+// This replaces the bundle's actor.js, which imports a chunk.
+await buildPortableEntries();
 guardEntries();
 copyAddon();

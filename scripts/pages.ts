@@ -1,6 +1,7 @@
 /** The pages that `npm run docs` writes, as functions of the source. Tests compare them with the files. */
 import { globSync } from 'node:fs';
 import { commandsPage } from './reference/commands.ts';
+import { limitsPage } from './reference/limits.ts';
 import {
   errorsPage,
   faultsPage,
@@ -16,6 +17,7 @@ export const GENERATED_PAGES: Readonly<Record<string, () => string | Promise<str
   'docs/reference/errors.md': errorsPage,
   'docs/reference/faults.md': faultsPage,
   'docs/reference/http-routes.md': routesPage,
+  'docs/reference/limits.md': limitsPage,
   'docs/reference/metrics.md': metricsPage,
   'docs/reference/settings.md': settingsPage,
 };

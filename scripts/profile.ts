@@ -1,26 +1,37 @@
 /**
- * `npm run bench -- profile messaging/tell [METRIC]` profiles Skein in one benchmark with clinic
- * flame (https://clinicjs.org) and writes the flame graph to `.clinic/`. Clinic is not a
- * dependency: npx fetches it on demand.
+ * `npm run profile -- [SUITE/FILE] [METRIC]` profiles Skein in one benchmark, by default in the
+ * first metric of `runs/three-steps`. It writes a flame graph of all threads, and the CPU profile of
+ * each, to `.clinic/`. Clinic (https://clinicjs.org) is not a dependency: npx fetches it on demand.
  */
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { stacksOf, writeClinicData } from '../bench/harness/clinic-data.ts';
 import { root, run } from './run.ts';
 
-const [wanted = 'messaging/tell', metric] = process.argv.slice(3).filter((word) => word !== '--');
+const [wanted = 'runs/three-steps', metric] = process.argv.slice(2).filter((word) => word !== '--');
 const name = wanted === 'messaging' || wanted === 'threads' ? `${wanted}/tell` : wanted;
 const file = join('bench', `${name}.ts`);
 if (!existsSync(join(root, file))) {
-  process.stderr.write(`The benchmark ${file} does not exist.\n`);
+  process.stderr.write(`The benchmark ${file} does not exist. Name one such as messaging/tell.\n`);
   process.exit(2);
 }
-const METRICS: Readonly<Record<string, string>> = { 'threads/tell': 'one way, 100 B' };
-const measured = metric ?? METRICS[name] ?? name.slice(name.indexOf('/') + 1);
-const child = [process.execPath, '--disable-warning=ExperimentalWarning', file];
-const args = ['--contestant=Skein', `--metric=${measured}`];
-run(
-  `clinic flame of ${name}`,
-  'npx',
-  ['--yes', 'clinic@13', 'flame', '--open=false', '--', ...child, ...args],
-  { NO_INSIGHT: '1' },
+
+const output = join(root, '.clinic');
+const profiles = join(output, `${process.pid}.cpu-profiles`);
+const flags = ['--expose-gc', '--disable-warning=ExperimentalWarning'];
+const profiler = ['--cpu-prof', `--cpu-prof-dir=${profiles}`];
+// A benchmark without contestants has no such options, and is profiled as a whole.
+const isContest = /harness\/(contest|scenario)\.ts/.test(readFileSync(join(root, file), 'utf8'));
+const args = isContest ? ['--once', ...(metric === undefined ? [] : [`--metric=${metric}`])] : [];
+// The sources are profiled instead of the bundle, so that each frame names its file and line.
+run(`profile of ${name}`, process.execPath, [...flags, ...profiler, file, ...args], {
+  BENCH_SKEIN: join(root, 'index.ts'),
+});
+
+const stacks = readdirSync(profiles).flatMap((each) =>
+  stacksOf(JSON.parse(readFileSync(join(profiles, each), 'utf8'))),
 );
+const data = writeClinicData(output, resolve(root), stacks);
+const clinic = ['--yes', 'clinic@13', 'flame', '--open=false', '--visualize-only', data];
+run('flame graph', 'npx', clinic, { NO_INSIGHT: '1' });
+process.stdout.write(`The CPU profile of each thread is in ${profiles}\n`);

@@ -15,15 +15,19 @@ import { FULL_TAG, fastStages, fullStages, namedStages, type Stage } from './tes
 
 /** What `host/find-program.ts`, `sandbox/confinement/launch-tools.ts` and the tests look for. */
 const OPTIONAL_PROGRAMS =
-  'apt-get,bwrap,chromium,ffmpeg,hledger,ipfs,nats-server,nice,prlimit,prometheus,promtool,setpriv,unshare';
+  'apt-get,bwrap,chromium,ffmpeg,hledger,ipfs,nats-server,nice,prlimit,prometheus,promtool,setpriv,unshare,weed';
 const VITEST = join(root, 'node_modules/vitest/vitest.mjs');
 
 const args = process.argv.slice(2);
 const filters = args.filter((arg) => arg.startsWith('tests/'));
 const vitestArgs = args.filter((arg) => !['--bare', '--full', ...filters].includes(arg));
+// Both are built once here, instead of by every worker at the same time.
+await loadBuiltIns();
+const bundle = await bundledSources();
 const env = {
   ...process.env,
   ...(args.includes('--bare') ? { SKEIN_HIDDEN_PROGRAMS: OPTIONAL_PROGRAMS } : {}),
+  SKEIN_TEST_BUNDLE: bundle,
   // Workers, and the nodes and commands that they start, all compile the same sources.
   NODE_COMPILE_CACHE: join(root, 'node_modules/.cache/compiled'),
 };
@@ -67,12 +71,8 @@ function chosenStages(): readonly Stage[] {
   return args.includes('--full') ? fullStages() : fastStages();
 }
 
-const startMs = performance.now();
-// Both are built once here, instead of by every worker at the same time.
-await loadBuiltIns();
-await bundledSources();
 const failedStages = chosenStages().filter((stage) => !runStage(stage));
-const seconds = Math.round((performance.now() - startMs) / 1_000);
+const seconds = Math.round(performance.now() / 1_000);
 process.stdout.write(`\n${report}  in ${seconds} s\n`);
 for (const { title } of failedStages) process.stdout.write(`failed stage: ${title}\n`);
 process.exit(failedStages.length === 0 ? 0 : 1);

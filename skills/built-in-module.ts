@@ -20,15 +20,16 @@ import { gzipSync } from 'node:zlib';
 import type { Plugin } from 'esbuild';
 import { SkeinException } from '../contracts/index.ts';
 import { makeFolder } from '../host/index.ts';
-import { packageOf, readManifest } from './packages/skill-package.ts';
-import { PLATFORM, platform } from './platform.ts';
+import { packageOf } from './packages/content-hash.ts';
+import { readManifest } from './packages/skill-package.ts';
+import { PLATFORM, platform, portableUtf16 } from './platform.ts';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 const CACHE_DIR = join(ROOT, 'node_modules/.cache/skein-skills');
 const CACHED_BUILDS_MAX = 5;
 
 /** The built-in skills that import more than types. */
-export const MADE_OF_PACKAGES: readonly string[] = ['file_parse', 'media_probe'];
+export const MADE_OF_PACKAGES: readonly string[] = ['file_parse', 'media_probe', 'run_code'];
 
 /**
  * Returns a cache directory with the bundled `index.js`, its content `hash`, and `packages`, the
@@ -36,7 +37,13 @@ export const MADE_OF_PACKAGES: readonly string[] = ['file_parse', 'media_probe']
  */
 export async function builtIn(name: string): Promise<string> {
   const own = ['package.json', 'skills/built-in-module.ts', 'skills/platform.ts'];
-  const files = [...own, ...globSync(`skills/{${name},platform}/*`, { cwd: ROOT }).sort()];
+  const workflows = [
+    'skills/workflow-runtime/*',
+    'workflow.ts',
+    'contracts/{causes,rich-values}.ts',
+  ];
+  const bundled = [`skills/{${name},platform}/*`, ...(name === 'run_code' ? workflows : [])];
+  const files = [...own, ...globSync(bundled, { cwd: ROOT }).sort()];
   const texts = files.map((file) => readFileSync(join(ROOT, file), 'utf8'));
   const folder = join(CACHE_DIR, `${name}-${hash('sha256', texts.join('\0')).slice(0, 16)}`);
   if (existsSync(folder)) return folder;
@@ -80,7 +87,7 @@ async function build(name: string) {
     // `import.meta` exists only in modules and is not needed. These packages must not detect Node,
     // which the platform otherwise claims to be.
     define: { ...PLATFORM.define, 'import.meta': '{}', 'process.versions.node': 'undefined' },
-    plugins: [embedAssets, platform],
+    plugins: [embedAssets, portableUtf16, platform],
   });
   const folders = Object.keys(metafile.inputs).flatMap(
     (file) => /^node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file) ?? [],

@@ -9,7 +9,8 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type Result, type SkillManifest, type SkillPackage, success } from '../contracts/index.ts';
-import { findEntry, packageOf, readManifest } from './packages/skill-package.ts';
+import { packageOf } from './packages/content-hash.ts';
+import { findEntry, readManifest } from './packages/skill-package.ts';
 import { withoutTypes } from './without-types.ts';
 
 const NAMES = [
@@ -32,15 +33,49 @@ const NAMES = [
   'vector_search',
 ];
 
+const HERE = fileURLToPath(new URL('.', import.meta.url));
+
 /** Returns each built-in skill, or the error that prevented loading it. */
 export async function loadBuiltIns(): Promise<readonly Result<SkillPackage>[]> {
-  const here = fileURLToPath(new URL('.', import.meta.url));
-  return Promise.all(NAMES.map((name) => loadBuiltIn(here, name)));
+  return Promise.all(NAMES.map(loadOnce));
 }
 
-async function loadBuiltIn(here: string, name: string): Promise<Result<SkillPackage>> {
-  const folder = join(here, name);
-  const manifest = await readManifest(folder);
+/**
+ * Returns the workflow that evaluates submitted code. It is in no registry, because a caller that ran
+ * it by name would bypass the limit on its tools.
+ */
+export function loadCodeRunner(): Promise<Result<SkillPackage>> {
+  return loadOnce('run_code');
+}
+
+/** The nodes of one process share these packages. */
+const loading = new Map<string, Promise<Result<SkillPackage>>>();
+
+/** Forgets a failure, because its cause may be temporary. */
+async function loadOnce(name: string): Promise<Result<SkillPackage>> {
+  const pending = loading.get(name) ?? loadBuiltIn(name);
+  loading.set(name, pending);
+  let loaded: Result<SkillPackage> | undefined;
+  try {
+    loaded = await pending;
+    return loaded;
+  } finally {
+    if (!loaded?.ok) loading.delete(name);
+  }
+}
+
+/** Skips validation, which would delay every start and which a test performs. `readManifest` describes a damaged file. */
+async function builtInManifest(folder: string): Promise<Result<SkillManifest>> {
+  try {
+    return success(JSON.parse(readFileSync(join(folder, 'skill.json'), 'utf8')));
+  } catch {
+    return readManifest(folder);
+  }
+}
+
+async function loadBuiltIn(name: string): Promise<Result<SkillPackage>> {
+  const folder = join(HERE, name);
+  const manifest = await builtInManifest(folder);
   if (!manifest.ok) return manifest;
   if (existsSync(join(folder, 'hash'))) return success(lazyPackage(manifest.value, folder));
   const entry = await findEntry(folder, manifest.value);

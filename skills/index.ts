@@ -1,7 +1,11 @@
 /** Skill packages: loading, bundling, signing, the registry, and the built-in skills. */
 
-export { loadBuiltIns } from './built-ins.ts';
+export { loadBuiltIns, loadCodeRunner } from './built-ins.ts';
+export { isActorFile } from './packages/actor-file.ts';
+export { manifestOfActor } from './packages/actor-manifest.ts';
 export { declaredExports, globalsIn } from './packages/bundle.ts';
+export { packageOf } from './packages/content-hash.ts';
+export { DefinitionSandbox } from './packages/definition-sandbox.ts';
 export { ImportBoundary } from './packages/import-boundary.ts';
 export {
   encodePackage,
@@ -14,12 +18,13 @@ export {
   type SignedPackage,
   signPackage,
 } from './packages/package-file.ts';
+export { typesOfSchema } from './packages/schema-types.ts';
 export {
   bundleFolder,
   findEntry,
   folderIdOf,
+  loadPackageIn,
   loadSkillPackage,
-  packageOf,
   readManifest,
 } from './packages/skill-package.ts';
 export { loadForRegistry } from './packages/unbundled-source.ts';

@@ -129,17 +129,38 @@ export const platformBuild = (): BuildOptions => ({
   inject: [join(FOLDER, 'shared-memory.ts')],
   // An unused class refers to TransformStream and would pull in the whole streams polyfill.
   define: { TransformStream: 'undefined', IN_SANDBOX: 'true' },
-  plugins: [smaller],
+  plugins: [portableUtf16, smaller],
 });
 
-const smaller: Plugin = {
-  name: 'smaller',
+/** The platform file that stands for `skein/workflow`. */
+export const WORKFLOW_RUNTIME = { path: 'workflow.js', namespace: NAMESPACE } as const;
+
+/** The runtime is built alone, so that it cannot change the chunks that the other files share. */
+export const workflowRuntimeBuild = (): BuildOptions => ({
+  entryPoints: { workflow: join(FOLDER, '../workflow-runtime/index.ts') },
+  absWorkingDir: FOLDER,
+  bundle: true,
+  minify: true,
+  format: 'esm',
+  platform: 'neutral',
+  target: 'es2024',
+  logLevel: 'silent',
+});
+
+/** The browser build of the encoding library would delegate UTF-16 to a native TextDecoder. */
+export const portableUtf16: Plugin = {
+  name: 'portable-utf16',
   setup: ({ onResolve, resolve }) => {
-    // The browser build would delegate UTF-16 to a native TextDecoder.
     onResolve({ filter: /^@exodus\/bytes\/utf16\.js$/ }, async ({ resolveDir, kind }) => {
       const found = await resolve('@exodus/bytes/utf8.js', { resolveDir, kind });
       return { path: join(dirname(found.path), 'utf16.native.js') };
     });
+  },
+};
+
+const smaller: Plugin = {
+  name: 'smaller',
+  setup: ({ onResolve, resolve }) => {
     onResolve({ filter: /^(@exodus\/bytes\/|tr46)/ }, ({ path, resolveDir, kind, pluginData }) => {
       const wanted = SMALLER[path];
       if (wanted === undefined || pluginData === NAMESPACE) return undefined;
@@ -164,10 +185,13 @@ async function platformFiles(): Promise<ReadonlyMap<string, string>> {
       readdirSync(FOLDER).map((name) => [name, readFileSync(join(FOLDER, name), 'utf8')]),
     );
   const { build } = await import('esbuild');
-  const built = await build({ ...platformBuild(), outdir: FOLDER, write: false });
-  return new Map(
-    (built.outputFiles ?? []).map(({ path, text }) => [path.slice(FOLDER.length), text]),
+  const built = await Promise.all(
+    [platformBuild(), workflowRuntimeBuild()].map((options) =>
+      build({ ...options, outdir: FOLDER, write: false }),
+    ),
   );
+  const outputs = built.flatMap(({ outputFiles = [] }) => outputFiles);
+  return new Map(outputs.map(({ path, text }) => [path.slice(FOLDER.length), text]));
 }
 
 /** The build options shared by all sandboxed skills. */
@@ -218,6 +242,7 @@ export const platform: Plugin = {
         const file = `./${path.slice(REQUIRED.length)}`;
         return { contents: `const it = require('${file}'); module.exports = it.default ?? it;` };
       }
+      if (path === 'lazy-globals') return { contents: LAZY_GLOBALS };
       const file = fileOf.get(path);
       if (file !== undefined)
         return {
@@ -232,6 +257,24 @@ export const platform: Plugin = {
     }));
   },
 };
+
+/**
+ * The module `skein:lazy-globals`, for code that the bundler never sees. esbuild evaluates a required
+ * module on first use, so a context pays only for the globals that its code reads.
+ */
+const LAZY_GLOBALS = `
+function define(names, load) {
+  for (const name of names) {
+    const set = (value) => Object.defineProperty(globalThis, name, { value, writable: true });
+    const get = () => set(load()[name])[name];
+    Object.defineProperty(globalThis, name, { get, set, configurable: true });
+  }
+}
+export function defineGlobals() {
+${Object.entries(GLOBALS)
+  .map(([file, names]) => `define(${JSON.stringify(names)}, () => require('./${file}.js'));`)
+  .join('\n')}
+}`;
 
 const throwingStub = (module: string): string => `
 const no = (name) => new Proxy(

@@ -3,6 +3,13 @@
  * values.
  */
 
+export { openActorTable } from './actors/actor-file.ts';
+export type { ActorTable } from './actors/actor-table.ts';
+export type { DueRow, FieldRange, PartitionRows, Row, RowCursor } from './actors/partition-rows.ts';
+export { copyStreams } from './backup/copy-streams.ts';
+export type { StreamSource } from './backup/restore-stream.ts';
+export { type RestoreStreamsOptions, restoreStreams } from './backup/restore-streams.ts';
+export type { StreamMessage } from './backup/stream-messages.ts';
 export type { BlobStore, Content } from './content/blob-store.ts';
 export {
   Contents,
@@ -17,6 +24,7 @@ export {
 export { OffloadedValues } from './content/offloaded-values.ts';
 export {
   type Inspection,
+  inspectActors,
   inspectJournal,
   inspectKeyValue,
   inspectState,
@@ -55,6 +63,11 @@ export { openSqliteKeyValue, type SqliteKeyValue } from './kv/sqlite-key-value.t
 export { type JetStreamLogOptions, openJetStreamLog } from './log/jetstream-log.ts';
 export { LogObjects } from './log/log-objects.ts';
 export { LogStream, type LogTransport, memoryLogStore } from './log/memory-logs.ts';
+export { stateLogStore } from './log/state-log.ts';
+export { describeLoss, gatedLogs, gatedState, STATE_LOST } from './loss/loss-gate.ts';
+export { LossMonitor } from './loss/loss-monitor.ts';
+export { acceptStreams, readLoss } from './loss/storage-record.ts';
+export { MARKS_FILE, MarksFile } from './loss/stream-marks.ts';
 export { merkleNode, sha256 } from './merkle.ts';
 export { streamHead } from './node-log/batches.ts';
 export type { NodeRecords } from './node-log/log-cache.ts';
@@ -65,6 +78,7 @@ export { copyDatabase } from './sqlite/copy-database.ts';
 export { syncFolder, writeFileDurably } from './sqlite/database-file.ts';
 export { unavailable } from './sqlite/errors.ts';
 export { tryLock } from './sqlite/file-lock.ts';
+export { limitClause } from './sqlite/limit.ts';
 export { openView } from './sqlite/view-file.ts';
 export { type JetStreamStateOptions, openJetStreamState } from './state/jetstream-state.ts';
 export { memoryState } from './state/memory-state.ts';

@@ -1,10 +1,11 @@
 /**
- * Checks the integrity of a journal, key-value store or state file in place. Nothing is created,
+ * Checks the integrity of a journal, key-value store, state file or actor file in place. Nothing is created,
  * moved or locked.
  */
 import fs from 'node:fs';
 import type { DatabaseSync } from 'node:sqlite';
 import { failure, type Result, success, type Timers } from '../contracts/index.ts';
+import { damageOf } from './actors/actor-file.ts';
 import type { Damage } from './journal/chain-verifier.ts';
 import { readHeadFile } from './journal/head-file.ts';
 import { checkJournalFile, isVersion1, JOURNAL_SCHEMA } from './journal/journal-file.ts';
@@ -52,6 +53,15 @@ export function inspectState(file: string): Promise<Result<Inspection>> {
       return fs.existsSync(`${file}-wal`) ? FILE_MISSING : { kind: 'missing' };
     const content = readStateFile(file, true);
     return 'reason' in content ? content : { kind: 'sound' };
+  });
+}
+
+/** Verifies every row of an actor file. Fails with JOURNAL_CORRUPT, JOURNAL_UNAVAILABLE or DATA_TOO_NEW. */
+export function inspectActors(file: string): Promise<Result<Inspection>> {
+  return inspect(file, async () => {
+    const reason = damageOf(file, { isThorough: true, inPlace: true });
+    if (reason !== undefined) return { sequence: 1, reason };
+    return { kind: fs.existsSync(file) ? 'sound' : 'missing' };
   });
 }
 

@@ -5,6 +5,7 @@
 import {
   EPOCHS_PER_INCARNATION,
   MAIN_THREAD,
+  type NodeId,
   type Result,
   type Streams,
   success,
@@ -13,13 +14,18 @@ import {
 import { type ActorSystem, joinBus } from '../kernel/index.ts';
 import {
   connectNats,
+  DatagramRequests,
   DirectLinks,
+  FAULT_CHANNEL,
   knownKeysOf,
   type Mismatches,
   type NatsAccess,
   nodeKeyOf,
   type PeerStatus,
   type RefusalCounts,
+  RefusedPackets,
+  type RequestServer,
+  subjectOf,
 } from '../transport/index.ts';
 
 /** The cluster that a thread joins, and its credentials. */
@@ -68,6 +74,8 @@ export interface Joined {
   readonly isRefused: () => boolean;
   readonly refused: () => RefusalCounts;
   readonly mismatches: () => Mismatches;
+  /** Opens the channel for the requests of chaos experiments. A simulated node has none. */
+  readonly openFaultChannel?: (server: RequestServer) => DatagramRequests;
   readonly close: () => Promise<void>;
 }
 
@@ -109,7 +117,23 @@ export async function joinCluster(
     await close();
     return direct;
   }
+  const openFaultChannel = (server: RequestServer): DatagramRequests =>
+    new DatagramRequests(
+      {
+        self: { node, thread: FAULT_CHANNEL },
+        subjectOf: (to) => subjectOf(cluster, { node: to as NodeId, thread: FAULT_CHANNEL }),
+        identity,
+        epoch,
+        bus: bus.value,
+        clock: system.clock,
+        timers,
+        random: random.fork(FAULT_CHANNEL),
+        refused: new RefusedPackets({ timers, log, what: 'packets on the fault channel' }),
+      },
+      server,
+    );
   return success({
+    openFaultChannel,
     peers: () => sessions.status(),
     isConnected: bus.value.isConnected,
     isRefused: bus.value.isRefused,

@@ -188,19 +188,18 @@ export class NodeTree {
   }
 
   report(): TreeReport {
-    const branches = Array.from(this.#permanent, ([name, { strategy, actors }]) => ({
+    const branches = [...this.#permanent].map(([name, { strategy, actors }]) => ({
       name,
       limit: Number.isFinite(strategy.intensity.maxRestarts) ? strategy.intensity : null,
-      actors: Array.from(actors.values(), (actor) => actor.report()),
+      actors: [...actors.values()].map((actor) => actor.report()),
     }));
-    const temporary = Array.from(this.#temporary, ([name, { ctx, failures }]) => ({
+    const temporary = [...this.#temporary].map(([name, { ctx, failures }]) => ({
       name,
       actors: this.#system.cells.find(ctx.self.path)?.children.size ?? 0,
       failures,
     }));
-    const restarts = branches
-      .flatMap(({ actors }) => actors)
-      .reduce((sum, actor) => sum + actor.restarts, 0);
+    let restarts = 0;
+    for (const { actors } of branches) for (const actor of actors) restarts += actor.restarts;
     return { restarts, failure: this.#failure, branches, temporary };
   }
 

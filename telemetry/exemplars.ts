@@ -15,6 +15,8 @@ export interface Exemplar {
 const KEPT = 20;
 /** This matches the cardinality limit of the metrics. */
 const SERIES_MAX = 1_000;
+/** Family names are unique in OpenMetrics, and `skein_runs` is the family of `skein_runs_total`. */
+const CLASHING_GAUGE = /^(# \w+ )?skein_runs[ {]/;
 
 /** Keeps the latest exemplars of each series. */
 export class Exemplars {
@@ -31,7 +33,10 @@ export class Exemplars {
   /** Converts Prometheus text to OpenMetrics and adds the exemplars. */
   openMetrics(text: string): string {
     let above = Number.NEGATIVE_INFINITY;
-    const lines = text.trimEnd().split('\n');
+    const lines = text
+      .trimEnd()
+      .split('\n')
+      .filter((line) => !CLASHING_GAUGE.test(line));
     const shown = lines.map((line) => {
       const head = /^# (HELP|TYPE) (\w+?)(?:_total)? (.*)$/.exec(line);
       if (head) return `# ${head[1]} ${head[2]} ${head[3]}`;

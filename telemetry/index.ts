@@ -1,11 +1,13 @@
 /** Logs, metrics and traces, with their storage and export. */
 
-export { type ExportConfig, exportConfigFrom, ignoredExporters } from './export-config.ts';
+export { CALLER_TRACE, inCallerTrace } from './caller-trace.ts';
+export { type ExportConfig, exportConfigFrom, ignoredSettings } from './export-config.ts';
+export { counterOf, histogramOf } from './instruments.ts';
 export { createLog, type Logging, type LogOptions, silentLog } from './log.ts';
 export { LOG_FOLDER, type LogCursor, type LogFilter, linesAfter, readLogs } from './log-files.ts';
 export { type LogLine, LogLineSchema } from './log-line.ts';
 export type { MetricName } from './metric-table.ts';
-export { METRICS } from './metric-table.ts';
+export { BUCKET_SECONDS, METRICS } from './metric-table.ts';
 export { type Metrics, type MetricsOptions, startMetrics } from './metrics.ts';
 export { metricPush, type Sender, startLogSender, startSpanSender } from './otlp.ts';
 export type { SpanRecord } from './span-record.ts';

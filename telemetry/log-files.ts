@@ -6,7 +6,7 @@ import fs from 'node:fs';
 import { join } from 'node:path';
 import type { DestinationStream } from 'pino';
 import type { Clock } from '../contracts/index.ts';
-import { makeFolder } from '../host/index.ts';
+import { linesOf, makeFolder } from '../host/index.ts';
 import type { LogLine } from './log-line.ts';
 
 /** The log folder in the data directory of a node or group. */
@@ -116,6 +116,8 @@ export interface LogFilter {
   /** The line must mention one of these run IDs, correlation IDs or actors. */
   readonly of?: readonly string[];
   readonly skill?: string;
+  /** The ID of the node that wrote the line. */
+  readonly node?: string;
   /** The minimum level. */
   readonly level?: LogLine['level'];
   readonly sinceMs?: number;
@@ -129,13 +131,14 @@ const LEVELS: readonly LogLine['level'][] = ['debug', 'info', 'warn', 'error'];
 
 /** Returns the matching lines, oldest first. */
 export async function readLogs(folder: string, filter: LogFilter): Promise<readonly LogLine[]> {
-  const { of = [], skill, level = 'debug', sinceMs = 0, limit } = filter;
+  const { of = [], skill, node, level = 'debug', sinceMs = 0, limit } = filter;
   const since = new Date(sinceMs).toISOString();
   const until = filter.untilMs === undefined ? undefined : new Date(filter.untilMs).toISOString();
   const matches = (line: LogLine): boolean =>
     line.time >= since &&
     (until === undefined || line.time < until) &&
     LEVELS.indexOf(line.level) >= LEVELS.indexOf(level) &&
+    (node === undefined || line.node === node) &&
     (skill === undefined || line.skill === skill);
   let found: readonly LogLine[] = [];
   for (const name of filesIn(folder).toReversed()) {
@@ -143,7 +146,8 @@ export async function readLogs(folder: string, filter: LogFilter): Promise<reado
     const here: LogLine[] = [];
     // Retention may delete the file before it is opened.
     const file = await fs.promises.open(join(folder, name)).catch(() => undefined);
-    for await (const text of file?.readLines() ?? []) {
+    for await (const read of file ? linesOf(file.createReadStream()) : []) {
+      const text = read.ok ? read.text : '';
       if (of.length > 0 && !of.some((each) => text.includes(each))) continue;
       const line = parsed(text);
       if (!line || !matches(line)) continue;

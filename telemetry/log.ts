@@ -111,7 +111,7 @@ function plainLines(output: DestinationStream): DestinationStream {
         .filter(([key]) => !LEADING_FIELDS.includes(key) && key !== 'node')
         .map(
           ([key, value]) =>
-            `${key}=${printable(typeof value === 'string' ? value : JSON.stringify(value))}`,
+            `${printable(key)}=${printable(typeof value === 'string' ? value : JSON.stringify(value))}`,
         );
       const level = String(record.level).toUpperCase().padEnd(5);
       output.write(

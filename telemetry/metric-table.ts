@@ -19,11 +19,25 @@ const metric =
 const [counter, histogram] = [metric('counter'), metric('histogram')];
 const [total, gauge] = [metric('total'), metric('gauge')];
 
+/** The bucket boundaries of the histograms of runs, calls and turns. */
+export const BUCKET_SECONDS: readonly number[] = [
+  0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300,
+];
+
 /** The type, help text and labels of every metric, by name. */
 export const METRICS = {
   skein_ready: gauge('Whether the node is ready to accept work (1) or not (0).'),
   skein_degraded: gauge(
-    'Whether the node is running without its configured blob store (1) or not (0).',
+    'Whether the node works despite a problem, such as an unreachable blob store (1), or not (0).',
+  ),
+  skein_failed_starts_total: total(
+    'Starts on this data directory that failed or were killed. The count survives restarts.',
+  ),
+  skein_last_failed_start_timestamp_seconds: gauge(
+    'Unix time of the latest failed start. Reported only if there was one.',
+  ),
+  skein_config_drift_items: gauge(
+    'Configuration items in which the node or its files differ from the cluster.',
   ),
   skein_runs_total: counter('Finished runs, by error code or OK.', 'code'),
   skein_run_duration_seconds: histogram(
@@ -31,7 +45,11 @@ export const METRICS = {
     'outcome',
   ),
   skein_active_runs: gauge('Unfinished runs, excluding suspended ones.'),
-  skein_runs: gauge('Unfinished runs, by state.', 'state'),
+  skein_unfinished_runs: gauge('Unfinished runs, by state.', 'state'),
+  skein_runs: gauge(
+    'Deprecated name of skein_unfinished_runs. It is absent from the OpenMetrics format, where skein_runs_total has this name.',
+    'state',
+  ),
   skein_approvals_waiting: gauge('Actions that are waiting for approval.'),
 
   skein_calls_total: counter('Skill calls. Each attempt counts as one call.', 'skill'),
@@ -55,6 +73,16 @@ export const METRICS = {
     'model',
     'direction',
   ),
+  skein_llm_calls_total: counter(
+    'Calls of configured models, by error code, OK, or CANCELLED if the caller stopped waiting.',
+    'model',
+    'code',
+  ),
+  skein_llm_call_duration_seconds: histogram('Duration of a model call.', 'model'),
+  skein_promotions_total: counter(
+    'Requests to change the default version of a skill, by outcome: promoted, rolled_back, refused or failed.',
+    'outcome',
+  ),
   skein_policy_denials_total: counter('Denied runs and host calls, by error code.', 'code'),
 
   skein_slots: gauge('Skill actor slots, by whether they are busy.', 'state'),
@@ -69,6 +97,11 @@ export const METRICS = {
   skein_failures_total: total('Actor failures, by cause.', 'thread', 'kind'),
   skein_actors: gauge('Live actors.', 'thread'),
   skein_pending_asks: gauge('Asks that are waiting for a reply.', 'thread'),
+  skein_messages_total: total(
+    'Actor messages, by outcome: delivered to a handler, or undelivered (dead letters and asks that no handler received).',
+    'thread',
+    'outcome',
+  ),
   skein_dead_letters_total: total('Messages that could not be delivered.', 'thread'),
   skein_mailbox_overflows_total: total('Messages dropped because a mailbox was full.', 'thread'),
   skein_dispatch_seconds: histogram(
@@ -96,10 +129,30 @@ export const METRICS = {
     'Messages that wait for the busiest actor of the type.',
     'kind',
   ),
+  skein_virtual_waiting_receivers: gauge(
+    'Receivers for which durable messages are waiting, by the type of the sender.',
+    'kind',
+  ),
   skein_virtual_refused_total: total('Messages that were refused with ACTOR_OVERLOADED.', 'kind'),
+  skein_actor_subscriptions: gauge(
+    "Open subscriptions to actors' events on the node's HTTP gateway. One node reports for a group.",
+  ),
+  skein_actor_subscriptions_dropped_total: total(
+    'Subscribers that were disconnected for reading too slowly, or refused at the limit.',
+    'reason',
+  ),
 
   skein_halt_orders: gauge('Halt orders that are active on the node.'),
-  skein_members: gauge('Current cluster members, by status.', 'status'),
+  skein_members: gauge(
+    'Cluster members, by status: alive, suspect or dead. A member is dead until it returns or is removed.',
+    'status',
+  ),
+  skein_discovery_seconds: gauge(
+    'Time that the node took to find the members that were running when it started. Reported only if there were any.',
+  ),
+  skein_shared_state_lost: gauge(
+    'Whether the cluster’s state in JetStream is missing or was rolled back (1) or not (0).',
+  ),
   skein_nats_connected: gauge(
     'Whether the node is connected to NATS (1) or not (0). Reported only in a cluster.',
   ),
@@ -116,7 +169,7 @@ export const METRICS = {
     'Size limit of that stream. New runs are refused from 90 % of it.',
   ),
   skein_delegations_total: total(
-    'Skill calls delegated to other nodes, by outcome: offer refused, completed, lost with the node, failed, or result not accepted.',
+    'Skill calls delegated to other nodes, by outcome: completed, failed or unknown for each call, and refused, lost or doubted for each unsuccessful attempt.',
     'outcome',
   ),
   skein_refused_packets_total: total('Packets from NATS that were rejected, by reason.', 'reason'),

@@ -32,6 +32,8 @@ export interface Health {
   readonly reasons: readonly string[];
   /** Describes a dependency that the node is running without. */
   readonly degraded?: string;
+  /** Problems that do not affect whether this node can serve. */
+  readonly warnings?: readonly string[];
 }
 
 /** The metrics of a node. */
@@ -79,7 +81,8 @@ export async function startMetrics(
   let checkHealth = (): Health => ({ isReady: false, reasons: ['the node is starting'] });
   const served = endpoint
     ? await serve(endpoint, (request, response) => {
-        if (request.url === '/metrics') {
+        const [path] = (request.url ?? '').split('?');
+        if (path === '/metrics') {
           // Only the OpenMetrics format can carry exemplars.
           const isOpen = request.headers.accept?.includes(OPEN_METRICS) ?? false;
           if (!isOpen) return exporter.getMetricsRequestHandler(request, response);
@@ -91,7 +94,7 @@ export async function startMetrics(
             (thrown: unknown) => response.writeHead(500).end(reasonOf(thrown)),
           );
         }
-        const [status, text] = healthAt(request.url, version, () => checkHealth());
+        const [status, text] = healthAt(path, version, () => checkHealth());
         response.writeHead(status, { 'content-type': 'text/plain' }).end(`${text}\n`);
       })
     : success(undefined);
@@ -120,8 +123,9 @@ function healthAt(
   if (path === '/version') return [200, version];
   if (path !== '/readyz')
     return [404, 'not found; the paths are /metrics, /livez, /readyz and /version'];
-  const { isReady, reasons, degraded = 'ok' } = checkHealth();
-  return isReady ? [200, degraded] : [503, reasons.join('\n')];
+  const { isReady, reasons, degraded, warnings = [] } = checkHealth();
+  const lines = isReady ? [degraded ?? 'ok'] : [...reasons, ...(degraded ? [degraded] : [])];
+  return [isReady ? 200 : 503, [...lines, ...warnings].join('\n')];
 }
 
 async function serve(

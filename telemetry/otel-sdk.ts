@@ -13,7 +13,15 @@ import { logs, type ProxyTracerProvider, trace } from '@opentelemetry/api';
 import type { ReadableLogRecord } from '@opentelemetry/sdk-logs';
 import type { MetricReader } from '@opentelemetry/sdk-metrics';
 import type { ReadableSpan } from '@opentelemetry/sdk-trace';
-import { SIGNALS, supportedExporters } from './export-config.ts';
+import { choicesForSdk } from './export-config.ts';
+
+/** The collector's report on a batch that it accepted in part, or with a warning. */
+export interface PartialSuccess {
+  readonly rejectedSpans?: number | string;
+  readonly rejectedLogRecords?: number | string;
+  readonly rejectedDataPoints?: number | string;
+  readonly errorMessage?: string;
+}
 
 /** What span exporters and log exporters have in common. */
 export interface Exporter<T> {
@@ -21,6 +29,25 @@ export interface Exporter<T> {
     items: T[],
     done: (result: { readonly code: number; readonly error?: Error }) => void,
   ) => void;
+  /** Only OTLP exporters have it. */
+  readonly _delegate?: {
+    _responseHandler: {
+      readonly handleResponse: (response?: { readonly partialSuccess?: PartialSuccess }) => void;
+    };
+  };
+}
+
+/** Passes an exporter's partial successes to `report`. The SDK gives them only to its global logger. */
+export function onPartialSuccess<T>(
+  { _delegate: delegate }: Exporter<T>,
+  report: (partial: PartialSuccess) => void,
+): void {
+  if (!delegate) return;
+  delegate._responseHandler = {
+    handleResponse: (response) => {
+      if (response?.partialSuccess) report(response.partialSuccess);
+    },
+  };
 }
 
 /** The configured exporters of one signal. */
@@ -51,16 +78,11 @@ type DisabledSignals = Partial<
 type Variables = Readonly<Record<string, string>>;
 
 /**
- * Hides unsupported exporters from the SDK while it reads the environment. Its Prometheus exporter,
+ * Hides unsupported choices from the SDK while it reads the environment. Its Prometheus exporter,
  * for example, would listen on one fixed port in every node. `overrides` are set meanwhile too.
  */
-function withSupportedExporters<T>(configure: () => T, overrides: Variables = {}): T {
-  const variables = { ...overrides };
-  for (const signal of SIGNALS) {
-    const name = `OTEL_${signal}_EXPORTER`;
-    if (process.env[name]?.trim())
-      variables[name] = supportedExporters(process.env, signal).join(',') || 'none';
-  }
+function withSupportedChoices<T>(configure: () => T, overrides: Variables = {}): T {
+  const variables = { ...choicesForSdk(process.env), ...overrides };
   const before = Object.keys(variables).map((name) => [name, process.env[name]] as const);
   Object.assign(process.env, variables);
   try {
@@ -75,7 +97,7 @@ function withSupportedExporters<T>(configure: () => T, overrides: Variables = {}
 
 async function createSdk(disabled: DisabledSignals, overrides?: Variables): Promise<Sdk> {
   const { NodeSDK } = await import('@opentelemetry/sdk-node');
-  const sdk = withSupportedExporters(
+  const sdk = withSupportedChoices(
     () =>
       new NodeSDK({
         ...disabled,
@@ -93,7 +115,7 @@ async function createSdk(disabled: DisabledSignals, overrides?: Variables): Prom
 /** Starts the SDK and removes the global providers that it registered. Those of others are kept. */
 async function startSdk(disabled: DisabledSignals): Promise<Sdk> {
   const sdk = await createSdk(disabled);
-  withSupportedExporters(() => sdk.start());
+  withSupportedChoices(() => sdk.start());
   const globalTracer: unknown = (trace.getTracerProvider() as ProxyTracerProvider).getDelegate?.();
   if (globalTracer && globalTracer === sdk._tracerProvider) trace.disable();
   if (logs.getLoggerProvider() === sdk._loggerProvider) logs.disable();
@@ -107,6 +129,10 @@ export async function metricReaders(intervalMs?: number): Promise<readonly Metri
   const sdk = await createSdk({}, overrides);
   return sdk._meterProviderConfig.readers;
 }
+
+/** Returns the exporter to which a reader from `metricReaders` pushes. */
+export const exporterOf = (reader: MetricReader): Exporter<unknown> =>
+  (reader as unknown as Processors<unknown>[number])._exporter;
 
 export async function spanExporters(): Promise<Exporters<ReadableSpan>> {
   const sdk = await startSdk({ metricReaders: [], logRecordProcessors: [] });

@@ -3,33 +3,54 @@ import { hostname } from 'node:os';
 import { type HrTime, SpanKind, SpanStatusCode, TraceFlags } from '@opentelemetry/api';
 import type { Resource } from '@opentelemetry/resources';
 import type { ReadableSpan } from '@opentelemetry/sdk-trace';
-import { type NodeId, reasonOf } from '../contracts/index.ts';
+import { type Log, type NodeId, reasonOf } from '../contracts/index.ts';
 import type { LogLine } from './log-line.ts';
 import type { MetricPush } from './metrics.ts';
 import {
   type Exporter,
   type Exporters,
+  exporterOf,
   logExporters,
   metricReaders,
+  onPartialSuccess,
+  type PartialSuccess,
   spanExporters,
 } from './otel-sdk.ts';
 import type { SpanRecord } from './span-record.ts';
 import { HOST_CALL } from './trace-summary.ts';
 
-/** Why a collector did not accept a batch. */
+/** Why a collector did not accept a batch, or a part of it. */
 export interface ExportFailure {
   readonly reason: string;
-  /** The failure is permanent: a retry of the same batch would fail too. */
-  readonly isForGood: boolean;
+  /**
+   * `unavailable`: the collector accepts no batch at present. `failed`: it failed on this batch, and
+   * may do so again. `rejected`: it will never accept this batch. `partial`: it accepted the batch
+   * except for `rejectedItems`.
+   */
+  readonly kind: (typeof FAILURE_KINDS)[number];
+  readonly rejectedItems?: number;
 }
 
-const GRPC_INVALID_ARGUMENT = 3;
-/** The HTTP and gRPC statuses for a batch that is malformed or too large. */
-const PERMANENT_STATUSES: ReadonlySet<unknown> = new Set([400, 413, 422, GRPC_INVALID_ARGUMENT]);
+/** If several exporters fail, the kind that is listed first decides whether the batch is resent. */
+const FAILURE_KINDS = ['unavailable', 'failed', 'rejected', 'partial'] as const;
+
+/** The HTTP statuses, and gRPC's INVALID_ARGUMENT, for a batch that is malformed or too large. */
+const REJECTED: ReadonlySet<number> = new Set([400, 413, 422, 3]);
+/** https://opentelemetry.io/docs/specs/otlp/#failures lists these HTTP and gRPC statuses. */
+const RETRYABLE = [429, 502, 503, 504, 1, 4, 8, 10, 11, 14, 15];
+/** A wrong credential or endpoint fails every batch, so dropping one would only lose it. */
+const MISCONFIGURED = [401, 403, 404, 407, 7, 12, 16];
+const UNAVAILABLE: ReadonlySet<number> = new Set([...RETRYABLE, ...MISCONFIGURED]);
+
+/** An error without a status comes from the network, or from the exporter's own retries. */
+function kindOf(status: unknown): ExportFailure['kind'] {
+  if (typeof status !== 'number' || UNAVAILABLE.has(status)) return 'unavailable';
+  return REJECTED.has(status) ? 'rejected' : 'failed';
+}
 
 /** Sends batches to the configured exporters. */
 export interface Sender<T> {
-  /** Resolves with undefined when every exporter has accepted the batch. */
+  /** Resolves with undefined when every exporter has accepted the batch. Calls must not overlap. */
   readonly send: (items: readonly T[]) => Promise<ExportFailure | undefined>;
   readonly close: () => Promise<void>;
 }
@@ -52,17 +73,39 @@ async function resourceOf(node: NodeId, version: string): Promise<Resource> {
 export async function metricPush(
   node: NodeId,
   version: string,
+  log: Log,
   intervalMs?: number,
 ): Promise<MetricPush> {
-  return { readers: await metricReaders(intervalMs), resource: await resourceOf(node, version) };
+  const readers = await metricReaders(intervalMs);
+  let loggedReason: string | undefined;
+  for (const reader of readers)
+    onPartialSuccess(exporterOf(reader), (report) => {
+      const { reason, rejectedItems } = partialFailureOf(report) ?? {};
+      // Each push has the same series, so the collector repeats its reason.
+      if (reason === undefined || reason === loggedReason) return;
+      loggedReason = reason;
+      log.warn('collector accepted only part of a batch of metrics', { reason, rejectedItems });
+    });
+  return { readers, resource: await resourceOf(node, version) };
+}
+
+/** An empty report means that the collector accepted the whole batch. */
+function partialFailureOf(report: PartialSuccess): ExportFailure | undefined {
+  const { rejectedSpans, rejectedLogRecords, rejectedDataPoints, errorMessage } = report;
+  const rejectedItems = Number(rejectedSpans ?? rejectedLogRecords ?? rejectedDataPoints ?? 0);
+  if (rejectedItems === 0 && !errorMessage) return undefined;
+  return { kind: 'partial', reason: errorMessage || 'the collector gave no reason', rejectedItems };
 }
 
 function exportBatch<T>(exporter: Exporter<T>, batch: T[]): Promise<ExportFailure | undefined> {
   return new Promise((resolve) => {
+    let partial: ExportFailure | undefined;
+    onPartialSuccess(exporter, (report) => {
+      partial = partialFailureOf(report);
+    });
     exporter.export(batch, ({ code, error }) => {
       const reason = error === undefined ? 'the exporter gave no reason' : reasonOf(error);
-      const isForGood = PERMANENT_STATUSES.has(Object(error).code);
-      resolve(code === 0 ? undefined : { reason, isForGood });
+      resolve(code === 0 ? partial : { kind: kindOf(Object(error).code), reason });
     });
   });
 }
@@ -75,7 +118,7 @@ function createSender<T, W>(
     send: async (items) => {
       const batch = await Promise.all(items.map(convert));
       const results = await Promise.all(exporters.all.map((each) => exportBatch(each, batch)));
-      return results.find((result) => result !== undefined);
+      return FAILURE_KINDS.flatMap((kind) => results.filter((each) => each?.kind === kind))[0];
     },
     close: exporters.shutdown,
   };

@@ -75,6 +75,8 @@ export function withGaps(spans: readonly SpanRecord[]): readonly SpanRecord[] {
 
 /** The maximum number of children shown. Failed ones come first, then the longest. */
 const PARTS_SHOWN = 6;
+/** Each call and timer of a workflow is a step, so even a small one has more steps than a plan. */
+const COMMANDS_SHOWN = 30;
 
 /** Returns the span of the run, or undefined if the trace is not of a run. */
 export const runIn = (spans: readonly SpanRecord[]): SpanRecord | undefined =>
@@ -83,7 +85,9 @@ export const runIn = (spans: readonly SpanRecord[]): SpanRecord | undefined =>
 /** Returns the top-level rows of the trace's summary. */
 export function summarizeTrace(spans: readonly SpanRecord[]): readonly SummaryRow[] {
   const children = childrenIn(spans);
-  return shortened((children.get(null) ?? []).flatMap((span) => rowsOf(span, children)));
+  const rows = (children.get(null) ?? []).flatMap((span) => rowsOf(span, children));
+  const isWorkflow = spans.some(({ attributes }) => 'skein.via' in attributes);
+  return shortened(rows, isWorkflow ? COMMANDS_SHOWN : PARTS_SHOWN);
 }
 
 /**
@@ -134,13 +138,11 @@ export function labelOf({ name, attributes }: SpanRecord): string | undefined {
 const lengthOf = ({ startMs, endMs }: Pick<SummaryRow, 'startMs' | 'endMs'>): number =>
   endMs - startMs;
 
-function shortened(parts: readonly SummaryRow[]): readonly SummaryRow[] {
-  if (parts.length <= PARTS_SHOWN) return parts;
+function shortened(parts: readonly SummaryRow[], most = PARTS_SHOWN): readonly SummaryRow[] {
+  if (parts.length <= most) return parts;
   const isBad = ({ error }: SummaryRow): number => (error === null ? 0 : 1);
   const chosen = new Set(
-    parts
-      .toSorted((a, b) => isBad(b) - isBad(a) || lengthOf(b) - lengthOf(a))
-      .slice(0, PARTS_SHOWN - 1),
+    parts.toSorted((a, b) => isBad(b) - isBad(a) || lengthOf(b) - lengthOf(a)).slice(0, most - 1),
   );
   const rest = parts.filter((part) => !chosen.has(part));
   const failed = rest.filter((part) => part.error !== null).length;
@@ -211,7 +213,8 @@ export function criticalPath(spans: readonly SpanRecord[]): readonly PathSegment
     // While the whole run was suspended, its steps were too.
     const isOfRun = /^(step|attempt) /.test(span.name);
     const parts = [...(children.get(span.spanId) ?? []), ...(isOfRun ? ofRun : [])]
-      .filter((part) => !isMessageOfRun(part, span))
+      // A workflow did not wait for a step that it abandoned, such as the timer of a race.
+      .filter((part) => !isMessageOfRun(part, span) && !part.attributes['skein.abandoned'])
       .toSorted((a, b) => endOf(b) - endOf(a));
     for (const part of parts) {
       const [startMs, endMs] = [Math.max(part.startMs, fromMs), Math.min(endOf(part), atMs)];
@@ -251,6 +254,7 @@ function blankOf({ attributes }: SpanRecord, isFull: boolean): Activity {
   if (attributes['skein.peer'])
     return ['computing', `running on peer cluster ${attributes['skein.peer']}`];
   if (attributes['skein.open']) return ['computing', 'in a call that has not finished'];
+  if (attributes['skein.via'] === 'tool') return ['calling', 'calling a tool'];
   return isFull
     ? ['computing', 'in calls whose spans exceeded the trace’s size limit']
     : ['computing', 'in a call whose spans were lost with its node'];

@@ -39,9 +39,10 @@ export { betweenNodes } from './links/body-codec.ts';
 export { Link } from './links/link.ts';
 export type { Answer, OtherMessage, UserMessage } from './links/wire-message.ts';
 export { registerWireType } from './links/wire-types.ts';
-export { connectNats, type NatsBus } from './nats/bus.ts';
+export { connectNats, FAULT_CHANNEL, type NatsBus } from './nats/bus.ts';
 export {
   dialNats,
+  isAuthFailure,
   isTlsWanted,
   type Nats,
   type NatsAccess,
@@ -50,7 +51,7 @@ export {
 export { type NatsServer, startNatsServer } from './nats/server.ts';
 export { CONFIG_FILE, CONFIG_FIRST_LINE } from './nats/server-config.ts';
 export { type NatsServerInfo, natsInfoIn, PAYLOAD_BYTES_MIN } from './nats/server-info.ts';
-export { serverUrlsOf, withoutPassword } from './nats/server-urls.ts';
+export { serverUrlsOf, withoutPassword, withoutUserInfo } from './nats/server-urls.ts';
 export type { SlowConsumerCount } from './nats/slow-consumers.ts';
 export {
   adminSeedOf,
@@ -60,6 +61,7 @@ export {
   type ServerAccess,
   welcomeSubject,
 } from './nats/users.ts';
+export { DatagramRequests, type RequestServer } from './sessions/datagram-requests.ts';
 export { type Peer, subjectOf } from './sessions/hello.ts';
 export { PeerSessions } from './sessions/peer-sessions.ts';
 export { CLOSED_BY_REMOTE, type PeerStatus } from './sessions/peer-sessions-options.ts';

@@ -37,7 +37,7 @@ import { delegateOf } from './delegate-ref.ts';
 import type { DelegationGuards, GuardedJob, Verifiers } from './guard.ts';
 import type { NodeLossWatcher } from './node-loss-watcher.ts';
 import type { PeerSkills } from './peer-skills.ts';
-import { readExecution, skillNameOf, type Task, taskMessage } from './task.ts';
+import { readExecution, skillNameOf, type Task, taskMessage, whyUnsendable } from './task.ts';
 
 /** Counts the calls that were delegated to other nodes. */
 export interface DelegationCounts {
@@ -50,6 +50,8 @@ export interface DelegationCounts {
   lost: number;
   /** Tasks that no node executed. */
   failed: number;
+  /** Tasks that may have been executed, and so could not be retried. */
+  unknown: number;
   /** Results of other nodes that were spot-checked, and results that were rejected. */
   checked: number;
   doubted: number;
@@ -110,11 +112,11 @@ async function tryNodes(
   const { system, counts, peers, guards } = context;
   const why: string[] = [];
   let lost: SkeinError | undefined;
-  if (Buffer.byteLength(JSON.stringify(task.request)) > LIMITS.transferBytes) {
+  const unsendable = whyUnsendable(task);
+  if (unsendable !== undefined) {
     if (nodes.includes(system.node)) return context.here();
-    const reason = `the input and effect log exceed ${LIMITS.transferBytes} bytes, the limit between nodes`;
     return failedExecution(
-      failure('DELEGATION_FAILED', { skill: task.skill.name, reason }),
+      failure('DELEGATION_FAILED', { skill: task.skill.name, reason: unsendable }),
       invocation,
       '',
     );
@@ -160,6 +162,7 @@ async function tryNodes(
     lost = answer.error;
     why.push(`${node}: ${answer.error.message}`);
     if (answer.kind === 'unknown' && isOnce(invocation.skill)) {
+      counts.unknown++;
       const facts = { skill: task.skill.name, node, reason: answer.error.message };
       return failedExecution(failure('DELEGATION_UNKNOWN', facts), invocation, node);
     }
@@ -185,6 +188,8 @@ function taskOf(invocation: Invocation, kv: ActorRef): Task {
     purse: _____,
     replica: _replica,
     confidence: _confidence,
+    // A spot check would blame the other node for a result that depends on module variables.
+    mayReuseContext: _mayReuseContext,
     ...request
   } = invocation;
   const { task = invocation.seed } = invocation;

@@ -69,7 +69,16 @@ export const delegatorActor = defineActor({
     // Calls in flight continue through a restart. They must still learn of lost nodes, and keep their gates.
     ...keptAcrossRestarts(ctx, () => ({
       losses: new NodeLossWatcher(),
-      counts: { offered: 0, accepted: 0, refused: 0, completed: 0, lost: 0, failed: 0, doubted: 0 },
+      counts: {
+        offered: 0,
+        accepted: 0,
+        refused: 0,
+        completed: 0,
+        lost: 0,
+        failed: 0,
+        unknown: 0,
+        doubted: 0,
+      },
       activeHere: new Set<object>(),
       gates: new Map<string, ActorRef>(),
     })),

@@ -11,6 +11,7 @@ import {
   type Checked,
   checker,
   closed,
+  LIMITS,
   type Mismatch,
   type SkillPackage,
   type TenantId,
@@ -22,6 +23,7 @@ import {
   invalidJson,
   ManifestSchema,
   PriceSchema,
+  TraceHeadersSchema,
   UsageSchema,
 } from '../../contracts/schemas.ts';
 import { ActorRef } from '../../kernel/index.ts';
@@ -125,7 +127,11 @@ const RequestSchema = Type.Object(
     attempt: Type.Integer({ minimum: 1, maximum: 1_000 }),
     timeLeftMs: Type.Optional(amount),
     task: Type.Optional(text(300)),
+    callerTrace: Type.Optional(TraceHeadersSchema),
     tape: Type.Optional(TapeSchema),
+    resumes: Type.Optional(
+      Type.Object({ effects: TapeSchema.properties.effects, logBytes: amount }, closed),
+    ),
   },
   closed,
 );
@@ -186,6 +192,15 @@ export const taskMessage = (task: Task): TaskMessage & { readonly request: strin
   // The reasons for withheld capabilities stay on the node that decided them.
   request: JSON.stringify({ ...task.request, withheld: undefined }),
 });
+
+/** Returns why every other node would reject a task, or undefined if it can be sent. */
+export function whyUnsendable(task: Task): string | undefined {
+  const { request } = taskMessage(task);
+  if (Buffer.byteLength(request) > LIMITS.transferBytes)
+    return `the input and effect log exceed ${LIMITS.transferBytes} bytes, the limit between nodes`;
+  const invalid = invalidJson(JSON.parse(request));
+  return invalid && `the call cannot be sent to another node: ${wrong(invalid)}`;
+}
 
 /** Validates a task from another node. Returns a description of the problem if it is invalid. */
 export function readTask(received: unknown): Task | string {

@@ -31,6 +31,7 @@ import type {
   Workspaces,
 } from '../../sandbox/index.ts';
 import type { TransientEvent } from '../run-protocol.ts';
+import { OpenStorages } from './storage-reads.ts';
 
 export interface NodeEffects {
   readonly workspaces: Workspaces;
@@ -92,6 +93,11 @@ export const effectsActor = defineActor({
       ctx.replyLater(calls.serve({ tenant: call.tenant }, () => actors.ask(call))),
     tellActor: ({ calls, actors }, call: ActorCall, ctx) =>
       ctx.replyLater(calls.serve({ tenant: call.tenant }, () => actors.tell(call))),
+    readStorage: (
+      _effects,
+      { id, requests }: { readonly id: number; readonly requests: Json },
+      ctx,
+    ) => OpenStorages.of(ctx.system).read(id, requests),
     /** Aborts the calls that the kill switch covers, and returns how many there were. */
     halt: ({ calls }): number => calls.halt(),
     /** Releases the workspace of a run that has finished. */
@@ -117,6 +123,15 @@ export const linesActor = defineActor({
   },
   mailbox: { capacity: 1_000, overflow: 'drop-oldest' },
 });
+
+/** Returns the function through which a turn on another thread reads its actor's storage. */
+export const remoteStorage =
+  (ref: ActorRef, id: number, send: Detached) =>
+  async (requests: Json): Promise<Result<Json>> => {
+    const effects = ref as RefOf<typeof effectsActor>;
+    const answer = await send.ask(effects, 'readStorage', { id, requests }, { timeoutMs: ASK_MS });
+    return answer.kind === 'answered' ? answer.value : { ok: false, error: answer.error };
+  };
 
 /** Returns a proxy for one run's workspace. An unanswered request fails with FILE_FAILED. */
 export function remoteFiles(ref: ActorRef, owner: WorkspaceOwner, send: Detached): Files {
@@ -153,7 +168,8 @@ export function remoteServices(
   const within = (timeoutMs: number) => ({ timeoutMs: timeoutMs + GRACE_MS });
   return {
     notify: {
-      send: async (note) => answered(await send.ask(effects, 'notify', note, within(ASK_MS))),
+      send: async (note) =>
+        answered(await send.ask(effects, 'notify', note, within(LIMITS.skillWallMsMax))),
     },
     llm: {
       price: async (model) => {

@@ -102,16 +102,21 @@ const sendWithin =
 
 /** Returns an upper bound for the cost of a completion. */
 export function maxCompletionCost(
-  { messages, tools = [], maxTokens }: Pick<Completion, 'messages' | 'tools' | 'maxTokens'>,
+  {
+    messages,
+    tools = [],
+    responseFormat,
+    maxTokens,
+  }: Pick<Completion, 'messages' | 'tools' | 'responseFormat' | 'maxTokens'>,
   price: TokenPrice,
 ): ModelCost {
   const bytesOf = (parts: readonly unknown[]): number =>
     parts.length === 0 ? 0 : Buffer.byteLength(JSON.stringify(parts)) + TOKENS_OF_TOOLS;
   // A token is at least one byte long, and each message adds a few tokens.
   const inTokens = messages.reduce(
-    (sum, { content, calls = [] }) =>
-      sum + Buffer.byteLength(content) + TOKENS_PER_MESSAGE + bytesOf(calls),
-    bytesOf(tools),
+    (sum, { content, name = '', calls = [] }) =>
+      sum + Buffer.byteLength(name + content) + TOKENS_PER_MESSAGE + bytesOf(calls),
+    bytesOf(tools) + bytesOf(responseFormat ? [responseFormat] : []),
   );
   return { tokens: inTokens + maxTokens, cost: costOf(price, inTokens, maxTokens) };
 }
@@ -169,7 +174,7 @@ function count(answer: Result<Json>, terms: CostTerms, counted: Counted): ModelC
 /** Returns an upper bound for the cost of embedding the texts. */
 export const maxEmbeddingCost = ({ texts }: Embedding, price: TokenPrice): ModelCost =>
   maxCompletionCost(
-    { messages: texts.map((content) => ({ role: '', content })), maxTokens: 0 },
+    { messages: texts.map((content) => ({ role: 'user', content })), maxTokens: 0 },
     price,
   );
 
@@ -183,11 +188,11 @@ interface CostTerms {
  * charged the maximum.
  */
 export function actualCostOf(answer: Result<Json>, { price, most }: CostTerms): ModelCost {
-  if (!answer.ok) {
-    const { mayCost } = answer.error.details as { readonly mayCost?: true };
-    return mayCost ? most : { tokens: 0, cost: 0 };
-  }
-  const { usage } = answer.value as { readonly usage?: Readonly<Record<string, number>> };
+  const { usage, mayCost } = (answer.ok ? answer.value : answer.error.details) as {
+    readonly usage?: Readonly<Record<string, number>>;
+    readonly mayCost?: true;
+  };
+  if (mayCost) return most;
   const { inputTokens = 0, outputTokens = 0 } = usage ?? {};
   return { tokens: inputTokens + outputTokens, cost: costOf(price, inputTokens, outputTokens) };
 }

@@ -12,7 +12,9 @@ import {
   type Result,
   success,
   type TenantId,
+  type TraceHeaders,
 } from '../../contracts/index.ts';
+import { TraceHeadersSchema } from '../../contracts/schemas.ts';
 
 /** A message from a client to the virtual actor of a skill package. */
 export interface ActorMessage {
@@ -32,9 +34,11 @@ export interface ActorMessage {
   /**
    * Makes the message safe to retry: the actor processes it once, and a repeat gets the first
    * reply. A different message with the same key fails with IDEMPOTENCY_KEY_REUSED. An actor
-   * remembers its last 256 keys.
+   * remembers each key for 24 hours, and its last 256 keys for longer.
    */
   readonly idempotencyKey?: string;
+  /** The W3C Trace Context that the turn's outbound requests carry. */
+  readonly callerTrace?: TraceHeaders;
 }
 
 const check = checker(
@@ -46,6 +50,7 @@ const check = checker(
       payload: Type.Optional(Type.Unknown()),
       tenant: Type.Optional(Type.String({ pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$' })),
       idempotencyKey: Type.Optional(Type.String()),
+      callerTrace: Type.Optional(TraceHeadersSchema),
       timeoutMs: Type.Optional(Type.Integer({ minimum: 1, maximum: 600_000 })),
     },
     { additionalProperties: false },
@@ -54,9 +59,10 @@ const check = checker(
 
 const ASK_MS = 10_000;
 
-export type ReadActorMessage = Required<Omit<ActorMessage, 'idempotencyKey'>> & {
+export type ReadActorMessage = Required<Omit<ActorMessage, 'idempotencyKey' | 'callerTrace'>> & {
   readonly tenant: TenantId;
   readonly idempotencyKey: string | undefined;
+  readonly callerTrace?: TraceHeaders;
 };
 
 /**
@@ -71,7 +77,7 @@ export function readActorMessage(given: unknown): Result<ReadActorMessage> {
     return failure('ARGUMENT_INVALID', { argument: argument || 'message', ...checked.mismatch });
   }
   const { skill, key, type, payload = null, tenant, timeoutMs = ASK_MS } = checked.value;
-  const { idempotencyKey } = checked.value;
+  const { idempotencyKey, callerTrace } = checked.value;
   const invalidKey = checkIdempotencyKey(idempotencyKey);
   if (invalidKey) return invalidKey;
   // A lone surrogate would be replaced silently on its way to the sandbox.
@@ -86,5 +92,6 @@ export function readActorMessage(given: unknown): Result<ReadActorMessage> {
     tenant: tenantId,
     timeoutMs,
     idempotencyKey,
+    ...(callerTrace && { callerTrace }),
   });
 }

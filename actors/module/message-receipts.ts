@@ -1,8 +1,9 @@
 /**
- * Remembers the messages that an actor has processed under an idempotency key. The receipts are
- * part of the actor's state, so one write stores a message's changes together with its receipt.
+ * Remembers the messages that an actor has processed under an idempotency key. A receipt is
+ * committed with the changes of its turn.
  */
 
+import type { VirtualContext } from '../../cluster/index.ts';
 import {
   failure,
   type Json,
@@ -13,49 +14,62 @@ import {
 } from '../../contracts/index.ts';
 import { hashOf } from '../execution.ts';
 
-/** The hashes of a message's key and of its content, and its reply if that is still stored. */
+/** The hashes of a message's key and of its content, and its reply if that is stored. */
 export type Receipt = readonly [key: string, content: string, reply?: Json];
+type Outcome = readonly [content: string, reply?: Json];
 
+/** The receipts that earlier releases stored in the state, newest first. */
+interface ReceiptsInState {
+  receipts?: readonly Receipt[];
+}
+
+/** A message that has an idempotency key, and its receipt without a reply. */
+export interface KeyedMessage {
+  readonly key: string;
+  readonly receipt: readonly [key: string, content: string];
+}
+
+/** The keys that `skein/client` generates for the retries of one call (api/client/actor-calls.ts). */
+const GENERATED_KEY = /^skein-auto-[0-9a-f]{32}$/;
 const HASH_LENGTH = 16;
 const shortHash = (value: Json): string => hashOf(value).slice(0, HASH_LENGTH);
 
-/** Returns the size of a value as stored. */
-export const bytesOf = (value: unknown): number => Buffer.byteLength(JSON.stringify(value));
-
-/** Returns a message's receipt, still without a reply. */
-export const receiptFor = (key: string, type: string, payload: Json): readonly [string, string] => [
-  shortHash(key),
-  shortHash([type, payload]),
-];
+export const keyedMessage = (key: string, type: string, payload: Json): KeyedMessage => ({
+  key,
+  receipt: [shortHash(key), shortHash([type, payload])],
+});
 
 /**
  * Returns the first reply to a repeated message, or undefined for a new one. Fails with
  * IDEMPOTENCY_KEY_REUSED or REPLY_NOT_STORED.
  */
 export function replyToRepeat(
-  receipts: readonly Receipt[],
-  [keyHash, content]: Receipt,
-  key: string,
+  { key, receipt: [id, content] }: KeyedMessage,
+  state: ReceiptsInState,
+  ctx: VirtualContext,
 ): Result<Json> | undefined {
-  const first = receipts.find(([each]) => each === keyHash);
+  const first = ctx.receipts?.get(id) ?? state.receipts?.find(([each]) => each === id)?.slice(1);
   if (!first) return undefined;
-  const [, firstContent, reply] = first;
+  const [firstContent, reply] = first as unknown as Outcome;
   if (firstContent !== content) return keyReused(key);
   return reply === undefined ? failure('REPLY_NOT_STORED', { key }) : success(reply);
 }
 
-/**
- * Bounds receipts, which are ordered newest first. Replies are dropped to fit into `freeBytes`, but
- * keys only by their number, so that a large reply never causes a message to be processed twice.
- */
-export function bounded(receipts: readonly Receipt[], freeBytes: number): readonly Receipt[] {
-  const kept = receipts.slice(0, LIMITS.actorReceipts);
-  const keyBytes = bytesOf(kept.map(([key, content]) => [key, content]));
-  let leftBytes = Math.min(LIMITS.actorReplyBytes, freeBytes - keyBytes);
-  return kept.map(([key, content, reply]): Receipt => {
-    const bytes = reply === undefined ? 0 : bytesOf(reply) + ','.length;
-    if (reply === undefined || bytes > leftBytes) return [key, content];
-    leftBytes -= bytes;
-    return [key, content, reply];
-  });
+/** Stores a message's receipt. A reply that is too large is left out, so the key is still remembered. */
+export function addReceipt(
+  { key, receipt: [id, content] }: KeyedMessage,
+  reply: Json,
+  ctx: VirtualContext,
+): void {
+  const fits = Buffer.byteLength(JSON.stringify(reply)) <= LIMITS.actorReplyBytes;
+  const value = fits ? [content, reply] : [content];
+  ctx.receipts?.add({ id, value, isTransient: GENERATED_KEY.test(key) });
+}
+
+/** Moves the receipts that an earlier release stored in the state to rows of their own. */
+export function moveReceipts(state: ReceiptsInState, ctx: VirtualContext): void {
+  if (!state.receipts) return;
+  for (const [id, ...value] of state.receipts.toReversed())
+    ctx.receipts?.add({ id, value: value as Json, isTransient: false });
+  delete state.receipts;
 }

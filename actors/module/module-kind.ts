@@ -1,35 +1,42 @@
 /**
- * Hosts the actor that a skill package exports as a virtual actor. Its actor type is the skill's
- * name, and its key starts with the tenant. The node stores its state and reminders under a fencing
- * token, and moves it between nodes. Its code runs in the sandbox, once per turn, and only what it
- * returns is stored.
+ * Hosts a durable actor as a virtual actor. Its actor type is the kind, and its key starts with the
+ * tenant. A `TurnRunner` executes its code, in the sandbox or in this process, and only what that
+ * returns is stored. Both therefore store the same record.
  */
 
 import {
   defineVirtualActor,
   type FiredReminder,
-  STATE_BYTES_MAX,
   type VirtualActorDefinition,
   type VirtualContext,
 } from '../../cluster/index.ts';
 import {
   type Json,
-  LIMITS,
   type Result,
   SkeinException,
   success,
   type TenantId,
+  type TraceHeaders,
   type TurnCause,
   type TurnOutput,
 } from '../../contracts/index.ts';
-import { bounded, bytesOf, type Receipt, receiptFor, replyToRepeat } from './message-receipts.ts';
-import { type ModuleState, runTurn, type TurnDependencies } from './module-turn.ts';
+import {
+  addReceipt,
+  type KeyedMessage,
+  keyedMessage,
+  moveReceipts,
+  replyToRepeat,
+} from './message-receipts.ts';
+import type { ModuleState } from './module-turn.ts';
+import { failureOfStopped } from './turn-output.ts';
+import type { ModuleTurn, QueuedTurn } from './turn-request.ts';
 
 /** The envelope of every message to such an actor. The skill's own message type is inside. */
 export interface ModuleMessage {
   readonly type: string;
   readonly payload: Json;
   readonly idempotencyKey?: string;
+  readonly callerTrace?: TraceHeaders;
 }
 
 type ModuleHandlers = {
@@ -54,64 +61,95 @@ const partsOf = (moduleKey: string): { readonly tenant: TenantId; readonly key: 
 };
 
 const RANDOM_BYTES = 16;
-/** The only reminder of an erased actor, so the name cannot collide with one of the skill's. */
+/** The only reminder of an actor that an earlier release has erased. */
 const EXPIRY = 'receipts-expire';
 
-/** Defines the virtual actor type for a package that exports an actor. */
+/** Executes one turn without changing what is stored. */
+export type TurnRunner = (
+  turn: ModuleTurn,
+  state: Readonly<ModuleState>,
+  ctx: VirtualContext,
+) => Promise<Result<TurnOutput & { readonly version: string }>>;
+
+/** How the actors of a kind are scheduled and placed. */
+export type KindOptions = Pick<
+  ModuleKind,
+  'pipelined' | 'passivateAfterIdleMs' | 'requiredLabels' | 'mailboxCapacity'
+>;
+
+/** Returns whether a kind is a plain virtual actor type, which has neither tenants nor an envelope. */
+export type IsPlainKind = (kind: string) => boolean;
+
+/** Defines the virtual actor type of a durable actor. */
 export function moduleKind(
   skill: string,
-  passivateAfterIdleMs: number | undefined,
-  deps: TurnDependencies,
+  run: TurnRunner,
+  options: KindOptions,
+  isPlainKind: IsPlainKind,
 ): ModuleKind {
   const turn = async (
     state: ModuleState,
     cause: TurnCause,
     task: string,
     ctx: VirtualContext,
-    receipt?: readonly [string, string],
+    message?: ModuleMessage,
+    keyed?: KeyedMessage,
   ): Promise<Result<Json>> => {
     const { address, trace, committed } = ctx;
-    const ended = await runTurn(
-      { skill, ...partsOf(ctx.key), address, cause, task, trace, committed },
+    const queued = (max: number) => queuedTurns(ctx, max);
+    const callerTrace = message?.callerTrace;
+    const ended = await run(
+      {
+        skill,
+        ...partsOf(ctx.key),
+        address,
+        cause,
+        task,
+        trace,
+        callerTrace,
+        committed,
+        message,
+        queued,
+      },
       state,
-      deps,
+      ctx,
     );
     if (!ended.ok) return ended;
+    const stopped = failureOfStopped(skill, ended.value);
+    if (stopped) return stopped;
     const { reply, version, stateVersion } = ended.value;
-    const receipts: readonly Receipt[] = [
-      ...(receipt ? [[...receipt, reply ?? null] as Receipt] : []),
-      ...(state.receipts ?? []),
-    ];
+    moveReceipts(state, ctx);
+    if (keyed) addReceipt(keyed, reply ?? null, ctx);
     if (state.isErased) ctx.cancelReminder(EXPIRY);
     delete state.isErased;
-    apply(ended.value, ctx);
+    apply(ended.value, partsOf(ctx.key).tenant, ctx, isPlainKind);
     state.data = ended.value.state as Json;
     state.version = version;
     if (stateVersion === undefined) delete state.stateVersion;
     else state.stateVersion = stateVersion;
-    if (ended.value.erase && receipts.length === 0) ctx.erase();
-    else if (ended.value.erase) eraseAllButReceipts(state, ctx);
-    if (receipts.length > 0) {
-      const usedBytes = bytesOf([{ ...state, receipts: [] }, ctx.listReminders?.() ?? []]);
-      state.receipts = bounded(receipts, STATE_BYTES_MAX - usedBytes);
-    }
+    if (ended.value.erase) ctx.erase();
     return success(reply);
   };
   return defineVirtualActor<ModuleState, ModuleHandlers>({
     kind: skill,
-    pipelined: true,
+    ...options,
     initial: () => ({ data: null, version: null }),
     receive: {
-      message: async (state, { type, payload = null, idempotencyKey: key }, ctx) => {
+      message: async (state, message, ctx) => {
+        const { type, payload = null, idempotencyKey: key } = message;
         const cause = { kind: 'message', type, payload } as const;
-        if (key === undefined) return turn(state, cause, `${ctx.address}#${randomName(ctx)}`, ctx);
-        const receipt = receiptFor(key, type, payload);
+        if (ctx.messageId !== undefined) {
+          const ended = await turn(state, cause, `${ctx.address}#${ctx.messageId}`, ctx, message);
+          // Throwing has the durable message retried.
+          if (!ended.ok) throw new SkeinException(ended.error);
+          return ended;
+        }
+        if (key === undefined)
+          return turn(state, cause, `${ctx.address}#${randomName(ctx)}`, ctx, message);
+        const keyed = keyedMessage(key, type, payload);
         // A turn that failed has no receipt and runs again, so its side effects keep their keys.
-        const task = `${ctx.address}#${receipt.join('')}`;
-        return (
-          replyToRepeat(state.receipts ?? [], receipt, key) ??
-          turn(state, cause, task, ctx, receipt)
-        );
+        const task = `${ctx.address}#${keyed.receipt.join('')}`;
+        return replyToRepeat(keyed, state, ctx) ?? turn(state, cause, task, ctx, message, keyed);
       },
     },
     otherReminder: async (state: ModuleState, fired: FiredReminder, ctx: VirtualContext) => {
@@ -123,15 +161,28 @@ export function moduleKind(
       // Throwing makes the reminder fire again.
       if (!ended.ok) throw new SkeinException(ended.error);
     },
-    passivateAfterIdleMs,
   });
 }
 
 /**
- * Applies a turn's reminders and its request to passivate.
- * @throws A `SkeinException` with ARGUMENT_INVALID or OVERLOADED, which rolls back the turn.
+ * Applies a turn's output, apart from its state and its erasure.
+ * @throws A `SkeinException` with ARGUMENT_INVALID or ACTOR_STORAGE_FULL, which rolls back the turn.
  */
-function apply({ reminders, passivate }: TurnOutput, ctx: VirtualContext): void {
+function apply(
+  output: TurnOutput,
+  tenant: TenantId,
+  ctx: VirtualContext,
+  isPlainKind: IsPlainKind,
+): void {
+  const { reminders, writes = [], events = [], messages = [], passivate } = output;
+  // Deletions come first, so that a turn can replace entries in a storage that is full.
+  for (const { key, value } of writes) if (value === undefined) ctx.storage?.delete(key);
+  for (const { key, value } of writes) if (value !== undefined) ctx.storage?.put(key, value);
+  for (const { type, payload } of events) ctx.publish?.(type, payload);
+  for (const { kind, key, type, payload } of messages) {
+    if (isPlainKind(kind)) ctx.send?.({ kind, key }, type, payload);
+    else ctx.send?.({ kind, key: moduleKey(tenant, key) }, 'message', { type, payload });
+  }
   for (const wanted of reminders) {
     if ('cancel' in wanted) ctx.cancelReminder(wanted.name);
     else if ('afterMs' in wanted) {
@@ -141,16 +192,12 @@ function apply({ reminders, passivate }: TurnOutput, ctx: VirtualContext): void 
   if (passivate) ctx.passivate();
 }
 
-/** Deleting the record would let a retry of an earlier message be processed a second time. */
-function eraseAllButReceipts(state: ModuleState, ctx: VirtualContext): void {
-  state.data = null;
-  state.version = null;
-  delete state.stateVersion;
-  state.isErased = true;
-  for (const { name } of ctx.listReminders?.() ?? []) ctx.cancelReminder(name);
-  ctx.remind(EXPIRY, { afterMs: LIMITS.erasedReceiptsMs });
-  ctx.passivate();
-}
+const queuedTurns = (ctx: VirtualContext, max: number): readonly QueuedTurn[] =>
+  (ctx.queued?.(max) ?? []).map((queued) => {
+    const message = Object(queued.payload) as ModuleMessage;
+    const { type, payload = null } = message;
+    return { message, cause: { kind: 'message', type, payload } };
+  });
 
 const randomName = ({ random }: VirtualContext): string =>
   Buffer.from(random.bytes(RANDOM_BYTES)).toString('hex');

@@ -4,21 +4,27 @@ import {
   checker,
   failure,
   type Json,
-  LIMITS,
   type Result,
   type SkillPackage,
   success,
-  type TenantId,
-  type TraceContext,
-  type TurnCause,
   type TurnInput,
   type TurnOutput,
 } from '../../contracts/index.ts';
 import { TurnOutputSchema } from '../../contracts/schemas.ts';
-import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
-import { type ContractTerms, contractOf } from '../resources.ts';
-import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
+import { contractOf } from '../resources.ts';
 import type { Receipt } from './message-receipts.ts';
+import {
+  ASK_MS,
+  callPool,
+  type Executed,
+  type PoolCall,
+  type TurnDependencies,
+} from './pool-call.ts';
+import { laneOf, type PreparedTurn, runBatched, takeComputed } from './resident-turns.ts';
+import type { TurnLane } from './turn-lane.ts';
+import type { ModuleTurn } from './turn-request.ts';
+
+export type { TurnDependencies };
 
 /** The stored state of an actor: the skill's data, and the version of the skill that wrote it. */
 export interface ModuleState {
@@ -27,46 +33,15 @@ export interface ModuleState {
   version: string | null;
   /** The `version` that the actor declared for its state, if any. */
   stateVersion?: number;
-  /** The latest messages that had an idempotency key, newest first. The skill never sees them. */
+  /** Written only by earlier releases. The next turn moves them to rows of their own. */
   receipts?: readonly Receipt[];
-  /** The actor has been erased, and its record remains only until its receipts expire. */
+  /** An earlier release has erased the actor, and its record remains only until its receipts expire. */
   isErased?: true;
 }
 
-/** The node services that a turn depends on. */
-export interface TurnDependencies {
-  readonly system: ActorSystem;
-  /** The node's skill pool. */
-  readonly pool: ActorRef;
-  /** Returns the newest package of that name that can run on this node. */
-  readonly find: (skill: string) => Result<SkillPackage>;
-  /** Returns the grants and limits for a tenant's actors. */
-  readonly terms: (tenant: TenantId) => ContractTerms;
-}
-
-export interface ModuleTurn {
-  readonly skill: string;
-  readonly tenant: TenantId;
-  readonly key: string;
-  /** The actor's address, for error messages. */
-  readonly address: string;
-  readonly cause: TurnCause;
-  /**
-   * The idempotency key for the turn's side effects. It is the same for every retry of the turn.
-   */
-  readonly task: string;
-  readonly trace: TraceContext | undefined;
-  /** Resolves when the state that the turn starts from is durable. */
-  readonly committed?: (() => Promise<void>) | undefined;
-}
-
-/** A turn must end before its activation is abandoned for taking too long. */
-const ASK_MS = LIMITS.virtualTurnMs - 1_000;
-const WALL_MS_MAX = LIMITS.virtualTurnMs - 5_000;
-
 /** Capabilities through which nothing that depends on the state can leave the node, except log lines. */
 const CONTAINED: ReadonlySet<string> = new Set(['log', 'clock', 'random']);
-const hasSideEffects = ({ capabilities = {}, sandbox }: SkillPackage['manifest']): boolean =>
+export const hasSideEffects = ({ capabilities = {}, sandbox }: SkillPackage['manifest']): boolean =>
   sandbox === false || Object.keys(capabilities).some((name) => !CONTAINED.has(name));
 
 const checkTurn = checker(TurnOutputSchema);
@@ -81,7 +56,7 @@ export async function runTurn(
   state: Readonly<ModuleState>,
   deps: TurnDependencies,
 ): Promise<Result<TurnOutput & { readonly version: string }>> {
-  const { address: actor, cause, task } = turn;
+  const { address: actor, cause } = turn;
   const found = deps.find(turn.skill);
   if (!found.ok) return found;
   const { manifest } = found.value;
@@ -94,14 +69,10 @@ export async function runTurn(
     const behaviour = `${turn.skill}@${version}`;
     return failure('MESSAGE_UNHANDLED', { actor, type: cause.type, behaviour });
   }
-  if (state.version !== null && gt(state.version, version)) {
+  if (state.version !== null && state.version !== version && gt(state.version, version)) {
     const reason = `the state was written by ${turn.skill}@${state.version}, and this node has the older version ${version}`;
     return failure('VIRTUAL_STATE_INVALID', { actor, reason });
   }
-  const contract = contractOf(manifest, deps.terms(turn.tenant));
-  if (!contract.ok) return contract;
-  if (hasSideEffects(manifest)) await turn.committed?.();
-  const { resources } = contract.value;
   const input: TurnInput = {
     key: turn.key,
     cause,
@@ -109,33 +80,62 @@ export async function runTurn(
     state: state.data,
     writtenBy: state.version,
     stateVersion: state.stateVersion ?? null,
+    ...(turn.reads && { reads: turn.reads }),
+    ...(turn.storage && { canRead: true }),
   };
-  const invocation = {
-    skill: found.value,
-    tenant: turn.tenant,
-    ...contract.value,
-    task,
-    attempt: 1,
-    seed: task,
-    input: input as unknown as Json,
-    entry: {
-      kind: 'actor' as const,
-      ...(cause.kind === 'message' ? { message: cause.type } : {}),
-    },
-    resources: { ...resources, wallMs: Math.min(resources.wallMs, WALL_MS_MAX) },
-    startWallMs: Math.floor(deps.system.clock.wallMs()),
-  };
-  const pool = deps.pool as RefOf<typeof skillPoolActor>;
-  const traced = turn.trace ? { trace: turn.trace } : {};
-  const answer = await deps.system.ask(pool, 'invoke', invocation, {
-    timeoutMs: ASK_MS,
-    ...traced,
-  });
-  if (answer.kind !== 'answered') return { ok: false, error: answer.error };
-  const { result } = answer.value;
-  if (!result.ok) return { ok: false, error: result.error };
-  // The sandbox host has checked the output too, but it is not trusted.
-  const output = checkTurn(result.value);
-  if (output.ok) return success({ ...output.value, version });
-  return failure('SKILL_OUTPUT_INVALID', { skill: turn.skill, ...output.mismatch });
+  const lane = laneOf(found.value, turn.tenant, deps);
+  const prepared = { turn, skill: found.value, input, state };
+  const ended = await (lane
+    ? runResident(prepared, lane, deps)
+    : runAlone(prepared, deps).then(outputOf));
+  if (!ended.ok) return ended;
+  // The sandbox host is not trusted.
+  const output = checkTurn(ended.value);
+  if (!output.ok) return failure('SKILL_OUTPUT_INVALID', { skill: turn.skill, ...output.mismatch });
+  if (output.value.stopped?.reads) lane?.noteRead(cause);
+  return success({ ...output.value, version });
 }
+
+async function runResident(
+  prepared: PreparedTurn,
+  lane: TurnLane,
+  deps: TurnDependencies,
+): Promise<Result<Json>> {
+  const computed = takeComputed(prepared);
+  const { cause, skill, tenant } = prepared.turn;
+  if (computed !== undefined) {
+    const error = deps.halted?.({ skill, tenant });
+    return error ? { ok: false, error } : success(computed);
+  }
+  const { clock } = deps.system;
+  const untilMs = clock.monotonicMs() + ASK_MS;
+  const batched = lane.mayBatch(cause) ? await runBatched(prepared, lane, deps) : undefined;
+  if (batched?.ok === false) return batched;
+  if (batched?.value !== undefined) return success(batched.value);
+  const timeoutMs = Math.max(1, Math.ceil(untilMs - clock.monotonicMs()));
+  return outputOf(await lane.alone(cause, () => runAlone(prepared, deps, timeoutMs)));
+}
+
+async function runAlone(
+  { turn, skill, input }: PreparedTurn,
+  deps: TurnDependencies,
+  timeoutMs: number = ASK_MS,
+): Promise<Result<Executed>> {
+  const { tenant, task, cause, storage, trace, callerTrace } = turn;
+  const contract = contractOf(skill.manifest, deps.terms(tenant));
+  if (!contract.ok) return contract;
+  if (hasSideEffects(skill.manifest)) await turn.committed?.();
+  const call: PoolCall = {
+    skill,
+    tenant,
+    task,
+    ...(callerTrace && { callerTrace }),
+    input: input as unknown as Json,
+    entry: { kind: 'actor', ...(cause.kind === 'message' ? { message: cause.type } : {}) },
+    ...(storage && { storage }),
+  };
+  return callPool(call, contract.value, deps, { trace, timeoutMs });
+}
+
+const outputOf = (executed: Result<Executed>): Result<Json> =>
+  executed.ok ? executed.value.execution.result : executed;

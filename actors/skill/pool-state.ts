@@ -21,6 +21,8 @@ export interface SkillPoolArgs {
   readonly sandbox?: SandboxSettings;
   /** The maximum number of skill actors on one thread, across all skills and tenants. */
   readonly slotsPerThread: number;
+  /** The machine's CPU cores, which bound the slots of a skill that only computes. Default: no bound. */
+  readonly cores?: number;
   /** Authorizes every execution and host call. Without a policy, everything is denied. */
   readonly policy?: SkillPolicy;
   /** Returns the generation of the current policy. */
@@ -52,6 +54,8 @@ export interface Slot {
   /** The slot has been asked to report when all its calls are blocked on I/O. */
   isAskedForCapacity: boolean;
   usedAtMs: number;
+  /** The slot's latest call was sandboxed and made no host call, so it waited only for a CPU. */
+  wasCpuBound: boolean;
 }
 
 export interface QueuedCall {
@@ -92,8 +96,8 @@ export const GRACE_MS = 90_000;
  */
 export const MOVES_MAX = 5;
 
-export const keyOf = ({ skill, tenant }: Invocation): string =>
-  `${identityOf(skill)}@${skill.manifest.version} ${skill.contentHash.slice(0, 12)} of tenant ${tenant}`;
+export const keyOf = ({ skill, tenant, lane }: Invocation): string =>
+  `${identityOf(skill)}@${skill.manifest.version} ${skill.contentHash.slice(0, 12)} of tenant ${tenant}${lane === undefined ? '' : `, lane ${lane}`}`;
 
 export const subjectOf = ({ skill: { manifest }, tenant }: Invocation) => ({
   skill: manifest.name,

@@ -27,9 +27,7 @@ import {
   type Sandbox,
   type SandboxLevel,
   type SandboxSettings,
-  type SkillPolicy,
   type Stopped,
-  warmPolicy,
   withRecord,
 } from '../../sandbox/index.ts';
 import { sandboxOf } from './skill-actor.ts';
@@ -58,7 +56,6 @@ export const BUSY_ACTORS_MAX = 20;
 export interface SandboxKeeperArgs {
   readonly warmHosts: number;
   readonly sandbox?: SandboxSettings;
-  readonly policy?: SkillPolicy;
   /**
    * The directory in which the node stores halt orders. Without it, orders arrive by message only.
    */
@@ -89,14 +86,11 @@ interface ManagerState {
  */
 const POLL_MS = 250;
 
-/** Delays the policy warm-up so that it does not compete with node startup. */
-const WARM_UP_MS = 500;
-
 /** Manages the sandbox hosts of one thread. */
 export const sandboxKeeper = defineActor({
   kind: 'sandbox-keeper',
   initial: async (
-    { warmHosts, sandbox, policy, dataDir }: SandboxKeeperArgs,
+    { warmHosts, sandbox, dataDir }: SandboxKeeperArgs,
     ctx: ActorContext,
   ): Promise<ManagerState> => {
     const folder = dataDir === undefined ? undefined : new HaltFolder(dataDir);
@@ -112,7 +106,6 @@ export const sandboxKeeper = defineActor({
     }));
     look(state);
     if (folder) ctx.every('look', POLL_MS, 'look');
-    ctx.after('warm up', WARM_UP_MS, 'warmUp', policy);
     return state;
   },
   receive: {
@@ -146,9 +139,6 @@ export const sandboxKeeper = defineActor({
     },
     look: (state) => look(state),
     ping: () => null,
-    warmUp: (_state, policy: SkillPolicy | undefined, ctx) => {
-      void warmPolicy(ctx.system, policy);
-    },
   },
 });
 export default sandboxKeeper;

@@ -12,6 +12,8 @@ import {
   success,
   type TenantId,
   type TraceContext,
+  type TraceHeaders,
+  traceHeadersOf,
 } from '../../contracts/index.ts';
 import {
   activeFaults,
@@ -60,6 +62,7 @@ import {
   type linesActor,
   remoteFiles,
   remoteServices,
+  remoteStorage,
 } from '../effects/effects-actor.ts';
 import { remoteKeyValue } from '../effects/kv-actor.ts';
 import { metered } from '../effects/metered-effects.ts';
@@ -133,6 +136,13 @@ const HTTP = breakableServices(realHttpClient, {
 export const processesOf = (system: ActorSystem, processes = PROCESSES): Processes =>
   system.extension('processes', () => ({ value: processes, close: async () => undefined }));
 
+/**
+ * A host starts from the sources in three times the time. `npm test` therefore names a bundle for
+ * the nodes that run from the sources. A built package ignores the variable.
+ */
+const TEST_BUNDLE = import.meta.url.endsWith('.ts') ? process.env.SKEIN_TEST_BUNDLE : undefined;
+const BUNDLED_HOST = TEST_BUNDLE && `${TEST_BUNDLE}/sandbox/host-main.js`;
+
 /** Returns this thread's sandbox, and starts it on first use. */
 export function sandboxOf(
   system: ActorSystem,
@@ -142,7 +152,13 @@ export function sandboxOf(
   const processes = processesOf(system);
   return system.extension('sandbox', () => {
     const { level = 'best' } = settings;
-    const started = startSandbox({ ports: system, processes, warmHosts, level });
+    const started = startSandbox({
+      ports: system,
+      processes,
+      warmHosts,
+      level,
+      hostMain: BUNDLED_HOST,
+    });
     const close = async () => {
       const sandbox = await started;
       if (sandbox.ok) await sandbox.value.close();
@@ -157,7 +173,7 @@ export function httpClientOf(system: ActorSystem, client: HttpClient = HTTP): Ht
 }
 
 /** Returns this thread's secret store, which is read when a skill first needs a secret. */
-function secretsOf(system: ActorSystem, file: string | undefined): Secrets {
+export function secretsOf(system: ActorSystem, file: string | undefined): Secrets {
   const sources = { env: process.env, file };
   return system.extension('secrets', () => ({
     value: new SecretStore(sources),
@@ -234,16 +250,20 @@ async function executeCall(
       ),
       random: system.random,
       clock,
-      log: (line) => {
-        writeLine(line, log);
-        const entry = logEventOf(request, line);
-        if (entry && state.lines) send.tell(state.lines as RefOf<typeof linesActor>, 'line', entry);
-      },
+      log: lineWriter(log, callOf(request), state.lines, send),
     },
     ...spans?.events,
+    // An actor's spans are not exported, so its turn passes the caller's headers on unchanged.
+    traceHeaders: (seq) =>
+      request.entry?.kind === 'actor' && request.callerTrace
+        ? request.callerTrace
+        : (spans?.headersOf(seq, request.callerTrace) ?? request.callerTrace),
     onHostWaited: (sinceMs) => recordPause(own, 'for a host process', sinceMs, clock.wallMs()),
     onHostLost: () =>
       log.warn('sandbox host killed; retrying its call in another host', { skill: name }),
+    readStorage: request.storage
+      ? state.effects && remoteStorage(state.effects, request.storage, send)
+      : undefined,
     beforeCalls: () => announce(request.reach, send),
     ...request,
     timeLeftMs: endAtMs - clock.monotonicMs(),
@@ -315,27 +335,36 @@ function hostCallSpans(parent: TraceContext) {
     }
     open.clear();
   };
-  return { events, endAll };
+  /** Returns undefined if tracing is off. */
+  const headersOf = (seq: number, caller: TraceHeaders | undefined): TraceHeaders | undefined => {
+    const span = open.get(seq);
+    return span?.isRecording() ? traceHeadersOf(traceOf(span), caller) : undefined;
+  };
+  return { events, endAll, headersOf };
 }
 
 /**
- * Turns a log line into an event for the run's followers. An actor turn belongs to no run and
- * yields none.
+ * Writes a call's lines to the log, and to the followers of its run. The writer of an unsandboxed
+ * call outlives it, so it must not hold the request.
  */
-function logEventOf(request: ExecutionRequest, { level, message, fields }: LogLine) {
-  const by = callOf(request);
-  if (!by) return undefined;
-  const { run, ...place } = by;
-  const entry = { level, message, ...(fields === undefined ? {} : { fields }) };
-  return { run, line: { type: 'skill.logged', ...place, ...entry } as const };
+function lineWriter(
+  log: Log,
+  by: CallOfRun | undefined,
+  lines: ActorRef | undefined,
+  send: Detached,
+) {
+  return ({ level, message, ...origin }: LogLine): void => {
+    log[level](message, { ...origin });
+    if (!by || !lines) return;
+    const { run, ...place } = by;
+    const fields = origin.fields === undefined ? {} : { fields: origin.fields };
+    const line = { type: 'skill.logged', ...place, level, message, ...fields } as const;
+    send.tell(lines as RefOf<typeof linesActor>, 'line', { run, line });
+  };
 }
 
 function callOf({ task, entry }: ExecutionRequest): CallOfRun | undefined {
   const [run, step, call] = entry?.kind === 'actor' ? [] : (task?.split('/') ?? []);
   if (run === undefined || step === undefined) return undefined;
   return { run: run as RunId, step, call: Number(call) };
-}
-
-function writeLine({ level, message, ...fields }: LogLine, log: Log): void {
-  log[level](message, { ...fields });
 }

@@ -46,6 +46,11 @@ export const SLOT_WAIT = 'for a free slot';
 /** One tenant may fill only half of the queue, which leaves capacity for the others. */
 const QUEUED_PER_TENANT_MAX = LIMITS.waitingCalls / 2;
 
+interface CallOver extends Pick<Slot, 'wasCpuBound'> {
+  readonly slot: Slot;
+  readonly exit?: SandboxExit | undefined;
+}
+
 /** Routes each call to a free skill actor. */
 export const skillPoolActor = defineActor({
   kind: 'skill-pool',
@@ -85,7 +90,7 @@ export const skillPoolActor = defineActor({
       const { trace } = ctx;
       const waitsSinceMs = ctx.clock.wallMs();
       const start = (slot: Slot): void => {
-        const { skill, tenant, avoidThreads, place, ...asked } = invocation;
+        const { skill, tenant, avoidThreads, place, lane, ...asked } = invocation;
         const policyGeneration = state.policyGeneration?.() ?? 0;
         recordPause(trace, SLOT_WAIT, waitsSinceMs, ctx.clock.wallMs());
         const timeLeftMs = untilMs - ctx.clock.monotonicMs();
@@ -102,10 +107,12 @@ export const skillPoolActor = defineActor({
           if (result.kind === 'not-delivered' && --moves >= 0) tell(ctx.self, 'again', waiting);
           else resolve(executionOf(result, invocation, slot.ref.thread));
         });
-        ctx.pipeToSelf(answer, 'callOver', (result) => ({
-          slot,
-          exit: result.kind === 'answered' ? result.value.exit : undefined,
-        }));
+        ctx.pipeToSelf(answer, 'callOver', (result): CallOver => {
+          if (result.kind !== 'answered') return { slot, wasCpuBound: false };
+          const { exit, usage } = result.value;
+          const wasCpuBound = usage.hostCalls === 0 && skill.manifest.sandbox !== false;
+          return { slot, exit, wasCpuBound };
+        });
       };
       const sinceMs = ctx.clock.monotonicMs();
       const call = { invocation, key, sinceMs, untilMs, failedStarts: 0 };
@@ -122,16 +129,13 @@ export const skillPoolActor = defineActor({
       state.waiting.unshift(waiting);
       assign(state, ctx);
     },
-    callOver: (
-      state,
-      { slot, exit }: { readonly slot: Slot; readonly exit?: SandboxExit },
-      ctx,
-    ) => {
+    callOver: (state, { slot, exit, wasCpuBound }: CallOver, ctx) => {
       if (exit && isCausedBySkill(exit)) {
         ctx.log.warn('sandbox host crashed', { skill: slot.key, exit: describeSandboxExit(exit) });
         recordCrash(state, slot, ctx);
       }
       slot.usedAtMs = ctx.clock.monotonicMs();
+      slot.wasCpuBound = wasCpuBound;
       if (++slot.finished === slot.assigned) {
         slot.isBusy = slot.isRetiring;
         if (slot.isRetiring) ctx.stop(slot.ref);

@@ -25,6 +25,12 @@ const START_MS = 100;
  * How long a skill without a slot waits for another skill's slot before it gets an overflow slot.
  */
 const STARVATION_MS = 1_000;
+/**
+ * A slot that was used within this time is likely to be needed again. Starting a host costs as much
+ * as a hundred short calls, so skills that evict each other's slots can overload a node.
+ */
+const IN_USE_MS = 2_000;
+const RECHECK_MS = 250;
 
 /**
  * Starts every queued call that can start. The tenant with the fewest busy slots goes first, then
@@ -100,7 +106,7 @@ function threadsFor({ avoidThreads = [] }: Invocation, { system }: ActorContext)
 /**
  * Opens another slot if there is capacity, and returns whether it did. A thread that has no slot
  * for the skill gets one immediately. Further slots open one at a time, and only for a call that
- * has waited as long as a host takes to start.
+ * has waited as long as a host takes to start, while the skill does not already use every core.
  */
 function openAnother(
   state: PoolState,
@@ -108,9 +114,11 @@ function openAnother(
   { threads, ctx }: { readonly threads: readonly ThreadName[]; readonly ctx: ActorContext },
 ): boolean {
   const own = [...state.slots].filter((slot) => slot.key === key);
+  if (invocation.lane !== undefined && own.length > 0) return false;
   const without = threads.filter((thread) => !own.some(({ ref }) => ref.thread === thread));
   const waitsOnMs = sinceMs + START_MS - ctx.clock.monotonicMs();
-  const isDue = waitsOnMs <= 0 && !own.some(({ isOpening }) => isOpening);
+  const isDue =
+    waitsOnMs <= 0 && !own.some(({ isOpening }) => isOpening) && !usesEveryCore(own, state, ctx);
   const hasNone = own.length === 0;
   const starvedMs = ctx.clock.monotonicMs() - sinceMs;
   const thread =
@@ -118,14 +126,33 @@ function openAnother(
     (hasNone && starvedMs >= STARVATION_MS ? overflowThread(state, threads) : undefined);
   if (thread !== undefined) openSlot(state, invocation, { thread, ctx });
   else {
-    if (isDue || hasNone) evictSlot(state, { key, hasOne: !hasNone }, { threads, ctx });
-    const checkInMs = hasNone ? STARVATION_MS - starvedMs : waitsOnMs;
+    if (isDue || hasNone)
+      evictSlot(state, { key, hasOne: !hasNone, waitedMs: starvedMs }, { threads, ctx });
+    // A skill that has a slot looks again in case another skill's slot has fallen out of use.
+    const checkInMs = hasNone ? STARVATION_MS - starvedMs : waitsOnMs > 0 ? waitsOnMs : RECHECK_MS;
     if (checkInMs > 0 && !state.isCheckScheduled) {
       state.isCheckScheduled = true;
       ctx.after('look', checkInMs, 'look');
     }
   }
   return thread !== undefined;
+}
+
+/**
+ * Whether a slot for each core keeps finishing calls that only compute. Another host would then add
+ * no throughput, and would cost memory and a JIT warm-up. A slot that is stuck in a long call does not
+ * count, so short calls still get past it.
+ */
+function usesEveryCore(
+  slots: readonly Slot[],
+  { cores = Number.POSITIVE_INFINITY }: PoolState,
+  { clock }: ActorContext,
+): boolean {
+  const sinceMs = clock.monotonicMs() - STARVATION_MS;
+  const recent = slots.filter(({ usedAtMs }) => usedAtMs > sinceMs);
+  const computing = recent.filter(({ wasCpuBound }) => wasCpuBound).length;
+  const fresh = recent.filter(({ finished }) => finished === 0).length;
+  return computing > 0 && computing + fresh >= cores;
 }
 
 /**
@@ -179,6 +206,7 @@ function openSlot(
     assigned: 0,
     finished: 0,
     usedAtMs: ctx.clock.monotonicMs(),
+    wasCpuBound: false,
   };
   state.slots.add(slot);
   const opened = ctx.detached().ask(ref, 'open', undefined, { timeoutMs: GRACE_MS });
@@ -209,13 +237,17 @@ function leastLoadedThread(
 }
 
 /**
- * Frees capacity for a skill by evicting the least recently used idle slot of another skill. If
- * none is idle and the skill has no slot at all, one slot is drained instead: a skill that is
- * called continuously would never become idle.
+ * Frees capacity for a skill by evicting a slot of another. A skill that already has a slot takes
+ * only one that is out of use. One that has none takes a spare slot before another skill's only one,
+ * and drains a busy slot if it must: a skill that is called continuously would never become idle.
  */
 function evictSlot(
   state: PoolState,
-  { key, hasOne }: { readonly key: string; readonly hasOne: boolean },
+  {
+    key,
+    hasOne,
+    waitedMs,
+  }: { readonly key: string; readonly hasOne: boolean; readonly waitedMs: number },
   { threads, ctx }: { readonly threads: readonly ThreadName[]; readonly ctx: ActorContext },
 ): void {
   const others = [...state.slots].filter(
@@ -223,13 +255,26 @@ function evictSlot(
   );
   // A slot that has just started is about to take a queued call.
   const isWanted = (slot: Slot) => state.waiting.some((each) => each.key === slot.key);
-  const idle = others.filter((slot) => !slot.isBusy && inFlightIn(slot) === 0 && !isWanted(slot));
-  const [oldest] = idle.sort((a, b) => a.usedAtMs - b.usedAtMs);
-  if (oldest) {
-    oldest.isBusy = oldest.isRetiring = true;
-    ctx.stop(oldest.ref);
-  } else if (!hasOne && !others.some(({ isRetiring: isEnding }) => isEnding)) {
-    const [emptiest] = others.sort((a, b) => inFlightIn(a) - inFlightIn(b));
-    if (emptiest) emptiest.isBusy = emptiest.isRetiring = true;
-  }
+  const idle = others
+    .filter((slot) => !slot.isBusy && inFlightIn(slot) === 0 && !isWanted(slot))
+    .sort((a, b) => a.usedAtMs - b.usedAtMs);
+  const unused = idle.find(({ usedAtMs }) => ctx.clock.monotonicMs() - usedAtMs >= IN_USE_MS);
+  if (unused) return retire(unused, ctx);
+  if (hasOne) return;
+  const staying = others.filter(({ isRetiring }) => !isRetiring);
+  const isSpare = (slot: Slot) => staying.some((one) => one !== slot && one.key === slot.key);
+  const [emptiest] = (staying.some(isSpare) ? staying.filter(isSpare) : staying).sort(
+    (a, b) => inFlightIn(a) - inFlightIn(b),
+  );
+  const isDraining = staying.length < others.length;
+  const isOverdue = waitedMs >= STARVATION_MS;
+  const takesIdle = isOverdue || !(isDraining || staying.some(isSpare));
+  const chosen = (takesIdle ? idle[0] : undefined) ?? (isDraining ? undefined : emptiest);
+  if (chosen) retire(chosen, ctx);
+}
+
+/** A slot with calls in flight stops after the last of them. */
+function retire(slot: Slot, ctx: ActorContext): void {
+  slot.isBusy = slot.isRetiring = true;
+  if (inFlightIn(slot) === 0) ctx.stop(slot.ref);
 }

@@ -2,6 +2,7 @@
 
 import { existsSync, readdirSync } from 'node:fs';
 import { request } from 'node:http';
+import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import {
@@ -19,8 +20,10 @@ import { currentWorkingDir, processOver, realPorts } from '../../host/index.ts';
 import type { RedeployRequest } from '../../ops/index.ts';
 import type { ExecuteRequest, RunEvent } from '../../runs/index.ts';
 import type { RolloutReport, RolloutStep } from '../../supervisor/index.ts';
+import { Channel } from './channel.ts';
 import {
   ALIVE_PATH,
+  CHANNEL_PATH,
   type ControlSocket,
   controlSocket,
   folderProblem,
@@ -29,6 +32,7 @@ import {
   SUPERVISE_PATH,
   WORKING_DIR_HEADER,
 } from './protocol.ts';
+import type { RemoteApi, SendOptions } from './remote-api.ts';
 
 /** The outcome of a run. */
 export interface RunAnswer {
@@ -64,19 +68,13 @@ const STAND_IN_MS = 10_000;
  * the message twice.
  */
 const ACTOR_MESSAGE = 'POST /v1/actors';
+const CLOSED_EARLY = 'the node closed the connection before responding';
 
 /**
  * Without a server name, Node derives one with a regular expression that takes longer than the
  * request.
  */
 const TLS = { servername: '' };
-
-interface SendOptions {
-  /** Called once the node may have received the request. */
-  readonly onSent?: () => void;
-  /** Aborts the request. */
-  readonly signal?: AbortSignal | undefined;
-}
 
 const STATES: ReadonlyMap<string, SupervisorState> = new Map([
   ['NODE_UNREACHABLE', 'gone'],
@@ -89,15 +87,21 @@ export type SupervisorState = 'gone' | 'hung';
 /** Supervisors that recently failed a probe, by data directory. */
 const hung = new Map<string, { readonly answer: Result<void>; readonly untilMs: number }>();
 
-/** Sends requests to a running node or group over its control socket. */
+/** Sends requests to a running node or group, over its control socket or through its HTTP API. */
 export class ControlClient {
   readonly #dataDir: string;
   readonly #onStandIn: ((node: string, supervisor: SupervisorState) => void) | undefined;
   /** The socket of the process that answered last. */
   #socket: ControlSocket;
+  /** Replaces the socket. */
+  #remote: RemoteApi | undefined;
   #aliveMs = Number.NEGATIVE_INFINITY;
+  /** The liveness probe in progress, which concurrent requests share. */
+  #probe: Promise<Result<void>> | undefined;
   /** The node that answers in place of the supervisor. */
   #standIn: string | undefined;
+  /** The channel for frequent requests, and the path of the socket that it leads to. */
+  #channel: { readonly path: string; readonly opened: Promise<Channel | undefined> } | undefined;
 
   /**
    * Passing `onStandIn` allows a node to answer while its group's supervisor is unavailable. The
@@ -107,6 +111,13 @@ export class ControlClient {
     this.#socket = controlSocket(dataDir);
     this.#dataDir = dataDir;
     this.#onStandIn = onStandIn;
+  }
+
+  /** Returns a client that fails with API_UNREACHABLE where a local one has NODE_UNREACHABLE. */
+  static through(remote: RemoteApi): ControlClient {
+    const client = new ControlClient(remote.url);
+    client.#remote = remote;
+    return client;
   }
 
   /** Returns whether a process answers on the socket. `isFresh` bypasses the cached probe. */
@@ -121,6 +132,34 @@ export class ControlClient {
 
   post<T>(path: string, body: object): Promise<Result<T>> {
     return this.#exchange('POST', path, JSON.stringify(body));
+  }
+
+  /**
+   * Like `post`, but shares one connection with other requests, which costs far less. The route must
+   * have no parameters and must not depend on the working directory.
+   */
+  async postFrequent<T>(path: string, body: object): Promise<Result<T>> {
+    const alive = await this.#alive();
+    if (!alive.ok) return alive;
+    if (this.#remote || this.#standIn !== undefined) return this.post(path, body);
+    if (this.#channel?.path !== this.#socket.path)
+      this.#channel = { path: this.#socket.path, opened: this.#openChannel() };
+    const current = this.#channel;
+    const channel = await current.opened;
+    if (!channel?.isOpen) {
+      // The process has restarted, or is of a release that has no channels.
+      if (this.#channel === current) this.#channel = undefined;
+      return this.post(path, body);
+    }
+    const answer = await channel.post(path, body);
+    if (answer) return answer as Result<T>;
+    return `POST ${path}` === ACTOR_MESSAGE ? this.#lost() : this.#unreachable(CLOSED_EARLY);
+  }
+
+  async #openChannel(): Promise<Channel | undefined> {
+    if (await folderProblem(this.#socket)) return undefined;
+    const socket = await this.#upgrade(CHANNEL_PATH);
+    return socket && new Channel(socket as Socket);
   }
 
   async #exchange<T>(method: string, path: string, body: string | undefined): Promise<Result<T>> {
@@ -146,9 +185,13 @@ export class ControlClient {
     };
     const sent = await this.#send(method, path, body, onText, { onSent });
     if (sent.ok) return parsed<T>(text);
-    if (!isSent || `${method} ${path}` !== ACTOR_MESSAGE) return sent;
-    const reason = 'the node closed the connection before responding';
-    return failure('PEER_LOST', { peer: `the node on ${this.#dataDir}`, reason });
+    if (!isSent || !isDisconnection(sent.error) || `${method} ${path}` !== ACTOR_MESSAGE)
+      return sent;
+    return this.#lost();
+  }
+
+  #lost() {
+    return failure('PEER_LOST', { peer: `the node on ${this.#dataDir}`, reason: CLOSED_EARLY });
   }
 
   /**
@@ -209,7 +252,7 @@ export class ControlClient {
         onEvent(line.event);
       }
     };
-    const sent = await this.#lines<RunLine>(path, body, take, {
+    const sent = await this.lines<RunLine>(path, body, take, {
       signal,
       // If the node dies now, it may have started the run without reporting it.
       onSent: () => {
@@ -217,7 +260,7 @@ export class ControlClient {
       },
     });
     if (answer) return success(answer);
-    if (!sent.ok && sent.error.code !== 'NODE_UNREACHABLE') return sent;
+    if (!sent.ok && !isDisconnection(sent.error)) return sent;
     const reason = `the node on ${this.#dataDir} closed the connection`;
     if (runId !== undefined) return failure('RUN_INTERRUPTED', { runId, reason });
     return sent.ok
@@ -254,7 +297,11 @@ export class ControlClient {
       if (head.length > 0) socket.unshift(head);
       resolve(socket);
     });
-    for (const end of ['error', 'response']) upgrade.once(end, () => resolve(undefined));
+    upgrade.once('error', () => resolve(undefined));
+    upgrade.once('response', (response) => {
+      response.resume();
+      resolve(undefined);
+    });
     upgrade.end();
     return promise;
   }
@@ -268,7 +315,7 @@ export class ControlClient {
     onStep: (step: RolloutStep) => void,
   ): Promise<Result<RolloutReport>> {
     let report: RolloutReport | undefined;
-    const sent = await this.#lines<RedeployLine>('/v1/redeploy', request, (line) => {
+    const sent = await this.lines<RedeployLine>('/v1/redeploy', request, (line) => {
       if ('step' in line) onStep(line.step);
       else report = line.done;
     });
@@ -279,7 +326,7 @@ export class ControlClient {
   }
 
   /** Reads a newline-delimited JSON response. A line with an error makes the call fail. */
-  async #lines<T extends object>(
+  async lines<T extends object>(
     path: string,
     body: object,
     take: (line: T) => void,
@@ -311,6 +358,8 @@ export class ControlClient {
     onText: (chunk: string) => void,
     options: SendOptions = {},
   ): Promise<Result<void>> {
+    if (this.#remote)
+      return this.#remote.control({ method, path, body }, (line) => onText(`${line}\n`), options);
     const alive = await this.#alive();
     if (!alive.ok) return alive;
     const problem = await folderProblem(this.#socket);
@@ -318,10 +367,14 @@ export class ControlClient {
   }
 
   async #alive(): Promise<Result<void>> {
+    if (this.#remote) return success(undefined);
     const { clock } = realPorts;
     const forMs = this.#standIn === undefined ? PROBE_CACHE_MS : STAND_IN_MS;
     if (clock.monotonicMs() - this.#aliveMs <= forMs) return success(undefined);
-    const alive = await this.#findAlive();
+    this.#probe ??= this.#findAlive().finally(() => {
+      this.#probe = undefined;
+    });
+    const alive = await this.#probe;
     if (alive.ok) this.#aliveMs = clock.monotonicMs();
     return alive;
   }
@@ -424,9 +477,13 @@ export class ControlClient {
   }
 
   #unreachable(reason: string) {
+    if (this.#remote) return this.#remote.unreachable(reason);
     return failure('NODE_UNREACHABLE', { endpoint: this.#socket.path, reason });
   }
 }
+
+const isDisconnection = ({ code }: SkeinError): boolean =>
+  code === 'NODE_UNREACHABLE' || code === 'API_UNREACHABLE';
 
 function parsed<T>(text: string): Result<T> {
   const answer = JSON.parse(text) as { readonly value: T } | { readonly error: SkeinError };

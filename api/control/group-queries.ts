@@ -36,10 +36,10 @@ import {
 } from '../../runs/index.ts';
 import type { BackedUp, StandingAlert } from '../../runtime/index.ts';
 import {
-  type ActiveActor,
   askStoppedNode,
   deduplicateSpans,
   type JournalQuery,
+  type LiveActor,
   type NodeActivity,
 } from '../../runtime/index.ts';
 import type { ApprovalView } from '../../sandbox/index.ts';
@@ -64,7 +64,10 @@ export interface NodeSnapshot {
 /** The part of a group that most handlers need. It is also available without a supervisor. */
 export interface NodesOfGroup {
   readonly operator: {
-    readonly nodes: () => readonly Pick<GroupNode, 'name' | 'state' | 'dataDir' | 'node' | 'pid'>[];
+    readonly nodes: () => readonly Pick<
+      GroupNode,
+      'name' | 'state' | 'dataDir' | 'node' | 'pid' | 'facts'
+    >[];
     readonly status: () => Pick<GroupStatus, 'dataDir'>;
   };
 }
@@ -86,30 +89,43 @@ export interface Call<Body = unknown> {
   readonly write: (line: object) => void;
   /** Aborts when the client disconnects. */
   readonly signal: AbortSignal;
+  /** The request arrived on a channel, and is forwarded on one. */
+  readonly isFrequent?: true;
 }
 
 type Ask = (client: ControlClient) => Promise<Result<unknown>>;
 
 const forward =
-  ({ path, body }: Call): Ask =>
-  (client) =>
-    body === undefined ? client.get(path) : client.post(path, body as object);
+  ({ path, body, isFrequent }: Call): Ask =>
+  (client) => {
+    if (isFrequent) return client.postFrequent(path, body as object);
+    return body === undefined ? client.get(path) : client.post(path, body as object);
+  };
+
+/** The clients for frequent requests, by the node's data directory. Each keeps its channel. */
+const lastingClients = new Map<string, ControlClient>();
+
+function lastingClient(dataDir: string): ControlClient {
+  const client = lastingClients.get(dataDir) ?? new ControlClient(dataDir);
+  lastingClients.set(dataDir, client);
+  return client;
+}
 
 const SERVING_STATES = ['ready', 'draining', 'drained'];
 const isServing = ({ state }: Pick<GroupNode, 'state'>): boolean => SERVING_STATES.includes(state);
 
-const clientsOf = ({ operator }: NodesOfGroup): readonly ControlClient[] =>
+const clientsOf = ({ operator }: NodesOfGroup, call?: Call): readonly ControlClient[] =>
   operator
     .nodes()
     .filter(isServing)
-    .map(({ dataDir }) => new ControlClient(dataDir));
+    .map(({ dataDir }) => (call?.isFrequent ? lastingClient(dataDir) : new ControlClient(dataDir)));
 
 const noNode = () => failure('NODE_AWAY', { reason: 'no node in the group is ready' });
 
 /** Returns the first successful response, or the last failure. */
 export async function anyNode(group: NodesOfGroup, call: Call): Promise<Result<unknown>> {
   let last: Result<unknown> = noNode();
-  for (const client of clientsOf(group)) {
+  for (const client of clientsOf(group, call)) {
     last = await forward(call)(client);
     if (last.ok) return last;
   }
@@ -121,23 +137,21 @@ export async function anyNode(group: NodesOfGroup, call: Call): Promise<Result<u
  * lost.
  */
 export async function oneNode(group: NodesOfGroup, call: Call): Promise<Result<unknown>> {
-  const [client] = clientsOf(group);
+  const [client] = clientsOf(group, call);
   return client ? forward(call)(client) : noNode();
 }
 
 /** Forwards the request to the node named in the path. */
-export async function nodeNamed(
-  { operator }: NodesOfGroup,
-  { path, name, body }: Call,
-): Promise<Result<unknown>> {
+export async function nodeNamed({ operator }: NodesOfGroup, call: Call): Promise<Result<unknown>> {
+  const { name } = call;
   const nodes = operator.nodes();
   const found = nodes.find((node) => node.name === name || node.node === name);
   if (!found) {
     const expected = nodes.map((node) => node.name).join(', ');
     return failure('ARGUMENT_INVALID', { argument: 'node', found: name.slice(0, 100), expected });
   }
-  const own = path.replace(encodeURIComponent(name), 'self');
-  return new ControlClient(found.dataDir).post(own, body as object);
+  const path = call.path.replace(/^\/v1\/nodes\/[^/]+/, '/v1/nodes/self');
+  return forward({ ...call, path })(new ControlClient(found.dataDir));
 }
 
 /** Backs up a group. Running nodes copy their own databases. */
@@ -224,7 +238,7 @@ const listOfAll =
     );
     return success(answers.flatMap((answer) => (answer?.ok ? answer.value : [])));
   };
-export const actorsOfGroup = listOfAll<ActiveActor>();
+export const actorsOfGroup = listOfAll<LiveActor>();
 
 /** A node that does not respond is listed with a null activity. */
 export async function activityOfGroup({ operator }: NodesOfGroup, { path }: Call) {
@@ -273,6 +287,7 @@ export async function queryGroup(group: NodesOfGroup, call: Call): Promise<Resul
   });
   // The supervisor has logs of its own.
   if (query.kind === 'logs') journals.push(stoppedNode(group.operator.status().dataDir));
+  if (query.kind === 'logs' && !query.isHere) journals.push(logsOutsideGroup(group, call));
   const wanted = { ...(query as JournalQuery), isHere: true } as JournalQuery;
   if (journals.length === 0) return noNode();
   if (WHOLE.has(wanted.kind) && !query.isHere) journals.push(...restOfCluster(group, call));
@@ -320,6 +335,20 @@ function restOfCluster(group: NodesOfGroup, { body }: Call): readonly QuerySourc
     return existsSync(join(dataDir, 'journal.db')) ? (node ?? nodeIdIn(dataDir)) : [];
   });
   return [{ post: (path) => client.post(path, { ...Object(body), except: local }) }];
+}
+
+/** Returns a source for the logs of the nodes in other data directories. */
+function logsOutsideGroup(group: NodesOfGroup, call: Call): QuerySource {
+  const post = async (): Promise<Result<readonly LogLine[]>> => {
+    const local = new Set<string | null>(group.operator.nodes().map(({ node }) => node));
+    const hasOthers = group.operator
+      .nodes()
+      .some(({ facts }) => facts?.members.some((member) => !local.has(member)));
+    const found = hasOthers ? await fromCluster(group, call) : undefined;
+    const lines = found?.ok ? (found.value as readonly LogLine[]) : [];
+    return success(lines.filter(({ node }) => !local.has(node)));
+  };
+  return { post: post as QuerySource['post'] };
 }
 
 /** Turns "not found" into NODE_AWAY while an unavailable node might hold the resource. */
@@ -409,7 +438,7 @@ export async function askAll(
 function mergeResults(query: JournalQuery, answers: readonly unknown[]): unknown {
   switch (query.kind) {
     case 'runs':
-      return newestRuns(answers as readonly RunSummary[][], query.limit);
+      return newestRuns(answers as readonly RunSummary[][], query.limit, query.order);
     case 'audit':
       return newestEntries(answers as readonly AuditEntry[][], query.limit);
     case 'audit-summary':

@@ -185,6 +185,8 @@ export class GroupRuns {
     let delivered = 0;
     let runId: string | undefined;
     const onNodeEvent = (event: RunEvent): void => {
+      // The events of a workflow's continuation are counted afresh.
+      if (event.type === 'run.started' && event.runId !== runId) delivered = 0;
       if (event.type === 'run.started') runId = event.runId;
       if (!isTransient(event)) delivered++;
       onEvent(event);

@@ -19,6 +19,12 @@ export const ALIVE_PATH = '/v1/alive';
  */
 export const SUPERVISE_PATH = '/v1/supervisor';
 
+/** A client upgrades a request to this path into a channel for many requests; see `channel.ts`. */
+export const CHANNEL_PATH = '/v1/channel';
+
+/** The route of the HTTP API that carries control requests from another machine. */
+export const REMOTE_CONTROL_PATH = '/v1/control';
+
 /** The working directory of the command, as base64 of UTF-8. It is a header because older nodes refuse unknown body fields. */
 export const WORKING_DIR_HEADER = 'skein-working-dir';
 

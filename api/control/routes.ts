@@ -6,6 +6,7 @@
  * for the import, and commands also call the table in process.
  */
 
+import { resolve } from 'node:path';
 import Type, { type Static, type TSchema } from 'typebox';
 import type { ActorMessage, ProfileRequest } from '../../actors/index.ts';
 import {
@@ -13,25 +14,38 @@ import {
   checker,
   failure,
   invariant,
+  type Json,
   LIMITS,
-  type NodeId,
   type Result,
   success,
   type TenantId,
 } from '../../contracts/index.ts';
 import {
-  ActiveFaultsSchema,
   CeilingSchema,
-  KillFaultSchema,
+  GrantSchema,
   PlanSchema,
+  TraceHeadersSchema,
 } from '../../contracts/schemas.ts';
-import type { ExecuteRequest, ForkRun, RetryRun, RunEvent } from '../../runs/index.ts';
-import type { Query, SkeinNode } from '../../runtime/index.ts';
+import {
+  CodeTargetSchema,
+  type ExecuteRequest,
+  type ForkRun,
+  type RetryRun,
+  type RunEvent,
+} from '../../runs/index.ts';
+import {
+  FaultRequestSchema,
+  ProbeRequestSchema,
+  type Query,
+  RelaySchema,
+  type SkeinNode,
+} from '../../runtime/index.ts';
 import type { HaltRequest } from '../../sandbox/index.ts';
 import { HALT_ID, HALT_TEXT_MAX, HaltScopeSchema } from '../../sandbox/index.ts';
-import { loadForRegistry, PromotionSchema } from '../../skills/index.ts';
+import { isActorFile, loadForRegistry, PromotionSchema } from '../../skills/index.ts';
 import type { ControlRun } from './client.ts';
 import { groupHalts, haltGroup, releaseGroup } from './group-halts.ts';
+import { isInGroup, memberOfCluster, nodesOutsideGroup } from './group-members.ts';
 import {
   activityOfGroup,
   actorsOfGroup,
@@ -94,6 +108,18 @@ const text = (maxLength?: number) =>
   Type.String({ minLength: 1, ...(maxLength === undefined ? {} : { maxLength }) });
 const DAY_MS = 86_400_000;
 
+const viewer = {
+  tenant: Type.String({ pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$' }),
+  isOperator: Type.Boolean(),
+};
+const ActorSearch = closed({
+  ...viewer,
+  kind: text(),
+  prefix: Type.Optional(Type.String()),
+  after: Type.Optional(Type.String()),
+  limit: Type.Optional(Type.Integer({ minimum: 1, maximum: LIMITS.actorsPerPage })),
+});
+
 const Target = Type.Union([
   // The caller parses plan text, because YAML can cost more CPU than a node can spare.
   closed({
@@ -102,6 +128,7 @@ const Target = Type.Union([
     folder: Type.Optional(Type.String()),
   }),
   closed({ kind: Type.Literal('skill'), skill: text() }),
+  CodeTargetSchema,
 ]);
 const Run = closed({
   runId: Type.Optional(Type.String({ pattern: '^run-[0-9a-f]{16}$' })),
@@ -109,17 +136,20 @@ const Run = closed({
   target: Target,
   input: Type.Optional(Type.Unknown()),
   labels: Type.Optional(PlanSchema.properties.labels),
+  grants: Type.Optional(GrantSchema),
   profile: Type.Optional(CeilingSchema),
   tenant: Type.Optional(text(64)),
   origin: Type.Optional(Type.Object({})),
+  callerTrace: Type.Optional(TraceHeadersSchema),
 });
 const By = closed({ by: text(HALT_TEXT_MAX) });
 const Signal = closed({
-  name: Type.String({ pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$' }),
+  name: text(200),
   by: text(HALT_TEXT_MAX),
   value: Type.Optional(Type.Unknown()),
   idempotencyKey: Type.Optional(Type.String()),
 });
+const WorkflowQuery = closed({ name: text(200), input: Type.Optional(Type.Unknown()) });
 const Retry = closed({
   budget: PlanSchema.properties.budget,
   by: text(HALT_TEXT_MAX),
@@ -137,6 +167,14 @@ const Fork = closed({
 const ScheduleAction = Type.Union([
   ...(['run', 'pause', 'resume'] as const).map((options) => Type.Literal(options)),
 ]);
+const Apply = closed({
+  items: Type.Record(Type.String(), Type.Union([Type.String(), Type.Null()])),
+  by: text(HALT_TEXT_MAX),
+  dryRun: Type.Optional(Type.Boolean()),
+  revision: Type.Optional(text(64)),
+  force: Type.Optional(Type.Boolean()),
+});
+const Sync = closed({ names: Type.Array(text(300), { maxItems: 100 }), by: text(HALT_TEXT_MAX) });
 const Redeploy = closed({
   group: Type.Optional(Type.String({ maxLength: 64 })),
   file: Type.Optional(text()),
@@ -151,26 +189,6 @@ const Profile = closed({
   /** A new file on the node's machine. */
   file: text(4_096),
   forMs: Type.Integer({ minimum: 1, maximum: 600_000 }),
-});
-const Faults = closed({
-  by: text(HALT_TEXT_MAX),
-  faults: ActiveFaultsSchema,
-  experiment: Type.Optional(text(64)),
-  isOver: Type.Optional(Type.Boolean()),
-  sequence: Type.Optional(Type.Integer({ minimum: 0 })),
-  intent: Type.Optional(
-    closed({
-      faults: Type.Array(text(100), { maxItems: 100 }),
-      nodes: Type.Integer({ minimum: 0, maximum: LIMITS.clusterNodes }),
-      forMs: Type.Integer({ minimum: 0, maximum: DAY_MS }),
-    }),
-  ),
-  announces: Type.Optional(text(100)),
-  blows: Type.Optional(Type.Array(KillFaultSchema, { maxItems: 100 })),
-});
-const Reach = closed({
-  nodes: Type.Array(Type.Unsafe<NodeId>(text(64)), { maxItems: 1_000 }),
-  timeoutMs: Type.Integer({ minimum: 1, maximum: 60_000 }),
 });
 const Package = closed({
   /** The contents of the package file. */
@@ -211,6 +229,12 @@ const nodeRoute = <S extends TSchema>(
     node: (node, { name, body }) => checkNodeName(node, name) ?? answer(node, body),
     group: nodeNamed,
   });
+/** Defines a route that inspects any node of the cluster. */
+const memberRoute = (kind: 'overview' | 'status' | 'dead-letters'): Route =>
+  get(`/v1/nodes/:name/${kind}`, {
+    node: ({ members }, { name }) => members.ask(name, { kind }),
+    group: memberOfCluster,
+  });
 /** A query on the accounts of any node of the cluster, which are read from its replicated log. */
 const accountsRoute = <S extends TSchema>(
   what: string,
@@ -230,6 +254,14 @@ type AccountsOfNode = Extract<
 >['value'];
 const Id = closed({ id: text(300) });
 const after = Type.Integer({ minimum: 0 });
+const EventPoll = closed({
+  kind: text(),
+  key: text(),
+  after: Type.Optional(after),
+  waitMs: Type.Integer({ minimum: 0, maximum: 60_000 }),
+});
+const count = Type.Integer({ minimum: 0 });
+const SubscriptionReport = closed({ gateway: text(64), open: count, slow: count, refused: count });
 /** The ledger validates the other fields. */
 const OperatorOrder = Type.Unsafe<Parameters<SkeinNode['accounts']['order']>[0]>(
   Type.Object({ kind: Type.Enum(['transfer', 'dismiss']) }),
@@ -266,6 +298,14 @@ export const ROUTES: readonly Route[] = [
   post('/v1/runs/:id/signal', Signal, {
     node: ({ runs }, { name, body: { name: signal, ...sent } }) =>
       runs.signal(name, signal, sent as { by: string }),
+    group: owningNode,
+  }),
+  post('/v1/runs/:id/query', WorkflowQuery, {
+    node: ({ runs }, { name, body }) => runs.query(name, body.name, body.input as Json),
+    group: owningNode,
+  }),
+  post('/v1/runs/:id/upgrade', By, {
+    node: ({ runs }, { name, body }) => runs.upgrade(name, body),
     group: owningNode,
   }),
   post('/v1/runs/:id/pause', By, {
@@ -311,6 +351,16 @@ export const ROUTES: readonly Route[] = [
       group: anyNode,
     },
   ),
+  get('/v1/config', { node: ({ config }) => success(config.view()), group: anyNode }),
+  post('/v1/config', Apply, { node: ({ config }, { body }) => config.apply(body), group: oneNode }),
+  post('/v1/config/sync', Sync, {
+    node: ({ config }, { body }) => config.sync(body.names, body.by),
+    group: anyNode,
+  }),
+  post('/v1/rates', closed({ tenant: text(64) }), {
+    node: async ({ config }, { body }) => success(await config.acquire(body.tenant)),
+    group: oneNode,
+  }),
   get('/v1/schedules', { node: ({ schedules }) => schedules.list(), group: anyNode }),
   post(
     '/v1/schedules/:name',
@@ -334,10 +384,13 @@ export const ROUTES: readonly Route[] = [
     node: (node) => success(node.skills().map(({ manifest }) => manifest)),
     group: anyNode,
   }),
+  get('/v1/tools', { node: (node) => success(node.publicTools()), group: anyNode }),
   get('/v1/skills/:name', { node: (node, { name }) => node.describe(name), group: anyNode }),
   post('/v1/skills', closed({ folder: text() }), {
     node: async (node, { body }) => {
-      const skill = await loadForRegistry(body.folder, node.skills());
+      const skill = await (isActorFile(body.folder)
+        ? node.describe(resolve(body.folder))
+        : loadForRegistry(body.folder, node.skills()));
       return skill.ok ? node.register(skill.value) : skill;
     },
     group: everyNode,
@@ -381,10 +434,35 @@ export const ROUTES: readonly Route[] = [
     group: owningNode,
   }),
 
-  get('/v1/actors', { node: ({ actors }) => success(actors.active()), group: actorsOfGroup }),
+  get('/v1/actors', { node: ({ actors }) => success(actors.live()), group: actorsOfGroup }),
   post('/v1/actors', Type.Unknown(), {
     node: ({ actors }, { body }) => actors.ask(body as ActorMessage),
     group: oneNode,
+  }),
+  post('/v1/actor-events', EventPoll, {
+    node: ({ gateway }, { body }) => gateway.poll(body),
+    group: oneNode,
+  }),
+  post('/v1/subscriptions', SubscriptionReport, {
+    node: ({ gateway }, { body }) => success(gateway.report(body)),
+    group: anyNode,
+  }),
+  get('/v1/token-key', { node: ({ gateway }) => success(gateway.tokenKey()), group: anyNode }),
+  get('/v1/actor-queries/probe', {
+    node: ({ actorBrowser }) => actorBrowser.probe(),
+    group: oneNode,
+  }),
+  post('/v1/actor-queries/types', closed(viewer), {
+    node: ({ actorBrowser }, { body }) => actorBrowser.types(body),
+    group: anyNode,
+  }),
+  post('/v1/actor-queries/list', ActorSearch, {
+    node: ({ actorBrowser }, { body }) => actorBrowser.list(body, body.kind, body),
+    group: anyNode,
+  }),
+  post('/v1/actor-queries/inspect', closed({ ...viewer, kind: text(), key: text() }), {
+    node: ({ actorBrowser }, { body }) => actorBrowser.inspect(body, body.kind, body.key),
+    group: anyNode,
   }),
 
   get('/v1/halts', { node: ({ halts }) => success(halts.status()), group: groupHalts }),
@@ -400,23 +478,43 @@ export const ROUTES: readonly Route[] = [
     group: releaseGroup,
   }),
 
+  get('/v1/cluster/names', { node: ({ members }) => success(members.names()), group: anyNode }),
+  /** A group leaves out its own nodes, because its status has them. */
+  post('/v1/cluster/nodes', closed({ except: Type.Optional(Type.Array(text(64))) }), {
+    node: async ({ members }, { body }) => success(await members.list(body.except)),
+    group: nodesOutsideGroup,
+  }),
+  memberRoute('overview'),
+  memberRoute('status'),
+  memberRoute('dead-letters'),
   post('/v1/nodes/:name/drain', Drain, {
-    node: async (node, { name, body }) => checkNodeName(node, name) ?? node.drain(body),
-    group: ({ operator }, { name, body }) => operator.drain(name, body.timeoutMs),
+    node: ({ members }, { name, body }) => members.ask(name, { kind: 'drain', ...body }),
+    group: (group, call) =>
+      isInGroup(group, call.name)
+        ? group.operator.drain(call.name, call.body.timeoutMs)
+        : memberOfCluster(group, call),
   }),
   post('/v1/nodes/:name/resume', Type.Unknown(), {
-    node: (node, { name }) => checkNodeName(node, name) ?? success(node.resume()),
-    group: ({ operator }, { name }) => operator.resume(name),
+    node: ({ members }, { name }) => members.ask(name, { kind: 'resume' }),
+    group: (group, call) =>
+      isInGroup(group, call.name) ? group.operator.resume(call.name) : memberOfCluster(group, call),
   }),
   nodeRoute('profile', Profile, (node, { thread, ...options }) =>
     node.profile(thread, options as ProfileRequest),
   ),
   /** Redelivers a dead letter. */
-  nodeRoute('resend', closed({ letter: Type.Integer({ minimum: 1 }) }), (node, { letter }) =>
-    success({ sent: node.resend(letter) }),
+  post('/v1/nodes/:name/resend', closed({ letter: Type.Integer({ minimum: 1 }) }), {
+    node: ({ members }, { name, body }) => members.ask(name, { kind: 'resend', ...body }),
+    group: memberOfCluster,
+  }),
+  post('/v1/relayed-faults', RelaySchema, {
+    node: ({ faults }, { body }) => faults.relay(body.to, body.request, body.timeoutMs),
+    group: oneNode,
+  }),
+  nodeRoute('faults', FaultRequestSchema, ({ faults }, body) => faults.inject(body)),
+  nodeRoute('reach', ProbeRequestSchema, ({ faults }, { nodes, timeoutMs }) =>
+    faults.reach(nodes, timeoutMs),
   ),
-  nodeRoute('faults', Faults, ({ faults }, body) => faults.inject(body)),
-  nodeRoute('reach', Reach, ({ faults }, { nodes, timeoutMs }) => faults.reach(nodes, timeoutMs)),
 
   accountsRoute('balances', closed({}), (accounts) => accounts.balances()),
   accountsRoute(
@@ -436,6 +534,10 @@ export const ROUTES: readonly Route[] = [
   accountsRoute('disputes', closed({}), (accounts) => accounts.disputes()),
   accountsRoute('dispute', Id, (accounts, { id }) => accounts.disputeFile(id)),
   nodeRoute('promotion', PromotionSchema, (node, promotion) => node.promote(promotion)),
+  nodeRoute('promotion-refusal', closed({}), (node) => {
+    node.countRefusedPromotion();
+    return success(null);
+  }),
 
   post('/v1/nodes/:name/hold', closed({ forMs: Type.Integer({ minimum: 0, maximum: 60_000 }) }), {
     group: ({ operator }, { name, body }) => operator.hold(name, body.forMs),
@@ -470,10 +572,12 @@ export async function callInProcess<T>(
   return route.node(node, call) as Promise<Result<T>>;
 }
 
-/** Returns a failure unless `name` is the node's ID or `self`. */
-function checkNodeName({ id }: SkeinNode, name: string): Result<never> | undefined {
+/** Returns a failure unless `name` is the node's name, its ID or `self`. */
+function checkNodeName({ id, members }: SkeinNode, name: string): Result<never> | undefined {
   if (name === 'self' || name === id) return undefined;
-  const expected = `${id}, the only node in this data directory; other nodes can be managed only from their own directory`;
+  const own = members.names().find(({ node }) => node === id)?.name ?? id;
+  if (name === own) return undefined;
+  const expected = `${own}, the only node in this data directory; for another node, run this on its machine`;
   return failure('ARGUMENT_INVALID', { argument: 'node', found: name.slice(0, 100), expected });
 }
 
@@ -513,7 +617,9 @@ const UNSUPERVISED_HANDLERS: ReadonlySet<unknown> = new Set([
   approvalsOfGroup,
   backUpGroup,
   everyNode,
+  memberOfCluster,
   nodeNamed,
+  nodesOutsideGroup,
   queryGroup,
   traceOfGroup,
   owningNode,

@@ -2,10 +2,11 @@
  * Serves the control routes of a node or a group to commands of the same user on the same machine.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { failure, type Ports, type Result, success } from '../../contracts/index.ts';
-import { withWorkingDir } from '../../host/index.ts';
+import { failure, type Ports, type Result, success, within } from '../../contracts/index.ts';
+import { realPorts, withWorkingDir } from '../../host/index.ts';
 import type { GroupOperator } from '../../ops/index.ts';
 import type { SkeinNode } from '../../runtime/index.ts';
+import type { ChannelHandler } from './channel.ts';
 import type { Call } from './group-queries.ts';
 import { GroupRuns } from './group-runs.ts';
 import { PendingResponses } from './pending-responses.ts';
@@ -13,6 +14,7 @@ import { controlSocket, WORKING_DIR_HEADER } from './protocol.ts';
 import { pathParameters, type Route, routeOf } from './routes.ts';
 import {
   type ControlServer,
+  checkBody,
   listenForControl,
   type NextSupervisor,
   readChecked,
@@ -26,10 +28,31 @@ const openServers = new WeakMap<SkeinNode, ControlServer>();
  * Opens a node's control socket, or returns it if the node already listens there. Fails with
  * NODE_RUNNING, CONFIG_INVALID or FILE_UNWRITABLE.
  */
-export async function startControlServer(
+export const startControlServer = (
   node: SkeinNode,
   dataDir: string,
   nextSupervisor?: NextSupervisor,
+): Promise<Result<ControlServer>> => serveNode(node, dataDir, { nextSupervisor });
+
+/**
+ * Opens the control socket of a node that stops with its one run. It refuses other runs with
+ * NODE_RUNNING, because it would interrupt them. Fails as `startControlServer` does.
+ */
+export const startSingleRunServer = (
+  node: SkeinNode,
+  dataDir: string,
+): Promise<Result<ControlServer>> => serveNode(node, dataDir, { isSingleRun: true });
+
+/** The run may end before the answer to the signal that ended it has been sent. */
+const LAST_RESPONSES_MS = 2_000;
+
+async function serveNode(
+  node: SkeinNode,
+  dataDir: string,
+  {
+    nextSupervisor,
+    isSingleRun = false,
+  }: { readonly nextSupervisor?: NextSupervisor | undefined; readonly isSingleRun?: boolean },
 ): Promise<Result<ControlServer>> {
   const open = openServers.get(node);
   if (open?.path === controlSocket(dataDir).path) return success(open);
@@ -37,19 +60,30 @@ export async function startControlServer(
   node.onDrain(() => pending.allSent());
   const answer = (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const route = routeOf(request.method, pathOf(request), ({ node }) => node !== undefined);
+    if (isSingleRun && route?.path === '/v1/runs')
+      return serve(request, response, route, () =>
+        failure('NODE_RUNNING', { dataDir, pid: process.pid }),
+      );
     // A drain does not wait for followers, because they can get the remaining events from another
     // node.
-    if (route?.isLines && !route.path.endsWith('/follow')) pending.add(response);
+    if (isSingleRun || (route?.isLines && !route.path.endsWith('/follow'))) pending.add(response);
     return serve(request, response, route, (call) => route?.node?.(node, call));
   };
-  const listening = await listenForControl(dataDir, answer, nextSupervisor);
+  const listening = await listenForControl(
+    dataDir,
+    answer,
+    nextSupervisor,
+    channelHandler((route, call) => route.node?.(node, call)),
+  );
   if (!listening.ok) return listening;
   let closed: Promise<void> | undefined;
   const server: ControlServer = {
     path: listening.value.path,
     close: () => {
       if (openServers.get(node) === server) openServers.delete(node);
-      closed ??= listening.value.close();
+      closed ??= isSingleRun
+        ? within(realPorts.timers, LAST_RESPONSES_MS, pending.allSent()).then(listening.value.close)
+        : listening.value.close();
       return closed;
     },
   };
@@ -64,10 +98,34 @@ export function startGroupServer(
   ports: Pick<Ports, 'clock' | 'timers' | 'random'>,
 ): Promise<Result<ControlServer>> {
   const group = { operator, runs: new GroupRuns(operator, ports), timers: ports.timers };
-  return listenForControl(dataDir, (request, response) => {
+  const answer = (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const route = routeOf(request.method, pathOf(request));
     return serve(request, response, route, (call) => route?.group(group, call));
-  });
+  };
+  const onChannelRequest = channelHandler((route, call) => route.group(group, call));
+  return listenForControl(dataDir, answer, undefined, onChannelRequest);
+}
+
+/** Serves the POST routes that have no parameters and do not stream. */
+function channelHandler(
+  answer: (route: Route, call: Call) => ReturnType<Route['group']> | undefined,
+): ChannelHandler {
+  const routes = new Map<string, Route>();
+  return async (path, given, signal) => {
+    const route = routes.get(path) ?? routeOf('POST', path);
+    if (route?.path !== path || route.isLines) return unknownRoute('POST', path);
+    routes.set(path, route);
+    const body = checkBody(given, route.check);
+    if (!body.ok) return body;
+    const call = { path, name: '', body: body.value, write: () => undefined, signal };
+    return (await answer(route, { ...call, isFrequent: true })) ?? unknownRoute('POST', path);
+  };
+}
+
+function unknownRoute(method: string | undefined, path: string): Result<never> {
+  const found = `${method} ${path.slice(0, 100)}`;
+  const expected = 'a route of the control socket';
+  return failure('ARGUMENT_INVALID', { argument: 'path', found, expected });
 }
 
 /** Shared, because `abort()` without a reason captures a stack trace each time. */
@@ -95,11 +153,7 @@ async function serve(
       failure('ARGUMENT_INVALID', { argument: '--data', found, expected }),
     );
   }
-  if (!route) {
-    const found = `${request.method} ${path.slice(0, 100)}`;
-    const expected = 'a route of the control socket';
-    return sendResult(response, failure('ARGUMENT_INVALID', { argument: 'path', found, expected }));
-  }
+  if (!route) return sendResult(response, unknownRoute(request.method, path));
   const body = await readChecked(request, route);
   if (!body.ok) return sendResult(response, body);
   const write = route.isLines ? startLines(response) : () => undefined;

@@ -2,25 +2,35 @@
  * HTTP on a data directory's Unix socket: listening, reading request bodies and writing responses.
  */
 
-import { isUtf8 } from 'node:buffer';
 import { chmod, unlink } from 'node:fs/promises';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { connect, type Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import {
   type ByteStream,
   type Checked,
+  decodeText,
   ERROR_TABLE,
   errorOf,
   type Failure,
   failure,
+  jsonArgumentError,
   LIMITS,
+  parseJson,
   type Result,
   reasonOf,
   type SkeinError,
   success,
 } from '../../contracts/index.ts';
 import { makeFolder, streamOver } from '../../host/index.ts';
-import { ALIVE_PATH, controlSocket, folderProblem, SUPERVISE_PATH } from './protocol.ts';
+import { type ChannelHandler, serveChannel } from './channel.ts';
+import {
+  ALIVE_PATH,
+  CHANNEL_PATH,
+  controlSocket,
+  folderProblem,
+  SUPERVISE_PATH,
+} from './protocol.ts';
 
 const UPGRADED = 'Connection: Upgrade\r\nUpgrade: skein';
 
@@ -38,12 +48,13 @@ export type NextSupervisor = () => ((stream: ByteStream) => void) | undefined;
 /**
  * Listens on the control socket, replacing a stale socket file. Fails with NODE_RUNNING if a live
  * process answers there, or with CONFIG_INVALID or FILE_UNWRITABLE. By default no supervisor may
- * attach.
+ * attach, and no channel is served.
  */
 export async function listenForControl(
   dataDir: string,
   serve: (request: IncomingMessage, response: ServerResponse) => Promise<void>,
   nextSupervisor: NextSupervisor = () => undefined,
+  onChannelRequest?: ChannelHandler,
 ): Promise<Result<ControlServer>> {
   const socket = controlSocket(dataDir);
   const { folder, path } = socket;
@@ -62,14 +73,17 @@ export async function listenForControl(
     if (request.url === ALIVE_PATH) return sendValue(response, null);
     serve(request, response).catch((thrown: unknown) => sendError(response, errorOf(thrown)));
   });
-  const upgraded: ByteStream[] = [];
+  const upgraded = new Set<Duplex>();
   server.on('upgrade', ({ url }, socket) => {
     const take = url === SUPERVISE_PATH ? nextSupervisor() : undefined;
-    if (!take) return void socket.end('HTTP/1.1 409 Conflict\r\nConnection: close\r\n\r\n');
+    const handle = url === CHANNEL_PATH ? onChannelRequest : undefined;
+    if (!take && !handle)
+      return void socket.end('HTTP/1.1 409 Conflict\r\nConnection: close\r\n\r\n');
     socket.write(`HTTP/1.1 101 Switching Protocols\r\n${UPGRADED}\r\n\r\n`);
-    const stream = streamOver(socket as Socket);
-    upgraded.push(stream);
-    take(stream);
+    upgraded.add(socket);
+    socket.once('close', () => upgraded.delete(socket));
+    if (handle) serveChannel(socket as Socket, handle);
+    else take?.(streamOver(socket as Socket));
   });
   try {
     await new Promise<void>((listening, failed) => {
@@ -95,11 +109,11 @@ const isListening = (path: string): Promise<boolean> =>
   });
 
 /** Also closes the upgraded connections, which the server no longer manages but would wait for. */
-const closeServer = (server: Server, upgraded: readonly ByteStream[]): Promise<void> =>
+const closeServer = (server: Server, upgraded: ReadonlySet<Duplex>): Promise<void> =>
   new Promise((resolve) => {
     server.close(() => resolve());
     server.closeAllConnections();
-    for (const stream of upgraded) stream.close();
+    for (const socket of upgraded) socket.destroy();
   });
 
 export async function readChecked(
@@ -108,8 +122,15 @@ export async function readChecked(
   limit: BodyLimit = DEFAULT_LIMIT,
 ): Promise<Result<unknown>> {
   const body = method === 'GET' ? success(undefined) : await readBody(request, limit);
-  if (!body.ok) return body;
-  const checked = check(body.value);
+  return body.ok ? checkBody(body.value, check) : body;
+}
+
+/** Fails with ARGUMENT_INVALID. */
+export function checkBody(
+  body: unknown,
+  check: (body: unknown) => Checked<unknown>,
+): Result<unknown> {
+  const checked = check(body);
   if (checked.ok) return success(checked.value);
   const { pointer = '/', ...mismatch } = checked.mismatch;
   const argument = `body${pointer === '/' ? '' : pointer}`;
@@ -147,18 +168,15 @@ async function readBody(
     if (refused) return refused;
     chunks.push(chunk as Buffer);
   }
-  try {
-    const text = Buffer.concat(chunks);
-    if (!isUtf8(text)) throw new TypeError('the body is not valid UTF-8');
-    // An empty body is treated as `{}`.
-    return success(text.length === 0 ? {} : JSON.parse(text.toString('utf8')));
-  } catch (thrown) {
-    return failure('ARGUMENT_INVALID', {
-      argument: 'body',
-      found: `invalid JSON: ${reasonOf(thrown)}`,
-      expected: 'one JSON document',
-    });
+  // An empty body is treated as `{}`.
+  if (receivedBytes === 0) return success({});
+  const decoded = decodeText(Buffer.concat(chunks));
+  if (!decoded.ok) {
+    const found = `text that cannot be decoded (${decoded.reason})`;
+    return failure('ARGUMENT_INVALID', { argument: 'body', found, expected: 'JSON in UTF-8' });
   }
+  const parsed = parseJson(decoded.text);
+  return parsed.ok ? parsed : failure('ARGUMENT_INVALID', jsonArgumentError('body', parsed.error));
 }
 
 /**

@@ -1,9 +1,9 @@
 /** Chaos experiments on running nodes, shared by the CLI and the HTTP API. */
 
+export { liveNodes } from './live-nodes.ts';
 export {
+  type FaultProfile,
   faultProfiles,
-  isBarred,
-  liveNodes,
   type PreparedExperiment,
   prepareExperiment,
 } from './prepare-experiment.ts';
@@ -13,4 +13,4 @@ export {
   reportsIn,
   runExperiment,
 } from './run-experiment.ts';
-export { stopFaults } from './stop-faults.ts';
+export { isBarred, stopFaults } from './stop-faults.ts';

@@ -2,8 +2,7 @@
  * Lists fault profiles and checks an experiment against the running nodes. Nothing here injects a
  * fault.
  */
-import { existsSync, readdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { readdirSync } from 'node:fs';
 import {
   FAULTS,
   type FaultPlan,
@@ -21,14 +20,12 @@ import {
   success,
   type ThreadName,
 } from '../../contracts/index.ts';
-import { nodeDirsIn } from '../../data-directory/index.ts';
-import { packageFile, pidIn, realPorts } from '../../host/index.ts';
-import type { GroupStatus } from '../../ops/index.ts';
-import { FAULTS_BARRED_FILE, type NodeStatus } from '../../runtime/index.ts';
-import { ControlClient } from '../control/client.ts';
+import { packageFile, realPorts } from '../../host/index.ts';
+import { liveNodes } from './live-nodes.ts';
+import { processFaultNotes, unsupportedProcessFault } from './process-fault-rules.ts';
+import { natsPidOf } from './stop-faults.ts';
 
 const SEED_MAX = 1_000_000;
-const POLL_MS = 500;
 
 /** A built-in fault profile. */
 export interface FaultProfile {
@@ -57,7 +54,7 @@ export interface ExperimentRequest {
   readonly seed?: number | undefined;
   /** How long faults are injected. */
   readonly forMs: number;
-  /** The target of a single fault, by the group's node names: `n2`, `n2/t1`, `n1>n2`. */
+  /** The target of a single fault, by node names: `n2`, `n2/t1`, `n1>n2`. */
   readonly target?: string | undefined;
   /** The parameters of a single fault, such as `status=429`. */
   readonly figures?: readonly string[] | undefined;
@@ -72,6 +69,8 @@ export interface PreparedExperiment {
   readonly natsPid: () => number | undefined;
   /** Fault injection is disabled on these nodes until an operator enables it again. */
   readonly isBarred: boolean;
+  /** What the operator should know before confirming, such as which nodes are left out. */
+  readonly notes: readonly string[];
 }
 
 /**
@@ -92,13 +91,16 @@ export async function prepareExperiment(
   if (!loaded.ok) return loaded;
   const found = await liveNodes(dataDir, signal);
   if (!found.ok) return found;
-  const { nodes, isGroup } = found.value;
+  const { nodes, isGroup, isBarred } = found.value;
   const plan = withTarget(loaded.value, nodes, of);
   if (!plan.ok) return plan;
   const invalid = (pointer: string, what: string, expected: string) =>
     failure('FAULT_PLAN_INVALID', { file: profile, pointer, found: what, expected });
   const natsPid = () => natsPidOf(dataDir);
-  const impossible = unsupportedFault(plan.value, { isGroup, hasNats: natsPid() !== undefined });
+  const impossible = unsupportedFault(plan.value, {
+    isAlone: !isGroup && nodes.length === 1,
+    hasNats: natsPid() !== undefined,
+  });
   if (impossible !== undefined)
     return invalid(
       '/faults',
@@ -111,6 +113,8 @@ export async function prepareExperiment(
     const known = nodes.map(({ name }, at) => `${plannedId(at)} (${name})`).join(', ');
     return invalid('/faults', `the target ${missed}`, `a running node or thread: ${known}`);
   }
+  const refused = unsupportedProcessFault(schedule, nodes, forMs);
+  if (refused) return invalid('/faults', refused.found, refused.expected);
   if (schedule.length === 0) {
     const none = `no fault in ${forMs / 1_000} s on ${nodes.length} nodes`;
     return invalid(
@@ -119,12 +123,9 @@ export async function prepareExperiment(
       'at least one fault; change the duration, the plan or the group',
     );
   }
-  return success({ plan: plan.value, seed, forMs, nodes, natsPid, isBarred: isBarred(dataDir) });
+  const notes = [...found.value.notes, ...processFaultNotes(schedule, nodes)];
+  return success({ plan: plan.value, seed, forMs, nodes, natsPid, isBarred, notes });
 }
-
-/** Returns whether fault injection is disabled on any of these nodes. */
-export const isBarred = (dataDir: string): boolean =>
-  nodeDirsIn(dataDir).some((folder) => existsSync(join(folder, FAULTS_BARRED_FILE)));
 
 /** Applies the requested target and parameters to a single-fault plan. */
 function withTarget(
@@ -141,7 +142,9 @@ function withTarget(
   }
   const [node = ''] = target?.split(/[/>]/, 1) ?? [];
   const names = nodes.map(({ name }) => name);
-  if (target !== undefined && target !== 'cluster' && !names.includes(node))
+  const indexOf = (wanted: string): number =>
+    nodes.findIndex(({ name, id }) => name === wanted || id === wanted);
+  if (target !== undefined && target !== 'cluster' && indexOf(node) < 0)
     return failure('ARGUMENT_INVALID', {
       argument: 'target',
       found: target,
@@ -160,8 +163,9 @@ function withTarget(
     const expected = kind === 'cluster' ? like.cluster : `a ${kind}, such as ${like[kind]}`;
     return failure('ARGUMENT_INVALID', { argument: 'target', found: target, expected });
   }
-  const planned = target?.replace(/[^/>]+/g, (name) => {
-    const at = nodes.findIndex((each) => each.name === name);
+  // The part after a slash is a thread, even if a node has that name.
+  const planned = target?.replace(/(?<=^|>)[^/>]+/g, (name) => {
+    const at = indexOf(name);
     return at < 0 ? name : plannedId(at);
   });
   const typed = figures?.map((each) => each.split('=', 2) as [string, string?]);
@@ -190,67 +194,15 @@ function targetExists(target: string, nodes: readonly LiveNode[]): boolean {
 
 function unsupportedFault(
   plan: FaultPlan,
-  { isGroup, hasNats }: { readonly isGroup: boolean; readonly hasNats: boolean },
+  { isAlone, hasNats }: { readonly isAlone: boolean; readonly hasNats: boolean },
 ): string | undefined {
   const [simulated] = simulatedOnly(plan);
   if (simulated !== undefined) return `${simulated}, which only the simulator supports`;
   const names = [...(plan.faults ?? []).map(({ fault }) => fault), ...(plan.draw?.faults ?? [])];
   const deadly = names.find((name) => name === 'crash-node' || name === 'stop-node');
-  if (deadly !== undefined && !isGroup)
-    return `${deadly} on a standalone node, which nothing would restart (use \`skein up --nodes 3\`)`;
+  if (deadly !== undefined && isAlone)
+    return `${deadly} on a single standalone node, which carries the load (use \`skein up --nodes 3\`, or add nodes to the cluster)`;
   if (names.includes('server-down') && !hasNats)
     return 'server-down with a nats-server that these nodes do not manage';
   return undefined;
-}
-
-/** Returns the process ID of the nats-server that these nodes manage. */
-export const natsPidOf = (dataDir: string): number | undefined =>
-  pidIn(join(dataDir, 'nats', 'nats-server.pid'));
-
-/**
- * Returns a data directory's nodes as fault targets. Their process IDs are refreshed until `signal`
- * aborts. Fails with NODE_UNREACHABLE or NODE_AWAY.
- */
-export async function liveNodes(
-  dataDir: string,
-  signal?: AbortSignal,
-): Promise<Result<{ readonly nodes: readonly LiveNode[]; readonly isGroup: boolean }>> {
-  const client = new ControlClient(dataDir, () => undefined);
-  const statusNow = () => client.get<GroupStatus | NodeStatus>('/v1/status');
-  const status = await statusNow();
-  if (!status.ok)
-    return failure('NODE_UNREACHABLE', {
-      endpoint: dataDir,
-      reason: 'fault injection needs running nodes',
-    });
-  const { value } = status;
-  const all = 'nodes' in value ? value.nodes : [{ name: value.node, dataDir }];
-  const pids = new Map<string, number | null>();
-  const refreshPids = async (): Promise<void> => {
-    const now = await statusNow();
-    const running = now.ok ? now.value : undefined;
-    if (running && 'nodes' in running)
-      for (const { name, pid } of running.nodes) pids.set(name, pid);
-    else if (running) pids.set(running.node, running.pid);
-    if (!signal?.aborted) realPorts.timers.after(POLL_MS, () => void refreshPids());
-  };
-  await refreshPids();
-  const nodes: LiveNode[] = [];
-  for (const { name, dataDir: own } of all) {
-    const node = new ControlClient(own);
-    const seen = await node.get<NodeStatus>('/v1/status');
-    if (!seen.ok)
-      return failure('NODE_AWAY', { reason: `${name} is not responding: ${seen.error.message}` });
-    const { node: id, threads } = seen.value;
-    nodes.push({
-      name,
-      id,
-      threads: [MAIN_THREAD, ...threads.map((each) => each.name as ThreadName)],
-      pid: () => pids.get(name) ?? undefined,
-      inject: (request) => node.post('/v1/nodes/self/faults', request),
-      reach: (others, timeoutMs) => node.post('/v1/nodes/self/reach', { nodes: others, timeoutMs }),
-      hold: (forMs) => client.post(`/v1/nodes/${name}/hold`, { forMs }),
-    });
-  }
-  return success({ nodes, isGroup: 'nodes' in value });
 }

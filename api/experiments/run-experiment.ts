@@ -119,7 +119,8 @@ export async function runExperiment(options: ExperimentOptions): Promise<{
 function endOf(outcome: StructuredOutcome, expected?: Json): RunEnd {
   if (!outcome.ok) {
     const { code, message } = outcome.error;
-    return { answer: 'failed', code, why: message };
+    // The node that was asked has lost the run's owner. The run goes on, and is looked up later.
+    return { answer: code === 'RUN_INTERRUPTED' ? 'unknown' : 'failed', code, why: message };
   }
   const isRight =
     expected === undefined || canonicalJson(outcome.value) === canonicalJson(expected);
@@ -188,8 +189,11 @@ const reproduceCommands =
   (planFile: string): readonly string[] => {
     const plan = target === undefined && figures === undefined ? profile : planFile;
     const threads = (nodes[0]?.threads.length ?? 1) - 1;
+    const live = `npx skein chaos run ${plan} --seed ${seed} --for ${forMs}ms${typed}`;
+    // The simulator spares no node, so it would choose other targets.
+    if (nodes.some(({ isEntryPoint }) => isEntryPoint)) return [live];
     return [
-      `npx skein chaos run ${plan} --seed ${seed} --for ${forMs}ms${typed}`,
+      live,
       `npx skein sim replay ${seed} --profile ${plan} --nodes ${nodes.length} --threads ${threads} --for ${forMs}ms`,
     ];
   };

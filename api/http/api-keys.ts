@@ -1,12 +1,13 @@
-/** The API key file. A key is shown once, when it is created; the file stores only its hash. */
+/**
+ * The API keys of a data directory: those of its own file and those of its cluster. A key is shown
+ * once, when it is created.
+ */
 
 import { hash, timingSafeEqual } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
-import Type, { type Static } from 'typebox';
+import { isInCluster } from '../../cluster/index.ts';
 import {
-  checker,
-  closed,
   failure,
   type Ports,
   type Result,
@@ -16,64 +17,58 @@ import {
   type TenantId,
 } from '../../contracts/index.ts';
 import { ConfigReloader, makeFolder } from '../../host/index.ts';
+import {
+  API_KEYS_FILE,
+  type ApiKey,
+  CachedConfig,
+  checkKeys,
+  type FollowedItems,
+  KEYS_RECHECK_MS,
+  REVOKED_KEYS_FILE,
+  readKeys,
+  readRevokedKeys,
+} from '../../runtime/index.ts';
 import { writeFileDurably } from '../../store/index.ts';
 
-export const API_KEYS_FILE = 'api-keys.json';
-const KEYS_MAX = 10_000;
+export { API_KEYS_FILE, type ApiKey, hasRole, ROLES, type Role } from '../../runtime/index.ts';
+
 const SECRET_BYTES = 32;
-/** The file is checked for changes at most this often, not on every request. */
-const RECHECK_MS = 50;
 
-/**
- * The roles of API keys. Each includes those before it: a reader reads, a runner starts and
- * controls runs, an operator controls nodes.
- */
-export const ROLES = ['reader', 'runner', 'operator'] as const;
-export type Role = (typeof ROLES)[number];
+/** Returns the name of a key's item in the cluster's configuration. `key` is the key or its ID. */
+export const keyItemName = (key: string): string => `keys/${key.split('_')[1] ?? key}`;
 
-const KeySchema = Type.Object(
-  {
-    id: Type.String({ pattern: '^[0-9a-f]{8}$' }),
-    /** A display name. */
-    name: Type.String({ minLength: 1, maxLength: 64 }),
-    tenant: Type.String({ pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$' }),
-    role: Type.Unsafe<Role>({ type: 'string', enum: ROLES }),
-    /** The SHA-256 of the whole key, in hex. Keys are random enough to need no slow hash. */
-    hash: Type.String({ pattern: '^[0-9a-f]{64}$' }),
-    createdAtMs: Type.Number(),
-    expiresAtMs: Type.Union([Type.Number(), Type.Null()]),
-  },
-  closed,
-);
-const check = checker(Type.Object({ keys: Type.Array(KeySchema, { maxItems: KEYS_MAX }) }, closed));
-
-/** A stored API key. */
-export type ApiKey = Static<typeof KeySchema>;
 /** The identity behind an authenticated request. */
 export interface Caller extends Pick<ApiKey, 'id' | 'name' | 'role'> {
   readonly tenant: TenantId;
+  /** Set if the caller has an actor token. The other fields then describe the key that created it. */
+  readonly scope?: TokenScope;
 }
 
-/** A missing file holds no keys. Fails with CONFIG_INVALID. */
-function readKeys(file: string): Result<readonly ApiKey[]> {
-  try {
-    const checked = check(JSON.parse(readFileSync(file, 'utf8')));
-    return checked.ok
-      ? success(checked.value.keys)
-      : failure('CONFIG_INVALID', { file, ...checked.mismatch });
-  } catch (thrown) {
-    if ((thrown as NodeJS.ErrnoException).code === 'ENOENT') return success([]);
-    const expected = 'the JSON that `skein keys` writes';
-    return failure('CONFIG_INVALID', { file, found: reasonOf(thrown), expected });
-  }
+/** What an actor token allows. */
+export interface TokenScope {
+  readonly kind: string;
+  readonly key: string;
+  /** Undefined allows every method. */
+  readonly methods?: readonly string[] | undefined;
+  /** Whether it may subscribe. */
+  readonly events: boolean;
+  readonly expiresAtMs: number;
 }
 
 /** Creates, revokes and verifies the API keys of a data directory. */
 export class ApiKeys {
+  readonly #dataDir: string;
   readonly #file: string;
   readonly #ports: Pick<Ports, 'clock' | 'random'>;
   readonly #reloader: ConfigReloader<readonly ApiKey[]>;
-  #lastValid: readonly ApiKey[] | undefined;
+  readonly #revoked: ConfigReloader<readonly string[]>;
+  readonly #cluster: CachedConfig;
+  /** The last valid content of the key file. */
+  #own: readonly ApiKey[] = [];
+  #problem: SkeinError | undefined;
+  /** The keys in effect, by ID, and the values from which they were computed. */
+  #keys: ReadonlyMap<string, ApiKey> = new Map();
+  #sources: readonly unknown[] = [];
   #checkedMs = Number.NEGATIVE_INFINITY;
   readonly #onBroken: (error: SkeinError) => void;
   #lastReported = '';
@@ -85,22 +80,23 @@ export class ApiKeys {
     onBroken: (error: SkeinError) => void = () => undefined,
   ) {
     this.#onBroken = onBroken;
+    this.#dataDir = dataDir;
+    this.#cluster = new CachedConfig(dataDir);
+    this.#revoked = new ConfigReloader({
+      files: [join(dataDir, REVOKED_KEYS_FILE)],
+      read: () => readRevokedKeys(dataDir),
+      keepsLastValid: true,
+    });
     this.#file = join(dataDir, API_KEYS_FILE);
     this.#ports = ports;
     // `list` must fail for an invalid file, or `create` would overwrite it. Only `callerOf` falls back.
     this.#reloader = new ConfigReloader({ files: [this.#file], read: () => readKeys(this.#file) });
   }
 
-  /** Returns the keys, at most RECHECK_MS out of date. Fails with CONFIG_INVALID. */
+  /** Returns the keys, at most KEYS_RECHECK_MS out of date. Fails with CONFIG_INVALID. */
   list(): Result<readonly ApiKey[]> {
-    const nowMs = this.#ports.clock.monotonicMs();
-    const isRecent = nowMs - this.#checkedMs < RECHECK_MS;
-    // Without a valid key the file is always checked, so that the first key works immediately.
-    if (isRecent && this.#lastValid?.length) return success(this.#lastValid);
-    this.#checkedMs = nowMs;
-    const keys = this.#reloader.current();
-    if (keys.ok) this.#lastValid = keys.value;
-    return keys;
+    this.#refresh();
+    return this.#problem ? { ok: false, error: this.#problem } : success([...this.#keys.values()]);
   }
 
   /**
@@ -115,7 +111,7 @@ export class ApiKeys {
     const id = hex(4);
     const key = `skein_${id}_${hex(SECRET_BYTES)}`;
     const created = { id, ...options, hash: hash('sha256', key), createdAtMs: clock.wallMs() };
-    const checked = check({ keys: [...before.value, created] });
+    const checked = checkKeys({ keys: [...this.#own, created] });
     if (!checked.ok) {
       const { pointer = '', found, expected } = checked.mismatch;
       const argument = pointer.split('/').at(-1) || 'keys';
@@ -136,23 +132,54 @@ export class ApiKeys {
       const expected = 'the ID of a key (`skein keys` lists them)';
       return failure('ARGUMENT_INVALID', { argument: 'key', found, expected });
     }
-    const written = this.#write(before.value.filter((key) => key !== one));
+    const rest = this.#own.filter(({ id }) => id !== one.id);
+    const isOwn = rest.length < this.#own.length;
+    const isShared = isInCluster(this.#dataDir) || this.#cluster.current().has(keyItemName(one.id));
+    const recorded = isShared ? this.#recordRevoked(one.id) : success(undefined);
+    const written = recorded.ok && isOwn ? this.#write(rest) : recorded;
     return written.ok ? success(one) : written;
   }
 
   /** Returns the caller that a key identifies, or undefined if the key is unknown or expired. */
   callerOf(key: string): Caller | undefined {
     const [, id] = /^skein_([0-9a-f]{8})_[0-9a-f]{64}$/.exec(key) ?? [];
-    const keys = id === undefined ? success([]) : this.list();
-    if (!keys.ok && keys.error.message !== this.#lastReported) this.#onBroken(keys.error);
-    this.#lastReported = keys.ok ? '' : keys.error.message;
-    const known = keys.ok ? keys.value : (this.#lastValid ?? []);
-    const found = known.find((each) => each.id === id);
+    if (id === undefined) return undefined;
+    this.#refresh();
+    const problem = this.#problem;
+    if (problem && problem.message !== this.#lastReported) this.#onBroken(problem);
+    this.#lastReported = problem?.message ?? '';
+    const found = this.#keys.get(id);
     if (!found) return undefined;
     const isSame = timingSafeEqual(hash('sha256', key, 'buffer'), Buffer.from(found.hash, 'hex'));
     const isExpired = found.expiresAtMs !== null && found.expiresAtMs <= this.#ports.clock.wallMs();
     if (!isSame || isExpired) return undefined;
     return { id: found.id, name: found.name, role: found.role, tenant: found.tenant as TenantId };
+  }
+
+  #refresh(): void {
+    const nowMs = this.#ports.clock.monotonicMs();
+    const isRecent = nowMs - this.#checkedMs < KEYS_RECHECK_MS;
+    // Without a valid key the files are always checked, so that the first key works immediately.
+    if (isRecent && this.#keys.size > 0) return;
+    this.#checkedMs = nowMs;
+    const [own, revoked] = [this.#reloader.current(), this.#revoked.current()];
+    if (own.ok) this.#own = own.value;
+    this.#problem = own.ok ? (revoked.ok ? undefined : revoked.error) : own.error;
+    const sources = [this.#own, this.#cluster.current(), revoked.ok ? revoked.value : []] as const;
+    if (sources.some((source, at) => source !== this.#sources[at]))
+      this.#keys = keysInEffect(...sources);
+    this.#sources = sources;
+  }
+
+  #recordRevoked(id: string): Result<void> {
+    const file = join(this.#dataDir, REVOKED_KEYS_FILE);
+    this.#checkedMs = Number.NEGATIVE_INFINITY;
+    try {
+      appendFileSync(file, `${id}\n`, { flush: true });
+      return success(undefined);
+    } catch (thrown) {
+      return failure('FILE_UNWRITABLE', { file, reason: reasonOf(thrown) });
+    }
   }
 
   /** Bypasses the cache, because another process may have just changed the file. */
@@ -171,4 +198,21 @@ export class ApiKeys {
       return failure('FILE_UNWRITABLE', { file: this.#file, reason: reasonOf(thrown) });
     }
   }
+}
+
+/** The cluster's version of a key replaces the one in the file, and a revocation overrides both. */
+function keysInEffect(
+  own: readonly ApiKey[],
+  cluster: FollowedItems,
+  revoked: readonly string[],
+): ReadonlyMap<string, ApiKey> {
+  const keys = new Map(own.map((key) => [key.id, key]));
+  for (const [name, text] of cluster) {
+    const [section, id = ''] = name.split('/');
+    if (section !== 'keys') continue;
+    if (text === null) keys.delete(id);
+    else keys.set(id, JSON.parse(text));
+  }
+  for (const id of revoked) keys.delete(id);
+  return keys;
 }

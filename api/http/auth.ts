@@ -1,13 +1,16 @@
 /**
- * Authentication and authorisation for the HTTP API: host and origin checks, API keys, and the
- * policy check.
+ * Authentication and authorisation for the HTTP API: host and origin checks, API keys, actor
+ * tokens, and the policy check.
  */
 import { X509Certificate } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
 import { failure, type Result, type SkeinError, success } from '../../contracts/index.ts';
+import { WEBSOCKET_PROTOCOL } from '../client/protocol.ts';
 import type { ControlClient } from '../control/client.ts';
+import { type ActorTokens, isActorToken } from './actor-tokens.ts';
 import type { ApiKeys, Caller } from './api-keys.ts';
+import { LOOPBACK } from './listen-address.ts';
 
 /** The server settings that authentication depends on. */
 export interface AuthSettings {
@@ -15,20 +18,22 @@ export interface AuthSettings {
   readonly host: string;
   readonly names?: readonly string[];
   readonly tls?: { readonly cert: string } | undefined;
+  readonly behindProxy?: boolean;
 }
-
-export const LOOPBACK: ReadonlySet<string> = new Set(['127.0.0.1', 'localhost', '::1']);
 
 /** Rejects an unknown `Host` or `Origin`, which prevents DNS rebinding and cross-site requests. */
 export function checkHostAndOrigin(
   { host = '', origin }: IncomingMessage['headers'],
-  { host: own, names = [], tls }: AuthSettings,
+  { host: own, names = [], tls, behindProxy }: AuthSettings,
 ): SkeinError | undefined {
   const known = (name: string | undefined): boolean =>
     name !== undefined &&
     (LOOPBACK.has(name) || name === own || names.includes(name) || isInCertificate(tls, name));
   const nameIn = (url: string) => URL.parse(url)?.hostname.replace(/^\[|\]$/g, '');
-  if (!known(nameIn(`http://${host}`)))
+  const hostName = nameIn(`http://${host}`);
+  // Proxies and probes address a node by its IP address, which DNS rebinding cannot produce.
+  const isByAddress = behindProxy === true && isIP(hostName ?? '') !== 0;
+  if (!isByAddress && !known(hostName))
     return failure('STRANGER_REFUSED', { header: 'Host', found: host.slice(0, 100) }).error;
   if (origin !== undefined && !known(nameIn(origin)))
     return failure('STRANGER_REFUSED', { header: 'Origin', found: origin.slice(0, 100) }).error;
@@ -42,12 +47,47 @@ function isInCertificate(tls: AuthSettings['tls'], name: string): boolean {
   return (isIP(name) ? certificate.checkIP(name) : certificate.checkHost(name)) !== undefined;
 }
 
-/** Authenticates a request by its bearer token. Fails with API_KEY_REFUSED. */
+/** Returns the bearer token of a request, or the credential that a WebSocket offers as a subprotocol. */
+function bearerOf(headers: IncomingMessage['headers']): string | undefined {
+  const [, bearer] = /^Bearer +(\S+)$/i.exec(headers.authorization ?? '') ?? [];
+  if (bearer !== undefined) return bearer;
+  const offers = headers['sec-websocket-protocol']?.split(/\s*,\s*/);
+  return offers?.find((offer) => offer !== WEBSOCKET_PROTOCOL);
+}
+
+/** An EventSource cannot set headers, so its token is in the URL. */
+function tokenInUrl({ url = '' }: IncomingMessage): string | undefined {
+  return new URLSearchParams(/\?.*/.exec(url)?.[0]).get('token') ?? undefined;
+}
+
+export const hasActorToken = (request: IncomingMessage): boolean =>
+  isActorToken(bearerOf(request.headers) ?? tokenInUrl(request));
+
+/**
+ * Authenticates a request by its API key or actor token. Fails with API_KEY_REFUSED, or as
+ * `ActorTokens.callerOf` does.
+ */
+export async function identify(
+  request: IncomingMessage,
+  settings: AuthSettings,
+  tokens: ActorTokens,
+): Promise<Result<Caller>> {
+  const bearer = bearerOf(request.headers);
+  const token = bearer ?? tokenInUrl(request);
+  if (!isActorToken(token)) return authenticate(request.headers, settings);
+  const caller = await tokens.callerOf(token);
+  if (!caller.ok || bearer !== undefined || caller.value.scope?.methods?.length === 0)
+    return caller;
+  const reason = 'proxies log URLs, so a token in the URL must be created with `methods: []`';
+  return failure('TOKEN_INVALID', { reason });
+}
+
+/** Authenticates a request by its API key. Fails with API_KEY_REFUSED. */
 export function authenticate(
-  { authorization = '' }: IncomingMessage['headers'],
+  headers: IncomingMessage['headers'],
   { keys }: AuthSettings,
 ): Result<Caller> {
-  const [, key] = /^Bearer +(\S+)$/i.exec(authorization) ?? [];
+  const key = bearerOf(headers);
   const caller = key === undefined ? undefined : keys.callerOf(key);
   if (caller) return success(caller);
   const reason =
@@ -69,7 +109,7 @@ export const permit = (
   operation: string,
   on: string,
 ): Promise<Result<unknown>> =>
-  node.post('/v1/queries', {
+  node.postFrequent('/v1/queries', {
     kind: 'permit',
     operation,
     on,

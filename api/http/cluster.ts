@@ -5,13 +5,17 @@ import { closed, failure, type Result, success } from '../../contracts/index.ts'
 import { realPorts } from '../../host/index.ts';
 import type { GroupStatus } from '../../ops/index.ts';
 import type {
+  ClusterNode,
   HaltAnswer,
   HaltReleased,
   HaltStatus,
+  NodeActivity,
   NodeStatus,
   StandingAlert,
 } from '../../runtime/index.ts';
 import type { NodeSnapshot } from '../control/group-queries.ts';
+import { clusterNodesOf, memberState } from '../control/members.ts';
+import { hasRole } from './api-keys.ts';
 import { type ApiRequest, type Operation, operation } from './operation.ts';
 import { nameOf, withNodeNames } from './tenant-runs.ts';
 
@@ -27,7 +31,10 @@ const NodeSchema = Type.Object(
   {
     name: text,
     node: textOrNull,
-    state: text,
+    state: Type.String({
+      description:
+        'Such as ready, draining, drained, unresponsive, dead, or guest for the node of another operator.',
+    }),
     isReady: Type.Boolean(),
     why: Type.Array(text, { description: 'Why the node is not ready, or what is wrong with it.' }),
     activeRuns: Type.Union([count, Type.Null()]),
@@ -43,44 +50,55 @@ const NodeSchema = Type.Object(
 /** The status of one node. */
 export type NodeView = Static<typeof NodeSchema>;
 
+function viewOf(
+  known: Pick<NodeView, 'name' | 'node' | 'state' | 'why' | 'restarts'>,
+  activity: NodeActivity | null | undefined,
+): NodeView {
+  const { activeRuns = null, waitingCalls = null, residentBytes, faults = [] } = activity ?? {};
+  const memoryMiB = residentBytes === undefined ? null : Math.round(residentBytes / 1_048_576);
+  const isReady = known.state === 'ready' && known.why.length === 0;
+  return { ...known, isReady, activeRuns, waitingCalls, memoryMiB, faults: [...faults] };
+}
+
+function memberView(member: ClusterNode): NodeView {
+  const { name, node, overview, problem } = member;
+  const why = [overview?.troubles ?? [], problem ?? []].flat();
+  const restarts = overview?.restarts ?? 0;
+  return viewOf({ name, node, state: memberState(member), why, restarts }, overview?.activity);
+}
+
 async function nodesOf({ node }: Pick<ApiRequest, 'node'>): Promise<Result<NodeView[]>> {
   // Activity is fetched first: it waits for a frozen node, and by then the group's status is more
   // accurate.
-  const snapshots = await node.get<readonly NodeSnapshot[]>('/v1/activity');
+  const [snapshots, members] = await Promise.all([
+    node.get<readonly NodeSnapshot[]>('/v1/activity'),
+    clusterNodesOf(node),
+  ]);
   const status = await node.get<GroupStatus | NodeStatus>('/v1/status');
   if (!status.ok) return status;
   const current = status.value;
   const activityOf = (name: string) =>
     (snapshots.ok ? snapshots.value : []).find((snapshot) => snapshot.name === name)?.activity;
-  const viewOf = (name: string, more: Pick<NodeView, 'node' | 'state' | 'why' | 'restarts'>) => {
-    const activity = activityOf(name);
-    const { activeRuns = null, waitingCalls = null, residentBytes, faults = [] } = activity ?? {};
-    const memoryMiB = residentBytes === undefined ? null : Math.round(residentBytes / 1_048_576);
-    const isReady = more.state === 'ready' && more.why.length === 0;
-    return { name, ...more, isReady, activeRuns, waitingCalls, memoryMiB, faults: [...faults] };
-  };
   if (!('nodes' in current)) {
     const { node: id, work, readiness, supervision } = current;
+    const name = members.find((member) => member.node === id)?.name ?? id;
     const why = [...readiness.reasons];
     const restarts = supervision?.totalRestarts ?? 0;
-    return success([viewOf(id, { node: id, state: work, why, restarts })]);
+    const own = viewOf({ name, node: id, state: work, why, restarts }, activityOf(id));
+    const all = members.map((member) => (member.node === id ? own : memberView(member)));
+    return success(all.length > 0 ? all : [own]);
   }
-  return success(
-    current.nodes.map(({ name, node: id, state, error, restarts, facts }) => {
-      const isUnresponsive = state === 'ready' && snapshots.ok && !activityOf(name);
-      const troubles = isUnresponsive
-        ? ['the node is not responding']
-        : state === 'ready'
-          ? facts?.troubles
-          : [];
-      return viewOf(name, {
-        node: id,
-        state,
-        restarts,
-        why: error ? [error.message] : [...(troubles ?? [])],
-      });
-    }),
-  );
+  const group = current.nodes.map(({ name, node: id, state, error, restarts, facts }) => {
+    const isUnresponsive = state === 'ready' && snapshots.ok && !activityOf(name);
+    const troubles = isUnresponsive
+      ? ['the node is not responding']
+      : state === 'ready'
+        ? facts?.troubles
+        : [];
+    const why = error ? [error.message] : [...(troubles ?? [])];
+    return viewOf({ name, node: id, state, restarts, why }, activityOf(name));
+  });
+  return success([...group, ...members.map(memberView)]);
 }
 
 const nodeAction = (action: 'drain' | 'resume', summary: string): Operation =>
@@ -140,7 +158,8 @@ export const CLUSTER_OPERATIONS: readonly Operation[] = [
     path: '/v1/nodes',
     role: 'operator',
     status: 200,
-    summary: 'Lists the nodes with their activity and readiness.',
+    summary:
+      'Lists all nodes of the cluster, including dead ones, with their activity and readiness.',
     answer: Type.Object({ nodes: Type.Array(NodeSchema) }, closed),
     handle: async (request) => {
       const nodes = await nodesOf(request);
@@ -200,7 +219,9 @@ export const CLUSTER_OPERATIONS: readonly Operation[] = [
         // Only operators see the halts of other tenants.
         .filter(
           ({ scope }) =>
-            caller.role === 'operator' || scope.kind !== 'tenant' || scope.name === caller.tenant,
+            hasRole(caller.role, 'operator') ||
+            scope.kind !== 'tenant' ||
+            scope.name === caller.tenant,
         );
       const halts = active.map(({ id, scope, reason: why, by, atMs }) => ({
         id,

@@ -100,6 +100,9 @@ const CheckSchema = Type.Object(
     nodes: Type.Array(text),
     faults: Type.Array(FaultSchema),
     isBarred: Type.Boolean({ description: 'Fault injection is disabled on the nodes.' }),
+    notes: Type.Array(text, {
+      description: 'What to know before starting, such as which nodes are left out.',
+    }),
   },
   closed,
 );
@@ -262,7 +265,7 @@ async function startExperiment(
   request: ApiRequest<unknown, Static<typeof StartSchema>>,
 ): Promise<Result<{ readonly id: string }>> {
   const { dataDir, caller, body, permit } = request;
-  const { prepareExperiment, runExperiment, reportName, reportsIn, isBarred } = await load();
+  const { prepareExperiment, runExperiment, reportName, reportsIn } = await load();
   const busy = () => failure('FAULTS_UNDER_WAY', { by: 'started through this server' });
   if (running.has(dataDir)) return busy();
   const { skill = GREETING.skill, input = body.skill ? undefined : GREETING.input } = body;
@@ -271,13 +274,12 @@ async function startExperiment(
   const name = skill.replace(/@.*/, '');
   if (!skills.value.some((each) => each.name === name))
     return failure('SKILL_NOT_FOUND', { skill });
-  if (isBarred(dataDir)) return failure('FAULTS_BARRED', { by: 'an operator' });
   const stop = new AbortController();
   const ended = new AbortController();
   const ready = await prepareExperiment(dataDir, requestOf(body), ended.signal);
-  if (!ready.ok) {
+  if (!ready.ok || ready.value.isBarred) {
     ended.abort();
-    return ready;
+    return ready.ok ? failure('FAULTS_BARRED', { by: 'an operator' }) : ready;
   }
   const target = targetFor({ ...request, body: { skill } });
   const permitted = target.ok ? await permit(body.plan) : target;
@@ -329,7 +331,8 @@ const faultSwitch = (id: 'stopFaults' | 'allowFaults', summary: string): Operati
       running.get(dataDir)?.stop.abort(caller.name);
       const { stopFaults } = await load();
       const results = await stopFaults(dataDir, { by: nameOf(caller), isLifted });
-      return success({ silent: results.flatMap((each) => (each.isSilent ? each.state : [])) });
+      const silent = results.filter(({ isSilent }) => isSilent);
+      return success({ silent: silent.map(({ name, state }) => `${name}: ${state}`) });
     },
   });
 
@@ -376,13 +379,14 @@ export const EXPERIMENT_OPERATIONS: readonly Operation[] = [
       const ready = await checked(request);
       if (!ready.ok) return ready;
       const { liveSchedule, targetIn, attributesOf, plannedId } = await load();
-      const { plan, seed, forMs, nodes, isBarred } = ready.value;
+      const { plan, seed, forMs, nodes, isBarred, notes } = ready.value;
       const names = Object.fromEntries(nodes.map(({ name }, at) => [plannedId(at), name]));
       return success({
         title: plan.title,
         seed,
         forMs,
         isBarred,
+        notes: [...notes],
         nodes: nodes.map(({ name }) => name),
         faults: liveSchedule(ready.value, nodes).map((event) => ({
           fault: event.fault,
@@ -425,7 +429,7 @@ export const EXPERIMENT_OPERATIONS: readonly Operation[] = [
         ]),
       );
       summaries = new Map([...known].filter(([, { verdict }]) => verdict !== 'under way'));
-      return success({ experiments: [...known.values()], isBarred: isBarred(dataDir) });
+      return success({ experiments: [...known.values()], isBarred: await isBarred(dataDir) });
     },
   }),
   operation('getExperiment', {

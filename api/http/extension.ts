@@ -11,8 +11,12 @@ import type { Problem } from './responses.ts';
 export interface HttpExtension {
   /** Validated, authorised and listed in the OpenAPI document like the built-in operations. */
   readonly operations?: readonly Operation[];
-  /** Returns extra members for the problem document of a failed request to `path`. */
-  readonly problemFields?: (problem: Problem, path: string) => object | undefined;
+  /** Returns extra members for the problem document of a failed request to `path`. They may replace its status. */
+  readonly problemFields?: (
+    problem: Problem,
+    path: string,
+    error: SkeinError,
+  ) => object | undefined;
   /** Creates the routes that speak a protocol of their own. Called once for each server. */
   readonly mount?: (context: HttpContext) => MountedExtension;
 }
@@ -23,6 +27,8 @@ export interface HttpContext {
   readonly quotas: Quotas;
   readonly dataDir: string;
   readonly version: string;
+  /** Clients use HTTPS even if a request arrives as plain HTTP. */
+  readonly behindProxy?: boolean;
   readonly onTrouble: (error: SkeinError) => void;
 }
 

@@ -5,7 +5,10 @@ import { ApiKeys } from './api-keys.ts';
 import { type HttpServer, type HttpServerOptions, startHttpServer } from './server.ts';
 
 export interface GatewayOptions
-  extends Pick<HttpServerOptions, 'dataDir' | 'host' | 'port' | 'names' | 'tls' | 'extensions'> {
+  extends Pick<
+    HttpServerOptions,
+    'dataDir' | 'host' | 'port' | 'names' | 'tls' | 'behindProxy' | 'extensions'
+  > {
   /** Reports a problem that the operator must fix. The server keeps running. */
   readonly warn: (message: string) => void;
 }

@@ -5,8 +5,10 @@ import { closed, failure, type Json, type Result, success } from '../../contract
 import { type Explanation, policyToSkipApproval } from '../../runtime/index.ts';
 import type { ApprovalView, Vote } from '../../sandbox/index.ts';
 import { type AuditEntry, decisionIn } from '../../sandbox/index.ts';
+import { checkScope } from './actor-tokens.ts';
 import { type ApiRequest, type Operation, operation } from './operation.ts';
 import { refuseFile } from './tenant-runs.ts';
+import { timeRangeOf } from './time-range.ts';
 
 const text = Type.String();
 const textOrNull = Type.Union([text, Type.Null()]);
@@ -278,15 +280,14 @@ export const GOVERNANCE_OPERATIONS: readonly Operation[] = [
     isCostly: true,
     answer: Type.Object({ records: Type.Array(AuditSchema) }, closed),
     handle: async ({ node, caller: { tenant }, query: { since, until, denied, ...filter } }) => {
-      const at = (given: string | undefined) => (given ? { ms: Date.parse(given) } : undefined);
-      const [from, to] = [at(since), at(until)];
+      const range = timeRangeOf(since, until);
+      if (!range.ok) return range;
       const found = await node.post<readonly AuditEntry[]>('/v1/queries', {
         kind: 'audit',
         tenant,
         ...filter,
         ...(denied ? { denied: true } : {}),
-        ...(from ? { sinceMs: from.ms } : {}),
-        ...(to ? { untilMs: to.ms } : {}),
+        ...range.value,
       });
       return found.ok ? success({ records: found.value.map(auditOf) }) : found;
     },
@@ -316,22 +317,33 @@ export const GOVERNANCE_OPERATIONS: readonly Operation[] = [
     status: 200,
     body: Message,
     takesIdempotencyKey: true,
+    takesToken: true,
     summary: 'Sends a message to a skill actor on any node and returns its reply.',
     answer: Type.Object({ reply: Type.Unknown() }, closed),
     handle: async ({
       node,
-      caller: { tenant },
+      caller,
       quotas,
       name: skill,
       body,
       idempotencyKey,
       permit,
+      callerTrace,
     }) => {
-      const limited = quotas.checkRate(tenant);
-      if (limited) return limited;
+      const { tenant } = caller;
+      const refused =
+        checkScope(caller, { kind: skill, key: body.key, method: body.type }) ??
+        (await quotas.checkRate(tenant, node));
+      if (refused) return refused;
       const permitted = await permit(`${skill}/${body.key}`.slice(0, 600));
       if (!permitted.ok) return permitted;
-      const reply = await node.post('/v1/actors', { skill, tenant, ...body, idempotencyKey });
+      const reply = await node.postFrequent('/v1/actors', {
+        skill,
+        tenant,
+        ...body,
+        idempotencyKey,
+        callerTrace,
+      });
       return reply.ok ? success({ reply: reply.value ?? null }) : reply;
     },
   }),

@@ -1,5 +1,5 @@
 /** The HTTP API: its server, its API keys, and what features need to add routes to it. */
-export { API_KEYS_FILE, type ApiKey, ApiKeys, ROLES } from './api-keys.ts';
+export { API_KEYS_FILE, type ApiKey, ApiKeys, keyItemName, ROLES } from './api-keys.ts';
 export { permit } from './auth.ts';
 export type { HttpContext, HttpExtension, PublicExchange, RawExchange } from './extension.ts';
 export { startGateway } from './gateway.ts';
@@ -15,4 +15,14 @@ export {
 export { operationsWith } from './operations.ts';
 export { detailOf, eventOf, viewOf } from './run-views.ts';
 export { type HttpServer, type HttpTls, startHttpServer } from './server.ts';
-export { nameOf, runIdFor, runToEnd, skillsOf, startRun, tenantRun } from './tenant-runs.ts';
+export { codeTargetOf, codeViewOf, isCodeRun, toolsOfCode } from './tenant-code.ts';
+export {
+  latestRun,
+  nameOf,
+  runIdFor,
+  runToEnd,
+  skillsOf,
+  startRun,
+  tenantRun,
+  waitForRun,
+} from './tenant-runs.ts';

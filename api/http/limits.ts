@@ -1,6 +1,6 @@
 /** Limits on concurrent requests and on the size of their bodies. */
 import type { ServerResponse } from 'node:http';
-import { type Failure, failure } from '../../contracts/index.ts';
+import { type Failure, failure, LIMITS } from '../../contracts/index.ts';
 import type { BodyLimit } from '../control/socket.ts';
 import type { Caller } from './api-keys.ts';
 
@@ -63,23 +63,25 @@ export class RequestLimits {
   }
 }
 
-/** Values in one body. More would block the event loop during validation. */
-const VALUES_MAX = 200_000;
 /** Nesting depth of one body. Validation recurses once for each level. */
 const DEPTH_MAX = 200;
 
-/** Fails with ARGUMENT_INVALID if a body has too many values or is nested too deeply. */
+/** Fails with ARGUMENT_INVALID if a body has too many objects and arrays or is nested too deeply. */
 export function refuseTooComplex(body: unknown): Failure | undefined {
   const refused = (found: string, expected: string) =>
     failure('ARGUMENT_INVALID', { argument: 'body', found, expected });
   // The walk is breadth-first, so it does not recurse itself.
-  for (let level = [body], seen = 0, depth = 0; level.length > 0; depth++) {
+  for (let level = [body].filter(isObject), seen = 0, depth = 0; level.length > 0; depth++) {
     seen += level.length;
-    if (seen > VALUES_MAX)
-      return refused(`more than ${VALUES_MAX} values`, 'fewer values; send bulk data as a string');
-    if (depth > DEPTH_MAX)
+    if (seen > LIMITS.skillOutputNodes) {
+      const found = `more than ${LIMITS.skillOutputNodes} objects and arrays`;
+      return refused(found, 'fewer; send bulk data as a string');
+    }
+    if (depth >= DEPTH_MAX)
       return refused(`more than ${DEPTH_MAX} levels of nesting`, 'fewer levels');
-    level = level.flatMap((each) => (typeof each === 'object' && each ? Object.values(each) : []));
+    level = level.flatMap((each) => Object.values(each).filter(isObject));
   }
   return undefined;
 }
+
+const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null;

@@ -3,13 +3,10 @@
  */
 
 import Type, { type Static } from 'typebox';
-import { closed, failure, MAIN_THREAD, type Result, success } from '../../contracts/index.ts';
+import { closed, MAIN_THREAD, success } from '../../contracts/index.ts';
 import type { DeadLetter } from '../../kernel/index.ts';
-import type { GroupStatus } from '../../ops/index.ts';
-import type { NodeStatus } from '../../runtime/index.ts';
-import { ControlClient } from '../control/client.ts';
-import type { NodeSnapshot } from '../control/group-queries.ts';
-import { type ApiRequest, type Operation, operation } from './operation.ts';
+import type { MemberOverview, NodeActivity, NodeStatus } from '../../runtime/index.ts';
+import { type Operation, operation } from './operation.ts';
 import { withNodeNames } from './tenant-runs.ts';
 
 const text = Type.String();
@@ -100,23 +97,9 @@ const NodeDetailSchema = object({
 /** The internal state of one node. */
 export type NodeDetailView = Static<typeof NodeDetailSchema>;
 
-const DEAD_LETTERS_MAX = 100;
-
-/** Finds a node by its name in the group or by its ID. Fails with ARGUMENT_INVALID. */
-async function clientOf({ node, name, dataDir }: ApiRequest): Promise<Result<ControlClient>> {
-  const status = await node.get<GroupStatus | NodeStatus>('/v1/status');
-  if (!status.ok) return status;
-  const { value } = status;
-  const nodes = 'nodes' in value ? value.nodes : [{ name: value.node, node: value.node, dataDir }];
-  const found = nodes.find((each) => each.name === name || each.node === name);
-  if (found) return success(new ControlClient(found.dataDir));
-  const expected = nodes.map((each) => each.name).join(', ');
-  return failure('ARGUMENT_INVALID', { argument: 'node', found: name.slice(0, 100), expected });
-}
-
 function threadsOf(
   { threads, supervision, sandboxes }: NodeStatus,
-  snapshot: NodeSnapshot['activity'],
+  snapshot: NodeActivity | null,
 ): NodeDetailView['threads'] {
   const own = threads.map(({ name }) => name).filter((name) => name !== MAIN_THREAD);
   const names = [MAIN_THREAD, ...own.sort()];
@@ -187,14 +170,13 @@ export const NODE_OPERATIONS: readonly Operation[] = [
       'Returns the internal state of a node: threads, calls, mailboxes, links and dead letters.',
     answer: NodeDetailSchema,
     handle: async (request) => {
-      const found = await clientOf(request);
-      if (!found.ok) return found;
-      const client = found.value;
-      const status = await client.get<NodeStatus>('/v1/status');
+      const ask = <T>(what: string) =>
+        request.node.get<T>(`/v1/nodes/${encodeURIComponent(request.name)}/${what}`);
+      const status = await ask<NodeStatus>('status');
       if (!status.ok) return status;
-      const snapshots = await client.get<readonly NodeSnapshot[]>('/v1/activity');
-      const letters = await client.get<readonly DeadLetter[]>('/v1/dead-letters');
-      const activity = snapshots.ok ? (snapshots.value[0]?.activity ?? null) : null;
+      const overview = await ask<MemberOverview>('overview');
+      const letters = await ask<readonly DeadLetter[]>('dead-letters');
+      const activity = overview.ok ? overview.value.activity : null;
       const {
         node,
         uptimeMs: upMs,
@@ -232,10 +214,7 @@ export const NODE_OPERATIONS: readonly Operation[] = [
           what,
           count: times,
         })),
-        deadLetters: (letters.ok ? letters.value : [])
-          .slice(-DEAD_LETTERS_MAX)
-          .reverse()
-          .map(deadLetterOf),
+        deadLetters: (letters.ok ? letters.value : []).toReversed().map(deadLetterOf),
       });
       return success({ ...detail, node });
     },

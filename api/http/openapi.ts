@@ -43,7 +43,10 @@ export function openApi(version: string, all: readonly Operation[]): object {
     security: [{ key: [] }],
     paths: { ...Object.fromEntries(paths), '/v1/health': { get: HEALTH } },
     components: {
-      securitySchemes: { key: { type: 'http', scheme: 'bearer' } },
+      securitySchemes: {
+        key: { type: 'http', scheme: 'bearer' },
+        actorToken: { type: 'http', scheme: 'bearer', description: 'From `createActorToken`.' },
+      },
       schemas: { Problem: PROBLEM },
     },
   };
@@ -60,6 +63,7 @@ function describe({
   answer,
   mayStream,
   takesIdempotencyKey,
+  takesToken,
 }: Operation): object {
   const { properties = {}, required = [] } = (query ?? {}) as {
     readonly properties?: object;
@@ -86,7 +90,8 @@ function describe({
   return {
     operationId: id,
     summary,
-    description: `Requires the \`${role}\` role or higher.`,
+    description: `Requires the \`${role}\` role or higher${takesToken ? ', or an actor token' : ''}.`,
+    ...(takesToken ? { security: [{ key: [] }, { actorToken: [] }] } : {}),
     ...(parameters.length > 0 ? { parameters } : {}),
     ...(body ? { requestBody: { required: true, content: json(body) } } : {}),
     responses: {
@@ -94,7 +99,8 @@ function describe({
         description: 'Success.',
         content: { ...(answer ? json(answer) : EVENTS), ...(mayStream ? EVENTS : {}) },
       },
-      ...(answer ? {} : { 204: { description: 'There are no more events.' } }),
+      // An actor's events never end.
+      ...(answer || takesToken ? {} : { 204: { description: 'There are no more events.' } }),
       default: {
         description: 'A problem document (RFC 9457).',
         content: { 'application/problem+json': { schema: problem } },

@@ -1,7 +1,8 @@
 /** Defines an operation of the HTTP API: its route, schemas, required role and handler. */
 import type { Static, TObject, TSchema } from 'typebox';
-import type { Result } from '../../contracts/index.ts';
+import type { Result, TraceHeaders } from '../../contracts/index.ts';
 import type { ControlClient } from '../control/client.ts';
+import type { ActorTokens } from './actor-tokens.ts';
 import type { Caller, Role } from './api-keys.ts';
 import type { Quotas } from './quotas.ts';
 
@@ -16,6 +17,8 @@ export interface Session {
   readonly dataDir: string;
   /** Aborts when the client disconnects. */
   readonly signal: AbortSignal;
+  /** The W3C Trace Context of the client that caused this work. */
+  readonly callerTrace?: TraceHeaders | undefined;
 }
 
 /** A validated request. */
@@ -25,6 +28,7 @@ export interface ApiRequest<Query = unknown, Body = unknown> extends Session {
   readonly query: Query;
   readonly body: Body;
   readonly idempotencyKey: string | undefined;
+  readonly tokens: ActorTokens;
   /**
    * Checks the policy for this operation on a run, approval or actor, and records the decision in
    * the audit log. Call it after finding the target and before changing anything. Fails with
@@ -47,7 +51,7 @@ export interface Operation {
   /** The body limit. Defaults to 64 KiB. */
   readonly maxBodyBytes?: number;
   readonly status: 200 | 201 | 202;
-  /** The response schema, or null for the event stream of a run. */
+  /** The response schema, or null for an event stream. */
   readonly answer: TSchema | null;
   /** The handler may return `EventData` instead of JSON. */
   readonly mayStream?: true;
@@ -55,6 +59,8 @@ export interface Operation {
   readonly isCostly?: true;
   /** The operation is performed once for each `Idempotency-Key`. */
   readonly takesIdempotencyKey?: true;
+  /** The operation accepts actor tokens, from any origin. Its handler must call `checkScope`. */
+  readonly takesToken?: true;
   /** Marks a POST that changes nothing and so needs no policy check. */
   readonly isReadOnly?: true;
   readonly handle: (request: ApiRequest<never, never>) => Promise<Result<unknown>>;

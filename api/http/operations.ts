@@ -6,9 +6,7 @@
 import Type, { type Static, type TSchema } from 'typebox';
 import {
   closed,
-  cursorAfter,
   type Failure,
-  failure,
   type Plan,
   type Result,
   sleep,
@@ -16,19 +14,35 @@ import {
 } from '../../contracts/index.ts';
 import { PlanSchema } from '../../contracts/schemas.ts';
 import { realPorts } from '../../host/index.ts';
-import { type Forked, type RunReport, type RunSummary, readPlan } from '../../runs/index.ts';
+import { type Forked, type RunReport, readPlan } from '../../runs/index.ts';
 import type { Forecast, RegistryReport } from '../../runtime/index.ts';
+import { ACTOR_ACCESS_OPERATIONS } from './actor-access.ts';
+import { ACTOR_INSPECTION_OPERATIONS } from './actor-inspection.ts';
+import { ADMIN_OPERATIONS } from './admin.ts';
 import { CLUSTER_OPERATIONS } from './cluster.ts';
+import { CODE_OPERATIONS } from './code.ts';
 import { EXPERIMENT_OPERATIONS } from './experiments.ts';
 import type { HttpExtension } from './extension.ts';
 import { ForecastSchema, forecastOf, PlanTextSchema } from './forecasts.ts';
 import { GOVERNANCE_OPERATIONS } from './governance.ts';
 import { NODE_OPERATIONS } from './nodes.ts';
 import { type ApiRequest, INPUT_BYTES, type Operation, operation } from './operation.ts';
-import { CursorSchema, pageStartOf } from './run-cursors.ts';
+import { REMOTE_CONTROL } from './remote-control.ts';
 import { RUN_DETAIL_OPERATIONS } from './run-details.ts';
-import { RunSchema, RunSummarySchema, type RunView, summaryOf, viewOf } from './run-views.ts';
-import { nameOf, skillsOf, startRun, targetFor, tenantRun, waitForRun } from './tenant-runs.ts';
+import { RUN_SEARCH_OPERATIONS } from './run-search.ts';
+import { RunSchema, type RunView, viewOf } from './run-views.ts';
+import { SCHEDULE_OPERATIONS } from './schedules.ts';
+import {
+  latestRun,
+  nameOf,
+  refuseUnlisted,
+  skillsOf,
+  startRun,
+  targetFor,
+  tenantRun,
+  WaitSchema,
+  waitForRun,
+} from './tenant-runs.ts';
 
 const SIGNAL_BYTES = 1024 * 1024;
 const POLL_MS = 20;
@@ -83,39 +97,6 @@ const Fork = Type.Object(
   },
   closed,
 );
-const Wait = Type.Object(
-  {
-    waitMs: Type.Optional(
-      Type.Integer({
-        minimum: 0,
-        maximum: 600_000,
-        description: 'How long to wait for the run to finish. Defaults to 0.',
-      }),
-    ),
-  },
-  closed,
-);
-const Search = Type.Object(
-  {
-    state: Type.Optional(RunSummarySchema.properties.state),
-    plan: Type.Optional(
-      Type.String({ maxLength: 200, description: 'A plan name, or `*part*` to match part of it.' }),
-    ),
-    skill: Type.Optional(Type.String({ maxLength: 200 })),
-    code: Type.Optional(
-      Type.String({ maxLength: 64, description: 'The error code with which the run failed.' }),
-    ),
-    label: Type.Optional(
-      Type.String({ pattern: '^[^=]+=.*$', maxLength: 200, examples: ['team=a'] }),
-    ),
-    withoutExperiments: Type.Optional(
-      Type.Literal('true', { description: 'Excludes runs started by chaos experiments.' }),
-    ),
-    limit: Type.Optional(Type.Integer({ minimum: 1, maximum: 200, description: 'Default 20.' })),
-    cursor: Type.Optional(CursorSchema),
-  },
-  closed,
-);
 const text = Type.String();
 const SkillSchema = Type.Object(
   {
@@ -155,14 +136,11 @@ const runView = async (
 
 /** Fails with CAPABILITY_DENIED if the run uses a skill that its tenant may no longer call. */
 function refuseSkills(
-  { steps, run }: RunReport,
+  { steps, run, workflow }: RunReport,
   allowed: readonly string[] | undefined,
 ): Failure | undefined {
-  const names = steps.map(({ skill }) => skill.replace(/^.*:|@.*/g, ''));
-  const refused = allowed && names.find((name) => !allowed.includes(name));
-  if (refused === undefined) return undefined;
-  const reason = `the skill is not among the \`skills\` that tenants.yaml allows for tenant ${run.tenant}`;
-  return failure('CAPABILITY_DENIED', { capability: `skill ${refused}`, reason });
+  const names = workflow?.skills ?? steps.map(({ skill }) => skill.replace(/^.*:|@.*/g, ''));
+  return refuseUnlisted(names, allowed, run.tenant);
 }
 
 /** The states that a run is in until an action takes effect. */
@@ -186,7 +164,7 @@ async function afterAction(
   }
 }
 
-/** Defines an action on an existing run. The response is the run's state afterwards. */
+/** Defines an action on a run, or on its latest continuation. The response is the state afterwards. */
 const runAction = <B extends TSchema>(
   action: string,
   summary: string,
@@ -204,7 +182,7 @@ const runAction = <B extends TSchema>(
     maxBodyBytes: SIGNAL_BYTES,
     handle: async (request) => {
       const { caller, node, name } = request;
-      const found = await tenantRun(request, name);
+      const found = await latestRun(request, name);
       if (!found.ok) return found;
       const { runId } = found.value.run;
       const permitted = await request.permit(runId);
@@ -230,8 +208,8 @@ const OPERATIONS: readonly Operation[] = [
     path: '/v1/runs',
     role: 'runner',
     status: 201,
-    summary: 'Starts a run of a plan or a single skill.',
-    query: Wait,
+    summary: 'Starts a run of a plan, or of a registered workflow or skill.',
+    query: WaitSchema,
     body: CreateRun,
     takesIdempotencyKey: true,
     answer: RunSchema,
@@ -269,57 +247,23 @@ const OPERATIONS: readonly Operation[] = [
       return forecast.ok ? success(forecastOf(plan.value, forecast.value)) : forecast;
     },
   }),
-  operation('listRuns', {
-    method: 'GET',
-    path: '/v1/runs',
-    role: 'reader',
-    status: 200,
-    query: Search,
-    summary: 'Lists runs, newest first.',
-    answer: Type.Object(
-      {
-        runs: Type.Array(RunSummarySchema),
-        next: Type.Union([Type.String(), Type.Null()], {
-          description: 'The cursor of the next page, or null on the last page.',
-        }),
-      },
-      closed,
-    ),
-    handle: async ({
-      caller: { tenant },
-      node,
-      query: { cursor, limit = 20, withoutExperiments, ...filter },
-    }) => {
-      const { skipped, ...start } = pageStartOf(cursor);
-      const query = {
-        kind: 'runs',
-        ...filter,
-        ...start,
-        tenant,
-        limit: skipped + limit + 1,
-        ...(withoutExperiments ? { withoutExperiments: true } : {}),
-      };
-      const found = await node.post<readonly RunSummary[]>('/v1/queries', query);
-      if (!found.ok) return found;
-      const page = found.value.slice(skipped, skipped + limit);
-      const last = found.value.length > skipped + limit ? page.at(-1) : undefined;
-      return success({ runs: page.map(summaryOf), next: last ? cursorAfter(last) : null });
-    },
-  }),
+  ...RUN_SEARCH_OPERATIONS,
   operation('getRun', {
     method: 'GET',
     path: '/v1/runs/{id}',
     role: 'reader',
     status: 200,
     answer: RunSchema,
-    query: Wait,
+    query: WaitSchema,
     summary: 'Returns a run by its ID or correlation ID, with its output if it has succeeded.',
     handle: async (request) => {
-      const found = await tenantRun(request, request.name);
-      if (!found.ok || !request.query.waitMs || found.value.run.elapsedMs !== null)
-        return found.ok ? success(viewOf(found.value)) : found;
-      await waitForRun(request, found.value.run.runId, request.query.waitMs);
-      return runView(request, request.name);
+      const { waitMs } = request.query;
+      const found = await (waitMs ? latestRun : tenantRun)(request, request.name);
+      if (!found.ok) return found;
+      const { run, workflow } = found.value;
+      const isOver = run.elapsedMs !== null && !workflow?.continuedAs;
+      if (!waitMs || isOver) return success(viewOf(found.value));
+      return runView(request, await waitForRun(request, run.runId, waitMs));
     },
   }),
   operation('followRun', {
@@ -363,20 +307,56 @@ const OPERATIONS: readonly Operation[] = [
   runAction('pause', 'Pauses a run: no further steps start until it is resumed.', nothing),
   runAction('resume', 'Resumes a paused run.', nothing),
   runAction('retry', 'Retries a failed run from the point of failure.', nothing),
+  runAction(
+    'upgrade',
+    'Moves an unfinished workflow to its current code, if that replays its history.',
+    nothing,
+  ),
+  operation('queryRun', {
+    method: 'POST',
+    path: '/v1/runs/{id}/query',
+    role: 'reader',
+    status: 200,
+    summary: "Reads a workflow's state through one of its queries, without changing the run.",
+    body: Type.Object(
+      {
+        name: Type.String({ minLength: 1, maxLength: 200, examples: ['progress'] }),
+        input: Type.Optional(anyJson),
+      },
+      closed,
+    ),
+    answer: Type.Object({ value: anyJson }, closed),
+    maxBodyBytes: SIGNAL_BYTES,
+    isReadOnly: true,
+    isCostly: true,
+    handle: async (request) => {
+      const found = await latestRun(request, request.name);
+      if (!found.ok) return found;
+      const path = `/v1/runs/${found.value.run.runId}/query`;
+      const answer = await request.node.post<unknown>(path, request.body);
+      return answer.ok ? success({ value: answer.value ?? null }) : answer;
+    },
+  }),
   {
     ...runAction(
       'signal',
       'Sends a signal that a step of the run waits for.',
-      Type.Object({ name: Type.String({ maxLength: 64 }), value: Type.Optional(anyJson) }, closed),
+      Type.Object({ name: Type.String({ maxLength: 200 }), value: Type.Optional(anyJson) }, closed),
       ({ body, idempotencyKey }) => ({ ...body, idempotencyKey }),
     ),
     takesIdempotencyKey: true,
   },
   ...RUN_DETAIL_OPERATIONS,
+  ...SCHEDULE_OPERATIONS,
+  ...CODE_OPERATIONS,
   ...GOVERNANCE_OPERATIONS,
+  ...ACTOR_ACCESS_OPERATIONS,
+  ...ACTOR_INSPECTION_OPERATIONS,
   ...CLUSTER_OPERATIONS,
+  ...ADMIN_OPERATIONS,
   ...NODE_OPERATIONS,
   ...EXPERIMENT_OPERATIONS,
+  REMOTE_CONTROL,
   operation('getCaller', {
     method: 'GET',
     path: '/v1/caller',

@@ -2,26 +2,29 @@
  * Enforces tenant quotas: concurrent runs, start rate and resource limits. `tenants.yaml` is
  * reloaded when it changes.
  */
+
+import { isInCluster } from '../../cluster/index.ts';
 import {
   type Ceiling,
   type Failure,
   failure,
   KeyedMutex,
   type Ports,
+  RateWindows,
   type Result,
   type SkeinError,
   type TenantId,
 } from '../../contracts/index.ts';
 import type { RunSummary } from '../../runs/index.ts';
-import { type Tenant, TenantLimits } from '../../runtime/index.ts';
+import { CachedConfig, type Tenant, TenantLimits } from '../../runtime/index.ts';
 import type { ControlClient } from '../control/client.ts';
 
 /** Admission control for the runs of tenants. */
 export class Quotas {
   readonly #terms: TenantLimits;
-  readonly #ports: Pick<Ports, 'clock'>;
-  /** The recent start times, by tenant. */
-  readonly #startedMs = new Map<string, readonly number[]>();
+  readonly #dataDir: string;
+  /** Counts for a standalone node, and while no node answers. */
+  readonly #windows: RateWindows;
   /** Serialises the starts of a tenant with a concurrency quota, so that the count stays exact. */
   readonly #mutex = new KeyedMutex();
 
@@ -31,8 +34,10 @@ export class Quotas {
     ports: Pick<Ports, 'clock'>,
     onBroken: (error: SkeinError) => void = () => undefined,
   ) {
-    this.#terms = new TenantLimits(dataDir, onBroken);
-    this.#ports = ports;
+    const cluster = new CachedConfig(dataDir);
+    this.#terms = new TenantLimits(dataDir, onBroken, () => cluster.current().get('tenants'));
+    this.#dataDir = dataDir;
+    this.#windows = new RateWindows(ports.clock);
   }
 
   /** Fails as `readTenants` does. */
@@ -54,7 +59,7 @@ export class Quotas {
       return failure('NODE_AWAY', { reason: "the operator must fix the server's configuration" });
     const { runsAtOnce } = terms.value;
     const profile = this.#terms.ceilingOf(tenant);
-    const limited = this.checkRate(tenant);
+    const limited = await this.checkRate(tenant, node);
     if (limited) return limited;
     if (runsAtOnce === undefined) return start(profile);
     return this.#mutex.take(tenant, async () => {
@@ -67,23 +72,17 @@ export class Quotas {
     });
   }
 
-  /** Counts one start against the rate limit. Fails with QUOTA_EXCEEDED. */
-  checkRate(tenant: TenantId): Failure | undefined {
+  /** Counts one start against the rate limit, which holds for the whole cluster. Fails with QUOTA_EXCEEDED. */
+  async checkRate(tenant: TenantId, node: ControlClient): Promise<Failure | undefined> {
     const terms = this.termsOf(tenant);
     const limit = terms.ok ? terms.value.runsPerSecond : undefined;
-    return limit === undefined || this.#tryAcquire(tenant, limit)
+    if (limit === undefined) return undefined;
+    const shared = isInCluster(this.#dataDir)
+      ? await node.postFrequent<boolean>('/v1/rates', { tenant })
+      : undefined;
+    const isAllowed = shared?.ok ? shared.value : this.#windows.tryAcquire(tenant, limit);
+    return isAllowed
       ? undefined
       : failure('QUOTA_EXCEEDED', { tenant, quota: 'runs started per second', limit });
-  }
-
-  /** A sliding window, which enforces the rate exactly, even for bursts. */
-  #tryAcquire(tenant: string, perSecond: number): boolean {
-    const nowMs = this.#ports.clock.monotonicMs();
-    const most = Math.max(1, Math.floor(perSecond));
-    const spanMs = (1_000 * most) / perSecond;
-    const started = (this.#startedMs.get(tenant) ?? []).filter((atMs) => atMs > nowMs - spanMs);
-    const isAllowed = started.length < most;
-    this.#startedMs.set(tenant, isAllowed ? [...started, nowMs] : started);
-    return isAllowed;
   }
 }

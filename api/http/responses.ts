@@ -14,6 +14,8 @@ export interface Problem {
   readonly code: string;
   readonly detail: string;
   readonly retryable: boolean;
+  /** For EVENTS_EXPIRED, the sequence of the actor's latest event. */
+  readonly last?: number;
 }
 
 const TITLES: Readonly<Record<number, string>> = {
@@ -23,6 +25,7 @@ const TITLES: Readonly<Record<number, string>> = {
   404: 'Not found',
   405: 'Method not allowed',
   409: 'Conflict',
+  410: 'Gone',
   422: 'Unprocessable content',
   429: 'Too many requests',
   500: 'Internal server error',
@@ -46,31 +49,42 @@ export function sendJson(
   response.end(text);
 }
 
-/** Sends an error as a problem document. For an internal error the client gets only the advice. */
-export function sendProblem(
-  response: ServerResponse,
-  error: SkeinError,
-  extraFields: (problem: Problem) => object,
-): void {
-  if (response.headersSent) return void response.destroy();
+/** Describes an error to a client. For an internal error the client gets only the advice. */
+export function problemOf(error: SkeinError): Problem {
   const { code, retryable } = error;
   const { httpStatus: status } = ERROR_TABLE[code];
-  if (status === 401) response.setHeader('www-authenticate', 'Bearer');
-  const { untilMs = 0 } = error.details as { readonly untilMs?: number };
-  const waitS = Math.ceil((untilMs - realPorts.clock.wallMs()) / 1_000);
-  if (retryable) response.setHeader('retry-after', String(Math.max(1, waitS)));
-  // Closing the connection avoids reading the rest of a rejected body.
-  if (response.req.method === 'POST' && !response.req.complete)
-    response.setHeader('connection', 'close');
-  const problem = {
+  return {
     type: `https://skein.dev/errors/${code}`,
     title: TITLES[status] ?? 'Failed',
     status,
     code,
     detail: detailOf(error),
     retryable,
+    ...(code === 'EVENTS_EXPIRED' ? { last: (error.details as { last: number }).last } : {}),
   };
-  sendJson(response, status, { ...problem, ...extraFields(problem) }, 'application/problem+json');
+}
+
+/** Sends an error as a problem document. */
+export function sendProblem(
+  response: ServerResponse,
+  error: SkeinError,
+  extraFields: (problem: Problem) => object,
+): void {
+  if (response.headersSent) return void response.destroy();
+  const standard = problemOf(error);
+  const problem = { ...standard, ...extraFields(standard) };
+  const { status, retryable } = problem;
+  if (status === 401) response.setHeader('www-authenticate', 'Bearer');
+  const { untilMs = 0, retryAfterMs = untilMs - realPorts.clock.wallMs() } = error.details as {
+    readonly untilMs?: number;
+    readonly retryAfterMs?: number;
+  };
+  const waitS = Math.ceil(retryAfterMs / 1_000);
+  if (retryable) response.setHeader('retry-after', String(Math.max(1, waitS)));
+  // Closing the connection avoids reading the rest of a rejected body.
+  if (response.req.method === 'POST' && !response.req.complete)
+    response.setHeader('connection', 'close');
+  sendJson(response, status, problem, 'application/problem+json');
 }
 
 /** Sends each string as one server-sent event, with backpressure. */

@@ -1,6 +1,6 @@
 /**
  * Routes the requests of the HTTP API. Each passes the `Host` and `Origin` checks, the public
- * routes, authentication, the per-tenant request limit and the role check, in that order.
+ * routes, authentication, the per-tenant request limit and the role or scope check, in that order.
  *
  * Handlers write to Node's response instead of returning a `Response`. The limits and event streams
  * depend on its `close` and `drain` events, and a standard `Response` is slow to send unless the
@@ -16,22 +16,37 @@ import {
   failure,
   invariant,
   KeyedMutex,
+  type Ports,
   type Result,
+  readTraceHeaders,
   type SkeinError,
-  type Timers,
 } from '../../contracts/index.ts';
 import { CONSOLE_PATHS, consoleFile } from '../console/serve-console.ts';
 import { readChecked } from '../control/socket.ts';
-import { ROLES } from './api-keys.ts';
-import { type AuthSettings, authenticate, checkHostAndOrigin, permit } from './auth.ts';
+import { SUBSCRIBE_TO_ACTOR } from './actor-access.ts';
+import { ActorTokens, outOfScope } from './actor-tokens.ts';
+import { type Caller, hasRole } from './api-keys.ts';
+import {
+  type AuthSettings,
+  authenticate,
+  checkHostAndOrigin,
+  hasActorToken,
+  identify,
+  permit,
+} from './auth.ts';
+import { CLIENT_MODULE_PATH, sendClientModule } from './client-module.ts';
+import { allowAnyOrigin, sendPreflight } from './cors.ts';
 import { EventStreams } from './event-stream.ts';
-import type { HttpContext, HttpExtension, MountedExtension, RawRoute } from './extension.ts';
+import type { HttpContext, HttpExtension, MountedExtension } from './extension.ts';
 import { healthOf } from './health.ts';
 import { RequestLimits } from './limits.ts';
 import { openApi } from './openapi.ts';
 import { type ApiRequest, EventData, type Operation, type Session } from './operation.ts';
 import { operationsWith } from './operations.ts';
 import { sendConsoleFile, sendEventData, sendJson, sendProblem } from './responses.ts';
+import { serveEventStream } from './subscription-sse.ts';
+import type { Subscribe } from './subscription-websocket.ts';
+import type { Subscriptions, SubscriptionTarget } from './subscriptions.ts';
 import { acceptAny, readBoundedBody, validatorFor } from './validation.ts';
 
 /** The body limit of an operation that sets none. */
@@ -56,16 +71,30 @@ type Handler = (context: Context<Env>) => Promise<Failure | void> | Failure | vo
 interface RouterOptions {
   readonly context: HttpContext;
   readonly auth: AuthSettings;
-  readonly timers: Timers;
+  readonly ports: Pick<Ports, 'clock' | 'timers'>;
+  readonly subscriptions: Subscriptions;
   readonly extensions: readonly HttpExtension[];
   readonly mounted: readonly MountedExtension[];
 }
 
-export function createRouter(options: RouterOptions): RequestListener {
-  const { context, auth, timers, extensions, mounted } = options;
+export interface Router {
+  readonly onRequest: RequestListener;
+  /** Serves a request for which `isWebSocketSubscription` holds. */
+  readonly onWebSocket: Subscribe;
+}
+
+/** Other requests to upgrade, such as to HTTP/2, are served as plain requests. */
+export const isWebSocketSubscription = (request: IncomingMessage): boolean =>
+  request.headers.upgrade?.toLowerCase() === 'websocket' && matches(SUBSCRIBE_TO_ACTOR, request);
+
+export function createRouter(options: RouterOptions): Router {
+  const { context, auth, ports, subscriptions, extensions, mounted } = options;
+  const { timers } = ports;
   const { node, quotas, dataDir, version } = context;
   const operations = operationsWith(extensions);
   const events = new EventStreams(node, timers);
+  const tokens = new ActorTokens(node, ports.clock);
+  const tokenOperations = operations.filter(({ takesToken }) => takesToken);
   const limits = new RequestLimits();
   // Each tenant runs one costly operation at a time.
   const costly = new KeyedMutex();
@@ -75,7 +104,7 @@ export function createRouter(options: RouterOptions): RequestListener {
   function reject(response: ServerResponse, error: SkeinError): Response {
     const path = pathOf(response.req);
     sendProblem(response, error, (problem) =>
-      Object.assign({}, ...extensions.map((each) => each.problemFields?.(problem, path))),
+      Object.assign({}, ...extensions.map((each) => each.problemFields?.(problem, path, error))),
     );
     return RESPONSE_ALREADY_SENT;
   }
@@ -91,7 +120,7 @@ export function createRouter(options: RouterOptions): RequestListener {
   }
 
   function guardedRoute(
-    { method, path, role }: Pick<RawRoute, 'method' | 'path' | 'role'>,
+    { method, path, role, takesToken }: Pick<Operation, 'method' | 'path' | 'role' | 'takesToken'>,
     handler: Handler,
   ): void {
     const idIndex = path.split('/').indexOf('{id}');
@@ -101,11 +130,21 @@ export function createRouter(options: RouterOptions): RequestListener {
         c.get('allowed').push(method);
         return next();
       }
-      const has = c.get('session').caller.role;
-      if (ROLES.indexOf(has) >= ROLES.indexOf(role)) return respond(c, handler);
+      const { role: has, scope } = c.get('session').caller;
+      if (scope && !takesToken)
+        return reject(c.env.outgoing, outOfScope(scope, `${method} ${path}`).error);
+      if (hasRole(has, role)) return respond(c, handler);
       return reject(c.env.outgoing, failure('ROLE_MISSING', { role, has }).error);
     });
   }
+
+  /** A token needs no second check, because its subscription ends when it expires. */
+  const reauthenticator =
+    (request: IncomingMessage, { scope }: Caller) =>
+    () => {
+      const caller = scope ? undefined : authenticate(request.headers, auth);
+      return caller?.ok === false ? caller : undefined;
+    };
 
   function operationHandler(operation: Operation): Handler {
     const validate = validatorFor(operation);
@@ -125,6 +164,7 @@ export function createRouter(options: RouterOptions): RequestListener {
         ...session,
         ...validated.value,
         name: c.req.param('id') ?? '',
+        tokens,
         permit: (on = ''): Promise<Result<unknown>> => {
           isPolicyChecked = true;
           return permit(session, operation.id, on);
@@ -136,6 +176,13 @@ export function createRouter(options: RouterOptions): RequestListener {
       invariant(isPolicyChecked, `${operation.id} checks the policy before it changes anything`);
       if (result.value instanceof EventData) return sendEventData(outgoing, result.value.lines);
       if (operation.answer !== null) return sendJson(outgoing, operation.status, result.value);
+      if (operation === SUBSCRIBE_TO_ACTOR)
+        return serveEventStream({ subscriptions, timers }, outgoing, {
+          caller,
+          target: result.value as SubscriptionTarget,
+          signal: session.signal,
+          reauthenticate: reauthenticator(incoming, caller),
+        });
       const followed = result.value as { run: string; version: number | null };
       return events.send(outgoing, followed.run, {
         version: followed.version,
@@ -168,20 +215,28 @@ export function createRouter(options: RouterOptions): RequestListener {
   // The console's files contain no data. The page asks its user for an API key.
   for (const path of CONSOLE_PATHS)
     route('GET', path, async ({ env }) => sendConsoleFile(env.outgoing, await consoleFile(path)));
+  route('GET', CLIENT_MODULE_PATH, ({ env }) => sendClientModule(env.outgoing));
 
   app.use(async (c, next) => {
-    const caller = authenticate(c.env.incoming.headers, auth);
-    if (!caller.ok) return reject(c.env.outgoing, caller.error);
     const signal = disconnectSignal(c.env.outgoing);
-    c.set('session', { caller: caller.value, node, quotas, dataDir, signal });
+    const caller = await identify(c.env.incoming, auth, tokens);
+    if (!caller.ok) return reject(c.env.outgoing, caller.error);
+    // The limits release a request when its response closes, which may have happened by now.
+    if (signal.aborted) return RESPONSE_ALREADY_SENT;
+    const callerTrace = readTraceHeaders(c.env.incoming.headers);
+    c.set('session', { caller: caller.value, node, quotas, dataDir, signal, callerTrace });
     c.set('allowed', []);
     return next();
   });
-  route('GET', '/v1/openapi.json', ({ env }) =>
-    sendJson(env.outgoing, 200, openApi(version, operations)),
-  );
+  route('GET', '/v1/openapi.json', (c) => {
+    const { scope } = c.get('session').caller;
+    if (scope) return outOfScope(scope, 'GET /v1/openapi.json');
+    return sendJson(c.env.outgoing, 200, openApi(version, operations));
+  });
 
   app.use(async (c, next) => {
+    // Subscriptions have a limit of their own.
+    if (matches(SUBSCRIBE_TO_ACTOR, c.env.incoming)) return next();
     const full = limits.enter(c.get('session').caller, c.env.outgoing);
     return full ? reject(c.env.outgoing, full.error) : next();
   });
@@ -213,19 +268,68 @@ export function createRouter(options: RouterOptions): RequestListener {
     autoCleanupIncoming: false,
   });
   // These steps come first because the adapter rejects an odd host or target with a bare 400.
-  return (request, response) => {
+  const onRequest: RequestListener = (request, response) => {
     // The limits, the adapter and a stream pipeline together exceed the default of 10 `close` listeners.
     response.setMaxListeners(20);
     try {
-      const foreign = checkHostAndOrigin(request.headers, auth);
-      if (foreign) return void reject(response, foreign);
       const url = URL.parse(request.url ?? '/', 'http://skein');
       if (url) request.url = `${url.pathname}${url.search}`;
+      const { headers } = request;
+      const isPreflight = request.method === 'OPTIONS';
+      const method = isPreflight ? headers['access-control-request-method'] : request.method;
+      const tokenOperation = tokenOperations.find((each) => matches(each, request, method));
+      const isClientModule = pathOf(request) === CLIENT_MODULE_PATH;
+      if (tokenOperation || isClientModule) allowAnyOrigin(response);
+      const isForAnyOrigin = tokenOperation
+        ? isPreflight || hasActorToken(request)
+        : isClientModule;
+      const foreign = checkHostAndOrigin(isForAnyOrigin ? { host: headers.host } : headers, auth);
+      if (foreign) return void reject(response, foreign);
+      if (tokenOperation && isPreflight) return sendPreflight(response, tokenOperation.method);
       void listener(request, response);
     } catch (thrown) {
       reject(response, errorOf(thrown));
     }
   };
+
+  const validateSubscription = validatorFor(SUBSCRIBE_TO_ACTOR);
+  const onWebSocket: Subscribe = async (request, subscriber) => {
+    const { headers } = request;
+    const foreign = checkHostAndOrigin(
+      hasActorToken(request) ? { host: headers.host } : headers,
+      auth,
+    );
+    if (foreign) return { ok: false, error: foreign };
+    const identified = await identify(request, auth, tokens);
+    if (!identified.ok) return identified;
+    const validated = await validateSubscription(request, { mostBytes: 0, take: () => undefined });
+    if (!validated.ok) return validated;
+    const caller = identified.value;
+    const session = { caller, node, quotas, dataDir, signal: subscriber.signal };
+    const checked: ApiRequest = {
+      ...session,
+      ...validated.value,
+      name: pathOf(request).split('/').at(-2) ?? '',
+      tokens,
+      permit: (on = '') => permit(session, SUBSCRIBE_TO_ACTOR.id, on),
+    };
+    const allowed = await SUBSCRIBE_TO_ACTOR.handle(checked as ApiRequest<never, never>);
+    if (!allowed.ok) return allowed;
+    const target = allowed.value as SubscriptionTarget;
+    const reauthenticate = reauthenticator(request, caller);
+    return subscriptions.serve({ caller, target, subscriber, reauthenticate });
+  };
+  return { onRequest, onWebSocket };
+}
+
+/** Returns whether a request has the method and path of an operation. */
+function matches(operation: Operation, request: IncomingMessage, method = request.method): boolean {
+  if (method !== operation.method) return false;
+  const [wanted, given] = [operation.path.split('/'), pathOf(request).split('/')];
+  return (
+    wanted.length === given.length &&
+    wanted.every((part, at) => part === '{id}' || part === given[at])
+  );
 }
 
 const pathOf = (request: IncomingMessage | undefined): string =>

@@ -4,7 +4,7 @@
 
 import Type, { type Static } from 'typebox';
 import { closed, success } from '../../contracts/index.ts';
-import type { RunRecording } from '../../runs/index.ts';
+import { calleeOf, type RunRecording } from '../../runs/index.ts';
 import type { LogLine } from '../../telemetry/index.ts';
 import { type Operation, operation } from './operation.ts';
 import { CallSchema, callOf } from './run-views.ts';
@@ -66,11 +66,8 @@ export const RUN_DETAIL_OPERATIONS: readonly Operation[] = [
       const recorded = await request.node.post<RunRecording>('/v1/queries', query);
       if (!recorded.ok) return recorded;
       const { step } = request.query;
-      const { calls, waited = [], skills } = recorded.value;
-      const all = [
-        ...calls.map((call) => callOf(call, skills[call.skill]?.manifest.name)),
-        ...waited.map((call) => callOf(call)),
-      ];
+      const { calls, waited = [] } = recorded.value;
+      const all = [...calls, ...waited].map((call) => callOf(call, calleeOf(recorded.value, call)));
       return success({ calls: all.filter((call) => (step ?? call.step) === call.step) });
     },
   }),

@@ -49,6 +49,8 @@ const summary = {
 
 export const RunSummarySchema = object(summary);
 
+export const ListedRunSchema = object({ ...summary, labels: Type.Record(text, text) });
+
 const UsageSchema = object({
   cpuMs: Type.Number(),
   egressBytes: count,
@@ -58,6 +60,27 @@ const UsageSchema = object({
     description: 'The cost of language model calls, in the currency of their prices.',
   }),
 });
+
+const WorkflowSchema = object(
+  {
+    commands: Type.Integer({
+      minimum: 0,
+      description: 'The number of calls, children and timers. `steps` lists at most 200 of them.',
+    }),
+    omittedWaits: Type.Integer({
+      minimum: 0,
+      description: 'The number of waits beyond the 100 in `waitsFor`.',
+    }),
+    parent: orNull(Type.String({ description: 'The run that started this one as its child.' })),
+    firstRun: orNull(Type.String({ description: 'The first run, if this is a continuation.' })),
+    continuedAs: orNull(
+      Type.String({ description: 'The next run. Only the last run has the `output`.' }),
+    ),
+    failedStep: orNull(Type.String({ description: 'The step whose error ended the run.' })),
+    isCancelling: Type.Boolean({ description: 'The code is cleaning up after a cancellation.' }),
+  },
+  'Present if the run executes workflow code.',
+);
 
 export const RunSchema = object({
   ...summary,
@@ -72,14 +95,29 @@ export const RunSchema = object({
       attempts: count,
       needs: Type.Array(text, { description: 'The steps that this step depends on.' }),
       elapsedMs: orNull(Type.Number()),
+      via: Type.Optional(
+        Type.String({
+          description: 'In a workflow: `skill`, `tool`, `actor`, `host`, `workflow` or `timer`.',
+        }),
+      ),
+      code: Type.Optional(
+        Type.String({
+          description: 'In a workflow: the error code, even if the error was caught.',
+        }),
+      ),
+      child: Type.Optional(Type.String({ description: 'The child run that the step started.' })),
     }),
   ),
+  workflow: Type.Optional(WorkflowSchema),
   waitsFor: Type.Array(
     object({
-      kind: Type.String({ description: '`approval`, `time`, `signal`, `peer` or `nats`.' }),
+      kind: Type.String({
+        description: '`approval`, `time`, `signal`, `child`, `peer` or `nats`.',
+      }),
       name: orNull(
         Type.String({
-          description: 'The name of the signal or peer cluster, or the ID of the approval.',
+          description:
+            'The name of the signal or peer cluster, or the ID of the approval or child run.',
         }),
       ),
       question: Type.Optional(
@@ -101,14 +139,18 @@ export const RunSchema = object({
 /** A run with its steps, resource usage, input and output. */
 export type RunView = Static<typeof RunSchema>;
 
-/** A run as it appears in a list. */
+/** The identity, state and times of a run. */
 export type RunSummaryView = Static<typeof RunSummarySchema>;
+
+/** A run as it appears in a list. */
+export type ListedRunView = Static<typeof ListedRunSchema>;
 
 const at = (ms: number): string => new Date(ms).toISOString();
 const rounded = (ms: number): number => Math.round(ms * 10) / 10;
 /** Hides the server's own `skein/` labels, which are for operators. */
 const ownLabels = (labels: Iterable<readonly [string, string]>) =>
   Object.fromEntries([...labels].filter(([name]) => !name.startsWith('skein/')));
+const pairOf = (label: string) => label.split(/=(.*)/s, 2) as [string, string];
 
 export const summaryOf = (run: RunSummary): RunSummaryView => ({
   id: run.runId,
@@ -119,6 +161,11 @@ export const summaryOf = (run: RunSummary): RunSummaryView => ({
   elapsedMs: run.elapsedMs === null ? null : rounded(run.elapsedMs),
   startedAt: at(run.startedAtMs),
   changedAt: at(run.changedAtMs),
+});
+
+export const listedRunOf = (run: RunSummary): ListedRunView => ({
+  ...summaryOf(run),
+  labels: ownLabels((run.labels ?? []).map(pairOf)),
 });
 
 /** The input, output and effects of one call of a step. */
@@ -157,6 +204,9 @@ export const callOf = (
  */
 export function detailOf({ code, message }: Pick<SkeinError, 'code' | 'message'>): string {
   const { httpStatus, category, advice } = ERROR_TABLE[code];
+  // The advice is for a command on the node's machine.
+  if (code === 'NODE_UNREACHABLE')
+    return 'The node behind this address did not answer. Retry, or use another node.';
   const isOfCaller = httpStatus < 500 || category === 'capability' || category === 'sandbox';
   return isOfCaller ? message : advice;
 }
@@ -166,6 +216,7 @@ export const KEY_LABEL = 'skein/key';
 
 function nameIn(wait: RunReport['waits'][number]): string | null {
   if (wait.kind === 'peer') return wait.peer;
+  if (wait.kind === 'child') return wait.run;
   return 'name' in wait ? wait.name : 'approval' in wait ? wait.approval : null;
 }
 
@@ -176,14 +227,19 @@ const waitOf = (wait: RunReport['waits'][number]) => ({
   until: wait.untilMs === null ? null : at(wait.untilMs),
 });
 
+function workflowOf({ workflow, failed }: RunReport): Pick<RunView, 'workflow'> {
+  if (!workflow) return {};
+  const { skills: _, ...facts } = workflow;
+  return { workflow: { ...facts, failedStep: failed?.step ?? null } };
+}
+
 /** Converts a run report to its public form. */
 export function viewOf(report: RunReport): RunView {
   const { run, used, attempts, error, output } = report;
-  const labels = report.labels.map((each) => each.split(/=(.*)/s, 2) as [string, string]);
   const code = (run.code ?? 'BUDGET_EXCEEDED') as ErrorCode;
   return {
     ...summaryOf(run),
-    labels: ownLabels(labels),
+    labels: ownLabels(report.labels.map(pairOf)),
     steps: report.steps.map(({ attempts: tries, elapsedMs, needs, ...each }) => ({
       step: each.step,
       skill: each.skill,
@@ -193,7 +249,11 @@ export function viewOf(report: RunReport): RunView {
       attempts: tries,
       needs: [...needs],
       elapsedMs: elapsedMs === null ? null : rounded(elapsedMs),
+      ...(each.via && { via: each.via }),
+      ...(each.code && { code: each.code }),
+      ...(each.child && { child: each.child }),
     })),
+    ...workflowOf(report),
     waitsFor: report.waits.map(waitOf),
     used: {
       cpuMs: rounded(used.cpuMs),
@@ -218,6 +278,9 @@ const PUBLIC_FIELDS = {
   'run.retried': ['by'],
   'run.signalled': ['name', 'by'],
   'run.parked': [],
+  'run.cancelling': [],
+  'run.upgraded': ['by'],
+  'workflow.waiting': ['signals'],
   'run.completed': [],
   'step.started': ['step', 'calls'],
   'step.waiting': ['step', 'call', 'approval', 'action', 'risk'],
@@ -255,6 +318,7 @@ export function eventOf(event: RunEvent): object | undefined {
     ...(event.type === 'run.started' ? { labels: ownLabels(Object.entries(event.labels)) } : {}),
     ...(event.type === 'step.paused' ? { waitsFor: waitOf(event.wait) } : {}),
     ...(outcome ? { ok: outcome.ok } : {}),
+    ...(outcome?.ok && outcome.continuedAs ? { continuedAs: outcome.continuedAs } : {}),
     ...(failed ? { error: { code: failed.code, detail: detailOf(failed) } } : {}),
   };
 }

@@ -16,11 +16,13 @@ import {
 } from '../../contracts/index.ts';
 import { ControlClient } from '../control/client.ts';
 import type { ApiKeys } from './api-keys.ts';
-import { LOOPBACK } from './auth.ts';
 import { endExperimentOn } from './experiments.ts';
 import type { HttpExtension } from './extension.ts';
+import { checkListenAddress } from './listen-address.ts';
 import { Quotas } from './quotas.ts';
-import { createRouter } from './router.ts';
+import { createRouter, isWebSocketSubscription } from './router.ts';
+import { WebSocketSubscriptions } from './subscription-websocket.ts';
+import { type SubscriptionSettings, Subscriptions } from './subscriptions.ts';
 
 /** TLS credentials, in PEM format. */
 export interface HttpTls {
@@ -37,14 +39,17 @@ export interface HttpServerOptions {
   readonly host: string;
   /** 0 picks a free port. */
   readonly port: number;
-  /** Required unless `host` is a loopback address. */
+  /** Required unless `host` is a loopback address or `behindProxy` is set. */
   readonly tls?: HttpTls;
+  /** Clients connect through a proxy that terminates TLS. */
+  readonly behindProxy?: boolean;
   /** Host names to accept in addition to `host` and the loopback names. */
   readonly names?: readonly string[];
   readonly ports: Pick<Ports, 'clock' | 'timers'>;
   readonly version: string;
   /** The routes of optional features. */
   readonly extensions?: readonly HttpExtension[];
+  readonly subscriptions?: Partial<SubscriptionSettings>;
   /** Reports a problem that the operator must fix. The server keeps running. */
   readonly onTrouble?: (error: SkeinError) => void;
 }
@@ -63,38 +68,53 @@ const LIMITS = {
   keepAliveTimeout: 5_000,
   connectionsCheckingInterval: 2_000,
   maxHeaderSize: 16_384,
+  shouldUpgradeCallback: isWebSocketSubscription,
 } as const;
+/**
+ * A proxy answers 502 if the server closes an idle connection just as the proxy reuses it, so this
+ * exceeds the idle timeouts of common load balancers, which are up to 10 minutes.
+ */
+const PROXY_KEEP_ALIVE_MS = 620_000;
+/** Subscriptions to actors do not count. */
 const CONNECTIONS_MAX = 4_000;
 
 /** Starts the HTTP API for a data directory. Fails with ARGUMENT_INVALID or PORT_UNAVAILABLE. */
 export async function startHttpServer(options: HttpServerOptions): Promise<Result<HttpServer>> {
   const { dataDir, keys, host, port, tls, ports, version } = options;
   const { names = [], extensions = [], onTrouble = () => undefined } = options;
-  if (!tls && !LOOPBACK.has(host))
-    return failure('ARGUMENT_INVALID', {
-      argument: 'host',
-      found: `the non-loopback address ${host} without TLS`,
-      expected: '--tls-cert and --tls-key, or `http.tls` in a program',
-    });
+  const behindProxy = options.behindProxy === true;
+  const allowed = checkListenAddress({ host, hasTls: Boolean(tls), behindProxy });
+  if (!allowed.ok) return allowed;
   const node = new ControlClient(dataDir, () => undefined);
   const quotas = new Quotas(dataDir, ports, onTrouble);
   // Reports an invalid tenants.yaml now. The server still starts, so that tenants can read their runs.
   quotas.termsOf('');
-  const context = { node, quotas, dataDir, version, onTrouble };
+  const context = { node, quotas, dataDir, version, behindProxy, onTrouble };
   const mounted = extensions.flatMap((extension) => extension.mount?.(context) ?? []);
-  const auth = { keys, host, names, tls };
-  const router = createRouter({ context, auth, timers: ports.timers, extensions, mounted });
+  const auth = { keys, host, names, tls, behindProxy };
+  const subscriptions = new Subscriptions({
+    node,
+    ports,
+    settings: options.subscriptions,
+    onCount: (open) => {
+      server.maxConnections = CONNECTIONS_MAX + open;
+    },
+  });
+  const router = createRouter({ context, auth, ports, subscriptions, extensions, mounted });
+  const webSockets = new WebSocketSubscriptions(router.onWebSocket, ports.timers);
   const created = catchTlsError(() =>
     tls
       ? createTlsServer(
           { ...LIMITS, ...secureContextOf(tls), requestCert: tls.clientCa !== undefined },
-          router,
+          router.onRequest,
         )
-      : createServer(LIMITS, router),
+      : createServer(LIMITS, router.onRequest),
   );
   if (!created.ok) return created;
   const server: Server = created.value;
   server.maxConnections = CONNECTIONS_MAX;
+  if (behindProxy) server.keepAliveTimeout = PROXY_KEEP_ALIVE_MS;
+  server.on('upgrade', (request, socket, head) => webSockets.upgrade(request, socket, head));
   const listenError = await new Promise<Error | undefined>((resolve) => {
     server.once('error', resolve);
     server.listen(port, host, () => resolve(undefined));
@@ -113,8 +133,10 @@ export async function startHttpServer(options: HttpServerOptions): Promise<Resul
     close: async () => {
       endExperimentOn(dataDir);
       for (const extension of mounted.toReversed()) await extension.close?.();
+      subscriptions.close();
       await new Promise<void>((resolve) => {
         server.close(() => resolve());
+        webSockets.close();
         server.closeAllConnections();
       });
     },

@@ -3,22 +3,33 @@
  * key starts a run only once.
  */
 
+import Type from 'typebox';
 import {
+  closed,
   type Failure,
   failure,
+  isRunId,
   type Json,
   type Plan,
   RequestCoalescer,
   type Result,
   type RunId,
+  type SkeinError,
   type SkillManifest,
   success,
   within,
 } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
-import type { GroupStatus } from '../../ops/index.ts';
-import { IdempotentStarts, type RunEvent, type RunReport, runIdForKey } from '../../runs/index.ts';
+import {
+  FIRST_LABEL,
+  IdempotentStarts,
+  type RunEvent,
+  type RunReport,
+  type RunSummary,
+  runIdForKey,
+} from '../../runs/index.ts';
 import type { ControlClient, ControlRun } from '../control/client.ts';
+import { nodeNames, renameNodes } from '../control/members.ts';
 import type { Caller } from './api-keys.ts';
 import type { Quotas } from './quotas.ts';
 import { KEY_LABEL } from './run-views.ts';
@@ -36,6 +47,31 @@ export const tenantRun = (
   coalescerFor(node).ask(`${tenant} ${run}`, () =>
     node.post<RunReport>('/v1/queries', { kind: 'run', run, withOutput: true, tenant }),
   );
+
+/** A workflow can continue as new faster than its runs are read, so the search for the latest is bounded. */
+const HOPS_MAX = 10;
+
+/**
+ * Reads the run that now stands for `run`: itself, or its latest continuation. Fails as `tenantRun`
+ * does.
+ */
+export async function latestRun(access: TenantAccess, run: string): Promise<Result<RunReport>> {
+  let found = await tenantRun(access, run);
+  const isDeleted = !found.ok && found.error.code === 'RUN_NOT_FOUND' && isRunId(run);
+  if (found.ok ? !found.value.workflow?.continuedAs : !isDeleted) return found;
+  // The label leads past a long chain, and past runs that retention has deleted.
+  const first = found.ok ? (found.value.workflow?.firstRun ?? found.value.run.runId) : run;
+  const { tenant } = access.caller;
+  // Labels have no index, so an unknown ID would otherwise scan every retained run.
+  const scope = found.ok ? {} : { isOpen: true };
+  const query = { kind: 'runs', label: `${FIRST_LABEL}=${first}`, tenant, limit: 1, ...scope };
+  const newest = await access.node.post<readonly RunSummary[]>('/v1/queries', query);
+  if (!newest.ok) return newest;
+  if (newest.value[0]) found = await tenantRun(access, newest.value[0].runId);
+  for (let hops = 0; hops < HOPS_MAX && found.ok && found.value.workflow?.continuedAs; hops++)
+    found = await tenantRun(access, found.value.workflow.continuedAs);
+  return found;
+}
 
 /** Coalesces concurrent reads, because many clients may watch the same run. */
 const coalescers = new WeakMap<ControlClient, RequestCoalescer>();
@@ -64,6 +100,7 @@ interface StartRequest extends TenantAccess {
   /** A target built by the server. It replaces the one in `body` and is not checked. */
   readonly target?: ControlRun['target'];
   readonly origin?: ControlRun['origin'];
+  readonly callerTrace?: ControlRun['callerTrace'];
   readonly signal: AbortSignal;
   /** Receives the run's events until the client disconnects. */
   readonly onEvent?: (event: RunEvent) => void;
@@ -72,8 +109,8 @@ interface StartRequest extends TenantAccess {
 const starts = new IdempotentStarts(realPorts.timers);
 
 /**
- * Starts a run and returns its ID once it has finished or `waitMs` has passed. Fails only if the
- * run does not start.
+ * Starts a run and returns its ID once it has finished or `waitMs` has passed. For a workflow
+ * that has continued as new by then, it is the ID of the latest run. Fails only if the run does not start.
  */
 export async function startRun(args: StartRequest): Promise<Result<RunId>> {
   const target = args.target ? success(args.target) : targetFor(args);
@@ -81,21 +118,47 @@ export async function startRun(args: StartRequest): Promise<Result<RunId>> {
   const started = await (args.idempotencyKey === undefined
     ? start(args, { target: target.value })
     : startOnce(args, args.idempotencyKey, target.value));
-  if (started.ok) await waitForRun(args, started.value, args.query.waitMs);
-  return started;
+  return started.ok ? success(await waitForRun(args, started.value, args.query.waitMs)) : started;
 }
 
-/** Resolves when the run finishes, `waitMs` passes, or the client disconnects. */
+/** The query of an operation that can wait for a run. */
+export const WaitSchema = Type.Object(
+  {
+    waitMs: Type.Optional(
+      Type.Integer({
+        minimum: 0,
+        maximum: 600_000,
+        description:
+          'How long to wait for the run to finish. Defaults to 0. Waiting follows a workflow that continues as new, and returns its latest run.',
+      }),
+    ),
+  },
+  closed,
+);
+
+/**
+ * Resolves when the run and its continuations have finished, `waitMs` passes, or the client
+ * disconnects. Returns the ID of the last run that it followed.
+ */
 export async function waitForRun(
   { node, signal }: Pick<StartRequest, 'node' | 'signal'>,
-  run: string,
+  run: RunId,
   waitMs = 0,
-): Promise<void> {
-  if (waitMs === 0) return;
+): Promise<RunId> {
+  if (waitMs === 0) return run;
   const done = new AbortController();
-  const over = node.follow(run, () => undefined, AbortSignal.any([signal, done.signal]));
-  await within(realPorts.timers, waitMs, over);
+  const left = AbortSignal.any([signal, done.signal]);
+  let latest = run;
+  const follow = async (): Promise<void> => {
+    while (!left.aborted) {
+      const answer = await node.follow(latest, () => undefined, left);
+      if (!answer.ok || !answer.value.outcome.ok || !answer.value.outcome.continuedAs) return;
+      latest = answer.value.outcome.continuedAs;
+    }
+  };
+  await within(realPorts.timers, waitMs, follow());
   done.abort();
+  return latest;
 }
 
 /** Starts the run of an idempotency key unless it exists. Fails with IDEMPOTENCY_KEY_REUSED if the body differs. */
@@ -118,7 +181,7 @@ export const runIdFor = ({ tenant }: Caller, key: string): RunId => runIdForKey(
 
 /** Resolves as soon as the run has started. The run continues without the client. */
 const start = (
-  { caller, node, body, quotas, signal, onEvent, origin }: StartRequest,
+  { caller, node, body, quotas, signal, onEvent, origin, callerTrace }: StartRequest,
   { labels, ...options }: Pick<ControlRun, 'target'> & Pick<RunWish, 'labels'> & { runId?: RunId },
 ): Promise<Result<RunId>> =>
   quotas.admit({ tenant: caller.tenant, node }, async (profile) => {
@@ -130,6 +193,7 @@ const start = (
       tenant: caller.tenant,
       labels: { ...body.labels, ...labels, [KEY_LABEL]: caller.id },
       ...(origin ? { origin } : {}),
+      ...(callerTrace ? { callerTrace } : {}),
       ...(body.input === undefined ? {} : { input: body.input as Json }),
     };
     const onRunEvent = (event: RunEvent): void => {
@@ -140,10 +204,16 @@ const start = (
     const first = await Promise.race([started.promise, node.run(run, onRunEvent, until)]);
     done.abort();
     if (typeof first === 'string') return success(first);
-    if (!first.ok) return first;
+    if (!first.ok) return failedStart(first.error);
     const { outcome } = first.value;
-    return outcome.ok ? success(outcome.runId) : { ok: false, error: outcome.error };
+    return outcome.ok ? success(outcome.runId) : failedStart(outcome.error);
   });
+
+/** The client has no run ID to follow an interrupted start with. It can repeat the request with its idempotency key. */
+const failedStart = (error: SkeinError): Failure =>
+  error.code === 'RUN_INTERRUPTED'
+    ? failure('PEER_LOST', { peer: "the run's node", reason: error.message })
+    : { ok: false, error };
 
 /** Lists the skills that the tenant may call. Fails if `tenants.yaml` is invalid. */
 export async function skillsOf({
@@ -157,6 +227,18 @@ export async function skillsOf({
   const found = await node.get<readonly SkillManifest[]>('/v1/skills');
   if (!found.ok) return found;
   return success(found.value.filter(({ name }) => skills?.includes(name) ?? true));
+}
+
+/** Fails with CAPABILITY_DENIED if one of `names` is not among the skills that a tenant may call. */
+export function refuseUnlisted(
+  names: readonly string[],
+  allowed: readonly string[] | undefined,
+  tenant: string,
+): Failure | undefined {
+  const refused = allowed && names.find((name) => !allowed.includes(name));
+  if (refused === undefined) return undefined;
+  const reason = `the skill is not among the \`skills\` that tenants.yaml allows for tenant ${tenant}`;
+  return failure('CAPABILITY_DENIED', { capability: `skill ${refused}`, reason });
 }
 
 /**
@@ -173,16 +255,9 @@ export async function runToEnd(
   return tenantRun(args, started.value);
 }
 
-/** Replaces the node IDs in a value with the nodes' names in the group. */
-export async function withNodeNames<T>(node: ControlClient, value: T): Promise<T> {
-  const status = await node.get<Partial<GroupStatus>>('/v1/status');
-  const nodes = (status.ok && status.value.nodes) || [];
-  const text = nodes.reduce(
-    (all, { node: id, name }) => (id === null ? all : all.replaceAll(id, name)),
-    JSON.stringify(value),
-  );
-  return JSON.parse(text) as T;
-}
+/** Replaces the node IDs in a value with the nodes' names. */
+export const withNodeNames = async <T>(node: ControlClient, value: T): Promise<T> =>
+  renameNodes(value, await nodeNames(node));
 
 const FILES = /^\.|\/|\.(ya?ml|json|[cm]?[jt]s)$/;
 /**
@@ -201,35 +276,13 @@ const invalidPlan = (pointer: string, found: string, expected: string): Failure 
 export const refuseFile = (skill: string, pointer = '/skill'): Failure | undefined =>
   FILES.test(skill) ? invalidPlan(pointer, skill, 'the name of a registered skill') : undefined;
 
-/** Checks a run request under the terms of the caller's tenant. Fails as `targetOf` does. */
-export function targetFor({
-  body,
-  quotas,
-  caller,
-}: Pick<StartRequest, 'body' | 'quotas' | 'caller'>): Result<ControlRun['target']> {
+/** Fails with PLAN_INVALID if a submitted plan or code grants what is reserved for the operator. */
+export function refuseGrants(
+  { quotas, caller }: Pick<StartRequest, 'quotas' | 'caller'>,
+  grants: Plan['grants'],
+): Failure | undefined {
   const terms = quotas.termsOf(caller.tenant);
-  const { http } = (terms.ok && terms.value.grants) || {};
-  return targetOf(body, http?.privateAddresses === true);
-}
-
-/**
- * A submitted plan may neither read the node's files nor grant what is reserved for the operator.
- * Fails with ARGUMENT_INVALID or PLAN_INVALID.
- */
-function targetOf(
-  { plan, skill }: RunWish,
-  allowsPrivateAddresses: boolean,
-): Result<ControlRun['target']> {
-  if ((plan === undefined) === (skill === undefined)) {
-    const found = plan === undefined ? 'neither plan nor skill' : 'both plan and skill';
-    return failure('ARGUMENT_INVALID', {
-      argument: 'body',
-      found,
-      expected: 'exactly one of them',
-    });
-  }
-  if (skill !== undefined) return refuseFile(skill) ?? success({ kind: 'skill', skill });
-  const { grants, steps } = Object(plan) as Partial<Plan>;
+  const allowsPrivateAddresses = terms.ok && terms.value.grants?.http?.privateAddresses === true;
   const { http, ...others } = Object(grants) as NonNullable<Plan['grants']>;
   const reserved = Object.keys(others).find((name) => !MAY_GRANT.has(name));
   if (reserved)
@@ -243,6 +296,29 @@ function targetOf(
       "the operator to allow private addresses in the tenant's `grants` in tenants.yaml";
     return invalidPlan('/grants/http/privateAddresses', 'true', expected);
   }
+  return undefined;
+}
+
+/**
+ * Checks a run request under the terms of the caller's tenant. A submitted plan may not read the node's
+ * files. Fails with ARGUMENT_INVALID or PLAN_INVALID.
+ */
+export function targetFor(
+  args: Pick<StartRequest, 'body' | 'quotas' | 'caller'>,
+): Result<ControlRun['target']> {
+  const { plan, skill } = args.body;
+  if ((plan === undefined) === (skill === undefined)) {
+    const found = plan === undefined ? 'neither plan nor skill' : 'both plan and skill';
+    return failure('ARGUMENT_INVALID', {
+      argument: 'body',
+      found,
+      expected: 'exactly one of them',
+    });
+  }
+  if (skill !== undefined) return refuseFile(skill) ?? success({ kind: 'skill', skill });
+  const { grants, steps } = Object(plan) as Partial<Plan>;
+  const ungranted = refuseGrants(args, grants);
+  if (ungranted) return ungranted;
   for (const [at, step] of (Array.isArray(steps) ? steps : []).entries()) {
     const { skill: wanted, undo, tools, forEach } = Object(step) as Partial<Plan['steps'][number]>;
     for (const [name, pointer] of [

@@ -35,13 +35,16 @@ export function validatorFor(
     const invalidKey = checkIdempotencyKey(idempotencyKey, 'Idempotency-Key');
     if (invalidKey) return invalidKey;
     const parameters = new URLSearchParams(/\?.*/.exec(request.url ?? '')?.[0]);
-    const repeated = [...parameters.keys()].find((name, at, all) => all.indexOf(name) < at);
+    const typeOf = (name: string): unknown => Object(properties[name]).type;
+    const repeated = [...parameters.keys()].find(
+      (name, at, all) => all.indexOf(name) < at && typeOf(name) !== 'array',
+    );
     if (repeated !== undefined)
       return invalid(`query/${repeated}`, { found: 'more than one value', expected: 'one value' });
     const query = Object.fromEntries(
       [...parameters].map(([name, text]) => {
-        const isNumber = Object(properties[name]).type === 'integer' && /^\d+$/.test(text);
-        return [name, isNumber ? Number(text) : text];
+        if (typeOf(name) === 'array') return [name, parameters.getAll(name)];
+        return [name, typeOf(name) === 'integer' && /^\d+$/.test(text) ? Number(text) : text];
       }),
     );
     const checked = checkQuery(query);

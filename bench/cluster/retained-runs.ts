@@ -1,7 +1,7 @@
 /**
- * Measures a cluster of three nodes that retains a million runs: the first page of a list, reading a
- * run that no node has cached, the takeover after `kill -9`, the arrival of an empty replacement, and
- * the peak memory of a node.
+ * Measures a cluster of three nodes that retains a million runs: the first page of a list,
+ * statistics, reading a run that no node has cached, the takeover after `kill -9`, the arrival of an
+ * empty replacement, and the peak memory of a node.
  *
  *     node bench/cluster/retained-runs.ts [--runs=1000000]
  */
@@ -64,6 +64,19 @@ const [asked, , victim] = cluster.nodes as [RunNode, RunNode, RunNode];
 const lists: number[] = [];
 for (let at = 0; at < LISTS; at++) lists.push(await asked.call('listMs'));
 printLatencies(`first page of a list, ${retained}`, lists, { upper: 0.95, budget: 100 });
+// The first of each query reads every run. Later ones find the totals in the owners' caches.
+const untilMs = Date.now();
+const week = { sinceMs: untilMs - 7 * 86_400_000, untilMs, bucketMs: 7_200_000 };
+for (const [name, query] of [
+  ['statistics of all runs in 84 buckets', { kind: 'run-statistics', tenant: 'default', ...week }],
+  ['search for a label that no run has', { kind: 'runs', tenant: 'default', labels: ['a=b'] }],
+] as const) {
+  const value = await asked.call('queryMs', query);
+  printResult({ metric: `first ${name}, ${retained}`, unit: 'ms', value, budget: 10_000 });
+  const repeats: number[] = [];
+  for (let at = 0; at < LISTS; at++) repeats.push(await asked.call('queryMs', query));
+  printLatencies(`repeated ${name}, ${retained}`, repeats, { upper: 0.95, budget: 100 });
+}
 const shows: number[] = [];
 for (const sample of samples) shows.push(await asked.call('showMs', sample));
 printLatencies(`reading an uncached run, ${retained}`, shows, { upper: 0.95, budget: 100 });

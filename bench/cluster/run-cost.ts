@@ -9,7 +9,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { processTreeCpuMs } from '../runs/parts/load.ts';
+import { processTreeCpuMs } from '../harness/process-tree.ts';
 import { printResult } from './parts/results.ts';
 import { startRunNodes } from './parts/run-nodes.ts';
 

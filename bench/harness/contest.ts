@@ -1,13 +1,15 @@
 /**
  * Runs the benchmarks of one file. The contestants alternate round by round, each in a separate
  * process, so that none runs on code that V8 optimised for another. The file starts itself as that
- * process, with `--contestant`.
+ * process, with `--contestant`. With `--once` it measures only Skein, in its own process.
  *
  *     node bench/messaging/tell.ts --rounds=5 --only=Skein,floor
  */
 import { spawnSync } from 'node:child_process';
 import { parseArgs } from 'node:util';
-import { lineOf, type Measured } from './statistics.ts';
+import { installCommandFor } from './missing.ts';
+import { offline } from './offline.ts';
+import { lineOf, type Measured, type Pair } from './statistics.ts';
 
 const ROUNDS = 5;
 const CHILD_LIMIT_MS = 30_000;
@@ -30,6 +32,26 @@ export interface Benchmark {
   readonly isSeries?: boolean;
 }
 
+type Results = Readonly<Record<string, Measured>>;
+
+/** Several metrics that one process of each contestant measures together. */
+export interface Session extends Omit<Benchmark, 'metric' | 'unit' | 'contestants'> {
+  /** The unit of each metric. */
+  readonly units: Readonly<Record<string, string>>;
+  /** The contestants that get no network but loopback. */
+  readonly offline?: readonly string[];
+  readonly contestants: Readonly<Record<string, () => Promise<Results>>>;
+}
+
+function asSession(benchmark: Benchmark | Session): Session {
+  if ('units' in benchmark) return benchmark;
+  const { metric, unit } = benchmark;
+  const contestants = Object.entries(benchmark.contestants).map(
+    ([name, measure]) => [name, async () => ({ [metric]: await measure() })] as const,
+  );
+  return { ...benchmark, units: { [metric]: unit }, contestants: Object.fromEntries(contestants) };
+}
+
 /** Creates a benchmark that repeats one measurement at several points of a scale. */
 export const seriesOf = (series: {
   readonly metric: string;
@@ -48,70 +70,86 @@ export const seriesOf = (series: {
   };
 };
 
-export async function contest(file: string, benchmarks: readonly Benchmark[]): Promise<void> {
+export async function contest(
+  file: string,
+  benchmarks: readonly (Benchmark | Session)[],
+): Promise<void> {
   const { values } = parseArgs({
     options: {
       contestant: { type: 'string' },
       metric: { type: 'string' },
+      once: { type: 'boolean', default: false },
       rounds: { type: 'string', default: String(ROUNDS) },
       only: { type: 'string' },
     },
   });
-  if (values.contestant !== undefined) {
-    const benchmark = benchmarks.find(({ metric }) => metric === values.metric);
-    return runContestant(benchmark?.contestants[values.contestant]);
+  const sessions = benchmarks.map(asSession);
+  const { metric, contestant } = values;
+  if (values.once || contestant !== undefined) {
+    const session = sessions.find(({ units }) => metric === undefined || metric in units);
+    if (!session) {
+      const known = sessions.flatMap(({ units }) => Object.keys(units));
+      process.stderr.write(`Unknown metric ${metric}. Available:\n${known.join('\n')}\n`);
+      process.exit(2);
+    }
+    const [own = ''] = Object.keys(session.contestants);
+    return runContestant(session.contestants[contestant ?? own]);
   }
-  for (const benchmark of benchmarks) {
-    runRounds(file, benchmark, { rounds: Number(values.rounds), only: values.only?.split(',') });
+  for (const session of sessions) {
+    runRounds(file, session, { rounds: Number(values.rounds), only: values.only?.split(',') });
   }
 }
 
 /**
- * Runs in the child process. Prints the result, or exits with `MISSING` if the contestant is not
+ * Runs in the child process. Prints the results, or exits with `MISSING` if the contestant is not
  * installed.
  */
-async function runContestant(measure: (() => Promise<Measured>) | undefined): Promise<void> {
+async function runContestant(measure: (() => Promise<Results>) | undefined): Promise<void> {
   if (!measure) throw new Error('unknown contestant');
   try {
     process.stdout.write(`${JSON.stringify(await measure())}\n`, () => process.exit(0));
   } catch (thrown) {
-    const { code } = thrown as { readonly code?: string };
-    const isMissing = code === 'ERR_MODULE_NOT_FOUND' || code === 'ENOENT';
-    if (!isMissing) process.stderr.write(`${thrown instanceof Error ? thrown.stack : thrown}\n`);
-    process.exit(isMissing ? MISSING : 1);
+    const command = installCommandFor(thrown);
+    const details = thrown instanceof Error ? thrown.stack : thrown;
+    process.stderr.write(
+      command
+        ? `${String(thrown).split('\n', 1)[0]}\nInstall it with: ${command}\n`
+        : `${details}\n`,
+    );
+    process.exit(command ? MISSING : 1);
   }
 }
 
 function runRounds(
   file: string,
-  benchmark: Benchmark,
+  session: Session,
   { rounds, only }: { readonly rounds: number; readonly only: readonly string[] | undefined },
 ): void {
-  const { suite, metric, unit, contestants, isSeries = false, flags = [] } = benchmark;
-  const { limitMs = CHILD_LIMIT_MS } = benchmark;
-  const [own = '', ...names] = Object.keys(contestants);
+  const [own = '', ...names] = Object.keys(session.contestants);
   const running = new Set([own, ...names.filter((name) => only?.includes(name) ?? true)]);
-  const found = new Map<string, Measured[]>();
+  const found = new Map<string, Results[]>();
   for (let round = 0; round < rounds; round++) {
     for (const name of running) {
-      const measured = runChild(file, [metric, name], { flags, limitMs });
-      if (measured) found.set(name, [...(found.get(name) ?? []), measured]);
+      const results = runChild(file, session, name);
+      if (results) found.set(name, [...(found.get(name) ?? []), results]);
       else running.delete(name);
     }
   }
-  const ownFound = found.get(own) ?? [];
   if (!running.has(own)) process.exitCode = 1;
-  if (isSeries) {
-    for (const [name, values] of found) {
-      const line = { suite, metric: `${metric}, ${name}`, unit, own: values, baseline: own };
-      process.stdout.write(`${JSON.stringify(lineOf({ ...line, other: ownFound }))}\n`);
+  const { suite, units, isSeries = false } = session;
+  const print = (pair: Pair): boolean => process.stdout.write(`${JSON.stringify(lineOf(pair))}\n`);
+  for (const [metric, unit] of Object.entries(units)) {
+    const of = (name: string): readonly Measured[] =>
+      (found.get(name) ?? []).flatMap((results) => results[metric] ?? []);
+    if (isSeries) {
+      for (const name of found.keys()) {
+        const point = `${metric}, ${name}`;
+        print({ suite, metric: point, unit, own: of(name), baseline: own, other: of(own) });
+      }
+    } else if (running.has(own)) {
+      for (const baseline of names.filter((name) => running.has(name)))
+        print({ suite, metric, unit, own: of(own), baseline, other: of(baseline) });
     }
-    return;
-  }
-  for (const baseline of names.filter((name) => running.has(name) && running.has(own))) {
-    const other = found.get(baseline) ?? [];
-    const line = lineOf({ suite, metric, unit, own: ownFound, baseline, other });
-    process.stdout.write(`${JSON.stringify(line)}\n`);
   }
 }
 
@@ -119,24 +157,32 @@ function runRounds(
  * Measures one contestant. Prints the reason and returns undefined if it is missing, fails or times
  * out.
  */
-function runChild(
-  file: string,
-  [metric, name]: readonly [string, string],
-  wanted: { readonly flags: readonly string[]; readonly limitMs: number },
-): Measured | undefined {
-  const flags = ['--expose-gc', '--disable-warning=ExperimentalWarning'];
-  const args = [...flags, ...wanted.flags, file, `--metric=${metric}`, `--contestant=${name}`];
-  const { status, stdout, stderr } = spawnSync(process.execPath, args, {
+function runChild(file: string, session: Session, name: string): Results | undefined {
+  const { units, flags = [], limitMs = CHILD_LIMIT_MS } = session;
+  const [metric] = Object.keys(units);
+  const nodeFlags = ['--expose-gc', '--disable-warning=ExperimentalWarning', ...flags];
+  const command = [
+    process.execPath,
+    ...nodeFlags,
+    file,
+    `--metric=${metric}`,
+    `--contestant=${name}`,
+  ];
+  const [program = '', ...args] = session.offline?.includes(name)
+    ? offline(name, command)
+    : command;
+  const { status, stdout, stderr } = spawnSync(program, args, {
     encoding: 'utf8',
-    timeout: wanted.limitMs,
+    timeout: limitMs,
     killSignal: 'SIGKILL',
   });
-  if (status === 0) return JSON.parse(stdout) as Measured;
+  // A contestant may log before it prints its results.
+  if (status === 0) return JSON.parse(stdout.trimEnd().split('\n').at(-1) ?? '') as Results;
   const why =
     status === MISSING
-      ? 'is not installed'
+      ? 'is skipped, because it is not installed'
       : status === null
-        ? `timed out after ${wanted.limitMs / 1_000} s`
+        ? `timed out after ${limitMs / 1_000} s`
         : 'failed';
   process.stderr.write(`${metric}: ${name} ${why}\n${stderr.slice(0, 2_000)}`);
   return undefined;

@@ -62,15 +62,23 @@ export function readRecorded(file: string): readonly Recorded[] {
   return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as Recorded[]) : [];
 }
 
-/** Replaces the results that were measured again. The others keep their commit. */
+/**
+ * Replaces the results that were measured again. The others keep their commit. A new result follows
+ * the one that was measured before it, so that related rows stay together.
+ */
 export function merged(
   before: readonly Recorded[],
   lines: readonly Line[],
   conditions: Conditions,
 ): readonly Recorded[] {
-  const byKey = new Map(before.map((line) => [keyOf(line), line]));
-  for (const line of lines) byKey.set(keyOf(line), { ...line, ...conditions });
-  return [...byKey.values()];
+  const all = [...before];
+  let at = all.length - 1;
+  for (const line of lines) {
+    const known = all.findIndex((each) => keyOf(each) === keyOf(line));
+    at = known < 0 ? at + 1 : known;
+    all.splice(at, known < 0 ? 0 : 1, { ...line, ...conditions });
+  }
+  return all;
 }
 
 export function writeRecorded(file: string, lines: readonly Recorded[]): void {
@@ -94,4 +102,28 @@ export function regressions(
     if (kept >= ALLOWED) return [];
     return [`${keyOf(line)}: ${line.ratio}x, recorded ${recorded}x, kept ${kept.toFixed(2)}`];
   });
+}
+
+/** Returns the verdict of `--gate`. It fails if it has nothing to compare, such as without baselines. */
+export function gate(
+  before: readonly Recorded[],
+  lines: readonly Line[],
+): { readonly isPassed: boolean; readonly report: readonly string[] } {
+  const known = new Set(before.map(keyOf));
+  const gated = lines.filter(({ metric }) => !UNGATED.test(metric)).map(keyOf);
+  const unrecorded = gated.filter((key) => !known.has(key));
+  const compared = gated.length - unrecorded.length;
+  const regressed = regressions(before, lines);
+  const verdict =
+    compared === 0
+      ? 'No ratio was compared. Install the baselines, or save a result with --record.'
+      : `Regressions: ${regressed.length} of ${compared} ratios.`;
+  return {
+    isPassed: compared > 0 && regressed.length === 0,
+    report: [
+      ...unrecorded.map((key) => `Not recorded: ${key}`),
+      ...regressed.map((each) => `Regression: ${each}`),
+      verdict,
+    ],
+  };
 }

@@ -2,6 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Recorded } from './record.ts';
+import { RUNS_METHOD } from './runs-method.ts';
 import { barChart, lineChart, seriesIn } from './svg.ts';
 import { comparisonTable, seriesTable } from './table.ts';
 
@@ -9,7 +10,9 @@ const FOLDER = 'docs/internals';
 
 /** What each suite measures, in the order of the page. */
 const SUITES: Readonly<Record<string, string>> = {
-  runs: "Durable runs of three small steps, with journal, policy, audit log, effect log and tracing. Each step is sandboxed unless the metric says otherwise. Restate runs its own server over loopback, and its steps are unsandboxed closures in the service's process.",
+  runs: 'Durable runs of three small steps, with journal, policy, audit log, effect log and tracing. Each step is sandboxed unless the metric says otherwise. No baseline has a sandbox.',
+  actors:
+    "Calls of a durable counter by HTTP, with 32 in flight and a durable write for each. Skein checks the API key and the policy, and writes the audit log. Restate's virtual objects run unsandboxed in a service process. In a cluster, a write must reach two of three servers. The figures for memory, traffic and failover have a fixed budget as their baseline. That of idle traffic is a tenth more than without actors.",
   sandbox:
     'Calls of a small skill in a confined host process. The isolated-vm baseline runs in the calling process, without confinement or checks.',
   messaging:
@@ -44,8 +47,9 @@ function introduction(lines: readonly Recorded[]): string {
 
 Measured on ${machines}. Each suite names the commit at which it was measured.
 
-Results are medians, and the range is Skein's lowest and highest sample. Skein and its baselines alternate within one
-run. Higher is better for rates, and lower for times and sizes. Results vary by 10 to 40% between runs.
+Results are medians, by default of five rounds in which Skein and its baselines take turns. A range is the lowest and the
+highest sample, and a ratio is Skein's median divided by the baseline's. Higher is better for rates, and lower for times and
+sizes. Results vary by 10 to 40% between runs.
 
 | For | See |
 | --- | --- |
@@ -58,11 +62,13 @@ run. Higher is better for rates, and lower for times and sizes. Results vary by 
 function section(suite: string, description: string, lines: readonly Recorded[]): string {
   const commits = distinct(lines.map(({ commit }) => commit)).join(', ');
   const load = Math.max(...lines.map(({ loadBefore }) => loadBefore)).toFixed(1);
+  const flags = lines.every(({ isPacked }) => isPacked) ? ' --packed' : '';
   return [
     `## ${suite}`,
     description,
-    `\`npm run bench -- ${suite}\` at commit ${commits}, load average ${load} before the run ([chart](benchmarks/${suite}.svg)).`,
+    `\`npm run bench -- ${suite}${flags}\` at commit ${commits}, load average ${load} before the run ([chart](benchmarks/${suite}.svg)).`,
     suite === 'scale' ? seriesTable(seriesIn(lines)) : comparisonTable(lines),
+    ...(suite === 'runs' ? [RUNS_METHOD] : []),
   ].join('\n\n');
 }
 

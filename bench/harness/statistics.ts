@@ -19,7 +19,11 @@ export interface Line {
   readonly max: number;
   readonly baseline: string;
   readonly baselineMedian: number;
+  /** The baseline's lowest and highest sample, if they differ. */
+  readonly baselineRange?: readonly [number, number];
   readonly ratio: number;
+  /** Whether Skein ran from the packed package instead of the checkout. */
+  readonly isPacked?: boolean;
 }
 
 export function median(values: readonly number[]): number {
@@ -51,7 +55,9 @@ export interface Pair {
 export function lineOf({ suite, metric, unit, own, baseline, other }: Pair): Line {
   const values = own.map(({ value }) => value);
   const middle = median(values);
-  const baselineMedian = median(other.map(({ value }) => value));
+  const others = other.map(({ value }) => value);
+  const baselineMedian = median(others);
+  const [lowest, highest] = [rounded(Math.min(...others)), rounded(Math.max(...others))];
   return {
     suite,
     metric,
@@ -62,6 +68,7 @@ export function lineOf({ suite, metric, unit, own, baseline, other }: Pair): Lin
     max: rounded(Math.max(...values)),
     baseline,
     baselineMedian: rounded(baselineMedian),
+    ...(lowest < highest ? { baselineRange: [lowest, highest] } : {}),
     ratio: rounded(middle / baselineMedian),
   };
 }

@@ -6,6 +6,10 @@ type Row = readonly string[];
 const figure = (value: number): string =>
   Number(value.toPrecision(3)).toLocaleString('en', { maximumSignificantDigits: 3 });
 const range = ({ min, max }: Line): string => `${figure(min)} to ${figure(max)}`;
+const baselineFigure = ({ baselineMedian, baselineRange }: Line): string =>
+  baselineRange
+    ? `${figure(baselineMedian)} (${baselineRange.map(figure).join(' to ')})`
+    : figure(baselineMedian);
 
 /** One row per baseline. Skein's result appears only in the first row of a metric. */
 export function plainTable(lines: readonly Line[]): string {
@@ -16,7 +20,7 @@ export function plainTable(lines: readonly Line[]): string {
     return [
       ...(isFirst ? own : own.map(() => '')),
       line.baseline,
-      figure(line.baselineMedian),
+      baselineFigure(line),
       `${figure(line.ratio)}x`,
     ];
   });
@@ -37,7 +41,7 @@ export function comparisonTable(lines: readonly Line[]): string {
   const body = [...Map.groupBy(lines, ({ metric }) => metric).values()].map((group) => {
     const first = group[0] as Line;
     const baselines = group.map(
-      ({ baseline, baselineMedian }) => `${baseline}: ${figure(baselineMedian)}`,
+      (line) => `${line.baseline}: ${baselineFigure(line)}, ${figure(line.ratio)}x`,
     );
     return [
       first.metric,

@@ -3,6 +3,7 @@
  * - A key has at most one activation at any time, with a higher token than its predecessors.
  * - Later reads see every acknowledged increment, unless the shared state lost writes.
  * - No increment is applied twice, after being reported as undelivered, or by a failed turn.
+ * - Storage and events are committed with the state, and durable messages arrive once and in order.
  * - Reminders fire in sequence.
  * - After healing, every ask is answered and reminders keep firing.
  */
@@ -119,6 +120,17 @@ export function virtualActorsChecker(report: Report): Checker {
         case 'counter found': {
           const { id, key, done, fired: times } = fact;
           checkIncrements(key, done, open.get(id)?.acknowledged ?? []);
+          const { stored = done, published = done.length, echoed = [] } = fact;
+          if (stored.join() !== done.join() || published !== done.length)
+            report(
+              'acknowledged work',
+              `the storage or the events of ${key} differ from its state`,
+            );
+          if (echoed.some((each, place) => each !== done[place]))
+            report(
+              'effects',
+              `${key} got the durable messages ${echoed.join()} for ${done.join()}`,
+            );
           const at = times.findIndex((sequence, place) => sequence !== place + 1);
           if (at >= 0)
             report('reminders', `reminder ${times[at]} of ${key} fired at position ${at + 1}`);

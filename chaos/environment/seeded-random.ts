@@ -57,7 +57,7 @@ export function seededRandom(seed: string | number): Random {
 
   return {
     next: () => uniformOf(nextWord),
-    bytes: (count) => Uint8Array.from({ length: count }, () => nextWord() & 0xff),
+    bytes: (count) => new Uint8Array(count).map(() => nextWord() & 0xff),
     fork: (name) => seededRandom(`${label}/${name}`),
   };
 }

@@ -24,6 +24,7 @@ import type { SimulatedProcess } from './simulated-processes.ts';
  */
 export interface SimulatedSkillContext {
   readonly call: (name: CallFrame['name'], ...args: readonly Json[]) => Promise<Json>;
+  readonly log: (message: string, fields: Json) => void;
   /** Gives the same sequence when the effect log is replayed. */
   readonly random: () => number;
   /** Consumes virtual CPU time, which counts towards the call's limits. */
@@ -128,6 +129,7 @@ class SimulatedRun {
     try {
       const value = await skill(this.#frame.input, {
         call: (name, ...args) => this.#call(name, args),
+        log: (message, fields) => this.#log(message, fields),
         random: seededRandom(seed).next,
         work: (cpuMs) => this.#work(cpuMs),
         abort: () => this.#abort(),
@@ -151,6 +153,11 @@ class SimulatedRun {
         else reject(new CallFailed(seq, frame.message));
       });
     });
+  }
+
+  #log(message: string, fields: Json): void {
+    const { run } = this.#frame;
+    if (!this.#isOver) this.#send({ kind: 'log', run, level: 'info', message, fields });
   }
 
   #work(cpuMs: number): Promise<void> {

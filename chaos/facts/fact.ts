@@ -125,3 +125,10 @@ export type Fact =
 /** For `n-1#2/t1`, `nodeOf` returns `n-1` and `incarnationOf` returns `n-1#2`. */
 export const nodeOf = (name: string): string => name.split('#', 1)[0] as string;
 export const incarnationOf = (name: string): string => name.split('/', 1)[0] as string;
+
+/** Formats a fact for the event log: its kind, then its other values. */
+export function describeFact(fact: Fact): string {
+  let text: string = fact.kind;
+  for (const name in fact) if (name !== 'kind') text += ` ${fact[name as keyof Fact] ?? ''}`;
+  return text;
+}

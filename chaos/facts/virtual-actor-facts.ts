@@ -44,6 +44,9 @@ export type VirtualFact =
       readonly key: string;
       readonly done: readonly number[];
       readonly fired: readonly number[];
+      readonly echoed?: readonly number[];
+      readonly stored?: readonly number[];
+      readonly published?: number;
     }
   /** A turn sets a reminder or handles one. The turn may still fail to commit. */
   | { readonly kind: 'reminder set'; readonly key: string; readonly by: string }

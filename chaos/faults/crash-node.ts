@@ -6,11 +6,12 @@ export const crashNode: Fault = {
   target: 'node',
   ...NO_ATTRIBUTES,
   lastsMs: [50, 6_000],
-  inject: ({ node, loss, restart }, { node: id }) => {
+  isProcessFault: true,
+  inject: ({ node, loss, restart }, { node: id }, _attributes, forMs) => {
     const found = node(id);
     if (!found) return undefined;
     loss(`${id} crashes`);
-    found.crash();
+    found.crash(forMs);
     return () => restart(id);
   },
 };

@@ -18,14 +18,17 @@ export type Attributes = Readonly<Record<string, number>>;
 
 /** The operations that faults can perform on a running node. */
 export interface BreakableNode {
-  /** Kills the process immediately. */
-  readonly crash: () => void;
+  /**
+   * Kills the process immediately. Here and below, `forMs` is the duration of the fault, which a node
+   * on another machine must time itself.
+   */
+  readonly crash: (forMs?: number) => void;
   /** Shuts the node down gracefully. */
-  readonly stop: () => Promise<void>;
+  readonly stop: (forMs?: number) => Promise<void>;
   /** Pauses all threads. Returns a function that resumes them. */
-  readonly pause: () => () => void;
+  readonly pause: (forMs?: number) => () => void;
   /** Limits the threads to a fraction of the CPU time. Returns a function that lifts the limit. */
-  readonly starve: (share: number) => () => void;
+  readonly starve: (share: number, forMs?: number) => () => void;
   /** Allocates memory in the process. Returns a function that frees it. */
   readonly fill: (mebibytes: number) => () => void;
   readonly killThread: (thread: ThreadName) => void;
@@ -97,6 +100,10 @@ export interface Fault {
   readonly lastsMs?: readonly [min: number, max: number];
   /** The fault cannot be injected into a live cluster. */
   readonly isSimulatedOnly?: boolean;
+  /** The fault kills, stops, pauses or starves the node's whole process. */
+  readonly isProcessFault?: boolean;
+  /** The fault cuts the node off from everything that it needs to accept a run. */
+  readonly isIsolating?: boolean;
   /** Default sweeps leave the fault out; it must be requested by name. */
   readonly isRare?: boolean;
   /**
@@ -121,6 +128,10 @@ export interface Fault {
     forMs: number,
   ) => (() => void) | undefined;
 }
+
+/** Returns whether the target of a fault cannot carry an experiment's load. */
+export const disablesNode = (fault: Fault | undefined): boolean =>
+  fault?.isProcessFault === true || fault?.isIsolating === true;
 
 /** A parsed target. Fields that do not apply to its kind are empty. */
 export interface Target {

@@ -9,6 +9,7 @@ export const isolate: Fault = {
   cutsOff: true,
   draw: () => ({}),
   lastsMs: [500, 10_000],
+  isIsolating: true,
   inject: ({ network }, { node }) => {
     const ends = [
       network.add({ from: node, isCut: true }),

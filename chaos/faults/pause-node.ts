@@ -8,10 +8,11 @@ export const pauseNode: Fault = {
   ...NO_ATTRIBUTES,
   lastsMs: [50, 10_000],
   isRare: true,
-  inject: ({ node, loss }, { node: id }) => {
+  isProcessFault: true,
+  inject: ({ node, loss }, { node: id }, _attributes, forMs) => {
     const found = node(id);
     if (!found) return undefined;
     loss(`${id} hangs as a whole`);
-    return found.pause();
+    return found.pause(forMs);
   },
 };

@@ -13,10 +13,11 @@ export const starveNode: Fault = {
   draw: (random) => ({ share: share(random, 0.1, 0.7) }),
   lastsMs: [500, 8_000],
   isRare: true,
-  inject: ({ node, loss }, { node: id }, { share: rest = 0.5 }) => {
+  isProcessFault: true,
+  inject: ({ node, loss }, { node: id }, { share: rest = 0.5 }, forMs) => {
     const found = node(id);
     if (!found) return undefined;
     loss(`${id} hangs as a whole`);
-    return found.starve(rest);
+    return found.starve(rest, forMs);
   },
 };

@@ -6,13 +6,14 @@ export const stopNode: Fault = {
   target: 'node',
   ...NO_ATTRIBUTES,
   lastsMs: [5_000, 9_000],
-  inject: ({ node, loss, restart }, { node: id }) => {
+  isProcessFault: true,
+  inject: ({ node, loss, restart }, { node: id }, _attributes, forMs) => {
     const found = node(id);
     if (!found) return undefined;
     // Messages still in the node's mailboxes are lost.
     loss(`${id} is stopped`);
     let isUndone = false;
-    void found.stop().then(() => isUndone || found.crash());
+    void found.stop(forMs).then(() => isUndone || found.crash());
     return () => {
       isUndone = true;
       found.crash();

@@ -25,17 +25,19 @@ import {
   FAULT_LEASE_MS,
   type FaultIntent,
   type FaultRequest,
+  PROCESS_FAULT_TEXT,
   type ProbeResult,
+  type ProcessFault,
 } from '../../runtime/index.ts';
 import type { BreakableNode, FaultEnvironment } from '../faults/fault.ts';
 
 /** A node of a live cluster and the operations that an experiment can perform on it. */
 export interface LiveNode {
-  /** The node's name in its group. */
+  /** The node's name in its cluster or group. */
   readonly name: string;
   readonly id: NodeId;
   readonly threads: readonly ThreadName[];
-  /** Returns the current process ID, or undefined if the node is not running. */
+  /** Returns the current process ID, or undefined if the node is remote or not running. */
   readonly pid: () => number | undefined;
   readonly inject: (request: FaultRequest) => Promise<Result<FaultHits>>;
   readonly reach: (
@@ -44,7 +46,29 @@ export interface LiveNode {
   ) => Promise<Result<readonly ProbeResult[]>>;
   /** Keeps the node from being restarted for the next `forMs`. */
   readonly hold: (forMs: number) => Promise<Result<unknown>>;
+  /** Set for a node in another data directory, whose process cannot be signalled from here. */
+  readonly remote?: RemoteProcess;
+  /** All load and all requests to other nodes pass through this node, so its process is spared. */
+  readonly isEntryPoint?: boolean;
 }
+
+/** The process of a node on another machine. */
+export interface RemoteProcess {
+  /** A group's supervisor restarts the node. Otherwise a service manager must. */
+  readonly isInGroup: boolean;
+  /** Returns whether the node answered the latest request for its state. */
+  readonly isRunning: () => boolean;
+  readonly injectIntoProcess: (fault: ProcessFault) => Promise<Result<unknown>>;
+}
+
+type ProcessControls = Pick<BreakableNode, 'crash' | 'stop' | 'pause' | 'starve'>;
+
+const PROCESS_HITS: Readonly<Record<ProcessFault['fault'], string>> = {
+  'crash-node': 'processes killed',
+  'stop-node': 'nodes stopped',
+  'pause-node': 'processes paused',
+  'starve-node': 'processes starved',
+};
 
 export interface LiveEnvironmentParts {
   /** The first node is `n-1` in a plan. */
@@ -70,6 +94,7 @@ const EXIT_POLL_MS = 50;
 const ANNOUNCED_MS = 500;
 const REFUSALS: ReadonlySet<string> = new Set([
   'FAULTS_BARRED',
+  'FAULTS_NOT_ACCEPTED',
   'FAULTS_UNDER_WAY',
   'POLICY_DENIED',
 ]);
@@ -105,6 +130,7 @@ export class LiveEnvironment implements FaultEnvironment {
   readonly #lastCounters = new Map<NodeId, FaultHits>();
   readonly #paused = new Set<PausedProcess>();
   #isOver = false;
+  #endsAtMs = Number.POSITIVE_INFINITY;
   #sequence = 0;
   #renewedMs: number;
   #longestGapMs = 0;
@@ -144,27 +170,11 @@ export class LiveEnvironment implements FaultEnvironment {
 
   readonly node = (id: NodeId): BreakableNode | undefined => {
     const live = this.#nodes.get(id);
-    const pid = live?.pid();
-    if (!live || pid === undefined) return undefined;
+    const controls = live?.remote ? this.#remoteControls(id, live.remote) : this.#localControls(id);
+    if (!live || !controls) return undefined;
     const { hung, blows, filled } = this.#of(id);
     return {
-      crash: () => {
-        this.#countHit(id, 'processes killed');
-        void this.#hold(id)
-          .then(() => this.#announce(id, 'its process is being killed'))
-          // No fault may be applied after the rollback.
-          .then(() => this.#isOver || signalProcess(pid, 'SIGKILL'));
-      },
-      stop: async () => {
-        this.#countHit(id, 'nodes stopped');
-        await this.#hold(id);
-        await this.#announce(id, 'it is being shut down');
-        if (this.#isOver) return;
-        signalProcess(pid, 'SIGTERM');
-        while (signalProcess(pid, 0)) await this.#wait(EXIT_POLL_MS);
-      },
-      pause: () => this.#pause(pid, id),
-      starve: (share) => this.#pause(pid, id, share),
+      ...controls,
       fill: (mebibytes) => added(filled, mebibytes),
       killThread: (thread) => void blows.push({ kind: 'kill-thread', thread }),
       killActor: (actor) => void blows.push({ kind: 'kill-actor', actor }),
@@ -208,6 +218,11 @@ export class LiveEnvironment implements FaultEnvironment {
     void this.#nodes.get(id)?.hold(0);
   };
 
+  /** Sets the end of the fault phase, which also ends the faults that remote nodes time themselves. */
+  endsIn(forMs: number): void {
+    this.#endsAtMs = this.#nowMs() + forMs;
+  }
+
   /** Live experiments have no checkers of messages or clocks. */
   readonly drift = (): void => undefined;
   readonly loss = (): void => undefined;
@@ -246,8 +261,58 @@ export class LiveEnvironment implements FaultEnvironment {
     return this.sync();
   }
 
+  #localControls(id: NodeId): ProcessControls | undefined {
+    const pid = this.#nodes.get(id)?.pid();
+    if (pid === undefined) return undefined;
+    return {
+      crash: () => {
+        this.#countHit(id, PROCESS_HITS['crash-node']);
+        void this.#hold(id)
+          .then(() => this.#announce(id, PROCESS_FAULT_TEXT['crash-node']))
+          // No fault may be applied after the rollback.
+          .then(() => this.#isOver || signalProcess(pid, 'SIGKILL'));
+      },
+      stop: async () => {
+        this.#countHit(id, PROCESS_HITS['stop-node']);
+        await this.#hold(id);
+        await this.#announce(id, PROCESS_FAULT_TEXT['stop-node']);
+        if (this.#isOver) return;
+        signalProcess(pid, 'SIGTERM');
+        while (signalProcess(pid, 0)) await this.#wait(EXIT_POLL_MS);
+      },
+      pause: () => this.#pause(pid, id),
+      starve: (share) => this.#pause(pid, id, share),
+    };
+  }
+
+  /** A remote node applies process faults to itself and times them, so there is nothing to revert. */
+  #remoteControls(id: NodeId, remote: RemoteProcess): ProcessControls | undefined {
+    if (!remote.isRunning()) return undefined;
+    const inject = async (fault: ProcessFault['fault'], wantedMs = 0, share?: number) => {
+      const { by, experiment, intent } = this.#parts;
+      const forMs = Math.round(Math.max(0, Math.min(wantedMs, this.#endsAtMs - this.#nowMs())));
+      const scope = intent && { ...intent, faults: [...intent.faults] };
+      const request = { by, experiment, intent: scope, fault, forMs, share };
+      const told = await remote.injectIntoProcess(request);
+      if (told.ok) this.#countHit(id, PROCESS_HITS[fault]);
+      else this.#reportRefusal(told.error, true);
+    };
+    const started = (_request: Promise<void>) => (): void => undefined;
+    let isStopping = false;
+    return {
+      // A node that is shutting down takes no more requests, and exits by itself.
+      crash: (forMs) => void (isStopping || inject('crash-node', forMs)),
+      stop: (forMs) => {
+        isStopping = true;
+        return inject('stop-node', forMs);
+      },
+      pause: (forMs) => started(inject('pause-node', forMs)),
+      starve: (share, forMs) => started(inject('starve-node', forMs, share)),
+    };
+  }
+
   async #syncNode(id: NodeId, live: LiveNode): Promise<readonly NodeId[]> {
-    if (live.pid() === undefined) return [];
+    if (!live.remote && live.pid() === undefined) return [];
     const broken = this.#of(id);
     const isMainHung = broken.hung.has(MAIN_THREAD);
     if (isMainHung && broken.isDeaf) return [];
@@ -262,12 +327,15 @@ export class LiveEnvironment implements FaultEnvironment {
       this.#count(id, told.value);
       return [id];
     }
+    this.#reportRefusal(told.error, blows.length > 0);
+    return [];
+  }
+
+  #reportRefusal(error: SkeinError, isOneShot: boolean): void {
     // If the node cannot inject a one-shot fault, the experiment must not pass as if it had
     // survived it.
-    const isBadBlow = blows.length > 0 && told.error.code === 'ARGUMENT_INVALID';
-    if (!this.#isOver && (isBadBlow || REFUSALS.has(told.error.code)))
-      this.#parts.onRefused(told.error);
-    return [];
+    const isImpossible = isOneShot && error.code === 'ARGUMENT_INVALID';
+    if (!this.#isOver && (isImpossible || REFUSALS.has(error.code))) this.#parts.onRefused(error);
   }
 
   /** Adds the increase in a node's counters, which are cumulative since its start. */
@@ -339,9 +407,9 @@ export class LiveEnvironment implements FaultEnvironment {
   }
 
   #pause(pid: number, id: NodeId | 'nats-server', share = 0): () => void {
-    this.#countHit(id, share > 0 ? 'processes starved' : 'processes paused');
-    const what =
-      share > 0 ? 'its process is being starved of CPU time' : 'its process is being paused';
+    const fault = share > 0 ? 'starve-node' : 'pause-node';
+    this.#countHit(id, PROCESS_HITS[fault]);
+    const what = PROCESS_FAULT_TEXT[fault];
     const announced = id === 'nats-server' ? Promise.resolve() : this.#announce(id, what);
     let paused: PausedProcess | undefined;
     let isOver = false;

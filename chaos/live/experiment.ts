@@ -96,18 +96,21 @@ export const simulatedOnly = ({ faults = [], draw }: FaultPlan): readonly string
 
 /**
  * Returns the plan's schedule for these nodes. A simulation with as many nodes and threads gets the
- * same one.
+ * same one, unless a node is spared as the entry point.
  */
 export function liveSchedule(
   { plan, seed, forMs }: Pick<ExperimentOptions, 'plan' | 'seed' | 'forMs'>,
-  nodes: readonly Pick<LiveNode, 'threads'>[],
+  nodes: readonly Pick<LiveNode, 'threads' | 'isEntryPoint'>[],
 ): readonly FaultEvent[] {
+  // Machines differ in their number of threads, so only those that every node has are drawn.
+  const isOnAll = (name: ThreadName): boolean => nodes.every((node) => node.threads.includes(name));
   const threads = [
     MAIN_THREAD,
-    ...(nodes[0]?.threads ?? []).filter((name) => name !== MAIN_THREAD),
+    ...(nodes[0]?.threads ?? []).filter((name) => name !== MAIN_THREAD && isOnAll(name)),
   ];
   const layout = {
     nodeIds: nodes.map((_node, at) => plannedId(at)),
+    spared: nodes.flatMap(({ isEntryPoint }, at) => (isEntryPoint ? plannedId(at) : [])),
     threads: threads as readonly ThreadName[],
     forMs,
   };
@@ -128,6 +131,15 @@ function describeFailures(codes: readonly string[], report: ExperimentReport): s
       ? `${count - answered} did not succeed before the first fault, so the cluster was already unhealthy`
       : 'set expect.failedShare in the plan to allow some';
   return `${runs} failed (${counts.join(', ')}) and the plan allows none; ${advice}`;
+}
+
+function whyDown({ name, pid, remote }: LiveNode): string | undefined {
+  if (remote ? remote.isRunning() : pid() !== undefined) return undefined;
+  if (!remote) return `${name} is not running`;
+  const restarter = remote.isInGroup
+    ? "its group's supervisor"
+    : 'a service manager, such as systemd or Kubernetes,';
+  return `${name} is not running or is unreachable; ${restarter} must restart it after a crash`;
 }
 
 /** One experiment, from the initial health check to the report. */
@@ -294,6 +306,7 @@ export class Experiment {
     this.#faultPhase = { begunMs };
     const count = schedule.length === 1 ? '1 fault' : `${schedule.length} faults`;
     progress(`${count} in ${Math.round(forMs / 1_000)} s`);
+    environment.endsIn(forMs);
     const faults = runSchedule(schedule, environment, (what) =>
       progress(targetIn({ nodes: this.#names() }, what)),
     );
@@ -425,9 +438,10 @@ export class Experiment {
 
   async #askFrom(node: LiveNode): Promise<void> {
     const others = this.#parts.nodes.flatMap(({ id }) => (id === node.id ? [] : id));
+    // A node that is down yields no samples.
+    if (node.remote?.isRunning() === false) return;
     const atMs = this.#nowMs();
     const reached = await node.reach(others, ASK_MS);
-    // A node that is down yields no samples.
     if (!reached.ok) return;
     for (const { answer, elapsedMs } of reached.value) {
       const seen = ({ answered: 'answered', unknown: 'unknown' } as const)[answer as 'unknown'];
@@ -467,8 +481,9 @@ export class Experiment {
   async #checkHealth(): Promise<string | undefined> {
     const { nodes, run, random } = this.#parts;
     const timeoutMs = this.#options.plan.steadyState?.answersWithinMs ?? STEADY_MS;
+    const down = nodes.map(whyDown).find((each) => each !== undefined);
+    if (down !== undefined) return down;
     const asked = nodes.map(async (node): Promise<string | undefined> => {
-      if (node.pid() === undefined) return `${node.name} is not running`;
       const others = nodes.flatMap(({ id }) => (id === node.id ? [] : id));
       const reached = await node.reach(others, timeoutMs);
       if (!reached.ok) return `${node.name} does not answer: ${reached.error.message}`;

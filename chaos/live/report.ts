@@ -2,6 +2,7 @@
  * Formats the results of an experiment: statistics, a Markdown report, and a chart of latency
  * against faults.
  */
+import { markdownText, printable, xmlText } from '../../contracts/index.ts';
 import type { Answer, ExperimentReport, FaultRecord, Sample } from './results.ts';
 
 /** Statistics of the asks or runs in one phase of an experiment. */
@@ -87,19 +88,21 @@ export function markdownOf(report: ExperimentReport, again: readonly string[]): 
     }),
   );
   const hitRows = Object.entries(hits).flatMap(([node, found]) =>
-    Object.entries(found).map(([what, count]) => `| ${node} | ${what} | ${count} |`),
+    Object.entries(found).map(
+      ([what, count]) => `| ${markdownText(node)} | ${markdownText(what)} | ${count} |`,
+    ),
   );
   return [
-    `# ${title}: ${verdict}`,
+    `# ${markdownText(title)}: ${verdict}`,
     '',
     `Seed ${seed}, started ${new Date(report.startedAtMs).toISOString()}.`,
-    ...reasons.map((reason) => `- ${reason}`),
+    ...reasons.map((reason) => `- ${markdownText(reason)}`),
     '',
     recoveredAfterMs === null
       ? 'Recovery was not confirmed.'
-      : `The cluster recovered ${describeRecovery(recoveredAfterMs)} the last fault. Rollback confirmed by: ${confirmed.join(', ') || 'no node'}.`,
+      : `The cluster recovered ${describeRecovery(recoveredAfterMs)} the last fault. Rollback confirmed by: ${markdownText(confirmed.join(', ')) || 'no node'}.`,
     '',
-    ...alertsIn(report).map((line) => `- ${line}`),
+    ...alertsIn(report).map((line) => `- ${markdownText(line)}`),
     '',
     '![latency over time](report.svg)',
     '',
@@ -113,7 +116,7 @@ export function markdownOf(report: ExperimentReport, again: readonly string[]): 
     '| --: | --: | --- | --- | --- |',
     ...faults.map(
       (fault) =>
-        `| ${seconds(fault.atMs - begunMs)} | ${seconds(fault.untilMs - begunMs)} | ${fault.fault} | ${targetIn(report, fault.target)} | ${attributesOf(fault)} |`,
+        `| ${seconds(fault.atMs - begunMs)} | ${seconds(fault.untilMs - begunMs)} | ${fault.fault} | ${markdownText(targetIn(report, fault.target))} | ${attributesOf(fault)} |`,
     ),
     '',
     ...(hitRows.length === 0
@@ -129,7 +132,7 @@ export function markdownOf(report: ExperimentReport, again: readonly string[]): 
     '',
     '## To reproduce',
     '',
-    ...again.map((command) => `    ${command}`),
+    ...again.map((command) => `    ${printable(command)}`),
     '',
   ].join('\n');
 }
@@ -189,7 +192,7 @@ export function chartOf(report: ExperimentReport): string {
   const every = Math.ceil(samples.length / DOTS_MAX);
   const shown = samples.filter(({ answer }, at) => answer !== 'answered' || at % every === 0);
   const text = (atX: number, atY: number, words: string, more = ''): string =>
-    `<text x="${atX.toFixed(1)}" y="${atY.toFixed(1)}" ${more}>${escaped(words)}</text>`;
+    `<text x="${atX.toFixed(1)}" y="${atY.toFixed(1)}" ${more}>${xmlText(words)}</text>`;
   const line = (atMs: number, words: string, row = 1): string => {
     const isLate = x(atMs) > WIDTH - LABEL_MARGIN;
     const place = isLate ? 'text-anchor="end" fill="#555"' : 'fill="#555"';
@@ -273,6 +276,3 @@ function lanesOf(faults: readonly FaultRecord[]): readonly (readonly [string, Fa
   for (const fault of faults) lanes.set(fault.fault, [...(lanes.get(fault.fault) ?? []), fault]);
   return [...lanes];
 }
-
-const escaped = (text: string): string =>
-  text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');

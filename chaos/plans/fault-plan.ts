@@ -4,7 +4,6 @@
  */
 
 import { readdirSync, statSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
 import Type, { type Static } from 'typebox';
 import { Value } from 'typebox/value';
 import {
@@ -15,12 +14,11 @@ import {
   LIMITS,
   nearest,
   type Result,
-  reasonOf,
   SYSTEM_ACTOR_NAMES,
   success,
 } from '../../contracts/index.ts';
 import { readDocument } from '../../contracts/schemas.ts';
-import { packageFile } from '../../host/index.ts';
+import { packageFile, readTextFile } from '../../host/index.ts';
 import { INVARIANTS } from '../checkers/checker.ts';
 import { type Fault, targetOf } from '../faults/fault.ts';
 import { FAULTS } from '../faults/fault-table.ts';
@@ -259,11 +257,8 @@ const check = checker(FaultPlanSchema);
 
 /** Reads a plan from a file. Fails with FILE_UNREADABLE or FAULT_PLAN_INVALID. */
 export async function loadFaultPlan(file: string): Promise<Result<FaultPlan>> {
-  try {
-    return readFaultPlan(await readFile(file, 'utf8'), file);
-  } catch (thrown) {
-    return failure('FILE_UNREADABLE', { file, reason: reasonOf(thrown) });
-  }
+  const text = readTextFile(file);
+  return text.ok ? readFaultPlan(text.value, file) : text;
 }
 
 /** The repeat interval of an instantaneous fault. */

@@ -5,10 +5,11 @@
  */
 import type { NodeId, Random, ThreadName } from '../../contracts/index.ts';
 import { seededRandom } from '../environment/index.ts';
-import type { Attributes, Fault, TargetKind } from '../faults/fault.ts';
+import { type Attributes, disablesNode, type Fault } from '../faults/fault.ts';
 import { FAULTS } from '../faults/fault-table.ts';
 import type { FaultPlan, PlannedFault } from './fault-plan.ts';
 
+/** One fault of a schedule. */
 export interface FaultEvent {
   readonly atMs: number;
   readonly fault: string;
@@ -27,6 +28,8 @@ export interface Layout {
   readonly nodeIds: readonly NodeId[];
   /** The threads of each node. */
   readonly threads: readonly ThreadName[];
+  /** Nodes that are never chosen at random for a fault that disables a whole node. */
+  readonly spared?: readonly NodeId[];
   /** The length of the fault phase. */
   readonly forMs: number;
 }
@@ -66,7 +69,7 @@ export function drawSchedule(
   if (faults.length === 0) return events;
   for (let atMs = random.next() * meanMs; atMs < layout.forMs; ) {
     const fault = pick(faults, random) as Fault;
-    const drawn = pick(targetsOf(fault.target, layout), random);
+    const drawn = pick(targetsOf(fault, layout), random);
     const target = followedTarget(fault, atMs, events) ?? drawn;
     const [min, max] = fault.lastsMs ?? [0, 0];
     const forMs = Math.round(min + random.next() * (max - min));
@@ -125,7 +128,7 @@ function eventsOf(planned: PlannedFault, layout: Layout, random: Random): readon
   for (let at = atMs; at < layout.forMs; at += everyMs ?? Number.POSITIVE_INFINITY) {
     if (random.next() >= probability) continue;
     const attributes = { ...requiredAttributes(fault, fault.draw(random)), ...planned.attributes };
-    for (const target of selectTargets(planned, fault.target, layout, random)) {
+    for (const target of selectTargets(planned, fault, layout, random)) {
       events.push({
         atMs: at,
         fault: name,
@@ -151,11 +154,11 @@ function requiredAttributes(fault: Fault, drawn: Attributes): Attributes {
 /** Returns the named targets, or `any` random ones. The default is one random target. */
 function selectTargets(
   { target }: PlannedFault,
-  kind: TargetKind,
+  fault: Fault,
   layout: Layout,
   random: Random,
 ): readonly string[] {
-  const all = [...targetsOf(kind, layout)];
+  const all = [...targetsOf(fault, layout)];
   if (target === undefined) return all.splice(Math.floor(random.next() * all.length), 1);
   if ('names' in target) return target.names;
   const count = Math.min(target.any, all.length);
@@ -165,12 +168,12 @@ function selectTargets(
   );
 }
 
-function targetsOf(kind: TargetKind, { nodeIds, threads }: Layout): readonly string[] {
-  switch (kind) {
+function targetsOf(fault: Fault, { nodeIds, threads, spared = [] }: Layout): readonly string[] {
+  switch (fault.target) {
     case 'cluster':
       return ['cluster'];
     case 'node':
-      return nodeIds;
+      return disablesNode(fault) ? nodeIds.filter((node) => !spared.includes(node)) : nodeIds;
     case 'thread':
       return nodeIds.flatMap((node) => threads.map((thread) => `${node}/${thread}`));
     case 'link':

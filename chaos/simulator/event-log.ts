@@ -6,12 +6,17 @@ import { createHash } from 'node:crypto';
 import type { Clock } from '../../contracts/index.ts';
 
 const KEPT_LINES = 200_000;
+/** Lines are hashed in batches, because a call costs more than hashing one line. */
+const BATCH_LINES = 256;
 
 export class EventLog {
   readonly #clock: Clock;
   readonly #hash = createHash('sha256');
   readonly #lines: string[] = [];
   #count = 0;
+  #unhashed = 0;
+  #stampMs = Number.NaN;
+  #stamp = '';
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -22,10 +27,15 @@ export class EventLog {
   }
 
   add(place: string, what: string): void {
-    const line = `${this.#clock.monotonicMs().toFixed(3).padStart(12)} ${place.padEnd(14)} ${what}`;
-    this.#hash.update(`${line}\n`);
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs !== this.#stampMs) {
+      this.#stampMs = nowMs;
+      this.#stamp = nowMs.toFixed(3).padStart(12);
+    }
+    // `join` gives a flat string. A template would keep all of the line's parts alive.
+    this.#lines.push([this.#stamp, place.padEnd(14), what].join(' '));
     this.#count++;
-    this.#lines.push(line);
+    if (++this.#unhashed === BATCH_LINES) this.#hashBatch();
     if (this.#lines.length > KEPT_LINES) this.#lines.splice(0, KEPT_LINES / 2);
   }
 
@@ -35,6 +45,13 @@ export class EventLog {
 
   /** Returns the hash of all lines. No line can be added afterwards. */
   digest(): string {
+    this.#hashBatch();
     return this.#hash.digest('hex');
+  }
+
+  #hashBatch(): void {
+    if (this.#unhashed === 0) return;
+    this.#hash.update(this.#lines.slice(-this.#unhashed).join('\n')).update('\n');
+    this.#unhashed = 0;
   }
 }

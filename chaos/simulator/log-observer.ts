@@ -58,6 +58,7 @@ export class LogObserver {
   #onRequest({ member: node, operation, log, code }: LogRequest): void {
     const step = (name: PartitionStep): void =>
       this.#emit({ kind: 'partition step', step: name, node });
+    if (!isRunLog(log)) return;
     const previous = this.#last.get(log);
     if (operation === 'trim') step('trim');
     if (operation !== 'append') return;
@@ -113,7 +114,7 @@ export class LogObserver {
     const add = (run: string, { after, events = [] }: Item = {}): void => {
       if (after === (lengths.get(run) ?? 0)) lengths.set(run, after + events.length);
     };
-    for (const log of partitions.names()) {
+    for (const log of partitions.names().filter(isRunLog)) {
       const records = recordsOf(partitions, log);
       const { upTo = 0, segments = [] } =
         records.findLast(({ snapshot }) => snapshot)?.snapshot ?? {};
@@ -149,3 +150,6 @@ function linesOf(data: LogStream, segment: string): readonly string[] {
   const bytes = data.last(`index.${segment}.0`) && data.last(`items.${segment}.0`)?.bytes;
   return bytes ? zstdDecompressSync(bytes.subarray(COUNT_BYTES)).toString().split('\n') : [];
 }
+
+/** The logs of virtual actors share the stream, under names that are not numbers. */
+const isRunLog = (log: string): boolean => /^\d+$/.test(log);

@@ -111,6 +111,7 @@ const ASKS_MAX = 10_000;
 const TASKS_MAX = 6;
 /** Few partitions and a short log, so that every seed takes many snapshots. */
 export const PARTITIONS = 8;
+const ACTOR_PARTITIONS = 4;
 const SNAPSHOT_BYTES = 24 * 1024;
 /** Faults kill threads far more often than a real node's restart intensity allows. */
 export const STRATEGY = {
@@ -341,7 +342,7 @@ export class SimulatedNode {
         sandbox: { level: 'process' },
         log: { level: 'info', format: 'json' },
         cluster: { name: CLUSTER, labels: labelsOf(id) },
-        virtual: { terms, patienceMs, handOverAfterMs },
+        virtual: { terms, patienceMs, handOverAfterMs, partitions: ACTOR_PARTITIONS },
       },
       this.#machine(),
     );
@@ -411,7 +412,10 @@ export class SimulatedNode {
       ports: portsFor('owner'),
       isQuiet: isEnding,
       candidates: () =>
-        this.members().map((member) => ({ node: member, labels: labelsOf(member), weight: 1 })),
+        node.members
+          .names()
+          .filter(({ status }) => status !== 'dead')
+          .map(({ node: member }) => ({ node: member, labels: labelsOf(member), weight: 1 })),
     });
   }
 

@@ -1,9 +1,14 @@
 /** The options of a simulation, their defaults, and its result. */
-import type { Random } from '../../contracts/index.ts';
+import { MAIN_THREAD, type NodeId, type Random, type ThreadName } from '../../contracts/index.ts';
 import type { MakeChecker, Violation } from '../checkers/checker.ts';
 import type { Sometimes } from '../marks/sometimes.ts';
 import type { FaultPlan } from '../plans/fault-plan.ts';
-import type { FaultEvent } from '../plans/fault-schedule.ts';
+import {
+  drawFaults,
+  drawSchedule,
+  type FaultEvent,
+  scheduleWith,
+} from '../plans/fault-schedule.ts';
 import type { Workload } from '../workloads/names.ts';
 
 /** The options of one simulation. */
@@ -45,16 +50,30 @@ export interface SimulationResult {
   readonly lines: readonly string[];
 }
 
-/** Options with the plan's values and the defaults filled in. */
+/** Options with the plan's values, the defaults and the seed's draws filled in. */
 export type ResolvedOptions = SimulationOptions &
-  Required<Pick<SimulationOptions, 'nodes' | 'threads' | 'forMs' | 'workload'>>;
+  Required<Pick<SimulationOptions, 'nodes' | 'threads' | 'forMs' | 'workload' | 'schedule'>> & {
+    readonly nodeIds: readonly NodeId[];
+  };
 
 export function resolveOptions(given: SimulationOptions, random: Random): ResolvedOptions {
   const { plan, forMs = 30_000, workload = plan?.workload ?? 'actors' } = given;
   const nodes = given.nodes ?? nodesOf(plan, random.fork('nodes'));
   const threads = given.threads ?? plan?.world?.threads ?? 1;
-  return { ...given, nodes, threads, forMs, workload };
+  const nodeIds = Array.from({ length: nodes }, (_, at) => `n-${at + 1}` as NodeId);
+  const layout = { nodeIds, threads: threadNames(threads), forMs };
+  const draws = random.fork('swarm');
+  const schedule =
+    given.schedule ??
+    (plan
+      ? scheduleWith(plan, layout, given.seed)
+      : drawSchedule(drawFaults(draws, given.faults), layout, draws));
+  return { ...given, nodes, threads, forMs, workload, nodeIds, schedule };
 }
+
+/** Returns the names of the main thread and of `count` worker threads. */
+export const threadNames = (count: number): readonly ThreadName[] =>
+  [MAIN_THREAD, ...Array.from({ length: count }, (_, at) => `t${at + 1}`)] as ThreadName[];
 
 function nodesOf(plan: FaultPlan | undefined, { next }: Random): number {
   const { min, max } = plan?.world?.nodes ?? { min: 3, max: 3 };

@@ -9,13 +9,11 @@
 
 import {
   type Log,
-  MAIN_THREAD,
   type NodeId,
   type Random,
   reasonOf,
   type ServiceFault,
   sleep,
-  type ThreadName,
 } from '../../contracts/index.ts';
 import { DriftingClock } from '../../host/index.ts';
 import { type ActorSystem, observeTransitions } from '../../kernel/index.ts';
@@ -31,7 +29,7 @@ import {
   simulatedStreams,
   simulatedTime,
 } from '../environment/index.ts';
-import type { Fact } from '../facts/fact.ts';
+import { describeFact, type Fact } from '../facts/fact.ts';
 import type { FaultEnvironment } from '../faults/fault.ts';
 import { ClusterMarks } from '../marks/cluster-marks.ts';
 import { DelegationMarks } from '../marks/delegation-marks.ts';
@@ -39,13 +37,7 @@ import { PartitionMarks } from '../marks/partition-marks.ts';
 import { marksOfCounters, marksOfFact, type Sometimes } from '../marks/sometimes.ts';
 import { VirtualMarks } from '../marks/virtual-actor-marks.ts';
 import { type FaultRunner, runSchedule } from '../plans/fault-runner.ts';
-import {
-  describeEvent,
-  drawFaults,
-  drawSchedule,
-  type FaultEvent,
-  scheduleWith,
-} from '../plans/fault-schedule.ts';
+import { describeEvent, type FaultEvent } from '../plans/fault-schedule.ts';
 import { flakySpec, resetFlakyGroups } from '../workloads/flaky-supervisors.ts';
 import { bindMessagingWorkload, hubAt, hubSpecs, type Place } from '../workloads/messaging.ts';
 import { hasActors, hasCluster, hasRuns } from '../workloads/names.ts';
@@ -60,6 +52,7 @@ import {
   resolveOptions,
   type SimulationOptions,
   type SimulationResult,
+  threadNames,
 } from './simulation-options.ts';
 
 const STARTED_MS = 1_000;
@@ -134,12 +127,13 @@ class Simulation {
   constructor(given: SimulationOptions) {
     this.#random = seededRandom(given.seed);
     this.#options = resolveOptions(given, this.#random);
-    const { plan, faults, nodes, threads, forMs } = this.#options;
+    const { plan, nodeIds, schedule } = this.#options;
+    this.#nodeIds = nodeIds;
+    this.#schedule = schedule;
     this.#log = new EventLog(this.#time.clock);
     this.#bus = simulatedBus(this.#time, this.#random.fork('bus'));
     this.#streams = simulatedStreams(this.#time, this.#random.fork('streams'));
     this.#isDirect = this.#random.fork('knobs').next() < 0.5;
-    this.#nodeIds = Array.from({ length: nodes }, (_, at) => `n-${at + 1}` as NodeId);
     const state = simulatedState(this.#time, this.#random.fork('state'));
     const isStateForgetful = this.#random.fork('state/knob').next() < UNREPLICATED_SHARE;
     this.#network = simulatedNetwork({
@@ -151,13 +145,6 @@ class Simulation {
     });
     this.#clocks = new Map(this.#nodeIds.map((id) => [id, new DriftingClock(this.#time.clock)]));
     this.#disks = new Map(this.#nodeIds.map((id) => [id, new SimulatedDisk()]));
-    const layout = { nodeIds: this.#nodeIds, threads: threadNames(threads), forMs };
-    const draws = this.#random.fork('swarm');
-    this.#schedule =
-      given.schedule ??
-      (plan
-        ? scheduleWith(plan, layout, given.seed)
-        : drawSchedule(drawFaults(draws, faults), layout, draws));
     const isChecked = (invariant: string): boolean => plan?.verify?.includes(invariant) ?? true;
     const report = (invariant: string, what: string): void => {
       if (isChecked(invariant)) this.violate(invariant, what);
@@ -329,8 +316,7 @@ class Simulation {
       this.#longestMs = longestMs;
       this.#emit({ kind: 'transit', ms: longestMs });
     }
-    const { kind, ...facts } = fact;
-    this.#log.add('', `${kind} ${Object.values(facts).join(' ')}`);
+    this.#log.add('', describeFact(fact));
     for (const what of marksOfFact(fact)) if (what) this.#seen.add(what);
     for (const marks of this.#marks) for (const what of marks.observe(fact)) this.#seen.add(what);
     this.#runs.observe(fact);
@@ -552,9 +538,6 @@ function sample(places: readonly Place[], { next }: Random): readonly Place[] {
   const chosen = Array.from({ length: ASKED_MAX }, () => Math.floor(next() * places.length));
   return [...new Set(chosen)].map((at) => places[at] as Place);
 }
-
-const threadNames = (count: number): readonly ThreadName[] =>
-  [MAIN_THREAD, ...Array.from({ length: count }, (_, at) => `t${at + 1}`)] as ThreadName[];
 
 function leaksIn(nodes: Iterable<SimulatedNode>): readonly string[] {
   return [...nodes].flatMap(({ id, system }) => {

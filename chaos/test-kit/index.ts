@@ -22,9 +22,19 @@ export {
   type ActorTestOptions,
   type ActorTurn,
   type FiredTurn,
+  type SentMessage,
   testActor,
 } from './test-actor.ts';
 export type { TestNode } from './test-node.ts';
 export { type SkillTest, testSkill, type WrittenGrants } from './test-skill.ts';
 export { type TestSystem, type TestSystemOptions, testSystem } from './test-system.ts';
 export { settled, type WaitOptions } from './waiting.ts';
+export { testWorkflow } from './workflows/test-workflow.ts';
+export type {
+  FakeCall,
+  FakeCallContext,
+  RunningWorkflow,
+  WorkflowCall,
+  WorkflowRun,
+  WorkflowTest,
+} from './workflows/workflow-test.ts';

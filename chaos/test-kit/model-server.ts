@@ -101,7 +101,7 @@ interface Body {
   readonly model: string;
   readonly stream?: boolean;
   readonly messages: readonly { readonly role: string; readonly content: unknown }[];
-  readonly system?: string;
+  readonly system?: string | readonly Part[];
   readonly tools?: readonly {
     readonly name?: string;
     readonly function?: { readonly name: string };
@@ -127,14 +127,21 @@ function readAsked({ model, messages: all, system = '', tools = [], tool_choice:
       ? [{ type: role === 'tool' ? 'tool_result' : 'text', text: content, content }]
       : ((content ?? []) as readonly Part[]),
   );
+  const opening = typeof system === 'string' ? [system] : system.map(({ text }) => text);
   const mayUse = choice !== 'none' && Object(choice).type !== 'none';
   return {
     model,
-    text: [system, ...parts.map(({ text = '' }) => text)].join('\n'),
-    results: parts.flatMap(({ type, content }) => (type === 'tool_result' ? [read(content)] : [])),
+    text: [...opening, ...parts.map(({ text, content }) => text ?? content ?? '')].join('\n'),
+    results: parts.flatMap(({ type, content }) =>
+      type === 'tool_result' ? [read(withoutNote(content))] : [],
+    ),
     tools: mayUse ? tools.map(({ name = '', function: made }) => made?.name ?? name) : [],
   };
 }
+
+/** `ask_model` appends its notes for the model to the last tool result. */
+const withoutNote = (content: unknown): string =>
+  String(content).replace(/\n\nNote: (No more tools|That cannot be used).*$/s, '');
 
 function read(content: unknown): unknown {
   try {

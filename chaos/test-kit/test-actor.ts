@@ -1,8 +1,10 @@
 /**
- * Runs the actor of a skill package turn by turn in the test's own process, without a sandbox. A
- * node's schemas, limits and rules apply. State and reminders are kept in memory, and time moves
+ * Runs a durable actor turn by turn in the test's own process, without a sandbox. A
+ * node's schemas, limits and rules apply. What it stores is kept in memory, and time moves
  * only when the test advances it.
  */
+import { type AnyDurableActor, defineDurableActor } from '../../actor.ts';
+import { answerReads, checkOwnMessages, failureOfStopped } from '../../actors/index.ts';
 import {
   earliest,
   type Reminder,
@@ -11,6 +13,7 @@ import {
   withReminder,
 } from '../../cluster/index.ts';
 import {
+  type ActorEvent,
   assertKnownOptions,
   DEFAULT_TENANT,
   failure,
@@ -24,22 +27,27 @@ import {
   type TurnCause,
   type TurnInput,
   type TurnOutput,
+  valueIn,
 } from '../../contracts/index.ts';
 import { GrantSchema, grantsFrom } from '../../contracts/schemas.ts';
-import { ACTOR_TURN, effectiveGrants, keyValueSpace } from '../../sandbox/index.ts';
+import { compileActorTurn, effectiveGrants, keyValueSpace } from '../../sandbox/index.ts';
+import { manifestOfActor } from '../../skills/index.ts';
 import { requireArgument } from './expectation.ts';
 import { FAKE_OPTIONS, keyValueOf } from './fake-effects.ts';
 import { loadModule } from './load-handler.ts';
+import { MemoryStorage } from './memory-storage.ts';
 import type { SkillHandler } from './skill-host.ts';
 import { runSkill, type SkillRun } from './skill-run.ts';
 import { manifestOf, type SkillTest, START_WALL_MS } from './test-skill.ts';
 
 /** Options of `testActor`. */
 export interface ActorTestOptions extends Pick<SkillTest, 'grants' | 'fakes' | 'seed'> {
-  /** The module's `actor` export, or its TypeScript or JavaScript source text. */
+  /** A result of `defineDurableActor`, or a package's `actor` export or its TypeScript or JavaScript source text. */
   readonly actor: object | string;
-  /** The contents of `skill.json`, which must have an `actor` section. */
-  readonly manifest: object;
+  /** The contents of `skill.json`, with an `actor` section. A result of `defineDurableActor` needs none. */
+  readonly manifest?: object;
+  /** Entries that are in the actor's storage at the start. */
+  readonly storage?: Readonly<Record<string, Json>>;
   /** The actor's key. Default: `key`. */
   readonly key?: string;
   /**
@@ -67,9 +75,18 @@ export interface FiredTurn extends ActorTurn {
   readonly sequence: number;
 }
 
+/** A durable message that an actor under test has sent. */
+export interface SentMessage {
+  readonly kind: string;
+  readonly key: string;
+  readonly type: string;
+  readonly payload: Json;
+}
+
 const ACTOR_OPTIONS = knownOptions<ActorTestOptions>({
   actor: true,
   manifest: true,
+  storage: true,
   key: true,
   kept: true,
   startWallMs: true,
@@ -83,18 +100,18 @@ const TURNS_MAX = 10_000;
 const RETRY_MS = 1_000;
 
 /**
- * Creates a packaged actor for a test, in this process and without a sandbox. A node's schemas and
+ * Creates a durable actor for a test, in this process and without a sandbox. A node's schemas and
  * limits apply.
  * @throws SkeinException with MANIFEST_INVALID or ARGUMENT_INVALID.
  * @example
- * const counter = await testActor({ actor, manifest });
+ * const counter = await testActor({ actor });
  * const { result } = await counter.ask('add', 2);
  * const fired = await counter.advance(60_000); // Fires the reminders that are due.
  * console.log(result, fired.length, counter.state);
  */
 export async function testActor(options: ActorTestOptions): Promise<ActorTest> {
   assertKnownOptions('testActor', ACTOR_OPTIONS, options);
-  const manifest = manifestOf(options.manifest);
+  const manifest = options.manifest ? manifestOf(options.manifest) : derivedManifest(options.actor);
   const isActor = manifest.actor !== undefined;
   requireArgument(isActor, 'manifest', {
     found: 'no `actor`',
@@ -109,6 +126,14 @@ export async function testActor(options: ActorTestOptions): Promise<ActorTest> {
   return test;
 }
 
+function derivedManifest(actor: ActorTestOptions['actor']): SkillManifest {
+  requireArgument(Object.hasOwn(Object(actor), 'methods'), 'manifest', {
+    found: 'none',
+    expected: 'the contents of skill.json, unless `actor` is a result of defineDurableActor',
+  });
+  return valueIn(manifestOfActor(defineDurableActor(actor as never) as AnyDurableActor));
+}
+
 /** An actor under test. Create one with `testActor`. */
 export class ActorTest {
   readonly #options: ActorTestOptions;
@@ -119,6 +144,9 @@ export class ActorTest {
   #version: string | null;
   #stateVersion: number | null;
   #reminders: readonly Reminder[] = [];
+  #storage: MemoryStorage;
+  readonly #events: ActorEvent[] = [];
+  readonly #sent: SentMessage[] = [];
   #nowMs: number;
   #turns = 0;
   #kv: Readonly<Record<string, Json>> = {};
@@ -132,6 +160,7 @@ export class ActorTest {
     this.#store = store;
     this.#key = key;
     this.#state = kept.state;
+    this.#storage = new MemoryStorage(Object.entries(structuredClone(options.storage ?? {})));
     this.#version = kept.version;
     this.#stateVersion = options.kept?.stateVersion ?? null;
     this.#nowMs = options.startWallMs ?? START_WALL_MS;
@@ -142,6 +171,21 @@ export class ActorTest {
    */
   get state(): Json {
     return structuredClone(this.#state);
+  }
+
+  /** A copy of the actor's storage. */
+  get storage(): Readonly<Record<string, Json>> {
+    return structuredClone(Object.fromEntries(this.#storage.entries));
+  }
+
+  /** The events that successful turns have published, in order. */
+  get events(): readonly ActorEvent[] {
+    return [...this.#events];
+  }
+
+  /** The durable messages that successful turns have sent, in order. They are not delivered. */
+  get sent(): readonly SentMessage[] {
+    return [...this.#sent];
   }
 
   get reminders(): readonly Reminder[] {
@@ -220,6 +264,7 @@ export class ActorTest {
       state: this.state,
       writtenBy: this.#version,
       stateVersion: this.#stateVersion,
+      canRead: true,
     };
     const { result, calls, lines, thrown, kv } = await runSkill({
       skill: (given, ctx) => this.#handle(given, ctx),
@@ -251,11 +296,28 @@ export class ActorTest {
     if (!module.ok) throw new Error(module.error.message);
     const turn = turnOf(module.value.actor);
     if (!turn) throw new Error('the module has no export `actor` with `receive`');
-    return turn(input, ctx);
+    return turn(input, ctx, async (requests) => valueIn(answerReads(this.#storage, requests)));
   };
 
-  /** Commits the turn's state and reminders atomically. */
+  /** A message to another kind needs the `actor` capability. */
+  #checkGrants({ messages = [] }: TurnOutput): Result<never> | undefined {
+    const { name, capabilities } = this.#manifest;
+    const { actor } = effectiveGrants(capabilities, grantsFrom(this.#options.grants));
+    const denied = messages.find(({ kind }) => kind !== name && !actor?.kinds.includes(kind));
+    if (!denied) return undefined;
+    const reason = `actor type ${denied.kind} must be in \`capabilities\` and in testActor({ grants })`;
+    return failure('CAPABILITY_DENIED', { capability: 'actor', reason });
+  }
+
+  /** Commits everything that the turn has changed, or nothing. */
   #commit(output: TurnOutput, before: readonly Reminder[]): Result<Json> {
+    const refused =
+      failureOfStopped(this.#manifest.name, output) ??
+      checkOwnMessages(this.#manifest, output) ??
+      this.#checkGrants(output);
+    if (refused) return refused;
+    const storage = this.#storage.after(output);
+    if (!storage.ok) return storage;
     let reminders = before;
     for (const wanted of output.reminders) {
       if ('cancel' in wanted) {
@@ -271,8 +333,12 @@ export class ActorTest {
     const { version } = this.#manifest;
     const { state: data, stateVersion } = output;
     const stored = { data, version, ...(stateVersion === undefined ? {} : { stateVersion }) };
-    const image = snapshotActorState(this.#address, stored, reminders);
+    const image = snapshotActorState(this.#address, stored);
     if (!image.ok) return image;
+    this.#storage = output.erase ? new MemoryStorage() : storage.value;
+    for (const event of output.events ?? [])
+      this.#events.push({ sequence: this.#events.length + 1, ...event, atMs: this.#nowMs });
+    this.#sent.push(...(output.messages ?? []));
     this.#wantsPassivation = output.passivate;
     this.#reminders = output.erase ? [] : reminders;
     this.#state = output.erase ? null : (output.state as Json);
@@ -287,6 +353,4 @@ export class ActorTest {
 }
 
 /** The same wrapper that the sandbox puts around an actor module. */
-const turnOf = new Function(`'use strict';${ACTOR_TURN} return turnOf;`)() as (
-  actor: unknown,
-) => SkillHandler | undefined;
+const turnOf = compileActorTurn();

@@ -20,6 +20,7 @@ import {
   type DelegatedSkill,
   EFFECTS,
 } from './delegated-skills.ts';
+import { PLAN_FOLDER } from './skills.ts';
 
 export interface DelegationWorkloadOptions {
   /** The node's incarnation, such as `n-1#2`. */
@@ -157,7 +158,9 @@ export class DelegationWorkload {
       ...(at > 0 ? { needs: [`s${at - 1}`] } : {}),
     }));
     const plan = { plan: task, steps, grants: DELEGATED_GRANTS, budget: { wallMs: RUN_WALL_MS } };
-    const outcome = await this.#options.node.execute({ target: { kind: 'plan', plan } });
+    const outcome = await this.#options.node.execute({
+      target: { kind: 'plan', plan, folder: PLAN_FOLDER },
+    });
     if (outcome.ok) this.#end(task, undefined, outcome.value === input.value);
     else this.#end(task, outcome.error, false);
     return outcome.ok ? undefined : `${outcome.error.code}: ${outcome.error.message}`;

@@ -1,5 +1,5 @@
 /** Reports the appends to a node's journal, and its contents, as facts. */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import {
   canonicalJson,
   type Journal,
@@ -20,10 +20,7 @@ interface Observer {
 const TOMBSTONE = /^\d+$/;
 
 const digestOf = ({ type, body }: JournalEvent): string =>
-  createHash('sha1')
-    .update(canonicalJson([type, body]))
-    .digest('hex')
-    .slice(0, 12);
+  hash('sha1', canonicalJson([type, body]), 'hex').slice(0, 12);
 
 const foundFact = (node: string, event: RecordedEvent): Fact => {
   const { sequence, stream, streamSequence, type } = event;

@@ -12,7 +12,7 @@ import { type RunEvent, runIdForKey } from '../../runs/index.ts';
 import type { SkeinNode } from '../../runtime/index.ts';
 import type { SimulatedLife } from '../environment/index.ts';
 import type { Fact } from '../facts/fact.ts';
-import { GRANTS, type SimulatedSkillName } from './skills.ts';
+import { GRANTS, PLAN_FOLDER, type SimulatedSkillName } from './skills.ts';
 
 export interface RunWorkloadOptions {
   /** The node's incarnation, such as `n-1#2`. */
@@ -146,7 +146,7 @@ export class RunWorkload {
       emit({ kind: 'run acknowledged', client, node: name, runId, correlationId, isForwarded });
     };
     const request = {
-      target: { kind: 'plan', plan },
+      target: { kind: 'plan', plan, folder: PLAN_FOLDER },
       labels: { [CLIENT_LABEL]: client },
       ...(key === undefined ? {} : { idempotencyKey: key }),
     } as const;

@@ -136,3 +136,9 @@ export function bankClient({ uniform, sleep, paid }: Bank): HttpClient {
     },
   };
 }
+
+/**
+ * The directory of every simulated plan. A run records it, so the default, the working directory,
+ * would make a seed's events depend on where the simulator runs.
+ */
+export const PLAN_FOLDER = '/simulation';

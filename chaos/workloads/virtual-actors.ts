@@ -8,7 +8,7 @@ import type { SimulatedLife } from '../environment/index.ts';
 import type { Fact } from '../facts/fact.ts';
 import type { CounterAsk } from '../facts/virtual-actor-facts.ts';
 import { ActivationTracker } from './activation-tracker.ts';
-import { type Counter, type CounterState, counterActor } from './virtual-counter.ts';
+import { type Counter, type CounterView, counterActor } from './virtual-counter.ts';
 
 /** The state that this workload shares across the nodes of a simulation. */
 export class VirtualActorShared {
@@ -94,8 +94,7 @@ export class VirtualActorWorkload {
     const answer = await asked[what]();
     if (!life.isAlive) return;
     if (what === 'read' && answer.kind === 'answered') {
-      const { done, fired } = answer.value as CounterState;
-      emit({ kind: 'counter found', id, key, done: [...done], fired: [...fired] });
+      emit({ kind: 'counter found', id, key, ...(answer.value as CounterView) });
     }
     const code = answer.kind === 'answered' ? undefined : answer.error.code;
     emit({ kind: 'counter told', id, outcome: answer.kind, code });

@@ -23,7 +23,7 @@ import { serveCall } from '../../sandbox/capabilities/dispatch.ts';
 import { SecretStore } from '../../sandbox/index.ts';
 import type { HttpRequest, HttpResponse } from '../../skill.ts';
 import { loadBuiltIns } from '../../skills/built-ins.ts';
-import { ask } from '../../skills/mcp_call/index.ts';
+import { listTools } from '../../skills/mcp_call/index.ts';
 
 /** The server to import from, and the destination of its skills. */
 export interface ImportRequest {
@@ -60,12 +60,10 @@ const PageSchema = Type.Object({
     }),
     { maxItems: 1_000 },
   ),
-  nextCursor: Type.Optional(Type.String()),
 });
 const checkPage = checker(PageSchema);
 type Tool = Static<typeof PageSchema>['tools'][number];
 
-const PAGES_MAX = 100;
 const DESCRIPTION_MAX = 500;
 const SKILL_NAME_MAX = 64;
 
@@ -141,9 +139,8 @@ async function toolsOf(
   const server = { url, ...(secret === undefined ? {} : { secret }) };
   const found: Tool[] = [];
   try {
-    for (let cursor: string | undefined, pages = 0; pages < PAGES_MAX; pages++) {
-      const params = cursor === undefined ? {} : { cursor };
-      const checked = checkPage(await ask(server, 'tools/list', params, { http: { request } }));
+    for (const listed of await listTools(server, { http: { request } })) {
+      const checked = checkPage(listed);
       if (!checked.ok) {
         const { pointer, found: wrong, expected } = checked.mismatch;
         const reason = `its tool list has ${wrong} at ${pointer}, expected ${expected}`;
@@ -152,8 +149,6 @@ async function toolsOf(
       const page = checked.value;
       // Tools that require MCP tasks cannot be called directly.
       found.push(...page.tools.filter(({ execution }) => execution?.taskSupport !== 'required'));
-      cursor = page.nextCursor;
-      if (cursor === undefined) break;
     }
     return success(found);
   } catch (thrown) {
@@ -193,7 +188,9 @@ function manifestOf(
     effects: annotations.readOnlyHint ? 'read' : repeats,
   });
   const { $schema: _, ...input } = { type: 'object', ...inputSchema } as { $schema?: string };
-  const { $schema: __, ...output } = { type: 'object', ...outputSchema } as { $schema?: string };
+  // Any other output is wrapped in an object, which its schema does not describe.
+  const described = Object(outputSchema).type === 'object' ? outputSchema : {};
+  const { $schema: __, ...output } = { type: 'object', ...described } as { $schema?: string };
   const whole = checkManifest(manifestWith(input, output));
   if (whole.ok) return success({ manifest: whole.value, note: null });
   const plain = checkManifest(manifestWith({ type: 'object' }, { type: 'object' }));

@@ -1,7 +1,6 @@
 /** Tools for skill authors: types, bundling, tests and packaging. Nodes never load this module. */
 
 export { type Packed, packSkill } from './pack.ts';
-export { typesOfSchema } from './schema-types.ts';
 export { skillTypes, TYPES_FILE, writeSkillTypes } from './skill-types.ts';
 export { makeSkillFolder, type SkillFolder } from './template.ts';
 export type { CaseReport } from './testing/case-lines.ts';

@@ -1,13 +1,14 @@
 /**
  * Builds a package from a folder: generates and checks types, bundles the sources and writes the
- * SBOM. The skill's code is never executed.
+ * SBOM. A skill's code is never executed, and an actor's file only in the sandbox.
  */
-import { resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { type Result, type SkillManifest, success } from '../../contracts/index.ts';
 import { insteadOf, MISSING_GLOBALS } from '../../sandbox/index.ts';
 import {
   bundleFolder,
   globalsIn,
+  isActorFile,
   packageOf,
   readManifest,
   type SignedPackage,
@@ -25,15 +26,17 @@ export interface Packed {
 
 /** Fails with FILE_UNREADABLE, FILE_UNWRITABLE, MANIFEST_INVALID or SKILL_BUILD_FAILED. */
 export async function packSkill(path: string, signal?: AbortSignal): Promise<Result<Packed>> {
-  const folder = resolve(path);
-  const read = await readManifest(folder);
-  if (!read.ok) return read;
-  const written = await writeSkillTypes(folder, read.value);
-  if (!written.ok) return written;
-  const bundled = await bundleFolder(folder);
+  const given = resolve(path);
+  const folder = isActorFile(given) ? dirname(given) : given;
+  if (folder === given) {
+    const read = await readManifest(folder);
+    const written = read.ok ? await writeSkillTypes(folder, read.value) : read;
+    if (!written.ok) return written;
+  }
+  const bundled = await bundleFolder(given);
   if (!bundled.ok) return bundled;
   const { manifest, entry, source, inputs, notes } = bundled.value;
-  const types = await checkTypes(folder, entry, manifest, signal);
+  const types = await checkTypes(given, entry, manifest, signal);
   if (!types.ok) return types;
   const sbom = await sbomOf(folder, manifest, inputs);
   if (!sbom.ok) return sbom;

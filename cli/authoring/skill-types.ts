@@ -14,7 +14,7 @@ import {
 } from '../../contracts/index.ts';
 import { readBounded } from '../../host/index.ts';
 import { readManifest } from '../../skills/index.ts';
-import { typesOfSchema } from './schema-types.ts';
+import { typesOfSchema } from '../../skills/packages/schema-types.ts';
 
 export const TYPES_FILE = 'skill-types.d.ts';
 

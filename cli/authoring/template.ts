@@ -135,6 +135,7 @@ function tsconfigOf(folder: string): string {
     types: [dirname(fileURLToPath(import.meta.resolve('@types/node/package.json')))],
   };
   const paths = {
+    'skein/actor': [entryPointTypes('actor')],
     'skein/skill': [entryPointTypes('skill')],
     'skein/testing': [entryPointTypes('testing')],
   };

@@ -35,11 +35,14 @@ const HERE = fileURLToPath(new URL('.', import.meta.url));
 
 /** Fails with SKILL_BUILD_FAILED, which reports the first type error and lists the others. */
 export async function checkTypes(
-  folder: string,
+  path: string,
   entry: string,
   manifest: SkillManifest,
   signal?: AbortSignal,
 ): Promise<Result<TypeCheck>> {
+  // The file of an actor or a workflow has no generated types to satisfy.
+  const isFile = path === entry;
+  const folder = isFile ? dirname(path) : path;
   const boundary = await ImportBoundary.of(folder);
   // The compiler runs on the host, so a folder from outside the project must not supply its own.
   const trusted = boundary.isInWorkingProject ? folder : currentWorkingDir();
@@ -53,7 +56,8 @@ export async function checkTypes(
     const files = [CHECK_FILE, ...(manifest.webAssembly ? [GLOBALS_FILE] : [])];
     await writeFile(join(work, 'tsconfig.json'), JSON.stringify(configOf(work, files)));
     await writeFile(join(work, GLOBALS_FILE), WEB_ASSEMBLY);
-    await writeFile(join(work, CHECK_FILE), checkText(folder, entry, manifest));
+    const text = isFile ? `import ${JSON.stringify(entry)};` : checkText(folder, entry, manifest);
+    await writeFile(join(work, CHECK_FILE), text);
     const compile = (...flags: readonly string[]) =>
       runProgram({
         file: process.execPath,
@@ -102,7 +106,7 @@ function nearest(folder: string, path: string): string | undefined {
  * Returns the file with the types of a package entry point, such as `skein/skill`, in this
  * installation.
  */
-export const entryPointTypes = (name: 'skill' | 'testing'): string => {
+export const entryPointTypes = (name: 'actor' | 'skill' | 'testing' | 'workflow'): string => {
   const source = packageFile(`${name}.ts`);
   return existsSync(source) ? source : packageFile(`dist/${name}.d.ts`);
 };
@@ -121,7 +125,11 @@ const configOf = (work: string, files: readonly string[]): object => ({
     allowJs: true,
     allowImportingTsExtensions: true,
     resolveJsonModule: true,
-    paths: { 'skein/skill': [entryPointTypes('skill')] },
+    paths: {
+      'skein/actor': [entryPointTypes('actor')],
+      'skein/skill': [entryPointTypes('skill')],
+      'skein/workflow': [entryPointTypes('workflow')],
+    },
   },
   files: files.map((file) => join(work, file)),
 });

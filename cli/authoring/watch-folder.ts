@@ -3,7 +3,7 @@
  * progress, so that no child process outlives the watcher.
  */
 import { existsSync, type FSWatcher, unwatchFile, watch, watchFile } from 'node:fs';
-import { basename, sep } from 'node:path';
+import { basename, dirname, sep } from 'node:path';
 import {
   failure,
   type Result,
@@ -12,6 +12,7 @@ import {
   type TimerHandle,
   type Timers,
 } from '../../contracts/index.ts';
+import { isActorFile } from '../../skills/index.ts';
 import { TYPES_FILE } from './skill-types.ts';
 
 export interface WatchOptions {
@@ -36,7 +37,8 @@ const POLL_MS = 500;
  * Resolves once the signal has aborted and the last round has ended. Fails with FILE_UNREADABLE.
  */
 export async function watchFolder(options: WatchOptions): Promise<Result<void>> {
-  const { folder, timers, signal, extraFile } = options;
+  const { timers, signal, extraFile } = options;
+  const folder = isActorFile(options.folder) ? dirname(options.folder) : options.folder;
   let wake: () => void = () => undefined;
   let changed: string | undefined;
   let isDue = true;

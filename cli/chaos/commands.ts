@@ -3,7 +3,7 @@ import { Argument, Option } from 'commander';
 import { type CliCommand, HELP_GROUPS } from '../shared/command.ts';
 import { seedRange, timeSpan, wholeNumber } from '../shared/flags.ts';
 import type { GlobalOptions } from '../shared/output.ts';
-import type { ChaosOptions, ChaosStopOptions } from './experiments.ts';
+import type { ChaosOptions, ChaosStopOptions } from './options.ts';
 import type { ChaosReportOptions } from './reports.ts';
 import type { ReplayOptions, ShrinkOptions, SimOptions } from './sim.ts';
 
@@ -17,6 +17,7 @@ function addExperiments(program: CliCommand): void {
   const chaos = program
     .add('chaos', 'Inject faults into running nodes')
     .helpGroup(HELP_GROUPS.chaos)
+    .remote()
     .example('skein chaos run disk-full --target n2');
   const profile = () =>
     new Argument(

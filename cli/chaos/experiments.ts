@@ -6,6 +6,7 @@
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import {
+  type FaultProfile,
   faultProfiles,
   type PreparedExperiment,
   prepareExperiment,
@@ -13,17 +14,10 @@ import {
   runExperiment,
   stopFaults,
 } from '../../api/experiments/index.ts';
-import {
-  describeEvent,
-  type LiveNode,
-  liveSchedule,
-  plannedId,
-  targetIn,
-} from '../../chaos/index.ts';
+import { describeEvent, liveSchedule, plannedId, targetIn } from '../../chaos/index.ts';
 import { failure, type Result, success } from '../../contracts/index.ts';
 import { nodeDirsIn } from '../../data-directory/index.ts';
 import { realPorts } from '../../host/index.ts';
-import { askUser } from '../shared/confirm.ts';
 import { readInput } from '../shared/input.ts';
 import {
   bold,
@@ -34,35 +28,33 @@ import {
   printNote,
   red,
   reportError,
-  wrap,
 } from '../shared/output.ts';
-import { onStopSignal } from '../shared/stop-signals.ts';
+import { remoteOf } from '../shared/remote.ts';
 import { printTable, timedLine } from '../shared/table.ts';
 import { userName } from '../shared/user-name.ts';
-import { phaseStatistics, showReport } from './reports.ts';
-
-export interface ChaosOptions extends GlobalOptions {
-  readonly seed?: number;
-  /** How long faults are injected, in milliseconds. */
-  readonly for: number;
-  /** The target of a single fault: `n2`, `n2/t1` or `n1>n2`. */
-  readonly target?: string;
-  /** The parameters of a single fault, such as `status=429`. */
-  readonly with?: readonly string[];
-  /** The workload, in any form that `skein run` accepts. */
-  readonly run: string;
-  readonly input?: string;
-  readonly rate: number;
-  /** The expected result as JSON. A run with any other result counts as failed. */
-  readonly expect?: string;
-  readonly yes?: boolean;
-}
+import type { ChaosOptions, ChaosStopOptions } from './options.ts';
+import { BLOCKED_NOTE, confirm, NOW_BLOCKED_NOTE, showSchedule, stopOnSignal } from './preview.ts';
+import { checkRemotely, runRemotely, stopRemotely } from './remote.ts';
+import { outcomeOfReport, phaseStatistics, showOutcome } from './reports.ts';
 
 /** The input of the default workload. */
 const GREETING = '{"name":"you"}';
 
+/** A remote cluster lists only the profiles that it can run. */
+async function listProfiles(): Promise<Result<readonly FaultProfile[]>> {
+  const remote = remoteOf();
+  if (!remote) return success(await faultProfiles());
+  type Plan = { readonly name: string; readonly title: string; readonly isSingle: boolean };
+  const listed = await remote.call<{ readonly plans: readonly Plan[] }>('GET', '/v1/fault-plans');
+  if (!listed.ok) return listed;
+  const plans = listed.value.plans.filter(({ isSingle }) => !isSingle);
+  return success(plans.map(({ name, title }) => ({ name, title, isLive: true })));
+}
+
 export async function chaosListCommand({ json }: GlobalOptions): Promise<number> {
-  const profiles = await faultProfiles();
+  const listed = await listProfiles();
+  if (!listed.ok) return reportError(listed.error, json);
+  const profiles = listed.value;
   if (json) printJson(profiles);
   else
     printTable(
@@ -80,6 +72,8 @@ export async function chaosListCommand({ json }: GlobalOptions): Promise<number>
 }
 
 export async function chaosRunCommand(profile: string, options: ChaosOptions): Promise<number> {
+  const remote = remoteOf();
+  if (remote) return runRemotely(remote, profile, options);
   const { json, for: forMs, rate } = options;
   const wanted = { ...options, profile, forMs, figures: options.with };
   const ready = await prepareExperiment(options.data, wanted);
@@ -90,19 +84,16 @@ export async function chaosRunCommand(profile: string, options: ChaosOptions): P
   if (!request.ok) return reportError(request.error, json);
   const expected = await readInput(options.expect, '--expect');
   if (!expected.ok) return reportError(expected.error, json);
-  if (!json) showReady(ready.value);
-  const agreed = await confirm(ready.value.nodes, options);
+  if (json) for (const note of ready.value.notes) printNote(note);
+  else showReady(ready.value);
+  const agreed = await confirm(
+    ready.value.nodes.map(({ name }) => name),
+    options,
+  );
   if (!agreed.ok) return reportError(agreed.error, json);
   const [name = 'plan'] = /[A-Za-z0-9][\w-]{0,60}/.exec(basename(profile)) ?? [];
   const run = { ...request.value, labels: { experiment: name } };
-  const stop = new AbortController();
-  onStopSignal((_, isAgain) => {
-    if (isAgain) process.exit(130);
-    printNote(
-      'Stopping and removing all faults. Press Ctrl-C again to exit now and let them expire.',
-    );
-    stop.abort(userName());
-  });
+  const stop = stopOnSignal('Press Ctrl-C again to exit now and let them expire.');
   const startedMs = realPorts.clock.monotonicMs();
   const tell = (text: string): void =>
     printNote(timedLine(realPorts.clock.monotonicMs() - startedMs, text));
@@ -115,7 +106,7 @@ export async function chaosRunCommand(profile: string, options: ChaosOptions): P
     typed: asTyped(options),
     by: userName(),
     tell,
-    stop: stop.signal,
+    stop,
   });
   if (json)
     printJson({
@@ -124,7 +115,7 @@ export async function chaosRunCommand(profile: string, options: ChaosOptions): P
       runs: phaseStatistics(report, 'run'),
       asks: phaseStatistics(report, 'ask'),
     });
-  else showReport(report);
+  else showOutcome(outcomeOfReport(report));
   if (folder.ok) printNote(`Report: ${join(folder.value, 'report.md')} (with a chart next to it)`);
   else printNote(`warning: the report was not written: ${folder.error.message}`);
   return report.verdict === 'passed' ? 0 : 1;
@@ -134,19 +125,18 @@ export async function chaosRunCommand(profile: string, options: ChaosOptions): P
  * Prints the fault schedule and checks that the cluster can take it, without injecting anything.
  */
 export async function chaosCheckCommand(profile: string, options: ChaosOptions): Promise<number> {
+  const remote = remoteOf();
+  if (remote) return checkRemotely(remote, profile, options);
   const wanted = { ...options, profile, forMs: options.for, figures: options.with };
   const ready = await prepareExperiment(options.data, wanted);
   if (!ready.ok) return reportError(ready.error, options.json);
-  const { seed, nodes, isBarred } = ready.value;
+  const { seed, nodes, isBarred, notes } = ready.value;
   const schedule = liveSchedule(ready.value, nodes);
   if (options.json)
-    printJson({ seed, nodes: nodes.map(({ name, id }) => ({ name, id })), schedule });
+    printJson({ seed, nodes: nodes.map(({ name, id }) => ({ name, id })), schedule, notes });
   else {
     showReady(ready.value);
-    if (isBarred)
-      printNote(
-        'Fault injection is blocked on these nodes. To allow it: skein chaos stop --unblock',
-      );
+    if (isBarred) printNote(BLOCKED_NOTE);
   }
   return 0;
 }
@@ -162,46 +152,23 @@ function asTyped({ run, input, expect, rate, typed = [] }: ChaosOptions): string
     .join('');
 }
 
-async function confirm(
-  nodes: readonly LiveNode[],
-  { yes, data }: Pick<ChaosOptions, 'yes' | 'data'>,
-): Promise<Result<void>> {
-  if (yes) return success(undefined);
-  const what = `faults on ${nodes.map(({ name }) => name).join(', ')} of ${data}`;
-  if (process.stdin.isTTY !== true)
-    return failure('ARGUMENT_INVALID', {
-      argument: '--yes',
-      found: 'no terminal for a confirmation prompt',
-      expected: `--yes to confirm ${what}`,
-    });
-
-  if (await askUser([], 'Inject these faults? [y/N] ')) return success(undefined);
-  return failure('RUN_CANCELLED', { reason: `you declined ${what}` });
-}
-
-const SHOWN_MAX = 20;
-
 function showReady(ready: PreparedExperiment): void {
-  const { plan, seed, nodes } = ready;
-  const schedule = liveSchedule(ready, nodes);
+  const { plan, seed, nodes, notes } = ready;
   const names = Object.fromEntries(nodes.map(({ name }, at) => [plannedId(at), name]));
-  printLine(`${bold(plan.title)}, seed ${seed}, on ${nodes.map(({ name }) => name).join(', ')}`);
-  for (const event of schedule.slice(0, SHOWN_MAX)) {
-    const target = targetIn({ nodes: names }, event.target);
-    printLine(`  ${wrap(describeEvent({ ...event, target }), 4)}`);
-  }
-  if (schedule.length > SHOWN_MAX) printLine(`  and ${schedule.length - SHOWN_MAX} more`);
-}
-
-export interface ChaosStopOptions extends GlobalOptions {
-  readonly unblock?: boolean;
+  const lines = liveSchedule(ready, nodes).map((event) =>
+    describeEvent({ ...event, target: targetIn({ nodes: names }, event.target) }),
+  );
+  showSchedule({ title: plan.title, seed, nodes: Object.values(names), lines, notes });
 }
 
 /**
- * Removes all faults from these nodes and blocks new ones. It needs neither NATS nor the
- * supervisor.
+ * Removes all faults from the cluster and blocks new ones. For the local nodes it needs neither NATS
+ * nor the supervisor.
  */
-export async function chaosStopCommand({ data, json, unblock }: ChaosStopOptions): Promise<number> {
+export async function chaosStopCommand(options: ChaosStopOptions): Promise<number> {
+  const remote = remoteOf();
+  if (remote) return stopRemotely(remote, options);
+  const { data, json, unblock } = options;
   if (!existsSync(nodeDirsIn(data)[0] ?? data)) {
     const reason = "the directory does not exist; pass the nodes' data directory with --data DIR";
     return reportError(failure('NODE_UNREACHABLE', { endpoint: data, reason }).error, json);
@@ -210,9 +177,9 @@ export async function chaosStopCommand({ data, json, unblock }: ChaosStopOptions
   const isDone = results.every(({ isSilent }) => !isSilent);
   if (json) printJson(results);
   else {
-    for (const { folder, state, isSilent } of results)
-      printLine(`${folder}: ${isSilent ? red(state) : green(state)}`);
-    if (!unblock) printNote('New faults are blocked. To allow them: skein chaos stop --unblock');
+    for (const { name, state, isSilent } of results)
+      printLine(`${name}: ${isSilent ? red(state) : green(state)}`);
+    if (!unblock) printNote(NOW_BLOCKED_NOTE);
   }
   return isDone ? 0 : 1;
 }

@@ -1,10 +1,12 @@
 /** Declares the commands that start, grow, restart, back up and remove nodes. */
 import { Option } from 'commander';
 import { LIMITS } from '../../contracts/limits.ts';
+import { addHttpFlags } from '../gateway/http-flags.ts';
 import { type CliCommand, HELP_GROUPS } from '../shared/command.ts';
 import { ALL_SETTINGS, addSettings, timeSpan, wholeNumber } from '../shared/flags.ts';
-import type { GlobalOptions } from '../shared/output.ts';
+import { addBackupCommands } from './backup-commands.ts';
 import type { DrainOptions, RedeployOptions } from './drain-redeploy.ts';
+import { addMembershipCommands } from './membership-commands.ts';
 import type { NodeCommandOptions } from './node.ts';
 import type { NukeOptions } from './nuke.ts';
 import type { StatusOptions } from './status.ts';
@@ -23,12 +25,8 @@ export function addClusterCommands(program: CliCommand): void {
     .option('-f, --file <cluster.yaml>', 'start the node groups defined in this file')
     .option('--take-over', 'adopt the running nodes from their current supervisor')
     .option('--reset-rules', 'discard rule flags remembered from the last start')
-    .formerly('--forget-rules')
-    .addOption(
-      new Option('--http-port <port>', 'also serve the HTTP API on this port, like skein serve')
-        .env('SKEIN_HTTP_PORT')
-        .argParser(wholeNumber(0, 65_535)),
-    );
+    .formerly('--forget-rules');
+  addHttpFlags(up);
   addSettings(up, ...ALL_SETTINGS).handle(async (options: UpOptions) =>
     (await import('./up.ts')).upCommand(options),
   );
@@ -37,11 +35,14 @@ export function addClusterCommands(program: CliCommand): void {
     .helpGroup(HELP_GROUPS.cluster)
     .example('skein node --join INVITATION')
     .addOption(new Option('--supervised', 'run under a group supervisor').hideHelp());
+  addHttpFlags(node);
   addSettings(node, ...ALL_SETTINGS).handle(async (options: NodeCommandOptions) =>
     (await import('./node.ts')).nodeCommand(options),
   );
   program
-    .add('status', 'Show the status of the node or group')
+    .add('status', 'Show the status of the cluster, or of one node')
+    .remote()
+    .argument('[node]', 'name or ID of a node to show in detail')
     .helpGroup(HELP_GROUPS.common)
     .example('skein status --watch')
     .option('--watch', 'refresh every second')
@@ -50,7 +51,9 @@ export function addClusterCommands(program: CliCommand): void {
       'wait up to this long for readiness and partition owners; exit with 1 on timeout',
       timeSpan,
     )
-    .handle(async (options: StatusOptions) => (await import('./status.ts')).statusCommand(options));
+    .handle(async (options: StatusOptions, node?: string) =>
+      (await import('./status.ts')).statusCommand(options, node),
+    );
   program
     .add('invite', 'Create an invitation for a node or group to join')
     .helpGroup(HELP_GROUPS.cluster)
@@ -59,10 +62,12 @@ export function addClusterCommands(program: CliCommand): void {
     .handle(async (options, name: string) =>
       (await import('./invite.ts')).inviteCommand(name, options),
     );
+  addMembershipCommands(program);
   const timeout = (forWhat: string): Option =>
     new Option('--timeout <time>', forWhat).default(60_000, '60s').argParser(timeSpan);
   program
     .add('drain', 'Let a node finish its runs and stop accepting new ones')
+    .remote()
     .helpGroup(HELP_GROUPS.cluster)
     .example('skein drain n2 --timeout 5m')
     .argument('[node]', 'node name or ID (default: the only node)')
@@ -83,14 +88,7 @@ export function addClusterCommands(program: CliCommand): void {
     .handle(async (options: RedeployOptions, node?: string) =>
       (await import('./drain-redeploy.ts')).redeployCommand(options, node),
     );
-  program
-    .add('backup', 'Back up the data directory, even while it is in use')
-    .helpGroup(HELP_GROUPS.cluster)
-    .example('skein backup /var/backups/skein')
-    .argument('<folder>', 'new directory for the backup; usable as a data directory')
-    .handle(async (options: GlobalOptions, folder: string) =>
-      (await import('./backup.ts')).backupCommand(folder, options),
-    );
+  addBackupCommands(program);
   program
     .add('nuke', "Delete all of Skein's files in the data directory")
     .helpGroup(HELP_GROUPS.cluster)

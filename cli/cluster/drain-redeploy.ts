@@ -12,8 +12,9 @@ import {
   printLine,
   reportError,
 } from '../shared/output.ts';
+import { remoteOf } from '../shared/remote.ts';
 import { asJson } from '../shared/report.ts';
-import { findRunning } from '../shared/running.ts';
+import { controlOf, findRunning, membersOf } from '../shared/running.ts';
 import { Timeline } from '../shared/timeline.ts';
 
 export interface DrainOptions extends GlobalOptions {
@@ -28,10 +29,16 @@ export async function drainCommand(
   options: DrainOptions,
 ): Promise<number> {
   const name = node ?? 'self';
-  const client = new ControlClient(options.data);
+  const client = controlOf(options.data);
   if (node === undefined) {
     const names = (await findRunning(options.data))?.nodeNames;
-    if (names) return reportError(whichOf(names), options.json);
+    if (names) return reportError(whichOf(names, 'the directory has a group'), options.json);
+    // A load balancer would choose the node.
+    if (remoteOf()) {
+      const members = (await membersOf(options.data)).map((member) => member.name);
+      if (members.length > 1)
+        return reportError(whichOf(members, 'the URL may lead to any node'), options.json);
+    }
   }
   const path = `/v1/nodes/${encodeURIComponent(name)}`;
   const timeline = new Timeline('drain', options);
@@ -59,10 +66,10 @@ export async function drainCommand(
   return 0;
 }
 
-const whichOf = (names: readonly string[]): SkeinError =>
+const whichOf = (names: readonly string[], why: string): SkeinError =>
   skeinError('ARGUMENT_INVALID', {
     argument: 'node',
-    found: 'none, but the directory has a group',
+    found: `none, but ${why}`,
     expected: `one of ${names.join(', ')}`,
   });
 

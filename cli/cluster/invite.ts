@@ -7,7 +7,7 @@ import { NODE_FEATURES } from '../../features.ts';
 import { realPorts } from '../../host/index.ts';
 import { joinGuardReader } from '../../runtime/index.ts';
 import { silentLog } from '../../telemetry/index.ts';
-import { dialNats, keyText, nodeKeyOf } from '../../transport/index.ts';
+import { dialNats, isAuthFailure, keyText, nodeKeyOf } from '../../transport/index.ts';
 import {
   type GlobalOptions,
   printJson,
@@ -39,9 +39,11 @@ export async function inviteCommand(name: string, options: GlobalOptions): Promi
     ...(natsCreds === undefined ? {} : { credsFile: natsCreds }),
     ...(natsCa === undefined ? {} : { caFile: natsCa }),
   });
-  // An invitation is useless if NATS is unreachable.
-  if (!asked.ok) return reportError(asked.error, json);
-  await asked.value.close();
+  // An invitation is useless if NATS is unreachable. An external server may also refuse this command
+  // for lack of the password, which is not stored.
+  if (asked.ok) await asked.value.close();
+  else if (kept?.nats === undefined || !isAuthFailure(asked.error))
+    return reportError(asked.error, json);
   const invited = invite({
     dataDir,
     cluster,

@@ -18,12 +18,20 @@ const describeIsolation = ({ enclosure, namespaces }: SandboxLevel): string =>
     ? 'isolated by process only'
     : `isolated by ${enclosure} (${namespaces.join(' ')})`;
 
-export function nodeLines(status: NodeStatus): string[] {
+/** `names` has the names of the members, by ID. */
+export function nodeLines(
+  status: NodeStatus,
+  names: ReadonlyMap<string, string> = new Map(),
+): string[] {
+  const named = (node: string): string => {
+    const name = names.get(node) ?? node;
+    return name === node ? node : `${node} (${printable(name)})`;
+  };
   const lines: string[] = [];
   const work = status.work === 'ready' ? '' : ` (${status.work})`;
   const addLine = (line: string): void => void lines.push(line);
   addLine(
-    `${bold(`node ${status.node}`)}  pid ${status.pid}, up ${formatDuration(status.uptimeMs)}, journal ${status.durability}`,
+    `${bold(`node ${named(status.node)}`)}  pid ${status.pid}, up ${formatDuration(status.uptimeMs)}, journal ${status.durability}`,
   );
   for (const order of status.halts.standing) addLine(`  ${orderLine(order)}`);
   if (status.halts.channel === 'away') addLine('  the cluster control channel is unavailable');
@@ -54,7 +62,7 @@ export function nodeLines(status: NodeStatus): string[] {
     addLine(`  cluster ${cluster.name}  NATS ${state} at ${cluster.nats}`);
     if (cluster.natsCredsFile) addLine(`    credentials in ${cluster.natsCredsFile}`);
     for (const line of replicationLines(cluster.replication, 4)) addLine(line);
-    for (const line of partitionLines(status.partitions, 4)) addLine(line);
+    for (const line of partitionLines(status.partitions, 4, names)) addLine(line);
     const slow = cluster.slowConsumers;
     if (slow?.lastAtMs) {
       const last = new Date(slow.lastAtMs).toISOString();
@@ -68,10 +76,10 @@ export function nodeLines(status: NodeStatus): string[] {
       const work = facts.state === 'ready' ? '' : `, ${facts.state}`;
       const health = healthOf(node, cluster.health);
       addLine(
-        `    member ${node}${isSelf}  ${seen}${work}, load ${facts.load}${labels.join('')}${health}`,
+        `    member ${isSelf ? node : named(node)}${isSelf}  ${seen}${work}, load ${facts.load}${labels.join('')}${health}`,
       );
     }
-    for (const line of unreachableLines(cluster.unreachable, 4)) addLine(line);
+    for (const line of unreachableLines(cluster.unreachable?.map(named), 4)) addLine(line);
     if (cluster.delegation) addLine(`    ${delegationLine(cluster.delegation)}`);
     for (const line of cluster.delegation ? spotCheckLines(cluster.delegation) : [])
       addLine(`    ${line}`);
@@ -91,8 +99,8 @@ export function nodeLines(status: NodeStatus): string[] {
 }
 
 /** Lists the members that are declared dead. A node of an earlier release reports none. */
-export function unreachableLines(nodes: readonly string[] = [], indent = 2): readonly string[] {
-  const advice = 'Remove a member that is gone for good from member-keys.';
+function unreachableLines(nodes: readonly string[] = [], indent = 2): readonly string[] {
+  const advice = 'Remove a member that is gone for good with `skein members remove`.';
   const text = wrap(`unreachable: ${printable(nodes.join(', '))}. ${advice}`, indent + 2);
   return nodes.length > 0 ? [`${' '.repeat(indent)}${red(text)}`] : [];
 }

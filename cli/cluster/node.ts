@@ -1,5 +1,6 @@
 /** `skein node`: runs one cluster node, standalone or under a group supervisor. */
-import { startControlServer } from '../../api/index.ts';
+
+import { ControlClient, startControlServer } from '../../api/index.ts';
 import {
   type ByteStream,
   errorOf,
@@ -8,9 +9,12 @@ import {
   type SkeinError,
   type TimerHandle,
 } from '../../contracts/index.ts';
-import { openParentPipe, realPorts } from '../../host/index.ts';
+import { groupDirOf } from '../../data-directory/index.ts';
+import { isContained, openParentPipe, realPorts } from '../../host/index.ts';
 import type { SkeinNode } from '../../runtime/index.ts';
 import { type FromNode, lineOf, readToNode, type ToNode } from '../../supervisor/index.ts';
+import { checkHttpFlags, startGatewayProcess } from '../gateway/gateway-process.ts';
+import type { HttpFlags } from '../gateway/http-flags.ts';
 import { settingsAmong } from '../shared/flags.ts';
 import { startLocalNode } from '../shared/local-node.ts';
 import {
@@ -22,7 +26,7 @@ import {
   reportError,
 } from '../shared/output.ts';
 
-export interface NodeCommandOptions extends GlobalOptions, Settings {
+export interface NodeCommandOptions extends GlobalOptions, Settings, HttpFlags {
   readonly supervised?: boolean;
 }
 
@@ -43,10 +47,14 @@ export async function nodeCommand(options: NodeCommandOptions): Promise<number> 
     link?.send({ kind: 'failed', error });
     return reportError(error, options.json);
   };
+  // A node of a group inherits the supervisor's variables, but the supervisor serves the API.
+  const http: HttpFlags = link ? {} : options;
+  const checked = checkHttpFlags(http);
+  if (!checked.ok) return fail(checked.error);
   // The supervisor gets the cause. The node's log has the details.
-  process.once('uncaughtExceptionMonitor', (thrown) =>
-    link?.send({ kind: 'failed', error: errorOf(thrown) }),
-  );
+  process.on('uncaughtExceptionMonitor', (thrown) => {
+    if (!isContained()) link?.send({ kind: 'failed', error: errorOf(thrown) });
+  });
   const started = await start(options, link).catch((thrown: unknown) => ({
     ok: false as const,
     error: errorOf(thrown),
@@ -59,12 +67,21 @@ export async function nodeCommand(options: NodeCommandOptions): Promise<number> 
     await node.close();
     return fail(control.error);
   }
+  if (link) node.faults.holdRestartsWith((forMs) => holdRestart(options.data, node.id, forMs));
+  const gateway = await startGatewayProcess({ ...http, data: options.data });
   if (link) link.begin(node);
-  else await printReady(node, options);
+  else await printReady(node, gateway?.url, options);
   await node.ended;
+  gateway?.close();
   await control.value.close();
   await node.close();
   return 0;
+}
+
+/** Asks the supervisor to keep this node down for the duration of an injected fault. */
+async function holdRestart(dataDir: string, node: string, forMs: number): Promise<void> {
+  const group = groupDirOf(dataDir);
+  if (group) await new ControlClient(group).post(`/v1/nodes/${node}/hold`, { forMs });
 }
 
 function start(
@@ -88,11 +105,20 @@ function start(
   });
 }
 
-async function printReady(node: SkeinNode, options: NodeCommandOptions): Promise<void> {
+async function printReady(
+  node: SkeinNode,
+  httpUrl: string | undefined,
+  options: NodeCommandOptions,
+): Promise<void> {
   const { json, data } = options;
   const { key = '', name: cluster = '' } = (await node.status()).cluster ?? {};
+  const { id, metricsUrl } = node;
   if (json)
-    return printJson({ ready: { node: node.id, pid: process.pid, dataDir: data, cluster, key } });
+    return printJson({
+      ready: { node: id, pid: process.pid, dataDir: data, cluster, key, httpUrl, metricsUrl },
+    });
+  if (metricsUrl) printLine(`Metrics: ${metricsUrl}`);
+  if (httpUrl) printLine(`HTTP API and console: ${httpUrl}`);
   printLine(
     `Node ${node.id} is ready in cluster ${cluster}, with data in ${data}. Press Ctrl-C to stop.`,
   );

@@ -1,30 +1,41 @@
-/** `skein status`: shows a node or a group, once or refreshed every second. */
+/** `skein status`: shows a node, a group or a cluster, once or refreshed every second. */
 
 import { ControlClient } from '../../api/control/client.ts';
-import { counted, printable, sleep } from '../../contracts/index.ts';
+import { clusterNodesOf, memberState, nodeNames } from '../../api/control/members.ts';
+import { counted, sleep } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { VERSION } from '../../host/package-file.ts';
 import type { GroupStatus } from '../../ops/index.ts';
-import type { NodeStatus } from '../../runtime/index.ts';
+import type { ClusterNode, NodeStatus } from '../../runtime/index.ts';
 import {
   bold,
+  dim,
   type GlobalOptions,
-  green,
   printJson,
   printLine,
   red,
   reportError,
   wrap,
 } from '../shared/output.ts';
+import { remoteOf } from '../shared/remote.ts';
 import { clientOf } from '../shared/running.ts';
 import { drawLines, refreshUntilStopped } from '../shared/screen.ts';
 import { table } from '../shared/table.ts';
 import {
+  formatUptime,
+  labelLines,
+  memberLines,
+  problemLines,
+  shownMemberState,
+  shownState,
+  tint,
+} from './member-table.ts';
+import {
   groupOrderLines,
   nodeLines,
+  orderLine,
   partitionLines,
   replicationLines,
-  unreachableLines,
 } from './node-status.ts';
 
 export interface StatusOptions extends GlobalOptions {
@@ -37,18 +48,29 @@ type Status = NodeStatus | (GroupStatus & { readonly waitingRuns: number });
 
 const REFRESH_MS = 1_000;
 const POLL_MS = 250;
+/** Waiting does not help against these. */
+const REFUSALS: ReadonlySet<string> = new Set(['API_KEY_REFUSED', 'ROLE_MISSING']);
 
-export async function statusCommand(options: StatusOptions): Promise<number> {
+/** With `node`, shows the details of that member. */
+export async function statusCommand(options: StatusOptions, node?: string): Promise<number> {
   const client = clientOf(options.data);
+  const path = node === undefined ? '/v1/status' : statusPath(node);
   const show = async (): Promise<number> => {
-    const status = await client.get<Status>('/v1/status');
+    const status = await client.get<Status>(path);
     if (!status.ok) return reportError(status.error, options.json);
-    if (options.json) printJson(await jsonOf(status.value));
-    else if (options.watch) drawLines(await linesOf(client, status.value));
-    else printLine((await linesOf(client, status.value)).join('\n'));
+    if (options.json) {
+      printJson(node === undefined ? await jsonOf(client, status.value) : status.value);
+      return 0;
+    }
+    const lines =
+      node === undefined
+        ? await linesOf(client, status.value)
+        : nodeLines(status.value as NodeStatus, await nodeNames(client));
+    if (options.watch) drawLines(lines);
+    else printLine(lines.join('\n'));
     return 0;
   };
-  const isReady = options.wait === undefined || (await readyWithin(client, options.wait));
+  const isReady = options.wait === undefined || (await readyWithin(client, path, options.wait));
   const exitCode = (await show()) || (isReady ? 0 : 1);
   if (!options.watch || exitCode !== 0) return exitCode;
   // While watching, an unreachable node is reported and polled again.
@@ -58,17 +80,24 @@ export async function statusCommand(options: StatusOptions): Promise<number> {
 
 /**
  * Waits until the node is ready, or until every node of the group is ready and sees the others, and
- * until every partition has an owner and every stream a leader. Returns false on timeout.
+ * until every partition has an owner, every stream has a leader and the other members respond.
+ * Returns false on timeout.
  */
-async function readyWithin(client: ControlClient, waitMs: number): Promise<boolean> {
+async function readyWithin(client: ControlClient, path: string, waitMs: number): Promise<boolean> {
   const endMs = realPorts.clock.monotonicMs() + waitMs;
   for (;;) {
-    const status = await client.get<Status>('/v1/status');
-    if (status.ok && (await isReadyNow(status.value, statusOf))) return true;
+    const status = await client.get<Status>(path);
+    const isReady = status.ok && (await isReadyNow(status.value, (node) => statusOf(client, node)));
+    if (isReady && (await doMembersRespond(client))) return true;
+    if (!status.ok && REFUSALS.has(status.error.code)) return false;
     if (realPorts.clock.monotonicMs() >= endMs) return false;
     await sleep(realPorts.timers, POLL_MS);
   }
 }
+
+/** A dead member does not count, because it may never return. */
+const doMembersRespond = async (client: ControlClient): Promise<boolean> =>
+  (await clusterNodesOf(client)).every((member) => memberState(member) !== 'unresponsive');
 
 /**
  * Returns whether `--wait` is satisfied. After an outage, nodes are ready before membership has
@@ -98,42 +127,74 @@ const isStorageReady = ({ partitions, cluster }: NodeStatus): boolean =>
   (partitions.count > 0 && partitions.unowned.length === 0 && cluster?.replication?.current !== 0);
 
 async function linesOf(client: ControlClient, status: Status): Promise<readonly string[]> {
-  if (!('nodes' in status)) return nodeLines(status);
-  const { cluster, partitions } = (await clusterSeenBy(status.nodes)) ?? {};
-  const names = new Map(status.nodes.map(({ node, name }) => [node, name]));
+  const [members, names] = await Promise.all([clusterNodesOf(client), nodeNames(client)]);
+  if (!('nodes' in status))
+    return members.length > 1 ? clusterLines(status, members, names) : nodeLines(status, names);
+  const { cluster, partitions } = (await clusterSeenBy(client, status.nodes)) ?? {};
   return [
-    ...groupLines(status, cluster?.members),
-    ...unreachableLines(cluster?.unreachable?.filter((node) => !names.has(node))),
+    ...groupLines(status, members),
     ...partitionLines(partitions, 2, names),
     ...replicationLines(cluster?.replication, 2),
     ...(await groupOrderLines(client)).map((line) => `  ${line}`),
   ];
 }
 
-async function jsonOf(status: Status): Promise<object> {
-  if (!('nodes' in status)) return status;
-  const { cluster, partitions = null } = (await clusterSeenBy(status.nodes)) ?? {};
-  return { ...status, replication: cluster?.replication ?? null, partitions };
+/** Formats a cluster of several data directories, as the answering node sees it. */
+function clusterLines(
+  { node, cluster, partitions, halts }: NodeStatus,
+  members: readonly ClusterNode[],
+  names: ReadonlyMap<string, string>,
+): readonly string[] {
+  const states = members.map(shownMemberState);
+  const ready = states.filter((state) => state === 'ready').length;
+  const guests = states.filter((state) => state === 'guest').length;
+  const counts = `${ready} of ${counted(members.length - guests, 'node')} ready`;
+  const connection = cluster?.isConnected ? '' : red(' is disconnected');
+  const name = names.get(node) ?? node;
+  return [
+    `${bold(`cluster ${cluster?.name}`)}  ${counts}${guests > 0 ? `, ${counted(guests, 'guest')}` : ''}`,
+    `  ${wrap(`seen from ${name}, NATS at ${cluster?.nats}${connection}`, 4)}`,
+    ...memberLines(members),
+    ...partitionLines(partitions, 2, names),
+    ...replicationLines(cluster?.replication, 2),
+    ...halts.standing.map((order) => `  ${orderLine(order)}`),
+    dim(`  For the details of one node: skein status ${name}`),
+  ];
 }
 
-type Member = NonNullable<NodeStatus['cluster']>['members'][number];
+async function jsonOf(client: ControlClient, status: Status): Promise<object> {
+  const members = (await clusterNodesOf(client)).map((member) => {
+    const { name, node, status: seen, labels, overview, problem } = member;
+    const { activeRuns = null, version = null } = overview?.activity ?? {};
+    const problems = [overview?.troubles ?? [], problem ?? []].flat();
+    const state = shownMemberState(member);
+    return { name, node, status: seen, state, problems, labels, activeRuns, version };
+  });
+  if (!('nodes' in status)) return { ...status, members };
+  const { cluster, partitions = null } = (await clusterSeenBy(client, status.nodes)) ?? {};
+  return { ...status, replication: cluster?.replication ?? null, partitions, members };
+}
 
-/**
- * The supervisor does not know the replicas, the storage or much about members outside the group,
- * so a node is asked.
- */
-async function clusterSeenBy(nodes: readonly Node[]): Promise<NodeStatus | undefined> {
+/** The supervisor does not know the replicas or the storage, so a node is asked. */
+async function clusterSeenBy(
+  client: ControlClient,
+  nodes: readonly Node[],
+): Promise<NodeStatus | undefined> {
   // The node that reported last is the least likely to be hung.
-  const ready = nodes
+  const [witness] = nodes
     .filter(({ state }) => state === 'ready')
     .sort((one, other) => (one.heardMsAgo ?? 0) - (other.heardMsAgo ?? 0));
-  const witness = ready.find((node) => otherIds(nodes, [node]).length > 0) ?? ready[0];
-  return witness && statusOf(witness);
+  return witness && statusOf(client, witness);
 }
 
-/** Returns a node's own status, or undefined if it does not respond. */
-async function statusOf({ dataDir }: Node): Promise<NodeStatus | undefined> {
-  const status = await new ControlClient(dataDir).get<NodeStatus>('/v1/status');
+const statusPath = (node: string): string => `/v1/nodes/${encodeURIComponent(node)}/status`;
+
+/** Returns the own status of a group's node, or undefined if it does not respond. */
+async function statusOf(client: ControlClient, node: Node): Promise<NodeStatus | undefined> {
+  // A supervisor of an earlier release does not forward this request.
+  const status = await (remoteOf()
+    ? client.get<NodeStatus>(statusPath(node.name))
+    : new ControlClient(node.dataDir).get<NodeStatus>('/v1/status'));
   return status.ok ? status.value : undefined;
 }
 
@@ -142,7 +203,7 @@ const HEADER = ['name', 'node', 'pid', 'state', 'seen', 'up', 'load', 'runs', 'r
 /** Formats a group's status. Each row shows how long ago its node last reported. */
 export function groupLines(
   status: GroupStatus & { readonly waitingRuns?: number },
-  members: readonly Member[] = [],
+  others: readonly ClusterNode[] = [],
 ): string[] {
   const {
     cluster,
@@ -178,11 +239,13 @@ export function groupLines(
     ...otherRelease(status),
     ...table(rows, { header: HEADER, indent: 2, gap: 1 }),
     ...labelLines(nodes),
-    ...problemLines(nodes),
+    ...problemLines(nodes.map(problemsOf)),
     ...(parts.length > 1 && status.isNatsAnswering !== false
       ? [red(`  nodes do not all see each other: ${parts.join(' | ')}`)]
       : []),
-    ...otherMembers(nodes, members),
+    ...(others.length > 0
+      ? ['  also in the cluster, from other data directories:', ...memberLines(others)]
+      : []),
   ];
 }
 
@@ -192,82 +255,13 @@ const otherRelease = ({ release }: GroupStatus): readonly string[] =>
     ? [`  the supervisor runs version ${release.version}, but this command is ${VERSION}`]
     : [];
 
-/** Nodes of earlier releases use the first wording. */
-const HALTED = /^(it|the node) is halted/;
-
 type Node = GroupStatus['nodes'][number];
 
-/** Returns the state to display. A node that responds but accepts no work is not shown as ready. */
-export function stateOf({ state, facts }: Node): string {
-  if (state !== 'ready' || !facts || facts.troubles.length === 0) return state;
-  return facts.troubles.some((each) => HALTED.test(each)) ? 'halted' : 'unhealthy';
+/** Returns the state to display for a node of a group. */
+export const stateOf = ({ state, facts }: Node): string => shownState(state, facts?.troubles);
+
+function problemsOf({ name, state, error, facts }: Node) {
+  const isDown = !['ready', 'draining', 'drained'].includes(state);
+  const known = facts ? [...facts.troubles, ...facts.warnings] : [];
+  return { name, problems: isDown ? [error?.message ?? []].flat() : known };
 }
-
-/** Lists problems, with one line for all nodes that share one. */
-function problemLines(nodes: readonly Node[]): readonly string[] {
-  const names = new Map<string, string[]>();
-  for (const { name, state, error, facts } of nodes) {
-    const isDown = !['ready', 'draining', 'drained'].includes(state);
-    const known = facts ? [...facts.troubles, ...facts.warnings] : [];
-    const troubles = isDown ? (error ? [error.message] : []) : known;
-    for (const each of troubles) names.set(each, [...(names.get(each) ?? []), name]);
-  }
-  return [...names].map(([why, who]) => `  ${wrap(`${who.join(', ')}: ${why}`, 4)}`);
-}
-
-const formatLabels = (labels: Node['labels'] = {}): string =>
-  printable(
-    Object.entries(labels)
-      .map(([name, value]) => `${name}=${value}`)
-      .join(', '),
-  );
-
-/** Labels get their own lines, because the table of nodes already fills 80 columns. */
-const labelLines = (nodes: readonly Node[]): readonly string[] =>
-  nodes
-    .filter(({ labels }) => formatLabels(labels) !== '')
-    .map(({ name, labels }) => `  ${wrap(`labels of ${name}: ${formatLabels(labels)}`, 4)}`);
-
-/** Returns the IDs of the members outside the group that the ready ones among `witnesses` see. */
-function otherIds(nodes: readonly Node[], witnesses: readonly Node[]): readonly string[] {
-  const own = new Set<string | null>(nodes.map(({ node }) => node));
-  const seen = new Set(
-    witnesses.flatMap(({ state, facts }) => (state === 'ready' && facts?.members) || []),
-  );
-  return [...seen].filter((id) => !own.has(id)).sort();
-}
-
-/** Lists the cluster members outside this group. One that `members` lacks shows only its ID. */
-function otherMembers(nodes: readonly Node[], members: readonly Member[]): readonly string[] {
-  const rows = otherIds(nodes, nodes).map((id) => {
-    const { status = '-', facts } = members.find(({ node }) => node === id) ?? {};
-    return [id, status, tint(facts?.state ?? '-'), formatLabels(facts?.labels) || '-'];
-  });
-  if (rows.length === 0) return [];
-  const header = ['node', 'status', 'state', 'labels'];
-  return [
-    '  also in the cluster, from other data directories:',
-    ...table(rows, { header, indent: 2, gap: 1, fit: 'wrap' }),
-  ];
-}
-
-function formatUptime(ms: number): string {
-  const minutes = Math.floor(ms / 60_000);
-  if (minutes < 1) return `${Math.floor(ms / 1_000)} s`;
-  if (minutes < 60) return `${minutes} min`;
-  const hours = Math.floor(minutes / 60);
-  return hours < 48 ? `${hours} h` : `${Math.floor(hours / 24)} days`;
-}
-
-function tint(state: string): string {
-  if (state === 'ready') return green(state);
-  return BAD.has(state) ? red(state) : state;
-}
-
-const BAD: ReadonlySet<string> = new Set([
-  'failed',
-  'waiting',
-  'unresponsive',
-  'halted',
-  'unhealthy',
-]);

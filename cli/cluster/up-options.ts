@@ -1,8 +1,9 @@
 import type { Settings } from '../../contracts/index.ts';
+import type { HttpFlags } from '../gateway/http-flags.ts';
 import type { GlobalOptions } from '../shared/output.ts';
 
 /** The options of `skein up`, for a single node and for a group. */
-export interface UpOptions extends GlobalOptions, Settings {
+export interface UpOptions extends GlobalOptions, Settings, HttpFlags {
   /** The size of the group. */
   readonly nodes?: number;
   readonly file?: string;
@@ -10,5 +11,4 @@ export interface UpOptions extends GlobalOptions, Settings {
   readonly takeOver?: boolean;
   /** Drops the rules of the last start. */
   readonly resetRules?: boolean;
-  readonly httpPort?: number;
 }

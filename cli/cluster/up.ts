@@ -77,14 +77,15 @@ export async function upCommand(given: UpOptions): Promise<number> {
   if (options.nodes !== undefined || options.file !== undefined)
     return upGroupCommand(options, kept, last.value?.nodes ?? []);
   const settings = { ...kept, ...settingsAmong(options) };
-  const { cluster, nats, directHost, join, trustedKeys } = settings;
+  const { cluster, nats, directHost, join, joinSecret, joinSecretFile, trustedKeys } = settings;
   const timeline = new Timeline('up', options);
   const started = await startLocalNode({
     dataDir: options.data,
     settings,
     // Any of these settings implies a cluster, and a directory that has joined one stays a member.
     isMember:
-      [cluster, nats, directHost, join, trustedKeys].some(Boolean) || isInCluster(options.data),
+      [cluster, nats, directHost, join, joinSecret, joinSecretFile, trustedKeys].some(Boolean) ||
+      isInCluster(options.data),
     endsByInterrupt: true,
     keepsRules: true,
     log: {

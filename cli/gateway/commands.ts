@@ -4,7 +4,9 @@ import { type CliCommand, HELP_GROUPS } from '../shared/command.ts';
 import { timeSpan, wholeNumber } from '../shared/flags.ts';
 import type { GlobalOptions } from '../shared/output.ts';
 import type { AuthorityOptions } from './certificates.ts';
-import type { CreateKeyOptions, ServeOptions } from './serve.ts';
+import { behindProxyOption } from './http-flags.ts';
+import type { CreateKeyOptions } from './keys.ts';
+import type { ServeOptions } from './serve.ts';
 
 export function addGatewayCommands(program: CliCommand): void {
   const commands = () => import('./serve.ts');
@@ -21,7 +23,7 @@ export function addGatewayCommands(program: CliCommand): void {
     .addOption(
       new Option(
         '--host <address>',
-        'address to listen on; a non-loopback address requires --tls-cert',
+        'address to listen on; a non-loopback address requires --tls-cert or --behind-proxy',
       )
         .env('SKEIN_HTTP_HOST')
         .default('127.0.0.1'),
@@ -41,6 +43,7 @@ export function addGatewayCommands(program: CliCommand): void {
         'require client certificates from this CA (PEM), in addition to API keys',
       ).env('SKEIN_HTTP_TLS_CLIENT_CA'),
     )
+    .addOption(behindProxyOption())
     .addOption(new Option('--supervised', 'exit when the parent process exits').hideHelp())
     .handle(async (options: ServeOptions) => (await commands()).serveCommand(options));
   program
@@ -52,9 +55,10 @@ export function addGatewayCommands(program: CliCommand): void {
 }
 
 function addKeys(program: CliCommand): void {
-  const commands = () => import('./serve.ts');
+  const commands = () => import('./keys.ts');
   const keys = program
     .add('keys', 'List and manage API keys')
+    .remote()
     .helpGroup(HELP_GROUPS.gateway)
     .example('skein keys create ci --role runner')
     .handle(async (options: GlobalOptions) => (await commands()).listKeysCommand(options));
@@ -66,9 +70,9 @@ function addKeys(program: CliCommand): void {
     .addOption(
       new Option(
         '--role <role>',
-        'reader is read-only, runner also controls runs, operator also manages nodes',
+        'reader is read-only, runner also controls runs, operator also manages nodes, admin also changes configuration and keys',
       )
-        .choices(['reader', 'runner', 'operator'])
+        .choices(['reader', 'runner', 'operator', 'admin'])
         .default('runner'),
     )
     .option('--for <time>', 'lifetime, e.g. 90d (default: valid until revoked)', timeSpan)

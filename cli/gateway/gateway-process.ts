@@ -1,10 +1,18 @@
 /**
- * Runs the HTTP gateway for `up` and `demo`: `skein serve` in a child process that is restarted
- * when it exits.
+ * Runs the HTTP gateway for `up`, `node` and `demo`: `skein serve` in a child process that is
+ * restarted when it exits.
  */
 import { type AddressInfo, connect, createServer } from 'node:net';
-import { type ProcessHandle, sleep, type TimerHandle } from '../../contracts/index.ts';
+import { checkListenAddress } from '../../api/index.ts';
+import {
+  type ProcessHandle,
+  type Result,
+  sleep,
+  success,
+  type TimerHandle,
+} from '../../contracts/index.ts';
 import { realPorts, realProcesses } from '../../host/index.ts';
+import type { HttpFlags } from './http-flags.ts';
 
 const RESTART_MS = 1_000;
 const RESTART_MS_MAX = 30_000;
@@ -19,19 +27,31 @@ export interface GatewayProcess {
   readonly close: () => void;
 }
 
+const hostOf = ({ httpHost }: HttpFlags): string =>
+  httpHost ?? process.env.SKEIN_HTTP_HOST ?? '127.0.0.1';
+const hasTls = (): boolean => process.env.SKEIN_HTTP_TLS_CERT !== undefined;
+
+/** Fails with ARGUMENT_INVALID if the gateway would refuse the address on every start. */
+export function checkHttpFlags(flags: HttpFlags): Result<void> {
+  if (flags.httpPort === undefined) return success(undefined);
+  return checkListenAddress({
+    host: hostOf(flags),
+    hasTls: hasTls(),
+    behindProxy: flags.behindProxy,
+  });
+}
+
 /**
- * Resolves when the gateway is listening, or with undefined if no port is configured. Other
+ * Resolves when the gateway is listening, or with undefined if no port is configured. The TLS
  * settings come from the environment, as for `skein serve`.
  */
-export async function startGatewayProcess({
-  data,
-  httpPort,
-}: {
-  readonly data: string;
-  readonly httpPort?: number | undefined;
-}): Promise<GatewayProcess | undefined> {
+export async function startGatewayProcess(
+  options: HttpFlags & { readonly data: string },
+): Promise<GatewayProcess | undefined> {
+  const { data, httpPort, httpName = [], behindProxy } = options;
+  const host = hostOf(options);
   if (httpPort === undefined) return undefined;
-  const port = httpPort === 0 ? await freePort(0) : httpPort;
+  const port = httpPort === 0 ? await freePort(0, host) : httpPort;
   let child: ProcessHandle | undefined;
   let restart: TimerHandle | undefined;
   let isClosed = false;
@@ -46,6 +66,9 @@ export async function startGatewayProcess({
       data,
       '--port',
       `${port}`,
+      `--host=${host}`,
+      ...httpName.map((name) => `--name=${name}`),
+      ...(behindProxy ? ['--behind-proxy'] : []),
     ];
     child = realProcesses.start({
       file: process.execPath,
@@ -61,21 +84,20 @@ export async function startGatewayProcess({
     });
   };
   // If the port is taken, another program would answer the readiness check.
-  const isTaken = (await freePort(port)) !== port;
+  const isTaken = (await freePort(port, host)) !== port;
   open(RESTART_MS);
   const ended = new Promise<false>((resolve) => child?.onExit(() => resolve(false)));
-  const isOpen = !isTaken && (await Promise.race([ended, waitForPort(port)]));
+  const isOpen = !isTaken && (await Promise.race([ended, waitForPort(host, port)]));
   const close = (): void => {
     isClosed = true;
     restart?.cancel();
     child?.kill();
   };
-  return { url: isOpen ? gatewayUrl(port) : undefined, close };
+  return { url: isOpen ? gatewayUrl(host, port) : undefined, close };
 }
 
 /** Waits for the port to accept connections. Returns false on timeout. */
-async function waitForPort(port: number): Promise<boolean> {
-  const { SKEIN_HTTP_HOST: host = '127.0.0.1' } = process.env;
+async function waitForPort(host: string, port: number): Promise<boolean> {
   const { clock, timers } = realPorts;
   for (const untilMs = clock.monotonicMs() + OPEN_MS; clock.monotonicMs() < untilMs; ) {
     const isThere = await new Promise<boolean>((resolve) => {
@@ -90,12 +112,12 @@ async function waitForPort(port: number): Promise<boolean> {
 }
 
 /** Returns the port if it is free, and otherwise any free port. */
-export async function freePort(wanted: number): Promise<number> {
+export async function freePort(wanted: number, host = '127.0.0.1'): Promise<number> {
   for (const port of [wanted, 0]) {
     const server = createServer();
     const isFree = await new Promise<boolean>((resolve) => {
       server.once('error', () => resolve(false));
-      server.listen(port, '127.0.0.1', () => resolve(true));
+      server.listen(port, host, () => resolve(true));
     });
     const found = isFree ? (server.address() as AddressInfo).port : undefined;
     server.close();
@@ -105,7 +127,7 @@ export async function freePort(wanted: number): Promise<number> {
 }
 
 /** Returns the gateway's URL as seen from this machine. */
-function gatewayUrl(port: number): string {
-  const { SKEIN_HTTP_TLS_CERT: cert, SKEIN_HTTP_HOST: host = '127.0.0.1' } = process.env;
-  return `${cert === undefined ? 'http' : 'https'}://${host}:${port}`;
+function gatewayUrl(host: string, port: number): string {
+  const name = host.includes(':') ? `[${host}]` : host;
+  return `${hasTls() ? 'https' : 'http'}://${name}:${port}`;
 }

@@ -1,19 +1,19 @@
-/** `skein serve` runs the HTTP gateway. `skein keys` and `skein tenants` manage access to it. */
+/** `skein serve` runs the HTTP gateway, and `skein tenants` lists who uses it. */
 
 import { existsSync, readFileSync, watchFile } from 'node:fs';
 import { ControlClient } from '../../api/control/client.ts';
+import { ApiKeys, type HttpServer, type HttpTls, startGateway } from '../../api/http/index.ts';
 import {
-  API_KEYS_FILE,
-  type ApiKey,
-  ApiKeys,
-  type HttpServer,
-  type HttpTls,
-  startGateway,
-} from '../../api/http/index.ts';
-import { failure, printable, type Result, reasonOf, success } from '../../contracts/index.ts';
+  decodeText,
+  failure,
+  printable,
+  type Result,
+  reasonOf,
+  success,
+} from '../../contracts/index.ts';
 import { loadHttpExtensions } from '../../features.ts';
 import { openParentPipe, realPorts } from '../../host/index.ts';
-import { type QueryAnswers, readTenants, type Tenant } from '../../runtime/index.ts';
+import { CachedConfig, type QueryAnswers, type Tenant, TenantLimits } from '../../runtime/index.ts';
 import { askJournals } from '../shared/ask-node.ts';
 import {
   bold,
@@ -21,9 +21,7 @@ import {
   printJson,
   printLine,
   printNote,
-  red,
   reportError,
-  shortTime,
 } from '../shared/output.ts';
 import { onStopSignal } from '../shared/stop-signals.ts';
 import { printTable, type Row } from '../shared/table.ts';
@@ -35,6 +33,7 @@ export interface ServeOptions extends GlobalOptions {
   readonly host: string;
   readonly port: number;
   readonly name: readonly string[];
+  readonly behindProxy?: boolean;
   readonly supervised?: boolean;
   readonly tlsCert?: string;
   readonly tlsKey?: string;
@@ -61,6 +60,7 @@ export async function serveCommand(options: ServeOptions): Promise<number> {
     port,
     names,
     tls: tls.value,
+    behindProxy: options.behindProxy,
     extensions: await loadHttpExtensions(),
     warn: (message) => printNote(`warning: ${message}`),
   });
@@ -107,7 +107,9 @@ function tlsFrom({ tlsCert, tlsKey, tlsClientCa }: ServeOptions): Result<HttpTls
   let file = tlsCert;
   const readIn = (wanted: string): string => {
     file = wanted;
-    return readFileSync(wanted, 'utf8');
+    const decoded = decodeText(readFileSync(wanted));
+    if (!decoded.ok) throw new Error(decoded.reason);
+    return decoded.text;
   };
   try {
     const own = { cert: readIn(tlsCert), key: readIn(tlsKey) };
@@ -120,7 +122,12 @@ function tlsFrom({ tlsCert, tlsKey, tlsClientCa }: ServeOptions): Result<HttpTls
 /** Lists the tenants that have a key, an open run or an entry in `tenants.yaml`. */
 export async function tenantsCommand({ data, json }: GlobalOptions): Promise<number> {
   const keys = new ApiKeys(data, realPorts).list();
-  const terms = readTenants(data);
+  const shared = new CachedConfig(data).current().get('tenants');
+  const terms = new TenantLimits(
+    data,
+    () => undefined,
+    () => shared,
+  ).all();
   const open = await askJournals(data, { kind: 'runs', isOpen: true, limit: RUNS_MAX });
   for (const read of [keys, terms, open]) if (!read.ok) return reportError(read.error, json);
   if (!keys.ok || !terms.ok || !open.ok) return 1;
@@ -171,59 +178,4 @@ function tenantRow({ name, keys, openRuns, spentToday, terms }: TenantSummary): 
     : '';
   const summary = `${has}${used}${limits.length === 0 ? '' : `; limits: ${limits.join(', ')}`}`;
   return [bold(printable(name)), printable(summary)];
-}
-
-export interface CreateKeyOptions extends GlobalOptions, Pick<ApiKey, 'tenant' | 'role'> {
-  readonly for?: number;
-}
-
-export async function createKeyCommand(name: string, options: CreateKeyOptions): Promise<number> {
-  const { data, json, tenant, role, for: forMs } = options;
-  const expiresAtMs = forMs === undefined ? null : realPorts.clock.wallMs() + forMs;
-  const key = new ApiKeys(data, realPorts).create({ name, tenant, role, expiresAtMs });
-  if (!key.ok) return reportError(key.error, json);
-  if (json) printJson({ key: key.value });
-  else {
-    printLine(key.value);
-    printNote('Store this key now. It cannot be shown again.');
-  }
-  return 0;
-}
-
-export async function listKeysCommand({ data, json }: GlobalOptions): Promise<number> {
-  const keys = new ApiKeys(data, realPorts).list();
-  if (!keys.ok) return reportError(keys.error, json);
-  const seen = keys.value.map(({ hash: _, ...key }) => key);
-  if (json) printJson(seen);
-  else if (seen.length === 0) printLine('No API keys. To create one: skein keys create NAME');
-  else
-    printTable(seen.map(keyRow), {
-      header: ['id', 'name', 'role', 'tenant', 'created', 'expires'],
-    });
-  return 0;
-}
-
-function keyRow({ id, name, tenant, role, createdAtMs, expiresAtMs }: Omit<ApiKey, 'hash'>): Row {
-  const isExpired = expiresAtMs !== null && expiresAtMs <= realPorts.clock.wallMs();
-  const expiry = expiresAtMs === null ? 'never' : shortTime(expiresAtMs);
-  return [
-    bold(id),
-    printable(name),
-    role,
-    tenant,
-    shortTime(createdAtMs),
-    isExpired ? red(`expired ${expiry}`) : expiry,
-  ];
-}
-
-export async function revokeKeyCommand(
-  wanted: string,
-  { data, json }: GlobalOptions,
-): Promise<number> {
-  const revoked = new ApiKeys(data, realPorts).revoke(wanted);
-  if (!revoked.ok) return reportError(revoked.error, json);
-  const { id, name } = revoked.value;
-  if (json) printJson({ revoked: id });
-  else printLine(`Revoked ${printable(name)} (${id}) and removed it from ${API_KEYS_FILE}.`);
-  return 0;
 }

@@ -1,20 +1,23 @@
 /** Declares the commands for logs, traces, alerts, SLOs and resource use. */
 import { Option } from 'commander';
 import { type CliCommand, HELP_GROUPS } from '../shared/command.ts';
-import { percentage, timeSince, timeSpan, wholeNumber } from '../shared/flags.ts';
+import { timeSince, timeSpan, wholeNumber } from '../shared/flags.ts';
 import type { GlobalOptions } from '../shared/output.ts';
 import type { LogsOptions } from './logs.ts';
 import type { ProfileOptions } from './profile.ts';
 import type { SloOptions } from './slo.ts';
+import { targetOptions } from './slo-flags.ts';
 import type { TracesOptions } from './trace.ts';
 
 export function addObserveCommands(program: CliCommand): void {
   program
     .add('logs', 'Show the logs of all nodes')
+    .remote()
     .helpGroup(HELP_GROUPS.common)
     .example('skein logs --level warn --since 30m')
     .option('--run <id>', 'filter by run ID or correlation ID')
     .option('--skill <name>', 'filter by skill')
+    .option('--node <name>', 'filter by the name or ID of a node')
     .addOption(
       new Option('--level <level>', 'minimum level').choices(['debug', 'info', 'warn', 'error']),
     )
@@ -33,6 +36,7 @@ export function addObserveCommands(program: CliCommand): void {
     .handle(async (options: LogsOptions) => (await import('./logs.ts')).logsCommand(options));
   program
     .add('trace', 'Show the trace of a run and where its time went')
+    .remote()
     .helpGroup(HELP_GROUPS.common)
     .example('skein trace RUN_ID')
     .argument('<id>', 'run ID, correlation ID, or - to read skein run --json from stdin')
@@ -41,6 +45,7 @@ export function addObserveCommands(program: CliCommand): void {
     .handle(async (options, id: string) => (await import('./trace.ts')).traceCommand(id, options));
   program
     .add('traces', 'List recent, slow or failed traces')
+    .remote()
     .helpGroup(HELP_GROUPS.observe)
     .example('skein traces --slow --since 1h')
     .option('--errors', 'only failed runs')
@@ -60,6 +65,7 @@ export function addObserveCommands(program: CliCommand): void {
     .handle(async (options: TracesOptions) => (await import('./trace.ts')).tracesCommand(options));
   program
     .add('top', 'Show live CPU and memory use by node, skill and actor')
+    .remote()
     .helpGroup(HELP_GROUPS.observe)
     .example('skein top')
     .handle(async (options: GlobalOptions) => (await import('./top.ts')).topCommand(options));
@@ -79,6 +85,7 @@ export function addObserveCommands(program: CliCommand): void {
     );
   const alerts = program
     .add('alerts', 'List active alerts')
+    .remote()
     .helpGroup(HELP_GROUPS.observe)
     .example('skein alerts')
     .handle(async (options) => (await import('./alerts.ts')).alertsCommand(options));
@@ -86,16 +93,13 @@ export function addObserveCommands(program: CliCommand): void {
     .add('test', 'Send a test notification')
     .example('skein alerts test')
     .handle(async (options) => (await import('./alerts.ts')).testAlertsCommand(options));
-  const objective = () =>
-    new Option('--objective <percent>', 'percentage of runs that should succeed')
-      .default(99)
-      .argParser(percentage);
   const slo = program
-    .add('slo', 'Show the run success rate and error budget')
+    .add('slo', 'Show the service level objectives and their error budgets')
+    .remote()
     .helpGroup(HELP_GROUPS.observe)
     .example('skein slo --objective 99.5')
-    .addOption(objective())
     .handle(async (options: SloOptions) => (await import('./slo.ts')).sloCommand(options));
+  for (const option of targetOptions()) slo.addOption(option);
   slo
     .add('rules', 'Print Prometheus alerting rules')
     .example('skein slo rules --objective 99.5')
@@ -103,5 +107,5 @@ export function addObserveCommands(program: CliCommand): void {
   slo
     .add('dashboard', 'Print a Grafana dashboard')
     .example('skein slo dashboard')
-    .handle(async () => (await import('./slo.ts')).dashboardCommand());
+    .handle(async (options: SloOptions) => (await import('./slo.ts')).dashboardCommand(options));
 }

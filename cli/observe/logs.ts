@@ -1,6 +1,14 @@
 /** `skein logs`: prints the logs of all nodes, including stopped ones. */
 
-import { printable, type RunId, sleep } from '../../contracts/index.ts';
+import { isNodeId, renameNodes } from '../../api/control/members.ts';
+import {
+  failure,
+  printable,
+  type Result,
+  type RunId,
+  sleep,
+  success,
+} from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import type { LogFilter, LogLine } from '../../telemetry/index.ts';
 import { askJournals } from '../shared/ask-node.ts';
@@ -15,11 +23,13 @@ import {
   reportError,
   shortTime,
 } from '../shared/output.ts';
-import { withNodeNames } from '../shared/running.ts';
+import { membersOf, nodeNamesOf, nodesOf } from '../shared/running.ts';
 import { table } from '../shared/table.ts';
 
 export interface LogsOptions extends GlobalOptions, Omit<LogFilter, 'of' | 'sinceMs' | 'untilMs'> {
   readonly run?: string;
+  /** A node's name or ID. */
+  readonly node?: string;
   /** Unix time in milliseconds. */
   readonly since?: number;
   readonly until?: number;
@@ -34,7 +44,11 @@ export async function logsCommand(options: LogsOptions): Promise<number> {
   const of: string[] = about?.ok ? [about.value.run.runId, about.value.run.correlationId] : [];
   // Log lines can outlive their run's retention.
   if (about?.ok === false && run !== undefined) of.push(run);
+  const node = options.node === undefined ? success(undefined) : await idOf(options.node, data);
+  if (!node.ok) return reportError(node.error, json);
+  if (node.value === undefined) await warnOfDeadMembers(data);
   const filter = {
+    ...(node.value === undefined ? {} : { node: node.value }),
     of,
     limit,
     ...(skill === undefined ? {} : { skill }),
@@ -51,7 +65,7 @@ export async function logsCommand(options: LogsOptions): Promise<number> {
       return reportError(about.error, json);
     if (json) fresh.forEach(printJson);
     else if (fresh.length > 0)
-      for (const line of collapsed(await withNodeNames(fresh, data))) printLine(line);
+      for (const line of collapsed(await named(fresh, data))) printLine(line);
     if (!follow) {
       if (fresh.length === limit)
         printNote(
@@ -66,6 +80,38 @@ export async function logsCommand(options: LogsOptions): Promise<number> {
     if (last) [sinceMs, printed] = [Date.parse(last.time), new Set(texts)];
     await sleep(realPorts.timers, POLL_MS);
   }
+}
+
+/** Fails with ARGUMENT_INVALID, or with NODE_AWAY if the node is dead and in another directory. */
+async function idOf(wanted: string, data: string): Promise<Result<string>> {
+  const names = await nodeNamesOf(data);
+  const [id] = isNodeId(wanted) ? [wanted] : ([...names].find(([, is]) => is === wanted) ?? []);
+  if (id === undefined) {
+    const expected = names.size > 0 ? [...names.values()].join(', ') : 'the ID of a node';
+    return failure('ARGUMENT_INVALID', { argument: '--node', found: wanted, expected });
+  }
+  const isDead = (await deadMembers(data)).some(({ node }) => node === id);
+  const reason = `${wanted} is dead; run \`skein logs\` on its data directory to read its logs`;
+  return isDead ? failure('NODE_AWAY', { reason }) : success(id);
+}
+
+/** The logs of a group's own nodes are read from disk. */
+async function deadMembers(data: string) {
+  const dead = (await membersOf(data)).filter(({ status }) => status === 'dead');
+  const group = dead.length > 0 ? await nodesOf(data) : [];
+  return dead.filter((member) => !group.some(({ node }) => node === member.node));
+}
+
+async function warnOfDeadMembers(data: string): Promise<void> {
+  for (const { name } of await deadMembers(data))
+    printNote(`warning: ${printable(name)} is dead, so its lines are missing`);
+}
+
+/** Shows nodes by name. The ID of a node without one is shortened. */
+async function named(lines: readonly LogLine[], data: string): Promise<readonly LogLine[]> {
+  return renameNodes(lines, await nodeNamesOf(data)).map((line) =>
+    isNodeId(line.node) ? { ...line, node: line.node.slice(0, NODE_LENGTH) } : line,
+  );
 }
 
 /** Looks up a run, because its log lines carry either its run ID or its correlation ID. */
@@ -99,7 +145,7 @@ function lineOf(line: LogLine, times: number): string {
     .map(([key, value]) => `${key}=${typeof value === 'string' ? value : JSON.stringify(value)}`);
   const again = times === 1 ? '' : ` (repeated ${times} times; first shown)`;
   const text = printable(`${message}${again}`);
-  const details = printable([...fields, `on ${node.slice(0, NODE_LENGTH)}`].join(' '));
+  const details = printable([...fields, `on ${node}`].join(' '));
   const head = [shortTime(Date.parse(time)), level];
   const layout = { gap: 1, widths: [0, 5] };
   // Piped output keeps each entry on one line, for grep.

@@ -1,7 +1,9 @@
 /** `skein top`: shows live resource use by node, skill call and actor. */
 
+import type { ControlClient } from '../../api/control/client.ts';
 import type { NodeSnapshot } from '../../api/control/group-queries.ts';
-import { printable, sleep } from '../../contracts/index.ts';
+import { clusterNodesOf, memberState } from '../../api/control/members.ts';
+import { printable, type Result, sleep, success } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { type BusyActor, describeDeadlock, findDeadlocks } from '../../kernel/index.ts';
 import type { NodeActivity } from '../../runtime/index.ts';
@@ -31,7 +33,7 @@ type Samples = readonly NodeSnapshot[];
 
 export async function topCommand({ data, json }: GlobalOptions): Promise<number> {
   const client = clientOf(data);
-  const sample = () => client.get<Samples>('/v1/activity');
+  const sample = () => sampleCluster(client);
   const first = await sample();
   if (!first.ok) return reportError(first.error, json);
   let before = first.value;
@@ -49,6 +51,25 @@ export async function topCommand({ data, json }: GlobalOptions): Promise<number>
   }
   await sleep(realPorts.timers, SAMPLE_MS);
   return show((lines) => printLine(lines.join('\n')));
+}
+
+/** Samples the nodes of the data directory, and the other members that are not guests. */
+async function sampleCluster(client: ControlClient): Promise<Result<Samples>> {
+  const [local, members] = await Promise.all([
+    client.get<Samples>('/v1/activity'),
+    clusterNodesOf(client),
+  ]);
+  if (!local.ok) return local;
+  // A single node reports under its ID, and is among the members too.
+  const group = local.value.filter(({ name }) => !members.some(({ node }) => node === name));
+  const others = members
+    .filter(({ isOwn }) => isOwn)
+    .map((member) => ({
+      name: member.name,
+      state: memberState(member),
+      activity: member.overview?.activity ?? null,
+    }));
+  return success([...group, ...others]);
 }
 
 /** Formats a sample. CPU percentages are computed against the previous one. */
@@ -131,7 +152,7 @@ function callLines(now: Samples, used: readonly Shares[]): readonly string[] {
       percent(share),
       waitsFor === null ? 'running' : 'waiting',
     ],
-    `  ${task}${waitsFor === null ? '' : `: ${waitsFor}`}`,
+    ...(task === '' ? [] : [`  ${task}${waitsFor === null ? '' : `: ${waitsFor}`}`]),
   ]);
   return section(['skill', 'node', 'elapsed', 'cpu', 'state'], rows, calls.length - shown.length);
 }

@@ -88,8 +88,8 @@ function nextStep(spans: readonly SpanRecord[]): string | undefined {
   const waits = spans.flatMap((span) =>
     span.attributes['skein.open'] ? String(span.attributes['skein.wait'] ?? '') : [],
   );
-  const why = waits.find((each) => each !== '') ?? '';
-  const [, signal] = /^for the signal (.*)$/.exec(why) ?? [];
+  const why = waits.find((each) => /^for (the signal|approval) /.test(each)) ?? '';
+  const [, signal] = /^for the signal (\w[\w.:/@-]*)(?: or |$)/.exec(why) ?? [];
   const [, approval] = /^for approval (.*)$/.exec(why) ?? [];
   if (approval) return `To review the approval request: skein approvals show ${approval}`;
   return signal && `To send the signal: skein runs signal ${id} ${signal} JSON`;
@@ -179,8 +179,10 @@ async function spansOfInput(): Promise<Result<readonly SpanRecord[]>> {
       found,
       expected: 'the output of skein run --json',
     });
+  const text = await readStdin();
+  if (!text.ok) return text;
   try {
-    const document = JSON.parse(await readStdin()) as { readonly spans?: unknown } | null;
+    const document = JSON.parse(text.value) as { readonly spans?: unknown } | null;
     const checked = checkSpans(document?.spans);
     return checked.ok
       ? success(checked.value as readonly SpanRecord[])

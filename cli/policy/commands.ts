@@ -26,6 +26,7 @@ function addPolicy(program: CliCommand): void {
     .handle(async (options, file: string) => (await policies()).checkPolicyCommand(file, options));
   policy
     .add('show', 'Show the active policy')
+    .remote()
     .example('skein policy show')
     .handle(async (options) => (await policies()).showPolicyCommand(options));
   policy
@@ -41,6 +42,7 @@ function addPolicy(program: CliCommand): void {
     );
   program
     .add('audit', 'Show the audit log')
+    .remote()
     .helpGroup(HELP_GROUPS.policy)
     .example('skein audit --denied --since 1h')
     .option(
@@ -66,6 +68,7 @@ function addApprovals(program: CliCommand): void {
   const votes = () => import('./approvals.ts');
   const approvals = program
     .add('approvals', 'Review, approve or deny high-risk actions')
+    .remote()
     .helpGroup(HELP_GROUPS.policy)
     .example('skein approvals ls');
   approvals
@@ -105,6 +108,7 @@ function addApprovals(program: CliCommand): void {
 function addHalt(program: CliCommand): void {
   program
     .add('halt', 'Stop skill execution immediately (kill switch)')
+    .remote()
     .helpGroup(HELP_GROUPS.policy)
     .example('skein halt --skill mailer --reason "sends duplicates"')
     .option('--all', 'halt all skills on all nodes')

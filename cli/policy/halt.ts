@@ -1,8 +1,16 @@
 /** `skein halt`: issues or releases a halt order, and waits for every node's acknowledgement. */
+import { isNodeId } from '../../api/control/members.ts';
 import { RELEASE_GRACE_MS } from '../../api/control/protocol.ts';
-import { nearest, type SkeinError, skeinError } from '../../contracts/index.ts';
+import {
+  failure,
+  nearest,
+  type Result,
+  type SkeinError,
+  skeinError,
+  success,
+} from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
-import type { HaltAnswer, HaltReleased, HaltStatus } from '../../runtime/index.ts';
+import type { HaltAnswer, HaltReleased, HaltStatus, NamedMember } from '../../runtime/index.ts';
 import type {
   Confirmation,
   HaltScope,
@@ -23,7 +31,8 @@ import {
   reportError,
   wrap,
 } from '../shared/output.ts';
-import { clientOf, findRunning } from '../shared/running.ts';
+import { remoteOf } from '../shared/remote.ts';
+import { clientOf, nodeNamesOf, nodesOf } from '../shared/running.ts';
 import { userName } from '../shared/user-name.ts';
 
 export interface HaltOptions extends GlobalOptions {
@@ -49,8 +58,8 @@ const ACKNOWLEDGE_MS = 2_000;
 const RELEASE_MS = 10_000;
 /** Time for the node to collect the acknowledgements, on top of their timeout. */
 const GRACE_MS = 1_500;
-/** The timeout for listing the registered skills. */
-const LIST_SKILLS_MS = 1_000;
+/** The timeout for listing the registered skills or the members. */
+const LOOKUP_MS = 1_000;
 
 /** Loaded lazily, so that reading keys and node directories does not delay the order. */
 const withoutNode = () => import('./halt-offline.ts');
@@ -95,7 +104,7 @@ async function unknownSkill(
 ): Promise<SkeinError | undefined> {
   if (scope.kind !== 'skill' || force) return undefined;
   const asked = clientOf(data).get<readonly { readonly name: string }[]>('/v1/skills');
-  const answer = await withTimeout(asked, LIST_SKILLS_MS);
+  const answer = await withTimeout(asked, LOOKUP_MS);
   // A slow node gets the order without this check.
   if (answer === 'late' || !answer.ok) return undefined;
   const names = answer.value.map(({ name }) => name);
@@ -108,13 +117,40 @@ async function unknownSkill(
   return skeinError('ARGUMENT_INVALID', { argument: '--skill', found, expected });
 }
 
-async function order(scope: HaltScope, options: HaltOptions): Promise<number> {
+/**
+ * Replaces a node's name with its ID, which orders use. Fails with ARGUMENT_INVALID for an unknown
+ * name, because every node would acknowledge that order and none would stop.
+ */
+async function withNodeId(scope: HaltScope, data: string): Promise<Result<HaltScope>> {
+  if (scope.kind !== 'node' || isNodeId(scope.name)) return success(scope);
+  const asked = clientOf(data).get<readonly NamedMember[]>('/v1/cluster/names');
+  const answer = await withTimeout(asked, LOOKUP_MS);
+  const members = answer !== 'late' && answer.ok ? answer.value : [];
+  const found = members.find(({ name }) => name === scope.name);
+  if (found) return success({ ...scope, name: found.node });
+  // A group also knows the names of its stopped nodes.
+  if (members.length === 0 || (await nodesOf(data)).length > 0) return success(scope);
+  return failure('ARGUMENT_INVALID', {
+    argument: '--node',
+    found: `the unknown node ${scope.name} (nothing was halted)`,
+    expected: `${members.map(({ name }) => name).join(', ')}, or the ID of a node`,
+  });
+}
+
+async function order(given: HaltScope, options: HaltOptions): Promise<number> {
   const { json, local = false, timeout, data } = options;
+  const resolved = await withNodeId(given, data);
+  if (!resolved.ok) return reportError(resolved.error, json);
+  const scope = resolved.value;
   const unknown = await unknownSkill(scope, options);
   if (unknown) return reportError(unknown, json);
   const { reason, by = userName() } = options;
   const id = `h-${Buffer.from(realPorts.random.bytes(8)).toString('hex')}`;
   const request = { id, scope, reach: local ? 'local' : 'cluster', reason, by } as const;
+  if (local && remoteOf()) {
+    const problem = { found: '--url as well', expected: "--data, on the node's machine" };
+    return reportError(skeinError('ARGUMENT_INVALID', { argument: '--local', ...problem }), json);
+  }
   if (local) {
     const given = await (await withoutNode()).orderToEach(data, request, timeout);
     return given.ok ? show([given.value], options) : reportError(given.error, json);
@@ -155,7 +191,9 @@ async function releaseOrder(id: string, options: HaltOptions): Promise<number> {
   const others = !answer.ok && answer.error.code === 'NODE_UNREACHABLE' ? 'away' : 'told';
   // A group's stopped nodes would otherwise restart under the order, and may hold orders that no
   // other node knows.
-  const offline = await (await withoutNode()).releaseWithoutNode(data, id, { reason, by, others });
+  const offline = remoteOf()
+    ? success([])
+    : await (await withoutNode()).releaseWithoutNode(data, id, { reason, by, others });
   if (!offline.ok) return reportError(offline.error, json);
   if (!answer.ok && offline.value.length === 0) return reportError(answer.error, json);
   const { released: online, setAside } = answer.ok ? answer.value : { released: [], setAside: [] };
@@ -211,8 +249,7 @@ async function show(
   if (options.json)
     printJson({ ok: isDone, orders: verified, ...(setAside.length > 0 ? { setAside } : {}) });
   else {
-    const running = await findRunning(options.data);
-    const names = new Map(running?.group?.map(({ node, name }) => [String(node), name]));
+    const names = await nodeNamesOf(options.data);
     for (const { record, nodes } of verified) {
       const { order, release, id } = record;
       const scope = order ? describeScope(order.scope) : 'unknown';
@@ -248,7 +285,9 @@ async function list(options: HaltOptions): Promise<number> {
   if (!answer.ok && answer.error.code === 'NODE_UNREACHABLE') return listStopped(options);
   if (!answer.ok) return reportError(answer.error, options.json);
   const stopped =
-    'nodes' in answer.value ? await (await withoutNode()).haltedWithoutNode(options.data) : [];
+    'nodes' in answer.value && !remoteOf()
+      ? await (await withoutNode()).haltedWithoutNode(options.data)
+      : [];
   if (options.json) printJson({ ...answer.value, stopped });
   else for (const each of listLines(answer.value)) printLine(each);
   for (const { name, standing } of options.json ? [] : stopped) {

@@ -1,14 +1,9 @@
 /** `skein policy check`, `show` and `explain`. */
 
-import {
-  DEFAULT_TENANT,
-  type Json,
-  printable,
-  type Result,
-  type TenantId,
-} from '../../contracts/index.ts';
+import { DEFAULT_TENANT, printable, type Result, type TenantId } from '../../contracts/index.ts';
 import type { ExplainQuery, Explanation, PolicyLine, PolicyView } from '../../runtime/index.ts';
 import { askNode } from '../shared/ask-node.ts';
+import { jsonIn } from '../shared/input.ts';
 import {
   bold,
   dim,
@@ -120,13 +115,10 @@ function queryOf(decision: string | undefined, options: ExplainOptions): Explain
   const { skill, call, args = '[]', tenant = DEFAULT_TENANT } = options;
   if (skill === undefined || call === undefined)
     return 'pass a decision ID, or both --skill and --call';
-  try {
-    const given = JSON.parse(args) as Json;
-    const list = Array.isArray(given) ? given : [given];
-    return { skill, call, args: list, tenant: tenant as TenantId };
-  } catch {
-    return '--args is not valid JSON';
-  }
+  const given = jsonIn(args, '--args');
+  if (!given.ok) return given.error.message;
+  const list = Array.isArray(given.value) ? given.value : [given.value];
+  return { skill, call, args: list, tenant: tenant as TenantId };
 }
 
 function showExplanation(explanation: Explanation): void {

@@ -27,10 +27,14 @@ export function addRunCommands(program: CliCommand): void {
 
 function addRun(program: CliCommand): void {
   const run = program
-    .add('run', 'Run a plan or a skill')
+    .add('run', 'Run a workflow, a plan or a skill')
+    .remote()
     .helpGroup(HELP_GROUPS.common)
     .example(`skein run hello --input '{"name":"Ada"}'`)
-    .argument('<target>', 'plan file, skill folder, or name@range; a folder wins over a name')
+    .argument(
+      '<target>',
+      'workflow or plan file, skill folder, or name@range; a folder wins over a name',
+    )
     .argument('[files...]', 'files to pass as input.files')
     .option('--input <json>', 'input as JSON, @file, or - for standard input')
     .option('--out <file>', 'write the result to a file')
@@ -52,6 +56,7 @@ function addRuns(program: CliCommand): void {
   const commands = () => import('./runs.ts');
   const runs: CliCommand = program
     .add('runs', 'List, inspect and control runs')
+    .remote()
     .helpGroup(HELP_GROUPS.common)
     .example('skein runs --state failed --since 1h')
     .argument('[ids...]', 'show these runs, by run ID or correlation ID')
@@ -123,6 +128,16 @@ function addRuns(program: CliCommand): void {
     .handle(async (options, id: string, name: string, value?: string) =>
       (await commands()).signalCommand(id, name, value, options),
     );
+  one('query', "Read a workflow's state through one of its queries")
+    .example(`skein runs query RUN_ID progress`)
+    .argument('<name>', 'name that the workflow passed to ctx.query')
+    .argument('[input]', 'input as JSON, @file, or - for standard input')
+    .handle(async (options, id: string, name: string, input?: string) =>
+      (await commands()).queryCommand(id, name, input, options),
+    );
+  some('upgrade', 'Move unfinished workflows to their current code')
+    .example(`skein runs upgrade RUN_ID`)
+    .handle(apply('upgrade'));
   some('retry', 'Retry failed runs from the failed step', '[ids...]')
     .example(`skein runs retry --since 1h --new-skills`)
     .option(
@@ -167,6 +182,7 @@ function addSchedules(program: CliCommand): void {
   const commands = () => import('./schedules.ts');
   const schedules = program
     .add('schedules', 'List, trigger, pause and resume schedules')
+    .remote()
     .helpGroup(HELP_GROUPS.runs)
     .example('skein schedules');
   schedules.handle(async (options) => (await commands()).schedulesCommand(options));
@@ -193,7 +209,7 @@ function addReplays(program: CliCommand): void {
     .example('skein replay RUN_ID --with ./greeter')
     .argument('<run>', 'run ID, correlation ID, or a file from skein export')
     .option('--step <id>', 'replay only this step')
-    .option('--with <folder>', 'use the skill in this folder instead of the recorded one')
+    .option('--with <path>', 'use this skill folder or workflow file instead of the recorded one')
     .option('--keep', 'with --with: save calls that now succeed as tests of the skill')
     .option('--inspect', 'with --with: break in a debugger at the line that threw')
     .handle(async (options: ReplayRunOptions, run: string) =>
@@ -209,7 +225,7 @@ function addReplays(program: CliCommand): void {
       'first step to re-execute, or STEP/CALL for a tool call (default: the failed step)',
     )
     .option('--input <json>', 'merged over the original input (JSON, @file or -)')
-    .option('--new-skills', 'use the current versions of the skills')
+    .option('--new-skills', 'use the current versions of the skills and of the workflow')
     .option('--plan <file>', 'use this plan; changed steps and their dependents are re-executed')
     .option('--yes', 'allow side effects to be repeated')
     .handle(async (options: ForkOptions, run: string) =>

@@ -1,13 +1,15 @@
 /** `skein run --detach` starts a run and exits. `--each` starts one run per line of a file. */
 
 import { createReadStream } from 'node:fs';
-import { createInterface } from 'node:readline';
+import { addAbortSignal } from 'node:stream';
 import type { ControlClient, ControlRun } from '../../api/control/client.ts';
 import {
   type CorrelationId,
+  type DecodedText,
   type Durability,
   failure,
-  type Json,
+  jsonArgumentError,
+  parseJson,
   type Result,
   type RunId,
   reasonOf,
@@ -15,7 +17,7 @@ import {
   sleep,
   success,
 } from '../../contracts/index.ts';
-import { realPorts } from '../../host/index.ts';
+import { linesOf, realPorts } from '../../host/index.ts';
 import { printJson, printLine, printNote, reportError } from '../shared/output.ts';
 import { clientOf } from '../shared/running.ts';
 import { onStopSignal } from '../shared/stop-signals.ts';
@@ -99,18 +101,20 @@ export async function startEach(
   let rest = '';
   try {
     const input = file === '-' ? process.stdin : createReadStream(file);
-    for await (const text of createInterface({ input, signal: stopped.signal })) {
+    for await (const text of linesOf(addAbortSignal(stopped.signal, input))) {
       if (stopped.signal.aborted) break;
       line++;
       if (reporter.hasFatalError) {
         rest = `; lines from ${line} on were skipped`;
         break;
       }
-      if (text.trim() !== '') inFlight.push([line, startLine(request, text, client)]);
+      if (!text.ok || text.text.trim() !== '')
+        inFlight.push([line, startLine(request, text, client)]);
       if (inFlight.length >= CONCURRENCY) await settleOldest();
     }
   } catch (thrown) {
-    return reportError(failure('FILE_UNREADABLE', { file, reason: reasonOf(thrown) }).error, json);
+    const unreadable = failure('FILE_UNREADABLE', { file, reason: reasonOf(thrown) });
+    if (!stopped.signal.aborted) return reportError(unreadable.error, json);
   }
   while (inFlight.length > 0) await settleOldest();
   if (stopped.signal.aborted) rest = `; interrupted, lines after ${line} were skipped`;
@@ -155,27 +159,38 @@ class BatchReporter {
   }
 }
 
-function startLine(
+async function startLine(
   request: ControlRun,
-  text: string,
+  line: DecodedText,
   client: ControlClient,
 ): Promise<Result<StartedRun>> {
-  try {
-    const own = JSON.parse(text) as Json;
-    // Files named on the command line are passed to every run.
-    const isMore = [own, request.input].every(
-      (each) => Object(each) === each && !Array.isArray(each),
-    );
-    const input = isMore ? { ...(request.input as object), ...(own as object) } : own;
-    return startRun({ ...request, input }, client);
-  } catch {
-    const wrong = {
-      argument: '--each',
-      found: 'invalid JSON',
-      expected: 'one JSON value per line',
+  const argument = '--each';
+  if (!line.ok)
+    return failure('ARGUMENT_INVALID', {
+      argument,
+      found: 'bytes of a legacy encoding, or damaged text',
+      expected: 'a file saved as UTF-8',
+    });
+  const parsed = parseJson(line.text.trimEnd());
+  if (!parsed.ok) {
+    const { isSyntax, column, found, expected } = parsed.error;
+    const syntax = {
+      argument,
+      found: `invalid JSON at column ${column}: ${found}`,
+      expected: `${expected}, and one JSON value per line`,
     };
-    return Promise.resolve(failure('ARGUMENT_INVALID', wrong));
+    return failure(
+      'ARGUMENT_INVALID',
+      isSyntax ? syntax : jsonArgumentError(argument, parsed.error),
+    );
   }
+  const own = parsed.value;
+  // Files named on the command line are passed to every run.
+  const isMore = [own, request.input].every(
+    (each) => Object(each) === each && !Array.isArray(each),
+  );
+  const input = isMore ? { ...(request.input as object), ...(own as object) } : own;
+  return startRun({ ...request, input }, client);
 }
 
 /** Resolves once the start of the run is in the journal, after which it cannot be lost. */

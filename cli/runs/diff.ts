@@ -10,6 +10,7 @@ import {
   differences,
   firstDifference,
   type RecordedCall,
+  type RecordedStep,
 } from '../../runs/index.ts';
 import {
   bold,
@@ -21,7 +22,8 @@ import {
   shortTime,
   wrap,
 } from '../shared/output.ts';
-import { nameOfCall, recordingFor, shortened, stepsOf } from './replay.ts';
+import { nameOfCall, recordingFor, stepsOf } from './replay.ts';
+import { shortened } from './replay-text.ts';
 
 /** A difference, with the part of the run in which it was found. */
 export interface RunDifference extends Difference {
@@ -55,14 +57,66 @@ export function runDifferences(one: RunRecording, other: RunRecording): readonly
   const differing = (what: string, of: (run: RunRecording) => unknown) =>
     [...differences(of(one) as Json, of(other) as Json)].map((each) => ({ what, ...each }));
   const steps = new Set([one, other].flatMap(stepsOf));
+  const areWorkflows = one.workflow && other.workflow;
   return [
     differing('the plan', planOf),
     differing('the input', ({ input }) => input),
     differing('the grants', ({ terms }) => terms),
     differing('the skills', skillsOf),
-    ...[...steps].map((id) => stepDifference(one, other, id) ?? []),
+    ...(areWorkflows
+      ? workflowDifferences(one, other)
+      : [...steps].map((id) => stepDifference(one, other, id) ?? [])),
   ].flat();
 }
+
+/**
+ * Compares the signals, and then the steps by position until the two runs take different paths. The order
+ * of results is often incidental, so it is reported only if nothing before explains another path or outcome.
+ */
+function workflowDifferences(one: RunRecording, other: RunRecording): readonly RunDifference[] {
+  const compare = (what: string, of: (run: RunRecording) => unknown) =>
+    differenceOf(what, of(one) as Json, of(other) as Json);
+  const found = [compare('the signals', signalsOf)];
+  const [mine = [], theirs = []] = [one.workflow?.steps, other.workflow?.steps];
+  const [myCalls, theirCalls] = [one, other].map(
+    ({ calls }) => new Map(calls.map((call) => [call.step, call])),
+  );
+  let effect: RunDifference | undefined;
+  for (let at = 0; at < Math.max(mine.length, theirs.length) && !effect; at++) {
+    const [step, twin] = [mine[at], theirs[at]];
+    const [call, twinCall] = [myCalls?.get(step?.step ?? ''), theirCalls?.get(twin?.step ?? '')];
+    effect = differenceOf(`step ${at + 1}`, step?.step ?? null, twin?.step ?? null);
+    if (effect || !step || !twin) continue;
+    const isSameSkill =
+      one.skills[call?.skill ?? -1]?.contentHash ===
+      other.skills[twinCall?.skill ?? -1]?.contentHash;
+    // A step without a call is a timer or a child, or was reused by a fork.
+    const within =
+      (call && twinCall ? callDifference(call, twinCall, isSameSkill) : undefined) ??
+      resultDifference(step, twin);
+    found.push(within && { ...within, what: `${step.step}: ${within.what}` });
+  }
+  effect ??= compare('the outcome', ({ outcome }) => outcome && plain(outcome as Result<Json>));
+  if (effect && !found.some(Boolean))
+    found.push(compare('the order of results and signals', orderOf));
+  return [...found, effect].filter((each) => each !== undefined);
+}
+
+/** The deadlines of timers are not compared, because they depend on when a run started. */
+const resultDifference = (step: RecordedStep, twin: RecordedStep): RunDifference | undefined =>
+  (step.via === 'timer' ? undefined : differenceOf('input', step.input, twin.input)) ??
+  differenceOf('output', outputOf(step), outputOf(twin));
+
+const outputOf = ({ via, result }: RecordedStep): Json =>
+  result ? (via === 'timer' && result.ok ? 'fired' : plain(result)) : 'not finished';
+
+const signalsOf = ({ workflow }: RunRecording) =>
+  workflow?.inputs.flatMap((input) =>
+    input.kind === 'signal' ? { name: input.name, value: input.value } : [],
+  );
+
+const orderOf = ({ workflow }: RunRecording) =>
+  workflow?.inputs.map((input) => (input.kind === 'result' ? input.step : input.kind));
 
 function differenceOf(what: string, one: Json, other: Json): RunDifference | undefined {
   const found = firstDifference(one, other);

@@ -1,7 +1,7 @@
 /** A plan or a run as a picture: a box for each step, an arrow from each that another waits for. */
 import { writeFileSync } from 'node:fs';
 import { layOutGraph } from '../../api/console/graph-layout.ts';
-import { failure, type Result, reasonOf, success } from '../../contracts/index.ts';
+import { failure, type Result, reasonOf, success, xmlText } from '../../contracts/index.ts';
 
 /** One step as it is drawn. */
 export interface DrawnStep {
@@ -57,9 +57,9 @@ export function pictureOf(title: string, steps: readonly DrawnStep[]): string {
 }
 
 const words = (x: number, y: number, text: string, more: string, most = LETTERS): string => {
-  const cut = text.length > most ? `${text.slice(0, most - 1)}…` : text;
-  const safe = cut.replace(/[&<>"]/g, (each) => `&#${each.charCodeAt(0)};`);
-  return `<text x="${x}" y="${y}" ${more}>${safe}</text>`;
+  const characters = [...text];
+  const cut = characters.length > most ? `${characters.slice(0, most - 1).join('')}…` : text;
+  return `<text x="${x}" y="${y}" ${more}>${xmlText(cut)}</text>`;
 };
 
 /** Failure: FILE_UNWRITABLE. */

@@ -17,7 +17,13 @@ import { readBounded } from '../../host/index.ts';
 import { planFor, readPlan, unplannedWords } from '../../runs/index.ts';
 import { openRegistry } from '../../runtime/index.ts';
 import { isModule, planTextOf } from '../authoring/plan-module.ts';
-import { type GlobalOptions, printJson, printNote, reportError } from '../shared/output.ts';
+import {
+  type GlobalOptions,
+  printJson,
+  printNote,
+  printValue,
+  reportError,
+} from '../shared/output.ts';
 import { execute, type RunOptions } from './run.ts';
 
 export interface PlanOptions extends RunOptions {
@@ -71,6 +77,6 @@ const ANSWER_TOKENS = 4_000;
 
 function print(plan: Plan, { json }: GlobalOptions): number {
   if (json) printJson(plan);
-  else process.stdout.write(stringify(plan));
+  else printValue(stringify(plan).replace(/\n$/, ''));
   return 0;
 }

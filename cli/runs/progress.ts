@@ -4,6 +4,7 @@ import { printable } from '../../contracts/index.ts';
 import type { RunEvent } from '../../runs/index.ts';
 import { dim, formatDuration, green, red } from '../shared/output.ts';
 import { table } from '../shared/table.ts';
+import { WorkflowProgress } from './workflow-progress.ts';
 
 /** Steps with more calls than this report progress in tenths instead of call by call. */
 const FEW_CALLS = 5;
@@ -32,7 +33,11 @@ export function progressPrinter(
   };
 
   const waits = new Map<string, string>();
+  let workflow: WorkflowProgress | undefined;
   return (event) => {
+    if (workflow?.take(event)) return;
+    if (event.type === 'run.started' && event.isWorkflow)
+      workflow = new WorkflowProgress(event.runId, { nowMs, printTimed, print });
     const transition = describePeerWait(event, waits) ?? describeTransition(event);
     if (transition !== undefined) return transition === '' ? undefined : printTimed(transition);
     switch (event.type) {
@@ -172,6 +177,7 @@ function describeTransition(event: RunEvent): string | undefined {
       const { wait } = event;
       const until =
         wait.untilMs === null ? '' : ` until ${new Date(wait.untilMs).toISOString().slice(0, 19)}Z`;
+      if (wait.kind === 'child') return `${event.step}: started child ${wait.run}`;
       const what = wait.kind === 'signal' ? ` for signal ${wait.name}` : '';
       return `${event.step}: waiting${what}${until}`;
     }
@@ -183,6 +189,10 @@ function describeTransition(event: RunEvent): string | undefined {
       return `${event.step}: ${event.approval} was approved`;
     case 'run.signalled':
       return `${printable(event.by)} sent signal ${event.name}`;
+    case 'run.cancelling':
+      return `cancelling: ${printable(event.error.message)}`;
+    case 'run.upgraded':
+      return `upgraded to the current code by ${printable(event.by)}`;
     case 'run.moved':
       return 'moved to another node';
     case 'run.paused':

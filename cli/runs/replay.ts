@@ -20,11 +20,13 @@ import { makeFolder, realPorts, realProcesses } from '../../host/index.ts';
 import {
   type Forked,
   firstDifference,
+  isPackageCall,
   type RecordedCall,
   Replay,
   type Replayed,
   type RunRecording,
   readRecording,
+  replayWorkflow,
   tapeFileOf,
   whyNotReplayable,
 } from '../../runs/index.ts';
@@ -50,13 +52,15 @@ import {
 import { clientOf, findRunning } from '../shared/running.ts';
 import { printTable } from '../shared/table.ts';
 import { userName } from '../shared/user-name.ts';
+import { labelOf, listed, textOf } from './replay-text.ts';
+import { showWorkflowReplay } from './replay-workflow.ts';
 import { requestOf } from './run.ts';
 import { followCommand } from './runs.ts';
 
 export interface ReplayRunOptions extends GlobalOptions {
   /** Replays only this step. */
   readonly step?: string;
-  /** A skill folder to use instead of the recorded version. */
+  /** A skill folder or a workflow file to use instead of the recorded version. */
   readonly with?: string;
   /** Saves calls that failed before and now succeed as tests of that skill. */
   readonly keep?: boolean;
@@ -79,9 +83,9 @@ export async function exportCommand(
   const path = resolve(file ?? `${runId}.json`);
   const written = writeNewJson(path, recording.value);
   if (!written.ok) return reportError(written.error, json);
-  const lacking = calls.flatMap(
-    (call) => whyNotReplayable(recording.value, call)?.error.message ?? [],
-  );
+  const lacking = calls
+    .filter(isPackageCall)
+    .flatMap((call) => whyNotReplayable(recording.value, call)?.error.message ?? []);
   if (json) printJson({ run: runId, file: path, calls: calls.length, lacking: lacking.length });
   else {
     printLine(`${green('written')} ${path}: ${many(calls.length)}`);
@@ -111,7 +115,19 @@ export async function replayRunCommand(run: string, options: ReplayRunOptions): 
   const replacement =
     folder === undefined ? success(undefined) : await replacementSkill(recording.value, folder);
   if (!replacement.ok) return reportError(replacement.error, json);
-  const calls = callsOf(recording.value, step, replacement.value);
+  const { workflow, skills } = recording.value;
+  const isCode =
+    workflow && replacement.value?.manifest.name === skills[workflow.code]?.manifest.name;
+  if (isCode && (keep || inspect)) {
+    const wrong = {
+      argument: keep ? '--keep' : '--inspect',
+      found: 'a workflow',
+      expected: '--with a skill folder',
+    };
+    return reportError(failure('ARGUMENT_INVALID', wrong).error, json);
+  }
+  const replaysCode = workflow && step === undefined && (isCode || !replacement.value);
+  const calls = callsOf(recording.value, step, replacement.value, replaysCode === true);
   if (!calls.ok) return reportError(calls.error, json);
   if (inspect && folder !== undefined) {
     const { debugCall } = await import('./debug-call.ts');
@@ -124,6 +140,11 @@ export async function replayRunCommand(run: string, options: ReplayRunOptions): 
   if (!sandbox.ok) return reportError(sandbox.error, json);
   const replay = new Replay(recording.value, sandbox.value);
   if (!json) showRun(recording.value);
+  const code =
+    replaysCode &&
+    (await replayWorkflow({ ...recording.value, workflow }, sandbox.value, replacement.value));
+  const isCodeGood = !code || !BAD.some((label) => label === code.verdict);
+  if (code) showWorkflowReplay({ ...recording.value, workflow }, code, json);
   const tally = new Tally(recording.value, json, replacement.value !== undefined);
   let reportedMs = realPorts.clock.monotonicMs();
   for (const [at, made] of calls.value.entries()) {
@@ -138,8 +159,8 @@ export async function replayRunCommand(run: string, options: ReplayRunOptions): 
   }
   replay.close();
   await sandbox.value.close();
-  tally.end();
-  return tally.isGood ? 0 : 1;
+  if (calls.value.length > 0) tally.end();
+  return tally.isGood && isCodeGood ? 0 : 1;
 }
 
 export interface ForkOptions extends GlobalOptions {
@@ -176,8 +197,8 @@ export async function forkCommand(id: string, options: ForkOptions): Promise<num
   }
   if (!forked.ok) return reportError(forked.error, json);
   const { runId, kept, steps } = forked.value;
-  const taken = kept.length > 0 ? `reuses ${kept.join(', ')} and ` : '';
-  printNote(wrap(`${runId} ${taken}executes ${steps.join(', ')}`, 2));
+  const taken = kept.length > 0 ? `reuses ${listed(kept)} and ` : '';
+  printNote(wrap(`${runId} ${taken}executes ${listed(steps)}`, 2));
   if (await findRunning(data, clientOf(data))) return followCommand(runId, options);
   if (json) printJson(forked.value);
   else printLine(`${runId} will start when a node is running: skein up`);
@@ -214,15 +235,18 @@ async function replacementSkill(
   return failure('ARGUMENT_INVALID', { argument: '--with', found, expected });
 }
 
-/** Selects the calls to replay. Fails with ARGUMENT_INVALID if there are none. */
+/** Selects the calls to replay. Fails with ARGUMENT_INVALID if there are none, unless `mayBeEmpty`. */
 function callsOf(
-  { plan, skills, calls }: RunRecording,
+  recording: RunRecording,
   step: string | undefined,
   replacement: SkillPackage | undefined,
+  mayBeEmpty: boolean,
 ): Result<readonly RecordedCall[]> {
-  const steps = stepsOf({ plan, calls });
+  const { skills, workflow } = recording;
+  const calls = recording.calls.filter(isPackageCall);
+  const steps = stepsOf(recording);
   if (step !== undefined && !steps.includes(step)) {
-    const expected = `a step of the plan: ${steps.join(', ')}`;
+    const expected = `a step of the ${workflow ? 'workflow' : 'plan'}: ${listed(steps)}`;
     return failure('ARGUMENT_INVALID', { argument: '--step', found: step, expected });
   }
   const wanted = calls.filter(
@@ -230,10 +254,12 @@ function callsOf(
       (step === undefined || call.step === step) &&
       (!replacement || skills[call.skill]?.manifest.name === replacement.manifest.name),
   );
-  if (wanted.length > 0) return success(wanted);
+  if (wanted.length > 0 || mayBeEmpty) return success(wanted);
   const found =
-    step === undefined ? 'a run with no recorded skill calls' : `${step}, which made no calls`;
-  const called = [...new Set(calls.map((call) => call.step))].join(', ');
+    step === undefined
+      ? 'a run with no recorded skill calls'
+      : `${step}, which made no ${workflow ? 'skill ' : ''}calls`;
+  const called = listed([...new Set(calls.map((call) => call.step))]);
   const expected = called ? `a step that made calls: ${called}` : 'a run that called a skill';
   return failure('ARGUMENT_INVALID', {
     argument: step === undefined ? 'run' : '--step',
@@ -266,31 +292,17 @@ function showRun({ plan, startedAtMs, outcome }: RunRecording): void {
 const SHOWN_MAX = 20;
 const PROGRESS_MS = 5_000;
 const BAD = ['different', 'not repeated', 'cannot tell'] as const;
-/** `--json` keeps the original names of these verdicts. */
-const LABELS: Readonly<Record<string, string>> = {
-  mended: 'fixed',
-  'cannot tell': 'inconclusive',
-  'not repeated': 'not replayed',
-  'cut off': 'aborted',
-};
-const labelOf = (verdict: string): string => LABELS[verdict] ?? verdict;
-const VALUE_LENGTH = 300;
 const many = (calls: number): string => counted(calls, 'call');
-/** Truncates a value for display. */
-export const shortened = (text: string): string =>
-  printable(text.length > VALUE_LENGTH ? `${text.slice(0, VALUE_LENGTH)} …` : text);
-const textOf = (result: Result<Json>): string =>
-  shortened(
-    result.ok ? JSON.stringify(result.value) : `${result.error.code}: ${result.error.message}`,
-  );
 
-/** Returns the plan's steps and any compensation steps that ran. */
+/** Returns the steps that a workflow issued, or a plan's steps and any compensation steps that ran. */
 export const stepsOf = ({
   plan,
   calls,
-}: Pick<RunRecording, 'plan' | 'calls'>): readonly string[] => [
-  ...new Set([...plan.steps.map(({ id }) => id), ...calls.map(({ step }) => step)]),
-];
+  workflow,
+}: Pick<RunRecording, 'plan' | 'calls' | 'workflow'>): readonly string[] =>
+  workflow?.steps.map(({ step }) => step) ?? [
+    ...new Set([...plan.steps.map(({ id }) => id), ...calls.map(({ step }) => step)]),
+  ];
 
 /** Names a call as `fetch, item 3, attempt 2`, omitting the parts that are not needed. */
 export function nameOfCall({ plan }: RunRecording, { step, call, attempt }: RecordedCall): string {

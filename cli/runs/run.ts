@@ -1,7 +1,7 @@
-/** `skein run`: runs a plan or a skill on the running node, or on a temporary one. */
+/** `skein run`: runs a workflow, a plan or a skill on the running node, or on a temporary one. */
 
 import { access, constants, stat, writeFile } from 'node:fs/promises';
-import { dirname, resolve } from 'node:path';
+import { dirname, isAbsolute, resolve } from 'node:path';
 import type { ControlClient, ControlRun, RunAnswer } from '../../api/control/client.ts';
 import {
   counted,
@@ -39,6 +39,7 @@ import {
   red,
   reportError,
 } from '../shared/output.ts';
+import { remoteOf } from '../shared/remote.ts';
 import { clientOf } from '../shared/running.ts';
 import { progressPrinter } from './progress.ts';
 
@@ -79,6 +80,8 @@ export async function runCommand(
   }
   const request = await requestOf(target, files, options.input, options.data);
   if (!request.ok) return reportError(request.error, options.json);
+  const localOnly = remoteOf() && whyLocalOnly(request.value, files, options);
+  if (localOnly) return reportError(localOnly, options.json);
   const unwritable = options.out === undefined ? undefined : await whyUnwritable(options.out);
   if (unwritable) return reportError(unwritable.error, options.json);
   const { target: asked } = request.value;
@@ -127,6 +130,22 @@ export async function runCommand(
   return missing > 0 && asked.kind === 'plan' && asked.folder === undefined ? 1 : code;
 }
 
+/** A remote node cannot read this machine's files. */
+function whyLocalOnly(
+  { target }: ControlRun,
+  files: readonly string[],
+  { local }: RunOptions,
+): SkeinError | undefined {
+  const isFile = target.kind === 'skill' && isAbsolute(target.skill);
+  const found = local ? '--local' : isFile ? target.skill : files[0];
+  if (found === undefined) return undefined;
+  return skeinError('ARGUMENT_INVALID', {
+    argument: '--url',
+    found: `${found}, which needs a node on this machine`,
+    expected: 'a plan, or a skill or workflow that the cluster has (see `skein skills publish`)',
+  });
+}
+
 /** The node logs it too, but the person who typed the name reads this terminal. */
 async function warnOfUnreadInput(
   plan: Plan,
@@ -145,15 +164,43 @@ async function warnOfUnreadInput(
 async function withGrants(request: ControlRun, options: RunOptions): Promise<Result<ControlRun>> {
   const { target } = request;
   const canAgree = options.yes || (process.stdin.isTTY === true && !options.json);
-  if (target.kind !== 'skill' || !canAgree) return success(request);
+  if (target.kind !== 'skill') return success(request);
+  if (!canAgree) return warnOfMissingGrants(request, target.skill, options);
   const { findManifest } = await import('../skills/describe.ts');
   const manifest = await findManifest(target.skill, options.data);
   // The run itself will report the problem.
   if (!manifest.ok) return success(request);
   const { grantsFor } = await import('../skills/consent.ts');
   const grants = await grantsFor(target.skill, manifest.value, options, request.input);
-  return grants.ok ? success(withSkillGrants(request, target.skill, grants.value)) : grants;
+  if (!grants.ok) return grants;
+  return success(
+    manifest.value.workflow
+      ? withWorkflowGrants(request, grants.value)
+      : withSkillGrants(request, target.skill, grants.value),
+  );
 }
+
+/** A workflow may need a capability only days into its run, so a missing grant is reported now. */
+async function warnOfMissingGrants(
+  request: ControlRun,
+  skill: string,
+  { data }: RunOptions,
+): Promise<Result<ControlRun>> {
+  if (!/\.[cm]?[jt]s$/.test(skill)) return success(request);
+  const manifest = await (await import('../skills/describe.ts')).findManifest(skill, data);
+  if (!manifest.ok) return success(request);
+  const { requestedCapabilities } = await import('../skills/consent.ts');
+  const names = Object.keys(requestedCapabilities(manifest.value, request.input)).join(', ');
+  if (names !== '')
+    printNote(
+      `warning: ${manifest.value.name} requests ${names}. Pass --yes to grant that; otherwise only the node's policy can.`,
+    );
+  return success(request);
+}
+
+/** A request without grants is left to the node's policy, so an empty set is not sent. */
+export const withWorkflowGrants = (request: ControlRun, grants: object): ControlRun =>
+  Object.keys(grants).length === 0 ? request : { ...request, grants };
 
 /** Wraps a skill in a one-step plan with these grants. */
 export function withSkillGrants(request: ControlRun, skill: string, grants: object): ControlRun {
@@ -165,7 +212,7 @@ export function withSkillGrants(request: ControlRun, skill: string, grants: obje
 }
 
 /** `spans` is set if a temporary node executed the run. */
-type Answer = RunAnswer & { readonly spans?: readonly SpanRecord[] };
+export type Answer = RunAnswer & { readonly spans?: readonly SpanRecord[] };
 
 /** Executes the run on the running node, or on a temporary one. */
 export async function execute(
@@ -197,33 +244,7 @@ export async function execute(
   const { checkTarget } = await import('../../runs/index.ts');
   const checked = await checkTarget(request);
   if (!checked.ok) return checked;
-  const { startTemporaryNode } = await import('../shared/temporary-node.ts');
-  // A single run would not use a second thread.
-  const threads = options.threads ?? 1;
-  let over: Promise<unknown> = Promise.resolve();
-  const beforeClose = () => over;
-  const node = await startTemporaryNode({
-    ...options,
-    threads,
-    mayBeLocal: true,
-    beforeClose,
-  });
-  if (!node.ok) return node;
-  if (!options.quiet && !options.json)
-    printNote(`No node is running on ${data}. Using temporary node ${node.value.id}.`);
-  const ended = node.value.execute(request, (event) => {
-    // Ctrl-C cancels the run, so that the next node started here does not resume it.
-    if (event.type === 'run.started')
-      process.once('SIGINT', () => {
-        over = ended;
-        void node.value.runs.cancel(event.runId, 'Ctrl-C');
-      });
-    onEvent(event);
-  });
-  const outcome = await ended;
-  const spans = await node.value.trace(outcome.correlationId, 'asked');
-  await node.value.close();
-  return success({ outcome, spans });
+  return (await import('./temporary-run.ts')).runOnTemporaryNode(request, options, onEvent);
 }
 
 /** Checks the output file before the run starts, so that the result has somewhere to go. */
@@ -241,14 +262,17 @@ async function whyUnwritable(file: string) {
 
 /** On Ctrl-C, tells the user that the run continues in the background. */
 export function noteOnInterrupt(onEvent: Parameters<ControlClient['run']>[1]): typeof onEvent {
+  let runId: string | undefined;
+  const note = (): void => {
+    printNote(`\n${runId} is still running. To follow it: skein runs follow ${runId}`);
+    printNote(`To cancel it: skein runs cancel ${runId}`);
+    process.exit(130);
+  };
   return (event) => {
-    if (event.type === 'run.started')
-      process.once('SIGINT', () => {
-        const { runId } = event;
-        printNote(`\n${runId} is still running. To follow it: skein runs follow ${runId}`);
-        printNote(`To cancel it: skein runs cancel ${runId}`);
-        process.exit(130);
-      });
+    if (event.type === 'run.started') {
+      if (runId === undefined) process.once('SIGINT', note);
+      runId = event.runId;
+    }
     onEvent(event);
   };
 }
@@ -256,18 +280,38 @@ export function noteOnInterrupt(onEvent: Parameters<ControlClient['run']>[1]): t
 const RECONNECT_FOR_MS = 30_000;
 const RETRY_MS = 500;
 
-/** Follows a run to its end, reconnecting if its node restarts. */
+/** Follows a run and its continuations to the end, reconnecting if its node restarts. */
 export async function followAcrossRestarts(
   client: ControlClient,
   begin: (onEvent: Parameters<ControlClient['run']>[1]) => Promise<Result<RunAnswer>>,
   onEvent: Parameters<ControlClient['run']>[1],
 ): Promise<Result<RunAnswer>> {
+  let answer = await followRun(client, begin, onEvent);
+  while (answer.ok && answer.value.outcome.ok && answer.value.outcome.continuedAs) {
+    const next = answer.value.outcome.continuedAs;
+    answer = await followRun(client, (forward) => client.follow(next, forward), onEvent, next);
+  }
+  return answer;
+}
+
+/** `knownId` is set if the run is known to exist before its first event arrives. */
+async function followRun(
+  client: ControlClient,
+  begin: (onEvent: Parameters<ControlClient['run']>[1]) => Promise<Result<RunAnswer>>,
+  onEvent: Parameters<ControlClient['run']>[1],
+  knownId?: string,
+): Promise<Result<RunAnswer>> {
   const { clock, timers } = realPorts;
   let delivered = 0;
   let at = 0;
-  let runId: string | undefined;
+  let runId = knownId;
   const forward = (event: Parameters<typeof onEvent>[0]): void => {
-    if (event.type === 'run.started') runId = event.runId;
+    // The stream of a new run continues with the events of its continuations.
+    if (event.type === 'run.started' && event.runId !== runId) {
+      runId = event.runId;
+      delivered = 0;
+      at = 0;
+    }
     if (isTransient(event)) return onEvent(event);
     if (++at <= delivered) return;
     delivered = at;
@@ -336,6 +380,8 @@ const FINAL: ReadonlySet<string> = new Set([
   'ARGUMENT_INVALID',
   'STORE_UNAVAILABLE',
   'CONTENT_DAMAGED',
+  'API_KEY_REFUSED',
+  'ROLE_MISSING',
 ]);
 
 export async function showAnswer(
@@ -400,7 +446,7 @@ export async function requestOf(
       : { ...(input.value as object), files: files.map((file) => resolve(file)) };
   const given = withFiles === undefined ? {} : { input: withFiles as Json };
   const ofSkill = async (skill: string): Promise<Result<ControlRun>> => {
-    const plan = files.length > 0 && (await callForEach(skill, files, dataDir));
+    const plan = files.length > 0 && (await callForEach(skill, files, input.value, dataDir));
     return success({ target: plan ? { kind: 'plan', plan } : { kind: 'skill', skill }, ...given });
   };
   const found = await stat(target).catch(() => undefined);
@@ -412,10 +458,12 @@ export async function requestOf(
   if (found?.isFile()) {
     const { readPlan } = await import('../../runs/index.ts');
     const { readBounded } = await import('../../host/index.ts');
-    const { isModule, planTextOf } = await import('../authoring/plan-module.ts');
-    const text = await (isModule(target)
-      ? planTextOf(target)
-      : readBounded(target, LIMITS.planBytes));
+    const { isModule, loadModule } = await import('../authoring/plan-module.ts');
+    const module = isModule(target) ? await loadModule(target) : undefined;
+    if (module?.ok === false) return module;
+    if (module?.value.kind === 'workflow')
+      return success({ target: { kind: 'skill', skill: resolve(target) }, ...given });
+    const text = module ? success(module.value.text) : await readBounded(target, LIMITS.planBytes);
     if (!text.ok) return text;
     const plan = readPlan(text.value, target);
     if (!plan.ok) return plan;
@@ -428,10 +476,14 @@ export async function requestOf(
   return ofSkill(target);
 }
 
-/** @returns undefined if the skill has no `data` input or needs grants */
+/**
+ * Every call also gets the fields of `options` that the skill declares.
+ * @returns undefined if the skill has no `data` input or needs grants
+ */
 async function callForEach(
   skill: string,
   { length }: readonly string[],
+  options: unknown,
   dataDir: string,
 ): Promise<Plan | undefined> {
   const { findManifest } = await import('../skills/describe.ts');
@@ -441,13 +493,18 @@ async function callForEach(
     return undefined;
   const { properties = {} } = Object(manifest.value.input) as { readonly properties?: object };
   if (!('data' in properties)) return undefined;
+  const references = (root: string, names: readonly string[]) =>
+    names
+      .filter((name) => Object.hasOwn(properties, name))
+      .map((name) => [name, `\${${root}[${JSON.stringify(name)}]}`]);
+  const given = references('input', Object.keys(Object(options)));
+  const ofFile = references('item', ['file', 'name', 'bytes', 'data', 'dataCompression']);
+  const input = given.length === 0 ? '${item}' : Object.fromEntries([...given, ...ofFile]);
   const forEach = { items: '${input.files}', encoding: 'base64' } as const;
   return {
     plan: skill.slice(0, 200),
     // One unreadable file does not stop the others.
-    steps: [
-      { id: 'call', skill, forEach, input: '${item}', ...(length > 1 ? { mayFail: true } : {}) },
-    ],
+    steps: [{ id: 'call', skill, forEach, input, ...(length > 1 ? { mayFail: true } : {}) }],
     output: length === 1 ? '${steps.call[0]}' : '${steps.call}',
   };
 }

@@ -1,9 +1,8 @@
 /**
- * `skein runs`: lists and shows runs, and follows, signals, cancels, pauses, resumes or retries
- * them.
+ * `skein runs`: lists and shows runs, and follows, signals, queries, cancels, pauses, resumes,
+ * retries or upgrades them.
  */
 
-import { ControlClient } from '../../api/control/client.ts';
 import {
   cursorAfter,
   failure,
@@ -28,15 +27,18 @@ import {
   printJson,
   printLine,
   printNote,
+  printValue,
   red,
   reportError,
   shortTime,
   wrap,
 } from '../shared/output.ts';
-import { clientOf, findRunning, withNodeNames } from '../shared/running.ts';
+import { clientOf, controlOf, findRunning, withNodeNames } from '../shared/running.ts';
 import { printTable, type Row, table, truncate } from '../shared/table.ts';
 import { userName } from '../shared/user-name.ts';
 import type { DrawnStep } from './picture.ts';
+import { signalCommandLine } from './signal-hint.ts';
+import { commandLines, workflowFields } from './workflow-lines.ts';
 
 export interface RunsOptions
   extends GlobalOptions,
@@ -237,7 +239,9 @@ function drawnStep(
 const VALUE_LENGTH = 300;
 
 function reportLines(report: RunReport): readonly string[] {
-  const { run, error, failed, steps, waits, labels } = report;
+  const { run, error, failed, steps, waits, workflow } = report;
+  // The labels that relate the runs of workflows are shown as fields of their own.
+  const labels = report.labels.filter((label) => !/^skein\/(parent|depth|first)=/.test(label));
   const { runId, plan, state, correlationId, startedAtMs, node } = run;
   const place = failed?.item == null ? failed?.step : `${failed.step}[${failed.item}]`;
   const input = failed && truncate(JSON.stringify(failed.input), VALUE_LENGTH);
@@ -248,13 +252,16 @@ function reportLines(report: RunReport): readonly string[] {
   ];
   if (labels.length > 0) fields.push(['labels', labels.join(' ')]);
   if (error !== null) fields.push(['error', red(printable(error))]);
-  if (failed) fields.push(['failed at', `step ${place}, skill ${failed.skill}, input ${input}`]);
+  const { via = 'skill' } = steps.find(({ step }) => step === failed?.step) ?? {};
+  if (failed)
+    fields.push(['failed at', printable(`step ${place}, ${via} ${failed.skill}, input ${input}`)]);
   for (const wait of waits) {
     fields.push(['waiting', waitText(wait, report.signals)]);
     if (wait.kind === 'signal' && wait.question)
       fields.push(['question', printable(wait.question)]);
   }
   if (report.isUndoing) fields.push(['status', 'compensating completed steps']);
+  fields.push(...workflowFields(report));
   const stepRows = steps.map((step) => [
     truncate(`${step.step} (${step.skill})`, 30),
     stepState(step.state),
@@ -263,13 +270,15 @@ function reportLines(report: RunReport): readonly string[] {
     step.elapsedMs === null ? '' : formatDuration(step.elapsedMs),
   ]);
   return [
-    `${bold(truncate(printable(plan), 60))}  ${COLOUR[state](state)}`,
+    `${bold(truncate(printable(plan), 60))}  ${COLOUR[state](workflow?.continuedAs ? 'continued as new' : state)}`,
     ...table(fields, { widths: [9], fit: 'wrap' }),
     '',
-    ...table(stepRows, {
-      header: ['step', 'state', 'calls', 'attempts', 'duration'],
-      right: [2, 3, 4],
-    }),
+    ...(workflow
+      ? commandLines(report, stepState)
+      : table(stepRows, {
+          header: ['step', 'state', 'calls', 'attempts', 'duration'],
+          right: [2, 3, 4],
+        })),
     ...steps
       .filter(({ failed: some }) => some > 0)
       .map(({ step, failed: some, calls }) =>
@@ -299,10 +308,12 @@ export function waitText(
   if (wait.kind === 'peer')
     return `for peer ${wait.peer} since ${shortTime(wait.sinceMs)}: ${printable(wait.reason)}`;
   if (wait.kind === 'signal' && signals.includes(wait.name))
-    return `to process signal ${wait.name}, which has arrived`;
+    return `to process signal ${printable(wait.name)}, which has arrived`;
+  if (wait.kind === 'child') return `for child run ${wait.run}`;
   const until = wait.untilMs === null ? '' : ` until ${shortTime(wait.untilMs)}`;
   if (wait.kind === 'time') return until.trim();
-  const what = wait.kind === 'signal' ? `signal ${wait.name}` : `approval ${wait.approval}`;
+  const what =
+    wait.kind === 'signal' ? `signal ${printable(wait.name)}` : `approval ${wait.approval}`;
   return `for ${what}${until}`;
 }
 
@@ -332,8 +343,12 @@ function usageRows({ run, budget, used, attempts, left }: RunReport): readonly R
 }
 
 /** Suggests commands to run next. */
-function nextLines({ run, steps, waits, signals, failed }: RunReport): readonly string[] {
+function nextLines({ run, steps, waits, signals, failed, workflow }: RunReport): readonly string[] {
   const { state, runId, code } = run;
+  if (workflow?.continuedAs)
+    return ['', dim(`skein runs follow ${workflow.continuedAs}   # wait for the result`)];
+  if (code === 'WORKFLOW_THREW')
+    return ['', dim(`skein runs retry ${runId} --new-skills   # continue with fixed code`)];
   const undone = steps.filter(({ step }) => step.startsWith('undo:'));
   if (undone.length > 0 && undone.every((step) => step.state === 'succeeded'))
     return ['', dim(`skein fork ${runId} --from ${steps[0]?.step}   # run it again`)];
@@ -368,8 +383,7 @@ function nextLines({ run, steps, waits, signals, failed }: RunReport): readonly 
   };
   const lines = waits.flatMap((wait) => {
     if (wait.kind === 'signal' && signals.includes(wait.name)) return [];
-    if (wait.kind === 'signal')
-      return `skein runs signal ${runId} ${wait.name} JSON   # send the signal`;
+    if (wait.kind === 'signal') return `${signalCommandLine(runId, wait.name)}   # send the signal`;
     if (wait.kind === 'peer') return 'skein peers   # check which peers are reachable';
     return wait.kind === 'approval'
       ? `skein approvals show ${wait.approval}   # review the request`
@@ -416,14 +430,34 @@ export async function signalCommand(
   return 0;
 }
 
+/** Prints the answer of a query that the workflow has registered. */
+export async function queryCommand(
+  id: string,
+  name: string,
+  given: string | undefined,
+  { data, json }: GlobalOptions,
+): Promise<number> {
+  const input = await readInput(given, 'input');
+  if (!input.ok) return reportError(input.error, json);
+  const path = `/v1/runs/${encodeURIComponent(id)}/query`;
+  const body = { name, input: input.value };
+  const answer = await askNode<Json>(data, { path, body, isReadOnly: true });
+  if (!answer.ok) return reportError(answer.error, json);
+  const value = answer.value ?? null;
+  if (json) printJson(value);
+  else printValue(typeof value === 'string' ? value : JSON.stringify(value, null, 2));
+  return 0;
+}
+
 /** An action to send to a run's owner node. */
-export type RunAction = 'cancel' | 'pause' | 'resume' | 'retry';
+export type RunAction = 'cancel' | 'pause' | 'resume' | 'retry' | 'upgrade';
 
 const DONE: Readonly<Record<RunAction, string>> = {
   cancel: 'cancelled',
   pause: 'will pause when its active calls finish; resume it with `skein runs resume`',
   resume: 'resumed',
   retry: 'is retrying from the failed step',
+  upgrade: 'now uses the current code',
 };
 
 /**
@@ -431,7 +465,7 @@ const DONE: Readonly<Record<RunAction, string>> = {
  * it.
  */
 async function warnIfNotReplicated(data: string): Promise<void> {
-  const client = new ControlClient(data, () => undefined);
+  const client = controlOf(data, () => undefined);
   const status = await client.get<{
     readonly isNatsAnswering?: boolean;
     readonly cluster?: unknown;

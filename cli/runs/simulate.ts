@@ -61,9 +61,10 @@ async function withAssumedGrants(request: ControlRun, data: string): Promise<Con
   const { target, input } = request;
   if (target.kind !== 'skill') return request;
   const manifest = await findManifest(target.skill, data);
-  return manifest.ok
-    ? withSkillGrants(request, target.skill, requestedCapabilities(manifest.value, input))
-    : request;
+  if (!manifest.ok) return request;
+  const grants = requestedCapabilities(manifest.value, input);
+  if (!manifest.value.workflow) return withSkillGrants(request, target.skill, grants);
+  return Object.keys(grants).length === 0 ? request : { ...request, grants };
 }
 
 function drawnStep({ step: id, skill, needs, when, calls, asks }: ForecastStep): DrawnStep {
@@ -83,7 +84,7 @@ const UNITS = {
   cost: 'cost',
 } as const;
 
-function show({ plan, steps, runs, expected, short, risks }: Forecast): void {
+function show({ plan, steps, runs, expected, short, risks, unknown = [] }: Forecast): void {
   const from =
     runs === 0
       ? 'no successful runs to estimate from'
@@ -91,6 +92,7 @@ function show({ plan, steps, runs, expected, short, risks }: Forecast): void {
   printLine(`${bold(printable(plan))}: dry run; ${from}`);
   for (const step of steps) showStep(step);
   printLine();
+  for (const sentence of unknown) printLine(wrap(printable(sentence), 0));
   for (const { step, reference } of risks)
     printLine(wrap(`${step} reads ${printable(reference)} and fails if that step is skipped`, 2));
   const totals = Object.entries(expected) as [keyof typeof UNITS, Span][];

@@ -5,7 +5,7 @@
 
 import { stringify } from 'yaml';
 import { failure, type Json, printable } from '../../contracts/index.ts';
-import type { RecordedCall } from '../../runs/index.ts';
+import { calleeOf, type RecordedCall } from '../../runs/index.ts';
 import {
   bold,
   dim,
@@ -25,17 +25,18 @@ export async function callsCommand(
 ): Promise<number> {
   const recording = await recordingOn(data, id);
   if (!recording.ok) return reportError(recording.error, json);
-  const { calls, waited = [], skills, plan, runId } = recording.value;
+  const { calls, waited = [], plan, runId } = recording.value;
   const steps = stepsOf(recording.value);
   if (!steps.includes(step)) {
     const wrong = { argument: '--step', found: step, expected: `one of ${steps.join(', ')}` };
     return reportError(failure('ARGUMENT_INVALID', wrong).error, json);
   }
-  const made = [...calls, ...waited.map((each) => ({ ...each, skill: undefined }))]
+  const made = [...calls, ...waited]
     .filter((call) => call.step === step)
-    .toSorted((a, b) => a.call - b.call || a.attempt - b.attempt);
+    .toSorted((a, b) => a.call - b.call || a.attempt - b.attempt)
+    .map((call) => ({ ...call, skill: calleeOf(recording.value, call) ?? null }));
   if (json) {
-    printJson(made.map(({ skill, ...call }) => ({ ...call, skill: nameOf(skill, skills) })));
+    printJson(made);
     return 0;
   }
   if (made.length === 0) printLine(`No call of step ${step} has finished yet.`);
@@ -43,7 +44,7 @@ export async function callsCommand(
   const fixed = tools.flatMap((tool) =>
     typeof tool === 'string' ? [] : Object.keys(tool.input ?? {}),
   );
-  for (const call of made) show(call, nameOf(call.skill, skills), fixed);
+  for (const call of made) show(call, call.skill, fixed);
   const last = made.at(-1)?.call;
   if (tools.length > 0 && last !== undefined)
     printLine(
@@ -53,9 +54,6 @@ export async function callsCommand(
     );
   return 0;
 }
-
-const nameOf = (skill: number | undefined, skills: readonly { manifest: { name: string } }[]) =>
-  skill === undefined ? null : (skills[skill]?.manifest.name ?? null);
 
 const DETAIL = { indent: 5, gap: 1, widths: [6] };
 

@@ -7,6 +7,7 @@ import { type Result, sleep, within } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import type { JournalQuery, QueryAnswers } from '../../runtime/index.ts';
 import { printNote } from './output.ts';
+import { remoteOf } from './remote.ts';
 import { clientOf, nodesOf } from './running.ts';
 
 export interface NodeRequest {
@@ -103,7 +104,8 @@ async function missingNodeWarnings(dataDir: string): Promise<readonly string[]> 
     const why = isDamaged ? `is ${state} and its journal is damaged` : `is ${state}`;
     const isMissing = isDamaged || !READABLE_STATES.includes(state);
     // The supervisor takes a moment to notice that a node hangs or has lost its directory.
-    const isSilent = !isMissing && pid !== null && !(await new ControlClient(own).isAnswering());
+    const mayBeSilent = !isMissing && pid !== null && !remoteOf();
+    const isSilent = mayBeSilent && !(await new ControlClient(own).isAnswering());
     return isMissing || isSilent
       ? [`warning: ${name} ${isSilent ? 'is not responding' : why}, so results may be incomplete`]
       : [];

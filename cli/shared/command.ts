@@ -1,8 +1,9 @@
 /** The class with which every folder of `cli/` and every feature declares its commands. */
-import { statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { Command, Option } from 'commander';
 import { keepAlive } from '../../host/keep-alive.ts';
 import type { GlobalOptions } from './output.ts';
+import { withRemote } from './remote.ts';
 
 /** The headings of `skein --help`, in the order in which they are shown. */
 export const HELP_GROUPS = {
@@ -19,9 +20,16 @@ export const HELP_GROUPS = {
   other: 'Other commands:',
 } as const;
 
+const REPORT_GROUPS: ReadonlySet<string> = new Set([
+  HELP_GROUPS.observe,
+  HELP_GROUPS.troubleshoot,
+  HELP_GROUPS.federation,
+]);
+
 export class CliCommand extends Command {
   /** A complete command line, shown in the help. */
   exampleLine = '';
+  #hasUrlOption = false;
 
   override createCommand(name?: string): CliCommand {
     return new CliCommand(name);
@@ -35,6 +43,15 @@ export class CliCommand extends Command {
   example(line: string): this {
     this.exampleLine = line;
     return this;
+  }
+
+  /** Lets the command and its subcommands work on a remote cluster. `data` is then its URL. */
+  remote(): this {
+    this.#hasUrlOption = true;
+    const group = 'Remote cluster options:';
+    const url = new Option('--url <url>', 'use the HTTP API at this URL, not a data directory');
+    const key = new Option('--key-file <file>', 'file with the API key; default: $SKEIN_API_KEY');
+    return this.addOption(url.env('SKEIN_URL').helpGroup(group)).addOption(key.helpGroup(group));
   }
 
   /** Keeps the former flag of the option that was added last working, without showing it in help. */
@@ -63,8 +80,36 @@ export class CliCommand extends Command {
       // Timers and connections may be unreferenced, which would let the process exit too early.
       const release = keepAlive();
       const args = this.processedArgs as [...A];
-      const exitCode = handler({ ...options, typed } as unknown as O, ...args);
+      const run = (data: string): Promise<number> =>
+        handler({ ...options, data, typed } as unknown as O, ...args);
+      const exitCode = this.#isRemote(typed) ? this.#onRemote(run) : run(options.data);
       process.exitCode = await exitCode.finally(release);
     });
+  }
+
+  #takesUrl(): boolean {
+    return this.#hasUrlOption || (this.parent instanceof CliCommand && this.parent.#takesUrl());
+  }
+
+  /** A typed `--data` wins over the variable for the URL. */
+  #isRemote(typed: readonly string[]): boolean {
+    const { url, data } = this.optsWithGlobals();
+    const hasData = typed.includes('data');
+    if (!this.#takesUrl()) {
+      // A report on an empty directory could be taken for one on the remote cluster.
+      const isReport = REPORT_GROUPS.has(this.helpGroup());
+      if (process.env.SKEIN_URL && !hasData && (isReport || existsSync(data)))
+        process.stderr.write(`This command ignores SKEIN_URL. Its data directory is ${data}.\n`);
+      return false;
+    }
+    if (hasData && typed.includes('url')) this.error('error: use either --url or --data');
+    const isRemote = typed.includes('url') || (Boolean(url) && !hasData);
+    if (!isRemote && typed.includes('keyFile')) this.error('error: --key-file needs --url');
+    return isRemote;
+  }
+
+  async #onRemote(run: (url: string) => Promise<number>): Promise<number> {
+    const remote = (await import('./remote-options.ts')).openRemote(this.optsWithGlobals());
+    return withRemote(remote, () => run(remote.url));
   }
 }

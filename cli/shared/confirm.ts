@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline/promises';
 import { failure, type Result, success } from '../../contracts/index.ts';
 import { makeFolder } from '../../host/index.ts';
-import { printNote, wrap } from './output.ts';
+import { printNote, terminalText, wrap } from './output.ts';
 
 const AGREED_FILE = join(
   process.env.XDG_STATE_HOME || join(homedir(), '.local/state'),
@@ -49,7 +49,7 @@ export async function confirmOnce(thing: string, consent: Consent): Promise<Resu
 export async function askUser(shown: readonly string[], question: string): Promise<boolean> {
   for (const line of shown) printNote(wrap(line, 2));
   const lines = createInterface({ input: process.stdin, output: process.stderr });
-  const answer = await lines.question(question);
+  const answer = await lines.question(terminalText(question));
   lines.close();
   return /^y(es)?$/i.test(answer.trim());
 }

@@ -2,9 +2,11 @@
  * Supports commands that send many requests to each node of a data directory. Stopped nodes are
  * started temporarily.
  */
+
 import { existsSync, readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { ControlClient } from '../../api/control/client.ts';
+import { isNodeId } from '../../api/control/members.ts';
 import { errorOf, failure, type Result, success, valueIn } from '../../contracts/index.ts';
 import { retryWhileBusy } from './ask-node.ts';
 import { type GlobalOptions, printNote, reportError } from './output.ts';
@@ -46,7 +48,7 @@ export async function withNodes(
       : (await import('../../data-directory/index.ts')).readLastStart(data);
     const names = running?.nodeNames ?? (last?.ok ? last.value?.nodes : undefined);
     if (only !== undefined && !names?.includes(only)) {
-      if (!changes && NODE_ID.test(only)) {
+      if (!changes && isNodeId(only)) {
         const client = running ? await answeringNode(data, names) : undefined;
         if (client) return done([asked(only, (...call) => client.post(...call), only)]);
         const reason = `no node is running that could read the records of ${only}; start one with \`skein up\``;
@@ -69,8 +71,6 @@ export async function withNodes(
   });
   return ended.ok ? ended.value : reportError(ended.error, json);
 }
-
-const NODE_ID = /^n-[a-z2-7]{16}$/;
 
 async function answeringNode(data: string, names: readonly string[] | undefined) {
   for (const folder of names?.map((name) => join(data, 'nodes', name)) ?? [data]) {

@@ -1,6 +1,8 @@
 /** Reads and writes the JSON files that commands exchange: recordings, receipts and evidence. */
-import { readFileSync, writeFileSync } from 'node:fs';
-import { failure, type Result, reasonOf, success } from '../../contracts/index.ts';
+
+import { writeFileSync } from 'node:fs';
+import { failure, parseJson, type Result, reasonOf, success } from '../../contracts/index.ts';
+import { readTextFile } from '../../host/index.ts';
 
 /** Writes JSON to a new private file. Fails with FILE_UNWRITABLE, also if the file exists. */
 export function writeNewJson(file: string, value: object): Result<void> {
@@ -16,9 +18,11 @@ export function writeNewJson(file: string, value: object): Result<void> {
 
 /** Fails with FILE_UNREADABLE. */
 export function readJson(file: string): Result<unknown> {
-  try {
-    return success(JSON.parse(readFileSync(file, 'utf8')));
-  } catch (thrown) {
-    return failure('FILE_UNREADABLE', { file, reason: reasonOf(thrown) });
-  }
+  const text = readTextFile(file);
+  if (!text.ok) return text;
+  const parsed = parseJson(text.value);
+  if (parsed.ok) return parsed;
+  const { line, column, found, expected } = parsed.error;
+  const reason = `line ${line}, column ${column}: found ${found}, expected ${expected}`;
+  return failure('FILE_UNREADABLE', { file, reason });
 }

@@ -3,6 +3,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { failure, valueIn } from '../../contracts/errors.ts';
 import * as kinds from '../../contracts/settings.ts';
+import { parseTimestamp } from '../../contracts/timestamp.ts';
 import { realClock } from '../../host/clock.ts';
 
 const { settingNames, settingOf, variableOf } = kinds;
@@ -13,7 +14,8 @@ const { settingNames, settingOf, variableOf } = kinds;
  */
 export function dropFalseVariables(env: NodeJS.ProcessEnv): void {
   const isFlag = (name: kinds.SettingName) => settingOf(name).kind.schema.type === 'boolean';
-  for (const name of ['SKEIN_JSON', ...ALL_SETTINGS.filter(isFlag).map(variableOf)])
+  const settings = ALL_SETTINGS.filter(isFlag).map(variableOf);
+  for (const name of ['SKEIN_JSON', 'SKEIN_BEHIND_PROXY', ...settings])
     if (/^(0|no|off|false)?$/i.test(env[name] ?? 'unset')) delete env[name];
 }
 
@@ -37,6 +39,7 @@ const secretParserOf = (name: kinds.SettingName) => (text: string) => {
 
 export const wholeNumber = (min: number, max: number) => parserOf(kinds.wholeNumber(min, max));
 export const timeSpan = parserOf(kinds.timeSpan);
+export const timeSpanOrNone = parserOf(kinds.timeSpanOrNone);
 export const labels = parserOf(
   settingOf('labels').kind as kinds.Kind<Readonly<Record<string, string>>>,
 );
@@ -63,11 +66,8 @@ export function seedRange(text: string): readonly [number, number] {
 
 /** Parses a timestamp, or a duration counted back from now. */
 export function timeSince(text: string): number {
-  const atMs = Date.parse(text);
-  const [day] = /^\d{4}-\d\d-\d\d/.exec(text) ?? [];
-  // `Date` would accept 30 February as a day in March.
-  const isOfCalendar = day === undefined || new Date(day).getUTCDate() === Number(day.slice(-2));
-  if (!Number.isNaN(atMs) && /^\d{4}-/.test(text) && isOfCalendar) return atMs;
+  const atMs = parseTimestamp(text, { date: true, local: true });
+  if (atMs !== undefined) return atMs;
   try {
     return realClock.wallMs() - timeSpan(text);
   } catch {

@@ -1,6 +1,16 @@
 /** Reads JSON arguments of commands. */
-import { readFile, stat } from 'node:fs/promises';
-import { failure, type Json, type Result, reasonOf, success } from '../../contracts/index.ts';
+import { stat } from 'node:fs/promises';
+import { buffer } from 'node:stream/consumers';
+import {
+  failure,
+  type Json,
+  jsonArgumentError,
+  parseJson,
+  type Result,
+  reasonOf,
+  success,
+} from '../../contracts/index.ts';
+import { readTextFile, textOf } from '../../host/index.ts';
 
 /** Reads a JSON argument, given inline, as `@file`, or as `-` for standard input. */
 export async function readInput(
@@ -8,28 +18,35 @@ export async function readInput(
   argument = '--input',
 ): Promise<Result<Json | undefined>> {
   if (text === undefined) return success(undefined);
-  const file = text.startsWith('@') ? text.slice(1) : undefined;
-  let json = text;
-  try {
-    if (file !== undefined) json = await readFile(file, 'utf8');
-    else if (text === '-') json = await readStdin();
-  } catch (thrown) {
-    return failure('FILE_UNREADABLE', { file: file ?? 'standard input', reason: reasonOf(thrown) });
+  if (text === '-' || text.startsWith('@')) {
+    const json = text === '-' ? await readStdin() : readTextFile(text.slice(1));
+    return json.ok ? jsonIn(json.value, argument, text === '-' ? undefined : text.slice(1)) : json;
   }
-  try {
-    return success(JSON.parse(json) as Json);
-  } catch {
-    const isFile = file === undefined && (await stat(text).catch(() => undefined))?.isFile();
-    return failure('ARGUMENT_INVALID', {
-      argument,
-      found: file === undefined ? 'invalid JSON' : `invalid JSON in ${file}`,
-      expected: isFile ? `@${text}` : 'JSON, @file, or - for standard input',
-    });
-  }
+  const parsed = jsonIn(text, argument);
+  if (parsed.ok || /^\s*[[{"\d-]/.test(text)) return parsed;
+  const isFile = (await stat(text).catch(() => undefined))?.isFile();
+  return failure('ARGUMENT_INVALID', {
+    argument,
+    found: 'invalid JSON',
+    expected: isFile ? `@${text}` : 'JSON, @file, or - for standard input',
+  });
 }
 
-export async function readStdin(): Promise<string> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of process.stdin) chunks.push(chunk as Buffer);
-  return Buffer.concat(chunks).toString('utf8');
+/** Parses the JSON of an argument. Fails with ARGUMENT_INVALID and the position of the problem. */
+export function jsonIn(text: string, argument: string, file?: string): Result<Json> {
+  const parsed = parseJson(text);
+  if (parsed.ok) return parsed;
+  const details = jsonArgumentError(argument, parsed.error);
+  const source = file === undefined ? '' : ` (in ${file})`;
+  return failure('ARGUMENT_INVALID', { ...details, argument: details.argument + source });
+}
+
+/** Fails with FILE_UNREADABLE. */
+export async function readStdin(): Promise<Result<string>> {
+  const file = 'standard input';
+  try {
+    return textOf(await buffer(process.stdin), file);
+  } catch (thrown) {
+    return failure('FILE_UNREADABLE', { file, reason: reasonOf(thrown) });
+  }
 }

@@ -10,8 +10,9 @@ import {
   type Settings,
   success,
 } from '../../contracts/index.ts';
-import { persistentSettingsOf, writeLastStart } from '../../data-directory/index.ts';
+import { persistentSettingsOf, StartAttempt, writeLastStart } from '../../data-directory/index.ts';
 import { NODE_FEATURES } from '../../features.ts';
+import { realClock } from '../../host/index.ts';
 import {
   membershipOf,
   type NodeOptions,
@@ -81,10 +82,13 @@ export async function startLocalNode(options: LocalNodeOptions): Promise<Result<
     resumesRuns,
   } = options;
   const configured = await nodeOptionsOf(settings);
-  if (!configured.ok) return configured;
   if (dataDir !== 'memory') {
     const running = await new ControlClient(dataDir).get<NodeStatus>('/v1/status');
     if (running.ok) return failure('NODE_RUNNING', { dataDir, pid: running.value.pid });
+  }
+  if (!configured.ok) {
+    if (keepsRules) new StartAttempt(dataDir, realClock).failed(configured.error.code);
+    return configured;
   }
   const cluster = isMember ? membershipOf(settings) : undefined;
   const removeHandler = onStopSignal(stop, options.isSupervised ? ['SIGTERM'] : undefined);

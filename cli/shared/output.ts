@@ -1,6 +1,7 @@
 /** Terminal output. Results go to stdout, and everything else goes to stderr. */
 import stringWidth from 'fast-string-width';
-import { ERROR_TABLE, printable, type SkeinError } from '../../contracts/index.ts';
+import { adviceFor, ERROR_TABLE, printable, type SkeinError } from '../../contracts/index.ts';
+import { realRandom } from '../../host/random.ts';
 
 export interface GlobalOptions {
   readonly json: boolean;
@@ -26,18 +27,25 @@ export const printLine = (text = ''): void => {
 
 /** Prints progress, advice or an error to stderr. Colours are removed unless it is a terminal. */
 export const printNote = (text: string): void => {
-  const shown = terminalText(text);
-  process.stderr.write(`${process.stderr.isTTY ? shown : shown.replaceAll(COLOUR, '')}\n`);
+  process.stderr.write(`${terminalText(text, process.stderr.isTTY === true)}\n`);
 };
 
-// biome-ignore lint/suspicious/noControlCharactersInRegex: matches the colour codes of `paint`
-const COLOUR = /\u001b\[\d{1,2}m/g;
-// biome-ignore lint/suspicious/noControlCharactersInRegex: colour codes are the only sequences allowed
-const KEPT = /(\u001b\[\d{1,2}m|[\n\t])/;
-export const terminalText = (text: string): string =>
+/**
+ * `paint` adds this to its colour codes, and `terminalText` removes it. Untrusted text cannot know
+ * it, so it can neither colour nor conceal anything.
+ */
+const OWN_MARK = `;${realRandom.bytes(8).join(';')}`;
+const KEPT = new RegExp(`(\\u001b\\[\\d{1,2}${OWN_MARK}m|\\r?\\n|\\t)`);
+
+/** Escapes every control character except line breaks, tabs and the colours of `paint`. */
+export const terminalText = (text: string, hasColour = true): string =>
   text
     .split(KEPT)
-    .map((part, at) => (at % 2 === 0 ? printable(part) : part))
+    .map((part, at) => {
+      if (at % 2 === 0) return printable(part);
+      if (!part.endsWith('m')) return part.replace('\r', '');
+      return hasColour ? part.replace(OWN_MARK, '') : '';
+    })
     .join('');
 
 /** Only terminal output is wrapped. */
@@ -56,12 +64,6 @@ export function reportError(error: SkeinError, json: boolean, advice = adviceFor
     );
   return exitCode;
 }
-
-/** The general advice on FILE_UNWRITABLE is about permissions and disk space. */
-const adviceFor = ({ code, message }: SkeinError): string =>
-  code === 'FILE_UNWRITABLE' && message.includes('already exists')
-    ? 'Choose another path, or move the existing file or folder away.'
-    : ERROR_TABLE[code].advice;
 
 export const COLUMNS = 80;
 /** Wraps text that starts at column `indent`, and indents the following lines to match. */
@@ -93,8 +95,10 @@ function parts(word: string, columns: number): readonly string[] {
 }
 
 const isColourful = process.stdout.isTTY === true && process.env.NO_COLOR === undefined;
-const paint = (code: number) => (text: string) =>
-  isColourful ? `\u001b[${code}m${text}\u001b[0m` : text;
+/** Wraps text in a colour code that only `terminalText` turns into a real one. */
+export const coloured = (code: number, text: string): string =>
+  `\u001b[${code}${OWN_MARK}m${text}\u001b[0${OWN_MARK}m`;
+const paint = (code: number) => (text: string) => (isColourful ? coloured(code, text) : text);
 export const green = paint(32);
 export const red = paint(31);
 export const dim = paint(2);
@@ -103,6 +107,12 @@ export const bold = paint(1);
 /** Formats a UTC time without the year: `12-17 10:53:30`. */
 export const shortTime = (ms: number): string =>
   new Date(ms).toISOString().slice(5, 19).replace('T', ' ');
+
+/** Formats a UTC time like `shortTime`, with the year unless it is that of `nowMs`. */
+export function datedTime(ms: number, nowMs: number): string {
+  const year = new Date(ms).getUTCFullYear();
+  return year === new Date(nowMs).getUTCFullYear() ? shortTime(ms) : `${year}-${shortTime(ms)}`;
+}
 
 export const formatDuration = (ms: number): string =>
   ms >= 1_000 ? `${(ms / 1_000).toFixed(2)} s` : `${ms.toFixed(ms < 10 ? 1 : 0)} ms`;

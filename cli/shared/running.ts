@@ -1,12 +1,14 @@
 /** Finds out from its control socket whether a node or a group is running on a data directory. */
 import { join } from 'node:path';
 import { ControlClient } from '../../api/control/client.ts';
+import { membersSeenBy, nodeNames, renameNodes } from '../../api/control/members.ts';
 import type { SkeinError } from '../../contracts/index.ts';
 import { notedIn, SUPERVISOR_FILE } from '../../host/pid-file.ts';
 import type { GroupStatus } from '../../ops/index.ts';
-import type { NodeStatus } from '../../runtime/index.ts';
+import type { NamedMember, NodeStatus } from '../../runtime/index.ts';
 import type { GroupNode } from '../../supervisor/index.ts';
 import { printNote } from './output.ts';
+import { remoteOf } from './remote.ts';
 
 export interface Running {
   readonly pid: number;
@@ -32,13 +34,19 @@ interface GroupAnswer {
   readonly slowConsumers?: GroupStatus['slowConsumers'];
 }
 
+/** Returns a client for the command's URL if it has one, or else for a data directory. */
+export function controlOf(...local: ConstructorParameters<typeof ControlClient>): ControlClient {
+  const remote = remoteOf();
+  return remote ? ControlClient.through(remote) : new ControlClient(...local);
+}
+
 /**
  * Returns a client for a data directory. If a group's supervisor is unavailable, it falls back to
  * one of the nodes and prints a note.
  */
 export function clientOf(dataDir: string): ControlClient {
   let lastNote = '';
-  return new ControlClient(dataDir, (node, supervisor) => {
+  return controlOf(dataDir, (node, supervisor) => {
     const pid = notedIn(join(dataDir, SUPERVISOR_FILE));
     const why =
       supervisor === 'hung'
@@ -53,30 +61,35 @@ export function clientOf(dataDir: string): ControlClient {
 
 /** Returns the nodes of a group, even without its supervisor. It is empty for a single node. */
 export const nodesOf = async (dataDir: string): Promise<readonly GroupNode[]> =>
-  (await findRunning(dataDir, new ControlClient(dataDir, () => undefined)))?.group ?? [];
+  (
+    await findRunning(
+      dataDir,
+      controlOf(dataDir, () => undefined),
+    )
+  )?.group ?? [];
 
-/**
- * Replaces node IDs in a value with the names that `skein status` shows, if the group is running.
- */
-export async function withNodeNames<T>(value: T, dataDir: string): Promise<T> {
-  const group = await nodesOf(dataDir);
-  const named = group.reduce(
-    (text, { node, name }) => (node === null ? text : text.replaceAll(node, name)),
-    JSON.stringify(value),
-  );
-  return JSON.parse(named) as T;
-}
+/** Lists the members of the cluster. It is empty if no node responds. */
+export const membersOf = (dataDir: string): Promise<readonly NamedMember[]> =>
+  membersSeenBy(controlOf(dataDir, () => undefined));
+
+/** Returns the names that `skein status` shows, by node ID. It is empty if no node responds. */
+export const nodeNamesOf = (dataDir: string): Promise<ReadonlyMap<string, string>> =>
+  nodeNames(controlOf(dataDir, () => undefined));
+
+/** Replaces the node IDs in a value with the nodes' names. */
+export const withNodeNames = async <T>(value: T, dataDir: string): Promise<T> =>
+  renameNodes(value, await nodeNamesOf(dataDir));
 
 /** Returns the error if a node is running but unresponsive. */
 export async function unresponsiveError(dataDir: string): Promise<SkeinError | undefined> {
-  const answer = await new ControlClient(dataDir).get('/v1/status');
+  const answer = await controlOf(dataDir).get('/v1/status');
   return !answer.ok && answer.error.code === 'NODE_UNRESPONSIVE' ? answer.error : undefined;
 }
 
 /** Returns undefined if nothing responds. */
 export async function findRunning(
   dataDir: string,
-  client = new ControlClient(dataDir),
+  client = controlOf(dataDir),
 ): Promise<Running | undefined> {
   const answer = await client.get<NodeStatus | GroupAnswer>('/v1/status');
   if (!answer.ok) return undefined;

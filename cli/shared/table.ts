@@ -58,7 +58,7 @@ export const timedLine = (elapsedMs: number, text: string): string =>
   }).join('');
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: a colour code is kept in one piece
-const TOKEN = /\u001b\[\d{1,2}m|./gsu;
+const TOKEN = /\u001b\[[\d;]+m|./gsu;
 
 /** Shortens text to a display width, ending it with an ellipsis. Colour codes are kept. */
 export function truncate(text: string, width: number): string {

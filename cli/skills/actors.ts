@@ -1,13 +1,10 @@
-/**
- * `skein actors`: sends messages to actors defined by skill packages, and lists the active ones.
- */
+/** `skein actors ask`: sends a message to an actor that a skill package defines. */
 
 import type { ActorMessage } from '../../actors/index.ts';
-import { failure, type Json, type Result, reasonOf, success } from '../../contracts/index.ts';
-import type { ActiveActor } from '../../runtime/index.ts';
+import { type Json, type Result, success } from '../../contracts/index.ts';
 import { askNode } from '../shared/ask-node.ts';
-import { bold, type GlobalOptions, printJson, printLine, reportError } from '../shared/output.ts';
-import { clientOf } from '../shared/running.ts';
+import { jsonIn } from '../shared/input.ts';
+import { type GlobalOptions, printJson, printLine, reportError } from '../shared/output.ts';
 
 export interface AskOptions extends GlobalOptions {
   readonly tenant?: string;
@@ -37,24 +34,5 @@ export async function askCommand(
   return 0;
 }
 
-function payloadIn(text: string | undefined): Result<Json> {
-  if (text === undefined) return success(null);
-  try {
-    return success(JSON.parse(text) as Json);
-  } catch (thrown) {
-    const found = `${text.slice(0, 100)} (${reasonOf(thrown)})`;
-    return failure('ARGUMENT_INVALID', { argument: 'payload', found, expected: 'JSON' });
-  }
-}
-
-export async function listCommand({ data, json }: GlobalOptions): Promise<number> {
-  const actors = await clientOf(data).get<readonly ActiveActor[]>('/v1/actors');
-  if (!actors.ok) return reportError(actors.error, json);
-  if (json) printJson(actors.value);
-  else if (actors.value.length === 0)
-    printLine('No active actors. An actor is activated by its first message.');
-  else
-    for (const { skill, tenant, key } of actors.value)
-      printLine(`${bold(skill)}  ${tenant}  ${key}`);
-  return 0;
-}
+const payloadIn = (text: string | undefined): Result<Json> =>
+  text === undefined ? success(null) : jsonIn(text, 'payload');

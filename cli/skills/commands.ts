@@ -1,10 +1,12 @@
 /** Declares the commands for developing, packaging and managing skills and their actors. */
 
+import { LIMITS } from '../../contracts/limits.ts';
 import { type CliCommand, HELP_GROUPS } from '../shared/command.ts';
-import { addSettings, RULES, timeSpan } from '../shared/flags.ts';
+import { addSettings, RULES, timeSpan, wholeNumber } from '../shared/flags.ts';
 import type { GlobalOptions } from '../shared/output.ts';
 import type { AskOptions } from './actors.ts';
 import type { DevOptions } from './dev.ts';
+import type { ListOptions, ShowOptions } from './inspect-actors.ts';
 import type { PromoteOptions } from './promote.ts';
 import type { PublishOptions, YankOptions } from './registry.ts';
 import type { SignOptions } from './signing.ts';
@@ -15,7 +17,7 @@ export function addSkillCommands(program: CliCommand): void {
     .add('dev', 'Run and test a skill on every save')
     .helpGroup(HELP_GROUPS.common)
     .example('skein dev ./greeter')
-    .argument('[folder]', 'skill folder', '.')
+    .argument('[folder]', 'skill folder, or actor or workflow file', '.')
     .option('--input <json>', 'input as JSON or @file (default: the first example in skill.json)')
     .option('--yes', "grant the skill's declared capabilities without asking", false);
   addSettings(dev, ...RULES).handle(async (options: DevOptions, folder: string) =>
@@ -44,7 +46,7 @@ function addPackages(skills: CliCommand): void {
   skills
     .add('test', 'Check types and run examples, recordings and tests')
     .example('skein skills test ./greeter')
-    .argument('[folders...]', 'skill folders (default: .)')
+    .argument('[folders...]', 'skill folders, or actor or workflow files (default: .)')
     .option('--record', 'save a recording of each example in tapes/')
     .handle(async (options: TestOptions, folders: string[]) =>
       (await testing()).testCommand(folders, options),
@@ -64,7 +66,7 @@ function addPackages(skills: CliCommand): void {
   skills
     .add('pack', 'Type-check and bundle a skill into a package file')
     .example('skein skills pack ./greeter')
-    .argument('[folder]', 'skill folder', '.')
+    .argument('[folder]', 'skill folder, or actor or workflow file', '.')
     .option('--out <file>', 'output file (default: NAME-VERSION.skein.json)')
     .handle(async (options, folder: string) => (await packing()).packCommand(folder, options));
   skills
@@ -82,6 +84,7 @@ function addPackages(skills: CliCommand): void {
     );
   skills
     .add('publish', 'Publish a signed package to the node or cluster')
+    .remote()
     .example('skein skills publish greeter-0.1.0.skein.json')
     .argument('<file>', 'NAME-VERSION.skein.json')
     .option('--allow-older', 'publish even if a higher version exists')
@@ -90,6 +93,7 @@ function addPackages(skills: CliCommand): void {
     );
   skills
     .add('yank', 'Exclude a published version from version ranges')
+    .remote()
     .example('skein skills yank greeter@0.1.0 --reason "wrong totals"')
     .argument('<skill>', 'NAME@VERSION')
     .option('--reason <text>', 'reason to show to users of the version')
@@ -113,12 +117,13 @@ function addPackages(skills: CliCommand): void {
 function addRegistry(program: CliCommand, skills: CliCommand): void {
   skills
     .add('ls', 'List skills with their origin and signer')
+    .remote()
     .example('skein skills ls')
     .handle(async (options) => (await import('./registry.ts')).listSkillsCommand(options));
   skills
-    .add('add', 'Register skill folders with the node')
+    .add('add', 'Register skills, actors or workflows with the node')
     .example('skein skills add ./greeter')
-    .argument('<folders...>', 'skill folders')
+    .argument('<folders...>', 'skill folders, or actor or workflow files')
     .handle(async (options, folders: string[]) =>
       (await import('./contract.ts')).addSkillsCommand(folders, options),
     );
@@ -189,7 +194,8 @@ function addPromotions(skills: CliCommand): void {
 
 function addActors(program: CliCommand): void {
   const actors = program
-    .add('actors', 'Call and list the actors of skill packages')
+    .add('actors', 'Call, list and inspect actors')
+    .remote()
     .helpGroup(HELP_GROUPS.skills)
     .example('skein actors ls');
   actors
@@ -206,7 +212,28 @@ function addActors(program: CliCommand): void {
       (await import('./actors.ts')).askCommand({ skill, key, type }, text, options),
     );
   actors
-    .add('ls', 'List the active actors')
-    .example('skein actors ls')
-    .handle(async (options) => (await import('./actors.ts')).listCommand(options));
+    .add('ls', 'List the active actors, or the stored actors of one type')
+    .example('skein actors ls counter --prefix vis')
+    .argument('[kind]', 'actor type (default: the active actors of all types)')
+    .option('--prefix <text>', 'only keys that start with this')
+    .option('--after <key>', 'only keys after this one')
+    .option(
+      '--limit <n>',
+      'most actors to list (default with a type: 100)',
+      wholeNumber(1, LIMITS.actorsPerPage),
+    )
+    .option('--tenant <name>', 'tenant that owns the actors (default with a type: default)')
+    .handle(async (options: ListOptions, kind?: string) => {
+      const { listActiveCommand, listStoredCommand } = await import('./inspect-actors.ts');
+      return kind === undefined ? listActiveCommand(options) : listStoredCommand(kind, options);
+    });
+  actors
+    .add('show', "Show an actor's state and reminders without activating it")
+    .example('skein actors show counter visits')
+    .argument('<kind>', 'actor type')
+    .argument('<key>', 'actor key')
+    .option('--tenant <name>', 'tenant that owns the actor (default: default)')
+    .handle(async (options: ShowOptions, kind: string, key: string) =>
+      (await import('./inspect-actors.ts')).showCommand(kind, key, options),
+    );
 }

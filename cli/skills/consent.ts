@@ -3,7 +3,8 @@
  * when they change.
  */
 
-import { readFile, writeFile } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { dirname, join, relative, resolve } from 'node:path';
 import { parseDocument } from 'yaml';
 import {
@@ -14,7 +15,7 @@ import {
   sleep,
   success,
 } from '../../contracts/index.ts';
-import { makeFolder, realPorts } from '../../host/index.ts';
+import { makeFolder, readTextFile, realPorts } from '../../host/index.ts';
 import { readTrustedSigners } from '../../skills/index.ts';
 import { askUser, confirmOnce } from '../shared/confirm.ts';
 import { bold, printNote } from '../shared/output.ts';
@@ -39,7 +40,25 @@ export function requestedCapabilities(
   const asked = Object.entries(capabilities).filter(
     ([capability, request]) => request !== false && !HARMLESS.has(capability),
   );
-  return Object.fromEntries(asked.map(([name, request]) => [name, narrowed(request, input)]));
+  const requests = asked.map(([name, request]) => [
+    name,
+    name === 'secret' ? narrowedSecrets(request, input) : narrowed(request, input),
+  ]);
+  return Object.fromEntries(requests.filter(([, request]) => request !== undefined));
+}
+
+/** Narrows a wildcard to the secret that the input names in `secret`. Undefined means none. */
+function narrowedSecrets(request: unknown, input: unknown): unknown {
+  const { names, reveal } = request as {
+    readonly names: readonly string[];
+    readonly reveal?: boolean;
+  };
+  if (reveal || !names.includes('*')) return request;
+  const { secret } = Object(input);
+  const found = names.flatMap((name) =>
+    name !== '*' ? name : typeof secret === 'string' ? secret : [],
+  );
+  return found.length > 0 ? { names: found } : undefined;
 }
 
 /** Returns the grants for a skill, after asking the user if they have not been confirmed before. */
@@ -108,7 +127,9 @@ async function trustFolder(
   { data, signers }: ConsentOptions,
 ): Promise<Result<void>> {
   const file = resolve(signers ?? join(data, 'trusted-signers.yaml'));
-  const text = await readFile(file, 'utf8').catch(() => 'signers: []\n');
+  const found = existsSync(file) ? readTextFile(file) : success('signers: []\n');
+  if (!found.ok) return found;
+  const text = found.value;
   const read = readTrustedSigners(text, file);
   if (!read.ok) return read;
   if (read.value.folders.includes(folder) || process.stdin.isTTY !== true)

@@ -17,6 +17,7 @@ import {
   printNote,
   reportError,
 } from '../shared/output.ts';
+import { shareChange } from '../shared/reach.ts';
 import { printTable } from '../shared/table.ts';
 
 /**
@@ -46,6 +47,7 @@ async function addSkill(path: string, options: GlobalOptions): Promise<number> {
     printLine(
       `${green('added')} ${manifest.name}@${manifest.version}, content ${contentHash.slice(0, 12)}`,
     );
+  await shareChange(options.data, `skills/${manifest.name}@${manifest.version}`);
   if (manifest.sandbox === false)
     printNote(
       'This skill needs to run without the sandbox, which requires a trusted signer. Check with: skein skills ls',

@@ -4,7 +4,7 @@
  */
 
 import { existsSync } from 'node:fs';
-import { readFile, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { parseDocument } from 'yaml';
 import type { ControlClient } from '../../api/control/client.ts';
@@ -15,7 +15,7 @@ import {
   sleep,
   success,
 } from '../../contracts/index.ts';
-import { makeFolder, realPorts } from '../../host/index.ts';
+import { makeFolder, readTextFile, realPorts } from '../../host/index.ts';
 import { type GlobalOptions, printNote } from '../shared/output.ts';
 import { clientOf } from '../shared/running.ts';
 import { isLoopbackHost } from './consent.ts';
@@ -77,9 +77,10 @@ export class DevNode {
   async addSecretPlaceholders({
     capabilities: { secret, http } = {},
   }: SkillManifest): Promise<void> {
-    if (!secret || !existsSync(this.secretsFile)) return;
-    const document = parseDocument(await readFile(this.secretsFile, 'utf8'));
-    const missing = secret.names.filter((name) => !document.has(name));
+    const text = secret && readTextFile(this.secretsFile);
+    if (!secret || !text?.ok) return;
+    const document = parseDocument(text.value);
+    const missing = secret.names.filter((name) => name !== '*' && !document.has(name));
     if (missing.length === 0 || document.errors.length > 0) return;
     const hosts = (http && 'hosts' in http ? http.hosts : []).filter((host) => host !== '*');
     const plain = hosts.some(isLoopbackHost) ? { plain: true } : {};

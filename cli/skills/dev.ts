@@ -16,6 +16,7 @@ import { realPorts } from '../../host/index.ts';
 import { readManifest } from '../../skills/index.ts';
 import { testSkillFolder, watchFolder } from '../authoring/index.ts';
 import { progressPrinter } from '../runs/progress.ts';
+import { withWorkflowGrants } from '../runs/run.ts';
 import { readInput } from '../shared/input.ts';
 import {
   bold,
@@ -118,7 +119,8 @@ async function runOnce({
   if (!granted.ok) return granted;
   const [example] = manifest.value.examples ?? [];
   const value = input ?? (example?.input as Json | undefined);
-  if (value === undefined && !options.json)
+  const { workflow } = manifest.value;
+  if (value === undefined && !options.json && !workflow)
     printNote(dim('No input. Pass --input, or add an entry to `examples` in skill.json.'));
   const plan = {
     plan: manifest.value.name,
@@ -128,18 +130,21 @@ async function runOnce({
   };
   const printProgress = progressPrinter(realPorts.clock.monotonicMs, printNote);
   const { client } = node;
-  const request = {
-    target: { kind: 'plan', plan } as const,
-    ...(value === undefined ? {} : { input: value }),
-  };
+  const given = value === undefined ? {} : { input: value };
+  const request = workflow
+    ? withWorkflowGrants({ target: { kind: 'skill', skill: folder }, ...given }, granted.value)
+    : { target: { kind: 'plan', plan } as const, ...given };
+  let hasStarted = false;
   const answer = await client.run(request, (event) => {
-    if (event.type === 'run.started') {
+    // A cancellation follows continuations, so the first run's ID is enough.
+    if (event.type === 'run.started' && !hasStarted) {
+      hasStarted = true;
       const end = () => void client.post(`/v1/runs/${event.runId}/cancel`, { by: 'skein dev' });
       // The next save or Ctrl-C cancels the run instead of waiting for it.
       if (signal.aborted) end();
       else signal.addEventListener('abort', end, { once: true });
     }
-    if (event.type === 'skill.logged' && !options.json) printProgress(event);
+    if ((workflow || event.type === 'skill.logged') && !options.json) printProgress(event);
   });
   return answer.ok ? success(answer.value.outcome) : answer;
 }

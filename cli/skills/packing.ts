@@ -1,8 +1,8 @@
 /** `skein skills types` and `skein skills pack`. */
 
 import { join, resolve } from 'node:path';
-import { counted } from '../../contracts/index.ts';
-import { packageFileName, readManifest } from '../../skills/index.ts';
+import { counted, skeinError } from '../../contracts/index.ts';
+import { isActorFile, packageFileName, readManifest } from '../../skills/index.ts';
 import { packSkill, TYPES_FILE, writeSkillTypes } from '../authoring/index.ts';
 import {
   dim,
@@ -17,6 +17,16 @@ import { writePackage } from './signing.ts';
 
 export async function typesCommand(path: string, options: GlobalOptions): Promise<number> {
   const folder = resolve(path);
+  if (isActorFile(folder)) {
+    const facts = {
+      found: path,
+      expected: 'a skill folder, because the file of an actor or a workflow has its own types',
+    };
+    return reportError(
+      skeinError('ARGUMENT_INVALID', { argument: 'folder', ...facts }),
+      options.json,
+    );
+  }
   const manifest = await readManifest(folder);
   const written = manifest.ok ? await writeSkillTypes(folder, manifest.value) : manifest;
   if (!written.ok) return reportError(written.error, options.json);

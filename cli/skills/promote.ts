@@ -29,6 +29,7 @@ import {
   shortTime,
   wrap,
 } from '../shared/output.ts';
+import { shareChange } from '../shared/reach.ts';
 import { nodesOf } from '../shared/running.ts';
 import { printTable } from '../shared/table.ts';
 import { userName } from '../shared/user-name.ts';
@@ -54,8 +55,10 @@ export const promoteCommand = (named: string, options: PromoteOptions) =>
   withNodes({ ...options, changes: !options.dryRun }, async (nodes) => {
     const { force, dryRun, json, data } = options;
     const { name, version } = valueIn(await versionIn(named));
-    const refuse = (reason: string) =>
-      valueIn(failure('PROMOTION_REFUSED', { skill: named, reason }));
+    const refuse = async (reason: string): Promise<never> => {
+      if (!dryRun) await countRefusal(nodes);
+      return valueIn(failure('PROMOTION_REFUSED', { skill: named, reason }));
+    };
     if (force?.trim() === '')
       valueIn(
         failure('ARGUMENT_INVALID', {
@@ -74,14 +77,15 @@ export const promoteCommand = (named: string, options: PromoteOptions) =>
       return printPromotion(last, undefined, json);
     const disputes = await Promise.all(nodes.map(({ ask }) => ask<Dispute[]>('disputes')));
     const open = disputes.flat().find(({ skill, isDismissed }) => skill === named && !isDismissed);
-    if (open) refuse(`${open.id} about one of its results is still open`);
+    if (open) await refuse(`${open.id} about one of its results is still open`);
     const inUse = last?.said ?? held.findLast((each) => each !== candidate);
     const { receipts = {}, comparison } = inUse ? await compare(inUse, candidate, nodes, data) : {};
     if (comparison && inUse && !json) show(comparison, [inUse.version, version]);
     const isChosen = !comparison || comparison.verdict === 'better' || force !== undefined;
     if (comparison?.contradictions)
-      refuse(`its replicas disagreed on ${comparison.contradictions} inputs`);
+      await refuse(`its replicas disagreed on ${comparison.contradictions} inputs`);
     if (!isChosen || dryRun) {
+      if (!dryRun) await countRefusal(nodes);
       if (json) printJson({ comparison, generation: null });
       const current = last?.said.version ?? 'the highest version until one is promoted';
       printNote(wrap(`Not promoted. ${name} still resolves to ${current}.`, 2));
@@ -103,7 +107,9 @@ export const promoteCommand = (named: string, options: PromoteOptions) =>
       why,
       receipts: force === undefined ? receipts : {},
     };
-    return printPromotion(await recordPromotion(nodes, candidate, grounds), comparison, json);
+    const promoted = await recordPromotion(nodes, candidate, grounds);
+    await shareChange(data, `promotions/${name}`);
+    return printPromotion(promoted, comparison, json);
   });
 
 /**
@@ -139,7 +145,9 @@ async function compare(inUse: Version, candidate: Version, nodes: NodeClients, d
           each.disagreed ? `${each.step}/${each.call}` : [],
         ),
       );
-      for (const { step, call, outcome, cpuMs, hashes, by } of calls) {
+      for (const { step, call, outcome, cpuMs, hashes, by, via } of calls) {
+        // A workflow's call of a tool or a service says nothing about its own code.
+        if (via !== undefined) continue;
         // Failures and timings reported by another operator cannot be verified.
         if (by !== signer.id && !own.includes(by)) continue;
         if (!samples.has(hashes.package) || !hashes.input || isCutOff(outcome)) continue;
@@ -167,6 +175,10 @@ function show(
   if (inputs > 0) printTable([['', ...versions], ...rows], { right: [1, 2] });
   printLine(wrap(`${bold(verdict)}: ${why}`, 2));
 }
+
+/** The refusal is reported to the user even if the node cannot count it. */
+const countRefusal = ([{ ask }]: NodeClients): Promise<unknown> =>
+  ask('promotion-refusal', {}).catch(() => undefined);
 
 const recordPromotion = (
   [{ ask }]: NodeClients,
@@ -243,9 +255,7 @@ export const rollbackCommand = (name: string, to: string | undefined, options: G
     }
     const why = `back to ${wanted.hash.slice(0, 12)}`;
     const grounds = { parent: all.at(-1)?.hash ?? null, why, receipts: {} };
-    return printPromotion(
-      await recordPromotion(nodes, wanted.said, grounds),
-      undefined,
-      options.json,
-    );
+    const restored = await recordPromotion(nodes, wanted.said, grounds);
+    await shareChange(options.data, `promotions/${name}`);
+    return printPromotion(restored, undefined, options.json);
   });

@@ -53,6 +53,8 @@ export async function removeCommand(named: string, options: GlobalOptions): Prom
   if (!removed.ok) return reportError(removed.error, options.json);
   if (options.json) printJson({ name, version });
   else printLine(`${green('removed')} ${named}; this version can be added again`);
+  const { shareChange } = await import('../shared/reach.ts');
+  await shareChange(options.data, `skills/${name}@${version}`);
   return 0;
 }
 
@@ -108,9 +110,10 @@ export async function listSkillsCommand(options: GlobalOptions): Promise<number>
 export function notesOf(entry: RegistryEntry): readonly string[] {
   const { origin, signer, yanked, refused, isSandboxed, isPromoted } = entry;
   return [
+    ...(entry.isWorkflow ? [dim(`run the workflow with: skein run ${entry.name}`)] : []),
     ...(isPromoted ? ['promoted: the default version'] : []),
     ...(signer === null ? [] : [dim(`signed by ${printable(signer)}`)]),
-    ...(origin === 'added' ? [dim('added from a folder')] : []),
+    ...(origin === 'added' ? [dim(`added from a ${entry.isWorkflow ? 'file' : 'folder'}`)] : []),
     ...(isSandboxed ? [] : ['runs without the sandbox']),
     ...(yanked === null ? [] : [`yanked: ${printable(yanked)}`]),
     ...(refused === null ? [] : [red(`cannot run: ${printable(refused)}`)]),

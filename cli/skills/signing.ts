@@ -84,13 +84,18 @@ export interface SignersOption {
   readonly signers?: string;
 }
 
-/** Reads the trusted signers. A missing default file means that there are none. */
+/** Reads the trusted signers, the cluster's by default. A missing default file means that there are none. */
 export async function signersOf({
   data,
   signers,
 }: GlobalOptions & SignersOption): Promise<Result<readonly TrustedSigner[]>> {
   const file = resolve(signers ?? join(data, 'trusted-signers.yaml'));
-  const text = await readBounded(file, LIMITS.manifestBytes);
+  const { CachedConfig } = await import('../../runtime/index.ts');
+  const shared =
+    signers === undefined ? new CachedConfig(data).current().get('signers') : undefined;
+  if (shared === null) return success([]);
+  const text =
+    shared === undefined ? await readBounded(file, LIMITS.manifestBytes) : success(shared);
   if (text.ok) {
     const trust = readTrustedSigners(text.value, file);
     return trust.ok ? success(trust.value.signers) : trust;

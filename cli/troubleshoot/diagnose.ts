@@ -16,7 +16,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { inspectNodeKey, nodeDirsIn } from '../../data-directory/index.ts';
-import { realHttpClient, realPorts } from '../../host/index.ts';
+import { originOf, realHttpClient, realPorts } from '../../host/index.ts';
 import { VERSION } from '../../host/package-file.ts';
 import { askStoppedNode, type NodeStatus } from '../../runtime/index.ts';
 import { keyIdOf, preAuthentication } from '../../skills/index.ts';
@@ -170,17 +170,16 @@ function counted(lines: readonly LogLine[]): Readonly<Record<string, number>> {
 
 /** Fails with EGRESS_FAILED. */
 async function post(url: URL, envelope: object): Promise<Result<void>> {
-  const { hostname, host } = url;
+  const { host } = url;
+  const origin = originOf(url);
   const failed = (reason: string) => failure('EGRESS_FAILED', { url: host, reason });
   try {
-    const [address = ''] = await realHttpClient.resolve(hostname);
-    const secure = url.protocol === 'https:';
+    const [address = '', ...otherAddresses] = await realHttpClient.resolve(origin.hostname, url);
     const reply = await realHttpClient.send({
+      ...origin,
       address,
-      hostname,
-      secure,
+      otherAddresses,
       hostHeader: host,
-      port: Number(url.port || (secure ? 443 : 80)),
       method: 'POST',
       path: `${url.pathname}${url.search}`,
       body: JSON.stringify(envelope),

@@ -81,6 +81,7 @@ export async function doctorCommand(options: DoctorCommandOptions): Promise<numb
     // A clean shutdown removes the socket.
     wasKilled: !running && existsSync(controlSocket(dataDir).path),
     unsupervised,
+    probeActors: () => new ControlClient(dataDir).get('/v1/actor-queries/probe'),
     slowConsumers: running?.slowConsumers ?? null,
     ...(access ? { access } : {}),
     ...(running?.status ? { status: running.status } : {}),

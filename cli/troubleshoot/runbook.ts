@@ -3,10 +3,10 @@
  * execute.
  */
 
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { basename } from 'node:path';
-import { failure, nearest, type Result, reasonOf, success } from '../../contracts/index.ts';
-import { packageFile } from '../../host/index.ts';
+import { failure, nearest, type Result, success } from '../../contracts/index.ts';
+import { packageFile, readTextFile } from '../../host/index.ts';
 import { bold, type GlobalOptions, printJson, printLine, reportError } from '../shared/output.ts';
 import { printTable } from '../shared/table.ts';
 
@@ -42,11 +42,8 @@ export function loadRunbook(fileOrName: string): Result<Runbook> {
     return failure('ARGUMENT_INVALID', { argument: 'runbook', found: fileOrName, expected });
   }
   const file = isName ? packageFile(`runbooks/${fileOrName}.md`) : fileOrName;
-  try {
-    return readRunbook(readFileSync(file, 'utf8'), file);
-  } catch (thrown) {
-    return failure('FILE_UNREADABLE', { file, reason: reasonOf(thrown) });
-  }
+  const text = readTextFile(file);
+  return text.ok ? readRunbook(text.value.replaceAll('\r\n', '\n'), file) : text;
 }
 
 /** Extracts the steps from the `console` blocks of each section. */

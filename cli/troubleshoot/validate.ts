@@ -1,6 +1,7 @@
 /** `skein validate`: runs pass/fail checks on a data directory and on each of its nodes. */
 
 import { join } from 'node:path';
+import { ControlClient } from '../../api/index.ts';
 import { printable } from '../../contracts/index.ts';
 import { readLastStart } from '../../data-directory/index.ts';
 import { loadChecks } from '../../features.ts';
@@ -40,7 +41,8 @@ export async function validateCommand(options: ValidateOptions): Promise<number>
     const dataDir = node === undefined ? data : join(data, 'nodes', node);
     const status = async () => (await findRunning(dataDir))?.status;
     const facts = node === undefined ? { clusterFile } : { clusterFile: undefined };
-    const target = { dataDir, policyFile, version: VERSION, status, ...facts };
+    const probeActors = () => new ControlClient(dataDir).get<number>('/v1/actor-queries/probe');
+    const target = { dataDir, policyFile, version: VERSION, status, probeActors, ...facts };
     if (node !== undefined && !json) printLine(`\n${bold(node)}`);
     await validate(
       {

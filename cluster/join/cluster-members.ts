@@ -12,7 +12,6 @@ import {
   type Result,
   reasonOf,
   type SharedState,
-  type SkeinError,
   sleep,
   success,
   type TimerHandle,
@@ -22,6 +21,7 @@ import { FileChanges, fingerprintOf } from '../../host/index.ts';
 import { openJetStreamState, writeFileDurably } from '../../store/index.ts';
 import {
   dialNats,
+  isAuthFailure,
   isMember,
   keyText,
   MEMBERS_MAX,
@@ -53,6 +53,7 @@ import {
 } from './invitation.ts';
 import type { Applicant, ReadJoinGuard } from './join-guard.ts';
 import { JoinListener, redeemInvitation } from './join-handshake.ts';
+import { type MembershipReport, reportLines } from './membership-report.ts';
 
 /**
  * The header of the generated `members` file. `skein nuke` recognises existing files by it, so it
@@ -72,6 +73,8 @@ export interface ClusterMembersOptions {
   readonly keySeed: Uint8Array;
   /** The number of JetStream replicas of the shared state. */
   readonly replicas?: number;
+  /** The key that signs the roster, if the directory has joined with a join secret. */
+  readonly admissionKey?: string | undefined;
   readonly readGuard: ReadJoinGuard;
   readonly ports: Ports;
   readonly log: Log;
@@ -98,6 +101,7 @@ export class ClusterMembers {
   #onChange: (allowed: readonly MemberLine[]) => void = () => undefined;
   #reportedAllowed = '';
   #reportedSeats = 0;
+  #report: MembershipReport = {};
   /** The refusals already recorded, since a joining node repeats its request. */
   readonly #recordedRefusals = new Set<string>();
 
@@ -172,6 +176,11 @@ export class ClusterMembers {
     this.#onChange = tell;
   }
 
+  /** Passes the result of the membership check on to the directory's nodes. */
+  publishReport(report: MembershipReport): void {
+    this.#report = report;
+  }
+
   /** Adds nodes to the local list. Fails with FILE_UNWRITABLE. */
   enlist(nodes: readonly Pick<MemberLine, 'key' | 'name'>[]): Result<void> {
     const known = new Set(this.#own.map(({ key }) => key));
@@ -205,7 +214,7 @@ export class ClusterMembers {
     const nats = await dialNats(options);
     if (nats.ok || !isPatient) return nats;
     const why = isAuthFailure(nats.error)
-      ? 'NATS rejected this node because it is not a cluster member; waiting to be admitted (or restart it with a new invitation: --join)'
+      ? 'NATS rejected this node because it is not a cluster member; waiting to be admitted (or restart it with a new invitation, --join, or with the password in --nats if NATS needs one)'
       : "waiting for the cluster's NATS server";
     if (why !== told) log.warn(why, { nats: withoutPassword(options.url) });
     await sleep(ports.timers, RETRY_MS);
@@ -225,6 +234,11 @@ export class ClusterMembers {
       return this.#exchange(nats, attempt + 1);
     }
     this.#opened.push(state.value.close);
+    // Guests trust the roster through this line.
+    const { admissionKey } = this.#options;
+    const roster: readonly MemberLine[] = admissionKey
+      ? [{ kind: 'group', key: admissionKey, name: 'roster' }]
+      : [];
     const lists = MemberLists.start({
       cluster,
       state: state.value,
@@ -232,7 +246,8 @@ export class ClusterMembers {
       clock: ports.clock,
       timers: ports.timers,
       key: nodeKeyOf(keySeed),
-      own: () => [...this.#own, ...this.#joinListener.used()],
+      admissionKey,
+      own: () => [...this.#own, ...roster, ...this.#joinListener.used()],
       onMembers: (members) => {
         this.#all = members;
         this.#logSeatShortage();
@@ -412,6 +427,7 @@ export class ClusterMembers {
     const numbers = this.#lists?.numbers() ?? this.#versions;
     const text = listText([
       ALL_HEAD,
+      ...reportLines(this.#report),
       // Entries from the local list come first, so they survive the limit.
       ...writeMemberLines(this.#all.filter(isMember).slice(0, MEMBERS_MAX)),
       ...Array.from(numbers, ([key, number]) => `# list ${key} ${number}`),
@@ -450,11 +466,9 @@ function listVersionsIn(file: string): ReadonlyMap<string, number> {
   return new Map(Array.from(found, ([, key = '', number]) => [key, Number(number)]));
 }
 
-const isAuthFailure = ({ details }: SkeinError): boolean =>
-  (details as { readonly layer?: string }).layer === 'credentials';
 const invitationRejected = ({ url, credsFile }: NatsAccess): Result<never> =>
   failure('INVITATION_REFUSED', {
     reason: credsFile
       ? `NATS at ${withoutPassword(url)} rejected the credentials in ${credsFile}`
-      : `NATS at ${withoutPassword(url)} does not recognise the invitation: it has been used or has expired, or the server requires --nats-creds`,
+      : `NATS at ${withoutPassword(url)} does not recognise the invitation: it has been used or has expired, or the server requires --nats-creds or a password in --nats`,
   });

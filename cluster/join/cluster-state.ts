@@ -79,8 +79,8 @@ export function readClusterJson(dataDir: string): Result<ClusterJson | undefined
 }
 
 /**
- * Restores the credentials of a NATS URL from `cluster.json`, since a running node reports its URL
- * without them.
+ * Restores the credentials of a NATS URL from a `cluster.json` of an earlier release, since a running
+ * node reports its URL without them.
  */
 export const urlToDial = (shown: string, place: ClusterJson | undefined): string =>
   place?.nats !== undefined && withoutPassword(place.nats) === shown ? place.nats : shown;

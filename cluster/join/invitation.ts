@@ -17,7 +17,7 @@ import {
   reasonOf,
   success,
 } from '../../contracts/index.ts';
-import { writeFileDurably } from '../../store/index.ts';
+import { tryLock, writeFileDurably } from '../../store/index.ts';
 import {
   keyText,
   type MemberLine,
@@ -162,20 +162,30 @@ export function invite(options: InviteOptions): Result<string> {
     line,
   ]);
   if (!added.ok) return added;
-  const from =
-    hostname()
-      .replace(/[^A-Za-z0-9-]+/g, '-')
-      .replace(/^-+/, '')
-      .slice(0, 64) || 'first';
+  const from = machineName();
   return success(writeInvitation({ cluster, nats, by, from, seed: keyText(seed), name, asks }));
 }
 
-/** Rewrites a member list file durably, creating it if necessary. Fails with FILE_UNWRITABLE. */
+/** Returns the host name in the form of a member's name. */
+export const machineName = (): string =>
+  hostname()
+    .replace(/[^A-Za-z0-9-]+/g, '-')
+    .replace(/^-+/, '')
+    .slice(0, 64) || 'first';
+
+const LOCK_WAIT_MS = 5_000;
+
+/**
+ * Rewrites a member list file durably, creating it if necessary. The node and any number of commands
+ * may do so at once. Fails with FILE_UNWRITABLE.
+ */
 export function changeList(
   file: string,
   change: (lines: readonly string[]) => readonly string[],
 ): Result<void> {
   try {
+    using lock = tryLock(`${file}.lock`, LOCK_WAIT_MS);
+    if (!lock) throw new Error('another process is changing it');
     const list = fs.existsSync(file) ? readMemberFile(file) : OWN_HEAD;
     writeFileDurably(file, `${change(list.trimEnd().split('\n')).join('\n')}\n`);
     return success(undefined);

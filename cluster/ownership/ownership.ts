@@ -66,17 +66,6 @@ const KIND = /^[A-Za-z0-9_-]+$/;
 const LEASE_PREFIX = 'own.';
 
 /**
- * Deletes all leases from a store that only one process can open, since their holders have exited.
- * Fails as the store does.
- */
-export async function forgetLeases(state: SharedState): Promise<Result<void>> {
-  const keys = await state.keys(LEASE_PREFIX);
-  if (!keys.ok) return keys;
-  const deleted = await Promise.all(keys.value.map((key) => state.delete(key)));
-  return deleted.find((each) => !each.ok) ?? success(undefined);
-}
-
-/**
  * Acquires the keys that placement assigns to this node, and hands them over when placement
  * changes.
  */

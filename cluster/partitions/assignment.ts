@@ -1,7 +1,7 @@
 /** Decides which node should own each partition. A pure function of the nodes' leases. */
 import type { NodeId } from '../../contracts/index.ts';
 import { place } from '../ownership/placement.ts';
-import type { NodeLease } from './node-leases.ts';
+import type { NodeLease } from './run-lease.ts';
 
 /** The owner that each partition should have, by partition number. */
 export interface Assignment {

@@ -7,9 +7,9 @@
  * its own renewal, and only if it has seen those without a gap. An outage or a pause of the observer
  * therefore expires nothing.
  */
-import Type, { type Static } from 'typebox';
 import {
-  checker,
+  DATA_FORMAT,
+  type Json,
   type Log,
   type NodeId,
   type Ports,
@@ -18,30 +18,27 @@ import {
   type TimerHandle,
 } from '../../contracts/index.ts';
 
-const NodeLeaseSchema = Type.Object({
-  /** A `standby` node owns partitions only while no node is `ready`. A `stopping` node takes none. */
-  state: Type.Union([Type.Literal('ready'), Type.Literal('standby'), Type.Literal('stopping')]),
-  partitions: Type.Array(Type.Integer({ minimum: 0 })),
-  /** Partitions that the node needs for a moment, wherever they are assigned. */
-  borrows: Type.Optional(Type.Array(Type.Integer({ minimum: 0 }))),
-  /** The node may have data that the partitions lack, and is handing it to their owners. */
-  isRestoring: Type.Boolean(),
-  /** The node is filling its catalog for the partitions that are assigned to it, so rebalancing waits. */
-  isPreloading: Type.Optional(Type.Boolean()),
-});
-/** What a node announces in its lease. */
-export type NodeLease = Static<typeof NodeLeaseSchema>;
-const checkLease = checker(NodeLeaseSchema);
+/** The timing of a set of leases, which must be the same on all nodes. */
+export interface LeaseTiming {
+  readonly renewMs: number;
+  /** How long a renewal is valid for its sender. It ends before any other node can see it expire. */
+  readonly validMs: number;
+  /** Returns how long a node's lease must stay unchanged to expire. */
+  readonly expireMs: (node: NodeId) => number;
+}
 
-export interface NodeLeasesParts {
+export interface NodeLeasesParts<Lease> {
+  /** The prefix of the leases' keys. */
+  readonly prefix: string;
+  readonly timing: LeaseTiming;
+  /** Returns a stored lease, or undefined if it is malformed. */
+  readonly parse: (value: Json) => Lease | undefined;
   readonly node: NodeId;
   readonly state: SharedState;
   readonly ports: Ports;
   readonly log: Log;
   /** Returns what this node announces now. */
-  readonly own: () => NodeLease;
-  /** Returns whether gossip considers a node alive. */
-  readonly isAlive: (node: NodeId) => boolean;
+  readonly own: () => Lease;
   /** Called after each renewal, and when another node's lease has changed. */
   readonly onChange: () => void;
   /** Called when this node's view was interrupted, during which it may have lost partitions. */
@@ -50,30 +47,23 @@ export interface NodeLeasesParts {
   readonly onDisconnected: () => void;
 }
 
-interface Seen {
-  readonly lease: NodeLease;
+interface Seen<Lease> {
+  readonly lease: Lease;
   readonly revision: number;
   readonly atMs: number;
   /** The number of renewals that this node has seen since its watch began. */
   readonly renewals: number;
 }
 
-const PREFIX = 'lease.';
-const RENEW_MS = 1_000;
-const RETRY_MS = 250;
-/** How long a renewal is valid for its sender. It ends before any other node can see it expire. */
-const VALID_MS = 3_500;
-/** How long a lease must stay unchanged to expire, if gossip has lost the node and if it has not. */
-const EXPIRE_MS = 4_000;
-const EXPIRE_ALIVE_MS = 8_000;
-/** A longer gap between sightings of this node's own renewals restarts the count. */
-const GAP_MS = 3_000;
+const RETRIES_PER_RENEWAL = 4;
+/** A gap of more renewals than this between sightings of this node's own restarts the count. */
+const GAP_RENEWALS = 3;
 
-export class NodeLeases {
-  readonly #parts: NodeLeasesParts;
-  #others = new Map<NodeId, Seen>();
+export class NodeLeases<Lease extends object> {
+  readonly #parts: NodeLeasesParts<Lease>;
+  #others = new Map<NodeId, Seen<Lease>>();
   /** The entries of a watch that has not caught up yet. The previous ones stay in use until it has. */
-  #incoming: Map<NodeId, Seen> | undefined;
+  #incoming: Map<NodeId, Seen<Lease>> | undefined;
   #isWatching = false;
   #endWatch: () => void = () => undefined;
   #timer: TimerHandle | undefined;
@@ -83,39 +73,46 @@ export class NodeLeases {
   #sawOwnAtMs = Number.NEGATIVE_INFINITY;
   #observingSinceMs = 0;
   #isClosed = false;
+  /** What this node's last successful renewal announced. */
+  written: Lease | undefined;
+  /** Counts the renewals that came too late. Other nodes may have taken over before each. */
+  lapses = 0;
   /** Set while renewals fail. */
   outage: { readonly sinceMs: number; readonly reason: string } | undefined;
 
-  constructor(parts: NodeLeasesParts) {
+  constructor(parts: NodeLeasesParts<Lease>) {
     this.#parts = parts;
   }
 
   start(): void {
-    const watched = this.#parts.state.watch(PREFIX, (change) => this.#take(change));
+    const watched = this.#parts.state.watch(this.#parts.prefix, (change) => this.#take(change));
     if (watched.ok) this.#endWatch = watched.value;
     this.#renew();
   }
 
   /** Returns whether this node's lease is valid and its view of the others is current. */
   isValid(): boolean {
-    return this.#isWatching && this.#parts.ports.clock.monotonicMs() < this.#validUntilMs;
+    return this.#isWatching && this.remainingMs() > 0;
+  }
+
+  /** Returns how long this node's lease lasts without another renewal. */
+  remainingMs(): number {
+    return this.#validUntilMs - this.#parts.ports.clock.monotonicMs();
   }
 
   /** Returns the unexpired leases of the other nodes. */
-  others(): readonly (readonly [NodeId, NodeLease])[] {
+  others(): readonly (readonly [NodeId, Lease])[] {
     return [...this.#others].map(([node, { lease }]) => [node, lease]);
   }
 
   /** Returns another node's lease. */
-  of(node: NodeId): NodeLease | undefined {
+  of(node: NodeId): Lease | undefined {
     return this.#others.get(node)?.lease;
   }
 
-  /** Returns whether each of some nodes has renewed its lease since the watch began, and is not restoring data. */
-  areSettled(nodes: readonly NodeId[]): boolean {
-    return nodes
-      .flatMap((node) => this.#others.get(node) ?? [])
-      .every(({ lease, renewals }) => renewals > 0 && !lease.isRestoring);
+  /** Returns whether a node has renewed its lease since the watch began. */
+  hasRenewed(node: NodeId): boolean {
+    return (this.#others.get(node)?.renewals ?? 0) > 0;
   }
 
   /** Renews the lease now, if what this node announces has changed. */
@@ -129,7 +126,7 @@ export class NodeLeases {
     this.#timer?.cancel();
     this.#endWatch();
     await this.#renewing;
-    await this.#parts.state.delete(PREFIX + this.#parts.node);
+    await this.#parts.state.delete(this.#parts.prefix + this.#parts.node);
   }
 
   #renew(): void {
@@ -138,9 +135,9 @@ export class NodeLeases {
     this.#renewing = this.#put().then((isRenewed) => {
       this.#renewing = undefined;
       if (this.#isClosed) return;
-      this.#timer = this.#parts.ports.timers.after(isRenewed ? RENEW_MS : RETRY_MS, () =>
-        this.#renew(),
-      );
+      const { renewMs } = this.#parts.timing;
+      const delayMs = isRenewed ? renewMs : renewMs / RETRIES_PER_RENEWAL;
+      this.#timer = this.#parts.ports.timers.after(delayMs, () => this.#renew());
       this.#parts.onChange();
       if (isRenewed) this.announce();
     });
@@ -151,7 +148,9 @@ export class NodeLeases {
     const sentAtMs = ports.clock.monotonicMs();
     const lease = own();
     this.#announced = JSON.stringify(lease);
-    const written = await state.put(PREFIX + node, lease);
+    // The format lets a node that joins or migrates tell which release this node runs.
+    const stored = { ...lease, format: DATA_FORMAT };
+    const written = await state.put(this.#parts.prefix + node, stored as Json);
     if (!written.ok) {
       const { reason = written.error.message } = written.error.details as {
         readonly reason?: string;
@@ -160,7 +159,9 @@ export class NodeLeases {
       return false;
     }
     const hadLapsed = ports.clock.monotonicMs() >= this.#validUntilMs;
-    this.#validUntilMs = sentAtMs + VALID_MS;
+    this.#validUntilMs = sentAtMs + this.#parts.timing.validMs;
+    this.written = lease;
+    if (hadLapsed) this.lapses++;
     this.outage = undefined;
     if (hadLapsed && !this.#isClosed) onInterrupted();
     return true;
@@ -182,15 +183,15 @@ export class NodeLeases {
       onInterrupted();
       return onChange();
     }
-    const holder = change.key.slice(PREFIX.length) as NodeId;
+    const holder = change.key.slice(this.#parts.prefix.length) as NodeId;
     if (holder === node) return change.kind === 'entry' ? this.#sawOwnRenewal() : onInterrupted();
     const leases = this.#incoming ?? this.#others;
     const before = leases.get(holder);
-    const checked = change.kind === 'entry' ? checkLease(change.value) : undefined;
-    if (checked?.ok) {
+    const lease = change.kind === 'entry' ? this.#parts.parse(change.value) : undefined;
+    if (lease) {
       const renewals = this.#incoming ? 0 : (before?.renewals ?? 0) + 1;
       leases.set(holder, {
-        lease: checked.value,
+        lease,
         revision: change.revision,
         atMs: ports.clock.monotonicMs(),
         renewals,
@@ -198,22 +199,22 @@ export class NodeLeases {
     } else leases.delete(holder);
     if (this.#incoming) return;
     // A node that has just started waits for one renewal of each of the others.
-    if (!before && checked?.ok) this.#renew();
+    if (!before && lease) this.#renew();
     const isSame = JSON.stringify(before?.lease) === JSON.stringify(leases.get(holder)?.lease);
     if (!isSame || before?.renewals === 0) onChange();
   }
 
   #sawOwnRenewal(): void {
-    const { state, ports, log, isAlive } = this.#parts;
+    const { state, ports, log, timing } = this.#parts;
     const nowMs = ports.clock.monotonicMs();
-    if (nowMs - this.#sawOwnAtMs > GAP_MS) this.#observingSinceMs = nowMs;
+    if (nowMs - this.#sawOwnAtMs > GAP_RENEWALS * timing.renewMs) this.#observingSinceMs = nowMs;
     this.#sawOwnAtMs = nowMs;
     if (!this.#isWatching) return;
     for (const [node, { atMs, revision }] of this.#others) {
       const silentMs = nowMs - Math.max(atMs, this.#observingSinceMs);
-      if (silentMs < (isAlive(node) ? EXPIRE_ALIVE_MS : EXPIRE_MS)) continue;
+      if (silentMs < timing.expireMs(node)) continue;
       // Deleting the entry makes the expiry one decision for all nodes. It fails if a renewal came first.
-      void state.delete(PREFIX + node, revision).then((deleted) => {
+      void state.delete(this.#parts.prefix + node, revision).then((deleted) => {
         if (deleted.ok) log.warn('lease of a node expired; its partitions move', { member: node });
       });
     }

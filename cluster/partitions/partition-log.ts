@@ -40,10 +40,10 @@ const parse = <Body>({ bytes }: LogRecord): (Envelope & Partial<Body>) | undefin
  */
 export async function readRecord<Body>(
   store: LogStore,
-  partition: number,
+  log: number | string,
   after: number,
 ): Promise<Result<(Partial<ReadRecord<Body>> & Pick<LogRecord, 'sequence'>) | undefined>> {
-  const next = await store.next(String(partition), after);
+  const next = await store.next(String(log), after);
   if (!next.ok || !next.value) return next.ok ? success(undefined) : next;
   const { sequence, bytes } = next.value;
   const body = parse<Body>(next.value);
@@ -65,10 +65,10 @@ export class PartitionLog {
   /** Why the current append is being retried, if it is. */
   problem: string | undefined;
 
-  constructor(store: LogStore, partition: number, ports: Ports) {
+  constructor(store: LogStore, partition: number, ports: Ports, name = String(partition)) {
     this.#store = store;
     this.#partition = partition;
-    this.#name = String(partition);
+    this.#name = name;
     this.#ports = ports;
     this.#writer = Buffer.from(ports.random.bytes(ID_BYTES)).toString('base64url');
   }
@@ -80,12 +80,14 @@ export class PartitionLog {
   async claim<Body>(node: string): Promise<Result<readonly ReadRecord<Body>[]>> {
     const last = await this.#store.last(this.#name);
     if (!last.ok) return last;
-    this.#sequence = last.value?.sequence ?? 0;
-    const claimed = await this.append(`"claim":${JSON.stringify(node)}`);
+    const claimed = await this.claimAfter(
+      last.value?.sequence ?? 0,
+      `"claim":${JSON.stringify(node)}`,
+    );
     if (!claimed.ok) return claimed;
     const records: ReadRecord<Body>[] = [];
     for (let after = last.value ? 0 : claimed.value; after < claimed.value; ) {
-      const next = await readRecord<Body>(this.#store, this.#partition, after);
+      const next = await readRecord<Body>(this.#store, this.#name, after);
       if (!next.ok) return next;
       // A stream leader that has just been elected may not have the claim yet.
       if (!next.value || next.value.sequence > claimed.value) return this.#moved();
@@ -94,6 +96,12 @@ export class PartitionLog {
       after = sequence;
     }
     return success(records);
+  }
+
+  /** Appends this owner's first record, provided that the log still ends at `sequence`. Fails like `append`. */
+  claimAfter(sequence: number, members: string): Promise<Result<number>> {
+    this.#sequence = sequence;
+    return this.append(members);
   }
 
   /** The sequence of the last record that this owner wrote. */

@@ -20,10 +20,11 @@ import {
 import { type Assignment, assignPartitions } from './assignment.ts';
 import type { Catalog } from './catalog.ts';
 import { Isolation, type Standing } from './isolation.ts';
-import { type NodeLease, NodeLeases } from './node-leases.ts';
+import { NodeLeases } from './node-leases.ts';
 import { Partition } from './partition.ts';
 import { partitionOf } from './partition-keys.ts';
 import { Preloader } from './preloader.ts';
+import { type NodeLease, runLeases } from './run-lease.ts';
 
 /** The work that lives in partitions, such as runs. */
 export interface PartitionWork {
@@ -82,7 +83,7 @@ const FLUSH_MS = 2_000;
 export class Partitions {
   readonly count: number;
   readonly #parts: PartitionsParts;
-  readonly #leases: NodeLeases;
+  readonly #leases: NodeLeases<NodeLease>;
   readonly #preloader: Preloader;
   readonly #isolation: Isolation;
   readonly #slots = new Map<number, Slot>();
@@ -109,7 +110,7 @@ export class Partitions {
       state,
       ports,
       log,
-      isAlive: (other) => standingOf(other) === 'alive',
+      ...runLeases((other) => standingOf(other) === 'alive'),
       own: () => ({
         ...this.#own(),
         partitions: [...this.#slots.keys()],
@@ -304,7 +305,7 @@ export class Partitions {
       this.#preloader.advance();
       if (
         !this.#isSettled &&
-        this.#leases.areSettled(others.map(([other]) => other)) &&
+        others.every(([other, lease]) => this.#leases.hasRenewed(other) && !lease.isRestoring) &&
         !this.#own().isRestoring
       ) {
         this.#isSettled = true;

@@ -1,35 +1,38 @@
-/**
- * The stored record of one virtual actor: its state, its reminders and the writer's fencing token.
- */
+/** The stored state of one virtual actor, and the record in which data formats 1 to 3 kept it. */
 import {
   failure,
   isSafeName,
   type Json,
-  LIMITS,
   plainCopy,
   type Result,
   success,
 } from '../../contracts/index.ts';
+import type { Row } from '../../store/index.ts';
 import type { FencingToken } from '../ownership/fence.ts';
 import { REMINDER_MS_MAX, REMINDER_MS_MIN, type Reminder } from './reminders.ts';
+import { FIELD } from './storage/fields.ts';
 
-export interface ActorRecord {
+/** The value of the field `state`. */
+export interface StoredState {
+  /** Undefined until a turn changes something. */
+  readonly state?: Json;
+  /** The `version` of the definition that wrote the state, if it had one. */
+  readonly stateVersion?: number | undefined;
+}
+
+/** An actor in the shared state of data formats 1 to 3. */
+export interface ActorRecord extends StoredState {
   /** The node that wrote the record, for diagnostics. */
   readonly holder: string;
   readonly token: FencingToken;
   /** The number of writes to this record. */
   readonly version: number;
-  /** Undefined until a turn changes the initial state. */
-  readonly state?: Json;
-  /** The `version` of the definition that wrote the state, if it had one. */
-  readonly stateVersion?: number | undefined;
   readonly reminders: readonly Reminder[];
 }
 
-/** Reserved for the token, field names and reminder times. The rest is available to the actor. */
-const HEAD_BYTES = 4_096;
-/** The largest size of a virtual actor's state and reminders together, as JSON. */
-export const STATE_BYTES_MAX = LIMITS.stateValueBytes - HEAD_BYTES;
+/** The largest size of a virtual actor's state, as JSON. Each turn serialises all of it. */
+const STATE_BYTES_MAX = 64 * 1024;
+const RECORD_REMINDERS_MAX = 64;
 
 const UNAUTHENTICATED_RECORD =
   'the stored record was not written by a cluster member, or was written with a different cluster.json';
@@ -52,7 +55,7 @@ export function readActorRecord(actor: string, value: Json): Result<ActorRecord>
     (state === undefined || (typeof state === 'object' && state !== null)) &&
     (stateVersion === undefined || Number.isSafeInteger(stateVersion)) &&
     Array.isArray(reminders) &&
-    reminders.length <= LIMITS.virtualReminders &&
+    reminders.length <= RECORD_REMINDERS_MAX &&
     reminders.every(isReminder);
   if (isRecord) return success(record as unknown as ActorRecord);
   return failure('VIRTUAL_STATE_INVALID', {
@@ -79,20 +82,16 @@ function isReminder(value: unknown): value is Reminder {
 }
 
 export interface StateSnapshot {
-  /** The serialised state and reminders. Equal texts mean equal data. */
+  /** The serialised state. Equal texts mean equal data. */
   readonly text: string;
   readonly state: Json;
 }
 
 /**
- * Copies an actor's state and reminders for storage. Fails with VIRTUAL_STATE_INVALID if the state
+ * Copies an actor's state for storage. Fails with VIRTUAL_STATE_INVALID if the state
  * is too large or not a JSON object.
  */
-export function snapshotActorState(
-  actor: string,
-  state: unknown,
-  reminders: readonly Reminder[],
-): Result<StateSnapshot> {
+export function snapshotActorState(actor: string, state: unknown): Result<StateSnapshot> {
   const invalid = (reason: string) => failure('VIRTUAL_STATE_INVALID', { actor, reason });
   if (typeof state !== 'object' || state === null) return invalid('the state is not an object');
   const copied = plainCopy(state);
@@ -100,9 +99,16 @@ export function snapshotActorState(
     const { pointer, found, expected } = copied.mismatch;
     return invalid(`${pointer ?? '/'}: found ${found}, expected ${expected}`);
   }
-  const text = JSON.stringify([copied.value, reminders]);
+  const text = JSON.stringify(copied.value);
   const bytes = Buffer.byteLength(text);
   if (bytes > STATE_BYTES_MAX)
     return invalid(`the state is ${bytes} bytes, over the limit of ${STATE_BYTES_MAX}`);
   return success({ text, state: copied.value as Json });
 }
+
+/** Returns the row for a serialised state. */
+export const stateRow = (key: string, text: string, version: number | undefined): Row => [
+  key,
+  FIELD.state,
+  `{"state":${text}${version === undefined ? '' : `,"stateVersion":${version}`}}`,
+];

@@ -9,6 +9,8 @@ export interface VirtualActorStatistics {
   /** The messages that wait for them, in all and for the busiest one. */
   readonly queued: number;
   readonly longestQueue: number;
+  /** The receivers for which durable messages from these actors are waiting, counted once in each partition. */
+  readonly waitingReceivers: number;
   readonly activations: number;
   /** The turns that were answered, and those that threw or could not be committed. */
   readonly turns: number;
@@ -51,14 +53,19 @@ export class ActorCounters {
     this.#lastRefusal = { actor, atMs: this.#clock.monotonicMs() };
   }
 
-  /** `queues` has the number of waiting messages of each active actor. */
-  report(queues: readonly number[]): VirtualActorStatistics {
+  /** `queues` has the number of waiting messages of each actor that has a mailbox. */
+  report(
+    active: number,
+    queues: readonly number[],
+    waitingReceivers: number,
+  ): VirtualActorStatistics {
     const last = this.#lastRefusal;
     return {
       kind: this.#kind,
-      active: queues.length,
+      active,
       queued: queues.reduce((sum, each) => sum + each, 0),
       longestQueue: queues.reduce((most, each) => Math.max(most, each), 0),
+      waitingReceivers,
       ...this.#counts,
       overloaded: last && this.#clock.monotonicMs() - last.atMs < OVERLOADED_MS ? last.actor : null,
     };

@@ -3,6 +3,7 @@
  * its timeout, so that its sender learns of the overload early, and knows that it was not processed.
  */
 import type { Clock } from '../../contracts/index.ts';
+import type { MessageNumber } from './outbox.ts';
 
 /** A waiting message. The kernel's mailbox carries it by reference. */
 export interface Ticket {
@@ -10,6 +11,8 @@ export interface Ticket {
   readonly payload: unknown;
   /** The monotonic time at which its sender stops waiting. */
   readonly deadlineMs: number;
+  /** Set for a durable message. */
+  readonly once?: MessageNumber | undefined;
   readonly refuse: (ahead: number, waitMs: number) => void;
 }
 
@@ -37,6 +40,12 @@ export class Backlog {
 
   get size(): number {
     return this.#tickets.size;
+  }
+
+  /** Returns the oldest messages. */
+  first(max: number): readonly Pick<Ticket, 'type' | 'payload'>[] {
+    const oldest = this.#tickets.values().take(max);
+    return Array.from(oldest, ({ type, payload }) => ({ type, payload }));
   }
 
   /** Adds a message, or refuses it and returns false. Its type must be one that the actor handles. */

@@ -10,7 +10,7 @@ import { notHere, type VirtualAnswer } from './virtual-actor.ts';
 /** A message that has arrived at this node. */
 export interface LocalMessage extends Omit<Ticket, 'refuse'> {
   /** Asks the activation, with the sender's trace and deadline. */
-  readonly send: (ref: ActorRef, ticket: Ticket) => Promise<AskResult<VirtualAnswer>>;
+  readonly send: (ref: ActorRef, type: string, ticket: Ticket) => Promise<AskResult<VirtualAnswer>>;
 }
 
 /** Errors that a retry on another node cannot fix. */
@@ -18,20 +18,23 @@ const NON_RETRYABLE_CODES: ReadonlySet<string> = new Set(['MESSAGE_INVALID', 'DE
 
 /** Returns the actor's answer, or ACTOR_OVERLOADED as soon as its backlog outlasts the message's timeout. */
 export function deliverMessage(
-  { ref, backlog, address }: LiveActor,
+  live: LiveActor,
   counters: ActorCounters,
-  { type, payload, deadlineMs, send }: LocalMessage,
+  { type, payload, deadlineMs, once, send }: LocalMessage,
 ): Promise<VirtualAnswer> {
+  const { ref, backlog, address } = live;
   const { promise, resolve } = Promise.withResolvers<VirtualAnswer>();
   const refuse = (ahead: number, waitMs: number): void => {
     counters.refused(address);
     const facts = { actor: address, ahead, waitMs: Math.round(waitMs) };
     resolve({ kind: 'refused', error: skeinError('ACTOR_OVERLOADED', facts) });
   };
-  const ticket: Ticket = { type, payload, deadlineMs, refuse };
+  const ticket: Ticket = { type, payload, deadlineMs, once, refuse };
   if (!backlog.add(ticket)) return promise;
-  void send(ref, ticket).then((result) => {
+  live.workBegan();
+  void send(ref, live.mailboxType(type), ticket).then((result) => {
     backlog.take(ticket);
+    live.workEnded();
     resolve(answerOf(result));
   });
   return promise;

@@ -67,7 +67,11 @@ function weightOf(value: unknown, depth: number): number {
 }
 
 const isRefusedKey = (key: string): boolean =>
-  key === '$actor' || key.includes('\0') || key.length > LIMITS.foreignKeyBytes / 3;
+  key === '$actor' ||
+  key === '__proto__' ||
+  key.includes('\0') ||
+  !key.isWellFormed() ||
+  key.length > LIMITS.foreignKeyBytes / 3;
 
 const isPlainObject = (value: unknown): boolean =>
   [Object.prototype, null].includes(Object.getPrototypeOf(value));
@@ -79,6 +83,6 @@ function onlyJson(this: Readonly<Record<string, unknown>>, key: string): unknown
     typeof value === 'object'
       ? value === null || Array.isArray(value) || isPlainObject(value)
       : ['string', 'boolean', 'undefined'].includes(typeof value) || Number.isFinite(value);
-  if (!isJson || key === '__proto__') throw new TypeError('not JSON');
+  if (!isJson) throw new TypeError('not JSON');
   return value;
 }

@@ -1,99 +1,63 @@
 /**
- * One activation of a virtual actor: a kernel actor that commits its state at the end of each turn.
- * A turn that changed nothing is answered without a write. If a write definitely failed, the state
- * is rolled back. If its outcome is unknown, the activation ends, because the stored state is then
- * unknown too.
+ * The mailbox of an activation while it is in use: a kernel actor that commits the changes of each
+ * turn to its partition. A turn that changed nothing is answered without a write.
  */
 
 import {
   failure,
   LIMITS,
-  type Log,
-  type Ports,
   plainCopy,
   type Result,
-  reasonOf,
+  reasonWithCauses,
   type SkeinError,
   SkeinException,
   skeinError,
-  success,
-  type TimerHandle,
+  valueIn,
 } from '../../contracts/index.ts';
 import {
   type ActorContext,
   type ActorDefinition,
   type ActorRef,
-  type ActorSystem,
   defineActor,
   displayAs,
   type Handlers,
 } from '../../kernel/index.ts';
+import type { Row } from '../../store/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
-import type { Hold } from '../ownership/activation.ts';
-import { snapshotActorState } from './actor-record.ts';
-import type { ActorCounters } from './actor-statistics.ts';
-import type { ActorStore, Written } from './actor-store.ts';
+import type { FencingToken } from '../ownership/fence.ts';
+import type { Activation } from './activations.ts';
+import { snapshotActorState, stateRow } from './actor-record.ts';
 import { Backlog, type Ticket } from './backlog.ts';
-import { type ActorData, Commits } from './commits.ts';
-import type { ReminderIndex } from './reminder-index.ts';
-import { ReminderTimer } from './reminder-timer.ts';
-import { earliest, firingOf, type Reminder, withoutFired } from './reminders.ts';
+import { feedRows, lastEventIn } from './event-feed.ts';
+import type { HostedType } from './hosted-type.ts';
+import { outgoingRow } from './outbox.ts';
+import { receiptRows } from './receipts.ts';
+import type { ActorPartition } from './storage/actor-partition.ts';
 import { Turn } from './turn.ts';
-import {
-  type AnyVirtualDefinition,
-  notHere,
-  type VirtualAnswer,
-  type VirtualContext,
-  type VirtualHandlers,
-} from './virtual-actor.ts';
+import { type Cause, type CauseParts, dueCause, messageCause } from './turn-causes.ts';
+import { TurnData } from './turn-data.ts';
+import { type AnyVirtualDefinition, notHere, type VirtualAnswer } from './virtual-actor.ts';
+import { formatVirtualAddress } from './virtual-address.ts';
 
-export interface LiveOptions {
-  readonly system: ActorSystem;
-  readonly ports: Ports;
-  readonly log: Log;
-  readonly definition: AnyVirtualDefinition;
-  /** Created once per actor type by `liveDefinition`. */
-  readonly kernelDefinition: ActorDefinition<LiveActor, LiveActor, Handlers<LiveActor>>;
-  readonly counters: ActorCounters;
-  readonly key: string;
-  readonly address: string;
-  readonly hold: Hold;
-  readonly store: ActorStore;
-  readonly due: ReminderIndex;
-  /** Called once when the key should be released, because the actor is idle or cannot continue. */
-  readonly onEnd: (reason: string) => void;
-}
+export type LiveDefinition = ActorDefinition<LiveActor, LiveActor, Handlers<LiveActor>>;
 
-type Handle = (state: unknown, turn: VirtualContext) => unknown;
 /** A turn whose handler has returned. The wrapper lets the next turn start before `answer` settles. */
 type Handled = { readonly answer: Promise<VirtualAnswer> };
 
-const PASSIVATE_AFTER_IDLE_MS = 60_000;
-const DUE = '$due';
+/** The message whose payload is the field of a due reminder or failed message. */
+export const DUE = '$due';
+/** Stands for the type of a durable message that the definition does not handle. */
+const UNHANDLED = '$unhandled';
 
-/**
- * Builds the kernel definition of an actor type. It has the same message types, each handled in a
- * durable turn.
- */
-export function liveDefinition(
-  definition: AnyVirtualDefinition,
-): ActorDefinition<LiveActor, LiveActor, Handlers<LiveActor>> {
-  const handlers = Object.entries(definition.receive as VirtualHandlers<unknown>).map(
-    ([type, handler]) =>
-      [
-        type,
-        (live: LiveActor, ticket: Ticket, ctx: ActorContext) =>
-          live.receive(ticket, (state, turn) => handler(state, ticket.payload, turn), ctx),
-      ] as const,
-  );
-  const { mailboxCapacity: capacity } = definition;
+/** Builds the kernel definition of an actor type, which has the same message types. */
+export function liveDefinition(definition: AnyVirtualDefinition): LiveDefinition {
+  const receive = (live: LiveActor, ticket: Ticket, ctx: ActorContext) => live.receive(ticket, ctx);
+  const types = [...Object.keys(definition.receive), DUE, UNHANDLED];
+  const { kind, mailboxCapacity: capacity } = definition;
   return defineActor({
-    kind: definition.kind,
+    kind,
     initial: (live: LiveActor) => live,
-    receive: {
-      ...Object.fromEntries(handlers),
-      [DUE]: (live: LiveActor, _: unknown, ctx: ActorContext) => live.fireDue(ctx),
-    } as Handlers<LiveActor>,
+    receive: Object.fromEntries(types.map((type) => [type, receive])) as Handlers<LiveActor>,
     signals: { stopped: (live) => live.stopped() },
     ...(capacity === undefined ? {} : { mailbox: { capacity } }),
   });
@@ -102,277 +66,219 @@ export function liveDefinition(
 export class LiveActor {
   readonly ref: ActorRef;
   readonly backlog: Backlog;
-  readonly #options: LiveOptions;
-  readonly #ended = Promise.withResolvers<void>();
-  readonly #commits: Commits;
-  readonly #reminderTimer: ReminderTimer;
+  readonly address: string;
+  readonly activation: Activation;
+  /** Set when the activation has given up this mailbox. */
+  isClosed = false;
+  /** Set once a turn has asked for it. The actor is deactivated as soon as it is idle. */
+  #wantsPassivation = false;
+  readonly #type: HostedType;
+  readonly #partition: ActorPartition;
+  readonly #token: FencingToken;
+  readonly #causes: CauseParts;
   #state: unknown;
-  #isOver = false;
-  #isDeactivating = false;
-  #isInTurn = false;
-  #lastActiveMs: number;
-  #idle: TimerHandle | undefined;
+  #work = 0;
 
-  /** Starts the activation. Fails with VIRTUAL_STATE_INVALID. */
-  static start(options: LiveOptions): Result<LiveActor> {
-    const { definition, key, address, store } = options;
-    const { state = definition.initial(key), reminders } = store.record;
-    const snapshot = snapshotActorState(address, state, reminders);
-    if (!snapshot.ok) return snapshot;
-    return success(new LiveActor(options, { snapshot: snapshot.value, reminders }));
-  }
-
-  private constructor(options: LiveOptions, stored: ActorData) {
-    const { system, ports, kernelDefinition, address } = options;
-    this.#options = options;
+  /** @throws SkeinException if the actor system is stopping */
+  constructor(activation: Activation, type: HostedType, kernelDefinition: LiveDefinition) {
+    const { system, ports, definition, log } = type;
+    const { key, revision, home } = activation;
+    const address = formatVirtualAddress({ kind: definition.kind, key });
+    this.activation = activation;
+    this.address = address;
     this.backlog = new Backlog(ports.clock);
-    this.#commits = new Commits(stored, {
-      write: (data, before) => this.#write(data, before),
-      onWritten: ({ ok }) => {
-        if (!ok && !this.#isInTurn) this.#restore();
-        this.#reminderTimer.schedule();
-      },
-    });
-    this.#reminderTimer = new ReminderTimer({
-      ports,
-      reminders: () => this.#commits.latest.reminders,
-      notify: () => system.tell(this.ref, DUE).kind === 'accepted',
-    });
-    this.#restore();
-    this.#lastActiveMs = ports.clock.monotonicMs();
+    this.#type = type;
+    this.#partition = home.partition;
+    this.#token = { revision, nonce: `${system.node}.${home.partition.number}.${revision}` };
+    const nowMs = (): number => Math.floor(ports.clock.wallMs());
+    this.#causes = { definition, address, log, nowMs, view: home.partition.view(key) };
+    this.#state = JSON.parse(activation.text);
     this.ref = treeOf(system).spawn('activations', kernelDefinition, this);
     displayAs(this.ref, address);
-    this.#watchIdle();
-    this.#reminderTimer.schedule();
   }
 
-  get address(): string {
-    return this.#options.address;
+  readonly isHeld = (): boolean => !this.activation.isOver && this.#partition.isHeld;
+
+  mailboxType(type: string): string {
+    return type === DUE || Object.hasOwn(this.#type.definition.receive, type) ? type : UNHANDLED;
   }
 
-  /** Whether the activation accepts messages. If not, they must be routed elsewhere. */
-  get isOpen(): boolean {
-    return !this.#isOver && !this.#isDeactivating && this.#options.hold.isHeld();
+  workBegan(): void {
+    if (this.#work++ > 0) return;
+    this.activation.isBusy = true;
+    this.activation.home.becameBusy();
   }
 
-  /** Whether a message is waiting, being handled or being committed. */
-  get isBusy(): boolean {
-    return this.#isInTurn || this.backlog.size > 0 || this.#commits.isWriting;
-  }
-
-  /** Starts deactivation. Messages already in the mailbox are still processed. */
-  deactivate(reason: string): void {
-    if (this.#isDeactivating) return;
-    this.#stopTimers();
-    this.#options.onEnd(reason);
-  }
-
-  /**
-   * Drains the mailbox for up to `drainMs` while the lease lasts. Resolves when the activation no
-   * longer acts.
-   */
-  async stop(drainMs: number): Promise<void> {
-    const { system, ports } = this.#options;
-    this.#stopTimers();
-    const reason = { kind: 'normal' } as const;
-    system.signal(this.ref, { kind: 'stop', mode: 'drain', reason });
-    const timeUp = ports.timers.after(drainMs, () => this.#ended.resolve());
-    await this.#ended.promise;
-    timeUp.cancel();
-    this.#isOver = true;
-    system.signal(this.ref, { kind: 'stop', mode: 'now', reason });
+  workEnded(): void {
+    if (--this.#work > 0) return;
+    this.activation.isBusy = false;
+    this.activation.home.becameIdle(this.activation, this.#wantsPassivation);
   }
 
   // --- called by the kernel actor
 
   /** Handles a message. Its sender gets the answer once the turn is durable. */
-  async receive(ticket: Ticket, handle: Handle, ctx: ActorContext): Promise<unknown> {
-    const { definition, ports } = this.#options;
+  async receive(ticket: Ticket, ctx: ActorContext): Promise<unknown> {
+    const { definition, ports } = this.#type;
     if (!this.backlog.take(ticket)) return notHere('the message was refused');
     const startMs = ports.clock.monotonicMs();
-    const { answer } = await this.#run(ticket.type, handle, ctx);
+    this.workBegan();
+    // A migrated state, or the last turn of an earlier activation, may not be durable yet.
+    if (!definition.pipelined) await this.#partition.durable(this.activation.key);
+    const { answer } = await this.#handle(ticket, ctx);
+    void answer.then(() => this.workEnded());
     const reply = definition.pipelined ? ctx.replyLater(answer) : await answer;
     this.backlog.afterTurn(ticket.type, ports.clock.monotonicMs() - startMs);
     return reply;
   }
 
-  /** Fires the earliest reminder if it is due. */
-  async fireDue(ctx: ActorContext): Promise<void> {
-    const { definition, ports, log, address: actor } = this.#options;
-    // The reminder may be a change that is about to be rolled back.
-    await this.#commits.settled();
-    const nowMs = ports.clock.wallMs();
-    const reminder = this.#reminderTimer.takeDue(nowMs);
-    if (!reminder) return this.#reminderTimer.schedule();
-    const { name } = reminder;
-    const handler = definition.reminders?.[name] ?? definition.otherReminder;
-    if (!handler) log.warn('reminder has no handler; dropping it', { actor, name });
-    const handle: Handle = (state, turn) => handler?.(state as never, firingOf(reminder), turn);
-    const answer = await (await this.#run(name, handle, ctx, { reminder, nowMs })).answer;
-    if (answer.kind === 'answered') this.#reminderTimer.succeeded(name);
-    else {
-      const why = 'error' in answer ? answer.error.message : answer.kind;
-      const delayMs = this.#reminderTimer.failed(name);
-      log.warn('reminder failed; will retry', { actor, name, delayMs, why });
-    }
-    this.#reminderTimer.schedule();
-  }
-
   stopped(): void {
-    const end = (): void => {
-      this.#ended.resolve();
-      this.#end('the actor stopped');
-    };
-    if (this.#commits.isWriting) void this.#commits.settled().then(end);
-    else end();
+    const { activation } = this;
+    if (!this.isClosed) activation.home.deactivate(activation, 'the actor stopped');
   }
 
   // --- internals
 
-  async #run(
-    type: string,
-    handle: Handle,
-    ctx: ActorContext,
-    fired?: { readonly reminder: Reminder; readonly nowMs: number },
-  ): Promise<Handled> {
-    const { hold, ports, key, address, counters } = this.#options;
-    if (this.#isOver || !hold.isHeld())
-      return { answer: Promise.resolve(notHere("the actor's lease has ended")) };
+  #handle(ticket: Ticket, ctx: ActorContext): Handled | Promise<Handled> {
+    const now = (answer: VirtualAnswer): Handled => ({ answer: Promise.resolve(answer) });
+    if (!this.isHeld()) return now(notHere("the actor's lease has ended"));
+    try {
+      const cause =
+        ticket.type === DUE
+          ? dueCause(ticket.payload as string, this.#causes)
+          : messageCause(ticket, this.#causes);
+      if (cause) return this.#run(cause, ctx);
+    } catch (thrown) {
+      return now({ kind: 'refused', error: this.#errorIn(thrown, ticket.type) });
+    }
+    // It has been dealt with, by a turn that may not be durable yet.
+    const durable = this.#partition.durable(this.activation.key);
+    return { answer: durable.then((result) => answerTo(result, undefined)) };
+  }
+
+  async #run(cause: Cause, { trace, log }: ActorContext): Promise<Handled> {
+    const { ports, counters } = this.#type;
     const { clock, random } = ports;
-    const { trace, log } = ctx;
-    const commits = this.#commits;
-    const { latest, failure: earlierFailure } = commits;
-    const durable = commits.settled();
-    const turn = new Turn(
-      { key, address, hold, clock, random, log, trace, durable, fired: fired?.reminder },
-      fired ? withoutFired(latest.reminders, fired.reminder, fired.nowMs) : latest.reminders,
-    );
+    const { key } = this.activation;
+    const { address, view } = this.#causes;
+    const data = new TurnData(key, address, view);
+    const turn = new Turn({
+      key,
+      address,
+      clock,
+      random,
+      log,
+      trace,
+      data,
+      token: this.#token,
+      isHeld: this.isHeld,
+      durable: this.#partition.durable(key),
+      lastEvent: () => lastEventIn(view),
+      queued: (max) => this.backlog.first(max),
+      fired: cause.fired,
+      messageId: cause.messageId,
+    });
     const startMs = clock.monotonicMs();
     let committed: Promise<Result<void>>;
     let value: unknown;
-    this.#isInTurn = true;
+    let error: SkeinError | undefined;
     try {
-      const reply = plainCopy(await this.#withTurnTimeout(handle(this.#state, turn.context)));
+      cause.consume?.(data);
+      const reply = plainCopy(await this.#withTurnTimeout(cause.handle(this.#state, turn.context)));
       if (!reply.ok)
         throw new TypeError(`the reply is not JSON data: found ${reply.mismatch.found}`);
       ({ value } = reply);
       turn.end();
-      if (turn.wantsErasure) await durable;
-      if (commits.failure !== earlierFailure) throwIfFailed(commits.failure);
-      if (turn.wantsErasure) throwIfFailed(await this.#erase());
-      committed = turn.wantsErasure ? durable : this.#commit(turn.reminders);
+      committed = this.#commit(turn, data);
     } catch (thrown) {
       turn.end();
-      this.#restore();
-      const error = this.#errorIn(thrown, type);
-      // An error can reveal the state that the handler saw, so it waits like any reply.
-      committed = durable.then((earlier) => (earlier.ok ? { ok: false, error } : earlier));
+      error = this.#errorIn(thrown, cause.type);
+      committed = this.#abort(cause, error);
+      if (thrown instanceof TurnTimeout)
+        this.activation.home.deactivate(this.activation, 'a turn timed out');
     }
-    this.#isInTurn = false;
     const answer = committed.then((result): VirtualAnswer => {
-      this.#lastActiveMs = clock.monotonicMs();
-      counters.turnEnded(result.ok, this.#lastActiveMs - startMs);
-      if (!result.ok) return { kind: 'unknown', error: result.error };
-      for (const send of turn.outbox) send();
-      if (turn.wantsPassivation) this.deactivate('the actor requested passivation');
-      return { kind: 'answered', value };
+      counters.turnEnded(result.ok && !error, clock.monotonicMs() - startMs);
+      if (result.ok && !error) for (const tell of turn.tells) tell();
+      // Nobody reads the reply to a durable message.
+      return answerTo(result, cause.consume ? undefined : value);
     });
     return { answer };
   }
 
-  /** @throws SkeinException with VIRTUAL_STATE_INVALID or LEASE_LOST */
-  #commit(reminders: readonly Reminder[]): Promise<Result<void>> {
-    const snapshot = snapshotActorState(this.#options.address, this.#state, reminders);
-    if (!snapshot.ok) throw new SkeinException(snapshot.error);
-    throwIfFailed(this.#checkHeld());
-    return this.#commits.add({ snapshot: snapshot.value, reminders });
-  }
-
-  async #write({ snapshot, reminders }: ActorData, before: ActorData): Promise<Result<void>> {
-    const { store, due } = this.#options;
-    const firstMs = earliest(reminders)?.dueAtMs;
-    if (firstMs !== undefined) {
-      const beforeMs = earliest(before.reminders)?.dueAtMs ?? firstMs;
-      const indexed = await due.notAfter(Math.min(firstMs, beforeMs));
-      if (!indexed.ok) return indexed;
+  /** @throws SkeinException with VIRTUAL_STATE_INVALID or LEASE_LOST, before anything has changed */
+  #commit(turn: Turn, data: TurnData): Promise<Result<void>> {
+    const { activation } = this;
+    const { key } = activation;
+    const { definition, activations } = this.#type;
+    const { address, view, nowMs } = this.#causes;
+    const state = turn.wantsErasure ? definition.initial(key) : this.#state;
+    const { text } = valueIn(snapshotActorState(address, state));
+    if (!this.isHeld())
+      valueIn(failure('LEASE_LOST', { key: address, reason: 'the lease ended during a turn' }));
+    if (turn.wantsErasure) data.erase();
+    const rows: Row[] = [...data.rows()];
+    if (turn.events.length > 0)
+      for (const row of feedRows(key, view, turn.events, nowMs())) rows.push(row);
+    if (turn.receipts.length > 0 || turn.wantsErasure) {
+      const ended = { nowMs: nowMs(), isErased: turn.wantsErasure };
+      rows.push(...receiptRows(key, view, turn.receipts, ended));
     }
-    const held = this.#checkHeld();
-    if (!held.ok) return held;
-    const written = await store.write({ state: snapshot.state, reminders });
-    if (!written.ok) return this.#notWritten(written);
-    await due.settle(firstMs);
-    return written;
+    for (const message of turn.sends) rows.push(outgoingRow(this.#partition, message));
+    // `initial` may be nondeterministic, so its result is stored with the actor's first change.
+    const isChanged = text !== activation.text || (!activation.isStored && rows.length > 0);
+    if (isChanged && !turn.wantsErasure) rows.push(stateRow(key, text, definition.version));
+    if (turn.wantsErasure) this.#state = JSON.parse(text);
+    activation.isStored = !turn.wantsErasure && (activation.isStored || isChanged);
+    activations.setState(activation, text);
+    this.#wantsPassivation ||= turn.wantsPassivation || turn.wantsErasure;
+    return rows.length > 0 ? this.#partition.commit(rows) : this.#partition.durable(key);
   }
 
-  async #erase(): Promise<Result<void>> {
-    const held = this.#checkHeld();
-    if (!held.ok) return held;
-    const { store, due } = this.#options;
-    const erased = await store.erase();
-    if (!erased.ok) return this.#notWritten(erased);
-    await due.settle(undefined);
-    this.#end('the actor was erased');
-    return erased;
-  }
-
-  #notWritten(failed: Written & { readonly ok: false }): Result<never> {
-    if (!failed.isCertain) this.#end(failed.error.message);
-    return failed;
-  }
-
-  #checkHeld(): Result<void> {
-    const { hold, address: key } = this.#options;
-    if (!this.#isOver && hold.isHeld()) return success(undefined);
-    this.#end('the lease expired during a turn');
-    return failure('LEASE_LOST', { key, reason: 'the lease expired during a turn' });
-  }
-
-  #restore(): void {
-    [this.#state] = JSON.parse(this.#commits.latest.snapshot.text) as [unknown];
+  /** Undoes a failed turn. It succeeds only if its cause has been stored for a retry. */
+  #abort({ postpone }: Cause, error: SkeinError): Promise<Result<void>> {
+    const { key, text } = this.activation;
+    this.#state = JSON.parse(text);
+    if (postpone && this.isHeld()) {
+      const data = new TurnData(key, this.address, this.#causes.view);
+      try {
+        postpone(data, error);
+        return this.#partition.commit(data.rows());
+      } catch (thrown) {
+        if (!(thrown instanceof SkeinException)) throw thrown;
+      }
+    }
+    // An error can reveal the state that the handler saw, so it waits like any reply.
+    return this.#partition
+      .durable(key)
+      .then((earlier) => (earlier.ok ? { ok: false, error } : earlier));
   }
 
   #errorIn(thrown: unknown, type: string): SkeinError {
     if (thrown instanceof SkeinException) return thrown.error;
-    const { address: actor } = this.#options;
-    return skeinError('ACTOR_FAILED', { actor, type, reason: reasonOf(thrown) });
+    return skeinError('ACTOR_FAILED', {
+      actor: this.address,
+      type,
+      reason: reasonWithCauses(thrown),
+    });
   }
 
-  /** Applies the turn timeout. A turn that never ended would hold the key forever. */
+  /** Applies the turn timeout. A turn that never ended would block the actor forever. */
   async #withTurnTimeout(result: unknown): Promise<unknown> {
     if (!(result instanceof Promise)) return result;
-    const { ports } = this.#options;
     const { promise, reject } = Promise.withResolvers<never>();
-    const timer = ports.timers.after(LIMITS.virtualTurnMs, () => {
-      this.#end('a turn timed out');
-      reject(new Error(`the turn took more than ${LIMITS.virtualTurnMs} ms`));
-    });
+    const timer = this.#type.ports.timers.after(LIMITS.virtualTurnMs, () =>
+      reject(new TurnTimeout(`the turn took more than ${LIMITS.virtualTurnMs} ms`)),
+    );
     try {
       return await Promise.race([result, promise]);
     } finally {
       timer.cancel();
     }
   }
-
-  #end(reason: string): void {
-    this.#isOver = true;
-    this.deactivate(reason);
-  }
-
-  #watchIdle(): void {
-    const { ports, definition } = this.#options;
-    const idleMs = definition.passivateAfterIdleMs ?? PASSIVATE_AFTER_IDLE_MS;
-    const leftMs = this.#lastActiveMs + idleMs - ports.clock.monotonicMs();
-    if (leftMs <= 0 && !this.isBusy) return this.deactivate('the actor was idle');
-    this.#idle = ports.timers.after(leftMs > 0 ? leftMs : idleMs, () => this.#watchIdle());
-  }
-
-  #stopTimers(): void {
-    this.#isDeactivating = true;
-    this.#idle?.cancel();
-    this.#reminderTimer.close();
-  }
 }
 
-function throwIfFailed(result: Result<void> | undefined): void {
-  if (result?.ok === false) throw new SkeinException(result.error);
-}
+class TurnTimeout extends Error {}
+
+const answerTo = (result: Result<void>, value: unknown): VirtualAnswer =>
+  result.ok ? { kind: 'answered', value } : { kind: 'unknown', error: result.error };

@@ -1,6 +1,12 @@
 /** Brings the stored state of a virtual actor up to the version of its definition. */
-import { failure, type Json, type Result, reasonOf, success } from '../../contracts/index.ts';
-import { type ActorRecord, snapshotActorState } from './actor-record.ts';
+import {
+  failure,
+  type Json,
+  type Result,
+  reasonWithCauses,
+  success,
+} from '../../contracts/index.ts';
+import { type StoredState, snapshotActorState } from './actor-record.ts';
 import type { AnyVirtualDefinition } from './virtual-actor.ts';
 
 /** The version of a definition, or of a stored state, that names none. */
@@ -31,7 +37,7 @@ export function checkMigrations(definition: AnyVirtualDefinition): Result<never>
 export function migrate(
   { version = FIRST_VERSION, migrations = {} }: AnyVirtualDefinition,
   actor: string,
-  { state, stateVersion: from = FIRST_VERSION, reminders }: ActorRecord,
+  { state, stateVersion: from = FIRST_VERSION }: StoredState,
 ): Result<Json | undefined> {
   if (state === undefined || from === version) return success(undefined);
   const failed = (reason: string) =>
@@ -42,14 +48,14 @@ export function migrate(
     const step = migrations[to];
     if (!step) return failed(`there is no migration to version ${to}`);
     try {
-      const next = snapshotActorState(actor, step(current), reminders);
+      const next = snapshotActorState(actor, step(current));
       if (!next.ok)
         return failed(
           `in the result of migration ${to}, ${(next.error.details as { reason: string }).reason}`,
         );
       current = next.value.state;
     } catch (thrown) {
-      return failed(`migration ${to} threw: ${reasonOf(thrown)}`);
+      return failed(`migration ${to} threw: ${reasonWithCauses(thrown)}`);
     }
   }
   return success(current);

@@ -1,4 +1,4 @@
-/** Migrates the virtual actors of a standalone node into the cluster that it has joined. */
+/** Copies actor records of the data formats 1 to 3 from one shared state to another. */
 import { type Json, type Result, type SharedState, success } from '../../contracts/index.ts';
 
 /**

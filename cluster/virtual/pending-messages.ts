@@ -1,17 +1,9 @@
-/**
- * The messages on a node that wait for their actor's activation, by key. Each has its own timeout.
- */
+/** The messages on a node that wait for a partition to load, in order. Each has its own timeout. */
 import type { Timers } from '../../contracts/index.ts';
-import type { LiveActor } from './live-actor.ts';
-import { notHere, type VirtualAnswer } from './virtual-actor.ts';
-
-export type ActivationOutcome =
-  | { readonly kind: 'live'; readonly live: LiveActor }
-  | { readonly kind: 'answer'; readonly answer: VirtualAnswer };
 
 export class PendingMessages {
   readonly #timers: Timers;
-  readonly #byKey = new Map<string, Set<(outcome: ActivationOutcome) => void>>();
+  readonly #byPartition = new Map<number, Set<() => void>>();
   #count = 0;
 
   constructor(timers: Timers) {
@@ -22,37 +14,25 @@ export class PendingMessages {
     return this.#count;
   }
 
-  get keys(): readonly string[] {
-    return [...this.#byKey.keys()];
-  }
-
-  has(key: string): boolean {
-    return this.#byKey.has(key);
-  }
-
-  async wait(key: string, waitMs: number): Promise<ActivationOutcome> {
-    const { promise, resolve } = Promise.withResolvers<ActivationOutcome>();
-    const waiters = this.#byKey.get(key) ?? new Set();
-    this.#byKey.set(key, waiters.add(resolve));
+  /** Resolves when the partition's messages are released, or after `waitMs`. */
+  async wait(partition: number, waitMs: number): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const waiters = this.#byPartition.get(partition) ?? new Set();
+    this.#byPartition.set(partition, waiters.add(resolve));
     this.#count++;
-    const timer = this.#timers.after(waitMs, () => {
-      waiters.delete(resolve);
-      if (waiters.size === 0 && this.#byKey.get(key) === waiters) this.#byKey.delete(key);
-      resolve({ kind: 'answer', answer: notHere('the actor was not activated in time') });
-    });
-    const outcome = await promise;
+    const timer = this.#timers.after(waitMs, resolve);
+    await promise;
+    waiters.delete(resolve);
     this.#count--;
     timer.cancel();
-    return outcome;
   }
 
-  resolve(key: string, outcome: ActivationOutcome): void {
-    const waiters = this.#byKey.get(key) ?? [];
-    this.#byKey.delete(key);
-    for (const resolve of waiters) resolve(outcome);
-  }
-
-  reject(key: string, answer: VirtualAnswer): void {
-    this.resolve(key, { kind: 'answer', answer });
+  /** Releases the messages of the partitions that match. */
+  release(matches: (partition: number) => boolean): void {
+    for (const [partition, waiters] of this.#byPartition) {
+      if (waiters.size > 0 && !matches(partition)) continue;
+      this.#byPartition.delete(partition);
+      for (const resolve of waiters) resolve();
+    }
   }
 }

@@ -1,15 +1,8 @@
 /**
- * Pure functions over the reminders in a virtual actor's record. Times are wall-clock milliseconds,
+ * Pure functions over the reminders of a virtual actor. Times are wall-clock milliseconds,
  * because reminders outlive nodes.
  */
-import {
-  failure,
-  isSafeName,
-  type Json,
-  LIMITS,
-  type Result,
-  success,
-} from '../../contracts/index.ts';
+import { failure, isSafeName, type Json, type Result, success } from '../../contracts/index.ts';
 import type { FiredReminder, ReminderTime } from './virtual-actor.ts';
 
 /** A durable timer of a virtual actor. */
@@ -23,6 +16,8 @@ export interface Reminder {
   readonly payload?: Json;
   /** Tells this setting of the reminder from earlier ones. Reminders of earlier releases have none. */
   readonly nonce?: string | undefined;
+  /** Set while a firing that has failed waits for its retry. */
+  readonly retry?: { readonly failures: number; readonly atMs: number } | undefined;
 }
 
 export const REMINDER_MS_MIN = 100;
@@ -54,19 +49,13 @@ export function withReminder(
       found: JSON.stringify(name).slice(0, 100),
       expected: 'at most 64 letters, digits, ".", "_" or "-"',
     });
-  if (!(delayMs >= leastMs && delayMs <= REMINDER_MS_MAX))
+  if (!(typeof delayMs === 'number' && delayMs >= leastMs && delayMs <= REMINDER_MS_MAX))
     return failure('ARGUMENT_INVALID', {
       argument: 'time',
       found: JSON.stringify(time),
       expected: `everyMs of at least ${REMINDER_MS_MIN} or afterMs of at least 0, up to ten years`,
     });
   const others = reminders.filter((reminder) => reminder.name !== name);
-  if (others.length >= LIMITS.virtualReminders)
-    return failure('ARGUMENT_INVALID', {
-      argument: 'name',
-      found: `${JSON.stringify(name)} in addition to ${others.length} existing reminders`,
-      expected: `at most ${LIMITS.virtualReminders} reminders per actor (cancel one first)`,
-    });
   const before = reminders.find((reminder) => reminder.name === name);
   const reminder: Reminder = {
     name,
@@ -94,7 +83,7 @@ export function withoutFired(
     if (everyMs === undefined) return [];
     const periods = Math.max(1, Math.floor((nowMs - fired.dueAtMs) / everyMs) + 1);
     const dueAtMs = fired.dueAtMs + periods * everyMs;
-    return [{ ...fired, dueAtMs, sequence: fired.sequence + 1 }];
+    return [{ ...fired, dueAtMs, sequence: fired.sequence + 1, retry: undefined }];
   });
 }
 

@@ -1,13 +1,12 @@
 /**
- * Routes a message to a virtual actor in one hop, to the node that the directory names. If that
- * node does not have the actor, the router tries the next candidate, with backoff and a bounded
- * number of attempts. A message that may have run is never resent.
+ * Routes a message to a virtual actor in one hop, to the owner of its partition. If that node does
+ * not have the partition, the router tries again, with backoff and a bounded number of attempts. A
+ * message that may have run is never resent.
  */
 import {
   type Log,
   MAIN_THREAD,
   type NodeId,
-  type SkeinError,
   skeinError,
   sleep,
   type TraceContext,
@@ -21,30 +20,44 @@ import {
   notDelivered,
   unknown,
 } from '../../kernel/index.ts';
+import { partitionOf } from '../partitions/partition-keys.ts';
 import type { ActorTypeHost } from './actor-type-host.ts';
-import { AGENT_PATH, type Delivery, type VirtualAgent } from './agent.ts';
+import { AGENT_PATH, type Delivery, NOT_HOSTED, type VirtualAgent } from './agent.ts';
 import { receiveLarge, sendIfLarge } from './large-values.ts';
+import type { MessageNumber } from './outbox.ts';
+import type { Requests } from './partition-requests.ts';
+import type { Placement } from './placement/placement.ts';
+import { RemoteAsks } from './remote-asks.ts';
 import { notHere, type VirtualAnswer } from './virtual-actor.ts';
-import { formatVirtualAddress } from './virtual-address.ts';
+import { formatVirtualAddress, type VirtualAddress } from './virtual-address.ts';
 
-export interface RoutedMessage {
-  readonly key: string;
-  readonly type: string;
-  readonly payload: unknown;
+export interface Route extends VirtualAddress {
+  /** Defaults to the partition of the key. */
+  readonly partition?: number;
   readonly timeoutMs: number;
-  readonly trace: TraceContext | undefined;
 }
 
-/** The nodes that have declined a message since `first` became the head of its route. */
-interface Search {
-  first: string | undefined;
-  readonly avoided: Set<string>;
+export interface RoutedMessage extends Route {
+  readonly type: string;
+  readonly payload: unknown;
+  readonly trace?: TraceContext | undefined;
+  /** Set for a durable message. */
+  readonly once?: MessageNumber;
+}
+
+export interface RouterParts {
+  readonly system: ActorSystem;
+  readonly log: Log;
+  readonly placement: Placement;
+  readonly hostOf: (kind: string) => ActorTypeHost | undefined;
+  /** Returns true once nothing on this node should wait for an actor any longer. */
+  readonly isClosed: () => boolean;
 }
 
 const TRIES_MAX = 100;
 const BACKOFF_MS_MIN = 10;
 const BACKOFF_MS_MAX = 500;
-/** The longest that a message waits on one node, so that other nodes get tried too. */
+/** The longest that a message waits on one node for its partition, before its owner is looked up again. */
 const WAIT_MS_MAX = 2_000;
 /**
  * How long to wait for a host, because nodes that start together may not have announced themselves
@@ -59,67 +72,73 @@ const ANSWER_SHARE = 0.1;
 const ANSWER_MS_MIN = 100;
 
 export class Router {
+  readonly placement: Placement;
+  readonly #parts: RouterParts;
   readonly #system: ActorSystem;
-  readonly #log: Log;
+  readonly #remote: RemoteAsks;
 
-  constructor(system: ActorSystem, log: Log) {
-    this.#system = system;
-    this.#log = log;
+  constructor(parts: RouterParts) {
+    this.placement = parts.placement;
+    this.#parts = parts;
+    this.#system = parts.system;
+    this.#remote = new RemoteAsks(parts.placement, parts.system.timers);
   }
 
-  async ask(host: ActorTypeHost, message: RoutedMessage): Promise<AskResult<unknown>> {
+  partitionOf(key: string): number {
+    return partitionOf(key, this.placement.count);
+  }
+
+  ownerOf({ kind, key }: VirtualAddress): string | undefined {
+    return this.placement.ownerOf(kind, this.partitionOf(key));
+  }
+
+  /** Sends one of Skein's own requests to the owner of a partition. */
+  request<T extends keyof Requests>(
+    route: Route,
+    type: T,
+    payload: Requests[T][0],
+  ): Promise<AskResult<Requests[T][1]>> {
+    return this.ask({ ...route, type, payload }) as Promise<AskResult<Requests[T][1]>>;
+  }
+
+  async ask(message: RoutedMessage): Promise<AskResult<unknown>> {
     const { clock, timers, random } = this.#system;
+    const { placement, log, isClosed } = this.#parts;
+    const { kind, key, partition = this.partitionOf(key) } = message;
     const startMs = clock.monotonicMs();
     const endMs = startMs + message.timeoutMs;
-    const search: Search = { first: undefined, avoided: new Set() };
-    let reason = NO_HOST;
+    let declined: string | undefined;
     for (let tries = 1; ; tries++) {
-      const node = this.#next(host, message.key, search);
+      const node = placement.ownerOf(kind, partition);
       const isInTime = tries === 1 || clock.monotonicMs() < endMs;
       if (node !== undefined && isInTime) {
-        const answer = await this.#send(host, node, message, endMs);
+        const answer = await this.#send(node, partition, message, endMs);
         if (answer.kind === 'answered') return answered(answer.value);
         if (answer.kind === 'unknown') return unknown(answer.error);
         if (answer.kind === 'refused') return notDelivered(answer.error);
-        reason = `${node}: ${answer.reason}`;
-        const actor = addressIn(host, message.key);
-        this.#log.debug('virtual actor not found on the expected node', {
-          actor,
-          node,
-          reason: answer.reason,
-        });
-        search.avoided.add(node);
+        const { reason } = answer;
+        declined = `${node}: ${reason}`;
+        const actor = formatVirtualAddress(message);
+        log.debug('virtual actor not found on the expected node', { actor, node, reason });
       }
       const backoffMs = Math.min(BACKOFF_MS_MIN * 2 ** (tries - 1), BACKOFF_MS_MAX);
       const waitMs = backoffMs * (0.5 + random.next() / 2);
       const triedMs = clock.monotonicMs() + waitMs - startMs;
-      const isHopeless = triedMs >= NO_HOST_MS && !host.mayHaveHost;
-      if (tries >= TRIES_MAX || triedMs >= message.timeoutMs || isHopeless)
-        return notDelivered(unreachable(host, message.key, { tries, reason }));
+      const hasNoHost = placement.isKnown() && !placement.hosts().has(kind);
+      const isHopeless = (triedMs >= NO_HOST_MS && hasNoHost) || isClosed();
+      if (tries >= TRIES_MAX || triedMs >= message.timeoutMs || isHopeless) {
+        const reason = declined ?? (hasNoHost ? NO_HOST : 'no reachable node owns its partition');
+        const facts = { actor: formatVirtualAddress(message), tries, reason };
+        return notDelivered(skeinError('VIRTUAL_UNREACHABLE', facts));
+      }
       await sleep(timers, waitMs);
     }
   }
 
-  /**
-   * Picks the next node. Nodes that declined are retried once all have declined, or when the owner
-   * changes.
-   */
-  #next(host: ActorTypeHost, key: string, search: Search): string | undefined {
-    if (host.hasLive(key)) return this.#system.node;
-    const route = host.route(key);
-    const { avoided } = search;
-    if (route[0] !== search.first) avoided.clear();
-    search.first = route[0];
-    const next = route.find((node) => !avoided.has(node));
-    if (next !== undefined) return next;
-    avoided.clear();
-    return route[0];
-  }
-
   async #send(
-    host: ActorTypeHost,
     node: string,
-    { key, type, payload, trace }: RoutedMessage,
+    partition: number,
+    { kind, key, type, payload, trace, once }: RoutedMessage,
     endMs: number,
   ): Promise<VirtualAnswer> {
     const options = () => ({
@@ -130,25 +149,32 @@ export class Router {
     const spareMs = leftMs - Math.max(ANSWER_MS_MIN, leftMs * ANSWER_SHARE);
     const waitMs = Math.max(0, Math.min(spareMs, WAIT_MS_MAX));
     if (node === this.#system.node)
-      return host.deliver(key, waitMs, {
-        type,
-        payload,
-        deadlineMs: endMs,
-        send: (ref, ticket) => this.#system.ask(ref, type, ticket, options()),
-      });
+      return (
+        this.#parts.hostOf(kind)?.deliver(partition, key, waitMs, {
+          type,
+          payload,
+          once,
+          deadlineMs: endMs,
+          send: (ref, as, ticket) => this.#system.ask(ref, as, ticket, options()),
+        }) ?? notHere(NOT_HOSTED)
+      );
     const agent: VirtualAgent = new ActorRef(node as NodeId, MAIN_THREAD, AGENT_PATH, 0);
-    const { kind } = host.definition;
     const large = sendIfLarge(this.#system, agent.node, payload);
     const delivery: Delivery = {
       kind,
       key,
       type,
       payload: large?.carried ?? payload,
+      partition,
+      once,
       waitMs,
       leftMs,
     };
     const verb = large ? 'deliverJson' : 'deliver';
-    const result = await this.#system.ask(agent, verb, delivery, options());
+    const result = await this.#remote.resultOf(
+      node,
+      this.#system.ask(agent, verb, delivery, options()),
+    );
     large?.close();
     if (result.kind === 'answered') {
       const { kind: answerKind, json } = Object(result.value);
@@ -157,7 +183,7 @@ export class Router {
       const { timeoutMs } = options();
       const read = await within(this.#system.timers, Math.max(0, timeoutMs), reading);
       if (read === 'late') {
-        const facts = { actor: addressIn(host, key), type, timeoutMs: leftMs };
+        const facts = { actor: formatVirtualAddress({ kind, key }), type, timeoutMs: leftMs };
         return { kind: 'unknown', error: skeinError('ASK_TIMEOUT', facts) };
       }
       return read.ok
@@ -186,12 +212,3 @@ function readAnswer(value: unknown): VirtualAnswer {
     error: skeinError('INTERNAL', { reason: 'the node sent an unrecognised reply' }),
   };
 }
-
-const addressIn = ({ definition: { kind } }: ActorTypeHost, key: string): string =>
-  formatVirtualAddress({ kind, key });
-
-const unreachable = (
-  host: ActorTypeHost,
-  key: string,
-  why: { readonly tries: number; readonly reason: string },
-): SkeinError => skeinError('VIRTUAL_UNREACHABLE', { actor: addressIn(host, key), ...why });

@@ -1,6 +1,6 @@
 /**
- * One turn of a virtual actor. It buffers the handler's side effects until the state change is
- * durable.
+ * One turn of a virtual actor. It buffers the handler's changes and side effects until they are
+ * committed together.
  */
 import {
   type Clock,
@@ -9,41 +9,55 @@ import {
   plainCopy,
   type Random,
   type Result,
-  SkeinException,
   type TraceContext,
   valueIn,
 } from '../../contracts/index.ts';
-import type { Hold } from '../ownership/activation.ts';
+import type { FencingToken } from '../ownership/fence.ts';
+import type { NewEvent } from './event-feed.ts';
+import type { OutgoingMessage } from './outbox.ts';
+import type { NewReceipt } from './receipts.ts';
 import { type Reminder, withReminder } from './reminders.ts';
+import { invalid, type TurnData } from './turn-data.ts';
 import type { VirtualContext } from './virtual-actor.ts';
+import { checkAddress } from './virtual-address.ts';
 
 export interface TurnOptions {
   readonly key: string;
   readonly address: string;
-  readonly hold: Hold;
+  readonly token: FencingToken;
+  readonly isHeld: () => boolean;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
   readonly trace: TraceContext | undefined;
+  readonly data: TurnData;
   /** Settles when the changes of earlier turns are durable. */
   readonly durable: Promise<Result<void>>;
-  /** The reminder that has caused the turn, if one has. */
-  readonly fired?: Reminder | undefined;
+  /** Returns the sequence of the last event of earlier turns. */
+  readonly lastEvent: () => number;
+  readonly queued: NonNullable<VirtualContext['queued']>;
+  /** The reminder or the durable message that has caused the turn, if one has. */
+  readonly fired: Reminder | undefined;
+  readonly messageId: string | undefined;
 }
 
 const NONCE_BYTES = 6;
+const TYPE_LENGTH_MAX = 256;
 
 export class Turn {
   readonly context: VirtualContext;
-  /** The messages to send once the turn is durable. */
-  readonly outbox: (() => void)[] = [];
-  reminders: readonly Reminder[];
+  /** The messages to send at most once when the turn is durable. */
+  readonly tells: (() => void)[] = [];
+  readonly sends: OutgoingMessage[] = [];
+  readonly events: NewEvent[] = [];
+  readonly receipts: NewReceipt[] = [];
   wantsPassivation = false;
   wantsErasure = false;
+  readonly #options: TurnOptions;
   #isOver = false;
 
-  constructor(options: TurnOptions, reminders: readonly Reminder[]) {
-    this.reminders = reminders;
+  constructor(options: TurnOptions) {
+    this.#options = options;
     this.context = this.#contextOf(options);
   }
 
@@ -52,55 +66,88 @@ export class Turn {
     this.#isOver = true;
   }
 
-  #contextOf({ hold, durable, fired, ...facts }: TurnOptions): VirtualContext {
+  #contextOf(options: TurnOptions): VirtualContext {
+    const { key, address, token, isHeld, clock, random, log, trace, messageId, fired } = options;
     return {
-      ...facts,
-      token: hold.token,
-      isHeld: () => hold.isHeld(),
-      committed: () => durable.then(valueIn),
+      key,
+      address,
+      token,
+      isHeld,
+      clock,
+      random,
+      log,
+      trace,
+      messageId,
+      queued: options.queued,
+      committed: () => options.durable.then(valueIn),
+      storage: {
+        get: (name) => this.#data().get(name),
+        put: (name, value) => this.#data().put(name, value),
+        delete: (name) => this.#data().delete(name),
+        range: (range) => this.#data().range(range),
+      },
+      receipts: {
+        get: (id) => this.#data().receipt(id),
+        add: (receipt) => {
+          this.#data();
+          this.receipts.push(receipt);
+        },
+      },
       remind: (name, time, given) => {
-        this.#check(facts.address);
-        const payload = plainCopy(given);
-        if (!payload.ok) throw invalid('payload', payload.mismatch);
-        const nonce = Buffer.from(facts.random.bytes(NONCE_BYTES)).toString('hex');
-        const wanted = { name, time, payload: payload.value, nonce, fired };
-        const set = withReminder(this.reminders, wanted, facts.clock.wallMs());
-        if (!set.ok) throw new SkeinException(set.error);
-        this.reminders = set.value;
+        const data = this.#data();
+        const nonce = Buffer.from(random.bytes(NONCE_BYTES)).toString('hex');
+        const wanted = { name, time, payload: data.copy('payload', given), nonce, fired };
+        const before = data.reminder(name);
+        for (const set of valueIn(withReminder(before ? [before] : [], wanted, clock.wallMs())))
+          data.setReminder(set);
       },
-      cancelReminder: (name) => {
-        this.#check(facts.address);
-        const before = this.reminders;
-        this.reminders = before.filter((reminder) => reminder.name !== name);
-        return this.reminders.length < before.length;
+      cancelReminder: (name) => this.#data().cancelReminder(name),
+      listReminders: () => this.#data().reminders(),
+      publish: (type, given = null) => {
+        const payload = this.#data().copy('payload', given) ?? null;
+        return options.lastEvent() + this.events.push([checkType(type), payload]);
       },
-      listReminders: () => structuredClone(this.reminders),
+      send: (to, type, given) => {
+        const payload = this.#data().copy('payload', given);
+        const { kind, key: receiver } = Object(to) as typeof to;
+        const refused = checkAddress(kind, receiver);
+        if (refused) valueIn(refused);
+        this.sends.push({ kind, key: receiver, type: checkType(type), payload, trace });
+      },
       tell: (handle, type, given) => {
-        this.#check(facts.address);
+        this.#data();
+        if (typeof handle?.tell !== 'function')
+          throw invalid('handle', typeof handle, 'a handle from virtual.get');
         const payload = plainCopy(given);
-        if (!payload.ok) throw invalid('payload', payload.mismatch);
-        this.outbox.push(() => handle.tell(type, payload.value as never));
+        if (!payload.ok)
+          throw invalid('payload', payload.mismatch.found, payload.mismatch.expected);
+        this.tells.push(() => handle.tell(type, payload.value as never));
       },
       passivate: () => {
         this.wantsPassivation = true;
       },
       erase: () => {
-        this.#check(facts.address);
+        this.#data();
         this.wantsErasure = true;
       },
     };
   }
 
-  #check(address: string): void {
-    if (this.#isOver)
-      throw new SkeinException(
-        failure('LEASE_LOST', { key: address, reason: 'the turn has already ended' }).error,
-      );
+  /** @throws SkeinException with LEASE_LOST after the turn */
+  #data(): TurnData {
+    const { address: key, data } = this.#options;
+    if (!this.#isOver) return data;
+    return valueIn(failure('LEASE_LOST', { key, reason: 'the turn has already ended' }));
   }
 }
 
-const invalid = (
-  argument: string,
-  { found, expected }: { readonly found: string; readonly expected: string },
-): SkeinException =>
-  new SkeinException(failure('ARGUMENT_INVALID', { argument, found, expected }).error);
+function checkType(type: string): string {
+  const isType =
+    typeof type === 'string' &&
+    type.length > 0 &&
+    type.length <= TYPE_LENGTH_MAX &&
+    !type.startsWith('$');
+  if (isType) return type;
+  const expected = `1 to ${TYPE_LENGTH_MAX} characters that do not start with $`;
+  throw invalid('type', String(JSON.stringify(type)), expected);
+}

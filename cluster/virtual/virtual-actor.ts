@@ -6,14 +6,17 @@
 import {
   assertKnownOptions,
   type Clock,
+  type Json,
   knownOptions,
   type Log,
   type Random,
   type SkeinError,
   type TraceContext,
+  type VirtualStorage,
 } from '../../contracts/index.ts';
 import type { AskResult, ProtocolOf } from '../../kernel/index.ts';
 import type { FencingToken } from '../ownership/fence.ts';
+import type { NewReceipt } from './receipts.ts';
 
 /**
  * When a reminder fires: once after `afterMs`, or every `everyMs`, starting one period from now. A
@@ -40,8 +43,8 @@ export interface FiredReminder {
 }
 
 /**
- * The context of a virtual actor's handler. It is valid for one turn: afterwards `remind`,
- * `cancelReminder`, `tell` and `erase` throw LEASE_LOST.
+ * The context of a virtual actor's handler. It is valid for one turn: afterwards the
+ * functions that change or read the actor's data throw LEASE_LOST.
  */
 export interface VirtualContext {
   readonly key: string;
@@ -56,7 +59,7 @@ export interface VirtualContext {
   readonly random: Random;
   readonly log: Log;
   readonly trace: TraceContext | undefined;
-  /** Returns whether this activation still holds the actor's lease. */
+  /** Returns whether this activation may still act, because its node holds the lease. */
   readonly isHeld: () => boolean;
   /**
    * Resolves when the changes of earlier turns are durable, and rejects if they were rolled back.
@@ -66,12 +69,19 @@ export interface VirtualContext {
   /**
    * Sets a durable reminder, replacing any with the same name. It is stored in the same write as
    * the state, and calls `reminders[name]` on whichever node owns the actor when it is due.
-   * @throws SkeinException with ARGUMENT_INVALID for an invalid name, time or payload, or too many
-   * reminders.
+   * @throws SkeinException with ARGUMENT_INVALID for an invalid name, time or payload, or with
+   * ACTOR_STORAGE_FULL.
    */
   readonly remind: (name: string, time: ReminderTime, payload?: unknown) => void;
   /** Cancels a reminder, and returns whether it existed. */
   readonly cancelReminder: (name: string) => boolean;
+  /**
+   * Returns up to `max` of the messages that wait for the actor, oldest first, so that a turn can
+   * prepare for them. They may still expire. Do not change their payloads.
+   */
+  readonly queued?: (
+    max: number,
+  ) => readonly { readonly type: string; readonly payload: unknown }[];
   /** Returns a copy of the pending reminders, including the changes of this turn. */
   readonly listReminders?: () => readonly {
     readonly name: string;
@@ -87,10 +97,41 @@ export interface VirtualContext {
     type: T,
     payload?: P[T]['payload'],
   ) => void;
-  /** Deactivates the actor and releases its lease after this turn. Its state is kept. */
+  /**
+   * Sends a durable message. It is stored with this turn's changes, and changes the receiver's state
+   * exactly once, even if either node fails. Skein always sets it.
+   * @throws SkeinException with ARGUMENT_INVALID.
+   */
+  readonly send?: (
+    to: { readonly kind: string; readonly key: string },
+    type: string,
+    payload?: unknown,
+  ) => void;
+  /**
+   * Identifies the durable message that this turn handles, and is the same in a retry. It is
+   * undefined in other turns. If the handler of such a message throws, it is retried.
+   */
+  readonly messageId?: string | undefined;
+  /**
+   * Publishes an event to the actor's subscribers once this turn is durable, and returns its
+   * sequence. Skein always sets it.
+   * @throws SkeinException with ARGUMENT_INVALID.
+   */
+  readonly publish?: (type: string, payload?: unknown) => number;
+  /** The actor's ordered key-value storage. Skein always sets it. */
+  readonly storage?: VirtualStorage;
+  /**
+   * The receipts of earlier turns, and those that this turn adds under new IDs. They outlive `erase`.
+   * @internal
+   */
+  readonly receipts?: {
+    readonly get: (id: string) => Json | undefined;
+    readonly add: (receipt: NewReceipt) => void;
+  };
+  /** Deactivates the actor once its mailbox is empty. Its state is kept. */
   readonly passivate: () => void;
   /**
-   * Deletes the state and reminders at the end of this turn, and deactivates the actor. The next
+   * Deletes the state, storage and reminders at the end of this turn, and deactivates the actor. The next
    * message sees the initial state.
    */
   readonly erase: () => void;
@@ -148,7 +189,7 @@ export interface VirtualActorDefinition<S, H extends VirtualHandlers<S>> {
   /** Handles the reminders that have no entry in `reminders`. */
   readonly otherReminder?: (state: S, reminder: FiredReminder, ctx: VirtualContext) => unknown;
   /**
-   * How long the actor stays active without messages before it releases its lease. Defaults to
+   * How long the actor stays active without messages before it is passivated. Defaults to
    * 60,000.
    */
   readonly passivateAfterIdleMs?: number;

@@ -1,7 +1,6 @@
 /**
  * A node's virtual actors, modelled on Bykov et al., "Orleans: Cloud Computing for Everyone"
- * (2011). Each activation holds a lease, in place of an eventually consistent directory. `Lease`
- * states the conditions under which activations are exclusive.
+ * (2011). Actors live in leased partitions, in place of an eventually consistent directory.
  */
 
 import {
@@ -31,11 +30,16 @@ import { type ClaimDelays, DEFAULT_CLAIM_DELAYS } from '../ownership/claim.ts';
 import { acceptTerms, type LeaseTerms } from '../ownership/lease-terms.ts';
 import { claimDelaysOf } from '../ownership/ownership.ts';
 import type { Candidate } from '../ownership/placement.ts';
+import { ActivationBudget } from './activations.ts';
+import { type ActorQueries, actorQueries } from './actor-queries.ts';
 import type { TurnObserver, VirtualActorStatistics } from './actor-statistics.ts';
 import { ActorTypeHost } from './actor-type-host.ts';
 import { AGENT_NAME, virtualAgent } from './agent.ts';
 import { checkMigrations } from './migrations.ts';
+import type { SendDurable } from './outbox.ts';
+import { type ActorStorageOptions, openPlacement } from './placement/open-placement.ts';
 import { Router } from './router.ts';
+import { StandaloneActors } from './standalone-actors.ts';
 import type {
   AnyVirtualDefinition,
   VirtualActorDefinition,
@@ -44,25 +48,36 @@ import type {
   VirtualHandlers,
   VirtualProtocol,
 } from './virtual-actor.ts';
-import { formatVirtualAddress, isKey, isKind, parseVirtualAddress } from './virtual-address.ts';
+import {
+  checkAddress,
+  formatVirtualAddress,
+  isKind,
+  parseVirtualAddress,
+} from './virtual-address.ts';
 
 /** The options and dependencies of `VirtualActors`. */
-export interface VirtualActorsOptions extends Partial<ClaimDelays> {
+export interface VirtualActorsOptions extends ActorStorageOptions {
   /** The actor system of the node's main thread, where virtual actors run. */
   readonly system: ActorSystem;
   /**
-   * Opens a shared store dedicated to leases, actor records and the directory. The first `register`
-   * calls it, and the next one retries if it failed.
+   * Opens a shared store dedicated to virtual actors. The first `register` calls it, and the next
+   * one retries if it failed.
    */
   readonly openState: () => Promise<Result<SharedState>>;
   readonly ports: Ports;
   readonly log: Log;
   /**
-   * Returns the nodes believed to be alive, including this one. A weight of 0 means that a node
-   * takes no more actors. Call `reconsider` when the result changes.
+   * Returns the nodes believed to be alive, including this one, whose weight sets its share of the
+   * partitions. With 0 it takes no more actors. Call `reconsider` when the result changes.
    */
   readonly candidates: () => readonly Candidate[];
   readonly terms?: Partial<LeaseTerms>;
+  /** How long a node waits before it retries a partition that it failed to claim. Defaults to 500. */
+  readonly patienceMs?: number;
+  /** How long another node must remain preferred before a partition is handed over to it. Defaults to 5,000. */
+  readonly handOverAfterMs?: number;
+  /** The memory for active actors, beyond which the least recently used are passivated. Defaults to 256. */
+  readonly activeMiB?: number | undefined;
   /** Returns an error while the node is halted. It then neither hosts nor calls virtual actors. */
   readonly halted?: () => SkeinError | undefined;
   /** Receives the duration of every turn, until its changes were durable. */
@@ -80,14 +95,15 @@ export interface RegisterOptions {
 
 /**
  * The lease terms of virtual actors. They are short, because messages to a failed node's actors
- * wait for its leases to expire.
+ * wait for its lease to expire.
  */
 export const VIRTUAL_TERMS: Pick<LeaseTerms, 'ttlMs' | 'stopMs'> = { ttlMs: 5_000, stopMs: 500 };
-/**
- * A caller is waiting for the activation, so the second-ranked node waits only briefly for the
- * first.
- */
 const VIRTUAL_CLAIM_DELAYS: ClaimDelays = { ...DEFAULT_CLAIM_DELAYS, patienceMs: 500 };
+const ACTIVE_MIB = 256;
+const PARTITIONS_MAX = 1_024;
+/** A durable message is retried after this long, and the import of a large actor after the second. */
+const DURABLE_MS = 10_000;
+const IMPORT_MS = 60_000;
 export const SINGLETON_KEY = 'singleton';
 
 /** Finds an unknown option in lease terms. */
@@ -109,6 +125,14 @@ const OPEN_OPTIONS = knownOptions<VirtualActorsOptions>({
   onTurn: true,
   patienceMs: true,
   handOverAfterMs: true,
+  activeMiB: true,
+  openLogs: true,
+  dataDir: true,
+  isStandalone: true,
+  recovers: true,
+  partitions: true,
+  snapshotBytes: true,
+  clusterId: true,
 });
 
 const REGISTER_OPTIONS = knownOptions<RegisterOptions>({ host: true });
@@ -118,10 +142,8 @@ const ASK_OPTIONS = knownOptions<VirtualAskOptions>({ timeoutMs: true, trace: tr
  * Registers virtual actor types and returns handles to their actors anywhere in the cluster. A node
  * provides it as `node.virtual`.
  *
- * At most one activation of a key acts at any moment. Every write carries a fencing token and is
- * rejected once a later owner has taken over. An ask that changes the state is answered only after
- * the change is durable. Each state change and each lease renewal costs a write, so it suits
- * thousands of active keys, not millions.
+ * At most one activation of a key acts at any moment, and the writes of an earlier owner are
+ * rejected. An ask that changes the state is answered only after the change is durable.
  *
  * @example
  * await node.virtual.register(cart);
@@ -130,11 +152,20 @@ const ASK_OPTIONS = knownOptions<VirtualAskOptions>({ timeoutMs: true, trace: tr
  * if (result.kind === 'answered') console.log(result.value);
  */
 export class VirtualActors {
+  /** Lists and inspects actors, and subscribes to their events. */
+  readonly queries: ActorQueries;
   readonly #options: VirtualActorsOptions;
-  readonly #hosts = new Map<string, ActorTypeHost>();
-  readonly #router: Router;
+  /** The registered types. Those that this node only sends to have no host. */
+  readonly #kinds = new Map<string, ActorTypeHost | undefined>();
+  /** The types that are being unregistered, whose partitions are still held. */
+  readonly #leaving = new Map<string, Promise<void>>();
   readonly #terms: LeaseTerms;
-  #state: Promise<Result<SharedState>> | undefined;
+  readonly #budget: ActivationBudget;
+  #opening: Promise<Result<Router>> | undefined;
+  #router: Router | undefined;
+  #standalone: StandaloneActors | undefined;
+  #closing: Promise<void> | undefined;
+  #hasLeft = false;
   #isClosed = false;
 
   /**
@@ -146,10 +177,16 @@ export class VirtualActors {
     if (unknown) return unknown;
     const terms = acceptTerms({ ...VIRTUAL_TERMS, ...options.terms });
     if (!terms.ok) return terms;
+    const { activeMiB = ACTIVE_MIB, partitions = 1 } = options;
+    if (!(activeMiB > 0)) return invalid('activeMiB', `${activeMiB}`, 'a positive number');
+    if (!Number.isInteger(partitions) || partitions < 1 || partitions > PARTITIONS_MAX)
+      return invalid('partitions', `${partitions}`, `an integer from 1 to ${PARTITIONS_MAX}`);
     const actors = new VirtualActors(options, terms.value);
     try {
-      const hostOf = (kind: string): ActorTypeHost | undefined => actors.#hosts.get(kind);
-      treeOf(options.system).start('peers', AGENT_NAME, virtualAgent, { hostOf });
+      treeOf(options.system).start('peers', AGENT_NAME, virtualAgent, {
+        hostOf: (kind) => actors.#kinds.get(kind),
+        partitionOf: (key) => actors.#router?.partitionOf(key),
+      });
       return success(actors);
     } catch (thrown) {
       if (thrown instanceof SkeinException) return { ok: false, error: thrown.error };
@@ -160,7 +197,12 @@ export class VirtualActors {
   private constructor(options: VirtualActorsOptions, terms: LeaseTerms) {
     this.#options = options;
     this.#terms = terms;
-    this.#router = new Router(options.system, options.log);
+    this.#budget = new ActivationBudget((options.activeMiB ?? ACTIVE_MIB) * 2 ** 20);
+    this.queries = actorQueries({
+      opened: () => this.#opened(),
+      isClosed: () => this.#isClosed,
+      timers: options.ports.timers,
+    });
   }
 
   /**
@@ -179,44 +221,28 @@ export class VirtualActors {
       checkMigrations(definition) ??
       this.#checkRegistration(definition);
     if (refused) return refused;
-    const state = await this.#openedState();
-    if (!state.ok) return state;
+    const router = await this.#opened();
+    if (!router.ok) return router;
+    while (this.#leaving.has(kind)) await this.#leaving.get(kind);
     const refusedMeanwhile = this.#checkRegistration(definition);
     if (refusedMeanwhile) return refusedMeanwhile;
-    const { patienceMs, handOverAfterMs } = {
-      ...VIRTUAL_CLAIM_DELAYS,
-      ...claimDelaysOf(this.#options),
-    };
-    const { system, ports, log, candidates, halted, onTurn } = this.#options;
-    const opened = ActorTypeHost.open(definition, isHost, {
-      system,
-      ports,
-      log,
-      candidates,
-      halted,
-      onTurn,
-      state: state.value,
-      terms: this.#terms,
-      patienceMs,
-      handOverAfterMs,
-    });
-    if (!opened.ok) return opened;
-    this.#hosts.set(kind, opened.value);
-    const announced = await opened.value.announce();
-    if (announced.ok) return announced;
-    this.#hosts.delete(kind);
-    await opened.value.close();
-    return announced;
+    this.#kinds.set(kind, isHost ? this.#hostFor(definition, router.value) : undefined);
+    return success(undefined);
   }
 
   /**
-   * Unregisters an actor type. Its local activations are handed over, and later messages go to
-   * other nodes. Stored state is kept.
+   * Unregisters an actor type. Its partitions are handed over, and later messages go to other
+   * nodes. Stored state is kept.
    */
   async unregister(kind: string): Promise<void> {
-    const host = this.#hosts.get(kind);
-    this.#hosts.delete(kind);
-    await host?.close();
+    const host = this.#kinds.get(kind);
+    this.#kinds.delete(kind);
+    if (host)
+      this.#leaving.set(
+        kind,
+        host.close().then(() => void this.#leaving.delete(kind)),
+      );
+    await this.#leaving.get(kind);
   }
 
   /**
@@ -249,28 +275,29 @@ export class VirtualActors {
     const parsed = parseVirtualAddress(address);
     if (!parsed.ok) return parsed;
     const { kind, key } = parsed.value;
-    if (!this.#hosts.has(kind)) return failure('VIRTUAL_KIND_UNKNOWN', { kind });
+    if (!this.#kinds.has(kind)) return failure('VIRTUAL_KIND_UNKNOWN', { kind });
     return success(this.#handle(kind, key));
   }
 
   /** Returns the keys that are active on this node, by actor type. */
   live(): ReadonlyMap<string, readonly string[]> {
-    return new Map([...this.#hosts].map(([kind, host]) => [kind, host.liveKeys]));
+    return new Map([...this.#kinds].map(([kind, host]) => [kind, host?.liveKeys ?? []]));
   }
 
-  /** Returns what the actors of each registered type have done on this node. */
+  /** Returns what the actors of each hosted type have done on this node. */
   statistics(): readonly VirtualActorStatistics[] {
-    return [...this.#hosts.values()].map((host) => host.statistics());
+    return this.#hosts().map((host) => host.statistics());
   }
 
   /** Re-evaluates placement after the candidate nodes have changed. */
   reconsider(): void {
-    for (const host of this.#hosts.values()) host.reconsider();
+    this.#router?.placement.reconsider();
+    for (const host of this.#hosts()) host.reconsider();
   }
 
-  /** Hands over every local activation that another node can host. A draining node calls this. */
+  /** Hands over every partition that another node can host. A draining node calls this. */
   async yieldAll(): Promise<void> {
-    await Promise.all([...this.#hosts.values()].map((host) => host.yieldAll()));
+    await Promise.all(this.#hosts().map((host) => host.yieldAll()));
   }
 
   /**
@@ -278,24 +305,82 @@ export class VirtualActors {
    * already return an error.
    */
   async halt(error: SkeinError): Promise<number> {
-    const counts = await Promise.all([...this.#hosts.values()].map((host) => host.halt(error)));
+    const counts = await Promise.all(this.#hosts().map((host) => host.halt(error)));
     return counts.reduce((sum, count) => sum + count, 0);
   }
 
   /**
-   * Drains the mailboxes of all local activations, releases their leases and accepts no new ones. A
-   * stopping node calls this.
+   * Drains the mailboxes of all local activations, releases their partitions and takes no new ones.
+   * A stopping node calls this.
    */
-  async handOverAll(): Promise<void> {
+  handOverAll(): Promise<void> {
     this.#isClosed = true;
-    await Promise.all([...this.#hosts.values()].map((host) => host.close()));
+    this.#closing ??= this.#close();
+    return this.#closing;
   }
 
-  async #openedState(): Promise<Result<SharedState>> {
-    this.#state ??= this.#options.openState();
-    const state = await this.#state;
-    if (!state.ok) this.#state = undefined;
-    return state;
+  async #close(): Promise<void> {
+    await this.#opening;
+    this.#standalone?.close();
+    await Promise.all([...this.#hosts().map((host) => host.close()), ...this.#leaving.values()]);
+    this.#hasLeft = true;
+    await this.#router?.placement.close();
+  }
+
+  #hosts(): readonly ActorTypeHost[] {
+    return [...this.#kinds.values()].filter((host) => host !== undefined);
+  }
+
+  #hostFor(definition: AnyVirtualDefinition, router: Router): ActorTypeHost {
+    const { halted } = this.#options;
+    const sendDurable: SendDurable = async (message, once) => {
+      const error = halted?.();
+      return error ? notDelivered(error) : router.ask({ ...message, once, timeoutMs: DURABLE_MS });
+    };
+    const { placement } = router;
+    return new ActorTypeHost(definition, {
+      ...this.#options,
+      placement,
+      sendDurable,
+      budget: this.#budget,
+    });
+  }
+
+  async #opened(): Promise<Result<Router>> {
+    if (this.#isClosed) return failure('SYSTEM_STOPPING', { thread: this.#options.system.thread });
+    this.#opening ??= this.#open();
+    const router = await this.#opening;
+    if (!router.ok) this.#opening = undefined;
+    return router;
+  }
+
+  async #open(): Promise<Result<Router>> {
+    const { system, ports, log } = this.#options;
+    const opened = await openPlacement({
+      ...this.#options,
+      ...VIRTUAL_CLAIM_DELAYS,
+      ...claimDelaysOf(this.#options),
+      terms: this.#terms,
+      moving: () => this.#standalone?.moving ?? [],
+    });
+    if (!opened.ok) return opened;
+    const { placement, standalone: table } = opened.value;
+    const hostOf = (kind: string) => this.#kinds.get(kind);
+    const router = new Router({ system, log, placement, hostOf, isClosed: () => this.#hasLeft });
+    this.#router = router;
+    if (table) {
+      this.#standalone = new StandaloneActors({
+        table,
+        log,
+        timers: ports.timers,
+        onMoved: () => this.reconsider(),
+        send: (kind, key, rows) =>
+          router.request({ kind, key, timeoutMs: IMPORT_MS }, '$import', rows),
+      });
+      void this.#standalone.move();
+      placement.reconsider();
+    }
+    return success(router);
   }
 
   #checkRegistration({ kind, receive }: AnyVirtualDefinition): Result<never> | undefined {
@@ -310,22 +395,19 @@ export class VirtualActors {
       );
     if (reserved !== undefined)
       return invalid('receive', reserved, 'message types that do not start with $');
-    if (this.#hosts.has(kind)) return failure('NAME_TAKEN', { actor: `skein://${kind}` });
-    if (this.#hosts.size >= LIMITS.virtualKinds)
+    if (this.#kinds.has(kind)) return failure('NAME_TAKEN', { actor: `skein://${kind}` });
+    if (this.#kinds.size >= LIMITS.virtualKinds)
       return failure('OVERLOADED', {
-        reason: `the limit of ${this.#hosts.size} registered actor types is reached`,
+        reason: `the limit of ${this.#kinds.size} registered actor types is reached`,
       });
     return undefined;
   }
 
   #handle(kind: string, key: string): VirtualHandle<VirtualProtocol> {
-    const host = this.#hosts.get(kind);
-    if (!host) throw new SkeinException(skeinError('VIRTUAL_KIND_UNKNOWN', { kind }));
-    if (typeof key !== 'string' || !isKey(kind, key)) {
-      const expected =
-        '1 to about 240 characters of well-formed Unicode (fewer if they need encoding)';
-      throw new SkeinException(invalid('key', JSON.stringify(key).slice(0, 100), expected).error);
-    }
+    const router = this.#kinds.has(kind) ? this.#router : undefined;
+    if (!router) throw new SkeinException(skeinError('VIRTUAL_KIND_UNKNOWN', { kind }));
+    const refused = checkAddress(kind, key);
+    if (refused) throw new SkeinException(refused.error);
     const address = formatVirtualAddress({ kind, key });
     const ask = (
       type: string,
@@ -340,7 +422,7 @@ export class VirtualActors {
       const payload = plainCopy(given);
       const isReserved = type.startsWith('$');
       if (payload.ok && !isReserved)
-        return this.#router.ask(host, { key, type, payload: payload.value, timeoutMs, trace });
+        return router.ask({ kind, key, type, payload: payload.value, timeoutMs, trace });
       const reason = payload.ok
         ? 'message types that start with $ are reserved'
         : describeMismatch(payload);

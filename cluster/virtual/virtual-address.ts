@@ -2,8 +2,7 @@
  * Virtual actor addresses have the form `skein://<kind>/<key>`, with the key percent-encoded. They
  * name no node.
  */
-import { failure, LIMITS, type Result, success } from '../../contracts/index.ts';
-import { encodeKey } from '../ownership/state-key.ts';
+import { type Failure, failure, type Result, success } from '../../contracts/index.ts';
 
 export interface VirtualAddress {
   readonly kind: string;
@@ -12,8 +11,7 @@ export interface VirtualAddress {
 
 const SCHEME = 'skein://';
 const KIND = /^[A-Za-z][A-Za-z0-9_-]{0,63}$/;
-/** The length of the longest prefix of a stored key, `dir.<kind>.due.`, without the kind. */
-const PREFIX_LENGTH = 'dir..due.'.length;
+const KEY_BYTES_MAX = 1_024;
 
 /** Formats the address of a virtual actor. */
 export const formatVirtualAddress = ({ kind, key }: VirtualAddress): string =>
@@ -28,18 +26,31 @@ export function parseVirtualAddress(text: string): Result<VirtualAddress, 'ADDRE
   const [kind = '', encoded = '', ...more] = text.slice(SCHEME.length).split('/');
   if (!isKind(kind) || more.length > 0) return refuse();
   const key = decoded(encoded);
-  return key !== undefined && isKey(kind, key) ? success({ kind, key }) : refuse();
+  return key !== undefined && isKey(key) ? success({ kind, key }) : refuse();
 }
 
 /** Accepts up to 64 letters, digits, `-` and `_`, starting with a letter. */
 export const isKind = (kind: string): boolean => KIND.test(kind);
 
-/** Accepts any well-formed string that fits in a key of the shared state after encoding. */
-export const isKey = (kind: string, key: string): boolean =>
+/** Accepts any well-formed string of 1 to 1,024 bytes. */
+export const isKey = (key: unknown): key is string =>
+  typeof key === 'string' &&
   key.length > 0 &&
-  key.length <= LIMITS.stateKeyLength &&
   key.isWellFormed() &&
-  PREFIX_LENGTH + kind.length + encodeKey(key).length <= LIMITS.stateKeyLength;
+  Buffer.byteLength(key) <= KEY_BYTES_MAX;
+
+/** Fails with ARGUMENT_INVALID unless both parts of an address are valid. */
+export function checkAddress(kind: unknown, key: unknown): Failure | undefined {
+  const invalid = (argument: string, found: unknown, expected: string) =>
+    failure('ARGUMENT_INVALID', {
+      argument,
+      found: String(JSON.stringify(found)).slice(0, 100),
+      expected,
+    });
+  if (typeof kind !== 'string' || !isKind(kind))
+    return invalid('kind', kind, 'at most 64 letters, digits, "-" or "_", starting with a letter');
+  return isKey(key) ? undefined : invalid('key', key, '1 to 1,024 bytes of well-formed Unicode');
+}
 
 function decoded(text: string): string | undefined {
   try {

@@ -6,12 +6,19 @@ import {
   type Journal,
   type Log,
   type Result,
+  type SkeinError,
+  sleep,
   success,
 } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { dialNats, keyText, type NatsAccess, nodeKeyOf } from '../../transport/index.ts';
 import { readMarker, writeMarker } from './marker.ts';
 import { runSteps, underLock } from './migrate.ts';
+import type { ClusterContext } from './migration.ts';
+
+/** A server that has just started, or is busy, may fail a request. Without the fence, an older release could join. */
+const FENCE_TRIES = 3;
+const FENCE_RETRY_MS = 250;
 
 export interface MigrateClusterOptions {
   readonly dataDir: string;
@@ -27,11 +34,11 @@ export interface MigrateClusterOptions {
 }
 
 /**
- * Fails with ARGUMENT_INVALID, NATS_FAILED, NATS_CREDENTIALS_UNUSABLE, STATE_UNAVAILABLE,
+ * Fails with ARGUMENT_INVALID, CLUSTER_NOT_UPGRADED, NATS_FAILED, NATS_CREDENTIALS_UNUSABLE, STATE_UNAVAILABLE,
  * FILE_UNREADABLE or FILE_UNWRITABLE.
  */
 export async function migrateClusterState(options: MigrateClusterOptions): Promise<Result<void>> {
-  const { dataDir, cluster, access, replicas, log, journal, recovers } = options;
+  const { dataDir, log } = options;
   const pending = pendingFormat(dataDir);
   if (!pending.ok) return pending;
   if (pending.value === DATA_FORMAT) return success(undefined);
@@ -39,24 +46,8 @@ export async function migrateClusterState(options: MigrateClusterOptions): Promi
   return underLock(dataDir, reporting, async () => {
     const format = pendingFormat(dataDir);
     if (!format.ok) return format;
-    const place = ensureClusterJson(dataDir, cluster, realPorts.random);
-    if (!place.ok) return place;
-    const secret = Buffer.from(place.value.secret, 'base64url');
-    const nats = await dialNats({ ...access, name: 'migration', log, isSecond: true });
-    if (!nats.ok) return nats;
-    try {
+    return withCluster(options, async (context) => {
       const { migrationsFrom } = await import('./migrations.ts');
-      const key = keyText(nodeKeyOf(access.keySeed).publicKey);
-      const context = {
-        dataDir,
-        nats: nats.value,
-        cluster,
-        key,
-        secret,
-        replicas,
-        journal,
-        recovers,
-      };
       for (const { from, clusterSteps = [] } of migrationsFrom(format.value)) {
         const title = `migration of the cluster state to format ${from + 1}`;
         const done = await runSteps(title, clusterSteps, context, reporting);
@@ -65,13 +56,67 @@ export async function migrateClusterState(options: MigrateClusterOptions): Promi
         writeMarker(dataDir, { format: DATA_FORMAT, clusterFormat });
       }
       return success(undefined);
-    } finally {
-      await nats.value.close();
-    }
+    });
   });
 }
 
-function pendingFormat(dataDir: string): Result<number> {
+/**
+ * Checks the releases in a cluster that a new directory enters, which has nothing to migrate. Fails
+ * with CLUSTER_NOT_UPGRADED or DATA_TOO_NEW. The node itself handles an unavailable JetStream.
+ */
+export async function checkClusterFormat(options: MigrateClusterOptions): Promise<Result<void>> {
+  const pending = pendingFormat(options.dataDir);
+  if (!pending.ok) return pending;
+  if (pending.value !== DATA_FORMAT) return success(undefined);
+  const { fenceOlderReleases } = await import('./format-3/fence-older-releases.ts');
+  const ignore = (): void => undefined;
+  const fenced = await withCluster(options, async (context) => {
+    const step = { ...context, ports: realPorts, progress: ignore, notice: ignore };
+    for (let tries = 1; ; tries++) {
+      const result = await fenceOlderReleases(step);
+      if (result.ok || isOtherFormat(result.error) || tries === FENCE_TRIES) return result;
+      await sleep(realPorts.timers, FENCE_RETRY_MS);
+    }
+  });
+  if (fenced.ok) return success(undefined);
+  const { error } = fenced;
+  if (isOtherFormat(error)) return fenced;
+  options.log.warn('the data format of the other nodes could not be checked', { error });
+  return success(undefined);
+}
+
+const isOtherFormat = ({ code }: SkeinError): boolean =>
+  code === 'CLUSTER_NOT_UPGRADED' || code === 'DATA_TOO_NEW';
+
+async function withCluster<T>(
+  { dataDir, cluster, access, replicas, log, journal, recovers }: MigrateClusterOptions,
+  work: (context: Omit<ClusterContext, 'ports' | 'progress' | 'notice'>) => Promise<Result<T>>,
+): Promise<Result<T>> {
+  const place = ensureClusterJson(dataDir, cluster, realPorts.random);
+  if (!place.ok) return place;
+  const secret = Buffer.from(place.value.secret, 'base64url');
+  const nats = await dialNats({ ...access, name: 'migration', log, isSecond: true });
+  if (!nats.ok) return nats;
+  try {
+    const signer = nodeKeyOf(access.keySeed);
+    return await work({
+      dataDir,
+      nats: nats.value,
+      cluster,
+      key: keyText(signer.publicKey),
+      signer,
+      secret,
+      replicas,
+      journal,
+      recovers,
+    });
+  } finally {
+    await nats.value.close();
+  }
+}
+
+/** Returns the format of the directory's state in NATS. Fails with FILE_UNREADABLE. */
+export function pendingFormat(dataDir: string): Result<number> {
   const marker = readMarker(dataDir);
   return marker.ok ? success(marker.value?.clusterFormat ?? DATA_FORMAT) : marker;
 }

@@ -4,7 +4,7 @@
  */
 import type { Journal, NodeId, Ports, RecordedEvent, Result } from '../../contracts/index.ts';
 import type { JournalReader } from '../../store/index.ts';
-import type { Nats } from '../../transport/index.ts';
+import type { Nats, NodeKey } from '../../transport/index.ts';
 
 export interface StepContext {
   /** The data directory of a single node, or of a group. */
@@ -30,6 +30,8 @@ export interface ClusterContext extends DiskContext {
   readonly cluster: string;
   /** The public key with which the directory is a member. */
   readonly key: string;
+  /** The key pair of `key`. */
+  readonly signer: NodeKey;
   /** The key that encrypts the cluster's state. */
   readonly secret: Uint8Array;
   readonly replicas: number | undefined;

@@ -1,9 +1,10 @@
 /** Every migration, oldest first. The last one produces DATA_FORMAT. */
 import { fromFormat1 } from './format-1/migration.ts';
 import { fromFormat2 } from './format-2/migration.ts';
+import { fromFormat3 } from './format-3/migration.ts';
 import type { Migration } from './migration.ts';
 
-const MIGRATIONS: readonly Migration[] = [fromFormat1, fromFormat2];
+const MIGRATIONS: readonly Migration[] = [fromFormat1, fromFormat2, fromFormat3];
 
 /** The migrations that lead from `format` to the current one. */
 export const migrationsFrom = (format: number): readonly Migration[] =>

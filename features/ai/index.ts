@@ -1,11 +1,10 @@
 /** AI: language models for the `llm` capability, tenants' model quotas, and agent memory. */
 
 import type { FeatureModule } from '../../runtime/index.ts';
-import type { TokenUse } from '../../sandbox/index.ts';
-import { METRICS, type Metrics } from '../../telemetry/index.ts';
 import { fakeMemory } from './memory/fake-memory.ts';
 import { openNodeMemories, withOffline } from './memory/node-memories.ts';
 import { openTextWork } from './memory/text-work.ts';
+import { tokenCounter, withCallMetrics } from './model-metrics.ts';
 import { ModelService } from './models/model-service.ts';
 import { spentOn, withTenantQuotas } from './tenant-quotas.ts';
 
@@ -15,9 +14,10 @@ export const feature: FeatureModule = {
     const { llm = {}, memory } = options.effects ?? {};
     const { clock, timers, http } = ports;
     const texts = openTextWork();
-    const onUse = tokenCounter(metrics?.meter);
+    const onUse = tokenCounter(metrics);
     const service = new ModelService({ http, secrets, clock, models: llm, onUse });
-    const limited = withTenantQuotas(service, { tenants, values, clock, timers });
+    const measured = withCallMetrics(service, { metrics, clock, names: Object.keys(llm) });
+    const limited = withTenantQuotas(measured, { tenants, values, clock, timers });
     const models = withOffline(limited, texts, llm);
     const { memories, begin, close } = openNodeMemories({
       cluster,
@@ -35,13 +35,3 @@ export const feature: FeatureModule = {
     };
   },
 };
-
-function tokenCounter(meter: Metrics['meter'] | undefined): (use: TokenUse) => void {
-  const tokens = meter?.createCounter('skein_llm_tokens_total', {
-    description: METRICS.skein_llm_tokens_total.help,
-  });
-  return ({ model, inputTokens, outputTokens }) => {
-    tokens?.add(inputTokens, { model, direction: 'input' });
-    tokens?.add(outputTokens, { model, direction: 'output' });
-  };
-}

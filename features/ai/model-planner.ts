@@ -12,7 +12,8 @@ import {
   success,
 } from '../../contracts/index.ts';
 import type { Goal } from '../../runs/index.ts';
-import { analysePlan, readPlan } from '../../runs/index.ts';
+import { analysePlan } from '../../runs/index.ts';
+import { planInReply } from './plan-in-reply.ts';
 
 /** Sends messages to a model and returns the text of its reply. */
 export type AskModel = (
@@ -69,8 +70,7 @@ function checked(
   input: Json | undefined,
   skills: readonly SkillPackage[],
 ): Result<Plan> {
-  const [, fenced] = /```\w*\n([\s\S]*?)```/.exec(text) ?? [];
-  const read = readPlan(fenced ?? text);
+  const read = planInReply(text);
   if (!read.ok) return read;
   const { grants: _, ...plan } = read.value;
   const known = new Map(skills.map((skill) => [skill.manifest.name, skill]));

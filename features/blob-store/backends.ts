@@ -1,12 +1,10 @@
-/**
- * The three blob store backends: a folder, a JetStream object store, and the files of an IPFS node.
- */
+/** The blob store backends: a folder, a JetStream object store, S3, and the files of an IPFS node. */
 import { constants } from 'node:fs';
 import fs from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { ObjectStore } from '@nats-io/obj';
 import { type Log, valueIn } from '../../contracts/index.ts';
-import { callKubo } from '../../host/index.ts';
+import { callKubo, S3Client } from '../../host/index.ts';
 import { dialNats, type Nats } from '../../transport/index.ts';
 
 /** Stores bytes by name. Methods throw on failure. The caller makes one call at a time. */
@@ -28,6 +26,7 @@ export interface Backend {
 
 /** `address` is the value of the `store` setting. Nothing is opened before the first call. */
 export function backendAt(address: string, log: Log): Backend {
+  if (address.startsWith('s3+')) return new S3Client(address);
   if (address.startsWith('ipfs+')) return ipfsFiles(new URL(address.slice('ipfs+'.length)));
   return address.includes('://') ? objectStore(address, log) : folder(address);
 }

@@ -1,4 +1,4 @@
-/** The blob store: large values and packages in a folder, a NATS bucket or IPFS, encrypted. */
+/** The blob store: large values and packages in a folder, a NATS bucket, S3 or IPFS, encrypted. */
 import type { FeatureModule } from '../../runtime/index.ts';
 import { ContentStore } from './content-store.ts';
 

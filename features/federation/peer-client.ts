@@ -102,7 +102,7 @@ async function byHttp(
   const { url, head, body, caFile, timeoutMs, left: signal } = request;
   const [hostname, secure] = [url.hostname.replace(/^\[|\]$/g, ''), url.protocol === 'https:'];
   let silence = 'the host name has no address';
-  for (const address of await http.resolve(hostname)) {
+  for (const address of await http.resolve(hostname, url)) {
     const reply = await http.send({
       address,
       hostname,

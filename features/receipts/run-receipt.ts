@@ -238,6 +238,7 @@ function statementOf(
       // The policy hash covers the terms that the run was granted.
       hashes: { plan: hashOf(plan), input: hashOf(input), policy: hashOf(terms), record },
       calls: calls.map((call) => ({ ...callOf(call, recording), ...made.get(nameOf(call)) })),
+      ...workflowOf(recording, step),
       verified,
       ...(terms.origin ? { forwardedBy: terms.origin.via } : {}),
       // Signing the name of the log makes a stripped inclusion proof detectable.
@@ -256,14 +257,33 @@ const withoutInputs = ({ calls, waited = [], ...rest }: RunRecording): object =>
   waited: waited.map(({ input: _, ...call }) => call),
 });
 
+/** States which code ran, and every step that it issued, including children, timers and reused steps. */
+function workflowOf({ workflow, skills }: RunRecording, only: string | undefined): object {
+  if (!workflow) return {};
+  const { name, code, steps, inputs } = workflow;
+  const stated = steps
+    .filter(({ step }) => only === undefined || step === only)
+    .map(({ step, via, target, input, result }) => ({
+      step,
+      via,
+      target,
+      outcome: result && (result.ok ? 'OK' : result.error.code),
+      hashes: { input: hashOf(input), ...(result?.ok && { output: hashOf(result.value) }) },
+    }));
+  const hashes = { package: skills[code]?.contentHash, inputs: hashOf(inputs) };
+  return { workflow: { name, hashes, steps: stated } };
+}
+
 function callOf(call: RecordedCall, { skills }: RunRecording): object {
-  const { attempt, skill, input, result, effects } = call;
+  const { attempt, skill, input, result, effects, command } = call;
   const { manifest, contentHash, peer } = skills[skill] ?? {};
   const named = peer ? `${peer}:${manifest?.name}` : `${manifest?.name}@${manifest?.version}`;
   return {
     ...placeOf(call),
     attempt,
-    skill: named,
+    skill: command ? `${command.via} ${command.target}` : named,
+    // The package is then the workflow that made the call.
+    ...(command && { via: command.via }),
     outcome: result.ok ? 'OK' : result.error.code,
     hashes: {
       package: contentHash,

@@ -78,7 +78,8 @@ export class PacketFaultInjector {
    */
   forgeries(packet: Uint8Array, toxics: readonly Toxic[]): readonly Uint8Array[] {
     const count = toxics.reduce((sum, { forgeries = 0 }) => sum + forgeries, 0);
-    return Array.from({ length: packet.byteLength === 0 ? 0 : count }, () => {
+    if (count === 0 || packet.byteLength === 0) return [];
+    return Array.from({ length: count }, () => {
       this.#hit('forged');
       const copy = new Uint8Array(packet);
       const last = copy.byteLength - 1;
@@ -112,6 +113,8 @@ export interface ToxicBusOptions extends PacketFaultOptions {
   readonly from: string;
   /** Returns the node that a subject addresses, or undefined for a broadcast. */
   readonly nodeOf: (subject: string) => string | undefined;
+  /** Returns whether a subject's packets pass untouched. */
+  readonly isExempt?: (subject: string) => boolean;
   readonly toxics: () => readonly Toxic[];
   readonly timers: Timers;
 }
@@ -125,7 +128,7 @@ export function toxicBus<Bus extends PacketBus>(bus: Bus, options: ToxicBusOptio
   const way = new PacketFaultInjector(options);
   const publish = (subject: string, packet: Uint8Array): void => {
     const all = options.toxics();
-    if (all.length === 0) return bus.publish(subject, packet);
+    if (all.length === 0 || options.isExempt?.(subject)) return bus.publish(subject, packet);
     const to = nodeOf(subject);
     const toxics =
       to === undefined

@@ -11,6 +11,7 @@ const PERIOD_MS = 100;
 /** A watchdog process that resumes the target when the lease expires or its stdin closes. */
 const GUARD = `
 const [pid, leaseMs, share] = process.argv.slice(1).map(Number);
+const untilFile = process.argv[4];
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => {});
 const goOn = () => {
   try { process.kill(pid, 'SIGCONT'); } catch {}
@@ -28,6 +29,7 @@ const rest = () => {
   }, ${PERIOD_MS} * share);
 };
 if (share > 0) setTimeout(rest, ${PERIOD_MS} * (1 - share));
+if (untilFile) setInterval(() => require('node:fs').existsSync(untilFile) && goOn(), ${PERIOD_MS});
 let timer = setTimeout(goOn, leaseMs);
 process.stdin.on('end', goOn).on('error', goOn).on('data', () => {
   clearTimeout(timer);
@@ -37,19 +39,26 @@ process.stdin.on('end', goOn).on('error', goOn).on('data', () => {
 
 /** A paused process. */
 export interface PausedProcess {
-  /** Extends the pause by 5 s. */
+  /** Extends the pause by one lease. */
   readonly renew: () => void;
   readonly goOn: () => void;
 }
 
 /**
- * Pauses a process, except for the fraction `share` of the time. It resumes after 5 s without a
- * renewal.
+ * Pauses a process, except for the fraction `share` of the time. It resumes after `leaseMs`
+ * without a renewal, or as soon as `untilFile` exists.
  */
-export function pauseProcess(pid: number, share = 0): PausedProcess {
+export function pauseProcess(
+  pid: number,
+  share = 0,
+  {
+    leaseMs = LEASE_MS,
+    untilFile = '',
+  }: { readonly leaseMs?: number; readonly untilFile?: string } = {},
+): PausedProcess {
   const guard = spawn(
     process.execPath,
-    ['-e', GUARD, String(pid), String(LEASE_MS), String(share)],
+    ['-e', GUARD, String(pid), String(leaseMs), String(share), untilFile],
     {
       stdio: ['pipe', 'ignore', 'ignore'],
       detached: true,

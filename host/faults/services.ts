@@ -43,7 +43,7 @@ export function breakableServices(client: HttpClient, options: ServiceFaultOptio
     const status = matching.find((fault) => fault.status !== undefined)?.status;
     if (status !== undefined) {
       hit('service calls refused');
-      if (status === 0) return { kind: 'failed', reason: 'ECONNREFUSED', bytes: 0 };
+      if (status === 0) return { kind: 'failed', reason: 'ECONNREFUSED', isUnsent: true, bytes: 0 };
       const headers = { 'retry-after': RETRY_AFTER_S };
       return { kind: 'answered', status, headers, body: '', bytes: 0 };
     }

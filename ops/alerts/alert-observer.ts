@@ -10,7 +10,10 @@ const MINUTE_MS = 60_000;
 
 /** The sources of the observations. */
 interface ObserverParts {
-  readonly node: Pick<SkeinNode, 'id' | 'approvals' | 'query' | 'activity' | 'status' | 'virtual'>;
+  readonly node: Pick<
+    SkeinNode,
+    'id' | 'approvals' | 'query' | 'activity' | 'status' | 'virtual' | 'config'
+  >;
   readonly clock: Clock;
   /** Undefined on a standalone node. */
   readonly place: Membership | undefined;
@@ -61,6 +64,7 @@ export function alertObserver(parts: ObserverParts): AlertsParts['observe'] {
         .statistics()
         .flatMap(({ kind, overloaded: actor }) => (actor ? { kind, actor } : [])),
       waitingCalls,
+      drift: node.config.view().drift,
       forgedPackets: forgedIn(forged),
       quarantined: quarantined.map(({ skill }) => skill),
       wrong: cluster?.delegation?.wrong ?? [],

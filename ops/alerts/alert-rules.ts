@@ -10,10 +10,11 @@ import {
   type StorageUsage,
   storageLevelOf,
 } from '../../runs/index.ts';
-import type { Alert } from '../../runtime/index.ts';
+import type { Alert, ConfigView } from '../../runtime/index.ts';
 import { JOURNAL_UNWRITABLE, NATS_UNREACHABLE } from '../../runtime/index.ts';
 import type { DownNode } from '../../supervisor/index.ts';
 import {
+  FAILURES_MIN,
   FAST_BURN,
   failureCauses,
   type OutcomeCounts,
@@ -43,13 +44,15 @@ export interface AlertFacts {
   readonly wrong: readonly Distrust[];
   /** The problem in a rules file. The other nodes of the group see the same one. */
   readonly brokenRules?: string | undefined;
+  /** The items in which this node or its files differ from the cluster's configuration. */
+  readonly drift?: ConfigView['drift'];
   /** The nodes of the group that should be running but are not, according to the supervisor. */
   readonly down: readonly DownNode[];
   /** Cluster-wide observations. Undefined if another node evaluates them. */
   readonly cluster?:
     | {
         /**
-         * The members declared dead. `heard` is the number of other members, including this node.
+         * The dead members. `heard` is the number of other members, including this node.
          */
         readonly dead: readonly NodeId[];
         readonly heard: number;
@@ -82,8 +85,6 @@ const STUCK_MS = 300_000;
 const CALLS_MIN = 10;
 /** Fewer rejected packets may be ordinary network corruption. */
 const FORGED_MIN = 100;
-/** A single failed run in a quiet period must not page the operator. */
-const FAILURES_MIN = 5;
 
 /** The runbook for each reason why a node is not ready. */
 const RUNBOOKS = [
@@ -151,6 +152,7 @@ function ownAlerts(facts: AlertFacts): readonly Alert[] {
   return [
     ...(facts.brokenRules === undefined ? [] : [broken]),
     ...(facts.degraded === undefined ? [] : [degradedAlert]),
+    ...driftAlert(facts),
     ...downAlerts,
     ...unready,
     ...busy.flatMap(stuckAlert),
@@ -162,6 +164,19 @@ function ownAlerts(facts: AlertFacts): readonly Alert[] {
   ];
 }
 
+function driftAlert({ node, drift = [] }: AlertFacts): readonly Alert[] {
+  const [first] = drift;
+  if (!first) return [];
+  const more = drift.length > 1 ? `, and in ${counted(drift.length - 1, 'more item')}` : '';
+  return [
+    {
+      name: `${node}: configuration drift`,
+      summary: `${node} has drifted in ${first.name} (${first.reason.slice(0, 300)})${more}`,
+      advice: "skein config and skein apply --dry-run on the node's machine",
+    },
+  ];
+}
+
 /** Returns the alerts about the whole cluster. */
 export function clusterAlerts({ node, down, cluster }: AlertFacts): readonly Alert[] {
   if (!cluster) return [];
@@ -170,7 +185,8 @@ export function clusterAlerts({ node, down, cluster }: AlertFacts): readonly Ale
   const isolated = {
     name: `${node} is isolated`,
     summary: `${node} cannot reach ${dead.join(', ')}: either they are down, or ${node} is partitioned from them`,
-    advice: 'skein runbook partition',
+    advice:
+      'skein runbook partition. If the other nodes are gone for good, run skein members remove',
   };
   // A node without a majority cannot tell whether the others are down or it is isolated.
   const unreachable =
@@ -180,7 +196,7 @@ export function clusterAlerts({ node, down, cluster }: AlertFacts): readonly Ale
           name: `${each} is unreachable`,
           summary: `${each} is unreachable: its runs fail over to the other nodes`,
           advice:
-            'skein runbook partition, or skein runbook slow-consumer if the process is running but unresponsive. If the node is gone for good, remove it from member-keys',
+            'skein runbook partition, or skein runbook slow-consumer if the process is running but unresponsive. If the node is gone for good, run skein members remove',
         }));
   const [last, short, long] = [ends.last, ends.short, ends.long].map((each) =>
     serviceLevelOf(each, OBJECTIVE),
@@ -209,7 +225,7 @@ export function clusterAlerts({ node, down, cluster }: AlertFacts): readonly Ale
   };
   const unowned = {
     name: 'partitions have no owner',
-    summary: `${counted(cluster.unowned ?? 0, 'partition has', 'partitions have')} no owner: their runs cannot be read or continued`,
+    summary: `${counted(cluster.unowned ?? 0, 'partition has', 'partitions have')} no owner: some runs cannot be read or continued`,
     advice: 'skein status, and skein doctor',
   };
   const { replicaWarnings = [] } = cluster;

@@ -14,6 +14,7 @@ import {
   type NodeId,
   type Result,
   reasonOf,
+  success,
   type Timers,
 } from '../../contracts/index.ts';
 import type { StandingAlert } from '../../runtime/index.ts';
@@ -35,8 +36,11 @@ export interface AlertsParts {
     readonly shortMs: number;
     readonly longMs: number;
   }) => Promise<Omit<AlertFacts, 'down'>>;
-  /** Returns the alerts about the cluster, if another node evaluates them. */
-  readonly fromObserver?: () => Promise<readonly StandingAlert[]>;
+  /**
+   * Returns the alerts about the cluster, if another node evaluates them. Returns undefined if that
+   * node cannot be asked.
+   */
+  readonly fromObserver?: () => Promise<readonly StandingAlert[] | undefined>;
 }
 
 const EVALUATION_INTERVAL_MS = 15_000;
@@ -53,6 +57,7 @@ interface TrackedAlert extends Omit<StandingAlert, 'isTold'> {
    */
   streak: number;
   isTold: boolean;
+  readonly isOfCluster: boolean;
 }
 
 /** Evaluates a node's alerts periodically and sends the notifications. */
@@ -119,13 +124,17 @@ export class Alerts {
 
   async evaluate(): Promise<void> {
     const { clock, node, observe, channel, log } = this.#parts;
-    const found = alertsIn({ ...(await observe(WINDOWS)), down: this.#down });
-    const names = new Set(found.map(({ name }) => name));
+    const facts = { ...(await observe(WINDOWS)), down: this.#down };
+    const found = alertsIn(facts);
+    const ofCluster = new Set(clusterAlerts(facts).map(({ name }) => name));
+    const handedOver = facts.cluster ? [] : await this.#handedOver();
+    const names = new Set([...found, ...handedOver].map(({ name }) => name));
     for (const alert of found) {
       const before = this.#tracked.get(alert.name);
       const streak = Math.max(0, before?.streak ?? 0) + 1;
       const since = { sinceMs: clock.wallMs(), isTold: false, ...before };
-      this.#tracked.set(alert.name, { ...since, ...alert, node, streak });
+      const isOfCluster = ofCluster.has(alert.name);
+      this.#tracked.set(alert.name, { ...since, ...alert, node, streak, isOfCluster });
     }
     for (const alert of this.#tracked.values())
       if (!names.has(alert.name)) alert.streak = Math.min(0, alert.streak) - 1;
@@ -160,12 +169,24 @@ export class Alerts {
     for (const { name } of resolved) this.#tracked.delete(name);
   }
 
+  /**
+   * Returns the notified alerts about the cluster that may still hold, although this node no longer
+   * evaluates them. They must not be reported as resolved.
+   */
+  async #handedOver(): Promise<readonly TrackedAlert[]> {
+    const notified = [...this.#tracked.values()].filter((each) => each.isOfCluster && each.isTold);
+    if (notified.length === 0) return [];
+    const standing = await this.#parts.fromObserver?.();
+    return notified.filter(({ name }) => standing?.some((each) => each.name === name) ?? true);
+  }
+
   async #send(subject: string, text: string, id: string): Promise<Result<Json>> {
     const { notify, channel = '', log } = this.#parts;
     const note = { channel, subject: `Skein: ${subject}`.slice(0, 200), text, id: `alert-${id}` };
     const sent = await notify.send({ ...note, tenant: DEFAULT_TENANT, skill: 'skein' });
     if (!sent.ok) log.warn('alert notification failed', { channel, error: sent.error.message });
-    return sent;
+    // A recipient that is refused permanently must not hold up later notifications to the others.
+    return !sent.ok && Object(sent.error.details).isPartial ? success(null) : sent;
   }
 }
 

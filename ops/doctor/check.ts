@@ -1,5 +1,5 @@
 /** The types of `skein doctor`. Each check examines one layer that a node depends on. */
-import type { Log, NodeId, Ports, Random } from '../../contracts/index.ts';
+import type { Log, NodeId, Ports, Random, Result } from '../../contracts/index.ts';
 import type { NodeStatus } from '../../runtime/index.ts';
 import type { JetStreamProbeResult } from '../../store/index.ts';
 import type { GroupNode } from '../../supervisor/index.ts';
@@ -72,6 +72,8 @@ export interface DoctorContext {
   readonly unsupervised?: readonly string[];
   /** The group's nodes that responded. */
   readonly asked: readonly RespondingNode[] | undefined;
+  /** Makes the running node read from every actor partition, and returns the number of actor types. */
+  readonly probeActors?: () => Promise<Result<number>>;
   readonly ports: Ports;
   readonly random: Random;
   readonly log: Log;

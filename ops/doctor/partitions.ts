@@ -1,11 +1,11 @@
-/** Checks that every partition has an owner, and that the cluster's storage has space for new runs. */
+/** Checks that every partition of runs and actors has an owner, and that the cluster's storage has space for new runs. */
 import { describeUsage, STORAGE_ADVICE, storageLevelOf } from '../../runs/index.ts';
 import { type Check, fail, ok, skipped, warn } from './check.ts';
 
 export const partitionsCheck: Check = {
   layer: 'partitions',
   needs: [],
-  run: async ({ status, asked = [] }) => {
+  run: async ({ status, asked = [], probeActors }) => {
     const views = [status, ...asked.map((node) => node.status)].flatMap(
       (each) => each?.partitions ?? [],
     );
@@ -27,6 +27,12 @@ export const partitionsCheck: Check = {
       return warn(
         found,
         'This is normal for some seconds after a node starts or fails. If `skein status --wait 1m` fails, check the logs of the nodes.',
+      );
+    const actors = await probeActors?.();
+    if (actors?.ok === false)
+      return warn(
+        `${found}; an actor partition cannot be read: ${actors.error.message}`,
+        'This is normal while the nodes are halted, and for some seconds after a node starts or fails. Otherwise check the logs of the nodes.',
       );
     return level === 'ok' ? ok(found) : warn(found, `${STORAGE_ADVICE}.`);
   },

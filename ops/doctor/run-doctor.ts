@@ -50,6 +50,7 @@ export interface DoctorOptions {
   readonly unsupervised?: readonly string[];
   /** The group's nodes that responded. */
   readonly asked?: readonly RespondingNode[];
+  readonly probeActors?: DoctorContext['probeActors'];
   readonly ports: Ports;
   readonly log: Log;
   readonly onCheck?: (report: CheckReport) => void;

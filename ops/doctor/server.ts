@@ -63,15 +63,46 @@ async function greet(context: DoctorContext, url: string): Promise<Finding> {
     );
   }
   const { line } = greeting.value;
+  if (line === undefined && context.access && isTlsWanted(context.access)) {
+    const finding = await greetAfterHandshake(context, url);
+    if (finding) return finding;
+  }
   const info = line === undefined ? undefined : natsInfoIn(line);
   if (!info)
     return fail(
       `the service at ${shown} did not respond as a NATS server`,
-      'Check whether nats-server is hung; a node or group replaces its own server within a minute. With --nats, use the client port, not the monitoring or route port.',
+      'Check whether nats-server is hung; a node or group replaces its own server within a minute. With --nats, use the client port, not the monitoring or route port. A server with handshake_first needs tls:// in its URL.',
     );
   context.info ??= info;
   return ok(`nats-server ${info.version} at ${shown}`);
 }
+
+/** A server with `handshake_first` greets only over TLS. Returns undefined if it stays silent. */
+async function greetAfterHandshake(
+  context: DoctorContext,
+  url: string,
+): Promise<Finding | undefined> {
+  const shown = withoutPassword(url);
+  const access = { ...context.access, url: url.replace(/^nats:/, 'tls:') };
+  const dialled = await dialNats({ ...access, name: 'skein doctor', log: context.log });
+  if (!dialled.ok) {
+    if (layerIn(dialled.error) === 'server') return undefined;
+    return layerIn(dialled.error) === 'tls'
+      ? handshakeFailed(dialled.error)
+      : refused(context, dialled.error);
+  }
+  const info = natsInfoIn(`INFO ${JSON.stringify(dialled.value.connection.info)}`);
+  await dialled.value.close();
+  if (!info) return undefined;
+  context.info ??= info;
+  return ok(`nats-server ${info.version} at ${shown}`);
+}
+
+const handshakeFailed = (error: SkeinError): Finding =>
+  fail(
+    `the TLS handshake failed: ${reasonIn(error)}`,
+    "Pass the server's certificate authority with --nats-ca, and connect with the host name in its certificate.",
+  );
 
 export const tlsCheck: Check = {
   layer: 'tls',
@@ -94,11 +125,7 @@ export const tlsCheck: Check = {
           );
     }
     const dialled = await dial(context);
-    if (!dialled.ok && layerIn(dialled.error) === 'tls')
-      return fail(
-        `the TLS handshake failed: ${reasonIn(dialled.error)}`,
-        "Pass the server's certificate authority with --nats-ca, and connect with the host name in its certificate.",
-      );
+    if (!dialled.ok && layerIn(dialled.error) === 'tls') return handshakeFailed(dialled.error);
     return ok("the server's certificate is trusted");
   },
 };
@@ -119,10 +146,18 @@ export const credentialsCheck: Check = {
   },
 };
 
-function refused({ access }: DoctorContext, error: SkeinError): Finding {
+function refused({ access, status, asked = [] }: DoctorContext, error: SkeinError): Finding {
   const without = access?.credsFile === undefined && !access?.url.includes('@');
+  const isInUse = [status, ...asked.map((node) => node.status)].some(
+    (each) =>
+      each?.cluster?.isConnected && each.cluster.nats === withoutPassword(access?.url ?? ''),
+  );
+  if (without && isInUse)
+    return skipped(
+      'the server accepts the running node, whose password is not stored; set SKEIN_NATS_URL to check further',
+    );
   const advice = without
-    ? 'A server started by Skein accepts only members of its cluster, and this node is not one. Run `skein invite` on a member to add it. For any other server, pass credentials with --nats-creds.'
+    ? 'A server started by Skein accepts only members of its cluster, and this node is not one. Run `skein invite` on a member to add it. For any other server, pass credentials with --nats-creds or in --nats.'
     : 'Use credentials that the server accepts: --nats-creds, or a user and password in the URL.';
   return fail(`the server rejected this node: ${reasonIn(error)}`, advice);
 }

@@ -5,6 +5,7 @@ import { describeFormat, inspectNodeKey, nodeDirsIn } from '../../data-directory
 import { askStoppedNode, openRegistry } from '../../runtime/index.ts';
 import {
   type Inspection,
+  inspectActors,
   inspectJournal,
   inspectKeyValue,
   inspectState,
@@ -56,6 +57,7 @@ const inspectAll = async (
 ): Promise<readonly Result<Inspection>[]> => [
   await inspectJournal(join(dir, 'journal.db'), timers),
   await inspectKeyValue(join(dir, 'kv.db')),
+  await inspectActors(join(dir, 'actors.db')),
   await inspectState(join(dir, 'state.db')),
   await inspectState(join(dir, 'memories.db')),
 ];

@@ -10,7 +10,7 @@ import { makeDataDir, readLastStart, writeMarker } from '../../data-directory/in
  * the group expects them.
  */
 const NODE_FILES =
-  /^((accounts|journal|kv|memories|runs|state)\.db(-\w+)?|node\.key|receipts|workspaces)$/;
+  /^((accounts|actors|journal|kv|memories|runs|state)\.db(-\w+)?|node\.key|cluster-config\.json|receipts|workspaces)$/;
 
 /**
  * Makes the single node in `dataDir` the first node of the group that is about to start there. It

@@ -28,6 +28,7 @@ import {
   nodeDirsIn,
   persistentSettingsOf,
   prepareDataDir,
+  StartAttempt,
   underLock,
   writeLastStart,
 } from '../../data-directory/index.ts';
@@ -101,8 +102,13 @@ export interface RunningGroup {
 const LOG_LEVEL = 'warn';
 
 /** The environment variables that nodes inherit. All other configuration is passed as flags. */
-const INHERITED_ENV =
-  /^(SKEIN_SECRET_\w+|OTEL_\w+|SKEIN_HIDDEN_PROGRAMS|PATH|HOME|TMPDIR|LANG|LC_\w+|TZ|XDG_\w+|SSL_CERT_\w+|NODE_EXTRA_CA_CERTS)$/;
+const INHERITED_ENV = [
+  /^(PATH|HOME|TMPDIR|LANG|LC_\w+|TZ|XDG_\w+)$/,
+  /^(SKEIN_SECRET_\w+|SKEIN_HIDDEN_PROGRAMS|OTEL_\w+)$/,
+  /^AWS_(ACCESS_KEY_ID|SECRET_ACCESS_KEY|SESSION_TOKEN|REGION)$/,
+  /^(SSL_CERT_\w+|NODE_EXTRA_CA_CERTS|NODE_USE_SYSTEM_CA)$/,
+  /^((HTTPS?|NO)_PROXY|(https?|no)_proxy|SKEIN_PROXY_RESOLVES)$/,
+];
 
 /**
  * Claims the directory for this process. Returns the new name of the single node that used it
@@ -182,7 +188,10 @@ export async function startGroupWith(
     dependents: settings.unsupervised === 0 ? undefined : () => nodePids(),
     nodes: lines.flatMap((line) => (line.ok ? [line.value] : [])),
   });
-  if (!way.ok) return way;
+  if (!way.ok) {
+    new StartAttempt(dataDir, realPorts.clock).failed(way.error.code);
+    return way;
+  }
   const { cluster, access, server } = way.value;
   const started = writeLastStart(dataDir, {
     nodes: names,
@@ -327,7 +336,9 @@ async function adoptRunningNodes({
  */
 function launchSpec(dataDir: string, settings: Settings): ProcessSpec {
   const { args, env } = commandLineOf(settings);
-  const inherited = Object.entries(process.env).filter(([name]) => INHERITED_ENV.test(name));
+  const inherited = Object.entries(process.env).filter(([name]) =>
+    INHERITED_ENV.some((pattern) => pattern.test(name)),
+  );
   return {
     file: process.execPath,
     args: [

@@ -3,7 +3,7 @@
  * relied on.
  */
 
-import type { Ports } from '../../contracts/index.ts';
+import type { Ports, Result } from '../../contracts/index.ts';
 import { ERROR_TABLE, type SkeinError } from '../../contracts/index.ts';
 import type { NodeStatus } from '../../runtime/index.ts';
 
@@ -36,6 +36,8 @@ export interface ValidationContext {
    * Returns the status of the node that runs on the data directory, or undefined if none responds.
    */
   readonly status: () => Promise<NodeStatus | undefined>;
+  /** Makes the running node read from every actor partition, and returns the number of actor types. */
+  readonly probeActors?: () => Promise<Result<number>>;
   readonly ports: Ports;
   /** The checks of the optional features. */
   readonly featureChecks: readonly ValidationCheck[];

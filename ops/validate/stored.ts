@@ -31,6 +31,7 @@ import {
 } from '../../skills/index.ts';
 import {
   type Inspection,
+  inspectActors,
   inspectJournal,
   inspectKeyValue,
   inspectState,
@@ -82,9 +83,31 @@ export const keyValueCheck: ValidationCheck = {
 export const actorsCheck: ValidationCheck = {
   id: 'actors',
   run: async (context) =>
-    inJetStream(context, 'actor state', 'state.db') ??
-    database(context, 'actor state', ({ dataDir }) => inspectState(join(dataDir, 'state.db'))),
+    (await ofRunningActors(context)) ??
+    inJetStream(context, 'actor state', 'actors.db', 'state.db') ??
+    database(context, 'actor state', inspectActorFiles),
 };
+
+/** Returns undefined unless a node is running that can read actors. */
+async function ofRunningActors({
+  status,
+  probeActors,
+}: ValidationContext): Promise<ValidationResult | undefined> {
+  const node = probeActors && (await status());
+  if (!node?.readiness.isReady) return undefined;
+  const types = await probeActors?.();
+  if (types?.ok === false) return failed(types.error);
+  if (!types?.value) return skip('no actor type is hosted');
+  return pass(`every partition of ${counted(types.value, 'actor type')} can be read`);
+}
+
+/** `state.db` holds the actors of an earlier data format until they have been imported. */
+async function inspectActorFiles({ dataDir }: ValidationContext): Promise<Result<Inspection>> {
+  const earlier = await inspectState(join(dataDir, 'state.db'));
+  if (!earlier.ok) return earlier;
+  const current = await inspectActors(join(dataDir, 'actors.db'));
+  return current.ok && current.value.kind === 'missing' ? earlier : current;
+}
 
 export const memoriesCheck: ValidationCheck = {
   id: 'memories',
@@ -97,10 +120,10 @@ export const memoriesCheck: ValidationCheck = {
 function inJetStream(
   { dataDir }: ValidationContext,
   what: string,
-  file: string,
+  ...files: readonly string[]
 ): ValidationResult | undefined {
-  if (fileStamp(join(dataDir, file)) !== undefined || !isInCluster(groupDirOf(dataDir) ?? dataDir))
-    return undefined;
+  const isLocal = files.some((file) => fileStamp(join(dataDir, file)) !== undefined);
+  if (isLocal || !isInCluster(groupDirOf(dataDir) ?? dataDir)) return undefined;
   return skip(`a cluster keeps its ${what} in JetStream, which this check does not read`);
 }
 

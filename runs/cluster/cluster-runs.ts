@@ -17,11 +17,17 @@ import type { RunControl } from '../engine/run-control.ts';
 import type { RevokedAnswer } from '../engine/run-controller.ts';
 import type { NewRun } from '../engine/run-placement.ts';
 import { isTransient, type RunEvent } from '../history/events.ts';
+import { type RunTotals, sumBuckets } from '../history/run-statistics.ts';
 import type { RunSummary } from '../history/run-summary.ts';
 import { runIdOf } from '../history/run-table.ts';
 import type { ForwardedRuns } from './forwarded-run.ts';
 import { newestLines, newestRuns, type RunQuery, sumCounts } from './merge-results.ts';
-import type { ControlOperation, OwnedRuns, PartialAnswer } from './owned-runs.ts';
+import {
+  type ControlOperation,
+  isReadOnly,
+  type OwnedRuns,
+  type PartialAnswer,
+} from './owned-runs.ts';
 import { isResult, type PeerCalls } from './peer-calls.ts';
 import type { MethodName } from './peer-methods.ts';
 import {
@@ -34,6 +40,7 @@ import {
   isPartial,
   isReport,
   isRuns,
+  isStatistics,
   OWNER_MS,
 } from './peer-schemas.ts';
 import type { RunRouter } from './run-router.ts';
@@ -130,6 +137,9 @@ export class ClusterRuns implements RunControl {
   readonly goOn: RunControl['goOn'] = (id) => this.#steer('goOn', id, []);
   readonly retry: RunControl['retry'] = (id, how) => this.#steer('retry', id, [how]);
   readonly fork: RunControl['fork'] = (id, how) => this.#steer('fork', id, [how]);
+  readonly upgrade: RunControl['upgrade'] = (id, how) => this.#steer('upgrade', id, [how]);
+  readonly query: RunControl['query'] = (id, name, input = null) =>
+    this.#steer('query', id, [name, input]);
   readonly durability: RunControl['durability'] = (id) => this.#steer('durability', id, []);
 
   /** Every signal gets a key, so that it can be sent again when the run's owner fails. */
@@ -156,18 +166,22 @@ export class ClusterRuns implements RunControl {
   }
 
   /** Answers a query for the whole cluster. Fails with CLUSTER_UNAVAILABLE rather than leave runs out. */
-  async query(query: RunQuery): Promise<Result<unknown>> {
+  async answer(query: RunQuery): Promise<Result<unknown>> {
     switch (query.kind) {
       case 'runs': {
         const lists = await this.#fromAllOwners<readonly RunSummary[]>(query, isRuns);
-        return lists.ok ? success(newestRuns(lists.value, query.limit)) : lists;
+        return lists.ok ? success(newestRuns(lists.value, query.limit, query.order)) : lists;
+      }
+      case 'run-statistics': {
+        const answers = await this.#fromAllOwners<readonly RunTotals[]>(query, isStatistics);
+        return answers.ok ? success(sumBuckets(answers.value)) : answers;
       }
       case 'ends': {
         const counts = await this.#fromAllOwners<Record<string, number>>(query, isEnds);
         return counts.ok ? success(sumCounts(counts.value)) : counts;
       }
       case 'last-outcome': {
-        const found = await this.query({ kind: 'runs', isOver: true, limit: 1, plan: query.plan });
+        const found = await this.answer({ kind: 'runs', isOver: true, limit: 1, plan: query.plan });
         const [last] = found.ok ? (found.value as readonly RunSummary[]) : [];
         return last ? this.follow(last.runId) : found.ok ? success(null) : found;
       }
@@ -207,17 +221,18 @@ export class ClusterRuns implements RunControl {
 
   #fromAllOwners<T>(
     query: RunQuery,
-    check: typeof isRuns | typeof isEnds,
+    check: typeof isRuns | typeof isEnds | typeof isStatistics,
   ): Promise<Result<readonly T[]>> {
     const { router, calls } = this.#parts;
-    return router.atAllOwners(async (owner) => {
+    const ask = async (owner: NodeId): Promise<Result<PartialAnswer<T>>> => {
       const answer = checkedReply(
         owner,
         await calls.call<PartialAnswer<T>>(owner, 'queryAll', query, ASK_MS),
         isPartial,
       );
       return answer.ok ? checkedReply(owner, answer, () => check(answer.value.value)) : answer;
-    });
+    };
+    return router.atAllOwners(ask, { isSum: query.kind === 'run-statistics' });
   }
 
   /** Returns the ID of the run that a run ID or correlation ID names. Fails with RUN_NOT_FOUND. */
@@ -232,7 +247,7 @@ export class ClusterRuns implements RunControl {
         isLocated,
       );
     const found = isCorrelationId(id)
-      ? await router.atAllOwners(ask, (run) => run !== null)
+      ? await router.atAllOwners(ask, { isEnough: (run) => run !== null })
       : success([]);
     if (!found.ok) return found;
     const run = found.value.find((each) => each !== null);
@@ -250,8 +265,8 @@ export class ClusterRuns implements RunControl {
     const result = await router.atOwner({
       key: run.value,
       send: (owner) => calls.call<T>(owner, 'steer', { operation, run: run.value, args }, OWNER_MS),
-      isRepeatable: operation === 'signal' || operation === 'durability',
-      isWriting: () => operation !== 'durability',
+      isRepeatable: operation === 'signal' || isReadOnly(operation),
+      isWriting: () => !isReadOnly(operation),
     });
     // A run that waits for space records nothing else, so the request times out.
     const full = !result.ok && UNAVAILABLE.has(result.error.code) ? fullStorage() : undefined;

@@ -3,9 +3,10 @@
 import type { RunId } from '../../contracts/index.ts';
 import type { ApprovalView } from '../../sandbox/index.ts';
 import type { LogFilter, LogLine } from '../../telemetry/index.ts';
-import { newestFirst } from '../history/run-order.ts';
+import { RUN_ORDERS } from '../history/run-order.ts';
 import type { ReportOptions, RunReport } from '../history/run-report.ts';
-import type { RunFilter, RunSummary } from '../history/run-summary.ts';
+import type { RunStatisticsQuery } from '../history/run-statistics.ts';
+import type { RunFilter, RunOrder, RunSummary } from '../history/run-summary.ts';
 
 /** The journal of a stopped node may hold an older copy of a run. */
 const isNewer = (run: RunSummary, other: RunSummary): boolean =>
@@ -45,13 +46,14 @@ export const newestLines = (
 export function newestRuns(
   lists: readonly (readonly RunSummary[])[],
   limit = 20,
+  order?: RunOrder,
 ): readonly RunSummary[] {
   const latest = new Map<string, RunSummary>();
   for (const run of lists.flat()) {
     const other = latest.get(run.runId);
     if (!other || isNewer(run, other)) latest.set(run.runId, run);
   }
-  return [...latest.values()].sort(newestFirst).slice(0, limit);
+  return [...latest.values()].sort(RUN_ORDERS[order ?? 'newest']).slice(0, limit);
 }
 
 /**
@@ -83,9 +85,10 @@ export const newestReport = (reports: readonly RunReport[]): RunReport =>
 /** A query that any node answers for the whole cluster. */
 export type RunQuery =
   | ({ readonly kind: 'runs' } & Partial<RunFilter>)
+  | ({ readonly kind: 'run-statistics' } & RunStatisticsQuery)
   | ({ readonly kind: 'run'; readonly run: string } & ReportOptions)
   | { readonly kind: 'budget'; readonly runId: RunId }
   | { readonly kind: 'recording' | 'receipt'; readonly run: string }
   | { readonly kind: 'last-outcome'; readonly plan?: string }
-  | { readonly kind: 'ends'; readonly sinceMs: number }
+  | { readonly kind: 'ends'; readonly sinceMs: number; readonly withinMs?: number }
   | ({ readonly kind: 'logs' } & LogFilter);

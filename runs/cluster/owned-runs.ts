@@ -28,6 +28,9 @@ import type { RunCatalog } from './run-catalog.ts';
 /** A control operation on one run. Its first argument is the run ID. */
 export type ControlOperation = Exclude<keyof RunControl, 'follow'>;
 
+export const isReadOnly = (operation: ControlOperation): boolean =>
+  operation === 'durability' || operation === 'query';
+
 /** An answer that concerns only some partitions. */
 export interface PartialAnswer<T> {
   readonly partitions: readonly number[];
@@ -124,9 +127,7 @@ export class OwnedRuns {
     const steer = this.#parts.control[operation] as (
       ...args: readonly unknown[]
     ) => Promise<Result<unknown>>;
-    return this.#guard(run, operation === 'durability' ? 'read' : 'change', () =>
-      steer(run, ...args),
-    );
+    return this.#guard(run, isReadOnly(operation) ? 'read' : 'change', () => steer(run, ...args));
   }
 
   /** Fails a run that used a wrong result. */
@@ -151,8 +152,19 @@ export class OwnedRuns {
   }
 
   /** Answers a query about all runs of this node's partitions. */
-  queryAll(query: RunQuery): Promise<Result<PartialAnswer<unknown>>> {
-    return this.#covering(() => this.#parts.query(query));
+  async queryAll(query: RunQuery): Promise<Result<PartialAnswer<unknown>>> {
+    const held = (): readonly number[] => this.#parts.partitions()?.heldNumbers() ?? [];
+    const before = held();
+    const answer = await this.#covering(() => this.#parts.query(query));
+    if (!answer.ok) return answer;
+    // A long query yields to other work, so a partition may leave before all of it has been read.
+    const after = held();
+    const covered = answer.value.partitions.filter((each) => after.includes(each));
+    // Totals cannot be deduplicated, so they must not include a partition that another node answers for.
+    const extra = [...before, ...after].find((each) => !covered.includes(each));
+    if (query.kind === 'run-statistics' && extra !== undefined)
+      return failure('PARTITION_MOVED', { partition: extra });
+    return success({ ...answer.value, partitions: covered });
   }
 
   /** Finds a run by its correlation ID. */

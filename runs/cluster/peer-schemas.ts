@@ -1,7 +1,7 @@
 /** The schemas of the requests and replies about runs that nodes exchange. Both are validated before use. */
 import Type, { type TSchema } from 'typebox';
 import { type Checked, checker, failure, type NodeId, type Result } from '../../contracts/index.ts';
-import { PlanSchema } from '../../contracts/schemas.ts';
+import { PlanSchema, TraceHeadersSchema } from '../../contracts/schemas.ts';
 import { LogLineSchema } from '../../telemetry/index.ts';
 import type { ControlOperation } from './owned-runs.ts';
 
@@ -20,20 +20,32 @@ const budget = PlanSchema.properties.budget;
 const flag = Type.Optional(Type.Boolean());
 const hash = Type.String({ pattern: '^[0-9a-f]{64}$' });
 
+const selection = {
+  state: some,
+  code: some,
+  plan: some,
+  skill: some,
+  label: some,
+  labels: Type.Optional(Type.Array(text)),
+  tenant: some,
+  ...range,
+  isOpen: flag,
+  longer: Type.Optional(Type.Object({ thanMs: Type.Number(), atMs: Type.Number() })),
+  of: Type.Optional(Type.Array(text)),
+};
+
 const QuerySchema = Type.Union([
   Type.Object({
     kind: Type.Literal('runs'),
-    state: some,
-    plan: some,
-    skill: some,
-    label: some,
-    tenant: some,
-    ...range,
+    ...selection,
+    order: some,
     after: Type.Optional(Type.Object({ startedAtMs: Type.Number(), runId: text })),
-    isOpen: Type.Optional(Type.Boolean()),
-    longer: Type.Optional(Type.Object({ thanMs: Type.Number(), atMs: Type.Number() })),
     limit: Type.Optional(Type.Number()),
-    of: Type.Optional(Type.Array(text)),
+  }),
+  Type.Object({
+    kind: Type.Literal('run-statistics'),
+    ...selection,
+    bucketMs: Type.Optional(count),
   }),
   Type.Object({
     kind: Type.Literal('logs'),
@@ -43,7 +55,11 @@ const QuerySchema = Type.Union([
     ...range,
     limit: Type.Number(),
   }),
-  Type.Object({ kind: Type.Literal('ends'), sinceMs: Type.Number() }),
+  Type.Object({
+    kind: Type.Literal('ends'),
+    sinceMs: Type.Number(),
+    withinMs: Type.Optional(Type.Number()),
+  }),
   Type.Object({
     kind: Type.Literal('run'),
     run: text,
@@ -84,6 +100,8 @@ const ForwardedRunSchema = Type.Object({
     input: Type.Unknown(),
     terms: Type.Object({ grants: Type.Unknown(), ceilings: Type.Array(Type.Object({})) }),
     folder: Type.String(),
+    workflow: some,
+    callerTrace: Type.Optional(TraceHeadersSchema),
   }),
   skills: Type.Record(
     Type.String(),
@@ -104,6 +122,8 @@ const SteeringSchema = Type.Union([
   steering('pause', text),
   steering('goOn'),
   steering('durability'),
+  steering('query', text, Type.Unknown()),
+  steering('upgrade', Type.Object({ by: text })),
   steering('signal', text, Type.Object({ by: text, idempotencyKey: some })),
   steering('retry', Type.Object({ by: text, skills: flag, budget })),
   steering(
@@ -180,10 +200,15 @@ const RunShape = Type.Object({
   changedAtMs: Time,
   code: Type.Union([text, Type.Null()]),
   elapsedMs: Type.Union([Time, Type.Null()]),
+  labels: Type.Optional(Type.Array(Type.String())),
 });
 export const isRuns = checker(Type.Array(RunShape));
 export const isLogs = checker(Type.Array(LogLineSchema));
-export const isEnds = checker(Type.Record(text, Type.Integer({ minimum: 0 })));
+const Counts = Type.Record(text, count);
+export const isEnds = checker(Counts);
+export const isStatistics = checker(
+  Type.Array(Type.Object({ states: Counts, codes: Counts, latency: Counts })),
+);
 export const isReport = checker(Type.Object({ run: RunShape }));
 export const isApproval = checker(
   Type.Object({

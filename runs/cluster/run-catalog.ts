@@ -16,8 +16,9 @@ import {
   type Timers,
 } from '../../contracts/index.ts';
 import { openView, unavailable } from '../../store/index.ts';
+import { ENDED, OPEN, UNSUCCEEDED } from '../history/run-conditions.ts';
 import type { RunSummary } from '../history/run-summary.ts';
-import { ENDED, OPEN, RunTable, runIdOf, UNSUCCEEDED } from '../history/run-table.ts';
+import { RunTable, runIdOf } from '../history/run-table.ts';
 import { type CatalogRow, decodeRow, FIELDS, summaryOf } from './catalog-row.ts';
 
 /** Every index starts with the partition, so that loading one touches few pages, however many other runs there are. */
@@ -203,6 +204,10 @@ export class RunCatalog extends RunTable implements Catalog {
     if (this.#database.isOpen) this.#database.close();
   }
 
+  protected get database(): DatabaseSync {
+    return this.#database;
+  }
+
   protected sql(text: string): StatementSync {
     const statement = this.#statements.get(text) ?? this.#database.prepare(text);
     this.#statements.set(text, statement);
@@ -218,6 +223,7 @@ export class RunCatalog extends RunTable implements Catalog {
       for (const [partition, isStaying] of held)
         this.sql('INSERT INTO held VALUES (?, ?)').run(partition, Number(isStaying));
       this.#held = held.join();
+      this.onScopeChange();
       return true;
     });
     try {

@@ -37,6 +37,14 @@ export interface OwnerRequest<T> {
   readonly isWriting: () => boolean;
 }
 
+/** When the answers of several owners are complete. */
+export interface Coverage<T> {
+  /** Returns whether one answer makes the others unnecessary. */
+  readonly isEnough?: (value: T) => boolean;
+  /** The answers will be added up, so no partition may be in two of them. */
+  readonly isSum?: boolean;
+}
+
 /** How long a request waits for a partition to have a working owner. A failover takes about 5 s. */
 const WAIT_MS = 15_000;
 const RETRY_MS = 100;
@@ -85,7 +93,7 @@ export class RunRouter {
    */
   async atAllOwners<T>(
     send: (owner: NodeId) => Promise<Result<PartialAnswer<T>>>,
-    isEnough: (value: T) => boolean = () => false,
+    { isEnough = () => false, isSum = false }: Coverage<T> = {},
   ): Promise<Result<readonly T[]>> {
     const { clock, node } = this.#parts;
     for (const untilMs = clock.monotonicMs() + WAIT_MS; ; ) {
@@ -96,11 +104,16 @@ export class RunRouter {
       const others = await Promise.all((partitions?.otherOwners() ?? []).map(send));
       const answers = [own, ...others].flatMap((answer) => (answer.ok ? answer.value : []));
       const values = answers.map(({ value }) => value);
-      const covered = new Set(answers.flatMap((answer) => answer.partitions));
-      if (covered.size === partitions?.count || values.some(isEnough)) return success(values);
+      const answered = answers.flatMap((answer) => answer.partitions);
+      const covered = new Set(answered);
+      const isRepeated = isSum && answered.length > covered.size;
+      if ((covered.size === partitions?.count && !isRepeated) || values.some(isEnough))
+        return success(values);
       const refused = await this.#waitToRetry(
         untilMs,
-        `${(partitions?.count ?? 0) - covered.size} partitions have no responding owner`,
+        isRepeated
+          ? 'partitions are changing owners'
+          : `${(partitions?.count ?? 0) - covered.size} partitions have no responding owner`,
       );
       if (refused) return refused;
     }

@@ -24,7 +24,7 @@ import {
   type TraceContext,
 } from '../../contracts/index.ts';
 import { type ActorRef, type ActorSystem, type RefOf, recordPause } from '../../kernel/index.ts';
-import { isOwnOrder } from '../../sandbox/index.ts';
+import { type HeldExecution, isOwnOrder } from '../../sandbox/index.ts';
 import type { StoredValue } from '../../store/index.ts';
 import type { RunEvent } from '../history/events.ts';
 import type { RunLog } from '../history/run-log.ts';
@@ -53,6 +53,14 @@ export interface Attempt {
    * report if the call exceeds it.
    */
   readonly short?: { readonly cpuMs: number; readonly error: SkeinError };
+  /** What the attempt had done before it was held for approval. */
+  readonly resumes?: HeldExecution | undefined;
+  /** The package to execute, if `skill` only describes the call: its name and its side effects. */
+  readonly executes?: SkillPackage;
+  /** The call has only one effect, which an approval precedes, so it can always wait for one. */
+  readonly isSingleEffect?: true;
+  /** An attempt that ended by throwing may be retried, although one that was cut off may not. */
+  readonly retriesThrown?: true;
 }
 
 /** Returns the name of an attempt, which is unique within its run. */
@@ -67,7 +75,7 @@ export const invocationOf = (made: Attempt): Invocation => {
   const { runId, tenant, step, skill, contract, call, attempt, input, startWallMs } = made;
   const { cpuMs } = made.short ?? contract.resources;
   return {
-    skill,
+    skill: made.executes ?? skill,
     tenant,
     input,
     ...contract,
@@ -76,6 +84,7 @@ export const invocationOf = (made: Attempt): Invocation => {
     resources: { ...contract.resources, cpuMs },
     seed: seedOf(runId, { step: step.id, call, attempt }),
     task: `${runId}/${step.id}/${call}`,
+    ...(skill.manifest.reuseContext && !step.verify ? { mayReuseContext: true } : {}),
     ...(step.place ? { place: step.place } : {}),
     ...(step.verify?.confidence ? { confidence: step.verify.confidence } : {}),
   };
@@ -143,7 +152,7 @@ const announces = (skill: SkillPackage): boolean =>
 
 /** Returns the next attempt of a call, limited to what the budget has `granted`. */
 export function nextAttempt<A extends Attempt>(
-  { short: _, ...before }: A,
+  { short: _, resumes: __, ...before }: A,
   granted: Result<Granted>,
   nowMs: number,
 ) {

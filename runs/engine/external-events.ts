@@ -11,6 +11,7 @@ import {
   type RunId,
   type SkeinError,
   type StructuredOutcome,
+  skeinError,
   success,
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
@@ -18,10 +19,10 @@ import { type Contents, resolveDamage } from '../../store/index.ts';
 import type { RunEvent } from '../history/events.ts';
 import { readRun } from '../history/load-run.ts';
 import { runStream } from '../history/run-log.ts';
-import { recordOf } from '../history/run-record.ts';
+import { type RunRecord, recordOf } from '../history/run-record.ts';
 import type { RemoteSteps } from './remote-protocol.ts';
 import type { RunHandles } from './run-handles.ts';
-import { logFailure } from './run-request.ts';
+import { continuingError, logFailure } from './run-request.ts';
 
 export interface ExternalEventsParts {
   readonly system: ActorSystem;
@@ -31,10 +32,29 @@ export interface ExternalEventsParts {
   readonly handles: RunHandles;
   /** Keeps an event from being appended to a run while its actor is being started. */
   readonly locks: KeyedMutex;
+  /** Called with the state of a run that has been failed from outside. */
+  readonly onFailed: (record: RunRecord) => void;
 }
 
 /** The events that a run can take while it has an actor. */
-const WHILE_RUNNING: ReadonlySet<string> = new Set(['run.signalled', 'run.approval', 'run.paused']);
+const WHILE_RUNNING: ReadonlySet<string> = new Set([
+  'run.signalled',
+  'run.approval',
+  'run.paused',
+  'run.cancelling',
+]);
+
+/** The events that workflow code must still be there to receive. */
+const FOR_CODE: ReadonlySet<string> = new Set(['run.signalled', 'run.cancelling', 'run.upgraded']);
+
+function refusalBy(record: RunRecord | undefined, type: string): SkeinError | undefined {
+  if (!record?.workflow) return undefined;
+  const { started, outcome, workflow } = record;
+  if (workflow.continued) return continuingError(started.runId);
+  const wish = { 'run.signalled': 'signal', 'run.cancelling': 'cancel' }[type] ?? 'upgrade';
+  const state = outcome?.ok ? 'succeeded' : 'failed';
+  return outcome && skeinError('RUN_CONFLICT', { runId: started.runId, state, wish });
+}
 
 const resultOf = (error: SkeinError | undefined): Result<void> =>
   error ? { ok: false, error } : success(undefined);
@@ -50,6 +70,21 @@ export class ExternalEvents {
   /** Appends an event. Fails with RUN_CONFLICT if the run is executing and cannot take it. */
   append(runId: RunId, event: RunEvent): Promise<Result<void>> {
     return this.#parts.locks.take(runId, () => this.#append(runId, event));
+  }
+
+  /**
+   * Suspends a run once its in-flight calls have finished, and appends the event that `decide` derives
+   * from its history meanwhile. The caller resumes the run.
+   */
+  appendAtRest(runId: RunId, decide: () => Promise<Result<RunEvent>>): Promise<Result<void>> {
+    const { locks, handles, system } = this.#parts;
+    return locks.take(runId, async () => {
+      const { ref, done } = handles.get(runId) ?? {};
+      if (ref) system.tell(ref, 'rest', undefined);
+      await done;
+      const event = await decide();
+      return event.ok ? this.#append(runId, event.value) : event;
+    });
   }
 
   /** Fails a run. Its event history is kept. Returns the journal's errors. */
@@ -77,6 +112,8 @@ export class ExternalEvents {
     await done;
     const events = await readRun(journal, runId);
     if (!events.ok) return events;
+    const refused = FOR_CODE.has(type) ? refusalBy(recordOf(events.value), type) : undefined;
+    if (refused) return resultOf(refused);
     const reopens = type === 'run.retried' || type === 'run.undoing';
     const restored = reopens ? await contents.restore(events.value) : undefined;
     if (restored?.ok === false) return restored;
@@ -107,6 +144,7 @@ export class ExternalEvents {
     const written = await journal.append(runStream(runId), [completed]);
     if (!written.ok) return written;
     void peers?.()?.withdraw(runId);
+    if (record) this.#parts.onFailed(record);
     const run = handles.get(runId);
     if (run) handles.finish(run, outcome);
     else logFailure(system.log, outcome);

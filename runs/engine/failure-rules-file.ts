@@ -12,9 +12,10 @@ import {
   type Result,
   type SkeinError,
   success,
+  valueIn,
 } from '../../contracts/index.ts';
 import { readConfigSync } from '../../host/config-file.ts';
-import { FileChanges } from '../../host/index.ts';
+import { FileChanges, readTextFile } from '../../host/index.ts';
 import { writeFileDurably } from '../../store/index.ts';
 import { type FailureRule, FailureRulesSchema, problemInRules } from './failure-rules.ts';
 
@@ -68,7 +69,7 @@ export function rulesInForce(dataDir: string, groupDir: string | undefined): InF
 
 function keep(file: string, copy: string): void {
   try {
-    const text = readFileSync(file, 'utf8');
+    const text = valueIn(readTextFile(file));
     if (!existsSync(copy) || readFileSync(copy, 'utf8') !== text) writeFileDurably(copy, text);
   } catch {
     // The disk may be full. The rules file itself is still in effect.

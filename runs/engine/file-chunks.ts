@@ -2,10 +2,15 @@
  * Splits a file into chunks at line ends, so that a skill never needs the whole file. Only one
  * chunk is in memory at a time.
  */
+import { isUtf8 } from 'node:buffer';
 import { constants } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
+import { pipeline } from 'node:stream/promises';
+import { createGzip } from 'node:zlib';
 import {
+  encodingOf,
   failure,
+  firstInvalidByte,
   LIMITS,
   type Result,
   reasonOf,
@@ -21,6 +26,8 @@ export interface FileChunk {
   readonly bytes: number;
   /** The chunk is the whole file, and is read as base64. */
   readonly isWhole?: true;
+  /** How a whole file is passed to a skill that accepts compressed data. */
+  readonly compression?: 'none' | 'gzip';
 }
 
 /**
@@ -42,6 +49,7 @@ async function openRegular(file: string): Promise<FileHandle> {
 /**
  * Computes the chunks of a file, each at most `chunkBytes` long. A longer line is split at a
  * character boundary. `stopped` is checked before each read, and its error aborts the operation.
+ * A file that is not UTF-8 fails with FILE_UNREADABLE, before any of its chunks is used.
  */
 export async function planChunks(
   file: string,
@@ -53,6 +61,7 @@ export async function planChunks(
     const { size } = await handle.stat();
     const chunks: FileChunk[] = [];
     const buffer = Buffer.alloc(Math.min(chunkBytes, Math.max(size, 1)));
+    let line = 1;
     for (let offset = 0; offset < size || chunks.length === 0; ) {
       const error = stopped();
       if (error) return { ok: false, error };
@@ -60,6 +69,9 @@ export async function planChunks(
       const { bytesRead } = await handle.read(buffer, 0, buffer.length, offset);
       const isLast = bytesRead === 0 || offset + bytesRead >= size;
       const bytes = isLast ? bytesRead : cutAt(buffer.subarray(0, bytesRead));
+      const content = buffer.subarray(0, bytes);
+      requireUtf8(content, offset, line);
+      line += lineBreaksIn(content);
       chunks.push({ file, chunk: chunks.length, offset, bytes });
       if (bytesRead === 0) break;
       offset += bytes;
@@ -73,13 +85,23 @@ export async function planChunks(
 /** The largest file whose base64 encoding fits into a skill's input. */
 const WHOLE_BYTES = (LIMITS.skillIoBytesMax * 3) / 4 - 4_096;
 
-/** Treats a file of any content as a single chunk. Fails with FILE_UNREADABLE. */
-export async function wholeFile(file: string): Promise<Result<readonly FileChunk[]>> {
+/**
+ * Treats a file of any content as a single chunk. With `mayCompress`, a file that does not fit into
+ * a skill's input is compressed. Fails with FILE_UNREADABLE.
+ */
+export async function wholeFile(
+  file: string,
+  mayCompress = false,
+): Promise<Result<readonly FileChunk[]>> {
   try {
     await using handle = await openRegular(file);
     const { size: bytes } = await handle.stat();
-    if (bytes > WHOLE_BYTES) throw new Error(`the file is larger than ${WHOLE_BYTES} bytes`);
-    return success([{ file, chunk: 0, offset: 0, bytes, isWhole: true }]);
+    const limit = mayCompress ? LIMITS.compressedFileBytes : WHOLE_BYTES;
+    if (bytes > limit)
+      throw new Error(`the file has ${bytes} bytes, and the limit is ${limit}; split the file`);
+    const whole: FileChunk = { file, chunk: 0, offset: 0, bytes, isWhole: true };
+    if (!mayCompress) return success([whole]);
+    return success([{ ...whole, compression: bytes > WHOLE_BYTES ? 'gzip' : 'none' }]);
   } catch (thrown) {
     return unreadable(file, thrown);
   }
@@ -87,15 +109,33 @@ export async function wholeFile(file: string): Promise<Result<readonly FileChunk
 
 /** Reads the text of one chunk. */
 export async function readChunk(piece: FileChunk): Promise<Result<string>> {
-  const { file, offset, bytes, isWhole } = piece;
+  const { file, offset, bytes, isWhole, compression } = piece;
   try {
     await using handle = await openRegular(file);
+    if (compression === 'gzip') return success((await gzipped(handle, bytes)).toString('base64'));
     const buffer = Buffer.alloc(bytes);
     const { bytesRead } = await handle.read(buffer, 0, bytes, offset);
-    return success(buffer.toString(isWhole ? 'base64' : 'utf8', 0, bytesRead));
+    const content = buffer.subarray(0, bytesRead);
+    if (!isWhole && !isUtf8(content))
+      throw new Error('the file changed while it was read; run the plan again');
+    return success(content.toString(isWhole ? 'base64' : 'utf8'));
   } catch (thrown) {
     return unreadable(file, thrown);
   }
+}
+
+/** Streams the file, so that only its compressed form is held in memory. */
+async function gzipped(handle: FileHandle, bytes: number): Promise<Buffer> {
+  const parts: Buffer[] = [];
+  const content = handle.createReadStream({ start: 0, end: bytes - 1 });
+  await pipeline(content, createGzip(), async (compressed: AsyncIterable<Buffer>) => {
+    for await (const part of compressed) parts.push(part);
+  });
+  const size = parts.reduce((sum, { length }) => sum + length, 0);
+  if (size <= WHOLE_BYTES) return Buffer.concat(parts);
+  throw new Error(
+    `the file has ${size} bytes after compression, and the limit is ${WHOLE_BYTES}; split the file`,
+  );
 }
 
 const tooMany = (file: string, chunkBytes: number) =>
@@ -105,6 +145,28 @@ const tooMany = (file: string, chunkBytes: number) =>
   });
 
 const NEWLINE = 0x0a;
+
+function lineBreaksIn(bytes: Buffer): number {
+  let count = 0;
+  for (let at = bytes.indexOf(NEWLINE); at >= 0; at = bytes.indexOf(NEWLINE, at + 1)) count++;
+  return count;
+}
+
+const CONVERT = 'Save it as UTF-8, or pass it whole to file_parse with "encoding: base64"';
+
+/** Throws unless the chunk, which starts at `offset` and in `line` of its file, is UTF-8. */
+function requireUtf8(chunk: Buffer, offset: number, line: number): void {
+  const encoding = offset === 0 ? encodingOf(chunk) : 'UTF-8';
+  if (encoding !== 'UTF-8')
+    throw new Error(`chunkBytes needs UTF-8, but the file starts like ${encoding}. ${CONVERT}`);
+  const at = firstInvalidByte(chunk);
+  if (at === undefined) return;
+  const byte = chunk.readUInt8(at).toString(16).toUpperCase();
+  const place = `line ${line + lineBreaksIn(chunk.subarray(0, at))}`;
+  throw new Error(
+    `chunkBytes needs UTF-8, but ${place} has the byte 0x${byte} (offset ${offset + at}). ${CONVERT}`,
+  );
+}
 
 function cutAt(bytes: Buffer): number {
   const newline = bytes.lastIndexOf(NEWLINE);

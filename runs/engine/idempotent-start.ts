@@ -212,8 +212,15 @@ async function begin(
  * Returns what identifies a request, in the form of the HTTP API's body, so that a repeat may come
  * either way. The plan's location is left out, because it differs between machines.
  */
-function bodyOf({ target, tenant: _, origin: __, ...rest }: ExecuteRequest): object {
+function bodyOf({
+  target,
+  tenant: _,
+  origin: __,
+  callerTrace: ___,
+  ...rest
+}: ExecuteRequest): object {
   if (target.kind === 'skill') return { skill: target.skill, ...rest };
+  if (target.kind === 'code') return { ...target, ...rest };
   return target.kind === 'plan'
     ? { plan: target.plan ?? null, ...rest }
     : { text: target.text, ...rest };

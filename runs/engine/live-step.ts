@@ -1,5 +1,6 @@
 /** A step in progress: its calls, their concurrency limit, and their results in order. */
 import { basename } from 'node:path';
+import type { Execution } from '../../actors/index.ts';
 import {
   type Clock,
   type Json,
@@ -21,13 +22,34 @@ export interface LiveCall extends Attempt {
   readonly live: LiveStep;
   /** The call's skill, as the plan names it. */
   readonly wanted: string;
+  /** Executes an attempt in place of the skill pool. Never rejects. */
+  readonly perform?: (attempt: Attempt) => Promise<Execution>;
+  /** For a child workflow: its name if it is not the package's main one, and whether it is detached. */
+  readonly child?: { readonly name?: string; readonly isDetached?: boolean };
 }
+
+/** What a driver decides about a call. Without `contract`, the skill's manifest determines it. */
+export type CallTarget = Pick<
+  LiveCall,
+  | 'skill'
+  | 'input'
+  | 'wanted'
+  | 'perform'
+  | 'child'
+  | 'executes'
+  | 'isSingleEffect'
+  | 'retriesThrown'
+> & { readonly contract?: LiveCall['contract'] };
 
 export class LiveStep {
   readonly step: Step;
   readonly scope: Scope;
   /** The items of a `forEach` step. Undefined for any other step. */
   items: readonly Item[] | undefined;
+  /** Set once a workflow no longer wants the result. The step then neither waits nor retries. */
+  cancellation: SkeinError | undefined;
+  /** Ends the step's current wait because of `cancellation`. */
+  interruptWait: (() => void) | undefined;
   readonly #skills: ReadonlyMap<string, SkillPackage>;
   readonly #clock: Clock;
   readonly #startMs: number;

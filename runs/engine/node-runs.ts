@@ -10,7 +10,6 @@ import {
   DEFAULT_TENANT,
   errorOf,
   KeyedMutex,
-  LIMITS,
   NO_USAGE,
   newRunId,
   onAbortDuring,
@@ -37,11 +36,13 @@ import type { StoredTraces } from '../history/stored-traces.ts';
 import { isOwnHalt } from './attempt.ts';
 import { ExternalEvents } from './external-events.ts';
 import { type ExecuteRequest, type Prepared, prepare } from './prepare-run.ts';
+import { RelatedRuns } from './related-runs.ts';
 import type { RemoteSteps } from './remote-protocol.ts';
 import { type ResumeParts, ResumeQueue } from './resume-queue.ts';
 import { runActor } from './run-actor.ts';
 import { RunApprovals } from './run-approvals.ts';
 import { type RunDefinition, type RunEnd, type RunParts, runStarted } from './run-args.ts';
+import { activeMsMax } from './run-budget.ts';
 import { notify, type RunHandle, RunHandles, type RunHandlesParts } from './run-handles.ts';
 import type { NewRun } from './run-placement.ts';
 import { beginTrace, duplicateRunId, logFailure, readRequest, runIdIn } from './run-request.ts';
@@ -83,13 +84,31 @@ export class NodeRuns {
   /** Runs that `rest` has suspended. */
   readonly #rested: RunId[] = [];
   readonly approvals: RunApprovals;
+  readonly related: RelatedRuns;
 
   constructor(parts: NodeRunsParts) {
     this.#parts = parts;
     const handles = new RunHandles(parts);
     const locks = new KeyedMutex();
     this.handles = handles;
-    this.events = new ExternalEvents({ ...parts, handles, locks });
+    this.events = new ExternalEvents({
+      ...parts,
+      handles,
+      locks,
+      onFailed: (record) => this.related.ended(record),
+    });
+    this.related = new RelatedRuns({
+      system: parts.system,
+      journal: parts.journal,
+      index: parts.index,
+      handles,
+      resumes: parts.resumes ?? true,
+      newRunId: (beside) => this.newRunId(beside),
+      record: (run, events) => this.record(run, events),
+      append: (runId, event) => this.events.append(runId, event),
+      onEnded: (record) => void parts.workflows.flow?.leave(record),
+      resume: (runId, isReleased) => this.resume([runId], isReleased),
+    });
     this.#queue = new ResumeQueue(parts, {
       handles,
       locks,
@@ -178,12 +197,16 @@ export class NodeRuns {
     }));
   }
 
-  /** Records the start of a run that another node will execute. Fails as the journal does. */
-  async record({ definition, context }: NewRun): Promise<Result<void>> {
+  /** Records the start of a run without executing it, followed by `events`. Fails as the journal does. */
+  async record(
+    { definition, context }: NewRun,
+    events: readonly RunEvent[] = [],
+  ): Promise<Result<void>> {
     const log = this.#logOf(definition.runId, 0);
     const stored = storeDefinition(definition, log);
     const error = await log.append([
       runStarted({ ...definition, stored, context }, this.#parts.system.node),
+      ...events,
     ]);
     return error ? { ok: false, error } : success(undefined);
   }
@@ -275,7 +298,7 @@ export class NodeRuns {
   ): Promise<StructuredOutcome> {
     const { gate, halted, index, placement, system } = this.#parts;
     const request = valueIn(readRequest(given));
-    const { tenant = DEFAULT_TENANT } = request;
+    const { tenant = DEFAULT_TENANT, callerTrace } = request;
     const refused = halted?.({ tenant }) ?? gate.admit(ids.runId, request, tenant);
     // A draining node still passes requests on to the nodes that take over its work.
     if (refused?.code !== 'NODE_DRAINING' || !placement?.hasSuccessor()) refuseFor(refused);
@@ -292,7 +315,7 @@ export class NodeRuns {
       throw thrown;
     }
     const run = {
-      definition: { ...ids, ...prepared, tenant },
+      definition: { ...ids, ...prepared, tenant, ...(callerTrace && { callerTrace }) },
       context,
       hasChosenId: request.runId !== undefined,
     };
@@ -335,7 +358,7 @@ export class NodeRuns {
     const { runId, tenant } = run;
     const log = this.#logOf(runId, past?.length ?? 0);
     const stored = past ? undefined : storeDefinition(definition, log);
-    const { failureRules, ceilingOf, peers } = this.#parts;
+    const { failureRules, ceilingOf, peers, workflows, registry, findElsewhere } = this.#parts;
     const args = {
       ...definition,
       stored,
@@ -348,7 +371,12 @@ export class NodeRuns {
       failureRules,
       ceilingOf,
       peers,
+      workflows,
+      related: this.related,
+      lookup: { registry, findElsewhere },
+      publish: (event: RunEvent) => this.handles.publish(runId, event),
     };
+    run.isWorkflow = definition.workflow !== undefined;
     run.incarnations++;
     const name = run.incarnations === 1 ? runId : `${runId}.${run.incarnations}`;
     let ref: RefOf<typeof runActor>;
@@ -362,7 +390,7 @@ export class NodeRuns {
       return this.handles.reject(run, thrown);
     }
     run.ref = ref;
-    const timeoutMs = (definition.plan.budget?.wallMs ?? LIMITS.runWallMs) + GRACE_MS;
+    const timeoutMs = (definition.plan.budget?.wallMs ?? activeMsMax(run.isWorkflow)) + GRACE_MS;
     const options = { timeoutMs, ...(context ? { trace: context } : {}) };
     const asked = system.ask(ref, 'start', undefined, options);
     run.done = asked;

@@ -18,9 +18,11 @@ import {
   type SkillPackage,
   success,
   type TenantId,
+  type TraceHeaders,
 } from '../../contracts/index.ts';
 import { grantsFrom, isHeldHere } from '../../contracts/schemas.ts';
 import { loadSkillPackage, type SkillRegistry } from '../../skills/index.ts';
+import { CODE_RUNNER, type CodeTarget, prepareCode } from '../code/code-run.ts';
 import {
   checkPlan,
   mergeInput,
@@ -31,6 +33,13 @@ import {
 import { standInFor, unknownPeer, withPeers } from '../plan/remote-steps.ts';
 import { analysePlan } from '../plan/static-analysis.ts';
 import { withSubPlans } from '../plan/sub-plans.ts';
+import {
+  codeKeyOf,
+  codeOf,
+  ENGINE_LABELS,
+  usedPath,
+  workflowPlan,
+} from '../workflow/definition.ts';
 import { undoName } from './compensation.ts';
 import type { RemoteSteps } from './remote-protocol.ts';
 import type { RunDefinition } from './run-args.ts';
@@ -50,7 +59,7 @@ import { ambiguousTool, skillsOf } from './tool-calls.ts';
 export interface ExecuteRequest {
   /**
    * What to execute: a plan as YAML or JSON text, a plan as a value, or a single skill given as
-   * `name`, `name@range` or a folder path.
+   * `name`, `name@range` or a folder path. A workflow is a skill whose path is that of its file.
    */
   readonly target:
     | { readonly kind: 'plan-text'; readonly text: string; readonly file?: string }
@@ -59,11 +68,12 @@ export interface ExecuteRequest {
      * Default: the working directory.
      */
     | { readonly kind: 'plan'; readonly plan: unknown; readonly folder?: string }
-    | { readonly kind: 'skill'; readonly skill: string };
+    | { readonly kind: 'skill'; readonly skill: string }
+    | CodeTarget;
   /** The run's input, which is merged over the default input of the plan. */
   readonly input?: Json;
   /**
-   * A caller-chosen run ID, with which the caller can find the run if the response is lost. An ID
+   * A caller-chosen run ID (`run-` and 16 hexadecimal digits), with which the caller can find the run if the response is lost. An ID
    * that is already in use fails with RUN_CONFLICT. Default: a new ID.
    */
   readonly runId?: RunId;
@@ -76,7 +86,7 @@ export interface ExecuteRequest {
   readonly idempotencyKey?: string;
   /** The tenant that owns the run. Default: the default tenant. */
   readonly tenant?: TenantId;
-  /** The capabilities granted to a single skill. A plan declares its own grants. */
+  /** The capabilities granted to a single skill, or to a workflow and its skills. A plan declares its own grants. */
   readonly grants?: CapabilityGrants;
   /** Labels to search for the run by, in addition to those of its plan. */
   readonly labels?: Readonly<Record<string, string>>;
@@ -84,6 +94,8 @@ export interface ExecuteRequest {
   readonly profile?: Ceiling;
   /** Set if the run is executed on behalf of a peer cluster. */
   readonly origin?: Origin;
+  /** The W3C Trace Context that the run's exported spans and outbound requests join. */
+  readonly callerTrace?: TraceHeaders;
 }
 
 /** The dependencies of `prepare`. */
@@ -104,7 +116,10 @@ export interface PrepareParts {
   readonly peers?: (() => Pick<RemoteSteps, 'all' | 'find'> | undefined) | undefined;
 }
 
-export type Prepared = Pick<RunDefinition, 'plan' | 'input' | 'skills' | 'terms' | 'folder'>;
+export type Prepared = Pick<
+  RunDefinition,
+  'plan' | 'input' | 'skills' | 'terms' | 'folder' | 'workflow'
+>;
 
 /**
  * Validates a request and resolves its plan and skills. Fails with PLAN_INVALID, INPUT_INVALID,
@@ -127,6 +142,14 @@ export async function prepare(
   const whole = peers.ok ? withPeers(flat.value, peers.value, tenant) : peers;
   if (!whole.ok) return whole;
   const labels = { ...whole.value.labels, ...request.labels };
+  const reserved = ENGINE_LABELS.find((name) => Object.hasOwn(labels, name));
+  if (reserved !== undefined) {
+    const expected = 'another name, because Skein sets this label itself';
+    return failure('ARGUMENT_INVALID', { argument: 'labels', found: reserved, expected });
+  }
+  const ceilings = [policy, profile].filter((ceiling) => ceiling !== undefined);
+  if (target.kind === 'code')
+    return prepareCode({ target, input: request.input, labels, ceilings }, parts);
   const plan = { ...whole.value, ...(Object.keys(labels).length > 0 ? { labels } : {}) };
   const skills = await findSkills(plan, folder, parts);
   if (!skills.ok) return skills;
@@ -135,10 +158,13 @@ export async function prepare(
   if (problem) return problem;
   const isLeftToPolicy =
     hasPolicyFile?.() === true && plan.grants === undefined && grants === undefined;
-  const ceilings = [policy, profile].filter((ceiling) => ceiling !== undefined);
   const given = isLeftToPolicy ? 'to-policy' : { ...grantsFrom(plan.grants), ...grants };
   const terms = { grants: given, ceilings, ...(origin ? { origin } : {}) } as const;
-  return success({ plan, input, folder, skills: skills.value, terms });
+  const prepared = { plan, input, folder, skills: skills.value, terms };
+  const { name = '', workflow } = (target.kind === 'skill' && codeOf(prepared)?.manifest) || {};
+  if (!workflow) return success(prepared);
+  const own = workflowPlan(name, codeKeyOf(prepared), { ...workflow, labels });
+  return success({ ...prepared, plan: own, workflow: name });
 }
 
 /**
@@ -188,6 +214,11 @@ export async function findSkills(
       return failure('SKILL_REFUSED', { skill: manifest.name, reason });
     }
     skills.set(step.skill, skill.value);
+    // The paths that a workflow's file calls are resolved now, because its code must not read files later.
+    for (const path of (isFolder(step.skill) && manifest.workflow?.uses) || []) {
+      const used = usedPath(step.skill, path);
+      if (!steps.some((each) => each.skill === used)) steps.push({ id: step.id, skill: used });
+    }
   }
   for (const [at, step] of plan.steps.entries()) {
     const name = ambiguousTool(step, skills);
@@ -220,6 +251,8 @@ export function planOf({ target }: Pick<ExecuteRequest, 'target'>): Result<Plan>
       return readPlan(target.text, target.file);
     case 'plan':
       return checkPlan(target.plan);
+    case 'code':
+      return success(workflowPlan(CODE_RUNNER, CODE_RUNNER, {}));
     case 'skill':
       return checkPlan({
         plan: target.skill.slice(0, 200),

@@ -28,7 +28,7 @@ export interface ResumeParts extends PrepareParts, Pick<RunParts, 'approvals'> {
   readonly halted?: HaltCheck;
   /** Limits the number of concurrent runs. */
   readonly gate: Pick<RunGate, 'admit' | 'enter' | 'leave'>;
-  readonly index: Pick<RunTable, 'find' | 'due'>;
+  readonly index: Pick<RunTable, 'find' | 'due' | 'search'>;
   /** Places runs on the nodes of a cluster. Undefined on a standalone node. */
   readonly placement?: RunPlacement | undefined;
   /** Whether this node resumes runs that an earlier incarnation left unfinished. Default: true. */

@@ -55,6 +55,7 @@ const UNANSWERED: ReadonlySet<string> = new Set([
   'SKILL_WALL_EXCEEDED',
   'HALTED',
   'ACTOR_RESTARTED',
+  'TOOL_TIMEOUT',
 ]);
 
 /**
@@ -107,7 +108,7 @@ export interface RetryDecision {
 
 /** Decides what follows a failed attempt, based on the error, the plan and the failure rules. */
 export function decideRetry(
-  call: Pick<Attempt, 'step' | 'skill' | 'attempt'>,
+  call: Pick<Attempt, 'step' | 'skill' | 'attempt' | 'retriesThrown'>,
   error: SkeinError,
   before: Partial<CallRecord>,
   {
@@ -137,7 +138,12 @@ export function decideRetry(
 
 /** Returns the delay before the next attempt, or null if the call is not retried. */
 export function retryDelayMs(
-  { step, skill, attempt }: Pick<Attempt, 'step' | 'skill' | 'attempt'>,
+  {
+    step,
+    skill,
+    attempt,
+    retriesThrown,
+  }: Pick<Attempt, 'step' | 'skill' | 'attempt' | 'retriesThrown'>,
   error: SkeinError,
   { lost = 0, excused = 0 }: Partial<CallRecord>,
   { random }: ActorSystem,
@@ -150,7 +156,8 @@ export function retryDelayMs(
   const { attempts, minMs = 100, maxMs = 5_000, jitterRatio = 0.2 } = wanted;
   const isRetryable = error.retryable || rule?.retry !== undefined;
   // An at-most-once call that was lost before its first side effect can be retried like any other.
-  if (isOnce(skill) && !isLost(error)) return null;
+  const isRepeatable = isLost(error) || (retriesThrown && error.code === 'TOOL_THREW');
+  if (isOnce(skill) && !isRepeatable) return null;
   const isFree = isLost(error) && lost < FREE_RETRIES;
   const tries = error.code === 'KEY_CHANGED' ? Math.max(attempts, CONFLICT_TRIES) : attempts;
   if (!isFree && !(isRetryable && attempt - excused - lost < tries)) return null;

@@ -1,12 +1,13 @@
 /** The messages that a run receives from its node, its calls, operators and itself. */
 
 import type { Cost, Granted, OfAttempt } from '../../actors/index.ts';
-import { type Result, type SkeinError, skeinError } from '../../contracts/index.ts';
+import { type Result, type RunId, type SkeinError, skeinError } from '../../contracts/index.ts';
 import { type ActorContext, defineActor } from '../../kernel/index.ts';
 import type { RunEvent } from '../history/events.ts';
 import type { LiveCall } from './live-step.ts';
 import { Run } from './run.ts';
 import type { RunArgs } from './run-args.ts';
+import { continuingError } from './run-request.ts';
 import type { Signal } from './signals.ts';
 
 /** Executes one incarnation of a run. */
@@ -17,6 +18,10 @@ export const runActor = defineActor({
     start: (run, _none: void, ctx) => ctx.replyLater(run.begin()),
     /** Asynchronous work that the run started has finished. */
     settled: (run, next: () => void) => run.turn(next),
+    /** A timer that its owner accounts for has fired. */
+    due: (run, next: () => void) => run.turn(next, false),
+    /** A child run has finished. */
+    childEnded: (run, child: RunId) => run.turn(() => run.children.check(child), false),
     /** A call reserves budget before it sends a request or calls a model. */
     spend: (run, asked: { readonly call: string; readonly wanted: Cost }, ctx) => {
       const { promise, resolve: go } = Promise.withResolvers<Result<Granted>>();
@@ -41,16 +46,19 @@ export const runActor = defineActor({
     /** Delivers a signal. Replies when it is recorded. */
     signal: (run, signal: Signal, ctx) => ctx.replyLater(run.signal(signal)),
     /** Records an event that comes from outside the run. Replies when it is recorded. */
-    append: (run, event: RunEvent, ctx) =>
-      ctx.replyLater(
+    append: (run, event: RunEvent, ctx) => {
+      if (run.record.workflow?.continued && event.type !== 'run.approval')
+        return continuingError(run.args.runId);
+      return ctx.replyLater(
         run.commit(() => {
           if (event.type === 'run.paused') return run.pause(event.by);
           run.emit(event);
           if (event.type === 'run.signalled') run.checkWaits();
         }),
-      ),
-    /** Like `halt`, but replies when the end, or the start of its compensation, is recorded. */
-    cancel: (run, error: SkeinError, ctx) => ctx.replyLater(run.commit(() => run.end({ error }))),
+      );
+    },
+    /** Cancels the run, and replies when that is recorded. */
+    cancel: (run, error: SkeinError, ctx) => ctx.replyLater(run.cancel(error)),
     /** Checks whether a call has been approved. */
     look: (run, call: LiveCall) => run.turn(() => run.checkApproval(call), false),
     /**

@@ -1,21 +1,30 @@
 /** The arguments and the result of a run actor. */
 
-import type { ContractTerms } from '../../actors/index.ts';
+import type {
+  ContractTerms,
+  LocalCalls,
+  ToolRegistry,
+  TransientEvent,
+  WorkflowSandbox,
+} from '../../actors/index.ts';
 import type {
   Ceiling,
   CorrelationId,
   Json,
   NodeId,
   Plan,
+  Result,
   RunId,
   SkeinError,
   SkillPackage,
   StructuredOutcome,
   TenantId,
   TraceContext,
+  TraceHeaders,
 } from '../../contracts/index.ts';
 import type { ActorRef } from '../../kernel/index.ts';
-import type { RunStarted } from '../history/events.ts';
+import type { SkillRegistry } from '../../skills/index.ts';
+import type { RunEvent, RunStarted } from '../history/events.ts';
 import type { RunLog } from '../history/run-log.ts';
 import type { RunRecord } from '../history/run-record.ts';
 import type { FailureRule } from './failure-rules.ts';
@@ -36,12 +45,46 @@ export interface RunDefinition {
   readonly terms: ContractTerms;
   /** The directory against which the plan's relative skill paths are resolved. */
   readonly folder: string;
+  /** Set if the run executes workflow code: its name in the package of the plan's only step. */
+  readonly workflow?: string | undefined;
+  /** The W3C Trace Context of the client that started the run or its first ancestor. */
+  readonly callerTrace?: TraceHeaders | undefined;
+}
+
+/** A definition that still lacks the trace of its run. */
+export type RelatedDefinition = Omit<RunDefinition, 'correlationId'>;
+
+/** How a run reaches its children, its continuation and its parent. `RelatedRuns` implements it. */
+export interface RunRelations {
+  newRunId(beside: RunId): RunId;
+  create(run: RelatedDefinition, events?: readonly RunEvent[]): Promise<Result<void>>;
+  outcomeOf(child: RunId): Promise<Result<StructuredOutcome | null>>;
+  cancel(child: RunId, error: SkeinError): Promise<Result<void>>;
+  ended(record: RunRecord): void;
+}
+
+/** How a run passes its flow control gates. `FlowControl` implements it. */
+export interface FlowGates {
+  enter(run: RunStarted, gate: Json): Promise<Result<Json>>;
+  leave(record: RunRecord): Promise<void>;
+}
+
+/** The node services that workflow code depends on. */
+export interface WorkflowParts {
+  readonly sandbox: WorkflowSandbox;
+  readonly tools: ToolRegistry;
+  readonly calls: Pick<LocalCalls, 'tool' | 'actor'>;
+  /** Without it, every run is admitted at once. */
+  readonly flow?: FlowGates | undefined;
+  /** The longest interval at which a suspended parent checks its children. Default: one hour. */
+  readonly childCheckMsMax?: number;
 }
 
 /** The node services that a run depends on. */
 export interface RunParts {
   readonly pool: ActorRef;
   readonly verifier: ActorRef;
+  readonly workflows: WorkflowParts;
   /** The approval actor. Without it, a call that needs approval fails. */
   readonly approvals?: ActorRef | undefined;
   /** Returns the operator's current failure rules. */
@@ -66,6 +109,14 @@ export function termsNow({ terms, tenant, ceilingOf }: RunArgs): ContractTerms {
 /** The arguments of a run actor. */
 export interface RunArgs extends RunDefinition, RunParts {
   readonly log: RunLog;
+  readonly related: RunRelations;
+  /** Where a workflow finds the skills that it calls by name. */
+  readonly lookup: {
+    readonly registry: Pick<SkillRegistry, 'find'>;
+    readonly findElsewhere?: ((wanted: string) => Promise<Result<SkillPackage>>) | undefined;
+  };
+  /** Sends a transient event to the run's listeners. */
+  readonly publish: (event: TransientEvent) => void;
   /** The stored definition, for the `run.started` event. */
   readonly stored?: Pick<RunStarted, 'definition' | 'packages'> | undefined;
   /** The trace context of the run's span. */
@@ -123,7 +174,9 @@ export function runStarted(
     skills: [...new Set([...skills.values()].map(({ manifest }) => manifest.name))],
     ...(stored ?? { definition: { value: null }, packages: [] }),
     ...(context ? { context } : {}),
+    ...(args.workflow === undefined ? {} : { isWorkflow: true }),
     ...(isNodeBound ? { isNodeBound } : {}),
     ...(args.terms.origin?.spanId ? { parentSpanId: args.terms.origin.spanId } : {}),
+    ...(args.callerTrace ? { traceparent: args.callerTrace.traceparent } : {}),
   };
 }

@@ -44,6 +44,10 @@ interface Held {
   readonly spent: Record<Unit, number>;
 }
 
+/** The limit on the active time of a run without one in its budget. Workflow code is bounded by its history instead. */
+export const activeMsMax = (isWorkflow: boolean): number =>
+  isWorkflow ? 365 * 86_400_000 : LIMITS.runWallMs;
+
 const stepOf = (call: string): string => call.split('/')[0] as string;
 const none = (): Record<Unit, number> => ({
   attempts: 0,
@@ -212,7 +216,7 @@ export class RunBudget {
   }
 
   get #limitMs(): number {
-    return this.#budget.wallMs ?? LIMITS.runWallMs;
+    return this.#budget.wallMs ?? activeMsMax(this.#record.workflow !== undefined);
   }
 }
 

@@ -1,28 +1,50 @@
-/** The part of a running `Run` that its helpers (waits, forwarding, verification) may use. */
+/** The part of a running `Run` that its helpers (driver, forwarding, children, verification) may use. */
 
 import type { Execution } from '../../actors/index.ts';
-import type { Json, Result, SkeinError } from '../../contracts/index.ts';
+import type { Json, Result, RunId, SkeinError } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
-import type { RunEvent } from '../history/events.ts';
+import type { RunEvent, RunFailure } from '../history/events.ts';
 import type { RunLog } from '../history/run-log.ts';
-import type { CallRecord } from '../history/run-record.ts';
-import type { LiveCall, LiveStep } from './live-step.ts';
+import type { CallRecord, RunRecord } from '../history/run-record.ts';
+import type { CallTarget, LiveCall, LiveStep } from './live-step.ts';
 import type { RunArgs } from './run-args.ts';
 import type { RunBudget } from './run-budget.ts';
 import type { Wait } from './waits.ts';
 
-/** Apart from `beforeEffect`, these methods must be called inside an actor turn of the run. */
+/** Apart from `durable` and `beforeEffect`, these methods must be called inside an actor turn of the run. */
 export interface RunContext {
   readonly args: RunArgs;
   readonly log: RunLog;
   readonly budget: RunBudget;
   readonly system: ActorSystem;
   readonly nowMs: number;
+  readonly record: RunRecord;
+  /** Whether the run's outcome is decided. */
+  readonly isOver: boolean;
+  /** Whether the run starts nothing more in this incarnation, because it is being paused or moved. */
+  readonly isResting: boolean;
+  /** Whether nothing is executing, so that the run only waits. */
+  readonly isWaiting: boolean;
   recordOf(step: string, call: number): CallRecord | undefined;
   /** Applies an event to the run's state. The event is appended to the journal when the turn ends. */
   emit(event: RunEvent): void;
   /** Handles the result of `work` in a turn of its own. The run is not suspended until then. */
   after<T>(work: Promise<T>, act: (value: T) => void): void;
+  /** Settles when this turn's events are durable. Returns an error if they are not. */
+  durable(): Promise<SkeinError | undefined>;
+  /** Causes a turn after a delay, unless the run has been suspended by then. It replaces a timer of the same name. */
+  wakeIn(name: string, delayMs: number): void;
+  /** Accounts for an output that stays in memory. Returns an error if a limit is exceeded. */
+  hold(output: Json): SkeinError | undefined;
+  /** Returns the reason why no call may start, if there is one. `isNew`: the history does not have the call. */
+  whyStopped(isNew?: boolean): SkeinError | undefined;
+  /** Starts a call, or resumes it from its recorded state. */
+  startCall(live: LiveStep, index: number, target: CallTarget): void;
+  /** Finishes the run with a failure, or with its output if `failed` is undefined. */
+  end(failed: RunFailure | undefined): void;
+  pause(by: string, why?: { readonly spent: SkeinError }): void;
+  /** Ends this incarnation. The next one resumes from the event history. */
+  interrupt(error: SkeinError): void;
   /** Waits until the call's start is durable. Returns an error if the call must not be made. */
   beforeEffect(call: LiveCall): Promise<SkeinError | undefined>;
   /** Makes a call wait for a time, a signal or a peer cluster. `isNew`: the wait is not in the event history yet. */
@@ -33,4 +55,25 @@ export interface RunContext {
   cannotStart(call: LiveCall, error: SkeinError): void;
   /** Completes a call and starts the next calls of its step. */
   completeCall(live: LiveStep, index: number, result: Result<Json>): void;
+}
+
+/** Decides which calls a run makes. A plan's graph is one driver, and workflow code is the other. */
+export interface RunDriver {
+  /** Whether the run has calls that have not ended. */
+  readonly hasOpenCalls: boolean;
+  /** Whether the run should stay in memory although it only waits. */
+  readonly keepsAwake: boolean;
+  /** Restores what earlier incarnations did. */
+  begin(): void;
+  /** Starts whatever can start. It is called at the end of every turn. */
+  advance(): void;
+  completeCall(live: LiveStep, index: number, result: Result<Json>): void;
+  /** Records what the next incarnation needs to know, just before the run is suspended. */
+  suspend?(): void;
+  /** Records what will not happen any more, just before the run's outcome. */
+  stop?(): void;
+  /** Returns the output of a run that has not failed. */
+  output(): Result<Json> & { readonly continuedAs?: RunId };
+  /** Frees what this incarnation holds. */
+  release?(): void;
 }

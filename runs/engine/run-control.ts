@@ -28,7 +28,8 @@ export interface RunControl {
   /**
    * Cancels an unfinished run. Its in-flight calls are aborted, its completed steps that have
    * `undo` are compensated, and it fails with RUN_CANCELLED. The promise may resolve before the run
-   * has finished.
+   * has finished. Workflow code gets a `CancelledError` and may clean up; a second cancellation ends
+   * it at once.
    * Fails with RUN_NOT_FOUND, or with RUN_CONFLICT if the run has already finished.
    * @example
    * await node.runs.cancel(runId, 'alice');
@@ -50,8 +51,8 @@ export interface RunControl {
    */
   readonly goOn: (run: string) => Promise<Result<void>>;
   /**
-   * Sends a signal to a run. The signal is recorded durably and consumed by one `signal` step of
-   * that name, now or when the step starts. `value` becomes the step's output, and defaults to
+   * Sends a signal to a run. The signal is recorded durably and consumed by one `ctx.signal` or
+   * `signal` step of that name, now or when the step starts. `value` becomes the step's output, and defaults to
    * null.
    * A signal that repeats an `idempotencyKey` of this run succeeds without being recorded again,
    * even if the run has finished. With another name or value it fails with IDEMPOTENCY_KEY_REUSED.
@@ -65,6 +66,23 @@ export interface RunControl {
     name: string,
     sent: { readonly by: string; readonly value?: Json; readonly idempotencyKey?: string },
   ) => Promise<Result<void>>;
+  /**
+   * Reads the state of a workflow through a handler that it has registered with `ctx.query`. It works
+   * on running, suspended and finished runs, and does not change them.
+   * Fails with RUN_NOT_FOUND, with QUERY_NOT_FOUND, with RUN_CONFLICT for the run of a plan, or with
+   * WORKFLOW_THREW.
+   * @example
+   * const progress = await node.runs.query(runId, 'progress');
+   */
+  readonly query: (run: string, name: string, input?: Json) => Promise<Result<Json>>;
+  /**
+   * Moves an unfinished workflow to the current version of its file or package, and of the skills that
+   * it has called. It waits for the calls in flight.
+   * Fails with WORKFLOW_DIVERGED, and changes nothing, if the new code replays the history differently.
+   * @example
+   * await node.runs.upgrade(runId, { by: 'alice' });
+   */
+  readonly upgrade: (run: string, how: { readonly by: string }) => Promise<Result<void>>;
   /**
    * Returns what the run's event history would survive: nothing (`memory`), a crash of the process
    * (`fsynced`), or the loss of the machine (`replicated`). Fails with RUN_NOT_FOUND.
@@ -84,7 +102,8 @@ export interface RunControl {
    * Starts a new run that reuses this run's results up to a step, and executes that step and its
    * dependents again. The original run is not changed.
    * Fails with RUN_NOT_FOUND, with RUN_CONFLICT if the run has not finished, with ARGUMENT_INVALID
-   * for an unknown step, or with EFFECT_REPEATED if a side effect would be repeated.
+   * for an unknown step, with EFFECT_REPEATED if a side effect would be repeated, or with
+   * WORKFLOW_DIVERGED if a workflow's new input or code would not make the reused calls.
    * @example
    * const forked = await node.runs.fork(runId, { by: 'alice', from: 'summarize' });
    */

@@ -25,23 +25,29 @@ import type { ActorSystem } from '../../kernel/index.ts';
 import type { HaltCheck } from '../../sandbox/index.ts';
 import type { Contents, StoredValue } from '../../store/index.ts';
 import type { RunEvent } from '../history/events.ts';
-import { type ForkRun, forkRun } from '../history/fork-run.ts';
+import { type Forked, type ForkParts, type ForkRun, forkRun } from '../history/fork-run.ts';
+import { forkWorkflow } from '../history/fork-workflow.ts';
 import { type LoadedRun, loadRun, outcomeIn, readRun } from '../history/load-run.ts';
 import { CallInputs } from '../history/recording.ts';
-import { recordOf } from '../history/run-record.ts';
+import { childrenToRetry, type RunRecord, recordOf } from '../history/run-record.ts';
 import type { RunState, RunSummary } from '../history/run-summary.ts';
 import type { RunTable } from '../history/run-table.ts';
+import { hasActedOn } from '../history/workflow-record.ts';
 import { acceptedInput, mergeInput } from '../plan/plan-file.ts';
 import { nameIn } from '../plan/remote-steps.ts';
+import { skillKeyOf } from '../workflow/definition.ts';
+import { WorkflowControl } from '../workflow/workflow-control.ts';
 import { pendingCompensation } from './compensation.ts';
 import type { NodeRuns } from './node-runs.ts';
 import { findSkills, type PrepareParts, planOf, prepare } from './prepare-run.ts';
+import type { WorkflowParts } from './run-args.ts';
 import type { RunControl } from './run-control.ts';
 import { isTemporary } from './run-request.ts';
-import { answerToRepeat, type Signal, signalOf } from './signals.ts';
+import { answerToRepeat, refusalOfSignal, type Signal, signalOf } from './signals.ts';
 import { toolsOf } from './tool-calls.ts';
 
 export interface RunControlParts extends PrepareParts {
+  readonly workflows: Pick<WorkflowParts, 'sandbox' | 'tools'>;
   /** Checks the kill switch. Default: nothing is halted. */
   readonly halted?: HaltCheck;
   readonly runs: NodeRuns;
@@ -70,9 +76,15 @@ export class RunController implements RunControl {
   readonly #parts: RunControlParts;
   /** Delivers one signal at a time to each run, so that each sees the ones before it. */
   readonly #signalling = new KeyedMutex();
+  readonly #workflows: WorkflowControl;
+  readonly query: RunControl['query'];
+  readonly upgrade: RunControl['upgrade'];
 
   constructor(parts: RunControlParts) {
     this.#parts = parts;
+    this.#workflows = new WorkflowControl(parts);
+    this.query = this.#workflows.query;
+    this.upgrade = this.#workflows.upgrade;
   }
 
   /**
@@ -133,22 +145,27 @@ export class RunController implements RunControl {
     return onAbortDuring(outcome, left, detach).finally(() => run.listeners.delete(listener));
   };
 
-  readonly cancel: RunControl['cancel'] = async (id, by) => {
+  readonly cancel: RunControl['cancel'] = (id, by) =>
+    this.#parts.runs.related.atLatest(id, ({ runId }) => this.#cancel(runId, by));
+
+  async #cancel(id: RunId, by: string): Promise<Result<void>> {
     const found = await this.#find(id, ['running', 'waiting', 'paused'], 'cancel');
     if (!found.ok) return found;
     const { runId } = found.value;
     const error = skeinError('RUN_CANCELLED', { reason: `${by} cancelled it` });
-    const { ref, done } = this.#parts.runs.handles.get(runId) ?? {};
+    const { ref, done, isWorkflow } = this.#parts.runs.handles.get(runId) ?? {};
     if (!ref) return this.#failSuspended(runId, error);
     const sent = await this.#parts.system.ask(ref, 'cancel', error);
+    // The code of a run that is being paused must still get to clean up.
+    if (isWorkflow && found.value.state === 'paused') this.#parts.runs.resume([runId], true);
     // A run that was finishing by itself needs no cancellation.
     if (sent.kind === 'answered')
       return resultOf(sent.value?.code === 'RUN_CANCELLED' ? undefined : sent.value);
     if (sent.kind === 'unknown') return resultOf(sent.error);
     // The actor has stopped, because the run has suspended or finished.
     await done;
-    return this.cancel(id, by);
-  };
+    return this.#cancel(id, by);
+  }
 
   /**
    * Fails and compensates a run that used a wrong result, even if the run had succeeded.
@@ -188,6 +205,12 @@ export class RunController implements RunControl {
     // What must be compensated cannot be determined until the blob store is available again.
     if (!recalled.ok && isTemporary(recalled.error)) return recalled;
     const { definition, past } = (recalled.ok && recalled.value) || {};
+    const { workflow } = past?.record ?? {};
+    if (workflow && !workflow.cancellation && error.code === 'RUN_CANCELLED') {
+      const asked = await runs.events.append(runId, { type: 'run.cancelling', error });
+      if (asked.ok) runs.resume([runId], true);
+      return asked;
+    }
     const isToUndo =
       definition &&
       past &&
@@ -198,15 +221,15 @@ export class RunController implements RunControl {
     return noted;
   }
 
-  readonly pause: RunControl['pause'] = async (id, by) => {
-    const found = await this.#find(id, ['running', 'waiting'], 'pause');
-    if (!found.ok) return found;
-    const { runId } = found.value;
-    return this.#parts.runs.events.append(runId, { type: 'run.paused', by });
-  };
+  readonly pause: RunControl['pause'] = (id, by) =>
+    this.#parts.runs.related.atLatest(id, async ({ runId }) => {
+      const found = await this.#find(runId, ['running', 'waiting'], 'pause');
+      return found.ok ? this.#parts.runs.events.append(runId, { type: 'run.paused', by }) : found;
+    });
 
   readonly goOn: RunControl['goOn'] = async (id) => {
-    const found = await this.#find(id, ['paused'], 'resume');
+    const latest = await this.#parts.runs.related.latest(id);
+    const found = latest.ok ? await this.#find(latest.value.runId, ['paused'], 'resume') : latest;
     if (!found.ok) return found;
     const { runs, system, resumesRuns, durability } = this.#parts;
     const { runId } = found.value;
@@ -232,6 +255,9 @@ export class RunController implements RunControl {
     const past = recalled.value?.past.record;
     if (found.value.code === 'ANSWER_REVOKED' || (past?.undoing && !past.failed))
       return failure('RUN_CONFLICT', { runId, state: 'taken back', wish: 'retry' });
+    const failedStep = past?.outcome?.ok === false ? past.outcome.step : undefined;
+    if (past?.workflow && failedStep !== undefined && hasActedOn(past.workflow, failedStep))
+      return failure('RUN_CONFLICT', { runId, state: 'past its failure', wish: 'retry' });
     const called = past?.steps.get(past.failed?.step ?? '')?.called.values() ?? [];
     if (wantsNew && [...called].some(({ forwarded }) => forwarded?.heard)) {
       const details = {
@@ -246,6 +272,9 @@ export class RunController implements RunControl {
     if (!skills.ok) return skills;
     const kept = output === undefined ? success(undefined) : await this.#store(output);
     if (!kept.ok) return kept;
+    const child =
+      output === undefined && past && (await this.#retryChildrenOf(past, rest.by, wantsNew));
+    if (child && !child.ok) return child;
     const event = {
       type: 'run.retried',
       ...rest,
@@ -256,6 +285,17 @@ export class RunController implements RunControl {
     if (noted.ok) this.#parts.runs.resume([runId]);
     return noted;
   };
+
+  /** Retries the failed children of a retried run, which would otherwise only read their failures again. */
+  async #retryChildrenOf(record: RunRecord, by: string, skills = false): Promise<Result<void>> {
+    for (const each of childrenToRetry(record)) {
+      const child = await this.#parts.runs.related.latest(each);
+      const isFailed = child.ok && child.value.state === 'failed';
+      const retried = isFailed ? await this.retry(child.value.runId, { by, skills }) : child;
+      if (!retried.ok) return retried;
+    }
+    return success(undefined);
+  }
 
   readonly fork: RunControl['fork'] = async (id, how) => {
     const { journal, halted, runs } = this.#parts;
@@ -268,11 +308,6 @@ export class RunController implements RunControl {
     const recalled = await loadRun(runId, journal, true);
     if (!recalled.ok) return recalled;
     if (!recalled.value) return failure('RUN_NOT_FOUND', { runId: id });
-    const next = how.target ? await this.#prepared(recalled.value, how) : success(undefined);
-    if (!next.ok) return next;
-    const { plan, folder } = next.value ?? recalled.value.definition;
-    const skills = how.skills || next.value ? await this.#skillsOf(plan, folder) : success({});
-    if (!skills.ok) return skills;
     const isRevoked = found.value.code === 'ANSWER_REVOKED';
     const payers = isRevoked ? await this.#otherExecutors(runId) : success([]);
     const wrong = payers.ok ? await this.#parts.accounts.wrongStepsOf(runId, payers.value) : payers;
@@ -281,15 +316,43 @@ export class RunController implements RunControl {
       journal,
       contents: this.#parts.contents,
       system: this.#parts.system,
-      skills: skills.value,
-      next: next.value,
       wrongSteps: wrong.value,
       runId: runs.newRunId(runId),
     };
-    const forked = await forkRun(recalled.value, how, parts);
+    const forked = await this.#fork(recalled.value, how, parts);
     if (forked.ok) runs.resume([forked.value.runId]);
     return forked;
   };
+
+  async #fork(
+    run: LoadedRun,
+    how: ForkRun,
+    parts: Omit<ForkParts, 'skills' | 'next'>,
+  ): Promise<Result<Forked>> {
+    const refusePlan = (found: string, expected: string) =>
+      failure('ARGUMENT_INVALID', { argument: 'plan', found, expected });
+    if (run.past.record.workflow) {
+      if (how.target)
+        return refusePlan(
+          'a plan for the run of a workflow',
+          'none; `--new-skills` uses the current file',
+        );
+      return forkWorkflow(run, how, {
+        ...parts,
+        code: this.#workflows,
+        tools: this.#parts.workflows.tools,
+      });
+    }
+    const next = how.target ? await this.#prepared(run, how) : success(undefined);
+    if (!next.ok) return next;
+    if (next.value?.workflow !== undefined)
+      return refusePlan('a workflow', 'a plan, because the run is that of a plan');
+    const { plan, folder } = next.value ?? run.definition;
+    const skills = how.skills || next.value ? await this.#skillsOf(plan, folder) : success({});
+    return skills.ok
+      ? forkRun(run, how, { ...parts, skills: skills.value, next: next.value })
+      : skills;
+  }
 
   /** Returns the other nodes that have executed a part of a run. */
   async #otherExecutors(runId: RunId): Promise<Result<readonly NodeId[]>> {
@@ -305,16 +368,15 @@ export class RunController implements RunControl {
   readonly signal: RunControl['signal'] = async (id, name, sent) => {
     const signal = signalOf(name, sent);
     if (!signal.ok) return signal;
-    const found = await this.#find(id);
-    if (!found.ok) return found;
-    const { runId } = found.value;
-    return this.#signalling.take(runId, async () => {
-      for (let tries = 0; tries < SIGNAL_TRIES; tries++) {
-        const delivered = await this.#deliver(runId, signal.value);
-        if (delivered) return delivered;
-      }
-      return failure('OVERLOADED', { reason: `${runId} is changing too fast to take a signal` });
-    });
+    return this.#parts.runs.related.atLatest(id, ({ runId }) =>
+      this.#signalling.take(runId, async () => {
+        for (let tries = 0; tries < SIGNAL_TRIES; tries++) {
+          const delivered = await this.#deliver(runId, signal.value);
+          if (delivered) return delivered;
+        }
+        return failure('OVERLOADED', { reason: `${runId} is changing too fast to take a signal` });
+      }),
+    );
   };
 
   /**
@@ -323,16 +385,20 @@ export class RunController implements RunControl {
    */
   async #deliver(runId: RunId, signal: Signal): Promise<Result<void> | undefined> {
     const { journal, runs, system } = this.#parts;
-    if (signal.idempotency) {
+    // The actor of a workflow makes all checks itself, which saves reading a long history.
+    const live = runs.handles.get(runId);
+    const isChecked = live?.ref !== undefined && live.isWorkflow === true;
+    if (signal.idempotency && !isChecked) {
       const events = await readRun(journal, runId);
       const repeat = events.ok ? answerToRepeat(recordOf(events.value), signal) : events;
       if (repeat) return repeat;
     }
     const found = await this.#find(runId, ['running', 'waiting', 'paused'], 'signal');
     if (!found.ok) return found;
-    const wrong = await this.#checkSignal(runId, signal.name);
+    const wrong = isChecked ? undefined : await this.#checkSignal(runId, signal.name);
     if (wrong) return wrong;
     const { ref, done } = runs.handles.get(runId) ?? {};
+    if (isChecked && !ref) return undefined;
     if (ref) {
       const sent = await system.ask(ref, 'signal', signal);
       if (sent.kind === 'answered') return resultOf(sent.value);
@@ -361,6 +427,7 @@ export class RunController implements RunControl {
   async #checkSignal(runId: RunId, name: string): Promise<Failure | undefined> {
     const recalled = await loadRun(runId, this.#parts.journal, true);
     if (!recalled.ok) return recalled;
+    if (recalled.value?.past.record.workflow) return refusalOfSignal(recalled.value.past.record);
     const { plan, input: all } = recalled.value?.definition ?? {};
     const untaken = [...(recalled.value?.past.record.signals.values() ?? [])].flat().length;
     if (untaken >= LIMITS.untakenSignals) {
@@ -395,13 +462,10 @@ export class RunController implements RunControl {
     const recalled = await loadRun(runId, this.#parts.journal, true);
     if (!recalled.ok) return recalled;
     if (!recalled.value) return undefined;
-    const { definition, past } = recalled.value;
-    const { step: id, item = 0 } = past.record.failed ?? {};
-    const step = definition.plan.steps.find((each) => each.id === id);
-    // In a step with tools, the failed call may be a tool call.
-    const made = step?.tools && (await new CallInputs(recalled.value).of(step, item));
+    const key = await failedSkillOf(recalled.value);
+    if (!key.ok) return key;
     const { name = '', output: schema = true } =
-      definition.skills.get((made?.ok ? made.value.skill : step?.skill) ?? '')?.manifest ?? {};
+      recalled.value.definition.skills.get(key.value ?? '')?.manifest ?? {};
     const checked = checker(schema as object)(output);
     return checked.ok
       ? undefined
@@ -416,6 +480,7 @@ export class RunController implements RunControl {
     const { journal } = this.#parts;
     const recalled = await loadRun(runId, journal, true);
     if (!recalled.ok || !recalled.value) return recalled.ok ? success({}) : recalled;
+    if (recalled.value.past.record.workflow) return this.#workflows.currentSkills(recalled.value);
     const { plan, folder } = recalled.value.definition;
     return this.#skillsOf(plan, folder);
   }
@@ -456,6 +521,27 @@ export class RunController implements RunControl {
     const kept = await written;
     return kept?.ok === false ? kept : success(stored);
   }
+}
+
+/**
+ * Returns the key of the skill whose call failed the run, if it called one. Fails with ARGUMENT_INVALID
+ * if a workflow failed by itself, because no call could then take a supplied output.
+ */
+async function failedSkillOf(run: LoadedRun): Promise<Result<string | undefined>> {
+  const { definition, past } = run;
+  const { workflow, outcome, failed } = past.record;
+  if (workflow) {
+    const command = workflow.commands.get((outcome?.ok === false && outcome.step) || '');
+    if (command)
+      return success(command.via === 'skill' ? skillKeyOf(definition, command.target) : undefined);
+    const expected =
+      'none, because no call failed the workflow; fix its code and use `--new-skills`';
+    return failure('ARGUMENT_INVALID', { argument: 'output', found: 'an output', expected });
+  }
+  const step = definition.plan.steps.find((each) => each.id === failed?.step);
+  // In a step with tools, the failed call may be a tool call.
+  const made = step?.tools && (await new CallInputs(run).of(step, failed?.item ?? 0));
+  return success(made?.ok ? made.value.skill : step?.skill);
 }
 
 const failureOf = (thrown: unknown): Result<never> => ({ ok: false, error: errorOf(thrown) });

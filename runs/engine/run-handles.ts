@@ -25,6 +25,8 @@ export interface RunHandle {
   readonly listeners: Set<RunListener>;
   /** The number of actors that have executed the run so far. */
   incarnations: number;
+  /** Set once an actor has executed workflow code for the run. */
+  isWorkflow?: boolean;
   /** Settles when the run's current actor has finished. */
   done: Promise<unknown>;
   /** The run's actor. Undefined while the run is suspended. */

@@ -5,6 +5,7 @@ import Type from 'typebox';
 import {
   type CapabilityGrants,
   type CorrelationId,
+  checkedCanonicalJson,
   checker,
   checkIdempotencyKey,
   closed,
@@ -21,8 +22,15 @@ import {
   success,
   whyFailed,
 } from '../../contracts/index.ts';
-import { CeilingSchema, GrantSchema, grantsFrom, PlanSchema } from '../../contracts/schemas.ts';
+import {
+  CeilingSchema,
+  GrantSchema,
+  grantsFrom,
+  PlanSchema,
+  TraceHeadersSchema,
+} from '../../contracts/schemas.ts';
 import { type ActorSystem, traceOf } from '../../kernel/index.ts';
+import { CODE_TOOLS_MAX } from '../code/code-run.ts';
 import type { ExecuteRequest } from './prepare-run.ts';
 
 const word = Type.String({ minLength: 1, maxLength: 4_096 });
@@ -32,6 +40,16 @@ const OriginSchema = Type.Object(
   closed,
 );
 const checkOrigin = checker(Type.Object({ origin: OriginSchema }));
+/** The schema of a `CodeTarget`. */
+export const CodeTargetSchema = Type.Object(
+  {
+    kind: Type.Literal('code'),
+    source: Type.String(),
+    tools: Type.Array(Type.String({ minLength: 1, maxLength: 64 }), { maxItems: CODE_TOOLS_MAX }),
+    grants: Type.Optional(GrantSchema),
+  },
+  closed,
+);
 const RequestSchema = Type.Object(
   {
     target: Type.Union([
@@ -44,6 +62,7 @@ const RequestSchema = Type.Object(
         closed,
       ),
       Type.Object({ kind: Type.Literal('skill'), skill: Type.String() }, closed),
+      CodeTargetSchema,
     ]),
     input: Type.Optional(Type.Unknown()),
     runId: Type.Optional(Type.String({ pattern: '^run-[0-9a-f]{16}$' })),
@@ -53,6 +72,7 @@ const RequestSchema = Type.Object(
     labels: Type.Optional(PlanSchema.properties.labels),
     profile: Type.Optional(CeilingSchema),
     origin: Type.Optional(OriginSchema),
+    callerTrace: Type.Optional(TraceHeadersSchema),
   },
   closed,
 );
@@ -69,6 +89,9 @@ export function readRequest(given: unknown): Result<ExecuteRequest> {
   const { grants, ...request } = checked.value;
   const invalidKey = checkIdempotencyKey(request.idempotencyKey);
   if (invalidKey) return invalidKey;
+  // The journal would refuse a lone surrogate too, but could not name the argument.
+  const input = checkedCanonicalJson(request.input ?? null, 'input');
+  if (!input.ok) return input;
   if (request.idempotencyKey !== undefined && request.runId !== undefined) {
     const problem = {
       found: 'a runId as well',
@@ -133,6 +156,10 @@ export function runIdIn(request: unknown): RunId | undefined {
 /** The error for a run ID that is already in use, by a repeated request or by another caller. */
 export const duplicateRunId = (runId: RunId): SkeinError =>
   skeinError('RUN_CONFLICT', { runId, state: 'begun', wish: 'begin' });
+
+/** The answer of a run that is handing over to its continuation, which takes the request instead. */
+export const continuingError = (runId: RunId): SkeinError =>
+  skeinError('RUN_CONFLICT', { runId, state: 'continued', wish: 'reach' });
 
 /** Logs a failed run for operators. */
 export function logFailure(log: Log, outcome: Extract<StructuredOutcome, { ok: false }>): void {

@@ -5,7 +5,6 @@ import {
   type Execution,
   failedWith,
   hasSideEffects,
-  isOnce,
   replicasOf,
 } from '../../actors/index.ts';
 import {
@@ -15,8 +14,6 @@ import {
   type OutcomeFacts,
   type Result,
   type SkeinError,
-  type SkillPackage,
-  type Step,
   type StructuredOutcome,
   skeinError,
   success,
@@ -28,12 +25,12 @@ import type { RunLog } from '../history/run-log.ts';
 import {
   applyEvent,
   type CallRecord,
+  isLost,
   newRecord,
   type RunRecord,
   waitsIn,
 } from '../history/run-record.ts';
-import { WaitingSteps } from '../plan/plan-graph.ts';
-import { outputOf } from '../plan/references.ts';
+import { WorkflowDriver } from '../workflow/workflow-driver.ts';
 import { decisionOn } from './approvals.ts';
 import {
   durableBeforeEffect,
@@ -50,24 +47,26 @@ import {
   storeReplayData,
   suppliedOutput,
 } from './attempt.ts';
+import { ChildCalls } from './child-calls.ts';
 import {
   finalFailure,
   isCancelDuringUndo,
   isResolvingOpenCalls,
-  outputOfStep,
   pendingCompensation,
 } from './compensation.ts';
 import { Forwarding } from './forwarding.ts';
-import { type LiveCall, LiveStep } from './live-step.ts';
+import { loadHeld, mayWait, storeHeld } from './held-calls.ts';
+import type { CallTarget, LiveCall, LiveStep } from './live-step.ts';
 import { heldOutputsOf, OutputsOfRun } from './output-memory.ts';
-import { classifyFailure, decideRetry } from './retry-policy.ts';
+import { PlanDriver } from './plan-driver.ts';
+import { classifyFailure, decideRetry, type RetryDecision } from './retry-policy.ts';
 import { type RunArgs, type RunEnd, runStarted, termsNow } from './run-args.ts';
 import { RunBudget } from './run-budget.ts';
-import type { RunContext } from './run-context.ts';
-import { answerToRepeat, type Signal } from './signals.ts';
-import { chunksOf, type Item, itemsOf, readItem, readsFiles } from './step-items.ts';
+import type { RunContext, RunDriver } from './run-context.ts';
+import { continuingError } from './run-request.ts';
+import { answerToRepeat, refusalOfSignal, type Signal } from './signals.ts';
 import { verifyCall } from './verify-call.ts';
-import { earliest, type Wait, waitOf } from './waits.ts';
+import { CLOCK_CHECK_MS, earliest, type Wait, waitOf } from './waits.ts';
 
 /** The polling interval for a call that awaits approval while the run is otherwise active. */
 const APPROVAL_POLL_MS = 500;
@@ -82,12 +81,11 @@ const NO_TERMS = { grants: {}, ceilings: [] };
 export class Run implements RunContext {
   readonly args: RunArgs;
   readonly #ctx: ActorContext;
-  readonly #record: RunRecord;
+  readonly record: RunRecord;
   readonly log: RunLog;
   readonly budget: RunBudget;
-  readonly #outputs: Record<string, Json> = {};
-  readonly #waiting: WaitingSteps;
-  readonly #live = new Set<LiveStep>();
+  readonly children: ChildCalls = new ChildCalls(this);
+  readonly #driver: RunDriver;
   readonly #held: OutputsOfRun;
   readonly #forwarding = new Forwarding(this);
   readonly #finished = Promise.withResolvers<RunEnd>();
@@ -114,9 +112,9 @@ export class Run implements RunContext {
     this.log = args.log;
     this.#ctx = ctx;
     this.#held = new OutputsOfRun(heldOutputsOf(ctx.system));
-    this.#record = past?.record ?? this.#started();
-    this.budget = new RunBudget(plan, this.#record, ctx.clock);
-    this.#waiting = new WaitingSteps(plan.steps);
+    this.record = past?.record ?? this.#started();
+    this.budget = new RunBudget(plan, this.record, ctx.clock);
+    this.#driver = this.record.workflow ? new WorkflowDriver(this) : new PlanDriver(this);
   }
 
   get system() {
@@ -125,6 +123,19 @@ export class Run implements RunContext {
 
   get nowMs(): number {
     return this.#ctx.clock.wallMs();
+  }
+
+  get isOver(): boolean {
+    return this.#outcome !== undefined || this.#isInterrupted;
+  }
+
+  get isResting(): boolean {
+    return this.#isResting;
+  }
+
+  get isWaiting(): boolean {
+    const retries = this.#isResting ? this.#retries : 0;
+    return !this.#outcome && this.#scheduled.length === 0 && this.#pending <= retries;
   }
 
   /**
@@ -136,7 +147,7 @@ export class Run implements RunContext {
     if (this.#outcome || this.#isInterrupted) return;
     try {
       decide();
-      this.#advance();
+      this.#driver.advance();
     } catch (thrown) {
       // This is a bug in Skein. The run fails with it instead of hanging.
       this.end({ error: errorOf(thrown) });
@@ -167,12 +178,22 @@ export class Run implements RunContext {
   /** Records a signal unless it is a repeat. Settles as `commit` does. */
   signal(signal: Signal): Promise<SkeinError | undefined> {
     // The first delivery may have timed out for its sender while it was still in the mailbox.
-    const repeat = answerToRepeat(this.#record, signal);
+    const repeat = answerToRepeat(this.record, signal) ?? refusalOfSignal(this.record);
     if (repeat) return repeat.ok ? this.#written : Promise.resolve(repeat.error);
     return this.commit(() => {
       this.emit({ type: 'run.signalled', ...signal, value: this.log.store(signal.value) });
       this.checkWaits();
     });
+  }
+
+  /** Lets workflow code handle a first cancellation. Otherwise the run ends at once. */
+  cancel(error: SkeinError): Promise<SkeinError | undefined> {
+    const { workflow } = this.record;
+    if (workflow?.continued) return Promise.resolve(continuingError(this.args.runId));
+    const isHandled = workflow && !workflow.cancellation && error.code === 'RUN_CANCELLED';
+    return this.commit(() =>
+      isHandled ? this.emit({ type: 'run.cancelling', error }) : this.end({ error }),
+    );
   }
 
   /** Runs a turn and settles when its events are durable. Returns an error if they are not. */
@@ -183,120 +204,45 @@ export class Run implements RunContext {
   }
 
   begin(): Promise<RunEnd> {
-    const { plan, past } = this.args;
+    const { past } = this.args;
     this.turn(() => {
       if (past) this.emit({ type: 'run.resumed', node: this.#ctx.system.node });
       this.#ctx.after('time', this.budget.leftMs, 'halt', this.budget.outOfTime());
-      for (const step of plan.steps) this.#restore(step);
+      this.#driver.begin();
     }, false);
     return this.#finished.promise;
   }
 
-  // --- steps
+  // --- calls
 
-  /** Restores a step that succeeded in an earlier incarnation. */
-  #restore(step: Step): void {
-    const { record, values } = this.args.past ?? {};
-    const { state, calls = 0 } = record?.steps.get(step.id) ?? {};
-    if (state !== 'succeeded') return;
-    const output = outputOfStep(step, calls, values?.get(step.id));
-    const refused = this.#held.hold(output);
-    if (refused) return this.end({ error: refused });
-    this.#outputs[step.id] = output;
-    this.#waiting.done(step.id);
-  }
-
-  #advance(): void {
-    while (!this.#outcome && !this.#record.failed) {
-      const step = this.#waiting.take();
-      if (!step) break;
-      this.#open(step);
-    }
-    // After a failure, the run does not wait for the approvals or signals of its other steps.
-    const isIdle = this.#live.size === 0 || (this.#record.failed !== undefined && this.#mayPark());
-    if (!this.#outcome && isIdle) this.end(this.#record.failed);
-  }
-
-  #open(step: Step): void {
-    const { skills, input } = this.args;
-    const scope = { input, steps: this.#outputs };
-    const live = new LiveStep(step, skills, scope, this.#ctx.clock);
-    this.#live.add(live);
-    const items = itemsOf(step, scope);
-    if (!items.ok || !items.value || !readsFiles(step)) return this.#opened(live, items);
-    const files = chunksOf(step, items.value, () => this.#stopped());
-    this.after(files, (read) => this.#opened(live, read));
-  }
-
-  #opened(live: LiveStep, items: Result<readonly Item[] | undefined>): void {
+  startCall(live: LiveStep, index: number, target: CallTarget): void {
     const { step } = live;
-    if (!items.ok) {
-      live.fail(items.error);
-      return this.#close(live);
-    }
-    live.items = items.value;
-    const before = this.#record.steps.get(step.id);
-    if (!before) this.emit({ type: 'step.started', step: step.id, calls: live.calls });
-    else if (before.calls !== live.calls) live.failAsChanged(before.calls);
-    this.#fill(live);
-  }
-
-  /**
-   * Starts as many calls as the step's concurrency limit allows. Each item is read only when its
-   * call starts.
-   */
-  #fill(live: LiveStep): void {
-    for (let index = live.take(); index !== undefined; index = live.take())
-      this.#beginCall(live, index);
-    if (live.isOver) this.#close(live);
-  }
-
-  #beginCall(live: LiveStep, index: number): void {
-    const { step, items } = live;
-    const before = this.recordOf(step.id, index);
-    if (before?.state === 'done') {
-      const value = this.args.past?.values.get(step.id)?.get(index) ?? null;
-      const error = this.#held.hold(value);
-      return live.end(index, error ? { ok: false, error } : success(value));
-    }
-    const error = before?.state === 'failed' ? before.error : this.#stopped(!before);
-    if (error) return live.end(index, { ok: false, error });
-    const item = items?.[index];
-    if (items && readsFiles(step))
-      this.after(readItem(item as Item), (read) =>
-        read.ok ? this.#callWith(live, index, read.value) : this.completeCall(live, index, read),
-      );
-    else this.#callWith(live, index, item as Json);
-  }
-
-  #callWith(live: LiveStep, index: number, item: Json): void {
-    const { step } = live;
-    const { runId, tenant, skills } = this.args;
-    const wanted = live.targetOf(index, item);
-    if (!wanted.ok) return this.completeCall(live, index, wanted);
-    const { input, skill: name } = wanted.value;
-    const skill = skills.get(name) as SkillPackage;
+    const { runId, tenant } = this.args;
+    const { skill, input } = target;
     // The peer cluster sets the grants and limits of its own skills.
-    const contract = contractOf(skill.manifest, skill.peer ? NO_TERMS : termsNow(this.args));
+    const contract = target.contract
+      ? success(target.contract)
+      : contractOf(skill.manifest, skill.peer ? NO_TERMS : termsNow(this.args));
     if (!contract.ok) return this.completeCall(live, index, contract);
     const before = this.recordOf(step.id, index);
-    const wait = skill.peer ? undefined : waitOf(skill, input, this.nowMs);
+    const asked = skill.peer || target.perform ? undefined : waitOf(skill, input, this.nowMs);
+    // A recorded wait keeps its deadline, even if its input is not valid in this release.
+    const wait = asked && before?.waitsFor ? success(before.waitsFor) : asked;
     if (wait?.ok === false) return this.completeCall(live, index, wait);
     const call: LiveCall = {
+      ...target,
       live,
       runId,
       tenant,
       step,
-      skill,
       contract: contract.value,
       call: index,
-      input,
-      wanted: name,
       trace: this.args.context,
       attempt: before?.attempt ?? 0,
       startWallMs: before?.startWallMs ?? 0,
     };
-    if (wait) this.waitFor(call, before?.waitsFor ?? wait.value, !before?.waitsFor);
+    if (skill.manifest.workflow) this.children.start(call);
+    else if (wait) this.waitFor(call, wait.value, !before?.waitsFor);
     else if (before) this.#resume(call, before);
     else this.#attempt(call);
   }
@@ -312,33 +258,15 @@ export class Run implements RunContext {
       case 'running':
         return this.#failed(call, interruptedExecution(call), before.hasReached !== false);
       default:
-        return this.#attempt(call);
+        if ((before.error && isLost(before.error)) || !this.#endIfCancelled(call))
+          this.#attempt(call);
     }
   }
 
   completeCall(live: LiveStep, index: number, result: Result<Json>): void {
-    const report = result.ok ? undefined : live.failureReportOf(index, result.error);
-    const { attempt } = this.recordOf(live.step.id, index) ?? {};
-    const place = { step: live.step, call: index };
-    if (report)
-      this.emit(
-        suppliedOutput({ ...place, ...report }, attempt, this.args.log.store(report.value)),
-      );
-    live.end(index, report ? success(report.value) : result);
-    this.#fill(live);
+    live.interruptWait = undefined;
+    this.#driver.completeCall(live, index, result);
   }
-
-  #close(live: LiveStep): void {
-    if (!this.#live.delete(live)) return;
-    const { failed, elapsedMs, output } = live;
-    const { id: step } = live.step;
-    if (failed) return this.emit({ type: 'step.failed', step, ...failed });
-    this.emit({ type: 'step.succeeded', step, elapsedMs });
-    this.#outputs[step] = output;
-    this.#waiting.done(step);
-  }
-
-  // --- calls
 
   /**
    * Reserves budget for an attempt and records its start. The skill is called once that is durable.
@@ -355,7 +283,7 @@ export class Run implements RunContext {
   #begin(before: LiveCall, granted: Result<Granted>): void {
     // The next incarnation starts the attempt.
     if (this.#isResting) return;
-    const error = this.#stopped() ?? (granted.ok ? undefined : granted.error);
+    const error = this.whyStopped() ?? (granted.ok ? undefined : granted.error);
     if (error) return this.cannotStart(before, error);
     const call = nextAttempt(before, granted, this.nowMs);
     this.emit(startOfAttempt(call, granted.ok ? granted.value : {}));
@@ -396,14 +324,14 @@ export class Run implements RunContext {
       const { result } = answer;
       if (result.ok) return this.#succeeded(call, answer, result.value);
       if (isOwnHalt(result.error)) return this.interrupt(result.error);
-      const isHeld = result.error.code === 'APPROVAL_REQUIRED' && !isOnce(call.skill);
+      const isHeld = result.error.code === 'APPROVAL_REQUIRED' && mayWait(call, answer);
       if (isHeld && this.args.approvals) return this.#awaitApproval(call, answer, result.error);
       // A lost attempt cannot report its side effects, so the event history decides.
       const { hasReached = true } = this.recordOf(call.step.id, call.call) ?? {};
       return this.#failed(call, answer, hasReached || answer.usage.hostCalls > 0);
     }
     // The attempt's start was not recorded, so it never ran.
-    this.#record.attempts--;
+    this.record.attempts--;
     this.completeCall(call.live, call.call, { ok: false, error: answer });
   }
 
@@ -434,7 +362,13 @@ export class Run implements RunContext {
     const error = classifyFailure(result.error, call, this.budget, hasReachedOutside);
     const before = this.recordOf(step.id, call.call) ?? {};
     const terms = { system: this.#ctx.system, args: this.args, budget: this.budget };
-    const { retryInMs, pausedBy, instead, ...by } = decideRetry(call, error, before, terms);
+    // A cancelled call is repeated only if it was cut off, to learn whether it took effect.
+    const mayCancel = !isLost(error);
+    const decision: RetryDecision =
+      live.cancellation && mayCancel
+        ? { retryInMs: null }
+        : decideRetry(call, error, before, terms);
+    const { retryInMs, pausedBy, instead, ...by } = decision;
     const place = { step: step.id, call: call.call, attempt, ...packageOf(skill), thread };
     const tape = storeReplayData(execution, step, this.args.log);
     this.emit({ type: 'attempt.failed', ...place, usage, error, retryInMs, ...tape, ...by });
@@ -442,13 +376,29 @@ export class Run implements RunContext {
     if (pausedBy) return this.#isResting ? undefined : this.pause(pausedBy, { spent: error });
     if (instead !== undefined) return this.#completeWith(call, this.args.log.store(instead), by);
     if (retryInMs === null) return this.completeCall(live, call.call, { ok: false, error });
+    this.#retryLater(call, retryInMs, mayCancel);
+  }
+
+  #retryLater(call: LiveCall, delayMs: number, mayCancel: boolean): void {
+    const { live, step } = call;
+    let isDue = false;
+    const again = (): void => {
+      if (isDue) return;
+      isDue = true;
+      this.#pending--;
+      this.#retries--;
+      live.interruptWait = undefined;
+      if (!(mayCancel && this.#endIfCancelled(call))) this.#attempt(call);
+    };
     this.#pending++;
     this.#retries++;
-    const again = (): void => {
-      this.#retries--;
-      this.#attempt(call);
-    };
-    this.#ctx.after(`retry ${step.id}/${call.call}`, retryInMs, 'settled', again);
+    if (mayCancel) live.interruptWait = again;
+    this.#ctx.after(`retry ${step.id}/${call.call}`, delayMs, 'due', again);
+  }
+
+  #endIfCancelled({ live, call }: LiveCall): boolean {
+    if (live.cancellation) this.completeCall(live, call, { ok: false, error: live.cancellation });
+    return live.cancellation !== undefined;
   }
 
   // --- waiting
@@ -458,7 +408,7 @@ export class Run implements RunContext {
     const { step, call: index } = call;
     if (isNew) this.emit({ type: 'step.paused', step: step.id, call: index, wait });
     const leftMs = (wait.untilMs ?? Number.POSITIVE_INFINITY) - this.nowMs;
-    const [signal] = wait.kind === 'signal' ? (this.#record.signals.get(wait.name) ?? []) : [];
+    const [signal] = wait.kind === 'signal' ? (this.record.signals.get(wait.name) ?? []) : [];
     if (signal || (leftMs <= 0 && wait.kind === 'time')) {
       this.#completeWith(call, signal ?? { value: null });
     } else if (leftMs <= 0 && wait.kind === 'peer') {
@@ -473,7 +423,7 @@ export class Run implements RunContext {
       this.#ctx.after(`wait ${step.id}/${index}`, leftMs, 'settled', again);
     } else {
       this.#waitingCalls.add(() => this.waitFor(call, wait, false));
-      const lookInMs = Math.min(leftMs, ATTEMPT_MS);
+      const lookInMs = Math.min(leftMs, wait.untilMs === null ? ATTEMPT_MS : CLOCK_CHECK_MS);
       this.#ctx.after(`wait ${step.id}/${index}`, lookInMs, 'lookAgain');
     }
   }
@@ -502,16 +452,18 @@ export class Run implements RunContext {
   // --- approvals
 
   /** Makes a call wait for approval. The skill does not keep running in the meantime. */
-  #awaitApproval(call: LiveCall, { usage }: Execution, error: SkeinError): void {
+  #awaitApproval(call: LiveCall, execution: Execution, error: SkeinError): void {
     const { approval, action, risk, expiresAtMs } = (error as SkeinError<'APPROVAL_REQUIRED'>)
       .details;
     const place = { step: call.step.id, call: call.call };
-    const held = { approval, action, risk, expiresAtMs, usage };
-    this.emit({ type: 'step.waiting', ...place, ...held });
+    const held = { approval, action, risk, expiresAtMs, usage: execution.usage };
+    this.emit({ type: 'step.waiting', ...place, ...held, ...storeHeld(call, execution, this.log) });
     this.checkApproval(call);
   }
 
   checkApproval(call: LiveCall): void {
+    if (this.#endIfCancelled(call)) return;
+    call.live.interruptWait = () => this.#endIfCancelled(call);
     const approval = this.#approvalOf(call);
     const decision = decisionOn(approval, this.args.approvals, this.#ctx.system);
     this.after(decision, (decided) => this.#decided(call, decided));
@@ -524,24 +476,28 @@ export class Run implements RunContext {
 
   #decided(call: LiveCall, decision: Result<'go' | 'wait'>): void {
     const { step, call: index, live } = call;
-    const stopped = this.#stopped();
+    const stopped = live.cancellation ?? this.whyStopped();
     if (stopped) return this.completeCall(live, index, { ok: false, error: stopped });
     if (!decision.ok)
       return this.#failed(call, failedWith(decision.error, invocationOf(call)), false);
     if (decision.value === 'wait')
       return this.#ctx.after(`look ${step.id}/${index}`, APPROVAL_POLL_MS, 'look', call);
-    const approval = this.#approvalOf(call);
-    this.emit({ type: 'step.resumed', step: step.id, call: index, approval });
-    // The call is re-executed with exactly the same request.
-    this.#scheduled.push(call);
+    live.interruptWait = undefined;
+    this.after(loadHeld(this, this.recordOf(step.id, index)), (held) => {
+      if (!held.ok) return this.interrupt(held.error);
+      const error = live.cancellation ?? this.whyStopped();
+      if (error) return this.completeCall(live, index, { ok: false, error });
+      const approval = this.#approvalOf(call);
+      this.emit({ type: 'step.resumed', step: step.id, call: index, approval });
+      this.#scheduled.push({ ...call, resumes: held.value });
+    });
   }
 
   // --- stopping
 
-  /** Returns the reason why no new call may start, if there is one. */
-  #stopped(isNew = false): SkeinError | undefined {
-    const isLast = isNew && isResolvingOpenCalls(this.args.plan, this.#record);
-    const isStopped = isLast || (this.#record.failed ?? this.#outcome);
+  whyStopped(isNew = false): SkeinError | undefined {
+    const isLast = isNew && isResolvingOpenCalls(this.args.plan, this.record);
+    const isStopped = isLast || (this.record.failed ?? this.#outcome);
     return isStopped && skeinError('RUN_CANCELLED', { reason: 'another step failed' });
   }
 
@@ -559,11 +515,11 @@ export class Run implements RunContext {
   }
 
   recordOf(step: string, call: number): CallRecord | undefined {
-    return this.#record.steps.get(step)?.called.get(call);
+    return this.record.steps.get(step)?.called.get(call);
   }
 
   emit(event: RunEvent): void {
-    applyEvent(this.#record, event, this.nowMs);
+    applyEvent(this.record, event, this.nowMs);
     this.#events.push(event);
   }
 
@@ -578,25 +534,35 @@ export class Run implements RunContext {
     this.#ctx.pipeToSelf(next, 'settled');
   }
 
-  /** Returns whether the run is only waiting, and so can be suspended. */
-  #mayPark(): boolean {
-    const retries = this.#isResting ? this.#retries : 0;
-    return !this.#outcome && this.#scheduled.length === 0 && this.#pending <= retries;
+  async durable(): Promise<SkeinError | undefined> {
+    // Lets the current turn end first.
+    await undefined;
+    return this.#written;
+  }
+
+  wakeIn(name: string, delayMs: number): void {
+    this.#ctx.after(name, Math.min(delayMs, ATTEMPT_MS), 'lookAgain');
+  }
+
+  hold(output: Json): SkeinError | undefined {
+    return this.#held.hold(output);
   }
 
   #write(): void {
-    const mayPark = this.#mayPark();
-    const wakeAtMs = earliest(mayPark ? waitsIn(this.#record) : []);
+    const mayPark = this.isWaiting && (this.#isResting || !this.#driver.keepsAwake);
+    const nextCheck = { untilMs: this.children.nextCheckMs };
+    const wakeAtMs = earliest(mayPark ? [...waitsIn(this.record), nextCheck] : []);
+    if (mayPark && !this.#isResting) this.#driver.suspend?.();
     if (mayPark && !this.#isResting) this.emit({ type: 'run.parked', wakeAtMs });
     const [events, begun] = [this.#events, this.#scheduled];
     this.#events = [];
     this.#scheduled = [];
-    const { log, pool } = this.args;
+    const { log, pool, callerTrace } = this.args;
     const [system, outcome] = [this.#ctx.system, this.#outcome];
     if (events.length > 0) this.#written = log.append(events);
     const written = this.#written;
     if (outcome) {
-      const isOver = this.#record.outcome !== undefined;
+      const isOver = this.record.outcome !== undefined;
       const end: RunEnd = isOver ? { kind: 'over', outcome } : { kind: 'undo' };
       void written.then((writeError) => this.#finish(end, writeError));
       return this.#ctx.stop();
@@ -605,14 +571,23 @@ export class Run implements RunContext {
       const purse = { run: this.#ctx.self, call: nameOf(call, call.attempt) };
       const spends = this.budget.boundsCalls(call.step.id) ? { purse } : {};
       const reach = reachOf(call, this.#ctx.self);
-      const invocation = { ...invocationOf(call), ...spends, ...reach };
+      const { resumes } = call;
+      const invocation = {
+        ...invocationOf(call),
+        ...spends,
+        ...reach,
+        ...(resumes && { resumes }),
+        ...(callerTrace && { callerTrace }),
+      };
       const { callLeftMs } = this.budget;
       const answer = async (): Promise<Execution | SkeinError> =>
-        (await this.beforeEffect(call)) ?? execute(call, invocation, { system, pool }, callLeftMs);
+        (await this.beforeEffect(call)) ??
+        call.perform?.(call) ??
+        execute(call, invocation, { system, pool }, callLeftMs);
       this.after(answer(), (execution) => this.onAttemptDone(call, execution));
     }
     if (!mayPark) return;
-    const state = { isPaused: this.#record.paused !== undefined, isRested: this.#isResting };
+    const state = { isPaused: this.record.paused !== undefined, isRested: this.#isResting };
     void written.then((writeError) =>
       this.#finish({ kind: 'parked', wakeAtMs, ...state }, writeError),
     );
@@ -621,16 +596,15 @@ export class Run implements RunContext {
 
   /** Finishes the run with a failure, or with its output if `failed` is undefined. */
   end(failed: RunFailure | undefined): void {
-    if (this.#outcome || isCancelDuringUndo(this.#record, failed)) return;
-    this.#record.failed ??= failed;
+    if (this.#outcome || isCancelDuringUndo(this.record, failed)) return;
+    this.record.failed ??= failed;
     const { runId, pool } = this.args;
-    if (this.#live.size > 0) this.#ctx.tell(pool as RefOf<typeof skillPoolActor>, 'giveUp', runId);
-    const { step } = this.#record.failed ?? {};
-    const because = step === undefined ? 'the run ended' : `step ${step} failed`;
-    for (const id of this.#waiting.ids) this.emit({ type: 'step.skipped', step: id, because });
+    if (this.#driver.hasOpenCalls)
+      this.#ctx.tell(pool as RefOf<typeof skillPoolActor>, 'giveUp', runId);
+    this.#driver.stop?.();
     const outcome = this.#result();
     this.#outcome = outcome;
-    const undoing = pendingCompensation(this.args.plan, this.#record);
+    const undoing = pendingCompensation(this.args.plan, this.record);
     if (undoing) return this.emit({ type: 'run.undoing', ...undoing });
     const recorded: RecordedOutcome = outcome.ok
       ? { ...outcome, value: this.args.log.store(outcome.value as Json) }
@@ -641,6 +615,8 @@ export class Run implements RunContext {
   #finish(end: RunEnd, writeError: SkeinError | undefined): void {
     this.#held.release();
     this.#forwarding.stop();
+    this.#driver.release?.();
+    if (!writeError && end.kind === 'over') this.args.related.ended(this.record);
     if (!writeError) this.#finished.resolve(end);
     else if (this.args.log.isBegun) this.#finished.resolve({ kind: 'cut', error: writeError });
     else {
@@ -651,15 +627,14 @@ export class Run implements RunContext {
 
   #facts(): OutcomeFacts {
     const { runId, correlationId } = this.args;
-    const { attempts, usage } = this.#record;
+    const { attempts, usage } = this.record;
     return { runId, correlationId, attempts, usage, elapsedMs: Math.max(0, this.budget.workedMs) };
   }
 
   #result(): StructuredOutcome {
-    const failed = finalFailure(this.#record);
+    const failed = finalFailure(this.record);
     const facts = this.#facts();
     if (failed) return { ok: false, ...failed, ...facts };
-    const output = outputOf(this.args.plan, { input: this.args.input, steps: this.#outputs });
-    return { ...output, ...facts };
+    return { ...this.#driver.output(), ...facts };
   }
 }

@@ -4,14 +4,18 @@ import { hashOf } from '../../actors/index.ts';
 import {
   checkedCanonicalJson,
   checkIdempotencyKey,
+  type Failure,
+  failure,
   type Json,
   keyReused,
+  LIMITS,
   type Result,
   success,
 } from '../../contracts/index.ts';
 import type { RunEvent } from '../history/events.ts';
 import type { RunRecord } from '../history/run-record.ts';
 import type { RunControl } from './run-control.ts';
+import { continuingError } from './run-request.ts';
 
 /** A signal whose value has not been stored yet. */
 export interface Signal
@@ -24,8 +28,10 @@ export function signalOf(
   name: string,
   { by, value = null, idempotencyKey: key }: Parameters<RunControl['signal']>[2],
 ): Result<Signal> {
+  const storable = checkedCanonicalJson(value, 'value');
+  if (!storable.ok) return storable;
   if (key === undefined) return success({ name, by, value });
-  const text = checkIdempotencyKey(key) ?? checkedCanonicalJson([name, value], 'value');
+  const text = checkIdempotencyKey(key) ?? checkedCanonicalJson([name, value], 'name');
   return text.ok
     ? success({ name, by, value, idempotency: { key, hash: hashOf(text.value) } })
     : text;
@@ -42,4 +48,12 @@ export function answerToRepeat(
   const first = idempotency && record?.signalKeys.get(idempotency.key);
   if (!idempotency || first === undefined) return undefined;
   return first === idempotency.hash ? success(undefined) : keyReused(idempotency.key);
+}
+
+/** Returns why a run of workflow code cannot take another signal, if it cannot. */
+export function refusalOfSignal({ workflow, started }: RunRecord): Failure | undefined {
+  if (workflow?.continued) return { ok: false, error: continuingError(started.runId) };
+  if (!workflow || workflow.signals < LIMITS.workflowEvents) return undefined;
+  const limit = { limit: LIMITS.workflowEvents, unit: 'signals' };
+  return failure('WORKFLOW_LIMIT_EXCEEDED', { workflow: started.plan, ...limit });
 }

@@ -9,6 +9,7 @@ import {
   LIMITS,
   type Result,
   type SkeinError,
+  type SkillPackage,
   type Step,
   success,
 } from '../../contracts/index.ts';
@@ -47,6 +48,10 @@ export function itemsOf(step: Step, scope: Scope): Result<readonly Json[] | unde
   return value.length > LIMITS.fanOut ? tooMany(step, value.length) : success(value);
 }
 
+/** A skill accepts compressed files by declaring the input field `dataCompression`. */
+const acceptsCompression = (skill: SkillPackage | undefined): boolean =>
+  Object.hasOwn(Object(Object(skill?.manifest.input).properties), 'dataCompression');
+
 /** Marks a file that could not be read. The error is reported by the file's own call. */
 const UNREAD = -1;
 
@@ -57,17 +62,28 @@ const UNREAD = -1;
 export async function chunksOf(
   step: Step,
   files: readonly Json[],
+  skill: SkillPackage | undefined,
   stopped: () => SkeinError | undefined,
 ): Promise<Result<readonly FileChunk[]>> {
   const items: FileChunk[] = [];
+  const mayCompress = acceptsCompression(skill);
   for (const file of files) {
     if (typeof file !== 'string') return invalid(step, JSON.stringify(file), 'the path of a file');
     const { chunkBytes } = step.forEach ?? {};
-    const chunks = chunkBytes ? await planChunks(file, chunkBytes, stopped) : await wholeFile(file);
+    const chunks = chunkBytes
+      ? await planChunks(file, chunkBytes, stopped)
+      : await wholeFile(file, mayCompress);
     if (chunks.ok) items.push(...chunks.value);
     // Only this file's call fails, and the others run.
     else if (step.mayFail && !chunkBytes)
-      items.push({ file, chunk: 0, offset: 0, bytes: UNREAD, isWhole: true });
+      items.push({
+        file,
+        chunk: 0,
+        offset: 0,
+        bytes: UNREAD,
+        isWhole: true,
+        compression: mayCompress ? 'none' : undefined,
+      });
     else return chunks;
     if (items.length > LIMITS.fanOut) return tooMany(step, items.length);
   }
@@ -77,14 +93,17 @@ export async function chunksOf(
 /** Reads a file chunk as the item that a skill receives. Fails with FILE_UNREADABLE. */
 export async function readItem(item: Item): Promise<Result<Json>> {
   const planned = item as FileChunk;
-  const found = planned.bytes === UNREAD ? await wholeFile(planned.file) : success([planned]);
+  const found =
+    planned.bytes === UNREAD
+      ? await wholeFile(planned.file, planned.compression !== undefined)
+      : success([planned]);
   if (!found.ok) return found;
   const [piece = planned] = found.value;
-  const { file, chunk, bytes, isWhole } = piece;
+  const { file, chunk, bytes, isWhole, compression } = piece;
   const read = await readChunk(piece);
   if (!read.ok) return read;
   const content: { readonly [name: string]: Json } = isWhole
-    ? { data: read.value }
+    ? { data: read.value, ...(compression ? { dataCompression: compression } : {}) }
     : { chunk, text: read.value };
   return success({ file, name: basename(file), bytes, ...content });
 }

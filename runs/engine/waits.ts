@@ -6,16 +6,32 @@ import {
   checker,
   failure,
   type Json,
+  parseTimestamp,
   type Result,
+  type RunId,
   type SkillPackage,
   success,
+  TIMESTAMP_EXPECTED,
   timeSpan,
 } from '../../contracts/index.ts';
+
+/**
+ * How often a run that is not suspended compares its deadlines with the wall clock, which may jump
+ * while a timer is pending.
+ */
+export const CLOCK_CHECK_MS = 5_000;
 
 /** What a call waits for. `untilMs` is a wall-clock time, or null for no deadline. */
 export type Wait =
   | { readonly kind: 'approval'; readonly approval: string; readonly untilMs: number }
   | { readonly kind: 'time'; readonly untilMs: number }
+  /** The call waits for the outcome of a child workflow, or only for the start of a detached one. */
+  | {
+      readonly kind: 'child';
+      readonly run: RunId;
+      readonly isDetached?: true;
+      readonly untilMs: null;
+    }
   /**
    * The peer cluster is polled again at `untilMs`. `isAway`: it is unreachable; otherwise its run
    * is suspended.
@@ -68,16 +84,16 @@ export function waitOf(
       'one of them',
     );
   if (given.for !== undefined) return success({ kind: 'time', untilMs: nowMs + spanMs(given.for) });
-  const untilMs = Date.parse(given.until ?? '');
-  if (Number.isNaN(untilMs))
-    return refuse('/until', JSON.stringify(given.until), 'a time such as 2026-12-24T18:00:00Z');
+  const untilMs = parseTimestamp(given.until ?? '');
+  if (untilMs === undefined)
+    return refuse('/until', JSON.stringify(given.until?.slice(0, 100)), TIMESTAMP_EXPECTED);
   return success({ kind: 'time', untilMs });
 }
 
 const spanMs = (text: string): number => timeSpan.read(text) ?? 0;
 
 /** Returns the earliest deadline, or null if no wait has one. */
-export function earliest(waits: readonly Wait[]): number | null {
+export function earliest(waits: readonly Pick<Wait, 'untilMs'>[]): number | null {
   const all = waits.flatMap(({ untilMs }) => untilMs ?? []);
-  return all.length === 0 ? null : Math.min(...all);
+  return all.length === 0 ? null : all.reduce((one, other) => Math.min(one, other));
 }

@@ -5,10 +5,11 @@ import type { Clock, TimerHandle, Timers } from '../../contracts/index.ts';
 /** The longest delay that a Node.js timer accepts. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
-/** Fires at the earliest deadline that it has been given. */
+/** Fires at the earliest deadline that it has been given, and early if the wall clock jumps. */
 export class WakeTimer {
   readonly #time: { readonly clock: Clock; readonly timers: Timers };
   readonly #onDue: () => void;
+  readonly #stopWatching: (() => void) | undefined;
   #timer: TimerHandle | undefined;
   #firesAtMs = Number.POSITIVE_INFINITY;
   #isClosed = false;
@@ -16,16 +17,21 @@ export class WakeTimer {
   constructor(time: { readonly clock: Clock; readonly timers: Timers }, onDue: () => void) {
     this.#time = time;
     this.#onDue = onDue;
+    this.#stopWatching = time.clock.onJump?.(() => {
+      if (Number.isFinite(this.#firesAtMs)) this.#fireIn(0);
+    });
   }
 
   /** Makes the timer fire no later than the wall-clock time `atMs`. Null changes nothing. */
   fireBy(atMs: number | null): void {
-    const { clock, timers } = this.#time;
     if (this.#isClosed || atMs === null || atMs >= this.#firesAtMs) return;
     this.#firesAtMs = atMs;
+    this.#fireIn(Math.max(0, atMs - this.#time.clock.wallMs()) + 1);
+  }
+
+  #fireIn(delayMs: number): void {
     this.#timer?.cancel();
-    const delayMs = Math.min(Math.max(0, atMs - clock.wallMs()) + 1, TIMER_MS_MAX);
-    this.#timer = timers.after(delayMs, this.#onDue);
+    this.#timer = this.#time.timers.after(Math.min(delayMs, TIMER_MS_MAX), this.#onDue);
   }
 
   /** Clears the deadline, so that the next `fireBy` takes effect even if it is later. */
@@ -35,6 +41,7 @@ export class WakeTimer {
 
   close(): void {
     this.#isClosed = true;
+    this.#stopWatching?.();
     this.#timer?.cancel();
   }
 }

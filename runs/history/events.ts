@@ -17,6 +17,7 @@ import type {
 } from '../../contracts/index.ts';
 import type { StoredValue } from '../../store/index.ts';
 import type { Wait } from '../engine/waits.ts';
+import type { InheritedIdentity, RecordedCommand, WorkflowEvent } from './workflow-events.ts';
 
 /** The first event of a run. */
 export interface RunStarted {
@@ -30,6 +31,8 @@ export interface RunStarted {
   readonly skills: readonly string[];
   readonly labels: Readonly<Record<string, string>>;
   readonly steps: number;
+  /** The run executes workflow code. Each of its calls and timers becomes a step. */
+  readonly isWorkflow?: true;
   readonly budget: Budget;
   /** The plan, input, skills and grants, as they were at the start. */
   readonly definition: StoredValue;
@@ -44,8 +47,12 @@ export interface RunStarted {
   readonly context?: TraceContext;
   /** The span of the peer cluster's attempt for which this run is executed. */
   readonly parentSpanId?: string;
+  /** The W3C `traceparent` of the request that started the run. */
+  readonly traceparent?: string;
   /** Set on a fork: the run whose results before step `from` were reused. */
   readonly forkOf?: { readonly run: RunId; readonly from: string; readonly by: string };
+  /** Set on the fork of a workflow. */
+  readonly inherited?: InheritedIdentity;
   /**
    * The run was recorded in a data format without plan, input, step outputs and `attempt.started` events, so it can only be inspected.
    * `definition` then has just the outline of its steps. Its retention period starts at `atMs`, the time of the migration.
@@ -65,7 +72,11 @@ export interface PeerEvent {
 
 /** A run's outcome as it is journaled. A large output is stored separately. */
 export type RecordedOutcome =
-  | ({ readonly ok: true; readonly value: StoredValue } & OutcomeFacts)
+  | ({
+      readonly ok: true;
+      readonly value: StoredValue;
+      readonly continuedAs?: RunId;
+    } & OutcomeFacts)
   | Extract<StructuredOutcome, { readonly ok: false }>;
 
 /**
@@ -106,7 +117,14 @@ export type RunEvent =
       /** Skills that replace the original ones, keyed by their names in the plan. */
       readonly skills?: Readonly<Record<string, StoredValue>>;
     }
-  | { readonly type: 'step.started'; readonly step: string; readonly calls: number }
+  | {
+      readonly type: 'step.started';
+      readonly step: string;
+      readonly calls: number;
+      /** Set if a workflow's code started the step. */
+      readonly command?: RecordedCommand;
+    }
+  | WorkflowEvent
   /** Written before the skill is called, so an attempt without this event never started. */
   /** With `announces`, the attempt records `attempt.reached` before its first side effect. */
   | ({
@@ -163,7 +181,7 @@ export type RunEvent =
        */
       readonly tape?: StoredValue;
     } & OfAttempt)
-  /** A call waits for approval, and is re-executed once it is approved. */
+  /** A call waits for approval, and resumes once it is approved. */
   | ({
       readonly type: 'step.waiting';
       readonly approval: string;
@@ -171,6 +189,8 @@ export type RunEvent =
       readonly risk: string;
       readonly expiresAtMs: number;
       readonly usage: Usage;
+      /** The host calls that are not performed again when the call resumes, a list of `TapedEffect`. */
+      readonly tape?: StoredValue;
     } & OfCall)
   | ({ readonly type: 'step.resumed'; readonly approval: string } & OfCall)
   /** A call waits for a time, a signal or a peer cluster. */

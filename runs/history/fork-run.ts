@@ -28,20 +28,21 @@ import type { RunEvent, RunStarted } from './events.ts';
 import type { LoadedRun, StoredDefinition } from './load-run.ts';
 import { CallInputs } from './recording.ts';
 import { runStream } from './run-log.ts';
+import type { RunRecord } from './run-record.ts';
 
 /** The options of `RunControl.fork`. */
 export interface ForkRun {
   readonly by: string;
   /**
    * The first step to execute again, or `STEP/CALL` to start within a step with tools. Default: the
-   * step that failed.
+   * step that failed. In a workflow, all steps with higher numbers are executed again too.
    */
   readonly from?: string;
   /** Input that is merged over the original run's input. */
   readonly input?: Json;
   /** Uses the current versions of the run's skills. */
   readonly skills?: boolean;
-  /** A different plan to follow. The steps that it changes are executed again. */
+  /** A different plan to follow. The steps that it changes are executed again. Not for workflows. */
   readonly target?: ExecuteRequest['target'];
   /** Allows the fork to repeat side effects of the original run. */
   readonly mayRepeat?: boolean;
@@ -52,7 +53,7 @@ export interface Forked {
   readonly runId: RunId;
   /** The steps whose results were reused. */
   readonly kept: readonly string[];
-  /** The steps that will be executed. */
+  /** The steps that will be executed. The code of a workflow may choose others. */
   readonly steps: readonly string[];
 }
 
@@ -77,8 +78,9 @@ export interface ForkParts {
 export async function forkRun(
   recalled: LoadedRun,
   { by, from, input: given, mayRepeat = false }: ForkRun,
-  { system, journal, contents, skills: replacements, next, wrongSteps, runId }: ForkParts,
+  parts: ForkParts,
 ): Promise<Result<Forked>> {
+  const { next, wrongSteps, runId } = parts;
   const { past } = recalled;
   const definition = { ...recalled.definition, ...next };
   const { plan } = definition;
@@ -118,35 +120,10 @@ export async function forkRun(
   if (repeated.length > 0 && !mayRepeat)
     return failure('EFFECT_REPEATED', { steps: repeated, from: first });
 
-  const stored = await loadValue(record.started.definition, journal);
-  if (!stored.ok) return stored;
-  const old = stored.value as unknown as StoredDefinition;
-  const skills = { ...old.skills, ...record.skills, ...replacements };
-  const { terms, folder } = definition;
-  const kept = contents.store({ ...old, plan, terms, folder, input, skills } as unknown as Json);
-  const written = await kept.written;
-  if (written?.ok === false) return written;
-  const { context, correlationId } = beginTrace(system, runId);
-  // An event that was replicated from another node carries its original timestamp, which is
-  // dropped.
-  const { context: _, atMs: __, ...started }: RunStarted & { atMs?: number } = record.started;
-  const packages = Object.values(skills).flatMap((each) => ('hash' in each ? each : []));
-  const events: RunEvent[] = [
-    {
-      ...started,
-      runId,
-      correlationId,
-      node: system.node,
-      packages,
-      plan: plan.plan,
-      steps: plan.steps.length,
-      budget: plan.budget ?? {},
-      skills: [...new Set([...definition.skills.values()].map(({ manifest }) => manifest.name))],
-      definition: kept.stored,
-      forkOf: { run: definition.runId, from: from ?? first, by },
-      ...(context ? { context } : {}),
-    },
-  ];
+  const origin = { run: definition.runId, from: from ?? first, by };
+  const started = await forkStarted(record, { ...definition, input }, origin, parts);
+  if (!started.ok) return started;
+  const events: RunEvent[] = [started.value];
   for (const id of ids.filter((each) => isKept(each) || isDone(each, 0))) {
     const { calls = 0, called } = record.steps.get(id) ?? {};
     const [{ manifest } = {}] = skillsOfStep(id, definition);
@@ -159,12 +136,53 @@ export async function forkRun(
     }
     if (isKept(id)) events.push({ type: 'step.succeeded', step: id, elapsedMs: 0 });
   }
-  const appended = await appendEvents(runId, events, { journal, contents });
+  const appended = await appendEvents(runId, events, parts);
   if (!appended.ok) return appended;
   return success({ runId, kept: ids.filter(isKept), steps: ids.filter((id) => !isKept(id)) });
 }
 
-async function appendEvents(
+/** Stores the definition of a fork, and returns its first event. Fails as the journal does. */
+export async function forkStarted(
+  record: RunRecord,
+  { plan, terms, folder, input, skills: used }: RunDefinition,
+  forkOf: NonNullable<RunStarted['forkOf']>,
+  { system, journal, contents, skills: replacements, runId }: ForkParts,
+): Promise<Result<RunStarted>> {
+  const stored = await loadValue(record.started.definition, journal);
+  if (!stored.ok) return stored;
+  // The original's caller did not ask for the fork, so the fork starts a trace of its own.
+  const { callerTrace: _caller, ...old } = stored.value as unknown as StoredDefinition;
+  const skills = { ...old.skills, ...record.skills, ...replacements };
+  const kept = contents.store({ ...old, plan, terms, folder, input, skills } as unknown as Json);
+  const written = await kept.written;
+  if (written?.ok === false) return written;
+  const { context, correlationId } = beginTrace(system, runId);
+  // An event that was replicated from another node carries its original timestamp, which is
+  // dropped.
+  const {
+    context: _,
+    atMs: __,
+    traceparent: ___,
+    ...started
+  }: RunStarted & { atMs?: number } = record.started;
+  return success({
+    ...started,
+    runId,
+    correlationId,
+    node: system.node,
+    packages: Object.values(skills).flatMap((each) => ('hash' in each ? each : [])),
+    plan: plan.plan,
+    steps: plan.steps.length,
+    budget: plan.budget ?? {},
+    skills: [...new Set([...used.values()].map(({ manifest }) => manifest.name))],
+    definition: kept.stored,
+    forkOf,
+    ...(context ? { context } : {}),
+  });
+}
+
+/** Writes the first events of a fork. Fails as the journal does. */
+export async function appendEvents(
   runId: RunId,
   events: readonly RunEvent[],
   { journal, contents }: Pick<ForkParts, 'journal' | 'contents'>,
@@ -235,7 +253,8 @@ async function stepsThatRepeat(
       if (found.has(step.id) || !hasReached || isDone(step.id, call)) continue;
       const made = step.tools ? await inputs.of(step, call) : undefined;
       const skill = skills.get(made?.ok ? made.value.skill : step.skill);
-      if (skill && hasSideEffects(skill)) found.add(step.id);
+      // The manifest of a workflow does not cover what it calls.
+      if (skill && (skill.manifest.workflow || hasSideEffects(skill))) found.add(step.id);
     }
   return [...found];
 }

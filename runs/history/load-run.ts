@@ -18,7 +18,7 @@ import { recordOf } from './run-record.ts';
 
 /** The definition that is stored when a run starts. */
 export interface StoredDefinition
-  extends Pick<RunDefinition, 'plan' | 'input' | 'terms' | 'folder'> {
+  extends Pick<RunDefinition, 'plan' | 'input' | 'terms' | 'folder' | 'workflow' | 'callerTrace'> {
   readonly skills: Readonly<Record<string, StoredValue>>;
 }
 
@@ -127,13 +127,21 @@ export async function outcomeIn(
 
 /** Stores the plan, input and skills that `loadRun` later returns. */
 export function storeDefinition(
-  { plan, input, terms, skills, folder }: RunDefinition,
+  { plan, input, terms, skills, folder, workflow, callerTrace }: RunDefinition,
   log: RunLog,
 ): RunArgs['stored'] {
   const packages = [...skills].map(
     ([wanted, skill]) => [wanted, log.store(skill as unknown as Json, true)] as const,
   );
-  const definition = { plan, input, terms, folder, skills: Object.fromEntries(packages) };
+  const definition = {
+    plan,
+    input,
+    terms,
+    folder,
+    skills: Object.fromEntries(packages),
+    ...(workflow && { workflow }),
+    ...(callerTrace && { callerTrace }),
+  };
   return {
     definition: log.store(definition as unknown as Json),
     // Small packages are stored inline in the definition.

@@ -2,7 +2,7 @@
  * A recording holds what is needed to replay a run: each call with its input, its effect log and
  * its result.
  */
-import { readFile } from 'node:fs/promises';
+
 import Type from 'typebox';
 import type { ContractTerms } from '../../actors/index.ts';
 import { hashOf, revealsSecret } from '../../actors/index.ts';
@@ -15,7 +15,6 @@ import {
   type RecordedEvent,
   type Result,
   type RunId,
-  reasonOf,
   type SkillPackage,
   type Step,
   type StructuredOutcome,
@@ -29,15 +28,25 @@ import {
   PlanSchema,
   StepSchema,
 } from '../../contracts/schemas.ts';
+import { readTextFile } from '../../host/index.ts';
 import type { TapedEffect } from '../../sandbox/index.ts';
 import { type JournalReader, loadValue, type StoredValue } from '../../store/index.ts';
 import { compensationOf, isUndo, outputsOf, undoName } from '../engine/compensation.ts';
 import { chunksOf, type Item, itemsOf, readItem, readsFiles } from '../engine/step-items.ts';
 import { targetOfCall } from '../engine/tool-calls.ts';
 import type { Scope } from '../plan/references.ts';
+import { codeKeyOf } from '../workflow/definition.ts';
 import type { RunEvent } from './events.ts';
 import { type LoadedRun, loadRun, outcomeOf, readRun } from './load-run.ts';
 import type { RunTable } from './run-table.ts';
+import type { RecordedCommand } from './workflow-record.ts';
+import {
+  type CallOrigin,
+  originsIn,
+  type RecordedWorkflow,
+  RecordedWorkflowSchema,
+  readWorkflow,
+} from './workflow-recording.ts';
 
 /** One recorded attempt of a call. */
 export interface RecordedCall {
@@ -46,6 +55,8 @@ export interface RecordedCall {
   readonly attempt: number;
   /** An index into `skills`. */
   readonly skill: number;
+  /** Set if a workflow called something other than a skill. `skill` is then the workflow's own code. */
+  readonly command?: Pick<RecordedCommand, 'via' | 'target'>;
   readonly startWallMs: number;
   /** The input, or the reason why it can no longer be reconstructed. */
   readonly input: Result<Json>;
@@ -68,9 +79,21 @@ export interface RunRecording {
   readonly calls: readonly RecordedCall[];
   /** Calls that only waited, with the values that they received. They are not replayed. */
   readonly waited?: readonly Omit<RecordedCall, 'skill'>[];
+  /** Set if the run executed workflow code. The only step of `plan` then just names its package. */
+  readonly workflow?: RecordedWorkflow;
   /** Null if the run has not finished. */
   readonly outcome: StructuredOutcome | null;
 }
+
+/** Returns the name of the skill, tool, actor, child or host call that a call reached, if any. */
+export const calleeOf = (
+  { skills }: Pick<RunRecording, 'skills'>,
+  { skill = -1, command }: Partial<Pick<RecordedCall, 'skill' | 'command'>>,
+): string | undefined => command?.target ?? skills[skill]?.manifest.name;
+
+/** Returns whether a package executed the call, and not a tool or an actor. */
+export const isPackageCall = ({ command }: RecordedCall): boolean =>
+  !command || command.via === 'host';
 
 const RECORDING = 'skein run 1';
 const ENDED = Type.Object({ ok: Type.Boolean() });
@@ -119,31 +142,25 @@ const isRecording = checker(
         ]),
       }),
     ),
+    workflow: Type.Optional(RecordedWorkflowSchema),
     outcome: Type.Unknown(),
   }),
 );
 
 /** Reads a file that `skein export` wrote. Fails with FILE_UNREADABLE or RECORDING_INVALID. */
 export async function readRecording(file: string): Promise<Result<RunRecording>> {
-  let text: string;
-  try {
-    text = await readFile(file, 'utf8');
-  } catch (thrown) {
-    return failure('FILE_UNREADABLE', { file, reason: reasonOf(thrown) });
-  }
-  const checked = isRecording(parsed(text));
+  const text = readTextFile(file);
+  if (!text.ok) return text;
+  const checked = isRecording(parsed(text.value));
   if (!checked.ok) return failure('RECORDING_INVALID', { file, ...checked.mismatch });
   const recording = checked.value as unknown as RunRecording;
-  const badIndex = recording.calls.findIndex(({ skill }) => !recording.skills[skill]);
-  if (badIndex < 0) return success(recording);
-  const found = `skill ${recording.calls[badIndex]?.skill}`;
-  const expected = `an index into \`skills\`, which has ${recording.skills.length} entries`;
-  return failure('RECORDING_INVALID', {
-    file,
-    pointer: `/calls/${badIndex}/skill`,
-    found,
-    expected,
-  });
+  const { calls, skills, workflow } = recording;
+  const expected = `an index into \`skills\`, which has ${skills.length} entries`;
+  const badIndex = (pointer: string, index: number | undefined) =>
+    failure('RECORDING_INVALID', { file, pointer, found: `skill ${index}`, expected });
+  if (workflow && !skills[workflow.code]) return badIndex('/workflow/code', workflow.code);
+  const at = calls.findIndex(({ skill }) => !skills[skill]);
+  return at < 0 ? success(recording) : badIndex(`/calls/${at}/skill`, calls[at]?.skill);
 }
 
 /**
@@ -167,7 +184,13 @@ export async function recordingOf(
   if (!outcome.ok) return outcome;
   const { definition, past } = loaded.value;
   const { correlationId, tenant, plan, input, terms } = definition;
-  const reader = new CallReader(loaded.value, journal);
+  const history = past.record.workflow;
+  const code = history ? await readWorkflow(loaded.value, history, journal) : success(undefined);
+  if (!code.ok) return code;
+  const origins = code.value
+    ? originsIn(code.value.steps, loaded.value)
+    : new CallInputs(loaded.value).originOf;
+  const reader = new CallReader(origins, journal);
   const calls = await reader.read(events.value);
   if (!calls.ok) return calls;
   return success({
@@ -182,6 +205,7 @@ export async function recordingOf(
     skills: reader.skills,
     calls: calls.value,
     waited: reader.waited,
+    ...(code.value && { workflow: { ...code.value, code: reader.indexOf(codeKeyOf(definition)) } }),
     outcome: outcome.value,
   });
 }
@@ -194,17 +218,27 @@ function parsed(text: string): unknown {
   }
 }
 
+type Origins = (
+  step: string,
+  call: number,
+) => CallOrigin | undefined | Promise<CallOrigin | undefined>;
+
 class CallReader {
   readonly skills: SkillPackage[] = [];
   readonly waited: Omit<RecordedCall, 'skill'>[] = [];
   readonly #journal: JournalReader;
-  readonly #inputs: CallInputs;
+  readonly #originOf: Origins;
   /** The index in `skills` for each skill name in the plan. */
   readonly #places = new Map<string, number>();
 
-  constructor(loaded: LoadedRun, journal: JournalReader) {
+  constructor(originOf: Origins, journal: JournalReader) {
     this.#journal = journal;
-    this.#inputs = new CallInputs(loaded);
+    this.#originOf = originOf;
+  }
+
+  /** Returns the index in `skills` of the latest package with this key. */
+  indexOf(key: string): number {
+    return this.#places.get(key) ?? 0;
   }
 
   async read(events: readonly RecordedEvent[]): Promise<Result<readonly RecordedCall[]>> {
@@ -219,7 +253,11 @@ class CallReader {
         const taken = await this.#takeFirst(event.definition);
         if (!taken.ok) return taken;
       }
-      if (event.type === 'run.retried') {
+      if (
+        event.type === 'run.retried' ||
+        event.type === 'workflow.pinned' ||
+        event.type === 'run.upgraded'
+      ) {
         const taken = await this.#take(event.skills ?? {});
         if (!taken.ok) return taken;
       }
@@ -227,19 +265,18 @@ class CallReader {
         began.set(`${event.step}/${event.call}/${event.attempt}`, event);
       if (event.type !== 'attempt.succeeded' && event.type !== 'attempt.failed') continue;
       const { step: id, call, attempt } = event;
-      const step = this.#inputs.steps.find((each) => each.id === id);
       const name = `${id}/${call}/${attempt}`;
       const { startWallMs, inputHash } = began.get(name) ?? {};
       began.delete(name);
-      if (!step) continue;
+      const origin = await this.#originOf(id, call);
+      if (!origin) continue;
       const result = await this.#resultOf(event);
-      const made = await this.#inputs.of(step, call);
-      const found = made.ok ? success(made.value.input) : made;
+      const { skill: key, input: found, ...command } = origin;
       // No skill was called if the step only waited, or if an output was supplied for a failed
       // call.
       if (startWallMs === undefined) {
         const place = { step: id, call, attempt, startWallMs: atMs };
-        this.waited.push({ ...place, input: found, effects: [], result });
+        this.waited.push({ ...place, ...command, input: found, effects: [], result });
         continue;
       }
       const effects = await this.#effectsOf(event);
@@ -249,9 +286,8 @@ class CallReader {
       const input = isOther
         ? failure('FILE_UNREADABLE', { file: `the file of step ${id}`, reason })
         : found;
-      const skill = this.#places.get(made.ok ? made.value.skill : step.skill) ?? 0;
-      const place = { step: id, call, attempt, skill, startWallMs };
-      calls.push({ ...place, input, effects: effects.value, result });
+      const place = { step: id, call, attempt, skill: this.indexOf(key), startWallMs };
+      calls.push({ ...place, ...command, input, effects: effects.value, result });
     }
     return success(calls);
   }
@@ -348,6 +384,16 @@ export class CallInputs {
     return targetOfCall(step, index, { scope: own, gave, skills: definition.skills });
   }
 
+  /** Like `of`, for a step's ID. Returns undefined if there is no such step. */
+  readonly originOf: Origins = async (id, index) => {
+    const step = this.steps.find((each) => each.id === id);
+    if (!step) return undefined;
+    const made = await this.of(step, index);
+    return made.ok
+      ? { skill: made.value.skill, input: success(made.value.input) }
+      : { skill: step.skill, input: made };
+  };
+
   #scopeOf({ id }: Step): Scope {
     return isUndo(id) ? this.#undoScope : this.#scope;
   }
@@ -358,7 +404,12 @@ export class CallInputs {
     const items = itemsOf(step, this.#scopeOf(step));
     const all =
       items.ok && items.value && readsFiles(step)
-        ? chunksOf(step, items.value, () => undefined)
+        ? chunksOf(
+            step,
+            items.value,
+            this.#loaded.definition.skills.get(step.skill),
+            () => undefined,
+          )
         : Promise.resolve(items);
     this.#items.set(step.id, all);
     return all;

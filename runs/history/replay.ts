@@ -13,7 +13,7 @@ import {
 } from '../../contracts/index.ts';
 import { grantsPolicy, type RunQueue, type Sandbox } from '../../sandbox/index.ts';
 import { seedOf } from '../engine/attempt.ts';
-import type { RecordedCall, RunRecording } from './recording.ts';
+import { isPackageCall, type RecordedCall, type RunRecording } from './recording.ts';
 
 /**
  * The result of a replay. `cut off` means that the original call was ended externally or by a
@@ -25,7 +25,7 @@ export interface Replayed {
 }
 
 /** The codes of calls that were ended externally or exceeded a limit. */
-const CUT_OFF: ReadonlySet<string> = new Set([
+export const CUT_OFF: ReadonlySet<string> = new Set([
   'THREAD_LOST',
   'PEER_LOST',
   'SANDBOX_DIED',
@@ -124,10 +124,13 @@ export class Replay {
  * Returns the reason why a call cannot be replayed: TAPE_MISSING, or the error that makes its input
  * unknown.
  */
-export function whyNotReplayable(
-  { skills }: RunRecording,
-  { effects, input, skill, result }: RecordedCall,
-) {
+export function whyNotReplayable({ skills }: RunRecording, made: RecordedCall) {
+  const { effects, input, skill, result, command } = made;
+  if (command && !isPackageCall(made))
+    return failure('TAPE_MISSING', {
+      skill: command.target,
+      reason: `a call of this kind (${command.via}) has no effect log`,
+    });
   const { manifest, peer } = skills[skill] as SkillPackage;
   const missing = (reason: string) => failure('TAPE_MISSING', { skill: manifest.name, reason });
   if (peer !== undefined)

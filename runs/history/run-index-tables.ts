@@ -4,8 +4,8 @@ import type { StatementSync } from 'node:sqlite';
 import { type Json, LIMITS, type RecordedEvent } from '../../contracts/index.ts';
 import { hashesIn, valuesIn } from '../../store/index.ts';
 import type { RunEvent } from './events.ts';
+import { UNSUCCEEDED } from './run-conditions.ts';
 import { firstRow, MOVED, rowChanges } from './run-row.ts';
-import { UNSUCCEEDED } from './run-table.ts';
 
 const SCHEMA = `
   CREATE TABLE runs (

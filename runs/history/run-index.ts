@@ -14,10 +14,12 @@ import {
   type Timers,
 } from '../../contracts/index.ts';
 import { type JournalReader, openView, unavailable } from '../../store/index.ts';
+import { ENDED, OPEN } from './run-conditions.ts';
 import { indexEvent, VIEW } from './run-index-tables.ts';
 import { MOVED } from './run-row.ts';
+import { SUMMARY } from './run-search.ts';
 import type { RunSummary } from './run-summary.ts';
-import { ENDED, OPEN, RunTable, SUMMARY } from './run-table.ts';
+import { RunTable } from './run-table.ts';
 
 /** Stands in for a deleted run in the references to a value. */
 const DELETED_RUN = '';
@@ -132,6 +134,10 @@ export class RunIndex extends RunTable {
   /** Records that a value is no longer in the journal. */
   moved(hash: string): void {
     this.sql('DELETE FROM unmoved WHERE hash = ?').run(hash);
+  }
+
+  protected get database(): DatabaseSync {
+    return this.#database;
   }
 
   /** Returns a cached prepared statement. */

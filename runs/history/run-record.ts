@@ -9,12 +9,20 @@ import {
   type Budget,
   NO_USAGE,
   type RecordedEvent,
+  type RunId,
   type SkeinError,
   type Usage,
 } from '../../contracts/index.ts';
 import type { StoredValue } from '../../store/index.ts';
 import type { Wait } from '../engine/waits.ts';
 import type { RecordedOutcome, RunEvent, RunFailure, RunStarted } from './events.ts';
+import {
+  applyToWorkflow,
+  hasActedOn,
+  newWorkflowRecord,
+  rewind,
+  type WorkflowRecord,
+} from './workflow-record.ts';
 
 /** The state of one call of a step. */
 export interface CallRecord {
@@ -44,6 +52,8 @@ export interface CallRecord {
   readonly hasFailed?: true;
   readonly facts?: StoredValue;
   readonly waitsFor?: Wait;
+  /** What the latest attempt had done when it was last held for approval. */
+  readonly held?: { readonly tape: StoredValue; readonly logBytes: number } | undefined;
   /** The error of the latest failed attempt. */
   readonly error?: SkeinError;
   readonly forwarded?: Forwarded;
@@ -87,6 +97,8 @@ export interface RunRecord {
   readonly started: RunStarted;
   readonly startedAtMs: number;
   readonly steps: Map<string, StepRecord>;
+  /** Set if the run executes workflow code. */
+  readonly workflow?: WorkflowRecord;
   attempts: number;
   usage: Usage;
   /** The first failure. */
@@ -119,6 +131,7 @@ export const newRecord = (started: RunStarted, atMs: number): RunRecord => ({
   started,
   startedAtMs: atMs,
   steps: new Map(),
+  ...(started.isWorkflow && { workflow: newWorkflowRecord(started.inherited) }),
   attempts: 0,
   usage: NO_USAGE,
   failed: undefined,
@@ -168,6 +181,8 @@ const IDLE: ReadonlySet<RunEvent['type']> = new Set([
     'run.approval',
     'run.retried',
     'run.moved',
+    'run.cancelling',
+    'run.upgraded',
   ] as const),
 ]);
 
@@ -182,6 +197,7 @@ function trackActiveTime(record: RunRecord, { type }: RunEvent, atMs: number): v
 export function applyEvent(record: RunRecord, event: RunEvent, atMs: number): void {
   trackActiveTime(record, event, atMs);
   if (record.started.imported) startImportedAttempt(record, event);
+  if (record.workflow) applyToWorkflow(record.workflow, event);
   switch (event.type) {
     case 'step.started': {
       const { step, calls } = event;
@@ -217,10 +233,11 @@ export function applyEvent(record: RunRecord, event: RunEvent, atMs: number): vo
       return change(record, event, { ...value, ...by, state: facts ? 'checking' : 'done' });
     }
     case 'step.waiting': {
-      const { approval, expiresAtMs, usage } = event;
+      const { approval, expiresAtMs, usage, tape } = event;
       spend(record, event.step, { usage });
       const waitsFor = { kind: 'approval', approval, untilMs: expiresAtMs } as const;
-      return change(record, event, { state: 'waiting', waitsFor });
+      const held = tape && { tape, logBytes: usage.logBytes };
+      return change(record, event, { state: 'waiting', waitsFor, held });
     }
     case 'step.paused': {
       const attempt = callIn(record, event)?.attempt || 1;
@@ -229,7 +246,8 @@ export function applyEvent(record: RunRecord, event: RunEvent, atMs: number): vo
     case 'peer.event':
       return applyPeerEvent(record, event);
     case 'run.signalled':
-      record.signals.set(event.name, [...(record.signals.get(event.name) ?? []), event.value]);
+      if (!record.workflow)
+        record.signals.set(event.name, [...(record.signals.get(event.name) ?? []), event.value]);
       if (event.idempotency) record.signalKeys.set(event.idempotency.key, event.idempotency.hash);
       return;
     case 'run.approval': {
@@ -263,7 +281,9 @@ function applyLifecycleEvent(record: RunRecord, event: RunEvent, atMs: number): 
       return endStep(record, event.step, 'succeeded', atMs);
     case 'step.failed': {
       const { step, item, error } = event;
-      record.failed ??= item === undefined ? { step, error } : { step, item, error };
+      // A workflow's code decides what the failure of a step means.
+      if (!record.workflow)
+        record.failed ??= item === undefined ? { step, error } : { step, item, error };
       return endStep(record, step, 'failed', atMs);
     }
     case 'run.paused':
@@ -278,6 +298,10 @@ function applyLifecycleEvent(record: RunRecord, event: RunEvent, atMs: number): 
       record.paused = undefined;
       record.budget = event.budget ?? record.budget;
       return retry(record, event.output);
+    case 'workflow.pinned':
+    case 'run.upgraded':
+      record.skills = { ...record.skills, ...event.skills };
+      return;
     case 'run.completed':
       record.outcome = event.outcome;
       return;
@@ -367,13 +391,16 @@ function renewBudget(record: RunRecord): void {
  * that it is still reported.
  */
 function retry(record: RunRecord, output: StoredValue | undefined): void {
-  const { step, item = 0 } = record.failed ?? {};
+  const { workflow, outcome } = record;
+  const { step, item = 0 } = (workflow && outcome?.ok === false ? outcome : record.failed) ?? {};
+  const reopened = workflow && rewind(workflow, step);
   record.outcome = undefined;
   record.failed = undefined;
   renewBudget(record);
   for (const [id, each] of record.steps) {
     // A run that is being compensated retries only its compensation steps.
     if (each.state !== 'failed' || (record.undoing && !id.startsWith('undo:'))) continue;
+    if (reopened?.has(id) === false) continue;
     each.state = 'running';
     for (const [index, call] of each.called) {
       const isReported = id === step && index === item;
@@ -381,7 +408,10 @@ function retry(record: RunRecord, output: StoredValue | undefined): void {
       const isLeft = call.error?.code === 'EFFECT_UNKNOWN' && !isReported;
       // A call that timed out waiting for a signal starts a new wait.
       const { waitsFor: _, ...begun } = call;
-      if (isMissed) each.called.set(index, begun);
+      // A child run is not started a second time. Its outcome is read again.
+      if (call.state === 'failed' && call.waitsFor?.kind === 'child')
+        each.called.set(index, { ...call, state: 'waiting' });
+      else if (isMissed) each.called.set(index, begun);
       else if (call.state === 'failed' && !isLeft)
         each.called.set(index, { ...begun, excused: call.attempt, lost: 0, state: 'retrying' });
     }
@@ -400,8 +430,19 @@ function endStep(record: RunRecord, id: string, state: StepRecord['state'], atMs
 
 /** Returns what the run's calls are waiting for. A run that only waits needs no actor. */
 export const waitsIn = ({ steps }: RunRecord): readonly Wait[] =>
-  [...steps.values()].flatMap(({ called }) =>
-    [...called.values()].flatMap(({ state, waitsFor }) =>
+  [...steps.values()].flatMap(({ called, state: ofStep }) =>
+    [...(ofStep === 'running' ? called.values() : [])].flatMap(({ state, waitsFor }) =>
       state === 'waiting' && waitsFor ? [waitsFor] : [],
     ),
   );
+
+/** Returns the child whose failure ended a run, and those that were cancelled because of it. */
+export function childrenToRetry({ outcome, steps, workflow }: RunRecord): readonly RunId[] {
+  const { step: failed, item = 0 } = outcome?.ok === false ? outcome : {};
+  return [...steps].flatMap(([id, { called }]) => {
+    const { waitsFor, error } = called.get(id === failed ? item : 0) ?? {};
+    if (waitsFor?.kind !== 'child') return [];
+    const isTakenBack = error?.code === 'RUN_CANCELLED' && workflow && !hasActedOn(workflow, id);
+    return id === failed || isTakenBack ? [waitsFor.run] : [];
+  });
+}

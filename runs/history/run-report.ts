@@ -8,7 +8,6 @@ import {
   failure,
   type Json,
   keepNewest,
-  type Plan,
   type Result,
   type RunId,
   success,
@@ -16,14 +15,14 @@ import {
   whyFailed,
 } from '../../contracts/index.ts';
 import { type JournalReader, loadValue, type StoredValue } from '../../store/index.ts';
-import type { RunDefinition } from '../engine/run-args.ts';
 import type { Wait } from '../engine/waits.ts';
-import { dependenciesOf } from '../plan/plan-graph.ts';
 import { type LoadedRun, loadForReport } from './load-run.ts';
 import { CallInputs } from './recording.ts';
 import { type RunRecord, waitsIn } from './run-record.ts';
 import type { RunSummary } from './run-summary.ts';
 import type { RunTable } from './run-table.ts';
+import { reportStep, type StepReport, versionOf } from './step-report.ts';
+import { reportWorkflow, type WorkflowReport } from './workflow-report.ts';
 
 /** A run's budget, its usage, and what remains. */
 export interface BudgetReport {
@@ -37,35 +36,11 @@ export interface BudgetReport {
   readonly left: Readonly<Record<string, number>>;
 }
 
-/** The progress of one step. */
-export interface StepReport {
-  readonly step: string;
-  readonly skill: string;
-  /** `left out` means that the step had no calls to make. */
-  readonly state:
-    | 'not begun'
-    | 'left out'
-    | 'running'
-    | 'waiting'
-    | 'cut off'
-    | 'succeeded'
-    | 'failed';
-  readonly calls: number;
-  readonly done: number;
-  /** How many of the done calls failed without failing the run. */
-  readonly failed: number;
-  readonly attempts: number;
-  readonly elapsedMs: number | null;
-  /** The number of calls whose output a failure rule supplied, and the IDs of those rules. */
-  readonly replaced: number;
-  readonly rules: readonly string[];
-  /** The steps that this step depends on. */
-  readonly needs: readonly string[];
-}
-
 /** The full report of one run. */
 export interface RunReport extends BudgetReport {
   readonly steps: readonly StepReport[];
+  /** Set if the run executes workflow code. */
+  readonly workflow?: WorkflowReport;
   /** The call that failed and its input. `input` is null if it cannot be reconstructed. */
   readonly failed: {
     readonly step: string;
@@ -150,7 +125,9 @@ async function reportOf(
   const { definition, past } = loaded.value;
   const { record } = past;
   const { attempts, usage: used, outcome } = record;
-  const inputs = new CallInputs(loaded.value);
+  const progress = record.workflow
+    ? await reportWorkflow(loaded.value, record.workflow, journal)
+    : await reportPlan(loaded.value);
   const { budget = record.started.budget } = record;
   const report: CachedReport = {
     run,
@@ -160,19 +137,29 @@ async function reportOf(
     left: leftOf(record, run),
     input: definition.input,
     error: outcome?.ok === false ? whyFailed(outcome) : (record.paused?.spent?.message ?? null),
-    steps: inputs.steps.map((step) => reportStep(step, definition, record)),
-    failed: await failedIn(loaded.value, inputs),
-    ...(outcome?.ok ? { value: outcome.value } : {}),
+    ...progress,
+    ...(outcome?.ok && !outcome.continuedAs ? { value: outcome.value } : {}),
     forkOf: record.started.forkOf ?? null,
     labels: Object.entries(record.started.labels ?? {}).map((pair) => pair.join('=')),
-    waits: outcome || record.undoing ? [] : waitsIn(record),
     isUndoing: record.undoing !== undefined && !outcome,
-    signals: [...record.signals].flatMap(([name, values]) => (values.length > 0 ? name : [])),
   };
   const isSmall = JSON.stringify(definition.input).length <= CACHED_INPUT_MAX;
   if (run.state === 'succeeded' && outcome?.ok && isSmall)
     keepNewest(known, key, report, CACHED_MAX);
   return success(report);
+}
+
+async function reportPlan(
+  loaded: LoadedRun,
+): Promise<Pick<RunReport, 'steps' | 'failed' | 'waits' | 'signals'>> {
+  const { record } = loaded.past;
+  const inputs = new CallInputs(loaded);
+  return {
+    steps: inputs.steps.map((step) => reportStep(step, loaded.definition, record)),
+    failed: await failedIn(loaded, inputs),
+    waits: record.outcome || record.undoing ? [] : waitsIn(record),
+    signals: [...record.signals].flatMap(([name, values]) => (values.length > 0 ? name : [])),
+  };
 }
 
 /** Returns what is left of the budget since it was last renewed. */
@@ -193,51 +180,6 @@ function leftOf(
       typeof most === 'number' ? [[name, Math.max(0, most - (spent[name] ?? 0))]] : [],
     ),
   );
-}
-
-/** Returns a skill's name with the version that the run uses, whatever the registry has now. */
-function versionOf(wanted: string, { skills }: Pick<RunDefinition, 'skills'>): string {
-  const skill = skills.get(wanted);
-  return !skill || skill.peer ? wanted : `${skill.manifest.name}@${skill.manifest.version}`;
-}
-
-function reportStep(
-  { id: step, skill: wanted, ...rest }: Plan['steps'][number],
-  definition: Pick<RunDefinition, 'skills'>,
-  { steps, outcome }: RunRecord,
-): StepReport {
-  const skill = versionOf(wanted, definition);
-  const needs = dependenciesOf({ id: step, skill: wanted, ...rest });
-  const record = steps.get(step);
-  if (!record) {
-    const nothing = {
-      calls: 0,
-      done: 0,
-      failed: 0,
-      attempts: 0,
-      elapsedMs: null,
-      rules: [],
-      replaced: 0,
-    };
-    return { step, skill, needs, state: 'not begun', ...nothing };
-  }
-  const called = [...record.called.values()];
-  const open = called.filter(({ state }) => state !== 'done' && state !== 'failed');
-  const waits = open.length > 0 && open.every(({ state }) => state === 'waiting');
-  const now = outcome ? 'cut off' : waits ? 'waiting' : 'running';
-  return {
-    state: record.calls === 0 ? 'left out' : record.state === 'running' ? now : record.state,
-    step,
-    skill,
-    needs,
-    calls: Math.max(record.calls, called.length),
-    done: called.filter(({ state }) => state === 'done').length,
-    failed: called.filter(({ hasFailed }) => hasFailed).length,
-    rules: [...new Set(called.flatMap(({ rule }) => rule ?? []))],
-    replaced: called.filter(({ rule }) => rule !== undefined).length,
-    attempts: called.reduce((sum, { attempt }) => sum + attempt, 0),
-    elapsedMs: record.endedAtMs === undefined ? null : record.endedAtMs - record.startedAtMs,
-  };
 }
 
 async function failedIn(

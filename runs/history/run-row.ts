@@ -54,6 +54,8 @@ export function rowChanges(
     // next one resume it.
     case 'run.signalled':
     case 'run.approval':
+    case 'run.cancelling':
+    case 'run.upgraded':
       return state() === 'waiting' ? { wake: changed, changed } : { changed };
     case 'run.moved':
       return { state: MOVED, wake: null, changed };

@@ -19,6 +19,8 @@ export interface RunSummary {
   readonly elapsedMs: number | null;
   /** The time of the run's latest change of state. */
   readonly changedAtMs: number;
+  /** The labels, in the form `team=a`. Present in a list that was requested `withLabels`. */
+  readonly labels?: readonly string[];
 }
 /** The state of a run. */
 export type RunState =
@@ -30,11 +32,24 @@ export type RunState =
   | 'succeeded'
   | 'failed';
 
+/**
+ * The order of a list. `newest` and `oldest` sort by start time and then by run ID. `slowest` sorts
+ * by execution time, with unfinished runs last.
+ */
+export type RunOrder = 'newest' | 'oldest' | 'slowest';
+
+/** The place of a run in a list. Only the order `slowest` needs `elapsedMs`. */
+export interface ListPosition extends RunPosition {
+  readonly elapsedMs?: number | null;
+}
+
 /** Selects runs. A run must match every field that is set. */
-export interface RunFilter {
+export interface RunSelection {
   readonly state?: RunState;
   /** Excludes the runs that `skein chaos` starts. */
   readonly withoutExperiments?: boolean;
+  /** Excludes cancelled runs, whose state is `failed`. */
+  readonly withoutCancelled?: boolean;
   /** The error code of a failed run. */
   readonly code?: string;
   /** The plan's name. `*part*` matches every name that contains `part`. */
@@ -42,6 +57,8 @@ export interface RunFilter {
   readonly skill?: string;
   /** A label, in the form `team=a`. */
   readonly label?: string;
+  /** Several labels, all of which a run must have. */
+  readonly labels?: readonly string[];
   readonly sinceMs?: number;
   /** Selects runs that started before this time. */
   readonly untilMs?: number;
@@ -54,8 +71,16 @@ export interface RunFilter {
   readonly tenant?: string;
   /** Selects only these run IDs. */
   readonly of?: readonly string[];
+}
+
+/** Selects one page of a list of runs. */
+export interface RunFilter extends RunSelection {
+  /** Default `newest`. */
+  readonly order?: RunOrder;
+  /** Adds each run's `labels` to the list. */
+  readonly withLabels?: boolean;
   /** Selects the runs that are listed after this one. Pass the last run of the previous page. */
-  readonly after?: RunPosition;
-  /** The maximum number of runs. They are ordered by start time, then by run ID, both descending. */
+  readonly after?: ListPosition;
+  /** The maximum number of runs. */
   readonly limit: number;
 }

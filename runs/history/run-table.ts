@@ -1,9 +1,13 @@
 /** The queries on a table with one row per run. A node's own index and a cluster's catalog share them. */
 
-import type { StatementSync } from 'node:sqlite';
+import type { DatabaseSync, StatementSync } from 'node:sqlite';
 import type { NodeId, Result, RunId, TenantId, Timers } from '../../contracts/index.ts';
 import { isRunId } from '../../contracts/index.ts';
+import { limitClause } from '../../store/index.ts';
+import { ENDED, OPEN } from './run-conditions.ts';
 import { MOVED } from './run-row.ts';
+import { RunSearch, SUMMARY } from './run-search.ts';
+import type { RunStatisticsQuery, RunTotals } from './run-statistics.ts';
 import type { RunFilter, RunState, RunSummary } from './run-summary.ts';
 
 /** The retention periods for finished runs. */
@@ -12,14 +16,8 @@ export interface RetentionPeriods {
   readonly failedMs: number;
 }
 
-/** The columns of a `RunSummary`. */
-export const SUMMARY = `run AS runId, plan, correlation AS correlationId, tenant, node, started AS startedAtMs, state, code, elapsed AS elapsedMs, changed AS changedAtMs`;
 /** The maximum number of runs woken in one batch. */
 const DUE_MAX = 50;
-/** The conditions of the partial indexes. SQLite uses such an index only if a query repeats its condition. */
-export const OPEN = `state IN ('running', 'waiting', 'paused')`;
-export const ENDED = `state IN ('succeeded', 'failed', '${MOVED}')`;
-export const UNSUCCEEDED = `state <> 'succeeded'`;
 
 /** Returns the run ID that a user means. Users often omit the `run-` prefix. */
 export const runIdOf = (id: string): RunId | undefined => [id, `run-${id}`].find(isRunId);
@@ -29,6 +27,14 @@ export abstract class RunTable {
   /** An SQL condition that selects the rows which queries may see. */
   protected abstract readonly scope: string;
   readonly #timers: Pick<Timers, 'immediate'>;
+  readonly #search = new RunSearch({
+    scope: () => this.scope,
+    indexScope: () => this.ownedScope,
+    database: () => this.database,
+    sql: (text) => this.sql(text),
+    query: (query) => this.query(query),
+    pause: () => this.pause(),
+  });
 
   constructor(timers: Pick<Timers, 'immediate'>) {
     this.#timers = timers;
@@ -44,6 +50,8 @@ export abstract class RunTable {
     return this.scope;
   }
 
+  protected abstract get database(): DatabaseSync;
+
   /** Returns a cached prepared statement. */
   protected abstract sql(text: string): StatementSync;
 
@@ -55,55 +63,19 @@ export abstract class RunTable {
     return new Promise((go) => this.#timers.immediate(go));
   }
 
-  /** Returns the matching runs, newest first, or an error of the journal. */
-  async search(filter: RunFilter): Promise<Result<readonly RunSummary[]>> {
-    const { state = null, plan = null, skill = null, label = null, tenant = null } = filter;
-    const { isOpen = false, after } = filter;
-    const [sinceMs, untilMs] = [filter.sinceMs ?? -Infinity, filter.untilMs ?? Infinity];
-    const end = after && after.startedAtMs < untilMs ? after : { startedAtMs: untilMs, runId: '' };
-    // SQLite cannot use an index for `? IS NULL OR …`, so the conditions that have one avoid it.
-    const ofTenant = tenant === null ? '?12 IS NULL' : 'tenant = ?12';
-    const ofRuns = filter.of ? 'run IN (SELECT value FROM json_each(?10))' : '?10 IS NULL';
-    const isUnsucceeded =
-      isOpen || filter.code !== undefined || (state !== null && state !== 'succeeded');
-    const ordered = isUnsucceeded
-      ? 'newest_unsucceeded'
-      : tenant === null
-        ? 'newest'
-        : 'newest_of_tenant';
-    const source = filter.of ? 'sqlite_autoindex_runs_1' : ordered;
-    const { longer: { thanMs, atMs } = { thanMs: 0, atMs: 0 }, isOver = false, of, limit } = filter;
-    const [, part = null] = /^\*(.+)\*$/s.exec(plan ?? '') ?? [];
-    const select = `SELECT ${SUMMARY} FROM runs INDEXED BY ${source}
-         WHERE ${this.scope} AND ${isUnsucceeded ? UNSUCCEEDED : 'TRUE'} AND (?1 IS NULL OR state = ?1) AND (?2 IS NULL OR plan = ?2 OR instr(plan, ?14) > 0) AND started >= ?3
-           AND (?4 IS NULL OR EXISTS (SELECT 1 FROM json_each(skills) WHERE value = ?4))
-           AND (?5 IS NULL OR EXISTS (SELECT 1 FROM json_each(labels) WHERE value = ?5))
-           AND (?6 = 0 OR iif(elapsed IS NULL, ?7, changed) - started >= ?6) AND (?8 = 0 OR elapsed IS NOT NULL)
-           AND ${ofRuns} AND (started, run) < (?11, ?17) AND ${ofTenant} AND (?13 = 0 OR elapsed IS NULL)
-           AND (?15 = 0 OR NOT EXISTS (SELECT 1 FROM json_each(labels) WHERE value GLOB 'experiment=*')) AND (?16 IS NULL OR code = ?16)
-         ORDER BY started DESC, run DESC LIMIT ?9`;
-    return this.query(
-      () =>
-        this.sql(select).all(
-          state,
-          plan,
-          sinceMs,
-          skill,
-          label,
-          thanMs,
-          atMs,
-          isOver ? 1 : 0,
-          limit,
-          of === undefined ? null : JSON.stringify(of),
-          end.startedAtMs,
-          tenant,
-          isOpen ? 1 : 0,
-          part,
-          filter.withoutExperiments ? 1 : 0,
-          filter.code ?? null,
-          end.runId,
-        ) as unknown as readonly RunSummary[],
-    );
+  /** Must be called when `scope` starts to select other rows. */
+  protected onScopeChange(): void {
+    this.#search.clear();
+  }
+
+  /** Returns the matching runs, by default newest first, or an error of the journal. */
+  search(filter: RunFilter): Promise<Result<readonly RunSummary[]>> {
+    return this.#search.list(filter);
+  }
+
+  /** Returns the totals of the matching runs in each bucket of start time, oldest first. */
+  statistics(query: RunStatisticsQuery): Promise<Result<readonly RunTotals[]>> {
+    return this.#search.statistics(query);
   }
 
   /** Finds a run by its run ID or correlation ID. */
@@ -123,7 +95,7 @@ export abstract class RunTable {
   async due(
     nowMs: number,
   ): Promise<Result<{ readonly runs: readonly RunId[]; readonly nextMs: number | null }>> {
-    const select = `SELECT run FROM runs WHERE wake <= ? AND ${this.dueScope} ORDER BY wake LIMIT ?`;
+    const select = `SELECT run FROM runs WHERE wake <= ? AND ${this.dueScope} ORDER BY wake ${limitClause()}`;
     const selectNext = `SELECT wake AS atMs FROM runs WHERE wake > ? AND ${this.dueScope} ORDER BY wake LIMIT 1`;
     return this.query(() => {
       const runs = this.sql(select).all(nowMs, DUE_MAX);
@@ -149,12 +121,22 @@ export abstract class RunTable {
     );
   }
 
-  /** Counts the runs that have finished since a time, by error code or OK. */
-  async ends(sinceMs: number): Promise<Result<Readonly<Record<string, number>>>> {
-    const select = `SELECT coalesce(code, 'OK') AS code, count(*) AS runs FROM runs
+  /**
+   * Counts the runs that have finished since a time, by error code or OK. With `withinMs`, it counts
+   * them by their duration instead, as `within` or `slower`.
+   */
+  async ends(
+    sinceMs: number,
+    withinMs?: number,
+  ): Promise<Result<Readonly<Record<string, number>>>> {
+    const [key, limit] =
+      withinMs === undefined
+        ? ["coalesce(code, 'OK')", []]
+        : ["iif(elapsed > ?, 'slower', 'within')", [withinMs]];
+    const select = `SELECT ${key} AS code, count(*) AS runs FROM runs
       WHERE ${ENDED} AND state IN ('succeeded', 'failed') AND changed >= ? AND heard = 0 AND ${this.scope} GROUP BY 1`;
     return this.query(() => {
-      const rows = this.sql(select).all(sinceMs);
+      const rows = this.sql(select).all(...limit, sinceMs);
       return Object.fromEntries(rows.map(({ code, runs }) => [code, runs])) as never;
     });
   }
@@ -181,11 +163,11 @@ export abstract class RunTable {
     // One index range per state, so that a pass with nothing to delete reads no rows.
     const inState = (state: string, before: string) =>
       `SELECT * FROM (SELECT run, correlation, changed FROM runs WHERE ${ENDED} AND state = '${state}' AND changed < ${before}
-        AND imported < ${before} AND ${this.ownedScope} ORDER BY changed LIMIT ?3)`;
+        AND imported < ${before} AND ${this.ownedScope} ORDER BY changed ${limitClause('?3')})`;
     const all = [inState('succeeded', '?1'), inState(MOVED, '?1'), inState('failed', '?2')].join(
       ' UNION ALL ',
     );
-    const select = `SELECT run AS runId, correlation AS correlationId FROM (${all}) ORDER BY changed LIMIT ?3`;
+    const select = `SELECT run AS runId, correlation AS correlationId FROM (${all}) ORDER BY changed ${limitClause('?3')}`;
     return this.query(
       () => this.sql(select).all(nowMs - succeededMs, nowMs - failedMs, limit) as never,
     );

@@ -6,7 +6,7 @@
  */
 import { hash } from 'node:crypto';
 import type { RecordedEvent, SkeinError, TraceContext } from '../../contracts/index.ts';
-import type { SpanRecord } from '../../telemetry/index.ts';
+import { CALLER_TRACE, type SpanRecord } from '../../telemetry/index.ts';
 import type { Wait } from '../engine/waits.ts';
 import type { RunEvent, RunStarted } from './events.ts';
 
@@ -48,6 +48,8 @@ type Draft = { -readonly [K in keyof SpanRecord]: SpanRecord[K] } & { attributes
 const IDLE_AFTER: ReadonlySet<RunEvent['type']> = new Set([
   ...(['run.parked', 'run.paused', 'run.completed', 'run.signalled', 'run.approval'] as const),
   'run.undoing',
+  'run.cancelling',
+  'run.upgraded',
 ]);
 
 /** Folds the events of a run into spans. */
@@ -67,15 +69,17 @@ class RunSpans {
     this.#run = run;
     this.#node = run.node;
     this.#last = { type: 'run.started', atMs };
-    const { runId, plan, node } = run;
-    const attributes = { 'skein.run': runId, 'skein.plan': plan, 'skein.node': node };
+    const { runId, plan, node, traceparent } = run;
+    const caller = traceparent === undefined ? undefined : { [CALLER_TRACE]: traceparent };
+    const attributes = { 'skein.run': runId, 'skein.plan': plan, 'skein.node': node, ...caller };
     this.#begin('run', 'run', atMs, { name: 'run', attributes });
   }
 
   take(event: RunEvent, atMs: number): void {
     switch (event.type) {
       case 'step.started': {
-        const attributes = { 'skein.step': event.step, 'skein.calls': event.calls };
+        const via = event.command && { 'skein.via': event.command.via };
+        const attributes = { 'skein.step': event.step, 'skein.calls': event.calls, ...via };
         this.#begin(stepKey(event.step), 'run', atMs, { name: `step ${event.step}`, attributes });
         break;
       }
@@ -120,7 +124,11 @@ class RunSpans {
         this.#end(stepKey(event.step), atMs);
         break;
       case 'step.failed':
-        this.#end(stepKey(event.step), atMs, event.error);
+        this.#failStep(event, atMs);
+        break;
+      case 'workflow.waiting':
+        if (event.signals.length > 0)
+          this.#wait(undefined, atMs, `for the signal ${event.signals.join(' or ')}`);
         break;
       default:
         this.#ofRun(event, atMs);
@@ -137,8 +145,19 @@ class RunSpans {
       if (!span) continue;
       span.endMs = Math.max(span.startMs, isOver && run ? run.endMs : nowMs);
       if (!isOver) span.attributes['skein.open'] = true;
+      else if ('skein.via' in span.attributes) span.attributes['skein.abandoned'] = true;
     }
     return [...this.#spans.values()];
+  }
+
+  #failStep({ step, error }: Extract<RunEvent, { type: 'step.failed' }>, atMs: number): void {
+    const { isWorkflow } = this.#run;
+    if (isWorkflow) this.#endWait({ step, call: 0 }, atMs);
+    // A workflow cancels the steps that it no longer needs, such as the timer of a race.
+    const isUnneeded = isWorkflow && error.code === 'RUN_CANCELLED';
+    this.#end(stepKey(step), atMs, isUnneeded ? undefined : error);
+    const span = this.#spans.get(stepKey(step));
+    if (span && isUnneeded) span.attributes['skein.abandoned'] = true;
   }
 
   #ofRun(event: RunEvent, atMs: number): void {
@@ -166,12 +185,15 @@ class RunSpans {
         if (event.isPaused) return;
         this.#endWait(undefined, atMs);
         const isFork = this.#run.forkOf !== undefined && this.#attempts.size === 0;
+        // A child or a continuation is recorded first, and then resumed.
+        const isCreated = this.#run.isWorkflow && type === 'run.started';
         if (
           !this.#isPaused &&
           !IDLE_AFTER.has(type) &&
           type !== 'run.retried' &&
           type !== 'run.undoing' &&
-          !isFork
+          !isFork &&
+          !isCreated
         ) {
           this.#wait(undefined, lastMs, `for failover: ${this.#node} was unavailable`);
           this.#endWait(undefined, atMs);
@@ -199,7 +221,13 @@ class RunSpans {
     const { step, call } = place;
     this.#reopen(stepKey(step));
     this.#attempts.set(`${step}/${call}`, attempt);
-    const attributes = { 'skein.step': step, 'skein.call': call, 'skein.attempt': attempt };
+    const via = this.#spans.get(stepKey(step))?.attributes['skein.via'];
+    const attributes = {
+      'skein.step': step,
+      'skein.call': call,
+      'skein.attempt': attempt,
+      ...(via && { 'skein.via': via }),
+    };
     const name = `attempt ${attempt}`;
     this.#begin(attemptKey(place, attempt), stepKey(step), atMs, { name, attributes });
   }
@@ -310,6 +338,7 @@ class RunSpans {
     this.#open.add(key);
     span.error = null;
     delete span.attributes['skein.error'];
+    delete span.attributes['skein.abandoned'];
   }
 }
 
@@ -320,6 +349,7 @@ const reasonOf = (wait: Wait): string => {
   if (wait.kind === 'signal') return `for the signal ${wait.name}`;
   if (wait.kind === 'approval') return `for approval ${wait.approval}`;
   if (wait.kind === 'peer') return `for peer ${wait.peer}: ${wait.reason}`;
+  if (wait.kind === 'child') return `for child run ${wait.run}`;
   return `until ${new Date(wait.untilMs).toISOString()}`;
 };
 

@@ -24,11 +24,13 @@ export function storageLevelOf(usage: StorageUsage | null | undefined): 'ok' | '
 }
 
 const MIB = 1_048_576;
-const rounded = (bytes: number): string =>
+
+/** Formats bytes to one decimal, in MiB or GiB. */
+export const roundedSize = (bytes: number): string =>
   bytes < 1_024 * MIB
     ? `${Number((bytes / MIB).toFixed(1))} MiB`
     : `${Number((bytes / MIB / 1_024).toFixed(1))} GiB`;
 
 /** Formats a usage, such as `7.5 GiB of 10 GiB used, 75 %`. */
 export const describeUsage = ({ bytes, maxBytes }: StorageUsage): string =>
-  `${rounded(bytes)} of ${rounded(maxBytes)} used, ${Math.floor((100 * bytes) / maxBytes)} %`;
+  `${roundedSize(bytes)} of ${roundedSize(maxBytes)} used, ${Math.floor((100 * bytes) / maxBytes)} %`;

@@ -3,12 +3,14 @@
  * there are no cycles, and that references are well formed.
  */
 
+import { resolve } from 'node:path';
 import {
   type Checked,
   checker,
   type Failure,
   failure,
   type Json,
+  keepNewest,
   LIMITS,
   type Mismatch,
   nearest,
@@ -19,6 +21,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { PlanSchema, readDocument, StepSchema } from '../../contracts/schemas.ts';
+import { readBounded } from '../../host/index.ts';
 import { readsFiles } from '../engine/step-items.ts';
 import { toolsOf } from '../engine/tool-calls.ts';
 import { conditionProblem, referencesOf } from './conditions.ts';
@@ -34,19 +37,32 @@ interface Problem {
   readonly expected: string;
 }
 
+/** Returns whether a path names a TypeScript or JavaScript file. */
+export const isModule = (file: string): boolean => /\.[cm]?[jt]s$/.test(file);
+
 /**
  * Rejects a plan module, because a node runs no user code outside the sandbox. Its plan must be
  * generated first. Fails with PLAN_INVALID.
  */
-export function rejectPlanModule(file: string): Failure | undefined {
-  if (!/\.[cm]?[jt]s$/.test(file)) return undefined;
+export async function rejectPlanModule(file: string, folder: string): Promise<Failure | undefined> {
+  if (!isModule(file)) return undefined;
+  const text = await readBounded(resolve(folder, file), LIMITS.skillSourceBytes);
+  // Any other module may be a workflow, and loading it reports what is wrong with it.
+  if (!text.ok || !/['"]skein\/plan['"]/.test(text.value)) return undefined;
   const yaml = file.replace(/\.\w+$/, '.yaml');
   const expected = `a plan file; generate one with: skein plan ${file} > ${yaml}`;
   return failure('PLAN_INVALID', { found: `the module ${file}`, expected });
 }
 
+/** Clients send the same text for every run, so a valid one is parsed only once. */
+const parsed = new Map<string, Plan>();
+const PARSED_MAX = 64;
+const PARSED_TEXT_LENGTH_MAX = 32_768;
+
 /** Parses and validates a plan in YAML or JSON. An error includes the line number. */
 export function readPlan(text: string, file?: string): Result<Plan> {
+  const known = parsed.get(text);
+  if (known) return success(structuredClone(known));
   const place = file === undefined ? {} : { file };
   if (Buffer.byteLength(text) > LIMITS.planBytes) {
     const found = `${Buffer.byteLength(text)} bytes`;
@@ -62,9 +78,10 @@ export function readPlan(text: string, file?: string): Result<Plan> {
     const mismatch = problemOf(checked.value);
     return mismatch ? { ok: false, mismatch } : checked;
   });
-  return document.ok
-    ? success(document.value)
-    : failure('PLAN_INVALID', { ...place, ...document.error });
+  if (!document.ok) return failure('PLAN_INVALID', { ...place, ...document.error });
+  if (text.length <= PARSED_TEXT_LENGTH_MAX)
+    keepNewest(parsed, text, structuredClone(document.value), PARSED_MAX);
+  return success(document.value);
 }
 
 /** Validates a plan that is given as a value. */

@@ -60,7 +60,7 @@ const PART = /\.([A-Za-z_$][\w$-]*)|\[(\d+)\]|\["([^"\\]*)"\]/g;
 const TEXT = { schema: { type: 'string' }, of: 'a string' };
 /** The schema of a file chunk. */
 const CHUNK = { properties: { file: {}, name: {}, chunk: {}, bytes: {}, text: {} } };
-const WHOLE_FILE = { properties: { file: {}, name: {}, bytes: {}, data: {} } };
+const WHOLE_FILE = { properties: { file: {}, name: {}, bytes: {}, data: {}, dataCompression: {} } };
 
 /** A reference can never have a value. */
 class MissingValue extends Error {}

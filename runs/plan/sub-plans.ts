@@ -14,7 +14,14 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { readBounded } from '../../host/index.ts';
-import { checkPlan, inputProblem, mergeInput, readPlan, rejectPlanModule } from './plan-file.ts';
+import {
+  checkPlan,
+  inputProblem,
+  isModule,
+  mergeInput,
+  readPlan,
+  rejectPlanModule,
+} from './plan-file.ts';
 import { stepOfPlan } from './remote-steps.ts';
 
 const FILE = /\.(ya?ml|json)$/;
@@ -36,14 +43,13 @@ export async function withSubPlans(
   folder: string,
   within: readonly string[] = [],
 ): Promise<Result<Plan>> {
-  if (!plan.steps.some(({ skill }) => isPlanFile(skill) || rejectPlanModule(skill)))
-    return success(plan);
+  if (!plan.steps.some(({ skill }) => isPlanFile(skill) || isModule(skill))) return success(plan);
   const steps: Step[] = [];
   const outer = within.at(-1);
   const refuse = (pointer: string, found: string, expected: string) =>
     failure('PLAN_INVALID', { ...(outer ? { file: outer } : {}), pointer, found, expected });
   for (const [at, step] of plan.steps.entries()) {
-    const module = rejectPlanModule(step.skill);
+    const module = await rejectPlanModule(step.skill, folder);
     if (module) return module;
     if (!isPlanFile(step.skill)) {
       steps.push(step);

@@ -5,28 +5,44 @@ import { join } from 'node:path';
 import type { ReadJoinGuard } from '../../cluster/index.ts';
 import {
   ALL_MEMBERS,
+  admissionKeyOf,
   CLUSTER_JSON,
   type ClusterJson,
   ClusterMembers,
   ensureClusterJson,
+  hasJoinSecret,
   type Invitation,
+  type JoinSecretSource,
   listTrustedKeys,
+  MembershipCheck,
   OWN_LIST,
   readClusterJson,
+  readCredentials,
   readInvitation,
+  readJoinSecret,
   startEmbeddedNats,
   ticketOf,
   writeClusterJson,
 } from '../../cluster/index.ts';
 import {
+  DATA_FORMAT,
   failure,
   isSafeName,
   type Journal,
   type Log,
+  preview,
   type Result,
+  resultOf,
+  settingOf,
   success,
+  valueIn,
 } from '../../contracts/index.ts';
-import { migrateClusterState, nodeDirsIn } from '../../data-directory/index.ts';
+import {
+  checkClusterFormat,
+  migrateClusterState,
+  nodeDirsIn,
+  pendingFormat,
+} from '../../data-directory/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { HaltFolder } from '../../sandbox/index.ts';
 import {
@@ -35,11 +51,13 @@ import {
   type NatsAccess,
   type NatsServer,
   nodeKeyOf,
+  withoutUserInfo,
 } from '../../transport/index.ts';
 import { checkReplicas, tryReplicas } from './check-replicas.ts';
+import { type Contact, foundCluster, presentJoinSecret } from './first-contact.ts';
 import { agreeOnSecret } from './trusted-secret.ts';
 
-export interface JoinOptions {
+export interface JoinOptions extends JoinSecretSource {
   readonly readGuard: ReadJoinGuard;
   readonly dataDir: string;
   /**
@@ -47,6 +65,8 @@ export interface JoinOptions {
    * `default`.
    */
   readonly cluster?: string;
+  /** The directory's name on the roster. Default: the host name. */
+  readonly nodeName?: string | undefined;
   /** An invitation from `invite`. It is redeemed once, and later starts may pass it again. */
   readonly join?: string;
   /** Default: the invitation's URL, then the stored one, then an embedded server. */
@@ -93,93 +113,154 @@ export const memberEntryOf = (
 };
 
 /**
- * Fails with ARGUMENT_INVALID, CONFIG_INVALID, FILE_UNREADABLE, FILE_UNWRITABLE,
- * INVITATION_REFUSED, PROGRAM_MISSING, NATS_FAILED or NATS_CREDENTIALS_UNUSABLE.
+ * Fails with ARGUMENT_INVALID, CLUSTER_NOT_UPGRADED, CONFIG_INVALID, FILE_UNREADABLE,
+ * FILE_UNWRITABLE, INVITATION_REFUSED, NOT_A_MEMBER, PROGRAM_MISSING, NATS_FAILED or NATS_CREDENTIALS_UNUSABLE.
  */
 export async function joinOrCreateCluster(options: JoinOptions): Promise<Result<JoinedCluster>> {
-  const { dataDir, keySeed, replicas, nodes, trustedKeys, log } = options;
-  const trusting = trustedKeys && { dataDir, keySeed, trustedKeys, replicas, log };
+  const { dataDir } = options;
+  const plan = planJoin(options);
+  if (!plan.ok) return plan;
+  const createdFiles = [CLUSTER_JSON, ALL_MEMBERS, OWN_LIST].filter(
+    (file) => !fs.existsSync(join(dataDir, file)),
+  );
+  const attempt: Attempt = { opened: [], hasEntered: plan.value.stored !== undefined };
+  const close = async (): Promise<void> => {
+    for (const each of attempt.opened.toReversed()) await each.close();
+  };
+  const joined = await resultOf(() => carryOut(options, plan.value, attempt));
+  if (joined.ok) return success({ ...joined.value, close });
+  await close();
+  // Otherwise a later start without the invitation would create a new cluster with the same name.
+  if (!attempt.hasEntered)
+    for (const file of createdFiles) fs.rmSync(join(dataDir, file), { force: true });
+  return joined;
+}
+
+/** The checked options, merged with what the directory has stored. */
+interface JoinPlan {
+  readonly cluster: string;
+  readonly stored: ClusterJson | undefined;
+  readonly invitation: Invitation | undefined;
+  readonly joinSecret: string | undefined;
+  /** Undefined for an embedded server. */
+  readonly external: NatsAccess | undefined;
+  /** Whether the directory's state in NATS has an earlier format. */
+  readonly isMigrating: boolean;
+}
+
+/** What has to be undone if joining fails. */
+interface Attempt {
+  readonly opened: { readonly close: () => Promise<void> }[];
+  /** Whether the directory's cluster files are valid, and must stay. */
+  hasEntered: boolean;
+}
+
+function planJoin(options: JoinOptions): Result<JoinPlan> {
+  const { dataDir, replicas, trustedKeys } = options;
+  const refuse = (found: string, expected: string) =>
+    failure('ARGUMENT_INVALID', { argument: 'joinSecret', found, expected });
+  if (hasJoinSecret(options) && (options.join ?? trustedKeys) !== undefined)
+    return refuse(
+      `a join secret together with ${trustedKeys ? 'trustedKeys' : 'an invitation'}`,
+      'only one way to join',
+    );
+  const { nodeName } = options;
+  if (nodeName !== undefined && (typeof nodeName !== 'string' || !isSafeName(nodeName)))
+    return failure('ARGUMENT_INVALID', {
+      argument: 'nodeName',
+      found: preview(nodeName),
+      expected: settingOf('nodeName').kind.takes,
+    });
+  const joinSecret = readJoinSecret(options);
+  if (!joinSecret.ok) return joinSecret;
   const invitation = options.join === undefined ? success(undefined) : readInvitation(options.join);
   if (!invitation.ok) return invitation;
   const stored = readStoredCluster(dataDir);
   if (!stored.ok) return stored;
   const named = chooseClusterName(options, invitation.value, stored.value);
   if (!named.ok) return named;
-  const cluster = named.value;
-  const natsUrl = options.natsUrl ?? invitation.value?.nats ?? stored.value?.nats;
-  const checked = checkReplicas(replicas, natsUrl === undefined);
+  const url = options.natsUrl ?? invitation.value?.nats ?? stored.value?.nats;
+  if (url === undefined && hasJoinSecret(options))
+    return refuse(
+      'a join secret without a NATS URL',
+      '--nats too, because the nats-server that Skein starts admits only invited nodes',
+    );
+  const checked = checkReplicas(replicas, url === undefined);
   if (!checked.ok) return checked;
-  const createdFiles = [CLUSTER_JSON, ALL_MEMBERS, OWN_LIST].filter(
-    (file) => !fs.existsSync(join(dataDir, file)),
-  );
-  const kept = ensureClusterJson(dataDir, cluster, realPorts.random);
-  if (!kept.ok) return kept;
-  const listed = trusting ? listTrustedKeys(trusting) : success(undefined);
-  if (!listed.ok) return listed;
-  const opened = ClusterMembers.open(
-    {
-      dataDir,
-      cluster,
-      keySeed,
-      log,
-      ports: realPorts,
-      readGuard: options.readGuard,
-      ...(replicas === undefined ? {} : { replicas }),
-    },
-    nodes,
-  );
-  if (!opened.ok) return opened;
-  const members = opened.value;
-  const settings = mergeSettings({ ...kept.value, cluster }, options, invitation.value);
-  const server =
-    settings.nats === undefined
-      ? await startEmbeddedNats(
-          dataDir,
-          { cluster, keySeed, members: members.allowed() },
-          log,
-          options.storageMiB,
-          options.dependents,
-        )
-      : success(undefined);
-  if (!server.ok) return server;
-  members.onChange((allowed) => {
-    const admitted = server.value?.admit(allowed);
-    if (admitted?.ok === false)
-      log.error('failed to update the users of the NATS server', { error: admitted.error });
+  const format = pendingFormat(dataDir);
+  if (!format.ok) return format;
+  return success({
+    cluster: named.value,
+    stored: stored.value,
+    invitation: invitation.value,
+    joinSecret: joinSecret.value,
+    external: url === undefined ? undefined : accessAt(url, options, stored.value),
+    isMigrating: format.value !== DATA_FORMAT,
   });
-  const close = async (): Promise<void> => {
-    await members.close();
-    await server.value?.close();
-  };
-  const access: NatsAccess = {
-    url: settings.nats ?? server.value?.url ?? '',
-    credsFile: settings.natsCreds,
-    caFile: settings.natsCa,
-  };
-  const isKnown = settings.nats !== undefined && settings.nats === stored.value?.nats;
+}
+
+const accessAt = (
+  url: string,
+  { natsCredsFile, natsCaFile }: JoinOptions,
+  stored: ClusterJson | undefined,
+): NatsAccess => ({
+  url,
+  credsFile: natsCredsFile ?? stored?.natsCreds,
+  caFile: natsCaFile ?? stored?.natsCa,
+});
+
+/** @throws SkeinException with the errors of `joinOrCreateCluster` */
+async function carryOut(
+  options: JoinOptions,
+  plan: JoinPlan,
+  attempt: Attempt,
+): Promise<Omit<JoinedCluster, 'close'>> {
+  const { dataDir, keySeed, replicas, nodes, trustedKeys, readGuard, log } = options;
+  const { cluster, stored, invitation, external, isMigrating } = plan;
+  const kept = await obtainClusterSecret(options, plan, attempt);
+  const credentials = valueIn(readCredentials(dataDir, invitation ? undefined : kept.secret));
+  const admissionKey = credentials && keyText(admissionKeyOf(credentials.keys).publicKey);
+  const trusting = trustedKeys && { dataDir, keySeed, trustedKeys, replicas, log };
+  if (trusting) valueIn(listTrustedKeys(trusting));
+  const members = valueIn(
+    ClusterMembers.open(
+      { dataDir, cluster, keySeed, replicas, admissionKey, readGuard, log, ports: realPorts },
+      nodes,
+    ),
+  );
+  const server = external ? undefined : await startServer(options, cluster, members);
+  if (server) attempt.opened.push(server);
+  attempt.opened.push(members);
+  const access = external ?? accessAt(server?.url ?? '', options, stored);
+  const settings = mergeSettings({ ...kept, cluster }, options, invitation);
+  const storedUrl = stored?.nats && withoutUserInfo(stored.nats);
+  const isKnown = external !== undefined && withoutUserInfo(external.url) === storedUrl;
   const guest = { nodes: nodes.length, sharesDevice: options.sharesDevice ?? false };
-  const entering = { dataDir, access, invitation: invitation.value, isKnown, guest };
-  const applyReplicas = async (): Promise<Result<void>> =>
-    replicas === undefined || server.value
-      ? success(undefined)
-      : tryReplicas({ ...access, keySeed }, cluster, replicas, log);
+  const applyReplicas = async (): Promise<void> => {
+    if (replicas !== undefined && external)
+      valueIn(await tryReplicas({ ...access, keySeed }, cluster, replicas, log));
+  };
   // An invited node may have no access to JetStream until it has been admitted.
-  let entered = invitation.value ? success(undefined) : await applyReplicas();
-  if (entered.ok) entered = await enter(members, settings, entering);
-  if (entered.ok && trusting) entered = await agreeOnSecret(trusting, access);
-  if (!entered.ok) {
-    await close();
-    // Otherwise a later start without the invitation would create a new cluster with the same name.
-    if (!stored.value)
-      for (const file of createdFiles) fs.rmSync(join(dataDir, file), { force: true });
-    return entered;
-  }
-  const held = invitation.value ? await applyReplicas() : success(undefined);
-  if (!held.ok) {
-    await close();
-    return held;
-  }
-  const migrated = await migrateClusterState({
+  if (!invitation) await applyReplicas();
+  valueIn(await enter(members, settings, { dataDir, access, invitation, isKnown, guest }));
+  if (trusting) valueIn(await agreeOnSecret(trusting, access));
+  const checkMembership = async (): Promise<void> => {
+    const place = valueIn(ensureClusterJson(dataDir, cluster, realPorts.random));
+    const isNewlyInvited = place.invitation !== stored?.invitation;
+    const check = new MembershipCheck({
+      ...contactOf(options, cluster, access),
+      clusterSecret: place.secret,
+      credentials,
+      source: { joinSecret: options.joinSecret, joinSecretFile: options.joinSecretFile },
+      ownsServer: !external,
+      invited: place.invitation === undefined ? undefined : isNewlyInvited ? 'now' : 'earlier',
+      ports: realPorts,
+      onReport: (report) => members.publishReport(report),
+    });
+    attempt.opened.push(check);
+    valueIn(await check.start());
+  };
+  const migration = {
     dataDir,
     cluster,
     access: { ...access, keySeed },
@@ -187,12 +268,58 @@ export async function joinOrCreateCluster(options: JoinOptions): Promise<Result<
     log,
     journal: options.journal,
     recovers: options.recovers ?? false,
+  };
+  if (!isMigrating) await checkMembership();
+  if (!stored) valueIn(await checkClusterFormat(migration));
+  attempt.hasEntered = true;
+  if (invitation) await applyReplicas();
+  valueIn(await migrateClusterState(migration));
+  // The migration decides which of several old directories provides the cluster secret.
+  if (isMigrating) await checkMembership();
+  return { cluster, access, server, members };
+}
+
+const contactOf = (
+  { dataDir, keySeed, nodeName, replicas, log }: JoinOptions,
+  cluster: string,
+  access: NatsAccess,
+): Contact => ({
+  dataDir,
+  self: keyText(nodeKeyOf(keySeed).publicKey),
+  name: nodeName,
+  bucket: { access: { ...access, keySeed }, cluster, replicas, timers: realPorts.timers, log },
+});
+
+/** Returns `cluster.json`. An invitation or trusted keys may still replace the secret in it. */
+async function obtainClusterSecret(
+  options: JoinOptions,
+  { cluster, stored, invitation, joinSecret, external, isMigrating }: JoinPlan,
+  attempt: Attempt,
+): Promise<ClusterJson> {
+  const { dataDir, trustedKeys } = options;
+  const ensure = (): ClusterJson => valueIn(ensureClusterJson(dataDir, cluster, realPorts.random));
+  if (!external) return ensure();
+  const contact = contactOf(options, cluster, external);
+  if (joinSecret !== undefined) valueIn(await presentJoinSecret(contact, joinSecret, stored));
+  else if (stored || invitation || trustedKeys || isMigrating) return ensure();
+  else valueIn(await foundCluster(contact, ensure().secret));
+  attempt.hasEntered = true;
+  return ensure();
+}
+
+async function startServer(
+  { dataDir, keySeed, storageMiB, dependents, log }: JoinOptions,
+  cluster: string,
+  members: ClusterMembers,
+): Promise<NatsServer> {
+  const access = { cluster, keySeed, members: members.allowed() };
+  const server = valueIn(await startEmbeddedNats(dataDir, access, log, storageMiB, dependents));
+  members.onChange((allowed) => {
+    const admitted = server.admit(allowed);
+    if (!admitted.ok)
+      log.error('failed to update the users of the NATS server', { error: admitted.error });
   });
-  if (!migrated.ok) {
-    await close();
-    return migrated;
-  }
-  return success({ cluster, access, server: server.value, members, close });
+  return server;
 }
 
 /**
@@ -211,7 +338,7 @@ export function readStoredCluster(dataDir: string): Result<ClusterJson | undefin
 
 /**
  * Merges the NATS settings. Options take precedence over the invitation, and that over stored
- * values.
+ * values. A URL is stored without its credentials.
  */
 function mergeSettings(
   kept: ClusterJson,
@@ -220,7 +347,7 @@ function mergeSettings(
 ): ClusterJson {
   const { cluster, secret, invitation: used } = kept;
   const [nats, natsCreds, natsCa] = [
-    natsUrl ?? invitation?.nats ?? kept.nats,
+    natsUrl === undefined ? (invitation?.nats ?? kept.nats) : withoutUserInfo(natsUrl),
     natsCredsFile ?? kept.natsCreds,
     natsCaFile ?? kept.natsCa,
   ];

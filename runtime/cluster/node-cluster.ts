@@ -1,11 +1,12 @@
 /**
  * A node's participation in its cluster. It joins once its threads run and leaves before they stop.
  */
-import type { MemberReport, Standing } from '../../cluster/index.ts';
+import { type MemberReport, Presence, type Standing } from '../../cluster/index.ts';
 import { type NodeId, type Result, success } from '../../contracts/index.ts';
 import { loadOf } from '../../runs/index.ts';
 import type { ReplicaMonitor } from '../../store/index.ts';
 import type { Joined, ThreadGroup } from '../../supervisor/index.ts';
+import type { DatagramRequests, RequestServer } from '../../transport/index.ts';
 import { type DelegationParts, type NodeDelegation, startDelegation } from './node-delegation.ts';
 import { type NodeMembers, type NodeMembersOptions, startMembers } from './node-members.ts';
 import { type Cluster, type ClusterStatus, clusterStatusOf } from './open-cluster.ts';
@@ -23,6 +24,7 @@ export class NodeCluster {
   readonly #parts: NodeClusterParts;
   #joined: Joined | undefined;
   #members: NodeMembers | undefined;
+  #presence: Presence | undefined;
   #replicas: ReplicaMonitor | undefined;
   /**
    * False until the node has read the halt orders. Other nodes may still address its previous
@@ -63,8 +65,22 @@ export class NodeCluster {
     return this.#members?.list() ?? [];
   }
 
-  /** Returns the members that have been declared dead and are still on the member list. */
+  /**
+   * Returns the members that stopped without leaving, until they return or are removed. That includes
+   * those that died before this node started.
+   */
   dead(): readonly NodeId[] {
+    const missing = this.#presence?.missing().filter((node) => this.#parts.operatorOf(node)) ?? [];
+    return [...this.declaredDead(), ...missing].sort();
+  }
+
+  /** Returns how long this node took to find the members that were running when it started. */
+  discoveryMs(): number | undefined {
+    return this.#presence?.discoveryMs();
+  }
+
+  /** Returns the members that this node's gossip has declared dead and that are still on the member list. */
+  declaredDead(): readonly NodeId[] {
     return this.#members?.dead().filter((node) => this.#parts.operatorOf(node)) ?? [];
   }
 
@@ -92,6 +108,11 @@ export class NodeCluster {
     return success(undefined);
   }
 
+  /** Returns undefined before `join`, and in a simulation. */
+  openFaultChannel(server: RequestServer): DatagramRequests | undefined {
+    return this.#joined?.openFaultChannel?.(server);
+  }
+
   /** Joins the gossip membership. From now on other nodes may delegate work to this one. */
   enter(): void {
     const { system, labels, logging, registry, activeRuns, onChange, threads, timers } =
@@ -99,6 +120,15 @@ export class NodeCluster {
     const { options } = this.#cluster;
     const { delegation } = this;
     this.#replicas = this.#cluster.monitorReplicas?.();
+    // A simulated cluster has no ID, and keeps no such records.
+    if (this.#cluster.id !== undefined)
+      this.#presence = new Presence({
+        self: system.node,
+        life: options.life,
+        openState: () => this.#cluster.openState('runs', system.log),
+        clock: system.clock,
+        timers,
+      });
     this.#members = startMembers({
       system,
       cluster: options,
@@ -110,7 +140,10 @@ export class NodeCluster {
       skills: () => registry.digest(),
       state: this.#takesWork ? 'ready' : 'draining',
       onGone: delegation.memberGone,
-      onChange,
+      onChange: (member) => {
+        this.#presence?.observe(member);
+        onChange?.(member);
+      },
     });
   }
 
@@ -138,7 +171,7 @@ export class NodeCluster {
 
   /** Announces that the node leaves, and closes the main thread's connections. */
   async leave(): Promise<void> {
-    await this.#members?.close();
+    await Promise.all([this.#members?.close(), this.#presence?.leave()]);
     await this.#replicas?.close();
     await this.#joined?.close();
   }

@@ -42,7 +42,7 @@ export interface NodeMembersOptions {
   /** Called when a member is dead, has left or has restarted. */
   readonly onGone: (node: NodeId) => void;
   /** Called when a member joins, leaves or advertises different facts. */
-  readonly onChange?: () => void;
+  readonly onChange?: (member: MemberReport) => void;
 }
 
 const LOAD_MS = 2_000;
@@ -82,7 +82,7 @@ export function startMembers(options: NodeMembersOptions): NodeMembers {
     system: options.system,
     onChange: (member) => {
       const { node, status } = member;
-      options.onChange?.();
+      options.onChange?.(member);
       if (node === self) return;
       if (isGone(member) || hasRestarted(member)) onGone(node);
       if (isGone(member)) incarnations.delete(node);

@@ -9,13 +9,13 @@ import type { Cluster } from './open-cluster.ts';
 export const openNodeNames = (
   system: ActorSystem,
   cluster: Pick<Cluster, 'openState'> | undefined,
-  membership: Pick<NodeCluster, 'members' | 'dead'> | undefined,
+  membership: Pick<NodeCluster, 'members' | 'declaredDead'> | undefined,
 ): NameRegistry =>
   new NameRegistry({
     system,
     openState: async () => cluster?.openState('actors', system.log) ?? success(memoryState()),
     statusOf: (node) => {
       if (membership?.members().some((member) => member.node === node)) return 'member';
-      return membership?.dead().includes(node) ? 'dead' : 'unknown';
+      return membership?.declaredDead().includes(node) ? 'dead' : 'unknown';
     },
   });

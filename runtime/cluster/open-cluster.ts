@@ -1,11 +1,19 @@
 /** Opens what a node needs before it can join a cluster: a NATS server and the member list. */
 
+import { createHmac } from 'node:crypto';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import type { MemberReport, PeerHealthReport, ReadJoinGuard } from '../../cluster/index.ts';
+import type {
+  MemberReport,
+  MembershipReport,
+  PeerHealthReport,
+  ReadJoinGuard,
+} from '../../cluster/index.ts';
 import {
   ensureClusterJson,
+  followReport,
+  Incarnation,
   openClusterLogs,
   openClusterState,
   type SharedBucket,
@@ -22,11 +30,11 @@ import {
   settingOf,
   success,
 } from '../../contracts/index.ts';
-import type { NodeSecret } from '../../data-directory/index.ts';
+import { type NodeSecret, writeNodeKey } from '../../data-directory/index.ts';
 import { realPorts, realStreams } from '../../host/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import { sumCounts } from '../../runs/index.ts';
-import type { BlobStore } from '../../store/index.ts';
+import type { BlobStore, LossMonitor } from '../../store/index.ts';
 import {
   blobStoreObjects,
   DEFAULT_REPLICAS,
@@ -58,10 +66,12 @@ import {
   withoutPassword,
 } from '../../transport/index.ts';
 import type { ClusterMembership, NodeOptions } from '../node-options.ts';
+import { tokenKeyFrom } from '../services/gateway-support.ts';
 import { joinOrCreateCluster, memberEntryOf } from './join-cluster.ts';
 import type { DelegationStatus } from './node-delegation.ts';
 import { labelProblem } from './node-labels.ts';
 import type { NodeMembers } from './node-members.ts';
+import { StorageGuard } from './storage-guard.ts';
 
 export interface PackagesState {
   readonly state: SharedState;
@@ -71,12 +81,16 @@ export interface PackagesState {
 /** A node's access to its cluster. */
 export interface Cluster {
   readonly options: ClusterOptions;
+  /** Differs between any two clusters, whatever their names. */
+  readonly id?: string;
   /** Maps members to their public keys. */
   readonly book: TrustStore;
   /**
    * Returns a member's operator, as this directory's list names it, or undefined for a non-member.
    */
   readonly operatorOf: (node: NodeId) => string | undefined;
+  /** Returns a member's name in this directory's list. Names need not be unique. */
+  readonly nameOf?: (node: NodeId) => string | undefined;
   /**
    * Connects the main thread. Fails with NATS_FAILED, NATS_CREDENTIALS_UNUSABLE or
    * PORT_UNAVAILABLE.
@@ -88,12 +102,20 @@ export interface Cluster {
   readonly openLogs?: (log: Log) => Promise<Result<ClusterLogs>>;
   /** Opens the store of published skill packages. Fails like `openState`. */
   readonly openPackages: (log: Log, store?: BlobStore) => Promise<Result<PackagesState>>;
+  /** Notices when NATS has lost data. */
+  readonly lossMonitor?: LossMonitor;
   /** Counts the entries of the shared state that were not written by a member. */
   readonly refused: () => RefusalCounts;
   /** Counts the slow consumers of the embedded NATS server, if the node runs one. */
   readonly slowConsumers?: (() => SlowConsumerCount) | undefined;
   /** Starts to adjust and report the replicas of the cluster's streams. */
   readonly monitorReplicas?: () => ReplicaMonitor;
+  /** The key that signs actor tokens. It is the same on all members. */
+  readonly tokenKey?: Uint8Array;
+  /** Returns what the last check of the node's membership has found. */
+  readonly membership?: () => MembershipReport;
+  /** Returns whether another process has started with this node's key. */
+  readonly isSuperseded?: () => boolean;
   /** Creates an invitation. */
   readonly invite: (name: string) => Result<string>;
   readonly close: () => Promise<void>;
@@ -122,7 +144,7 @@ export interface ClusterStatus {
   readonly peers: readonly PeerLink[];
   /** The members that are not dead and have not left, as this node sees them. */
   readonly members: readonly MemberReport[];
-  /** The members that were declared dead and have not been removed from the member list. */
+  /** The members that stopped without leaving, and have neither returned nor been removed. */
   readonly unreachable: readonly NodeId[];
   /** The Lifeguard local health score, from 0 (healthy) to 8. Null while it is unknown. */
   readonly doubt: number | null;
@@ -138,7 +160,7 @@ export interface ClusterStatus {
 
 /**
  * Fails with ARGUMENT_INVALID, CONFIG_INVALID, FILE_UNREADABLE, FILE_UNWRITABLE,
- * INVITATION_REFUSED, PROGRAM_MISSING, NATS_FAILED or NATS_CREDENTIALS_UNUSABLE.
+ * INVITATION_REFUSED, NOT_A_MEMBER, PROGRAM_MISSING, NATS_FAILED or NATS_CREDENTIALS_UNUSABLE.
  */
 export async function openCluster(
   { cluster = {}, dataDir, virtual }: NodeOptions,
@@ -167,16 +189,21 @@ export async function openCluster(
   // three copies wherever they are possible.
   const isDefault = virtual?.replicas === DEFAULT_REPLICAS && cluster.natsUrl === undefined;
   const replicas = cluster.replicas ?? (isDefault ? undefined : virtual?.replicas);
-  const openShared = (options: ClusterOptions): Result<Shared> =>
-    openSharedParts(options, { replicas, storageMiB }, log);
+  const reliesOnReplicas = virtual?.terms?.isStateForgetful === false;
+  const openShared = (options: ClusterOptions): Promise<Result<Shared>> =>
+    openAsNextIncarnation(options, dataDir, { replicas, storageMiB, reliesOnReplicas }, log);
   if (memberKeysFile !== undefined) {
     const { name = 'default', natsUrl = '' } = cluster;
-    const shared = openShared({ ...facts, name, natsUrl, memberKeysFile: resolve(memberKeysFile) });
+    const shared = await openShared({
+      ...facts,
+      name,
+      natsUrl,
+      memberKeysFile: resolve(memberKeysFile),
+    });
     if (!shared.ok) return shared;
     return success({
       ...shared.value,
       invite: () => cannotInvite('a node in a group'),
-      close: async () => undefined,
     });
   }
   const isTemporary = dataDir === 'memory';
@@ -184,16 +211,19 @@ export async function openCluster(
   const remove = async (): Promise<void> => {
     if (isTemporary) await rm(folder, { recursive: true, force: true });
   };
-  const { name, natsUrl, join: invitation, sharesDevice } = cluster;
+  const { name, natsUrl, nodeName, join: invitation, sharesDevice } = cluster;
   const joined = await joinOrCreateCluster({
     dataDir: folder,
     keySeed,
-    nodes: [memberEntryOf(keySeed)],
+    nodes: [memberEntryOf(keySeed, nodeName)],
+    nodeName,
     sharesDevice,
     ...nats,
     cluster: name,
     natsUrl,
     join: invitation,
+    joinSecret: cluster.joinSecret,
+    joinSecretFile: cluster.joinSecretFile,
     replicas,
     storageMiB,
     log,
@@ -207,7 +237,7 @@ export async function openCluster(
   }
   const { members, server, close } = joined.value;
   const { access } = joined.value;
-  const shared = openShared({
+  const shared = await openShared({
     ...facts,
     name: joined.value.cluster,
     natsUrl: access.url,
@@ -225,20 +255,60 @@ export async function openCluster(
     slowConsumers: server?.slowConsumers,
     invite: (guest) => members.invite(guest, withoutPassword(access.url)),
     close: async () => {
+      await shared.value.close();
       await close();
       await remove();
     },
   });
 }
 
-type Shared = Omit<Cluster, 'slowConsumers' | 'invite' | 'close'>;
+type Shared = Omit<Cluster, 'slowConsumers' | 'invite'>;
+
+interface StorageSettings extends Pick<ClusterMembership, 'replicas' | 'storageMiB'> {
+  readonly reliesOnReplicas: boolean;
+}
+
+/** The returned options have the node's final incarnation, which may exceed the one on its disk. */
+async function openAsNextIncarnation(
+  options: ClusterOptions,
+  dataDir: string,
+  storage: StorageSettings,
+  log: Log,
+): Promise<Result<Shared>> {
+  const { name: cluster, keySeed } = options;
+  const { timers } = realPorts;
+  const incarnation = await Incarnation.begin({
+    bucket: { access: natsAccessOf(options), cluster, replicas: storage.replicas, timers, log },
+    keySeed,
+    life: options.life,
+    ports: realPorts,
+  });
+  const { life } = incarnation;
+  const isStored = life === options.life || dataDir === 'memory';
+  const stored = isStored ? success(undefined) : writeNodeKey(dataDir, { seed: keySeed, life });
+  const shared = stored.ok ? openSharedParts({ ...options, life }, dataDir, storage, log) : stored;
+  if (!shared.ok) {
+    await incarnation.close();
+    return shared;
+  }
+  return success({
+    ...shared.value,
+    membership: followReport(options.memberKeysFile),
+    isSuperseded: () => incarnation.isSuperseded,
+    close: async () => {
+      await shared.value.lossMonitor?.close();
+      await incarnation.close();
+    },
+  });
+}
 
 /** Builds the parts that depend only on the member list and the cluster secret next to it. */
 function openSharedParts(
   options: ClusterOptions,
-  { replicas, storageMiB }: Pick<ClusterMembership, 'replicas' | 'storageMiB'>,
+  dataDir: string,
+  { replicas, storageMiB, reliesOnReplicas }: StorageSettings,
   log: Log,
-): Result<Shared> {
+): Result<Omit<Shared, 'close'>> {
   const { name, memberKeysFile } = options;
   const place = ensureClusterJson(dirname(memberKeysFile), name, realPorts.random);
   if (!place.ok) return place;
@@ -247,15 +317,23 @@ function openSharedParts(
   const refused = new RefusedPackets({ timers: realPorts.timers, log, what });
   const shared = { cluster: options, secret, replicas, ports: realPorts, refused };
   const members = new MemberKeys(memberKeysFile);
+  const id = createHmac('sha256', secret).update(`cluster id ${name}`).digest('hex');
+  const guard = new StorageGuard({ cluster: options, clusterId: id, dataDir, replicas, log });
+  const openState = async (bucket: SharedBucket, by: Log) =>
+    guard.state(bucket, await openClusterState(shared, bucket, by));
   return success({
     options,
+    id,
+    lossMonitor: guard.monitor,
     book: new KnownKeys(members),
+    tokenKey: tokenKeyFrom(secret),
     operatorOf: (node) => members.operatorOf(node),
+    nameOf: (node) => members.nameOf(node),
     join: (system) => joinCluster(system, options, { streams: realStreams }),
-    openState: (bucket, by) => openClusterState(shared, bucket, by),
-    openLogs: (by) => openClusterLogs({ ...shared, storageMiB }, by),
+    openState,
+    openLogs: async (by) => guard.logs(await openClusterLogs({ ...shared, storageMiB }, by)),
     openPackages: async (by, store) => {
-      const state = await openClusterState(shared, 'skills', by);
+      const state = await openState('skills', by);
       if (!state.ok) return state;
       const { nats } = state.value;
       const objects = await openJetStreamObjects({
@@ -278,7 +356,8 @@ function openSharedParts(
         name: `${nodeKeyOf(options.keySeed).id}/replicas`,
       };
       const dial = () => dialNats({ ...access, log, isSecond: true });
-      return new ReplicaMonitor({ dial, cluster: name, replicas, timers: realPorts.timers, log });
+      const { timers } = realPorts;
+      return new ReplicaMonitor({ dial, cluster: name, replicas, reliesOnReplicas, timers, log });
     },
   });
 }

@@ -1,10 +1,18 @@
 /**
  * Nodes that trust each other's keys agree on the secret that encrypts their shared state. Each leaves its secret in JetStream for each
- * trusted node, encrypted so that only those two can read or forge it. All then take the secret that has stored data, or else the oldest.
+ * trusted node, encrypted so that only those two can read or forge it. All then take the secret that has stored data, or else the
+ * recorded one, or else the oldest.
  */
 import { hash } from 'node:crypto';
 import type { TrustedKeysOptions } from '../../cluster/index.ts';
-import { type ClusterJson, readClusterJson, writeClusterJson } from '../../cluster/index.ts';
+import {
+  type ClusterJson,
+  claimCluster,
+  readClusterJson,
+  readClusterRecord,
+  secretIdOf,
+  writeClusterJson,
+} from '../../cluster/index.ts';
 import {
   BUCKETS,
   errorOf,
@@ -93,13 +101,20 @@ class Agreement {
     if (secrets.length === 1) return success(undefined);
     const inUse: string[] = [];
     for (const secret of secrets) if (await this.#hasData(state, secret)) inUse.push(secret);
-    const chosen = await oldestOf(state, inUse.length > 0 ? inUse : secrets);
+    const record = await readClusterRecord(state);
+    const recorded = secrets.find((secret) => secretIdOf(secret) === record?.secretId);
+    const candidates = inUse.length > 0 ? inUse : secrets;
+    const chosen =
+      recorded !== undefined && candidates.includes(recorded)
+        ? recorded
+        : await oldestOf(state, candidates);
     if (chosen !== own && inUse.includes(own))
       return failure('ARGUMENT_INVALID', {
         argument: 'trustedKeys',
         found: `a node of another cluster that is also named ${this.#place.cluster}, and both have stored data`,
         expected: 'nodes of one cluster, or new ones; give one of the two clusters another name',
       });
+    if (recorded !== undefined) await claimCluster(state, chosen, true);
     const keys = [...offers].filter(([, secret]) => secret !== chosen).map(([key]) => key);
     if (keys.length > 0)
       log.warn(

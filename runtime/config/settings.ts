@@ -37,6 +37,7 @@ export async function nodeOptionsOf(settings: Settings): Promise<Result<Partial<
     effects: effects.value,
     terms: terms.value,
     alertsTo,
+    exportAudit: settings.exportAudit,
     store: settings.store,
     signersFile: settings.signers,
     requireSigned: settings.requireSigned,
@@ -52,6 +53,8 @@ export async function nodeOptionsOf(settings: Settings): Promise<Result<Partial<
         : { port: metricsPort, ...(host === undefined ? {} : { host }) },
     recoverJournal: settings.recoverJournal,
     schedules: schedules.value,
+    schedulesFile: settings.schedules,
+    ownConfig: settings.ownConfig,
     keep: {
       succeededMs: settings.keepRuns,
       failedMs: settings.keepFailedRuns,
@@ -63,7 +66,10 @@ export async function nodeOptionsOf(settings: Settings): Promise<Result<Partial<
 /** Returns the cluster options in the settings. */
 export const membershipOf = (settings: Settings): ClusterMembership => ({
   name: settings.cluster,
+  nodeName: settings.nodeName,
   join: settings.join,
+  joinSecret: settings.joinSecret,
+  joinSecretFile: settings.joinSecretFile,
   sharesDevice: settings.shareDevice,
   natsUrl: settings.nats,
   natsCredsFile: settings.natsCreds,

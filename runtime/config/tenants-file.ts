@@ -12,7 +12,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { CeilingSchema } from '../../contracts/schemas.ts';
-import { readConfigSync } from '../../host/config-file.ts';
+import { configIn, readConfigSync } from '../../host/config-file.ts';
 import { ConfigReloader, fileStamp } from '../../host/index.ts';
 
 /** The name of the file in the data directory. */
@@ -58,15 +58,27 @@ const check = checker(TenantsSchema);
 /** The quotas and limits of one tenant. An omitted field means no limit. */
 export type Tenant = Static<typeof TenantSchema>;
 
+type Tenants = Readonly<Record<string, Tenant>>;
+
 /** The entry for tenants that have none of their own. */
 const OTHERS = '*';
 
 /** Follows `tenants.yaml`. While the file is invalid, its last valid content stays in effect. */
 export class TenantLimits {
   readonly #file: ConfigReloader<Readonly<Record<string, Tenant>>> | undefined;
+  readonly #shared: () => string | null | undefined;
+  #parsed: { readonly text: string; readonly tenants: Result<Tenants> } | undefined;
 
-  /** `dataDir` is undefined for a node without one. `onError` reports an invalid file. */
-  constructor(dataDir: string | undefined, onError: (error: SkeinError) => void) {
+  /**
+   * `dataDir` is undefined for a node without one. `onError` reports an invalid file. `shared`
+   * returns the cluster's version, which replaces the file unless it is undefined.
+   */
+  constructor(
+    dataDir: string | undefined,
+    onError: (error: SkeinError) => void,
+    shared: () => string | null | undefined = () => undefined,
+  ) {
+    this.#shared = shared;
     if (dataDir === undefined) return;
     const file = join(dataDir, TENANTS_FILE);
     this.#file = new ConfigReloader({
@@ -80,10 +92,21 @@ export class TenantLimits {
     });
   }
 
+  /** Returns the limits in effect, by tenant. Fails like `of`. */
+  all(): Result<Tenants> {
+    // The file is read in any case, so that an invalid edit is reported.
+    const own = this.#file?.current() ?? success({});
+    const text = this.#shared();
+    if (text === undefined) return own;
+    if (text === null) return success({});
+    if (this.#parsed?.text !== text)
+      this.#parsed = { text, tenants: tenantsIn(text, TENANTS_FILE) };
+    return this.#parsed.tenants;
+  }
+
   /** Fails like `readTenants` if the file has never been valid. The tenant may then run nothing. */
   of(tenant: string): Result<Tenant> {
-    if (!this.#file) return success({});
-    const read = this.#file.current();
+    const read = this.all();
     if (!read.ok) return read;
     const tenants = read.value;
     return success(
@@ -121,5 +144,11 @@ export function readTenants(dataDir: string): Result<Readonly<Record<string, Ten
   const file = join(dataDir, TENANTS_FILE);
   if (fileStamp(file) === undefined) return success({});
   const read = readConfigSync(file, check);
+  return read.ok ? success(read.value.tenants) : read;
+}
+
+/** Parses the text of a tenants file. Fails with CONFIG_INVALID. */
+export function tenantsIn(text: string, file: string): Result<Tenants> {
+  const read = configIn(text, file, check);
   return read.ok ? success(read.value.tenants) : read;
 }

@@ -36,6 +36,7 @@ import {
   type Stopped,
   unreadOrder,
 } from '../../sandbox/index.ts';
+import type { DefinitionSandbox } from '../../skills/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
 import { keyText, type NodeKey, nodeIdOf } from '../../transport/index.ts';
 import type { NodeCluster } from '../cluster/node-cluster.ts';
@@ -102,6 +103,7 @@ export interface HaltedParts {
   readonly effects: ActorRef;
   readonly runs: Pick<NodeRuns, 'halt'>;
   readonly virtual: Pick<VirtualActors, 'halt'>;
+  readonly definitions: Pick<DefinitionSandbox, 'obey'>;
   readonly place: Pick<NodeCluster, 'members' | 'dead'> | undefined;
   /** Called when the whole node is halted or released. */
   readonly onWhole: () => void;
@@ -152,6 +154,7 @@ export class NodeHalts implements HaltControl {
     const { cluster, ports, system, options } = this.#parts;
     const leaseMs = options.cluster?.controlLeaseMs ?? CONTROL_LEASE_MS;
     this.#halted = halted;
+    void halted.definitions.obey(this.whole);
     this.#killSwitch.onChange(() => halted.onWhole());
     this.#killSwitch.watchFolder();
     const args = { killSwitch: this.#killSwitch, trusts: this.#trusts };
@@ -259,6 +262,8 @@ export class NodeHalts implements HaltControl {
     const threadAnswers = threads.map((thread) =>
       haltThread(system, parts.keepers, thread, orders),
     );
+    // The threads stop the calls, so they must not wait while this one ends the runs.
+    system.remote.flush();
     const pool = parts.pool as RefOf<typeof skillPoolActor>;
     const ended = system.ask(pool, 'halt', undefined);
     const effects = parts.effects as RefOf<typeof effectsActor>;
@@ -266,6 +271,7 @@ export class NodeHalts implements HaltControl {
     const runs = parts.runs.halt(judge);
     const whole = this.whole();
     const virtual = whole ? parts.virtual.halt(whole) : Promise.resolve(0);
+    await parts.definitions.obey(this.whole);
     const actors = await ended;
     if (actors.kind !== 'answered') return { ok: false, error: actors.error };
     // These calls belong to runs, so the threads count them.

@@ -6,7 +6,7 @@
 import { statfs } from 'node:fs/promises';
 import type { Attributes, Observable } from '@opentelemetry/api';
 import { LIMITS } from '../../contracts/index.ts';
-import type { Stores } from '../../data-directory/index.ts';
+import type { FailedStarts, Stores } from '../../data-directory/index.ts';
 import { watchEventLoop } from '../../host/index.ts';
 import type { ActorRef, SystemCounts } from '../../kernel/index.ts';
 import type { PartitionStatus, RunTable } from '../../runs/index.ts';
@@ -16,7 +16,7 @@ import { METRICS, type MetricName } from '../../telemetry/index.ts';
 import type { NodeCluster } from '../cluster/node-cluster.ts';
 import { supervisorReportOf, threadCounts } from '../node-threads.ts';
 import type { NodePolicy } from '../policy/node-policy.ts';
-import type { Readiness } from '../readiness.ts';
+import { type Readiness, warningsOf } from '../readiness.ts';
 import type { SkeinNode } from '../skein-node.ts';
 import { poolCounts } from './node-activity.ts';
 
@@ -25,15 +25,22 @@ export type Reading = readonly [name: MetricName, value: number, labels?: Attrib
 
 /** Registers the callbacks that read the node's metrics and health. */
 export function observeNode({ meter, onHealth }: Metrics, parts: ObservedParts): void {
-  onHealth(parts.readiness);
+  onHealth(() => {
+    const { place, node, readiness } = parts;
+    // Without NATS, every other member seems dead.
+    const dead = place?.isConnected() ? place.dead() : [];
+    return { ...readiness(), warnings: warningsOf({ dead, drift: node.config.view().drift }) };
+  });
   const machine = machineReadings(parts.dataDir === 'memory' ? undefined : parts.dataDir);
   const read = () =>
     Promise.all([
       workReadings(parts),
-      clusterReadings(parts.place),
+      clusterReadings(parts),
+      startReadings(parts.failedStarts),
       machine(),
       partitionReadings(parts),
       virtualReadings(parts),
+      subscriptionReadings(parts),
     ]);
   const instruments = new Map<MetricName, Observable>();
   for (const [name, { kind, help: description }] of Object.entries(METRICS)) {
@@ -56,6 +63,8 @@ const readingsOf = (threads: ReadonlyMap<string, SystemCounts>): readonly Readin
   [...threads].flatMap(([thread, counts]): readonly Reading[] => [
     ['skein_actors', counts.actors, { thread }],
     ['skein_pending_asks', counts.pendingAsks, { thread }],
+    ['skein_messages_total', counts.delivered, { thread, outcome: 'delivered' }],
+    ['skein_messages_total', counts.undelivered, { thread, outcome: 'undelivered' }],
     ['skein_dead_letters_total', counts.deadLetters, { thread }],
     ['skein_mailbox_overflows_total', counts.mailboxOverflows, { thread }],
     ...Object.entries(counts.failures).map(
@@ -76,13 +85,21 @@ function machineReadings(dataDir: string | undefined): () => Promise<readonly Re
   };
 }
 
+function startReadings(starts: FailedStarts | undefined): readonly Reading[] {
+  const { count = 0, lastAtMs = 0 } = starts ?? {};
+  const last: Reading = ['skein_last_failed_start_timestamp_seconds', Math.floor(lastAtMs / 1_000)];
+  return [['skein_failed_starts_total', count], ...(count > 0 ? [last] : [])];
+}
+
 /** Reads the cluster metrics. A node in no cluster has none. */
-async function clusterReadings(place: NodeCluster | undefined): Promise<readonly Reading[]> {
+async function clusterReadings({ place, isStateLost }: ObservedParts): Promise<readonly Reading[]> {
   if (!place) return [];
   const members = place.members();
   const given = await place.delegation.status();
   const { refused, replication } = await place.status();
+  const discoveryMs = place.discoveryMs();
   return [
+    ['skein_shared_state_lost', isStateLost() ? 1 : 0],
     ['skein_nats_connected', place.isConnected() ? 1 : 0],
     ...(['configured', 'current'] as const).flatMap((state): readonly Reading[] => {
       const copies = replication?.[state] ?? null;
@@ -92,7 +109,11 @@ async function clusterReadings(place: NodeCluster | undefined): Promise<readonly
       const count = members.filter((each) => each.status === status).length;
       return ['skein_members', count, { status }];
     }),
-    ...(['refused', 'completed', 'lost', 'failed', 'doubted'] as const).map(
+    ['skein_members', place.dead().length, { status: 'dead' }],
+    ...(discoveryMs === undefined
+      ? []
+      : [['skein_discovery_seconds', discoveryMs / 1_000] as const]),
+    ...(['refused', 'completed', 'lost', 'failed', 'unknown', 'doubted'] as const).map(
       (outcome): Reading => ['skein_delegations_total', given?.[outcome] ?? 0, { outcome }],
     ),
     ...Object.entries(refused).map(
@@ -126,14 +147,29 @@ const virtualReadings = ({ node }: ObservedParts): readonly Reading[] =>
     ['skein_virtual_turns_total', counts.failedTurns, { kind, outcome: 'failed' }],
     ['skein_virtual_queued_messages', counts.queued, { kind }],
     ['skein_virtual_longest_queue', counts.longestQueue, { kind }],
+    ['skein_virtual_waiting_receivers', counts.waitingReceivers, { kind }],
     ['skein_virtual_refused_total', counts.refused, { kind }],
   ]);
+
+function subscriptionReadings({ node }: ObservedParts): readonly Reading[] {
+  const { open, slow, refused } = node.gateway.subscriptions();
+  return [
+    ['skein_actor_subscriptions', open],
+    ['skein_actor_subscriptions_dropped_total', slow, { reason: 'slow' }],
+    ['skein_actor_subscriptions_dropped_total', refused, { reason: 'limit' }],
+  ];
+}
 
 export interface ObservedParts {
   readonly partitions: () => PartitionStatus | undefined;
   readonly dataDir: string;
   readonly place: NodeCluster | undefined;
-  readonly node: Pick<SkeinNode, 'system' | 'facts' | 'halts' | 'threads' | 'virtual'>;
+  readonly node: Pick<
+    SkeinNode,
+    'system' | 'facts' | 'halts' | 'threads' | 'virtual' | 'gateway' | 'config'
+  >;
+  readonly failedStarts: FailedStarts | undefined;
+  readonly isStateLost: () => boolean;
   readonly index: RunTable;
   readonly rules: NodePolicy;
   readonly stores: Stores;
@@ -155,6 +191,7 @@ async function workReadings(parts: ObservedParts): Promise<readonly Reading[]> {
   return [
     ['skein_ready', parts.readiness().isReady ? 1 : 0],
     ['skein_degraded', parts.readiness().degraded === undefined ? 0 : 1],
+    ['skein_config_drift_items', node.config.view().drift.length],
     ['skein_active_runs', node.facts().activeRuns],
     ['skein_halt_orders', node.halts.status().standing.length],
     ['skein_journal_writable', stores.journalProblem() === undefined ? 1 : 0],
@@ -163,9 +200,10 @@ async function workReadings(parts: ObservedParts): Promise<readonly Reading[]> {
     ...actors.map(
       ({ name, restarts }): Reading => ['skein_actor_restarts_total', restarts, { actor: name }],
     ),
-    ...(runs.ok ? runs.value : []).map(
-      ([state, count]): Reading => ['skein_runs', count, { state }],
-    ),
+    ...(runs.ok ? runs.value : []).flatMap(([state, count]): Reading[] => [
+      ['skein_unfinished_runs', count, { state }],
+      ['skein_runs', count, { state }],
+    ]),
     ['skein_slots', pool?.busy ?? 0, { state: 'busy' }],
     ['skein_slots', pool ? pool.slots - pool.busy : 0, { state: 'idle' }],
     ['skein_waiting_calls', pool?.waiting ?? 0],

@@ -1,5 +1,5 @@
 /**
- * The counters and histograms of runs, calls, turns and denials. Calls are counted from the events of
+ * The counters and histograms of runs, calls, turns, denials and promotions. Calls are counted from the events of
  * runs, so these metrics always agree with the journal.
  */
 
@@ -9,23 +9,12 @@ import type { TurnObserver } from '../../cluster/index.ts';
 import type { Clock, Usage } from '../../contracts/index.ts';
 import type { RunCounter } from '../../runs/index.ts';
 import type { Metrics, SpanRecord } from '../../telemetry/index.ts';
-import { METRICS, type MetricName } from '../../telemetry/index.ts';
+import { counterOf, histogramOf } from '../../telemetry/index.ts';
 
-const SECONDS = [
-  0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300,
-];
 const MICROSECONDS = [
   0.000_01, 0.000_025, 0.000_05, 0.000_1, 0.000_25, 0.000_5, 0.001, 0.002_5, 0.005, 0.01, 0.05,
   0.25, 1,
 ];
-
-const counterOf = (meter: Meter, name: MetricName) =>
-  meter.createCounter(name, { description: METRICS[name].help });
-const histogramOf = (meter: Meter, name: MetricName, explicitBucketBoundaries = SECONDS) =>
-  meter.createHistogram(name, {
-    description: METRICS[name].help,
-    advice: { explicitBucketBoundaries },
-  });
 
 /** Records the durations of the turns of virtual actors. */
 export function timeTurns({ meter }: Metrics): TurnObserver {
@@ -52,7 +41,9 @@ export function countRuns({ meter, exemplars }: Metrics, clock: Clock): RunCount
     event: (event) => {
       if (event.type === 'step.verified') {
         const { skill, usage, output } = event;
-        verifications.add(1, { skill, result: output ? 'agreed' : 'disputed' });
+        // Both series exist from the first verification, so that Prometheus sees a later increase.
+        verifications.add(output ? 1 : 0, { skill, result: 'agreed' });
+        verifications.add(output ? 0 : 1, { skill, result: 'disputed' });
         return cpu.add(usage.cpuMs / 1_000, { skill });
       }
       if (event.type !== 'attempt.succeeded' && event.type !== 'attempt.failed') return;
@@ -77,6 +68,16 @@ export function countRuns({ meter, exemplars }: Metrics, clock: Clock): RunCount
 export function countDenials(meter: Meter): (count: number, code: string) => void {
   const denials = counterOf(meter, 'skein_policy_denials_total');
   return (count, code) => denials.add(count, { code });
+}
+
+const PROMOTION_OUTCOMES = ['promoted', 'rolled_back', 'refused', 'failed'] as const;
+export type PromotionCounter = (outcome: (typeof PROMOTION_OUTCOMES)[number]) => void;
+
+/** Each series starts at 0, because Prometheus sees no increase in its first sample. */
+export function countPromotions({ meter }: Metrics): PromotionCounter {
+  const promotions = counterOf(meter, 'skein_promotions_total');
+  for (const outcome of PROMOTION_OUTCOMES) promotions.add(0, { outcome });
+  return (outcome) => promotions.add(1, { outcome });
 }
 
 /**

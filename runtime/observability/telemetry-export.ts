@@ -1,5 +1,5 @@
 /**
- * Exports stored telemetry to a collector: traces from the journal, and log lines from their files.
+ * Exports stored telemetry to a collector: traces and audit records from the journal, and log lines from their files.
  * A cursor in the key-value store records the progress, so nothing is lost while the collector is
  * unavailable or the node restarts. Delivery is at least once: a batch is resent if the node
  * crashes before it saves the cursor.
@@ -25,6 +25,7 @@ import type { RunIndex } from '../../runs/index.ts';
 import { TRACE_ENDED, traceIn } from '../../runs/index.ts';
 import {
   type ExportConfig,
+  inCallerTrace,
   LOG_FOLDER,
   type LogCursor,
   type LogLine,
@@ -35,8 +36,11 @@ import {
   startSpanSender,
   withGaps,
 } from '../../telemetry/index.ts';
+import { type AuditCursor, auditRecordsAfter } from './audit-export.ts';
 
 interface ExportParts {
+  /** Whether the audit log is sent with the logs. */
+  readonly exportsAudit?: boolean | undefined;
   readonly dataDir: string | 'memory';
   readonly journal: Journal;
   readonly keyValue: KeyValue;
@@ -64,6 +68,8 @@ const BACKOFF_MS = { min: 1_000, max: 30_000 };
 const CLOSE_MS = 2_000;
 /** Items per request, which is about 200 KiB. */
 const BATCH_SIZE = 512;
+/** A batch on which the collector fails this often is dropped, so that later ones are not blocked. */
+const ATTEMPTS_MAX = 3;
 
 /**
  * Starts exporting the configured signals.
@@ -84,6 +90,9 @@ export async function startExport(
     ...(config.logs && dataDir !== 'memory'
       ? [new ExportLoop(parts, logsOf(dataDir, parts), await startLogSender(node, VERSION))]
       : []),
+    ...(config.logs && parts.exportsAudit
+      ? [new ExportLoop(parts, auditOf(node, parts), await startLogSender(node, VERSION))]
+      : []),
   ];
   return async () => void (await Promise.all(running.map((each) => each.close())));
 }
@@ -96,6 +105,11 @@ class ExportLoop<P, T> {
   #isClosed = false;
   /** The last request to the collector failed and will be retried. */
   #isUnavailable = false;
+  /** The items that were read but not delivered, and the cursor that follows them. */
+  #unsent: { readonly items: T[]; readonly place: P } | undefined;
+  /** How often the collector has failed on the first unsent batch. */
+  #failures = 0;
+  #partialReason: string | undefined;
   #working: Promise<void> = Promise.resolve();
 
   constructor(parts: ExportParts, source: Source<P, T>, sender: Sender<T>) {
@@ -140,27 +154,49 @@ class ExportLoop<P, T> {
     const before = this.#cursor;
     let isDelivered = true;
     while (isDelivered && !this.#isClosed) {
-      const found = await next(this.#cursor);
-      if (!found) break;
-      for (let at = 0; at < found.items.length && isDelivered; at += BATCH_SIZE)
-        isDelivered = await this.#send(found.items.slice(at, at + BATCH_SIZE));
-      if (isDelivered) this.#cursor = found.place;
+      if (!this.#unsent) {
+        const found = await next(this.#cursor);
+        if (!found) break;
+        this.#unsent = { items: [...found.items], place: found.place };
+      }
+      const { items, place } = this.#unsent;
+      while (isDelivered && items.length > 0) {
+        isDelivered = await this.#send(items.slice(0, BATCH_SIZE));
+        if (isDelivered) items.splice(0, BATCH_SIZE);
+      }
+      if (!isDelivered) break;
+      this.#cursor = place;
+      this.#unsent = undefined;
     }
     if (this.#cursor !== before) await keyValue.put(SPACE, name, this.#cursor as Json);
     return isDelivered;
   }
 
+  /** @returns false if the batch must be sent again */
   async #send(items: readonly T[]): Promise<boolean> {
     const { log } = this.#parts;
     const { name } = this.#source;
-    const refused = await this.#sender.send(items);
-    if (refused?.isForGood)
-      log.warn(`collector rejected a batch of ${name}, dropping it`, { ...refused });
-    else if (refused && !this.#isUnavailable)
-      log.warn(`collector unavailable, ${name} will be sent later`, { ...refused });
-    else if (!refused && this.#isUnavailable) log.warn(`collector accepts ${name} again`);
-    this.#isUnavailable = refused !== undefined && !refused.isForGood;
-    return !this.#isUnavailable;
+    const { kind, reason, rejectedItems } = (await this.#sender.send(items)) ?? {};
+    if (kind === 'failed') this.#failures++;
+    const isRetried =
+      kind === 'unavailable' || (kind === 'failed' && this.#failures < ATTEMPTS_MAX);
+    if (isRetried) {
+      if (!this.#isUnavailable)
+        log.warn(`collector unavailable, ${name} will be sent later`, { reason });
+    } else if (kind === 'partial') {
+      // Logging each report would give the collector a new log line to report on, without end.
+      if (reason !== this.#partialReason)
+        log.warn(`collector accepted only part of a batch of ${name}`, { reason, rejectedItems });
+      this.#partialReason = reason;
+    } else if (kind)
+      log.warn(`collector rejected a batch of ${name}, dropping it`, {
+        reason,
+        items: items.length,
+      });
+    else if (this.#isUnavailable) log.warn(`collector accepts ${name} again`);
+    if (!isRetried) this.#failures = 0;
+    this.#isUnavailable = isRetried;
+    return !isRetried;
   }
 }
 
@@ -170,6 +206,13 @@ function logsOf(dataDir: string, { clock }: ExportParts): Source<LogCursor, LogL
   const start = { sinceMs: clock.wallMs(), file: '', offset: 0 };
   return { name: 'log lines', start, next: (place) => linesAfter(folder, place) };
 }
+
+/** Reads the audit log from its first record, so that the collector gets the whole hash chain. */
+const auditOf = (node: NodeId, { journal }: ExportParts): Source<AuditCursor, LogLine> => ({
+  name: 'audit records',
+  start: { sequence: 0 },
+  next: (place) => auditRecordsAfter(journal, node, place),
+});
 
 /** A cursor into the journal. */
 interface TraceCursor {
@@ -205,7 +248,7 @@ function tracesOf(
     const sentMs = before.ok ? before.value.findLast(({ type }) => type === TRACE_ENDED)?.atMs : 0;
     const isNew = ({ endMs, attributes }: SpanRecord): boolean =>
       endMs > (sentMs ?? 0) && !attributes['skein.open'];
-    return withGaps(all).filter(isNew);
+    return inCallerTrace(withGaps(all)).filter(isNew);
   };
   return {
     name: 'traces',

@@ -1,11 +1,10 @@
 /**
- * Loads the policy of a node at startup and whenever its file changes. A file that is invalid at
+ * Loads the policy of a node from its file, or from its cluster's configuration. A file that is invalid at
  * startup denies everything. After an invalid edit, the last valid policy stays in effect until the
  * node restarts.
  */
 
-import { existsSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
 import type { Meter } from '@opentelemetry/api';
 import type { SkillPoolArgs } from '../../actors/index.ts';
 import type {
@@ -16,7 +15,6 @@ import type {
   SkeinError,
   TimerHandle,
 } from '../../contracts/index.ts';
-import { groupDirOf } from '../../data-directory/index.ts';
 import { FileChanges, fileStamp } from '../../host/index.ts';
 import type { ActorSystem, RefOf } from '../../kernel/index.ts';
 import type { Forward, NodeApprovals } from '../../runs/index.ts';
@@ -24,6 +22,7 @@ import {
   type ApprovalEvent,
   approvalActor,
   approvalTerms,
+  approversIn,
   auditActor,
   type Decision,
   type NamedPolicy,
@@ -31,10 +30,14 @@ import {
   type PolicyInForce,
   type PolicyKind,
   type PolicyRefs,
+  type PolicySource,
   policyActor,
+  policyIn,
   readPolicyFile,
 } from '../../sandbox/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
+import { policyFileOf } from '../configuration/local-inputs.ts';
+import type { NodeConfig } from '../configuration/node-config.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { countDenials } from '../observability/run-metrics.ts';
 import { authorizeOperator } from './authorize-operator.ts';
@@ -52,6 +55,8 @@ export interface NodePolicyOptions {
   readonly journal: Journal;
   /** Undefined outside a cluster. */
   readonly replication?: Replication | undefined;
+  /** The cluster's policy and approvers, which replace the node's own files. */
+  readonly config?: Pick<NodeConfig, 'document'> | undefined;
   readonly onDenied: (count: number, code: string) => void;
   /** Called when an approval is requested or decided. */
   readonly onApproval: (event: ApprovalEvent) => void;
@@ -93,6 +98,7 @@ export interface PolicyView extends PolicyStatus {
   readonly text: string;
 }
 
+const UNREAD = Symbol('unread');
 const POLL_MS = 1_000;
 /** A changed file is read once it has stayed the same for this long. */
 const SETTLE_MS = 200;
@@ -106,6 +112,7 @@ export class NodePolicy {
   readonly #policy: RefOf<typeof policyActor>;
   readonly #audit: RefOf<typeof auditActor>;
   #loaded: PolicyKind = { kind: 'denied', reason: 'the policy has not been read yet' };
+  #shared: string | null | undefined | typeof UNREAD;
   #generation = 1;
   readonly #changes: FileChanges | undefined;
   #problem: string | undefined;
@@ -118,7 +125,7 @@ export class NodePolicy {
   constructor(system: ActorSystem, options: NodePolicyOptions) {
     this.#system = system;
     this.#options = options;
-    this.#file = fileOf(options);
+    this.#file = policyFileOf({ policyFile: options.file, dataDir: options.dataDir });
     this.#changes = this.#file === undefined ? undefined : new FileChanges(this.#file);
     const tree = treeOf(system);
     this.#policy = tree.start('services', 'policy', policyActor, () => this.#current());
@@ -134,11 +141,15 @@ export class NodePolicy {
       onDenied,
       onWritten,
     });
+    const ownTerms = approvalTerms(this.#file === undefined ? undefined : dirname(this.#file));
     const parts = {
       node: system.node,
       journal,
       replication,
-      terms: approvalTerms(this.#file === undefined ? undefined : dirname(this.#file)),
+      terms: async () => {
+        const text = options.config?.document('approvers');
+        return text === undefined ? ownTerms() : approversIn(text ?? 'approvers: []', 'approvers');
+      },
       nowMs: () => Math.floor(system.clock.wallMs()),
       onEvent: (event: ApprovalEvent) => {
         this.#record(event.type, auditedOf(event));
@@ -157,14 +168,36 @@ export class NodePolicy {
 
   /** Reads the file. If it is unreadable or invalid, everything is denied. */
   async begin(): Promise<void> {
-    const file = this.#file;
     // Later polls compare the file with its state now.
     this.#changes?.hasChanged();
+    await this.#useOwnFile();
+    this.#schedulePoll();
+  }
+
+  /** Denies everything, until `follow` is called. */
+  async awaitCluster(): Promise<void> {
+    if (this.#shared === UNREAD) return;
+    this.#shared = UNREAD;
+    await this.#install({ kind: 'denied', reason: "the cluster's policy has not been read yet" });
+  }
+
+  /** Installs the cluster's policy: null if it has none, undefined to use the node's own file. */
+  async follow(text: string | null | undefined): Promise<void> {
+    if (text === this.#shared) return;
+    this.#shared = text;
+    if (text === undefined) return this.#useOwnFile();
+    if (text === null) return this.#install({ kind: 'grants' });
+    const file = this.#file ?? POLICY_FILE;
+    const read = policyIn(text, file);
+    return read.ok ? this.#load(read.value, file) : this.#refuse(read.error);
+  }
+
+  async #useOwnFile(): Promise<void> {
+    const file = this.#file;
     const exists = file !== undefined && fileStamp(file) !== undefined;
     const isWanted = exists || this.#options.file !== undefined;
     if (file === undefined || !isWanted) await this.#install({ kind: 'grants' });
     else await this.#read(file);
-    this.#schedulePoll();
   }
 
   /** The arguments by which the skill pool reaches the policy. */
@@ -243,11 +276,20 @@ export class NodePolicy {
   }
 
   async #read(file: string): Promise<void> {
+    // A node that follows the cluster's policy needs no file.
+    if (this.#shared !== undefined && fileStamp(file) === undefined) {
+      this.#problem = undefined;
+      return;
+    }
     const read = await readPolicyFile(file);
     if (!read.ok) return this.#refuse(read.error);
     this.#problem = undefined;
-    if (this.#loaded.kind === 'file' && this.#loaded.set.hash === read.value.hash) return;
-    await this.#install({ kind: 'file', set: read.value });
+    if (this.#shared === undefined) await this.#load(read.value, file);
+  }
+
+  async #load(set: PolicySource, file: string): Promise<void> {
+    if (this.#loaded.kind === 'file' && this.#loaded.set.hash === set.hash) return;
+    await this.#install({ kind: 'file', set });
     const { hash, policies } = this.status;
     this.#system.log.info('policy loaded', { file, hash, policies });
     this.#record('policy.loaded', { file, hash, policies });
@@ -318,7 +360,7 @@ function auditedOf({ type, body }: ApprovalEvent): Json {
 export const openNodePolicy = (
   system: ActorSystem,
   { policyFile: file, policy, dataDir }: Pick<NodeOptions, 'policyFile' | 'policy' | 'dataDir'>,
-  { journal, replication }: Pick<NodePolicyOptions, 'journal' | 'replication'>,
+  { journal, replication, config }: Pick<NodePolicyOptions, 'journal' | 'replication' | 'config'>,
   meter: Meter | undefined,
   onApproval: NodePolicyOptions['onApproval'],
 ): NodePolicy => {
@@ -330,15 +372,8 @@ export const openNodePolicy = (
     dataDir,
     journal,
     replication,
+    config,
     onDenied,
     onApproval,
   });
-};
-
-/** A node uses the policy file of its group unless it has its own. */
-const fileOf = ({ file, dataDir }: NodePolicyOptions): string | undefined => {
-  if (file !== undefined || dataDir === 'memory') return file;
-  const own = join(dataDir, POLICY_FILE);
-  const group = existsSync(own) ? undefined : groupDirOf(dataDir);
-  return group === undefined ? own : join(group, POLICY_FILE);
 };

@@ -7,16 +7,13 @@ import {
   failure,
   type Journal,
   type KeyValue,
-  preview,
   type Result,
   type RunId,
-  type RunPosition,
   type StructuredOutcome,
   success,
 } from '../../contracts/index.ts';
 import {
   outcomeOf,
-  type RunSummary,
   type RunTable,
   readRequest,
   recordingOf,
@@ -33,6 +30,7 @@ import type { SkeinNode } from '../skein-node.ts';
 import { ClusterAudit, type ClusterAuditParts } from './cluster-audit.ts';
 import { type ForecastParts, forecast } from './forecast.ts';
 import type { JournalQuery, Query, QueryAnswers } from './query.ts';
+import { countRuns, listRuns } from './run-queries.ts';
 
 export interface QueryParts extends Pick<ClusterAuditParts, 'nodeLog'> {
   readonly dataDir: string;
@@ -47,8 +45,6 @@ export interface QueryParts extends Pick<ClusterAuditParts, 'nodeLog'> {
   /** Whether the run is blocked until its history can be replicated to NATS. */
   readonly awaitsNats: (run: RunId) => boolean;
 }
-
-const RUNS_MAX = 1_000;
 
 /** Fails with ARGUMENT_INVALID, RUN_NOT_FOUND or a journal error. */
 export async function answerQuery<Q extends Query>(
@@ -80,7 +76,7 @@ export async function answerFromJournal(
     case 'trace':
       return success(await traceIn(journal, runs, query.trace));
     case 'ends':
-      return runs.ends(query.sinceMs);
+      return runs.ends(query.sinceMs, query.withinMs);
     case 'logs':
       return success(await readLogs(join(dataDir, LOG_FOLDER), query));
     case 'last-outcome':
@@ -116,6 +112,8 @@ async function answer(query: Query, parts: QueryParts): Promise<Result<unknown>>
         runs: parts.runs,
         pause: () => parts.runs.pause(),
       });
+    case 'run-statistics':
+      return countRuns(query, parts.runs);
     case 'audit':
       return auditOf(parts).entries(query);
     case 'audit-summary':
@@ -155,7 +153,7 @@ async function answer(query: Query, parts: QueryParts): Promise<Result<unknown>>
     default: {
       const found = JSON.stringify((query as { readonly kind?: unknown }).kind) ?? 'nothing';
       const expected =
-        'runs, run, budget, recording, receipt, trace, logs, ends, skills, last-outcome, memories, relevant-memories, agents, audit, audit-summary, explain, simulate, permit, spent or policy';
+        'runs, run-statistics, run, budget, recording, receipt, trace, logs, ends, skills, last-outcome, memories, relevant-memories, agents, audit, audit-summary, explain, simulate, permit, spent or policy';
       return failure('ARGUMENT_INVALID', { argument: 'kind', found, expected });
     }
   }
@@ -163,21 +161,6 @@ async function answer(query: Query, parts: QueryParts): Promise<Result<unknown>>
 
 const auditOf = ({ node, journal, nodeLog, runs }: QueryParts): ClusterAudit =>
   new ClusterAudit({ node: node.id, journal, nodeLog, pause: () => runs.pause() });
-
-async function listRuns(
-  { kind: _, isHere: __, limit = 20, ...filter }: Extract<Query, { readonly kind: 'runs' }>,
-  runs: RunTable,
-): Promise<Result<readonly RunSummary[]>> {
-  const { startedAtMs, runId } = Object(filter.after) as Partial<RunPosition>;
-  if (filter.after !== undefined && !(Number.isFinite(startedAtMs) && typeof runId === 'string')) {
-    const problem = { found: preview(filter.after), expected: 'the last run of the previous page' };
-    return failure('ARGUMENT_INVALID', { argument: 'after', ...problem });
-  }
-  if (Number.isInteger(limit) && limit >= 1 && limit <= RUNS_MAX)
-    return runs.search({ ...filter, limit });
-  const expected = `a whole number from 1 to ${RUNS_MAX}`;
-  return failure('ARGUMENT_INVALID', { argument: 'limit', found: String(limit), expected });
-}
 
 const allowedSkills = ({ node, policy }: QueryParts, profile: Ceiling | undefined) =>
   node

@@ -80,6 +80,8 @@ export interface Forecast {
    */
   readonly runs: number;
   readonly expected: Readonly<Partial<Record<Resource, Span>>>;
+  /** What cannot be forecast, in one sentence for each workflow among the steps. */
+  readonly unknown?: readonly string[];
   /** References into the output of a step that may be skipped. They fail when it is. */
   readonly risks: readonly { readonly step: string; readonly reference: string }[];
   /** Budget limits that may be too low, or certainly are. */
@@ -114,9 +116,17 @@ export async function forecast(
   const undos = plan.steps.flatMap(({ id, undo }) =>
     undo ? [{ ...undo, id: undoName(id), when: 'the run fails later, or is cancelled' }] : [],
   );
-  const steps = [...plan.steps, ...undos].map((step: Step): ForecastStep => {
+  const workflows = [...skills.values()].filter(({ manifest }) => manifest.workflow);
+  // Besides the skills of its steps, a run has those that a workflow's file calls by path.
+  const named = new Set(
+    [...plan.steps.flatMap((step) => [step, ...toolsOf(step)]), ...undos].map(({ skill }) => skill),
+  );
+  const paths = [...skills.keys()].filter((key) => !named.has(key));
+  const called = paths.map((skill) => ({ id: skill, skill, when: "the workflow's code calls it" }));
+  const steps = [...plan.steps, ...undos, ...called].map((step: Step): ForecastStep => {
     const skill = skills.get(step.skill) as SkillPackage;
-    const calls = callsOf(step, prepared.value.input);
+    const isUpToCode = prepared.value.workflow !== undefined || paths.includes(step.id);
+    const calls = isUpToCode ? success(null) : callsOf(step, prepared.value.input);
     const fails: readonly ForecastCall[] = calls.ok
       ? []
       : [{ call: 'itself', verdict: 'denied', why: [calls.error.message] }];
@@ -158,10 +168,14 @@ export async function forecast(
     steps,
     runs: past.value.length,
     expected,
+    ...(workflows.length > 0 && { unknown: workflows.map(unknownAbout) }),
     risks: risksOf(plan),
     short: budgetShortfalls(plan.budget ?? {}, expected),
   });
 }
+
+const unknownAbout = ({ manifest }: SkillPackage): string =>
+  `The calls of workflow ${manifest.name} cannot be forecast, because its code chooses them as it runs. The tools, actors, skills and children that it calls by name are not checked, and its totals come only from earlier runs.`;
 
 function quoted(
   { verify }: Step,
@@ -269,6 +283,7 @@ function expectedOf(
   const least = steps.reduce((sum, { calls }) => sum + (calls ?? 0), 0);
   // The number of calls depends on earlier steps.
   if (steps.some(({ calls, when }) => calls === null && when === null)) return {};
+  if ([...skills.values()].some(({ manifest }) => manifest.workflow)) return {};
   let [attempts, cpuMs] = [0, 0];
   for (const [at, step] of plan.steps.entries()) {
     const contract = contractOf((skills.get(step.skill) as SkillPackage).manifest, terms);
@@ -318,9 +333,9 @@ function decisionsFor(
         why: ['the policy permits only some of these requests, depending on their attributes'],
       };
     const needsApproval = decision.allowed && decision.risk !== 'low' && needed.length === 1;
-    // An at-most-once call is not repeated after approval. The run has to be retried.
+    // An unsandboxed skill cannot resume after approval, and an at-most-once call may not start over.
     const once =
-      needsApproval && isOnce(skill)
+      needsApproval && isOnce(skill) && skill.manifest.sandbox === false
         ? ['the run fails until this is approved, and must then be retried']
         : [];
     const verdict = needed.length === 0 ? 'allowed' : needsApproval ? 'asks' : 'denied';

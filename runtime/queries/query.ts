@@ -9,7 +9,9 @@ import type {
   RunQuery,
   RunRecording,
   RunReport,
+  RunStatisticsQuery,
   RunSummary,
+  RunTotals,
 } from '../../runs/index.ts';
 import type {
   AuditEntry,
@@ -37,8 +39,10 @@ export interface AuditScope extends ClusterScope {
 
 /** A read-only request about a node's runs, skills, logs or policy. */
 export type Query =
-  /** Lists runs, newest first. `limit` is 1 to 1,000, default 20. */
+  /** Lists runs, by default newest first. `limit` is 1 to 1,000, default 20. */
   | ({ readonly kind: 'runs' } & Partial<RunFilter> & ClusterScope)
+  /** Counts runs by state, error code and execution time, in buckets of their start time. */
+  | ({ readonly kind: 'run-statistics' } & RunStatisticsQuery & ClusterScope)
   /** Reports one run, by its ID or correlation ID. */
   | ({ readonly kind: 'run'; readonly run: string } & ReportOptions & ClusterScope)
   /** Reports a run's budget and usage. */
@@ -49,8 +53,11 @@ export type Query =
   | ({ readonly kind: 'receipt' } & ReceiptQuery & ClusterScope)
   /** Returns the stored spans of a trace, by its correlation ID. */
   | { readonly kind: 'trace'; readonly trace: string }
-  /** Counts the runs that have finished since a time, by error code or OK. */
-  | ({ readonly kind: 'ends'; readonly sinceMs: number } & ClusterScope)
+  /**
+   * Counts the runs that have finished since a time, by error code or OK. With `withinMs`, it counts
+   * them by their duration instead, as `within` or `slower`.
+   */
+  | ({ readonly kind: 'ends'; readonly sinceMs: number; readonly withinMs?: number } & ClusterScope)
   /** Returns log lines, oldest first. */
   | ({ readonly kind: 'logs' } & LogFilter & ClusterScope)
   /** Lists the skills that may be called under a resource profile and the node's limits. */
@@ -97,6 +104,7 @@ export type Query =
 /** The type of the answer to each kind of query. */
 export interface QueryAnswers {
   readonly runs: readonly RunSummary[];
+  readonly 'run-statistics': readonly RunTotals[];
   readonly run: RunReport;
   readonly budget: BudgetReport;
   readonly recording: RunRecording;
@@ -120,9 +128,17 @@ export interface QueryAnswers {
 
 /** Whether a query is about runs and should be answered by the whole cluster. */
 export const isClusterQuery = (query: Query): query is Query & RunQuery =>
-  ['runs', 'run', 'budget', 'recording', 'receipt', 'last-outcome', 'logs', 'ends'].includes(
-    query.kind,
-  ) && !(query as ClusterScope).isHere;
+  [
+    'runs',
+    'run-statistics',
+    'run',
+    'budget',
+    'recording',
+    'receipt',
+    'last-outcome',
+    'logs',
+    'ends',
+  ].includes(query.kind) && !(query as ClusterScope).isHere;
 
 /** The queries that the journal alone can answer, even when its node is stopped. */
 export type JournalQuery = Extract<

@@ -31,6 +31,7 @@ import {
 } from '../../sandbox/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
 import { TenantLimits } from '../config/tenants-file.ts';
+import type { NodeConfig } from '../configuration/node-config.ts';
 import type { FeatureHost } from '../features/feature-host.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { NodePorts } from '../node-ports.ts';
@@ -43,6 +44,7 @@ export interface NodeEffectsParts {
   readonly options: Pick<NodeOptions, 'dataDir' | 'effects'>;
   readonly features: Pick<FeatureHost, 'load'>;
   readonly halted: HaltCheck;
+  readonly config: Pick<NodeConfig, 'document'>;
   readonly runs: () => Pick<RunIndex, 'open' | 'find'>;
   /** Passes a transient event to the clients that follow a run. */
   readonly hear: (run: RunId, event: TransientEvent) => void;
@@ -105,8 +107,11 @@ export function openNodeEffects(parts: NodeEffectsParts): OpenedEffects {
     ports.timers.after(SECRETS_POLL_MS, pollSecrets);
   };
   const configDir = dataDir === 'memory' ? undefined : (groupDirOf(dataDir) ?? dataDir);
-  const tenants = new TenantLimits(configDir, ({ message: error }) =>
-    system.log.error('tenants.yaml reload failed; keeping the previous limits', { error }),
+  const tenants = new TenantLimits(
+    configDir,
+    ({ message: error }) =>
+      system.log.error('tenants.yaml reload failed; keeping the previous limits', { error }),
+    () => parts.config.document('tenants'),
   );
   const notifier = new Notifier({
     http: ports.http,

@@ -5,7 +5,7 @@
  */
 
 import fs from 'node:fs';
-import { join } from 'node:path';
+import { resolve } from 'node:path';
 import {
   type ActiveFaults,
   canonicalJson,
@@ -17,6 +17,7 @@ import {
   type KillFault,
   type NodeId,
   type Result,
+  reasonOf,
   success,
 } from '../../contracts/index.ts';
 import {
@@ -28,11 +29,13 @@ import {
   NO_FAULTS,
   setActiveFaults,
 } from '../../host/index.ts';
-import type { ActorSystem, AskResult } from '../../kernel/index.ts';
+import type { ActorSystem } from '../../kernel/index.ts';
 import type { PolicyRefs } from '../../sandbox/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
 import { auditTo } from '../policy/audit-operator.ts';
 import { authorizeOperator } from '../policy/authorize-operator.ts';
+import type { ProbeResult, ProcessFault } from './fault-requests.ts';
+import { PROCESS_FAULT_TEXT, ProcessFaults } from './process-faults.ts';
 
 /** Long enough for a renewal from a heavily loaded machine. */
 export const FAULT_LEASE_MS = 5_000;
@@ -75,13 +78,6 @@ export interface FaultIntent {
   readonly forMs: number;
 }
 
-/** The result of probing another node. */
-export interface ProbeResult {
-  readonly node: NodeId;
-  readonly answer: AskResult<unknown>['kind'];
-  readonly elapsedMs: number;
-}
-
 /** The last request that was applied. */
 let last = { experiment: '', sequence: 0 };
 let deniedLast = '';
@@ -91,13 +87,17 @@ let holder:
   | undefined;
 
 export class NodeFaults {
-  readonly #dataDir: string;
+  /** Undefined on a node without a data directory, which keeps `#barredInMemory` instead. */
+  readonly #barredFile: string | undefined;
+  #barredInMemory: string | undefined;
+  readonly #process: ProcessFaults;
   readonly #system: ActorSystem;
   readonly #journal: Journal;
   readonly #policy: PolicyRefs;
 
   constructor(dataDir: string, system: ActorSystem, journal: Journal, policy: PolicyRefs) {
-    this.#dataDir = dataDir;
+    this.#barredFile = dataDir === 'memory' ? undefined : resolve(dataDir, FAULTS_BARRED_FILE);
+    this.#process = new ProcessFaults(system.timers, this.#barredFile);
     this.#system = system;
     this.#journal = journal;
     this.#policy = policy;
@@ -110,21 +110,17 @@ export class NodeFaults {
    */
   async inject(request: FaultRequest): Promise<Result<FaultHits>> {
     const { by, experiment = '', sequence = 0, isOver, faults, announces, blows = [] } = request;
-    const barredBy = this.#barredBy();
-    if (barredBy !== undefined) {
-      holder = undefined;
-      this.#apply(NO_FAULTS, barredBy);
-      return failure('FAULTS_BARRED', { by: barredBy });
-    }
+    const barred = this.#refuseIfBarred();
+    if (barred) return barred;
     // Ending faults is always allowed, even if the policy has changed.
     const isEnd = isOver === true && isNone(faults) && blows.length === 0;
     if (!isEnd && (experiment === '' || experiment !== last.experiment)) {
       const denied = await this.#authorize(request);
       if (denied) return denied;
     }
+    const refused = this.#refuseIfBarred() ?? this.#refuseIfHeld(experiment);
+    if (refused) return refused;
     const nowMs = this.#system.clock.monotonicMs();
-    if (holder && holder.experiment !== experiment && nowMs < holder.untilMs)
-      return failure('FAULTS_UNDER_WAY', { by: holder.by });
     // A request that arrives after a later one is ignored.
     if (experiment !== '' && last.experiment === experiment && sequence <= last.sequence)
       return success(faultHits());
@@ -133,6 +129,8 @@ export class NodeFaults {
     last = { experiment, sequence };
     holder = isOver ? undefined : { by, experiment, untilMs: nowMs + FAULT_LEASE_MS };
     this.#apply(faults, by);
+    if (isOver) this.#process.end();
+    else this.#process.renew();
     // The process may not survive the fault, so the entry is written first.
     if (announces !== undefined) await this.#record('faults.struck', { by, what: announces });
     for (const blow of aimed.value) {
@@ -141,6 +139,56 @@ export class NodeFaults {
       else if (treeOf(this.#system).kill(blow.actor)) faultHit('system actors killed');
     }
     return success(faultHits());
+  }
+
+  /**
+   * Kills, stops, pauses or starves this process just after it has returned. Fails as `inject` does,
+   * or with NODE_AWAY if the experiment has ended.
+   */
+  async injectIntoProcess(request: ProcessFault): Promise<Result<null>> {
+    const { by, experiment, fault, forMs } = request;
+    const { faults = [], ...scope } = request.intent ?? { nodes: 1, forMs };
+    const intent = { ...scope, faults: [...new Set([...faults, fault])] };
+    const refused =
+      this.#refuseIfBarred() ??
+      this.#process.problemWith(request) ??
+      (await this.#authorize({ by, experiment, intent, faults: NO_FAULTS })) ??
+      this.#refuseIfHeld(experiment);
+    if (refused) return refused;
+    // The process may not survive the fault, so the entry is written first.
+    await this.#record('faults.struck', { by, what: PROCESS_FAULT_TEXT[fault] });
+    if (last.experiment === experiment && !holder)
+      return failure('NODE_AWAY', { reason: 'the experiment has ended on this node' });
+    void this.#process.start(request);
+    return success(null);
+  }
+
+  /** Ends all faults and refuses new ones. Fails with FILE_UNWRITABLE, after it has ended them. */
+  block(by: string): Result<null> {
+    this.#endAll(by);
+    this.#system.log.warn('fault injection blocked', { by });
+    if (this.#barredFile === undefined) this.#barredInMemory = by;
+    return this.#changeBarredFile((file) => fs.writeFileSync(file, by, { mode: 0o600 }));
+  }
+
+  /** Accepts faults again. Fails with FILE_UNWRITABLE. */
+  unblock(by: string): Result<null> {
+    this.#system.log.warn('fault injection unblocked', { by });
+    this.#barredInMemory = undefined;
+    return this.#changeBarredFile((file) => fs.rmSync(file, { force: true }));
+  }
+
+  get isBarred(): boolean {
+    return this.#barredBy() !== undefined;
+  }
+
+  get isInGroup(): boolean {
+    return this.#process.holdRestart !== undefined;
+  }
+
+  /** Tells a node of a group how to have its supervisor delay the restart after a process fault. */
+  holdRestartsWith(hold: (forMs: number) => Promise<unknown>): void {
+    this.#process.holdRestart = hold;
   }
 
   /** Describes the injected faults for the operator. Empty when there are none. */
@@ -219,6 +267,36 @@ export class NodeFaults {
     return judged;
   }
 
+  #refuseIfBarred(): Result<never> | undefined {
+    const by = this.#barredBy();
+    if (by === undefined) return undefined;
+    this.#endAll(by);
+    return failure('FAULTS_BARRED', { by });
+  }
+
+  #refuseIfHeld(experiment: string): Result<never> | undefined {
+    if (!holder || holder.experiment === experiment) return undefined;
+    const isHeld = this.#system.clock.monotonicMs() < holder.untilMs;
+    return isHeld ? failure('FAULTS_UNDER_WAY', { by: holder.by }) : undefined;
+  }
+
+  #endAll(by: string): void {
+    holder = undefined;
+    this.#apply(NO_FAULTS, by);
+    this.#process.end();
+  }
+
+  #changeBarredFile(change: (file: string) => void): Result<null> {
+    const file = this.#barredFile;
+    if (file === undefined) return success(null);
+    try {
+      change(file);
+      return success(null);
+    } catch (thrown) {
+      return failure('FILE_UNWRITABLE', { file, reason: reasonOf(thrown) });
+    }
+  }
+
   #apply(faults: ActiveFaults, by: string): void {
     const hasChanged = fingerprintOf(faults) !== fingerprintOf(activeFaults());
     if (hasChanged) void this.#record('faults.changed', { by, faults: broken(faults) });
@@ -243,8 +321,9 @@ export class NodeFaults {
   }
 
   #barredBy(): string | undefined {
+    if (this.#barredFile === undefined) return this.#barredInMemory;
     try {
-      const by = fs.readFileSync(join(this.#dataDir, FAULTS_BARRED_FILE), 'utf8').trim();
+      const by = fs.readFileSync(this.#barredFile, 'utf8').trim();
       // The file is empty when the disk was full.
       return by || 'an operator';
     } catch {

@@ -1,4 +1,5 @@
 /** Starts the actors that serve every call of a skill on this node. Each is started after the ones that it sends to. */
+import { availableParallelism } from 'node:os';
 import { kvActor, skillPoolActor } from '../../actors/index.ts';
 import type { ActorRef } from '../../kernel/index.ts';
 import type { ApprovalEvent } from '../../sandbox/index.ts';
@@ -27,7 +28,7 @@ export interface NodeBase {
 
 /** The parts that are built after the services. The services call them only once the node has started. */
 export interface LaterParts
-  extends Pick<NodeEffectsParts, 'features' | 'members' | 'actors' | 'runs' | 'hear'> {
+  extends Pick<NodeEffectsParts, 'config' | 'features' | 'members' | 'actors' | 'runs' | 'hear'> {
   readonly onApproval: (event: ApprovalEvent) => void;
 }
 
@@ -56,6 +57,7 @@ export function startServices(base: NodeBase, later: LaterParts): NodeServices {
     system,
     ports,
     options,
+    config: later.config,
     features: later.features,
     halted: halts.judge,
     members: later.members,
@@ -63,7 +65,7 @@ export function startServices(base: NodeBase, later: LaterParts): NodeServices {
     runs: later.runs,
     hear: later.hear,
   });
-  const records = { journal, replication: opened.nodeLog };
+  const records = { journal, replication: opened.nodeLog, config: later.config };
   const rules = openNodePolicy(system, options, records, metrics?.meter, later.onApproval);
   const pool = tree.start('services', 'skills', skillPoolActor, {
     ...effects.poolArgs,
@@ -72,10 +74,11 @@ export function startServices(base: NodeBase, later: LaterParts): NodeServices {
     warmHosts,
     sandbox,
     slotsPerThread,
+    cores: availableParallelism(),
     refusal: skills.refusal,
     halted: halts.judge,
   });
-  const keeperArgs = { ...halts.keeperArgs, warmHosts, sandbox, policy: rules.refs };
+  const keeperArgs = { ...halts.keeperArgs, warmHosts, sandbox };
   const keepers = startSandboxManagers(tree, threads, keeperArgs);
   return { halts, kv, effects, rules, pool, keepers, capacity: threads.length * slotsPerThread };
 }

@@ -7,6 +7,7 @@ import { join, resolve } from 'node:path';
 import {
   type Failure,
   failure,
+  isBuiltInHash,
   type Log,
   type Result,
   type SkillPackage,
@@ -16,6 +17,9 @@ import {
 } from '../../contracts/index.ts';
 import { groupDirOf } from '../../data-directory/index.ts';
 import {
+  DefinitionSandbox,
+  isActorFile,
+  loadPackageIn,
   type PublishOptions,
   parsePackage,
   type RegistryEntry,
@@ -27,6 +31,7 @@ import {
 import type { PackagesState } from '../cluster/open-cluster.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { NodePorts } from '../node-ports.ts';
+import { NodeTrust } from './node-trust.ts';
 import { SIGNERS_FILE } from './open-registry.ts';
 
 /** What `skein skills ls` shows. */
@@ -51,7 +56,12 @@ const POLL_MS = 1_000;
 
 export class NodeSkills {
   readonly registry: SkillRegistry;
+  /** Evaluates actor files for this node. */
+  readonly definitions: DefinitionSandbox;
+  /** The actor files among `skillFolders` that have not been added yet. */
+  #actorFiles: readonly string[] = [];
   readonly #trust: TrustFile | undefined;
+  readonly #signers: NodeTrust;
   readonly #parts: { readonly timers: Timers; readonly log: Log };
   #followed: Followed | undefined;
   #unavailableReason: string | undefined;
@@ -62,11 +72,15 @@ export class NodeSkills {
 
   private constructor(
     registry: SkillRegistry,
+    definitions: DefinitionSandbox,
     trust: TrustFile | undefined,
+    signers: NodeTrust,
     parts: { readonly timers: Timers; readonly log: Log },
   ) {
     this.registry = registry;
+    this.definitions = definitions;
     this.#trust = trust;
+    this.#signers = signers;
     this.#parts = parts;
     registry.onChange((change, skill) => parts.log.info(`skill ${change}`, { skill }));
     trust?.onChange(() => void this.#readFolders().then(() => this.#reevaluateTrust()));
@@ -83,22 +97,59 @@ export class NodeSkills {
     const trust =
       file === undefined ? success(undefined) : await TrustFile.open({ file, timers, log });
     if (!trust.ok) return trust;
-    const registry = await ports.openRegistry(options, {
-      signers: () => trust.value?.trust().signers ?? [],
-      folders: () => trust.value?.trust().folders ?? [],
-      file,
-      wallMs: clock.wallMs,
-      requireSigned: options.requireSigned,
-    });
+    const signers = new NodeTrust(trust.value);
+    const definitions = new DefinitionSandbox(options.sandbox);
+    const { skillFolders: paths = [] } = options;
+    const skillFolders = paths.filter((path) => !isActorFile(path));
+    const registry = await ports.openRegistry(
+      { ...options, skillFolders },
+      {
+        definitions,
+        signers: signers.signers,
+        folders: () => trust.value?.trust().folders ?? [],
+        file,
+        wallMs: clock.wallMs,
+        requireSigned: options.requireSigned,
+      },
+    );
     if (!registry.ok) {
       trust.value?.close();
       return registry;
     }
-    const skills = new NodeSkills(registry.value, trust.value, { timers, log });
+    const skills = new NodeSkills(registry.value, definitions, trust.value, signers, {
+      timers,
+      log,
+    });
+    skills.#actorFiles = paths.filter(isActorFile);
     if (options.dataDir !== 'memory' && groupDirOf(options.dataDir)) skills.#pollGroupFolder();
     await skills.#readFolders();
     skills.#logRefused();
     return success(skills);
+  }
+
+  /**
+   * Adds the actor files that the options name. That runs them, so it must wait until the halt orders
+   * have been read. While the node is halted they are left for a later call.
+   */
+  async addActorFiles(): Promise<Result<void>> {
+    let result: Result<void> = success(undefined);
+    for (const file of this.#actorFiles) {
+      const loaded = await loadPackageIn(this.definitions, file);
+      if (this.#isClosed || (!loaded.ok && loaded.error.code === 'HALTED')) break;
+      this.#actorFiles = this.#actorFiles.filter((each) => each !== file);
+      const added = loaded.ok ? this.registry.hold(loaded.value, { folder: file }) : loaded;
+      if (!added.ok && result.ok) result = added;
+    }
+    return result;
+  }
+
+  get hasActorFilesLeft(): boolean {
+    return this.#actorFiles.length > 0;
+  }
+
+  /** Takes the cluster's trusted signers: null if it has none, undefined to use the node's own file. */
+  followSigners(text: string | null | undefined): void {
+    if (this.#signers.follow(text)) this.#reevaluateTrust();
   }
 
   /** Starts replicating the cluster's registry. */
@@ -248,6 +299,8 @@ export class NodeSkills {
   /** Loads the trusted folders, whose skills resumed or failed-over runs may need. */
   async #readFolders(): Promise<void> {
     for (const folder of this.#trust?.trust().folders ?? []) {
+      // An actor's file is never exempt from the sandbox, and reading it would run it.
+      if (isActorFile(folder)) continue;
       const read = await this.registry.read(folder);
       if (read.ok) continue;
       const reason = read.error.message;
@@ -261,8 +314,12 @@ export class NodeSkills {
   }
 
   #logRefused(): void {
-    for (const { name, version, refused } of this.registry.entries()) {
-      if (refused === null) continue;
+    for (const skill of this.registry.list()) {
+      // Checking a built-in skill would read its source, which can be megabytes. Each call checks it.
+      if (isBuiltInHash(skill.contentHash)) continue;
+      const refused = this.registry.refusal(skill)?.error.message;
+      if (refused === undefined) continue;
+      const { name, version } = skill.manifest;
       this.#parts.log.warn('stored skill is not allowed to run', {
         skill: `${name}@${version}`,
         reason: refused,

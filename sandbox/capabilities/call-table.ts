@@ -40,10 +40,12 @@ export const CALL_NAMES = Object.entries(CALLS).flatMap(([capability, calls]) =>
   Object.keys(calls).map((call) => `${capability}.${call}`),
 ) as readonly CallName[];
 /**
- * The only host call that needs no capability, because waiting affects nothing. Timers in the
+ * A host call that needs no capability, because waiting affects nothing. Timers in the
  * sandbox use it. A run does not wait for pending timers once the skill has returned.
  */
 export const WAIT = 'timer.wait';
+/** The host call through which a turn reads its actor's own storage, which needs no capability either. */
+export const STORAGE_READ = 'storage.read';
 /** The largest argument count of any call. */
 export const CALL_ARGUMENTS_MAX = 5;
 

@@ -7,6 +7,7 @@ import {
   type Json,
   type Result,
   type TenantId,
+  type TraceHeaders,
 } from '../../contracts/index.ts';
 import type { Effects, HostEffects } from './backends.ts';
 import type { CapabilityName } from './call-table.ts';
@@ -20,6 +21,8 @@ export interface CapabilityCall {
   readonly identity?: string;
   /** Identifies this call of this task across attempts and nodes. */
   readonly idempotencyKey?: string;
+  /** The W3C Trace Context headers to send with the request. */
+  readonly traceHeaders?: TraceHeaders | undefined;
   /** Aborts in-flight work when the run ends. */
   readonly signal: AbortSignal;
   /** Reports the number of bytes sent or received. */

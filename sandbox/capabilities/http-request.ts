@@ -23,6 +23,10 @@ const RequestSchema = Type.Object(
     /** Turns a 429 or 5xx response into the retryable failure HTTP_STATUS. */
     failWhenUnwell: Type.Optional(Type.Boolean()),
     redirect: Type.Optional(Type.Union([Type.Literal('manual'), Type.Literal('follow')])),
+    /** Ends an event stream after its first JSON-RPC response. */
+    until: Type.Optional(Type.Literal('json-rpc-response')),
+    /** Adds `cookies` to the response. It is optional because a skill's output schema may be closed. */
+    listCookies: Type.Optional(Type.Boolean()),
     /** The number of redirects followed so far, maintained by `ctx`. */
     hops: Type.Optional(Type.Integer({ minimum: 0, maximum: REDIRECTS_MAX })),
   },

@@ -6,14 +6,16 @@
  */
 import { failure, type Json, LIMITS, type Result, success } from '../../contracts/index.ts';
 import { smaller } from '../../contracts/schemas.ts';
-import type { HttpClient, HttpReply } from '../../host/index.ts';
+import type { HttpClient } from '../../host/index.ts';
 import { checkEgress, DEFAULT_PORTS, type HttpGrant, refuseUrl } from '../egress/egress.ts';
-import { retryAfterMs } from '../egress/retry-after.ts';
-import { type Redact, redactor } from '../secrets/redact.ts';
+import { isRetryableStatus, retryAfterMs } from '../egress/retry-after.ts';
+import { redactor } from '../secrets/redact.ts';
 import { filledHeaders, refuseSecrets, secretsIn } from '../secrets/secret-headers.ts';
-import type { Secrets } from '../secrets/secret-store.ts';
+import type { HostEffects } from './backends.ts';
 import { type Capability, type CapabilityCall, malformed, resourceId } from './capability.ts';
 import { type GuestRequest, isGuestRequest } from './http-request.ts';
+import { guestCookies, guestResponse } from './http-response.ts';
+import { jsonRpcResponseDetector } from './json-rpc-stream.ts';
 import { nextRequest } from './redirects.ts';
 
 const TIMEOUT_MS = 10_000;
@@ -43,7 +45,8 @@ export const http: Capability<'http'> = {
   lacks: 'network access for skills',
   refuse: ({ args: [request] }, grant, { secret }) => {
     if (!isGuestRequest(request)) {
-      const fields = 'url, method?, headers?, body?, timeoutMs?, redirect?, failWhenUnwell?';
+      const fields =
+        'url, method?, headers?, body?, timeoutMs?, redirect?, failWhenUnwell?, until?, listCookies?';
       return malformed('http', `the argument must be { ${fields} }`);
     }
     const { url, method = 'GET', headers = {}, body } = request;
@@ -60,7 +63,7 @@ export const http: Capability<'http'> = {
       return refused(`the body exceeds the granted limit of ${maxBytes} bytes`);
     return refuseUrl(url, grant) ?? refuseSecrets(headers, secret);
   },
-  serve: (call, grant, client, { effects }) => serveHttp(call, grant, client, effects.secret),
+  serve: (call, grant, client, { effects }) => serveHttp(call, grant, client, effects),
   actionOf: ({ args: [request] }) => {
     const { url: text = '', method = 'GET', headers } = Object(request) as Partial<GuestRequest>;
     const url = typeof text === 'string' && URL.canParse(text) ? new URL(text) : undefined;
@@ -83,7 +86,7 @@ async function serveHttp(
   call: CapabilityCall,
   grant: HttpGrant,
   client: HttpClient,
-  secrets: Secrets | undefined,
+  { secret: secrets, clock }: HostEffects,
 ): Promise<Result<Json>> {
   const request = call.args[0] as GuestRequest;
   const { url, method = 'GET', timeoutMs = TIMEOUT_MS } = request;
@@ -94,15 +97,18 @@ async function serveHttp(
   if (!headers.ok) return headers;
   const redact = redactor(secrets?.values() ?? []);
   const answerBytesMax = Math.min(grant.maxBytes ?? ANSWER_BYTES, ANSWER_BYTES);
+  // A skill that sets `traceparent` continues another trace, to which `tracestate` does not belong.
+  const traced = 'traceparent' in headers.value ? {} : call.traceHeaders;
   const reply = await client.send({
     ...where,
     secure: target.protocol === 'https:',
     hostHeader: target.host,
     path: `${target.pathname}${target.search}`,
     method,
-    headers: { ...keyFor(method, call.idempotencyKey), ...headers.value },
+    headers: { ...traced, ...keyFor(method, call.idempotencyKey), ...headers.value },
     ...(request.body === undefined ? {} : { body: request.body }),
     timeoutMs,
+    ...(request.until ? { isLastChunk: jsonRpcResponseDetector() } : {}),
     maxBytes: answerBytesMax,
     signal: call.signal,
   });
@@ -119,15 +125,23 @@ async function serveHttp(
     case 'failed':
       return failure('EGRESS_FAILED', { url: target.href, reason: redact(reply.reason) });
     case 'answered': {
-      const { status, headers, body } = redacted(reply, redact);
-      if (request.failWhenUnwell && (status === 429 || status >= 500)) {
-        const delayMs = retryAfterMs(headers['retry-after']);
+      const response = guestResponse(reply, redact);
+      const { status, headers } = response;
+      const delayMs = retryAfterMs(headers, clock?.wallMs());
+      // For most APIs a conflict is a result that the skill handles, unless the server asks for a retry.
+      const isTemporary = status === 409 ? delayMs !== undefined : isRetryableStatus(status);
+      if (request.failWhenUnwell && isTemporary) {
         const retryAfter = delayMs === undefined ? {} : { retryAfterMs: delayMs };
         return failure('HTTP_STATUS', { url: target.href, status, ...retryAfter });
       }
       const next = nextRequest(request, target, { status, headers });
       if (!next.ok) return next;
-      return success({ status, headers, body, ...(next.value ? { next: { ...next.value } } : {}) });
+      const cookies = request.listCookies && { cookies: guestCookies(reply, redact) };
+      return success({
+        ...response,
+        ...cookies,
+        ...(next.value ? { next: { ...next.value } } : {}),
+      });
     }
   }
 }
@@ -148,13 +162,3 @@ const SAFE_METHODS: readonly string[] = ['GET', 'HEAD'];
 /** Lets a service deduplicate retries of a request (draft-ietf-httpapi-idempotency-key-header). */
 const keyFor = (method: string, key: string | undefined): Record<string, string> =>
   key === undefined || SAFE_METHODS.includes(method) ? {} : { 'idempotency-key': `"${key}"` };
-
-type Answered = Extract<HttpReply, { kind: 'answered' }>;
-
-const redacted = ({ status, headers, body }: Answered, redact: Redact) => ({
-  status,
-  headers: Object.fromEntries(
-    Object.entries(headers).map(([name, value]) => [redact(name), redact(value)]),
-  ),
-  body: redact(body),
-});

@@ -3,8 +3,8 @@
  * messages, … })` and `ctx.llm.embed({ model, texts })`.
  */
 
-import Type, { type Static } from 'typebox';
-import { closed, fits, type Json, LIMITS, type Result } from '../../contracts/index.ts';
+import type { Static } from 'typebox';
+import { fits, type Json, type Result } from '../../contracts/index.ts';
 import { smaller } from '../../contracts/schemas.ts';
 import {
   type ActionAttributes,
@@ -14,63 +14,9 @@ import {
   malformed,
   resourceId,
 } from './capability.ts';
+import { CompletionSchema, EmbeddingSchema } from './llm-request.ts';
 
-const name = Type.String({ pattern: '^[A-Za-z0-9_-]{1,64}$' });
-const id = Type.String({ minLength: 1, maxLength: 200 });
-const MessageSchema = Type.Union([
-  Type.Object(
-    { role: Type.Union([Type.Literal('system'), Type.Literal('user')]), content: Type.String() },
-    closed,
-  ),
-  Type.Object(
-    {
-      role: Type.Literal('assistant'),
-      content: Type.String(),
-      calls: Type.Optional(
-        Type.Array(Type.Object({ id, tool: name, input: Type.Unknown() }, closed), {
-          maxItems: 100,
-        }),
-      ),
-    },
-    closed,
-  ),
-  Type.Object({ role: Type.Literal('tool'), call: id, content: Type.String() }, closed),
-]);
-const CompletionSchema = Type.Object(
-  {
-    model: Type.String({ minLength: 1, maxLength: 64 }),
-    messages: Type.Array(MessageSchema, { minItems: 1, maxItems: 4_000 }),
-    tools: Type.Optional(
-      Type.Array(
-        Type.Object(
-          {
-            name,
-            description: Type.String(),
-            input: Type.Object({ type: Type.Literal('object') }),
-          },
-          closed,
-        ),
-        { maxItems: 100 },
-      ),
-    ),
-    mayCall: Type.Optional(Type.Boolean()),
-    maxTokens: Type.Optional(Type.Integer({ minimum: 1, maximum: 1_000_000 })),
-    temperature: Type.Optional(Type.Number({ minimum: 0, maximum: 2 })),
-    stream: Type.Optional(Type.Boolean()),
-    timeoutMs: Type.Optional(Type.Integer({ minimum: 1, maximum: LIMITS.skillWallMsMax })),
-  },
-  { additionalProperties: false },
-);
 const isCompletion = fits(CompletionSchema);
-const EmbeddingSchema = Type.Object(
-  {
-    model: CompletionSchema.properties.model,
-    texts: Type.Array(Type.String({ minLength: 1 }), { minItems: 1, maxItems: 100 }),
-    dimensions: Type.Optional(Type.Integer({ minimum: 1, maximum: 10_000 })),
-    timeoutMs: CompletionSchema.properties.timeoutMs,
-  },
-  { additionalProperties: false },
-);
 const isEmbedding = fits(EmbeddingSchema);
 const MAX_TOKENS = 1_024;
 const TIMEOUT_MS = 60_000;
@@ -118,12 +64,15 @@ export const llm: Capability<'llm'> = {
   refuse: ({ name, args: [given] }, { models, maxTokens: limit = Number.POSITIVE_INFINITY }) => {
     if (name === 'llm.embed') {
       if (!isEmbedding(given))
-        return malformed('llm', 'the argument must be { model, texts, dimensions?, timeoutMs? }');
+        return malformed(
+          'llm',
+          'the argument must be { model, texts, dimensions?, user?, timeoutMs? }',
+        );
       return models.includes(given.model) ? undefined : notGranted(given.model);
     }
     if (!isCompletion(given)) {
       const reason =
-        'the argument must be { model, messages: [{ role, content }], tools?, mayCall?, maxTokens?, temperature?, stream?, timeoutMs? }';
+        'the argument must be { model, messages: [{ role, content }], tools?, mayCall?, maxTokens?, temperature?, stream?, timeoutMs? }, or have other options of CompletionRequest';
       return malformed('llm', reason);
     }
     const { model, maxTokens = 0 } = given;
@@ -132,17 +81,25 @@ export const llm: Capability<'llm'> = {
       ? denied('llm', `${maxTokens} tokens exceed the granted limit of ${limit}`)
       : undefined;
   },
-  serve: ({ name, args: [given], tenant, skill }, { maxTokens: limit = MAX_TOKENS }, models) => {
+  serve: (call, { maxTokens: limit = MAX_TOKENS }, models) => {
+    const {
+      name,
+      args: [given],
+      tenant,
+      skill,
+      traceHeaders,
+    } = call;
+    const caller = { tenant, skill, ...(traceHeaders && { traceHeaders }) };
     if (name === 'llm.embed') {
       const request = given as Static<typeof EmbeddingSchema>;
-      return models.embed({ timeoutMs: TIMEOUT_MS, ...request, tenant, skill });
+      return models.embed({ timeoutMs: TIMEOUT_MS, ...request, ...caller });
     }
     const wanted = {
       maxTokens: Math.min(MAX_TOKENS, limit),
       timeoutMs: TIMEOUT_MS,
       ...(given as Static<typeof CompletionSchema>),
     };
-    return models.complete({ ...wanted, tenant, skill });
+    return models.complete({ ...wanted, ...caller });
   },
   actionOf: ({ name, args: [given] }) => {
     const { model, maxTokens, texts } = Object(given) as Readonly<Record<string, unknown>>;

@@ -35,12 +35,13 @@ export const notify: Capability<'notify'> = {
       ? undefined
       : denied('notify', `channel ${channel} was not granted`);
   },
-  serve: ({ args: [given], tenant, skill, idempotencyKey: id }, _grant, channels) =>
+  serve: ({ args: [given], tenant, skill, idempotencyKey: id, traceHeaders }, _grant, channels) =>
     channels.send({
       ...(given as Static<typeof NoteSchema>),
       tenant,
       skill,
       ...(id === undefined ? {} : { id }),
+      ...(traceHeaders && { traceHeaders }),
     }),
   actionOf: ({ args: [given] }) => ({
     resource: { type: 'Channel', id: resourceId(Object(given).channel) },

@@ -5,12 +5,15 @@
  * value is then known to the skill and stored in the run's effect log.
  */
 import { success } from '../../contracts/index.ts';
-import { type Capability, denied, resourceId } from './capability.ts';
+import { type Capability, denied, grantedOf, resourceId } from './capability.ts';
 
 export const secret: Capability<'secret'> = {
   effective: (asked, granted) => {
     if (!asked || !granted) return undefined;
-    const names = asked.names.filter((name) => granted.names.includes(name));
+    // A skill can read only secrets that its manifest names, so `reveal` excludes the wildcard.
+    const names = asked.reveal
+      ? asked.names.filter((name) => granted.names.includes(name))
+      : [...grantedOf(asked.names, granted.names)];
     return { names, ...(asked.reveal && granted.reveal ? { reveal: true } : {}) };
   },
   lacks: 'secrets; the operator configures them with --secrets',

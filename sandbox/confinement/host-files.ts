@@ -23,10 +23,14 @@ const HOST_FOLDERS = ['sandbox', 'host', 'chunks'];
 /** The packages that `host-main` loads. `node-gyp-build` locates the isolated-vm addon. */
 export const HOST_PACKAGES = ['isolated-vm', 'typebox', 'node-gyp-build'];
 
-/** @param node the Node binary */
-export function hostFiles(node: string): readonly HostFile[] {
+/**
+ * @param node the Node binary
+ * @param hostMain the host's entry point, if it is not that of this installation
+ */
+export function hostFiles(node: string, hostMain?: string): readonly HostFile[] {
+  const sandbox = hostMain ? dirname(hostMain) : fileURLToPath(new URL('..', import.meta.url));
   // This is the repository root, or dist/ in the package.
-  const code = fileURLToPath(new URL('../..', import.meta.url)).replace(/\/$/, '');
+  const code = dirname(sandbox);
   const own = [
     ...HOST_FOLDERS.map((folderName) => join(code, folderName)),
     nearest('package.json', code),

@@ -111,7 +111,11 @@ export function wrapperArgs(options: LaunchOptions): readonly string[] {
     ...(nice ? [nice, '-n', String(HOST_PRIORITY)] : []),
     ...(confinement === NO_CONFINEMENT
       ? []
-      : confinementArgs(confinement, tools, hostFiles(options.node ?? process.execPath))),
+      : confinementArgs(
+          confinement,
+          tools,
+          hostFiles(options.node ?? process.execPath, options.hostMain),
+        )),
   ];
 }
 

@@ -10,7 +10,8 @@ const list = (ranges: readonly string[]): BlockList => {
   const blocks = new BlockList();
   for (const range of ranges) {
     const [address = '', prefix] = range.split('/');
-    blocks.addSubnet(address, Number(prefix), isIP(address) === 6 ? 'ipv6' : 'ipv4');
+    // `isIP` would compile a large pattern whenever a thread starts.
+    blocks.addSubnet(address, Number(prefix), address.includes(':') ? 'ipv6' : 'ipv4');
   }
   return blocks;
 };

@@ -14,6 +14,7 @@ import {
   type SkillManifest,
   success,
 } from '../../contracts/index.ts';
+import { type HttpClient, ProxyError, RESOLVED_BY_PROXY } from '../../host/index.ts';
 import { addressRefusal } from './addresses.ts';
 
 export type HttpGrant = NonNullable<CapabilityGrants['http']>;
@@ -25,9 +26,11 @@ export interface Destination {
   readonly port: number;
   /** The checked address to connect to. */
   readonly address: string;
+  /** The host's other checked addresses, if it has several. */
+  readonly otherAddresses?: readonly string[];
 }
 
-export type Resolve = (hostname: string) => Promise<readonly string[]>;
+export type Resolve = HttpClient['resolve'];
 
 const NOT_GRANTED_HOST = ' is not granted';
 const URL_LENGTH_MAX = 8_192;
@@ -64,21 +67,28 @@ export async function checkEgress(
 
   let addresses: readonly string[];
   try {
-    addresses = isIP(hostname) ? [hostname] : await resolve(hostname);
-  } catch {
-    return failure('EGRESS_FAILED', { url: url.href, reason: `${hostname} cannot be resolved` });
+    addresses = isIP(hostname) ? [hostname] : await resolve(hostname, url);
+  } catch (thrown) {
+    const reason = thrown instanceof ProxyError ? thrown.message : `${hostname} cannot be resolved`;
+    return failure('EGRESS_FAILED', { url: url.href, reason });
   }
-  for (const address of addresses) {
+  for (const address of addresses.filter((each) => each !== RESOLVED_BY_PROXY)) {
     // A skill must not learn which addresses internal names resolve to.
     const label = address === hostname ? address : `the address of ${hostname}`;
     const reason = refusalOf(address, grant)?.replace(address, label);
     if (reason !== undefined) return refused(text, reason);
   }
-  const [address] = addresses;
+  const [address, ...otherAddresses] = addresses;
   if (address === undefined) {
     return failure('EGRESS_FAILED', { url: url.href, reason: `${hostname} has no address` });
   }
-  return success({ url, hostname, port, address });
+  return success({
+    url,
+    hostname,
+    port,
+    address,
+    ...(otherAddresses.length > 0 ? { otherAddresses } : {}),
+  });
 }
 
 /** Returns the target, or the reason why it is refused. Performs no I/O. */

@@ -8,16 +8,21 @@
  *     loaded (if requested)                        assembly (a WebAssembly instance or memory exists)
  *
  * The first settlement wins. After it, every `ctx` call is refused here and ignored by the host and
- * the node. Thrown values leave as bounded strings; proxies and objects that are not Errors are
- * never inspected.
+ * the node. Thrown values leave as bounded strings, and a thrown proxy is never inspected.
+ *
+ * Some lines hold several statements, because line numbers must not move; see `prelude.ts`.
  */
-import { CALLS, WAIT } from '../capabilities/call-table.ts';
+
+import { CALLS, STORAGE_READ, WAIT } from '../capabilities/call-table.ts';
+import { spanning } from './diagnostics.ts';
+import { GUEST_REPORTING } from './reporting.ts';
+import { GUEST_NEXT_TURN } from './turn-batch.ts';
 
 export const GUEST_CONTEXT = `
 const post = $0;
 const PromiseClass = Promise;
 const ErrorClass = Error;
-const symbolText = Symbol.prototype.toString;
+
 const weakGet = WeakMap.prototype.get;
 const weakSet = WeakMap.prototype.set;
 const promiseThen = Promise.prototype.then;
@@ -140,85 +145,7 @@ const deliver = (json) => {
     retryable: answer.retryable }, answer.message));
 };
 
-/* Log lines are posted one way. */
-const LEVELS = ['debug', 'info', 'warn', 'error'];
-const log = (level, message, fields) => {
-  if (settled) throw refused('CAPABILITY_DENIED', 'log', 'the run has ended');
-  if (!config.log) throw refused('CAPABILITY_DENIED', 'log', 'it was not granted');
-  const line = { __proto__: null, level, message };
-  if (fields !== undefined) line.fields = fields;
-  let text;
-  try { text = encode(line, config.logCap); }
-  catch (thrown) {
-    if (isRefusal(thrown) && thrown.unit === 'bytes') throw overLimit('LOG_EXCEEDED', 'log', 'the line is too long');
-    throw refused('HOST_CALL_INVALID', 'log', refusalText(thrown));
-  }
-  logUnits += text.length + 32;
-  if (logUnits > config.logCap.bytes) throw overLimit('LOG_EXCEEDED', 'log', config.logCap.bytes + ' bytes');
-  post('log', text);
-};
-const asMessage = (value) => {
-  if (typeof value === 'string') return apply(toWellFormed, value, []);
-  if (typeof value === 'symbol') return apply(symbolText, value, []);
-  if (isError(value)) return describe(value).message;
-  try { return encode(value, config.logCap); } catch { return '[a value that is no JSON data]'; }
-};
-const consoleLine = (level) => (...values) => {
-  if (settled || !config.log) return;
-  let message = '';
-  for (let i = 0; i < values.length; i++) message += (i === 0 ? '' : ' ') + asMessage(values[i]);
-  log(level, message);
-};
-
-/* Thrown values are described as strings. */
-const dataAlong = (object, key) => {
-  for (let up = object, hops = 0; up !== null && hops < 8; up = getPrototypeOf(up), hops++) {
-    const descriptor = getOwnPropertyDescriptor(up, key);
-    if (descriptor === undefined) continue;
-    if (hasOwn(descriptor, 'value')) return descriptor.value;
-    /* Some libraries define message as a getter. It is skill code and still runs under the limits. */
-    return descriptor.get === undefined ? undefined : apply(descriptor.get, object, []);
-  }
-  return undefined;
-};
-const readText = (object, key, length, otherwise) => {
-  try {
-    const value = dataAlong(object, key);
-    return typeof value === 'string' ? cut(value, length) : otherwise;
-  } catch { return otherwise; }
-};
-const describe = (thrown) => {
-  const threw = (name, message, stack) => ({ __proto__: null, kind: 'threw', name, message, stack });
-  if (typeof thrown === 'string') return threw('string', cut(thrown, 2000));
-  if (typeof thrown === 'symbol') return threw('symbol', cut(apply(symbolText, thrown, []), 2000));
-  if (typeof thrown === 'function') return threw('function', 'threw a function');
-  if (typeof thrown !== 'object' || thrown === null) return threw(typeof thrown, 'threw ' + thrown);
-  if (!isError(thrown)) return threw('object', 'threw an object that is no Error');
-  const told = threw(readText(thrown, 'name', 100, 'Error'), readText(thrown, 'message', 2000, ''),
-    readText(thrown, 'stack', 4000));
-  if (mayPass(thrown)) told.retryable = true;
-  const status = statusIn(thrown);
-  if (status !== undefined) told.status = status;
-  return told;
-};
-const statusIn = (thrown) => {
-  try {
-    const status = dataAlong(thrown, 'status');
-    return typeof status === 'number' && status >= 100 && status < 600 && status % 1 === 0 ? status : undefined;
-  } catch { return undefined; }
-};
-/* An error is retryable if it says so or carries HTTP status 429 or 5xx. */
-const mayPass = (thrown) => {
-  try {
-    const status = dataAlong(thrown, 'status');
-    return dataAlong(thrown, 'retryable') === true || status === 429 || (status >= 500 && status < 600);
-  } catch { return false; }
-};
-const failureOf = (thrown) => {
-  if (isAllocationFailure(thrown)) return { __proto__: null, kind: 'out-of-memory' };
-  return apply(weakGet, hostErrors, [thrown]) || describe(thrown);
-};
-
+${spanning(78, GUEST_REPORTING)}
 /* The run ends once nothing is in flight, including calls that the skill did not await. */
 let ended = null, loadedHandler = null;
 const settle = (kind, text) => post(kind, text, limitTouched ? '1' : '0');
@@ -238,25 +165,25 @@ const succeed = (value) => {
 const run = async (load, input) => {
   let value;
   try {
-    const handler = await load(); loadedHandler = handler;
+    const handler = await load(); loadedHandler = handler; if (config.handlerSeed !== null) seedWith(config.handlerSeed);
     if (typeof handler !== 'function') {
       settled = true;
       return settle('failed', stringify({ __proto__: null, kind: 'refused', reason: config.missing }));
     }
     if (config.saysLoaded) post('loaded');
     hide(globalThis, PLATFORM, freeze({ __proto__: null, ctx, wait, startMs: config.startWallMs }));
-    value = await handler(parse(input), ctx);
+    value = await (config.isActor ? handler(parse(input), ctx, (reads) => call('storage', '${STORAGE_READ}', [reads])) : handler(parse(input), ctx));
   } catch (thrown) { ended = { __proto__: null, finish: fail, value: thrown }; return; }
   ended = { __proto__: null, finish: succeed, value };
 };
-
+const seedWith = (seed) => { s0 = seed[0]; s1 = seed[1]; s2 = seed[2]; s3 = seed[3] | 1; };
 const configure = (json) => {
   config = parse(json);
   nowMs = config.startWallMs;
   if (config.webAssembly) allowWebAssembly();
   tokens = config.hostCallsPerSecond;
   filledAtMs = nowMs;
-  s0 = config.seed[0]; s1 = config.seed[1]; s2 = config.seed[2]; s3 = config.seed[3] | 1;
+  seedWith(config.seed);
   const logger = create(null);
   const output = {};
   for (const level of LEVELS) {
@@ -289,17 +216,18 @@ return {
     if (issued === answered) return 'stuck';
     return limitTouched ? 'waits here' : 'waits';
   },
-  /* Starts the next turn in a resident realm, which has made no host call and touched no limit. Skill code has already
+  /* Starts the next run in a resident realm, which has no host call pending and touched no limit. Skill code has already
      run here, so unlike configure, this uses nothing that it could have replaced. */
   startAgain: (configJson, input) => {
     config = parse(configJson);
     nowMs = filledAtMs = config.startWallMs;
     tokens = config.hostCallsPerSecond;
-    s0 = config.seed[0]; s1 = config.seed[1]; s2 = config.seed[2]; s3 = config.seed[3] | 1;
-    logUnits = 0;
+    seedWith(config.seed);
+    logUnits = argumentUnits = issued = answered = 0;
     ended = null;
     settled = false;
     run(() => loadedHandler, input);
   },
+  nextTurn: ${GUEST_NEXT_TURN},
 };
 `;

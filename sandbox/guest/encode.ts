@@ -6,8 +6,8 @@
  * `encode(value, cap)` writes JSON from own data properties only. It never calls a getter, `toJSON`
  * or `toString`. Proxy traps do run, once per property, inside the isolate and its limits. Anything
  * that is not plain JSON data is refused with its type and location, not converted. `cap` limits
- * size (UTF-16 units here, exact bytes in the host), depth and value count, each checked before the
- * work that it limits.
+ * size (UTF-16 units here, exact bytes in the host), depth and the number of objects and arrays,
+ * each checked before the work that it limits.
  *
  * As in JSON, `undefined` becomes null at the top level and in arrays, and is omitted from objects.
  */
@@ -46,13 +46,19 @@ const nameKind = (prototype) => {
 
 const encode = (root, cap) => {
   let text = '';
+  let piece = '';
+  let free = cap.bytes;
   let nodes = 0;
   const put = (part) => {
-    if (text.length + part.length > cap.bytes) tooLarge('bytes');
-    text += part;
+    if ((free -= part.length) < 0) tooLarge('bytes');
+    piece += part;
+    if (piece.length < 16384) return;
+    // The round trip gives one flat string. Until then, each part takes 32 bytes besides its text.
+    text += parse(stringify(piece));
+    piece = '';
   };
   const putString = (value, pointer) => {
-    if (text.length + value.length + 2 > cap.bytes) tooLarge('bytes');
+    if (value.length + 2 > free) tooLarge('bytes');
     if (!apply(isWellFormed, value, [])) invalid(pointer, 'half of a character', 'well-formed text');
     put(stringify(value));
   };
@@ -62,7 +68,7 @@ const encode = (root, cap) => {
   };
   const putList = (list, pointer, parents) => {
     const { value: length } = getOwnPropertyDescriptor(list, 'length');
-    if (typeof length !== 'number' || !(length <= cap.nodes - nodes)) tooLarge('values');
+    if (typeof length !== 'number' || !(2 * length <= free)) tooLarge('bytes');
     put('[');
     for (let i = 0; i < length; i++) {
       if (i > 0) put(',');
@@ -75,7 +81,7 @@ const encode = (root, cap) => {
     const prototype = getPrototypeOf(record);
     if (prototype !== null && prototype !== ObjectPrototype) invalid(pointer, nameKind(prototype), 'plain JSON data');
     const keys = ownKeys(record);
-    if (keys.length > cap.nodes - nodes) tooLarge('values');
+    if (keys.length > cap.bytes) tooLarge('bytes');
     let first = true;
     put('{');
     for (let i = 0; i < keys.length; i++) {
@@ -96,6 +102,7 @@ const encode = (root, cap) => {
   };
   const putObject = (value, pointer, parents) => {
     if (parents.depth >= cap.depth) tooLarge('levels');
+    if (++nodes > cap.nodes) tooLarge('values');
     for (let up = parents; up !== null; up = up.parent) {
       if (up.value === value) invalid(pointer, 'a cycle', 'plain JSON data');
     }
@@ -104,7 +111,6 @@ const encode = (root, cap) => {
     else putRecord(value, pointer, here);
   };
   const visit = (value, pointer, parents) => {
-    if (++nodes > cap.nodes) tooLarge('values');
     switch (typeof value) {
       case 'string': return putString(value, pointer);
       case 'number':
@@ -117,6 +123,6 @@ const encode = (root, cap) => {
     }
   };
   visit(root, '', { __proto__: null, value: undefined, parent: null, depth: 0 });
-  return text;
+  return text + piece;
 };
 `;

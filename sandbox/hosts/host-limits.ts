@@ -79,6 +79,8 @@ export function watchdogTimeouts({ cpuMs, wallMs, inputBytes, outputBytes }: Res
  * guest charges the same.
  */
 export const LOG_LINE_BYTES = 32;
+/** Room beyond `logBytes` for the two notices that a host may add to the lines of a run. */
+export const LOG_NOTICE_BYTES = 512;
 
 export interface FrameBudget {
   readonly bytes: number;
@@ -102,6 +104,6 @@ export function frameBudget(resources: ResourceContract): FrameBudget {
       depth: Math.max(outputDepth, ARGUMENT_BOUNDS.depth),
       nodes: Math.max(outputNodes, ARGUMENT_BOUNDS.nodes),
     },
-    frames: 2 * hostCalls + Math.ceil(logBytes / LOG_LINE_BYTES) + 1,
+    frames: 2 * hostCalls + Math.ceil(logBytes / LOG_LINE_BYTES) + 3,
   };
 }

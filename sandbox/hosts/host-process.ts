@@ -3,6 +3,7 @@
  * time. It is untrusted: all its output is bounded and validated, and SIGKILL always ends it. Each
  * host ends with one typed `SandboxExit`, the first cause that occurred.
  */
+
 import {
   type Clock,
   canonicalJson,
@@ -21,7 +22,6 @@ import {
   type TimerHandle,
   type Timers,
 } from '../../contracts/index.ts';
-import { HOST_PRIORITY } from '../confinement/launch.ts';
 import type { HaltCheck } from '../kill-switch/active-orders.ts';
 import { encodeFrame, FrameReader } from '../protocol/frame-codec.ts';
 import { type NodeFrame, parseHostFrame, type ReadyFrame } from '../protocol/frames.ts';
@@ -36,12 +36,10 @@ import {
   loadMsOf,
   memoryClassOf,
 } from './host-limits.ts';
+import { HostPriority } from './host-priority.ts';
 import { startFailure } from './start-failure.ts';
+import { StrayLog } from './stray-log.ts';
 
-/** CPU time after which a call is deprioritized. Most calls finish sooner. */
-const LONG_CALL_CPU_MS = 10_000;
-/** CPU time is polled rarely, because reading it costs more than a short call. */
-const POLL_INTERVAL_MS = 1_000;
 /** How much stderr is kept, which is enough for V8's fatal error message. */
 const STDERR_BYTES = 4_096;
 /** More stderr than this is a protocol violation. */
@@ -105,13 +103,13 @@ export class HostProcess {
   #tenant: TenantId | undefined;
   #current: HostedRun | undefined;
   #runs = 0;
+  readonly #strays = new StrayLog();
   /** The number of the run that was suspended for the current one. */
   #suspendedRun: number | undefined;
   /** The source of the module that the process has loaded. */
   #source: string | undefined;
   #readDeadline: TimerHandle | undefined;
-  #priorityPoll: TimerHandle | undefined;
-  #isDeprioritized = false;
+  readonly #priority: HostPriority;
   #budget: FrameBudget = IDLE_FRAMES;
   #frames = 0;
   #stderr = '';
@@ -131,6 +129,7 @@ export class HostProcess {
       onFrame: (body) => this.#receive(body),
     });
     this.#handle = options.processes.start(options.spec);
+    this.#priority = new HostPriority(this.#handle, options.timers);
     this.#handle.onData((bytes) => this.#read(bytes));
     this.#handle.onStderr((bytes) => this.#readStderr(bytes));
     this.#handle.onExit((exit) => this.#died(exit));
@@ -210,9 +209,11 @@ export class HostProcess {
     this.#current = run;
     this.#budget = frameBudget(request.resources);
     this.#frames = 0;
-    this.#deprioritizeWhenLong();
+    this.#priority.watch();
+    this.#runs++;
+    if (request.skill.manifest.sandbox === false) this.#strays.add(this.#runs, run.strayLog());
     void run.enter({
-      run: ++this.#runs,
+      run: this.#runs,
       send: (frame, sent) => {
         if (module !== undefined && frame.kind === 'run') {
           this.#source = source;
@@ -227,32 +228,9 @@ export class HostProcess {
     void run.report.then(() => {
       if (this.#current !== run) return;
       this.#current = undefined;
-      this.#priorityPoll?.cancel();
+      this.#priority.stop();
       this.#budget = { ...IDLE_FRAMES, frames: 0 };
     });
-  }
-
-  /**
-   * Lowers the priority of a call that has used a lot of CPU, and restores it for the next call.
-   * Elapsed time is ignored, or a call that was starved on a busy machine would be penalized
-   * further.
-   */
-  #deprioritizeWhenLong(): void {
-    const { yieldProcessor, processorTimes } = this.#handle;
-    if (!yieldProcessor || !processorTimes) return;
-    if (this.#isDeprioritized) yieldProcessor(0);
-    this.#isDeprioritized = false;
-    this.#priorityPoll?.cancel();
-    const poll = (firstRanMs?: number): void => {
-      this.#priorityPoll = this.#options.timers.after(POLL_INTERVAL_MS, () => {
-        const { ranMs } = processorTimes() ?? {};
-        this.#isDeprioritized =
-          ranMs !== undefined && ranMs - (firstRanMs ?? ranMs) >= LONG_CALL_CPU_MS;
-        if (this.#isDeprioritized) yieldProcessor(HOST_PRIORITY);
-        else poll(firstRanMs ?? ranMs);
-      });
-    };
-    poll();
   }
 
   #refuse({ tenant, skill, input, resources }: RunRequest): Result<never> | undefined {
@@ -305,8 +283,10 @@ export class HostProcess {
 
   #receive(body: Uint8Array): void {
     if (this.#exit) return;
-    if (++this.#frames > this.#budget.frames) return this.#protocol('more frames than allowed');
     const parsed = parseHostFrame(body, this.#budget.data);
+    const stray = 'frame' in parsed && parsed.frame.kind === 'stray' ? parsed.frame : undefined;
+    if (stray && this.#strays.write(stray.run, stray.message)) return;
+    if (++this.#frames > this.#budget.frames) return this.#protocol('more frames than allowed');
     if ('invalid' in parsed) return this.#protocol(parsed.invalid);
     const { frame } = parsed;
     if (this.#settleReady && frame.kind === 'ready') {
@@ -333,7 +313,7 @@ export class HostProcess {
     if (this.#exit) return;
     this.#exit = exit;
     this.#readDeadline?.cancel();
-    this.#priorityPoll?.cancel();
+    this.#priority.stop();
     this.#handle.kill();
     this.#current?.hostEnded(exit);
     const reason = describeSandboxExit(exit);

@@ -12,15 +12,17 @@
  * A waiting run can be suspended in favour of another. It is re-executed from its effect log when
  * its answer arrives.
  *
- * In a resident realm the module is already loaded, and the run is suspended at its first host
- * call, which is not passed on.
+ * In a resident realm the module is already loaded. An actor's turn is suspended at its first host
+ * call, which is not passed on. A skill makes its calls and is never suspended, because a
+ * re-execution would lack the module variables that it has seen.
  */
 import type { Clock, Timers } from '../../contracts/index.ts';
-import type { AnswerFrame, Ending, RunFrame } from '../protocol/frames.ts';
+import type { AnswerFrame, Ending, RunFrame, TurnBatch } from '../protocol/frames.ts';
 import { judgeInput, judgeOutput } from '../run/validate-io.ts';
 import type { Skill } from './module-as-script.ts';
 import { type GuestEntry, guestConfig, loadSkill, type Realm } from './realm.ts';
 import { type LimitWatch, watchLimits } from './run-limits.ts';
+import { runBatch } from './turn-batch.ts';
 
 export interface RunEnd {
   /** Undefined if the run was suspended. */
@@ -32,14 +34,14 @@ export interface RunEnd {
   readonly limitTouched: boolean;
   /** Whether the run allocated WebAssembly memory, which lives outside the heap. */
   readonly hasAssembly?: boolean;
-  /** Whether the guest attempted a host call. */
-  readonly hasCalled?: boolean;
+  /** Whether the run's host calls allow its realm to serve another run. */
+  readonly mayKeepRealm?: boolean;
   /** Whether the guest left a rejection unhandled. */
   readonly hasUnhandled?: boolean;
 }
 
 export interface GuestRunOptions {
-  /** Whether an earlier turn has run in the realm. */
+  /** Whether an earlier run has used the realm. */
   readonly isResident: boolean;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -93,7 +95,9 @@ export class GuestRun {
   #settled = false;
   #isSuspended = false;
   #hasAssembly = false;
-  #hasCalled = false;
+  #calls = 0;
+  #hasReadSecret = false;
+  #hasWaitedLong = false;
   #hasTouchedLimit = false;
   /** Maps the error message of each failed host call to its sequence number. */
   readonly #failedCalls = new Map<string, number>();
@@ -112,10 +116,12 @@ export class GuestRun {
       // WebAssembly used after settlement counts too, because the run lasts until the guest is
       // idle.
       if (kind === 'assembly') this.#hasAssembly = true;
-      if (this.#settled || kind === 'assembly') return;
+      // The guest ends a batch at its first host call or log line, so neither is passed on.
+      if (this.#settled || kind === 'assembly' || frame.batch) return;
       if (kind === 'call') {
-        this.#hasCalled = true;
-        if (options.isResident) this.suspend();
+        this.#calls++;
+        this.#hasReadSecret ||= first === 'secret.get';
+        if (options.isResident && frame.entry === 'actor') this.suspend();
         else options.onCall({ name: first, argsJson: second, seq: Number(third) });
       } else if (kind === 'log') {
         options.onLog(first);
@@ -160,15 +166,25 @@ export class GuestRun {
     }
     const heap = this.#realm.isolate.getHeapStatisticsSync();
     const settlement = this.#isSuspended ? undefined : await this.#settlement.promise;
+    this.#realm.firstRunMs ??= this.#usedMs();
     return {
       ...(settlement ? this.#outcomeOf(settlement) : { ending: undefined }),
       cpuMs: this.#cpuMsAtMost(),
       heapBytes: heap.total_heap_size + heap.externally_allocated_size,
       limitTouched: this.#hasTouchedLimit,
       hasAssembly: this.#hasAssembly,
-      hasCalled: this.#hasCalled,
+      mayKeepRealm: this.#mayKeepRealm(),
       hasUnhandled: this.#unhandled !== undefined,
     };
+  }
+
+  /**
+   * A kept realm holds no pending call or timer, and no secret. A skill that waits long is better off
+   * in fresh realms, where it yields its host.
+   */
+  #mayKeepRealm(): boolean {
+    if (this.#frame.entry === 'actor') return this.#calls === 0;
+    return this.#calls === this.#answered && !this.#hasReadSecret && !this.#hasWaitedLong;
   }
 
   #outcomeOf({ kind, json }: Settlement): Pick<RunEnd, 'ending' | 'outputJson'> {
@@ -182,6 +198,7 @@ export class GuestRun {
    * guest did not post one.
    */
   async #drive(): Promise<Ending | undefined> {
+    if (this.#frame.batch) return this.#driveBatch(this.#frame.batch);
     const refusal = judgeInput(this.#frame) ?? (await this.#start());
     if (refusal) return refusal;
     while (!this.#settled) {
@@ -189,11 +206,21 @@ export class GuestRun {
       if (status === 'settled') break;
       if (status === 'stuck') return { kind: 'never-settled' };
       if (status === 'waits here') this.#hasTouchedLimit = true;
-      const answer = await this.#nextAnswer(status === 'waits');
+      const answer = await this.#nextAnswer(status === 'waits' && !this.#options.isResident);
       if (!answer) break;
       if (!answer.ok) this.#failedCalls.set(answer.message, answer.seq);
       await this.#enter('deliver', JSON.stringify(answer));
     }
+    return undefined;
+  }
+
+  async #driveBatch(batch: TurnBatch): Promise<undefined> {
+    const { json, isInterrupted } = await runBatch(this.#frame, batch, this.#realm);
+    if (this.#realm.isolate.isDisposed) this.#hit('heap');
+    this.#settled = true;
+    // An interrupted turn may have touched a limit or left work behind.
+    this.#hasTouchedLimit = isInterrupted;
+    this.#settlement.resolve({ kind: 'batch', json });
     return undefined;
   }
 
@@ -232,7 +259,7 @@ export class GuestRun {
   /** An unhandled rejection fails the skill, just as it terminates a Node process. */
   #endingOf(thrown: unknown): Ending {
     if (!(thrown instanceof Error)) {
-      const message = typeof thrown === 'string' ? thrown.slice(0, 2_000) : 'it is no Error';
+      const message = String(thrown).slice(0, 2_000);
       return { kind: 'threw', name: typeof thrown, message };
     }
     const { name, message, stack = '' } = thrown;
@@ -251,8 +278,11 @@ export class GuestRun {
   async #nextAnswer(maySuspend: boolean): Promise<AnswerFrame | undefined> {
     const { timers, onWaits } = this.#options;
     while (this.#answers.length === 0 && !this.#isSuspended) {
-      const thresholdMs = Math.max(WAITS_MS, HOSTS_PER_CPU * this.#cpuMsAtMost());
-      const notice = timers.after(thresholdMs, () => maySuspend && onWaits(this.#answered));
+      const repeatMs = this.#cpuMsAtMost() + (this.#realm.firstRunMs ?? 0);
+      const notice = timers.after(Math.max(WAITS_MS, HOSTS_PER_CPU * repeatMs), () => {
+        this.#hasWaitedLong = true;
+        if (maySuspend) onWaits(this.#answered);
+      });
       await this.#watch.waiting(this.#answerArrived.promise);
       notice.cancel();
       this.#answerArrived = Promise.withResolvers();
@@ -292,6 +322,7 @@ function endingOfSettlement(
   kind: string,
   json: string,
 ): Pick<RunEnd, 'ending' | 'outputJson'> {
+  if (kind === 'batch') return { ending: { kind: 'value', value: null }, outputJson: json };
   if (kind !== 'value') return { ending: failureEnding(JSON.parse(json)) };
   const ending = judgeOutput(frame, json);
   return ending.kind === 'value' ? { ending, outputJson: json } : { ending };
@@ -303,14 +334,15 @@ function endingOfSettlement(
 function failureEnding(reported: Record<string, unknown>): Ending {
   if (reported.kind === 'out-of-memory') return { kind: 'limit', limit: 'heap' };
   const { seq, code, capability, reason, unit } = reported;
-  const { pointer, found, expected, name, message, stack, retryable, status } = reported;
+  const { pointer, found, expected, name, message, stack, properties, retryable, status } =
+    reported;
   const fieldsOf: Record<string, object> = {
     'call-failed': { seq },
     'call-refused': { code, capability, reason },
     refused: { reason },
     'output-too-large': { unit },
     'output-invalid': { pointer, found, expected },
-    threw: { name, message, stack, retryable, status },
+    threw: { name, message, stack, properties, retryable, status },
   };
   return { kind: reported.kind, ...fieldsOf[String(reported.kind)] } as Ending;
 }

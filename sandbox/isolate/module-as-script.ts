@@ -4,7 +4,7 @@
  * large libraries takes longer than a call. The script keeps module semantics: strict mode,
  * top-level await, and exports that are read afterwards.
  */
-import { ACTOR_TURN } from '../guest/loaders.ts';
+import { ACTOR_TURN } from '../guest/actor-turn.ts';
 import type { ModuleFrame, RunFrame } from '../protocol/frames.ts';
 
 /** The code to run in a realm. */
@@ -14,12 +14,13 @@ export type Skill = Pick<ModuleFrame, 'source'> & Pick<RunFrame, 'entry'>;
 const END = '\nexport {\n';
 const EXPORTS = /^\nexport \{\n((?: {2}[\w$]+(?: as [\w$]+)?,?\n)+)\};\n$/;
 const MODULE_ONLY_SYNTAX = /\bimport\s*\.\s*meta\b/;
-const EXPORTED = { skill: 'default', actor: 'actor' } as const;
+const EXPORTED = { skill: 'default', actor: 'actor', workflow: 'workflow' } as const;
 const PREFIX = {
   skill: "(async function () {'use strict';",
+  workflow: "(async function () {'use strict';",
   actor: `(async function () { return ((actor) => {${ACTOR_TURN} return turnOf(actor); })(await (async function () {'use strict';`,
 } as const;
-const SUFFIX = { skill: '})', actor: '})()); })' } as const;
+const SUFFIX = { skill: '})', workflow: '})', actor: '})()); })' } as const;
 
 /** The file name of skill code in stack traces. */
 export const SKILL_FILE = { filename: 'skill.js' } as const;

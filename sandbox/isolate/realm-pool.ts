@@ -1,7 +1,7 @@
 /**
  * Prepares one realm between runs so that the next run does not wait. The previous isolate is
  * reused if its run ended cleanly, since the next run is probably of the same skill. The realm of
- * a resident actor can be kept instead.
+ * a resident actor, or of a skill with `reuseContext`, can be kept instead.
  *
  * A new isolate is created only after the old one's memory is released. V8 reserves 512 MiB of code
  * range per isolate, a second reservation would exceed the data limit, and V8 would abort the
@@ -62,7 +62,7 @@ export class RealmPool {
     }
   }
 
-  /** Keeps the realm of a finished turn, with its module variables, for the package `owner`. */
+  /** Keeps the realm of a finished run, with its module variables, for the package `owner`. */
   keep(realm: Realm, owner: string): void {
     this.#resident = { realm, owner };
   }

@@ -1,7 +1,7 @@
 /**
  * Creates realms and loads a skill's module into them. A realm is a fresh context that has run only
- * the prelude. It serves one run, or successive turns of a resident actor. No isolated-vm object is
- * reachable inside: strings go in, and `post` is the only way out.
+ * the prelude. It serves one run or, if it is resident, successive runs of one package. No
+ * isolated-vm object is reachable inside: strings go in, and `post` is the only way out.
  *
  * An isolate can host successive realms of the same skill. They share only V8 internals (compiled
  * code and the symbol registry, whose names carry no information), and code of an earlier realm
@@ -16,7 +16,7 @@ import type { RunEntry } from '../run/schema-rules.ts';
 import { SKILL_FILE, type Skill, scriptOf } from './module-as-script.ts';
 
 /** The prelude's functions, which are the only entry points into the guest. */
-export type GuestEntry = 'configure' | 'start' | 'startAgain' | 'deliver' | 'status';
+export type GuestEntry = 'configure' | 'start' | 'startAgain' | 'nextTurn' | 'deliver' | 'status';
 
 export interface Realm {
   readonly memoryMiB: number;
@@ -27,6 +27,8 @@ export interface Realm {
   linked: Linked | undefined;
   /** The code cache that an earlier isolate produced for the skill. */
   compiled: Compiled | undefined;
+  /** The CPU time of the realm's first run, which includes the module's top level. */
+  firstRunMs: number | undefined;
   /** Receives the guest's posts. The run sets it. */
   post: (kind: string, ...parts: string[]) => void;
   /** Called when V8 hits a fatal error in the isolate. The run sets it. */
@@ -62,7 +64,6 @@ export const isSameSkill = (one: Skill, other: Skill): boolean =>
 
 /** The smallest memory limit that isolated-vm accepts. */
 const ISOLATE_MIB_MIN = 8;
-const LOADERS = { skill: SKILL_LOADER, actor: ACTOR_LOADER };
 
 export function createRealm(memoryMiB: number): Realm {
   let current: Realm | undefined;
@@ -89,6 +90,7 @@ export function createRealm(memoryMiB: number): Realm {
       configure: entry('configure'),
       start: entry('start'),
       startAgain: entry('startAgain'),
+      nextTurn: entry('nextTurn'),
       deliver: entry('deliver'),
       status: entry('status'),
     };
@@ -156,7 +158,9 @@ export function compiledIn({ isolate, linked }: Realm): Compiled | undefined {
 }
 
 function linkModule(module: ivm.Module, entry: RunEntry['kind'], realm: Realm): ivm.Module {
-  const loader = realm.isolate.compileModuleSync(LOADERS[entry], { filename: 'skein:loader' });
+  const loader = realm.isolate.compileModuleSync(entry === 'actor' ? ACTOR_LOADER : SKILL_LOADER, {
+    filename: 'skein:loader',
+  });
   loader.instantiateSync(realm.context, (specifier) => {
     if (specifier === 'skill') return module;
     throw new Error('there is nothing to import');
@@ -198,6 +202,7 @@ export async function loadSkill(
 export const guestConfig = ({
   entry,
   seed,
+  loadSeed,
   startWallMs,
   webAssembly,
   log,
@@ -206,8 +211,10 @@ export const guestConfig = ({
   argumentCap,
 }: RunFrame) => ({
   saysLoaded: loadMs > 0,
+  isActor: entry === 'actor',
   missing: entry === 'skill' ? 'the default export is not a function' : 'it exports no `actor`',
-  seed,
+  seed: loadSeed ?? seed,
+  handlerSeed: loadSeed ? seed : null,
   startWallMs,
   webAssembly,
   log,
@@ -215,7 +222,7 @@ export const guestConfig = ({
   hostCallsInFlight: resources.hostCallsInFlight,
   hostCallsPerSecond: resources.hostCallsPerSecond,
   argumentCap,
-  logCap: { bytes: resources.logBytes, depth: 8, nodes: 1_000 },
+  logBytes: resources.logBytes,
   outputCap: {
     bytes: resources.outputBytes,
     depth: resources.outputDepth,

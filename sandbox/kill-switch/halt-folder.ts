@@ -10,7 +10,7 @@ import fs from 'node:fs';
 import { join } from 'node:path';
 import { canonicalJson, failure, type Result, reasonOf, success } from '../../contracts/index.ts';
 import { makeFolder } from '../../host/index.ts';
-import { writeFileDurably } from '../../store/index.ts';
+import { writeFileDurably } from '../../store/sqlite/database-file.ts';
 import { mergeRecords } from './active-orders.ts';
 import { DAMAGED, type HaltOrder, type HaltRecord, readHaltRecord } from './halt-order.ts';
 

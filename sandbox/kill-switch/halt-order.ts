@@ -59,6 +59,12 @@ export const DAMAGED = 'damaged-';
 /** Whether the node issued the order to itself. Such an order does not apply to other nodes. */
 export const isOwnOrder = (id: string): boolean => id === LEASE || id.startsWith(DAMAGED);
 
+/**
+ * The ID of the order that halts the releases before data format 4 in an upgraded cluster. Later
+ * releases ignore it.
+ */
+export const OLDER_RELEASES_ORDER = 'h-da7af0a7da7a0004';
+
 /** The format of a halt order ID. */
 export const HALT_ID = /^h-[0-9a-f]{16}$/;
 /** The maximum length of a reason or an operator's name. */

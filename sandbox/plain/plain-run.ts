@@ -2,8 +2,10 @@
  * The skill's side of an unsandboxed run. It provides the same `ctx`, limits and endings as the
  * sandbox, in the caller's realm.
  */
+
 import type { Timers } from '../../contracts/index.ts';
 import type { PlainHandler } from '../../skill.ts';
+import { diagnostics } from '../diagnostics.ts';
 import type { AnswerFrame, Ending, HostFrame, RunFrame } from '../protocol/frames.ts';
 import { judgeInput, judgeOutput } from '../run/validate-io.ts';
 import { SkillCalls } from './skill-calls.ts';
@@ -72,11 +74,9 @@ export class PlainRun {
       return 'kind' in output ? output : judgeOutput(frame, output.json);
     } catch (thrown) {
       this.#thrown = thrown;
-      const { stack } = Object(thrown) as { readonly stack?: unknown };
+      const { stack } = diagnostics.describe(thrown);
       const ending = calls.endingOf(thrown);
-      return ending.kind === 'threw' && typeof stack === 'string'
-        ? { ...ending, stack: stack.slice(0, 4_000).toWellFormed() }
-        : ending;
+      return ending.kind === 'threw' && stack !== undefined ? { ...ending, stack } : ending;
     }
   }
 

@@ -3,11 +3,14 @@
  * Serialization, limits and errors match `guest/context.ts`, including their wording, which skills
  * can observe.
  */
+
 import type { Json, TokenBucket } from '../../contracts/index.ts';
 import type { HttpRequest, PlainContext, SkillContext, SkillLog } from '../../skill.ts';
 import { CALLS, type CallName, type CapabilityName, WAIT } from '../capabilities/call-table.ts';
 import type { NextRequest } from '../capabilities/redirects.ts';
+import { diagnostics, isInstance } from '../diagnostics.ts';
 import { GUEST_ENCODE } from '../guest/encode.ts';
+import { LOG_FULL } from '../guest/reporting.ts';
 import type { AnswerFrame, Ending, RunFrame } from '../protocol/frames.ts';
 import { callRate } from '../run/call-rate.ts';
 
@@ -15,11 +18,7 @@ type Cap = { readonly bytes: number; readonly depth: number; readonly nodes: num
 /** `timer` is not a real capability and needs no grant. */
 type Capability = CapabilityName | 'timer';
 type HostCallName = CallName | typeof WAIT;
-type RefusalCode =
-  | 'CAPABILITY_DENIED'
-  | 'HOST_CALL_INVALID'
-  | 'HOST_CALLS_EXCEEDED'
-  | 'LOG_EXCEEDED';
+type RefusalCode = 'CAPABILITY_DENIED' | 'HOST_CALL_INVALID' | 'HOST_CALLS_EXCEEDED';
 type Level = keyof SkillLog;
 
 interface Refusal {
@@ -49,26 +48,19 @@ export interface SkillOutlets {
   ) => void;
 }
 
-const LOG_DEPTH = 8;
-const LOG_NODES = 1_000;
 /** Each log line is charged this much on top of its text. */
 const LOG_LINE_UNITS = 32;
-const MESSAGE_CHARACTERS = 2_000;
-const NAME_CHARACTERS = 100;
-const cut = (text: unknown, length = MESSAGE_CHARACTERS): string =>
-  String(text).slice(0, length).toWellFormed();
-
-/** Describes a thrown value that is not an Error. */
-function describeThrown(thrown: unknown): string {
-  if (typeof thrown === 'string' || typeof thrown === 'symbol') return String(thrown);
-  if (typeof thrown === 'function') return 'threw a function';
-  return Object(thrown) === thrown ? 'threw an object that is no Error' : `threw ${thrown}`;
-}
 
 /** An error is retryable if it says so or carries HTTP status 429 or 5xx, as in the sandbox. */
-function isRetryable(thrown: Error & { readonly status?: unknown; readonly retryable?: unknown }) {
-  const { status, retryable } = thrown;
-  return retryable === true || status === 429 || (Number(status) >= 500 && Number(status) < 600);
+function retryFactsOf(error: Error): { readonly retryable?: true; readonly status?: number } {
+  const given = diagnostics.read(error, 'status');
+  const status = typeof given === 'string' || typeof given === 'number' ? Number(given) : 0;
+  const isRetryable =
+    diagnostics.read(error, 'retryable') === true ||
+    given === 429 ||
+    (status >= 500 && status < 600);
+  const isStatus = Number.isInteger(given) && status >= 100 && status < 600;
+  return { ...(isRetryable && { retryable: true }), ...(isStatus && { status }) };
 }
 
 /** Provides a skill's `ctx` and tracks the calls made through it. */
@@ -185,15 +177,9 @@ export class SkillCalls {
       const known = this.#endings.get(thrown);
       if (known) return known;
     }
-    if (!(thrown instanceof Error)) {
-      return { kind: 'threw', name: typeof thrown, message: cut(describeThrown(thrown)) };
-    }
-    const message = cut(thrown.message);
-    const retryable = isRetryable(thrown) ? { retryable: true } : {};
-    const { status } = thrown as { readonly status?: unknown };
-    const isStatus = Number.isInteger(status) && Number(status) >= 100 && Number(status) < 600;
-    const extras = { ...retryable, ...(isStatus ? { status: Number(status) } : {}) };
-    return { kind: 'threw', name: cut(thrown.name, NAME_CHARACTERS), message, ...extras };
+    const { name, message, properties } = diagnostics.describe(thrown);
+    const facts = isInstance(thrown, Error) ? retryFactsOf(thrown) : {};
+    return { kind: 'threw', name, message, ...(properties && { properties }), ...facts };
   }
 
   #call(capability: Capability, name: HostCallName, args: readonly unknown[]): Promise<unknown> {
@@ -233,28 +219,19 @@ export class SkillCalls {
     return text;
   }
 
-  #asMessage(value: unknown, cap: Cap): string {
-    if (typeof value === 'string' || typeof value === 'symbol') return String(value).toWellFormed();
-    if (value instanceof Error) return cut(value.message);
-    try {
-      return this.#encoded('log', value, cap);
-    } catch {
-      return '[a value that is no JSON data]';
-    }
-  }
-
   #log(level: Level, message: unknown, fields: object | undefined): void {
-    if (this.isSettled) throw this.#refused('CAPABILITY_DENIED', 'log', 'the run has ended');
+    if (this.isSettled) return;
     if (!this.#frame.log) throw this.#refused('CAPABILITY_DENIED', 'log', 'it was not granted');
     const { logBytes } = this.#frame.resources;
-    const cap = { bytes: logBytes, depth: LOG_DEPTH, nodes: LOG_NODES };
-    const line = { level, message: this.#asMessage(message, cap), fields };
-    const text = this.#encoded('log', line, cap);
+    const rest =
+      fields === undefined ? {} : { fields: JSON.parse(diagnostics.json(fields)) as Json };
+    const line = { level, message: diagnostics.text(message), ...rest };
+    if (this.#logUnits > logBytes) return;
+    const text = JSON.stringify(line);
     this.#logUnits += text.length + LOG_LINE_UNITS;
-    if (this.#logUnits > logBytes) {
-      throw this.#overLimit('LOG_EXCEEDED', 'log', `${logBytes} bytes`);
-    }
-    this.#outlets.log(JSON.parse(text), Buffer.byteLength(text));
+    const written =
+      this.#logUnits > logBytes ? ({ level: 'warn', message: LOG_FULL } as const) : line;
+    this.#outlets.log(written, Buffer.byteLength(text));
   }
 
   #encoded(capability: Capability, value: unknown, cap: Cap): string {
@@ -264,8 +241,6 @@ export class SkillCalls {
       if (!isRefusal(thrown))
         throw this.#refused('HOST_CALL_INVALID', capability, 'an argument cannot be read');
       const { kind, unit, pointer, found, expected } = thrown;
-      if (kind === 'large' && capability === 'log' && unit === 'bytes')
-        throw this.#overLimit('LOG_EXCEEDED', 'log', 'the line is too long');
       const reason =
         kind === 'large'
           ? `the arguments have too many ${unit}`

@@ -66,6 +66,7 @@ export const ACTIONS: Readonly<Record<string, ActionRow>> = {
   'secret.get': row('Secret', {}, EFFECT),
   'actor.tell': row('ActorKind', ACTOR, EFFECT),
   'actor.ask': row('ActorKind', ACTOR, EFFECT),
+  'tool.call': row('Tool', {}, EFFECT),
   'notify.send': row('Channel', {}, EFFECT),
   'llm.complete': row('Model', { maxTokens: 'Long' }, EFFECT),
   'llm.embed': row('Model', { texts: 'Long' }, EFFECT),

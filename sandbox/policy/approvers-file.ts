@@ -5,13 +5,14 @@
 
 import { join } from 'node:path';
 import Type from 'typebox';
-import { checker, closed, failure, type Result, success } from '../../contracts/index.ts';
-import { readConfig } from '../../host/config-file.ts';
-import { FileChanges, fileStamp } from '../../host/index.ts';
+import { checker, closed, failure, LIMITS, type Result, success } from '../../contracts/index.ts';
+import { configIn } from '../../host/config-file.ts';
+import { FileChanges, fileStamp, readBounded } from '../../host/index.ts';
 import { parseKeyText } from '../../transport/index.ts';
 import type { ApprovalTerms, Approver } from './approval.ts';
 
-const APPROVERS_FILE = 'approvers.yaml';
+/** The name of the file, next to the policy file. */
+export const APPROVERS_FILE = 'approvers.yaml';
 const EXPIRES_AFTER_MS = 15 * 60_000;
 
 export const ApproversSchema = Type.Object(
@@ -71,7 +72,13 @@ export function approvalTerms(folder: string | undefined): () => Promise<Result<
 
 async function readApprovers(file: string): Promise<Result<ApprovalTerms>> {
   if (fileStamp(file) === undefined) return success(NO_APPROVERS);
-  const read = await readConfig(file, check);
+  const text = await readBounded(file, LIMITS.manifestBytes);
+  return text.ok ? approversIn(text.value, file) : text;
+}
+
+/** Parses the text of an approvers file. Fails with CONFIG_INVALID. */
+export function approversIn(text: string, file: string): Result<ApprovalTerms> {
+  const read = configIn(text, file, check);
   if (!read.ok) return read;
   const { expiresAfterMs = EXPIRES_AFTER_MS, release } = read.value;
   const approvers: Approver[] = [];

@@ -30,21 +30,13 @@ export interface EngineCounts {
 
 /** Decides requests against a set of Cedar policies. */
 export class PolicyEngine {
-  readonly #sets = new Map<string, ParsedSet | string>();
   readonly #cache: DecisionCache;
-  readonly #prefix: string;
-  #hasSchema = false;
-  #slots = 0;
   #decided = 0;
   #cached = 0;
 
-  /**
-   * A `decisionsMax` of 0 disables the decision cache. Engines on the same thread do not share
-   * parsed sets.
-   */
+  /** A `decisionsMax` of 0 disables the decision cache. */
   constructor({ decisionsMax }: { readonly decisionsMax?: number } = {}) {
     this.#cache = new DecisionCache(decisionsMax);
-    this.#prefix = `engine-${++engines}`;
     try {
       // Cedar is loaded now so that loading does not count against the first decision's timeout.
       cedar();
@@ -89,7 +81,7 @@ export class PolicyEngine {
     const unreadable = whyUnreadable(request, 'request');
     if (unreadable !== undefined) return denied(row.risk, [], unreadable);
     try {
-      const set = this.#setOf(source);
+      const set = parsedSets.of(source);
       if (typeof set === 'string') return denied(row.risk, [], set);
       const answer = cedar().statefulIsAuthorized(authorizationCall(request, set.slot, row.risk));
       if (answer.type === 'failure') {
@@ -113,9 +105,19 @@ export class PolicyEngine {
       };
     }
   }
+}
+
+/**
+ * The policy sets that Cedar holds in its memory. Cedar frees a set only when its slot is reused, so
+ * all engines of a thread share one bounded cache.
+ */
+class ParsedSets {
+  readonly #sets = new Map<string, ParsedSet | string>();
+  #hasSchema = false;
+  #slots = 0;
 
   /** Returns the parsed set or the parse error. Errors are cached too. */
-  #setOf(source: PolicySource): ParsedSet | string {
+  of(source: PolicySource): ParsedSet | string {
     const known = this.#sets.get(source.hash);
     if (known !== undefined) {
       this.#sets.delete(source.hash);
@@ -129,10 +131,10 @@ export class PolicyEngine {
   }
 
   #freeSlot(): string {
-    if (this.#sets.size < SETS_MAX) return `${this.#prefix}/${++this.#slots}`;
+    if (this.#sets.size < SETS_MAX) return `set-${++this.#slots}`;
     const [[hash, oldest] = ['', '']] = this.#sets;
     this.#sets.delete(hash);
-    return typeof oldest === 'string' ? `${this.#prefix}/${++this.#slots}` : oldest.slot;
+    return typeof oldest === 'string' ? `set-${++this.#slots}` : oldest.slot;
   }
 
   #parse({ policies }: PolicySource, slot: string): ParsedSet | string {
@@ -152,7 +154,7 @@ export class PolicyEngine {
   }
 }
 
-let engines = 0;
+const parsedSets = new ParsedSets();
 
 /** A policy that names a built-in skill by its hash keeps matching it after an upgrade. */
 const canonicalHash = (contentHash: string): string =>

@@ -18,7 +18,7 @@ export function grantsSource(grants: CapabilityGrants): PolicySource {
   const key = JSON.stringify(grants);
   const found = known.get(key);
   if (found) return found;
-  const made = policySource([...grantPolicies(grants), ...ownPolicies(grants)], 'grants');
+  const made = policySource([...grantPolicies(grants), TOOLS, ...ownPolicies(grants)], 'grants');
   keepNewest(known, key, made, HASHES_KEPT);
   return made;
 }
@@ -70,3 +70,6 @@ const permit = (id: string, action: string, when?: string): NamedPolicy => ({
 /** Quotes untrusted text as a Cedar string literal that it cannot break out of. */
 export const cedarString = (text: string): string =>
   `"${text.replace(/[^\u0020-\u0021\u0023-\u005b\u005d-\u007e]/gu, (character) => `\\u{${character.codePointAt(0)?.toString(16)}}`)}"`;
+
+/** Without a policy file, a workflow may call the tools that the node's own program provides. */
+const TOOLS = permit('skein.tools', 'action == Action::"tool.call"');

@@ -13,7 +13,7 @@ import { PolicyEngine } from './engine.ts';
 import { grantsSource } from './grant-policies.ts';
 import { grantsPolicy } from './grants-policy.ts';
 import type { PolicyInForce, policyActor } from './policy-actor.ts';
-import { type ActionFacts, type AuditFact, type RunPolicy, WHOLE_RUN } from './policy-check.ts';
+import type { ActionFacts, AuditFact, RunPolicy } from './policy-check.ts';
 import { type PolicyRequest, refusal } from './policy-request.ts';
 
 /**
@@ -61,18 +61,6 @@ export async function runPolicyOf(
     claim: (action) => agent.claim(action),
     ...(policy.isReplicated && { confirmAudit: () => agent.confirmAudit() }),
   };
-}
-
-/**
- * Warms up the engine with a throwaway decision, which saves a thread's first call about 100 ms.
- */
-export async function warmPolicy(
-  system: ActorSystem,
-  policy: SkillPolicy | undefined,
-): Promise<void> {
-  const made = await runPolicyOf(system, policy, { grants: { log: true } });
-  const principal = { name: 'nobody', version: '0.0.0', contentHash: '', tenant: 'nobody' };
-  await made?.decide({ principal, action: 'run', ...WHOLE_RUN });
 }
 
 const agentOf = (system: ActorSystem, refs: PolicyRefs): PolicyAgent =>

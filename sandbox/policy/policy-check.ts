@@ -97,6 +97,41 @@ export async function guardedCall(
   const described = describe(call);
   if (!described) return refuseUndescribed(call, grants, effects, context);
   const request = { principal: context.principal, action: call.name, ...described };
+  const permitted = withinDecision(grants, request);
+  return guarded(call, request, context, {
+    refuse: () => refuseCall(call, permitted, effects),
+    serve: () => serveCall(call, permitted, effects),
+  });
+}
+
+/**
+ * Checks a workflow's call of a tool, whose name and input are the arguments. Succeeds if the tool may
+ * be called now. Fails with POLICY_DENIED or APPROVAL_*.
+ */
+export function guardedToolCall(
+  call: CapabilityCall,
+  context: PolicyCheckContext,
+): Promise<Result<Json>> {
+  const resource = { type: 'Tool', id: String(call.args[0]) };
+  const request = { principal: context.principal, action: call.name, resource, attributes: {} };
+  return guarded(call, request, context, {
+    refuse: () => undefined,
+    serve: async () => ({ ok: true, value: null }),
+  });
+}
+
+interface GuardedAction {
+  /** Returns why the action would fail whatever the policy says. */
+  readonly refuse: () => Failure | undefined;
+  readonly serve: () => Promise<Result<Json>>;
+}
+
+async function guarded(
+  call: CapabilityCall,
+  request: PolicyRequest,
+  context: PolicyCheckContext,
+  action: GuardedAction,
+): Promise<Result<Json>> {
   const decision = await decideInTime(request, context);
   const fact = {
     decision,
@@ -104,17 +139,16 @@ export async function guardedCall(
     correlationId: context.correlationId,
     isEffect: ACTIONS[call.name]?.isEffect ?? true,
   };
-  const permitted = withinDecision(grants, request);
   if (!decision.allowed) {
     // If no policy matched, the capability may be able to give a more specific reason.
     const isUnmatched = decision.determining.length === 0 && decision.policyHash !== '';
-    const refused = isUnmatched ? refuseCall(call, permitted, effects) : undefined;
+    const refused = isUnmatched ? action.refuse() : undefined;
     const answer = refused ?? denialOf(decision, request);
     audit(context, { ...fact, code: answer.error.code });
     return answer;
   }
   const serve = async (): Promise<Result<Json>> => {
-    const answer = await serveCall(call, permitted, effects);
+    const answer = await action.serve();
     if (isRefusal(answer)) audit(context, { ...fact, code: answer.error.code });
     else if (!fact.isEffect) audit(context, fact);
     return answer;
@@ -123,7 +157,7 @@ export async function guardedCall(
   if (isLow && !fact.isEffect) return serve();
   // The capability checks first, so that no approval is requested or consumed for a call that it
   // would refuse.
-  const refused = refuseCall(call, permitted, effects);
+  const refused = action.refuse();
   if (refused) {
     audit(context, { ...fact, code: refused.error.code });
     return refused;
@@ -143,7 +177,7 @@ export async function guardedCall(
   }
   audit(context, { ...fact, approval: claimed.value });
   if (context.policy?.confirmAudit) await untilReplicated(call, context);
-  return serveCall(call, permitted, effects);
+  return action.serve();
 }
 
 const CONFIRM_RETRY_MS = 100;

@@ -18,9 +18,12 @@ export const isPolicyFile = (file: string): boolean => file.endsWith('.cedar');
  */
 export async function checkPolicyFile(file: string): Promise<Result<CheckedPolicies>> {
   const text = await readBounded(file, BYTES_MAX);
-  if (!text.ok) return text;
+  return text.ok ? checkPolicyText(text.value, file) : text;
+}
+
+function checkPolicyText(text: string, file: string): Result<CheckedPolicies> {
   try {
-    return success(checkPolicies(text.value, file));
+    return success(checkPolicies(text, file));
   } catch (thrown) {
     const reason = `the policy engine cannot read the file: ${reasonOf(thrown)}`;
     return failure('POLICY_INVALID', { file, line: 1, column: 1, reason });
@@ -32,7 +35,13 @@ export async function checkPolicyFile(file: string): Promise<Result<CheckedPolic
  * at the first error.
  */
 export async function readPolicyFile(file: string): Promise<Result<PolicySource>> {
-  const checked = await checkPolicyFile(file);
+  const text = await readBounded(file, BYTES_MAX);
+  return text.ok ? policyIn(text.value, file) : text;
+}
+
+/** Like `readPolicyFile`, for the text of a file. */
+export function policyIn(text: string, file: string): Result<PolicySource> {
+  const checked = checkPolicyText(text, file);
   if (!checked.ok) return checked;
   const { source, problems } = checked.value;
   if (source)

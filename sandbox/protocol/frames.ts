@@ -10,8 +10,10 @@ import {
   CALL_ARGUMENTS_MAX,
   CALL_NAMES,
   CAPABILITY_NAMES,
+  STORAGE_READ,
   WAIT,
 } from '../capabilities/call-table.ts';
+import { PROPERTIES_LENGTH_MAX } from '../guest/diagnostics.ts';
 import type { RunEntry, RunRules } from '../run/schema-rules.ts';
 import { exceededBound, type JsonBounds } from './json-measure.ts';
 
@@ -44,12 +46,29 @@ export interface RunFrame {
   readonly startWallMs: number;
   readonly webAssembly: boolean;
   /**
-   * Set if the turn may run in a resident realm. It identifies the package, and only turns with the
-   * same value share a realm.
+   * Set if the run may use a resident realm. It identifies the package, and only runs with the same
+   * value share a realm.
    */
   readonly resident?: string;
+  /**
+   * Seeds the module's top level separately, so that the handler draws the same random numbers in a
+   * fresh realm as in a resident one.
+   */
+  readonly loadSeed?: readonly number[];
+  /** Set if `input` lists the inputs of several turns. The value is then a list of outputs. */
+  readonly batch?: TurnBatch;
   /** For an unsandboxed skill: an ID of the call that is stable across retries. */
   readonly callId?: string;
+}
+
+/** The turns of a batch. Each names its rules by their index. */
+export interface TurnBatch {
+  readonly turns: readonly {
+    readonly seed: readonly number[];
+    readonly follows: boolean;
+    readonly rules: number;
+  }[];
+  readonly rules: readonly RunRules[];
 }
 
 /**
@@ -91,6 +110,8 @@ export const EndingSchema = Type.Union([
       name: text(200),
       message: text(4_000),
       stack: Type.Optional(text(8_000)),
+      /** The JSON of the thrown value's causes and other properties. */
+      properties: Type.Optional(text(PROPERTIES_LENGTH_MAX)),
       /** Set if the error marks itself as transient. */
       retryable: Type.Optional(Type.Boolean()),
       /** The HTTP status that a client library attached to the error. */
@@ -103,7 +124,7 @@ export const EndingSchema = Type.Union([
     {
       kind: Type.Literal('call-refused'),
       code: oneOf('CAPABILITY_DENIED', 'HOST_CALL_INVALID', 'HOST_CALLS_EXCEEDED', 'LOG_EXCEEDED'),
-      capability: oneOf(...CAPABILITY_NAMES, 'timer'),
+      capability: oneOf(...CAPABILITY_NAMES, 'timer', 'storage'),
       reason: text(1_000),
     },
     closed,
@@ -120,6 +141,11 @@ export const EndingSchema = Type.Union([
 ]);
 /** How a skill's code ended, as reported by its host process. */
 export type Ending = Static<typeof EndingSchema>;
+
+/** The length of a `stray` frame's message, at which the frame fits the limit of an idle host. */
+export const STRAY_LENGTH_MAX = 1_200;
+/** A process sends at most this many `stray` frames between the starts of two runs. */
+export const STRAYS_MAX = 20;
 
 const HostFrameSchema = Type.Union([
   Type.Object(
@@ -150,7 +176,7 @@ const HostFrameSchema = Type.Union([
       kind: Type.Literal('call'),
       run: count,
       seq: count,
-      name: oneOf(...CALL_NAMES, WAIT),
+      name: oneOf(...CALL_NAMES, WAIT, STORAGE_READ),
       args: Type.Unsafe<readonly Json[]>({ type: 'array', maxItems: CALL_ARGUMENTS_MAX }),
     },
     closed,
@@ -167,6 +193,8 @@ const HostFrameSchema = Type.Union([
     },
     closed,
   ),
+  /** An unsandboxed run that has ended left an error behind. */
+  Type.Object({ kind: Type.Literal('stray'), run: count, message: text(STRAY_LENGTH_MAX) }, closed),
   Type.Object(
     {
       kind: Type.Literal('done'),
@@ -191,7 +219,7 @@ export type ReadyFrame = Extract<HostFrame, { kind: 'ready' }>;
 const isHostFrame = fits(HostFrameSchema);
 const utf8 = new TextDecoder('utf-8', { fatal: true });
 
-/** The depth and value count that a frame adds around the skill's data. */
+/** The depth and the objects that a frame adds around the skill's data. */
 const ENVELOPE: JsonBounds = { depth: 4, nodes: 64 };
 
 export function parseHostFrame(
@@ -237,7 +265,7 @@ function isSafeJson(value: unknown): boolean {
 export const ARGUMENT_BOUNDS = {
   bytes: LIMITS.hostCallArgumentBytes,
   depth: 32,
-  nodes: 10_000,
+  nodes: LIMITS.skillOutputNodes,
   /** The total for all calls of a run, because the effect log stores every one. */
   totalBytes: 8 * LIMITS.hostCallArgumentBytes,
 } as const;

@@ -1,17 +1,17 @@
 /**
- * Measures the depth and value count of JSON text before it is parsed. A parser allocates whatever
+ * Measures the depth of JSON text and counts its objects and arrays before it is parsed. A parser allocates whatever
  * the input describes, so frames from a hostile host are checked here first. Malformed text may be
  * overcounted but never undercounted.
  */
 
 export interface JsonBounds {
   readonly depth: number;
+  /** The number of objects and arrays, which take far more memory than their text. */
   readonly nodes: number;
 }
 
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
-const COMMA = 0x2c;
 const OPEN_BRACKET = 0x5b;
 const CLOSE_BRACKET = 0x5d;
 const OPEN_BRACE = 0x7b;
@@ -20,7 +20,7 @@ const CLOSE_BRACE = 0x7d;
 /** Returns the first limit that the text exceeds, or undefined if it is within both. */
 export function exceededBound(json: Uint8Array, bounds: JsonBounds): keyof JsonBounds | undefined {
   let depth = 0;
-  let nodes = 1;
+  let nodes = 0;
   for (let at = 0; at < json.length; at++) {
     switch (json[at]) {
       case QUOTE:
@@ -28,19 +28,14 @@ export function exceededBound(json: Uint8Array, bounds: JsonBounds): keyof JsonB
         break;
       case OPEN_BRACKET:
       case OPEN_BRACE:
-        depth++;
-        nodes++;
-        if (depth > bounds.depth) return 'depth';
+        if (++depth > bounds.depth) return 'depth';
+        if (++nodes > bounds.nodes) return 'nodes';
         break;
       case CLOSE_BRACKET:
       case CLOSE_BRACE:
         depth--;
         break;
-      case COMMA:
-        nodes++;
-        break;
     }
-    if (nodes > bounds.nodes) return 'nodes';
   }
   return undefined;
 }

@@ -21,7 +21,7 @@ export interface TapedEffect {
    * Absent if the run ended before the answer arrived. A replay then does not deliver one either.
    */
   readonly answer?: EffectAnswer;
-  /** The guest's virtual time after the answer was delivered. */
+  /** The guest's virtual time after the answer was delivered. Absent for a call that was held for approval. */
   readonly atMs?: number;
 }
 
@@ -38,9 +38,48 @@ export interface HostCall {
   readonly args: readonly Json[];
 }
 
+/** Returns the error of a call at which the run was held for approval. The guest never received it. */
+const holdOf = ({ answer, atMs }: TapedEffect): SkeinError | undefined =>
+  answer?.ok === false && answer.error.code === 'APPROVAL_REQUIRED' && atMs === undefined
+    ? answer.error
+    : undefined;
+
+/** Returns whether a recorded call has an answer for the guest. */
+export const isDelivered = (effect: TapedEffect): boolean =>
+  effect.answer !== undefined && !holdOf(effect);
+
 export class EffectRecorder {
-  readonly #answered: TapedEffect[] = [];
+  readonly #answered: TapedEffect[];
+  readonly #inherited: ReadonlyMap<number, TapedEffect>;
   readonly #open = new Map<number, HostCall>();
+
+  /** `inherited` are the answers that the run received before it was held for approval. */
+  constructor(inherited: readonly TapedEffect[] = []) {
+    this.#answered = [...inherited];
+    this.#inherited = new Map(inherited.map((effect) => [effect.seq, effect]));
+  }
+
+  /** The number of calls without an answer. */
+  get openCalls(): number {
+    return this.#open.size;
+  }
+
+  /** Returns whether the call at this position was answered before the run was held. */
+  hasInherited(seq: number): boolean {
+    return this.#inherited.has(seq);
+  }
+
+  /** Compares a call with the one that was made at its position before the run was held. */
+  divergenceOf(call: HostCall): Divergence | undefined {
+    const made = this.#inherited.get(call.seq);
+    if (!made || textOf(made) === textOf(call)) return undefined;
+    // The arguments are left out, because the skill may have read a secret by now.
+    return {
+      at: call.seq,
+      found: `a different ${printable(call.name, 100)}`,
+      expected: formatCall(made),
+    };
+  }
 
   called(call: HostCall): void {
     this.#open.set(call.seq, call);
@@ -69,8 +108,18 @@ export class EffectRecorder {
     return answer && !answer.ok ? answer.error : undefined;
   }
 
-  tape(seed: string, startWallMs: number): EffectTape {
-    const open = [...this.#open.values()].map(({ seq, name, args }) => ({ seq, name, args }));
+  /** `held` is the call that needed approval, if the run ended for that reason. */
+  tape(
+    seed: string,
+    startWallMs: number,
+    held?: { readonly seq: number; readonly error: SkeinError },
+  ): EffectTape {
+    const open = [...this.#open.values()].map(
+      ({ seq, name, args }): TapedEffect =>
+        seq === held?.seq
+          ? { seq, name, args, answer: { ok: false, error: held.error } }
+          : { seq, name, args },
+    );
     return { seed, startWallMs, effects: [...this.#answered, ...open] };
   }
 }
@@ -96,7 +145,7 @@ export class EffectReplayer {
 
   constructor(tape: EffectTape) {
     this.#effects = new Map(tape.effects.map((effect) => [effect.seq, effect]));
-    this.#answers = tape.effects.filter((effect) => effect.answer !== undefined);
+    this.#answers = tape.effects.filter(isDelivered);
   }
 
   /** Returns the answers that are now due, in recorded order, or the point of divergence. */
@@ -108,6 +157,12 @@ export class EffectReplayer {
     }
     this.#called.add(call.seq);
     return this.#due();
+  }
+
+  /** Returns the error with which the recorded run was held for approval at this call, if it was. */
+  heldAt(seq: number): SkeinError | undefined {
+    const effect = this.#effects.get(seq);
+    return effect && holdOf(effect);
   }
 
   /** Returns the first recorded call that the finished run did not make. */

@@ -6,14 +6,16 @@
 
 import {
   type Clock,
+  checkedCanonicalJson,
   failure,
   type Json,
+  type Mismatch,
   type Result,
   success,
   type Timers,
 } from '../../contracts/index.ts';
 import { identityOf } from '../../contracts/schemas.ts';
-import { WAIT } from '../capabilities/call-table.ts';
+import { STORAGE_READ, WAIT } from '../capabilities/call-table.ts';
 import { NOT_GRANTED } from '../capabilities/dispatch.ts';
 import { modelSpanAttributes } from '../capabilities/llm.ts';
 import { explainEgressRefusal } from '../egress/egress.ts';
@@ -25,6 +27,9 @@ import type { RunRequest } from './run-request.ts';
 
 /** Longer than any run can last. */
 const WAIT_MS_MAX = 3_600_000;
+
+/** `JSON.stringify` escapes only the surrogates that have no partner. */
+const ESCAPED_SURROGATE = /\\ud[89a-f]/;
 
 export class HostCalls {
   readonly gate: PolicyCheckContext;
@@ -44,6 +49,8 @@ export class HostCalls {
     const { skill, tenant, policy, correlationId } = request;
     this.#request = request;
     this.#ports = { clock, timers };
+    for (const { answer } of request.resumes?.effects ?? [])
+      this.#answerBytes += answer?.ok ? jsonBytes(answer.value) : 0;
     this.gate = { policy, principal: principalOf(skill, tenant), correlationId, clock, timers };
   }
 
@@ -61,7 +68,7 @@ export class HostCalls {
     readonly result: Result<Json>;
     readonly endWallMs: number;
   }> {
-    const { skill, tenant, grants, effects, task } = this.#request;
+    const { skill, tenant, grants, effects, task, readStorage } = this.#request;
     const startWallMs = this.#ports.clock.wallMs();
     const call = {
       name,
@@ -78,13 +85,18 @@ export class HostCalls {
     const begun = { seq, name, startWallMs, detail: subjectOf(args) };
     this.#open.set(seq, `${name} ${begun.detail}`.trim());
     notifyListener(this.#request, ({ onHostCallBegun }) => onHostCallBegun?.(begun));
+    const traceHeaders = this.#request.traceHeaders?.(seq);
     const served = await (name === WAIT
       ? this.#sleep(args)
-      : this.#allowed().then((allowed) =>
-          allowed.ok ? guardedCall(call, grants, effects, this.gate) : allowed,
-        ));
+      : name === STORAGE_READ && readStorage
+        ? readStorage(args[0] ?? null)
+        : this.#allowed().then((allowed) =>
+            allowed.ok
+              ? guardedCall({ ...call, traceHeaders }, grants, effects, this.gate)
+              : allowed,
+          ));
     this.#open.delete(seq);
-    const result = this.#limitSize(printableFailure(this.#explainDenial(served)));
+    const result = this.#admit(name, printableFailure(this.#explainDenial(served)));
     const endWallMs = this.#ports.clock.wallMs();
     const detail = `${begun.detail} ${result.ok ? '' : result.error.code}`.trim();
     notifyListener(this.#request, ({ onHostCall }) =>
@@ -143,11 +155,20 @@ export class HostCalls {
   }
 
   /**
-   * Limits the total size of answers, because the effect log stores them all. Past the limit, the
-   * answer is a failure.
+   * Replaces an answer that the effect log cannot store with a failure: one that is not well-formed
+   * text, or one past the limit on the total size.
    */
-  #limitSize(result: Result<Json>): Result<Json> {
-    this.#answerBytes += result.ok ? jsonBytes(result.value) : 0;
+  #admit(name: string, result: Result<Json>): Result<Json> {
+    const json = (result.ok && JSON.stringify(result.value)) || '';
+    if (result.ok && ESCAPED_SURROGATE.test(json)) {
+      const checked = checkedCanonicalJson(result.value, 'answer');
+      if (!checked.ok) {
+        const { found, pointer = '/' } = checked.error.details as Partial<Mismatch>;
+        const reason = printable(`its answer has ${found} at ${pointer}`, 300);
+        return failure('SERVICE_REFUSED', { service: name, reason });
+      }
+    }
+    this.#answerBytes += Buffer.byteLength(json);
     if (this.#answerBytes <= ANSWER_BYTES_TOTAL) return result;
     return failure('HOST_CALLS_EXCEEDED', { limit: ANSWER_BYTES_TOTAL, unit: 'bytes of answers' });
   }

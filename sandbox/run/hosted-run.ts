@@ -4,10 +4,10 @@
  *
  * A run can outlive its host process: it may be suspended while it waits for an answer, or its host
  * may be killed. It then resumes in another host by re-executing against its own effect log, so no
- * host call is performed twice.
+ * host call is performed twice. A run that was held for approval resumes in the same way.
  */
 
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import {
   type Clock,
   canonicalJson,
@@ -26,7 +26,7 @@ import {
 import { identityOf } from '../../contracts/schemas.ts';
 import { WAIT } from '../capabilities/call-table.ts';
 import { logLine } from '../capabilities/log.ts';
-import { LOG_LINE_BYTES } from '../hosts/host-limits.ts';
+import { LOG_LINE_BYTES, LOG_NOTICE_BYTES } from '../hosts/host-limits.ts';
 import { HostWatchdog } from '../hosts/watchdog.ts';
 import { guardedStart } from '../policy/policy-check.ts';
 import {
@@ -37,7 +37,9 @@ import {
   type HostFrame,
   type LogFrame,
   type RunFrame,
+  type TurnBatch,
 } from '../protocol/frames.ts';
+import { ApprovalHold } from './approval-hold.ts';
 import { callsWithin } from './call-rate.ts';
 import {
   type EffectAnswer,
@@ -47,9 +49,10 @@ import {
   type TapedEffect,
 } from './effect-log.ts';
 import { HostCalls, jsonBytes, notifyListener } from './host-calls.ts';
+import { originOf, redactedEnding, redactedLine, strayLogOf } from './run-diagnostics.ts';
 import { CALL_DEADLINE_PASSED, type RunReport, type RunRequest } from './run-request.ts';
 import { exitFailure, type RunFacts, resultOf } from './run-result.ts';
-import { rulesOf } from './schema-rules.ts';
+import { type BatchedTurn, batchRulesOf, rulesOf } from './schema-rules.ts';
 
 export interface HostedRunPorts {
   readonly clock: Clock;
@@ -123,7 +126,9 @@ export class HostedRun {
   readonly request: RunRequest;
   readonly #ports: HostedRunPorts;
   readonly #settle: (report: RunReport) => void;
-  readonly #recorder = new EffectRecorder();
+  readonly #recorder: EffectRecorder;
+  /** Undefined for code that cannot resume from an effect log, which receives the error instead. */
+  readonly #hold: ApprovalHold | undefined;
   readonly #replayer: EffectReplayer | undefined;
   readonly #startMs: number;
   readonly #startedWallMs: number;
@@ -142,6 +147,9 @@ export class HostedRun {
   #logBytesInHost = 0;
   readonly #facts: RunFacts;
   readonly #hostCalls: HostCalls;
+  /** The secrets that the run has read, which are redacted from its log lines and its error. */
+  readonly #secrets: string[] = [];
+  readonly #secretCalls = new Set<number>();
   #hasBegun = false;
   #settled = false;
   /** The monotonic time since which the run has been idle, waiting for an answer. */
@@ -158,8 +166,10 @@ export class HostedRun {
   #answersAtLastLoss = 0;
   #virtualMs: number;
   #calls = 0;
+  /** How many of the calls were answered before the run was held for approval. */
+  #inheritedCalls = 0;
   #argumentBytes = 0;
-  #logBytes = 0;
+  #logBytes: number;
 
   constructor(request: RunRequest, ports: HostedRunPorts) {
     const { promise, resolve } = Promise.withResolvers<RunReport>();
@@ -169,7 +179,11 @@ export class HostedRun {
     this.#ports = ports;
     this.#replayer = request.tape ? new EffectReplayer(request.tape) : undefined;
     this.#beginsAtMs = Math.floor(this.#initialState().startWallMs);
-    this.#virtualMs = this.#beginsAtMs;
+    const { resumes, entry = { kind: 'skill' } } = request;
+    this.#recorder = new EffectRecorder(resumes?.effects);
+    this.#hold = entry.kind === 'skill' && !this.#isPlain ? new ApprovalHold() : undefined;
+    this.#logBytes = resumes?.logBytes ?? 0;
+    this.#virtualMs = resumes?.effects.at(-1)?.atMs ?? this.#beginsAtMs;
     this.#facts = {
       skill: request.skill.manifest.name,
       module: request.skill,
@@ -179,7 +193,9 @@ export class HostedRun {
     this.#hostCalls = new HostCalls(request, ports);
     const { timeLeftMs = Number.POSITIVE_INFINITY } = request;
     if (timeLeftMs !== Number.POSITIVE_INFINITY)
-      this.#callerDeadline = ports.timers.after(timeLeftMs, () => this.#abandon());
+      this.#callerDeadline = ports.timers.after(timeLeftMs, () =>
+        this.#abandon(CALL_DEADLINE_PASSED),
+      );
     this.#startMs = ports.clock.monotonicMs();
     this.#startedWallMs = ports.clock.wallMs();
     this.#latestWallMs = this.#startedWallMs;
@@ -212,6 +228,7 @@ export class HostedRun {
     const wallMs = Math.max(1, Math.ceil(contract.wallMs - this.#waitedMs));
     const resources = { ...contract, wallMs };
     this.#hasBegun = true;
+    const { seed } = this.#initialState();
     const frame: RunFrame = {
       kind: 'run',
       run: slot.run,
@@ -222,10 +239,12 @@ export class HostedRun {
       loadMs,
       argumentCap: ARGUMENT_BOUNDS,
       log: begun.log,
-      seed: seedWords(this.#initialState().seed),
+      seed: seedWords(seed),
       startWallMs: this.#beginsAtMs,
       webAssembly: skill.manifest.webAssembly === true,
       ...(this.#mayBeResident ? { resident: packageKeyOf(skill) } : {}),
+      ...(this.#reusesContext ? { loadSeed: seedWords(`${seed}/load`) } : {}),
+      ...(this.#batch ? { batch: batchOf(skill, this.#batch) } : {}),
       ...(this.#isPlain ? { callId: task ?? '' } : {}),
     };
     // The watchdog starts once the frame is written, because a slow write of a large input is not
@@ -302,9 +321,13 @@ export class HostedRun {
    */
   receive(frame: HostFrame, frameBytes: number): string | undefined {
     if (frame.kind === 'ready') return 'a second ready frame';
+    if (frame.kind === 'stray') return 'more stray errors than allowed';
     if (frame.run !== this.#slot?.run) return 'a frame for another run';
     if (!this.#hasBegun) return 'a frame before the run started';
     if (this.#settled) return 'a frame after the run ended';
+    if (this.#batch && frame.kind !== 'done') return 'a host call or log line in a batch of turns';
+    if (this.request.entry?.kind === 'workflow' && frame.kind !== 'done')
+      return 'a host call or log line in a batch of activations';
     switch (frame.kind) {
       case 'call':
         return this.#receiveCall(frame, frameBytes);
@@ -327,13 +350,26 @@ export class HostedRun {
   }
 
   /**
-   * A turn that is re-executed from an effect log must repeat its host calls, so it needs a fresh
-   * realm, like the one in which it made them.
+   * A run that is re-executed from an effect log must repeat its host calls, so the module variables
+   * of other runs must not influence it.
    */
   get #mayBeResident(): boolean {
-    const { skill, entry } = this.request;
-    const isOptedIn = entry?.kind === 'actor' && skill.manifest.actor?.resident === true;
+    const { skill, entry, mayReuseContext, resumes } = this.request;
+    const isOptedIn =
+      entry?.kind === 'actor'
+        ? skill.manifest.actor?.resident === true
+        : this.#reusesContext && mayReuseContext === true && !resumes;
     return isOptedIn && this.#calls === 0 && !this.#replayer;
+  }
+
+  get #reusesContext(): boolean {
+    const { skill, entry = { kind: 'skill' } } = this.request;
+    return entry.kind === 'skill' && skill.manifest.reuseContext === true;
+  }
+
+  get #batch(): readonly BatchedTurn[] | undefined {
+    const { entry } = this.request;
+    return entry?.kind === 'actor' ? entry.batch : undefined;
   }
 
   get #isPlain(): boolean {
@@ -356,8 +392,9 @@ export class HostedRun {
     return inFlight;
   }
 
-  #abandon(): void {
-    this.halt(CALL_DEADLINE_PASSED);
+  #abandon(error: SkeinError): void {
+    if (this.#settled) return;
+    this.halt(error);
     this.#slot?.endHost(KILLED);
   }
 
@@ -387,7 +424,7 @@ export class HostedRun {
   }
 
   get #inFlight(): number {
-    return this.#calls - this.#recorder.answers.length;
+    return this.#recorder.openCalls;
   }
 
   #startWaiting(): void {
@@ -410,29 +447,39 @@ export class HostedRun {
     const { hostCalls, hostCallsInFlight, hostCallsPerSecond } = this.request.resources;
     this.#callsInHost++;
     if (frame.seq !== this.#callsInHost) return 'a call out of order';
+    if (frame.name === 'secret.get') this.#secretCalls.add(frame.seq);
     if (this.#callsInHost <= this.#calls) {
       this.#receiveRepeatedCall(frame);
       return undefined;
     }
     this.#calls++;
     if (this.#calls > hostCalls) return 'more calls than the contract allows';
-    if (this.#calls > callsWithin(hostCallsPerSecond, this.#elapsedWallMs()))
+    const isInherited = this.#recorder.hasInherited(frame.seq);
+    if (isInherited) this.#inheritedCalls++;
+    if (this.#calls - this.#inheritedCalls > callsWithin(hostCallsPerSecond, this.#elapsedWallMs()))
       return 'more calls per second than allowed';
     this.#argumentBytes += frameBytes;
     if (this.#argumentBytes > argumentBytesMax(hostCalls))
       return 'more argument bytes than allowed';
-    if (this.#inFlight > hostCallsInFlight) return 'more calls in flight than allowed';
+    if (isInherited) {
+      this.#receiveRepeatedCall(frame);
+      return undefined;
+    }
+    if (this.#inFlight >= hostCallsInFlight) return 'more calls in flight than allowed';
     this.#recorder.called(frame);
     this.#watchdog?.callsAreOpen(true);
     if (this.#replayer) this.#replay(this.#replayer, frame);
-    else void this.#serve(frame);
+    else if (this.#hold?.admit(frame) !== false) void this.#serve(frame);
     return undefined;
   }
 
-  /** Handles a call that the run already made in a previous host. */
+  /** Handles a call that the run already made in a previous host, or before it was held. */
   #receiveRepeatedCall(frame: CallFrame): void {
     this.#watchdog?.callsAreOpen(true);
-    if (this.#recorder.knows(frame)) return this.#deliverAnswers();
+    const divergence = this.#recorder.divergenceOf(frame);
+    if (divergence) return this.#diverged(divergence);
+    if (this.#recorder.hasInherited(frame.seq) || this.#recorder.knows(frame))
+      return this.#deliverAnswers();
     // The re-execution diverged, so the run counts as lost with its previous host.
     this.refuse(exitFailure(KILLED, this.#facts), KILLED);
     this.#slot?.endHost(KILLED);
@@ -452,12 +499,16 @@ export class HostedRun {
     // A timer advances the virtual clock by its full delay, whatever the node's clock says.
     const dueMs = call.name === WAIT ? this.#virtualMs + Number(call.args[0]) : 0;
     const { result, endWallMs } = await this.#hostCalls.serve(call);
-    this.#answer(call.seq, result, Math.floor(Math.max(endWallMs, dueMs || 0)));
+    if (this.#hold?.passes(call.seq, result) !== false)
+      this.#answer(call.seq, result, Math.floor(Math.max(endWallMs, dueMs || 0)));
+    if (this.#hold?.ending) this.#abandon(this.#hold.ending);
   }
 
   #replay(replayer: EffectReplayer, call: CallFrame): void {
     const due = replayer.call(call);
     if ('found' in due) return this.#diverged(due);
+    const held = replayer.heldAt(call.seq);
+    if (held) return this.#abandon(held);
     for (const { seq, answer, atMs } of due) this.#answer(seq, answer, atMs);
   }
 
@@ -495,6 +546,8 @@ export class HostedRun {
 
   #deliverAnswer({ seq, answer, atMs = 0 }: TapedEffect): void {
     if (!this.#slot || !answer) return;
+    if (answer.ok && this.#secretCalls.has(seq) && !this.#secrets.includes(String(answer.value)))
+      this.#secrets.push(String(answer.value));
     const head = { kind: 'answer', run: this.#slot.run, seq, atMs } as const;
     if (answer.ok) return this.#slot.send({ ...head, ok: true, value: answer.value });
     const { code, message, retryable } = answer.error;
@@ -502,28 +555,27 @@ export class HostedRun {
   }
 
   #receiveLog(frame: LogFrame): string | undefined {
-    const { tenant, skill, correlationId, attempt, resources, task } = this.request;
+    const { resources } = this.request;
     this.#logBytesInHost +=
       Buffer.byteLength(frame.message) + jsonBytes(frame.fields) + LOG_LINE_BYTES;
-    if (this.#logBytesInHost > UTF8_BYTES_MAX * resources.logBytes)
+    if (this.#logBytesInHost > UTF8_BYTES_MAX * resources.logBytes + LOG_NOTICE_BYTES)
       return 'more log output than the contract allows';
     // This line was already logged in a previous host.
     if (this.#logBytesInHost <= this.#logBytes) return undefined;
     this.#logBytes = this.#logBytesInHost;
     if (this.#replayer) return undefined;
-    const origin = {
-      tenant,
-      skill: skill.manifest.name,
-      correlationId,
-      attempt,
-      ...(task === undefined ? {} : { task }),
-    };
-    notifyListener(this.request, ({ effects }) => effects.log?.(logLine(frame, origin)));
+    const line = logLine(redactedLine(frame, this.#secrets), originOf(this.request));
+    notifyListener(this.request, ({ effects }) => effects.log?.(line));
     return undefined;
   }
 
+  /** Returns a function that logs an error under this run, also after the run has ended. */
+  strayLog(): (message: string) => void {
+    return strayLogOf(this.request.effects.log, originOf(this.request), this.#secrets);
+  }
+
   #receiveDone({ ending, cpuMs, heapBytes, limitTouched, isBroken }: DoneFrame): void {
-    const result = resultOf(ending, this.#facts);
+    const result = resultOf(redactedEnding(ending, this.#secrets), this.#facts);
     const missing = ending.kind === 'limit' ? undefined : this.#replayer?.missing();
     if (missing) return this.#diverged(missing);
     const exit = ending.kind === 'limit' ? { exit: { kind: ending.limit } } : {};
@@ -552,7 +604,11 @@ export class HostedRun {
       ...(canonical === undefined ? {} : { outputHash: sha256(canonical).toString('hex') }),
       limitTouched: host.limitTouched || (!result.ok && LIMIT_CODES.has(result.error.code)),
       ...(host.exit ? { exit: host.exit } : {}),
-      tape: this.#recorder.tape(seed, Math.floor(startWallMs)),
+      tape: this.#recorder.tape(
+        seed,
+        Math.floor(startWallMs),
+        this.#hold?.ending && this.#hold.held,
+      ),
       usage: {
         wallMs: this.#ports.clock.monotonicMs() - this.#startMs,
         cpuMs:
@@ -560,7 +616,7 @@ export class HostedRun {
             ? Math.max(host.cpuMs, this.request.resources.cpuMs)
             : host.cpuMs,
         heapPeakBytes: host.heapBytes,
-        hostCalls: this.#calls,
+        hostCalls: this.#calls - this.#inheritedCalls,
         egressBytes: this.#hostCalls.egressBytes,
         tokens: 0,
         outputBytes: Buffer.byteLength(canonical ?? ''),
@@ -573,9 +629,22 @@ export class HostedRun {
 const packageKeyOf = (skill: SkillPackage): string =>
   `${identityOf(skill)}@${skill.manifest.version} ${skill.contentHash}`;
 
-const sha256 = (text: string): Buffer => createHash('sha256').update(text).digest();
+function batchOf({ manifest }: SkillPackage, turns: readonly BatchedTurn[]): TurnBatch {
+  const messages = [...new Set(turns.map(({ message }) => message))];
+  return {
+    turns: turns.map(({ seed, follows, message }) => ({
+      seed: seedWords(seed),
+      follows,
+      rules: messages.indexOf(message),
+    })),
+    rules: messages.map((message) => batchRulesOf(manifest, message)),
+  };
+}
 
-const seedWords = (seed: string): number[] => {
+const sha256 = (text: string): Buffer => hash('sha256', text, 'buffer');
+
+/** Derives the state of the guest's `Math.random` from a seed. */
+export const seedWords = (seed: string): number[] => {
   const digest = sha256(seed);
   return [0, 4, 8, 12].map((at) => digest.readUInt32BE(at));
 };

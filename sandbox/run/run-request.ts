@@ -9,10 +9,12 @@ import {
   type SkillPackage,
   skeinError,
   type TenantId,
+  type TraceHeaders,
   type Usage,
 } from '../../contracts/index.ts';
 import type { HostEffects } from '../capabilities/dispatch.ts';
 import type { RunPolicy } from '../policy/policy-check.ts';
+import type { HeldExecution } from './approval-hold.ts';
 import type { EffectTape } from './effect-log.ts';
 import type { RunEntry } from './schema-rules.ts';
 
@@ -77,15 +79,26 @@ export interface RunRequest {
    * writes no log lines.
    */
   readonly tape?: EffectTape;
+  /** Resumes a run that was held for approval: these host calls are answered, and not performed again. */
+  readonly resumes?: HeldExecution;
   /**
    * Marks a spot check of a call that succeeded under another node's policy. The effect log must
    * hold every awaited answer, and grants alone decide on logging.
    */
   readonly isAudit?: true;
+  /**
+   * Allows a skill with `reuseContext` to run in the context of an earlier call. A call whose result
+   * is compared with a replay must not set it, because replays always get a fresh context.
+   */
+  readonly mayReuseContext?: true;
   readonly effects: HostEffects;
+  /** Answers the storage reads of an actor's turn. Without it they are denied. */
+  readonly readStorage?: ((requests: Json) => Promise<Result<Json>>) | undefined;
   /** Awaited before the first host call is served. If it fails, every call fails the same way. */
   readonly beforeCalls?: () => Promise<Result<null>>;
   readonly onHostCallBegun?: (call: HostCallBegun) => void;
+  /** Returns the headers for the outbound requests of a host call that has begun. */
+  readonly traceHeaders?: (seq: number) => TraceHeaders | undefined;
   readonly onHostCall?: (event: HostCallEvent) => void;
   /**
    * Called when the run gets a host, with the Unix time in milliseconds since which it was

@@ -103,7 +103,7 @@ function outputLimit(unit: 'bytes' | 'levels' | 'values', resources: ResourceCon
     levels: resources.outputDepth,
     values: resources.outputNodes,
   };
-  return { limit: limits[unit], unit };
+  return { limit: limits[unit], unit: unit === 'values' ? 'objects and arrays' : unit };
 }
 
 export function limitFailure(

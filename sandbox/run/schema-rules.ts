@@ -11,7 +11,20 @@ import { TurnOutputSchema } from '../../contracts/schemas.ts';
  */
 export type RunEntry =
   | { readonly kind: 'skill' }
-  | { readonly kind: 'actor'; readonly message?: string };
+  /** The input is an `ActivationBatch`, and the output lists an `ActivationReport` for each activation. */
+  | { readonly kind: 'workflow' }
+  | { readonly kind: 'actor'; readonly message?: string; readonly batch?: readonly BatchedTurn[] };
+
+/**
+ * One of several turns of a resident actor that run together. The run's input and output are then
+ * lists. The output may end early, and has null for a turn that was left out.
+ */
+export interface BatchedTurn {
+  readonly message?: string;
+  readonly seed: string;
+  /** The turn starts from the state that the turn before it returns. */
+  readonly follows: boolean;
+}
 
 export interface SchemaRule {
   /** The path to the part that the schema applies to. */
@@ -19,6 +32,8 @@ export interface SchemaRule {
   /** The JSON Pointer that errors report for that part. */
   readonly pointer: string;
   readonly schema: unknown;
+  /** The rule does not apply to a value that has this field. */
+  readonly unless?: string;
 }
 
 export interface RunRules {
@@ -30,14 +45,22 @@ const whole = (schema: unknown): SchemaRule => ({ at: [], pointer: '', schema })
 
 export function rulesOf({ input, output, actor }: SkillManifest, entry: RunEntry): RunRules {
   if (entry.kind === 'skill') return { input: [whole(input)], output: [whole(output)] };
+  if (entry.kind === 'workflow' || entry.batch) return { input: [], output: [] };
   const message = entry.message === undefined ? undefined : actor?.messages[entry.message];
   const { state = true } = actor ?? {};
   return {
     input: message ? [{ at: ['cause', 'payload'], pointer: '', schema: message.input }] : [],
     output: [
       whole(TurnOutputSchema),
-      { at: ['reply'], pointer: '/reply', schema: message?.output ?? true },
-      { at: ['state'], pointer: '/state', schema: state },
+      { at: ['reply'], pointer: '/reply', schema: message?.output ?? true, unless: 'stopped' },
+      { at: ['state'], pointer: '/state', schema: state, unless: 'stopped' },
     ],
   };
+}
+
+/** Returns the author's rules for a turn in a batch. The node checks the shape of its output. */
+export function batchRulesOf(manifest: SkillManifest, message: string | undefined): RunRules {
+  const entry = { kind: 'actor', ...(message === undefined ? {} : { message }) } as const;
+  const { input, output } = rulesOf(manifest, entry);
+  return { input, output: output.filter(({ at, schema }) => at.length > 0 && schema !== true) };
 }

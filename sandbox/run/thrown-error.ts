@@ -3,8 +3,16 @@
  * adds a hint for a missing global.
  */
 import { SourceMap, type SourceMapping } from 'node:module';
-import type { SkillPackage } from '../../contracts/index.ts';
-import { printable, printableLines } from '../printable.ts';
+import {
+  checkedCanonicalJson,
+  type Json,
+  type SkillPackage,
+  thrownText,
+} from '../../contracts/index.ts';
+import { type DescribedThrow, diagnostics } from '../diagnostics.ts';
+import { PROPERTIES_LENGTH_MAX } from '../guest/diagnostics.ts';
+import { printable, printableJson, printableLines } from '../printable.ts';
+import { exceededBound } from '../protocol/json-measure.ts';
 
 export interface ThrownError {
   readonly name: string;
@@ -12,6 +20,8 @@ export interface ThrownError {
   /** The position in the skill's source, such as `index.ts:12:5`. */
   readonly at?: string;
   readonly stack?: string;
+  /** Its `cause`, `errors` and other properties. */
+  readonly properties?: Json;
 }
 
 const MAP = /^\/\/# sourceMappingURL=data:application\/json;base64,([\w+/=]+)\s*$/;
@@ -27,16 +37,13 @@ const MAP_CHARACTERS = 1024 * 1024;
 
 /** Sanitizes a thrown error. The skill's source map is as untrusted as the rest. */
 export function thrownError(
-  {
-    name,
-    message,
-    stack,
-  }: { readonly name: string; readonly message: string; readonly stack?: string },
+  { name, message, stack, properties }: DescribedThrow,
   skill: Pick<SkillPackage, 'source'>,
 ): ThrownError {
   const summary = {
     name: printable(name, 100),
     message: withHint(name, printable(message, 2_000)),
+    ...propertiesIn(properties),
   };
   if (stack === undefined) return summary;
   const positionOf = sourceMaps.get(skill) ?? positionsIn(skill.source);
@@ -53,6 +60,33 @@ export function thrownError(
   const at = first === undefined ? {} : { at: first };
   return { ...summary, ...at, stack: printableLines(shown, 4_000) };
 }
+
+const PROPERTIES_BOUNDS = { depth: 12, nodes: 4_000 };
+
+/** The text comes from the skill's process, so it is dropped unless it is bounded, storable JSON. */
+function propertiesIn(json: string | undefined): Pick<ThrownError, 'properties'> {
+  if (json === undefined || json.length > PROPERTIES_LENGTH_MAX) return {};
+  if (exceededBound(Buffer.from(json), PROPERTIES_BOUNDS)) return {};
+  try {
+    const parsed: Json = JSON.parse(json, (key, value) =>
+      key === '__proto__' ? undefined : value,
+    );
+    const properties = printableJson(parsed, 2_000);
+    return checkedCanonicalJson(properties, 'properties').ok ? { properties } : {};
+  } catch {
+    return {};
+  }
+}
+
+/** Describes a value that code in this process has thrown. Never throws. */
+export function thrownDetails(thrown: unknown): Omit<ThrownError, 'at' | 'stack'> {
+  const { name, message, properties } = diagnostics.describe(thrown);
+  return { name, message, ...propertiesIn(properties) };
+}
+
+/** Returns the log message for an error that nothing handled after its call had ended. */
+export const strayErrorText = (thrown: unknown): string =>
+  `unhandled error in background work: ${printable(thrownText(thrownDetails(thrown)), 4_000)}`;
 
 /** Strips the source map, which can be larger than the code and which only the node needs. */
 export function withoutMap(source: string): string {

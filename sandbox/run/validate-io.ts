@@ -10,7 +10,8 @@ import type { SchemaRule } from './schema-rules.ts';
 
 /** Returns the first verdict other than `fits`, if there is one. */
 export function checkRules(rules: readonly SchemaRule[], value: unknown): SchemaVerdict {
-  for (const { at, pointer, schema } of rules) {
+  for (const { at, pointer, schema, unless } of rules) {
+    if (unless !== undefined && Object.hasOwn(Object(value), unless)) continue;
     const part = at.reduce((whole, key) => Reflect.get(Object(whole), key), value);
     const verdict = checkAuthorSchema(schema, part);
     if (verdict.kind === 'fits') continue;

@@ -13,6 +13,7 @@ import Type, { type Static } from 'typebox';
 import {
   checker,
   closed,
+  decodeText,
   failure,
   LIMITS,
   type Result,
@@ -188,11 +189,14 @@ function fromFile(file: string): Result<ReadonlyMap<string, Secret>> {
       return unusable(file, 'it belongs to another user');
     }
     if (size > BYTES_MAX) return unusable(file, `it is larger than ${BYTES_MAX} bytes`);
-    const document = readDocument(fs.readFileSync(opened, 'utf8'), check);
+    const decoded = decodeText(fs.readFileSync(opened), file);
+    if (!decoded.ok) return unusable(file, 'it is not UTF-8 text');
+    const document = readDocument(decoded.text, check);
     if (!document.ok) {
       const { line, pointer } = document.error;
       const isValue = pointer?.endsWith('/value');
-      const expected = isValue ? VALUE_FORMAT : document.error.expected;
+      // What is expected in place of a number quotes that number, which may be a secret.
+      const expected = isValue ? VALUE_FORMAT : document.error.expected.replace(/: ".*/s, '');
       return unusable(file, `line ${line ?? 1}, ${pointer}: expected ${expected}`);
     }
     return success(

@@ -3,20 +3,14 @@
  * the egress check, connects to the checked address, inserts the secret and redacts it from the
  * response. Redirects are not followed.
  */
-import {
-  type Clock,
-  failure,
-  LIMITS,
-  printable,
-  type Result,
-  success,
-} from '../../contracts/index.ts';
+import { type Clock, failure, LIMITS, type Result, success } from '../../contracts/index.ts';
 import type { HttpClient } from '../../host/index.ts';
 import { checkEgress, type Destination } from '../egress/egress.ts';
 import { retryAfterMs } from '../egress/retry-after.ts';
 import { redactor } from '../secrets/redact.ts';
 import { filledHeaders } from '../secrets/secret-headers.ts';
 import type { Secrets } from '../secrets/secret-store.ts';
+import { statusFailure } from './error-response.ts';
 
 /** The dependencies of a client for an operator-configured service. */
 export interface ServiceParts {
@@ -67,18 +61,9 @@ export async function destinationOf(
 
 const BEARER = { name: 'authorization', prefix: 'Bearer ' } as const;
 
-/** Failure reasons which prove that the request was never delivered. */
-const UNSENT: ReadonlySet<string> = new Set([
-  'ECONNREFUSED',
-  'EHOSTUNREACH',
-  'ENETUNREACH',
-  // The HTTP client gives this reason only if the signal was aborted before it connected.
-  'the request was aborted',
-]);
-
 /**
- * Returns the body of a 2xx response. Fails with SERVICE_FAILED (retryable), SERVICE_REFUSED or
- * SECRET_UNAVAILABLE.
+ * Returns the body of a 2xx response. Fails with SERVICE_FAILED or SERVICE_BUSY (both retryable),
+ * SERVICE_REFUSED or SECRET_UNAVAILABLE.
  */
 export async function postJson(
   service: string,
@@ -92,7 +77,7 @@ export async function postJson(
     secretIn: { name: header, prefix } = BEARER,
     signal = new AbortController().signal,
   }: PostOptions,
-  { http, secrets }: ServiceParts,
+  { http, secrets, clock }: ServiceParts,
 ): Promise<Result<string>> {
   const refused = (reason: string, mayCost = false) =>
     failure('SERVICE_REFUSED', { service, reason, ...(mayCost ? { mayCost } : {}) });
@@ -133,32 +118,11 @@ export async function postJson(
   const redact = redactor(secrets.values());
   if (reply.kind === 'too-large')
     return refused(`its response is larger than ${maxBytes} bytes`, true);
-  if (reply.kind === 'failed') return failed(redact(reply.reason), !UNSENT.has(reply.reason));
+  if (reply.kind === 'failed') return failed(redact(reply.reason), !reply.isUnsent);
   if (reply.kind === 'refused') return { ok: false, error: reply.error };
   if (reply.status >= 200 && reply.status < 300) return success(redact(reply.body));
-  const delayMs = retryAfterMs(reply.headers['retry-after']);
-  const retryAfter = delayMs === undefined ? {} : { retryAfterMs: delayMs };
-  if (reply.status === 429) return failure('SERVICE_BUSY', { service, ...retryAfter });
-  const reason = `it responded with status ${reply.status}${errorMessageIn(redact(reply.body))}`;
-  return reply.status >= 500
-    ? failure('SERVICE_FAILED', { service, reason, ...retryAfter })
-    : refused(reason);
-}
-
-/**
- * Extracts an error message from the common shapes: `{ error: { message } }`, `{ message }` or `{
- * detail }`.
- */
-function errorMessageIn(body: string): string {
-  try {
-    const { error, message, detail } = Object(JSON.parse(body)) as Readonly<
-      Record<string, unknown>
-    >;
-    const explanation = Object(error).message ?? error ?? message ?? detail;
-    return typeof explanation === 'string' ? `: ${printable(explanation).slice(0, 300)}` : '';
-  } catch {
-    return '';
-  }
+  const delayMs = retryAfterMs(reply.headers, clock.wallMs());
+  return statusFailure(service, { status: reply.status, body: redact(reply.body), delayMs });
 }
 
 /** A sliding-window rate limit on calls per minute. */

@@ -1,72 +1,131 @@
 /**
- * Sends notifications by email through the operator's SMTP server. It connects only to the address
- * that passed the egress check.
+ * Sends notifications by email through the operator's SMTP server. It connects only to addresses
+ * that passed the egress check, and remembers which recipients have a mail so that a retry skips them.
  */
+import { hash } from 'node:crypto';
+import { unescape as percentDecoded } from 'node:querystring';
 import {
   failure,
+  keepNewest,
   type NotifyChannel,
+  printable,
   type Result,
-  reasonOf,
   success,
 } from '../../contracts/index.ts';
+import { redactor } from '../secrets/redact.ts';
 import { destinationOf, type ServiceParts } from './endpoint.ts';
 import type { Note } from './note.ts';
+import { type SmtpServer, submit } from './smtp.ts';
 
 type MailChannel = Extract<NotifyChannel, { readonly smtp: string }>;
+type MailerParts = Omit<ServiceParts, 'clock'>;
+
+/** The state of one note across its attempts. */
+interface Delivery {
+  /** The hash of the subject and the text. */
+  readonly content: string;
+  readonly delivered: Set<string>;
+  readonly result: Promise<Result<null>>;
+}
 
 const PORTS: Readonly<Record<string, number>> = { 'smtp:': 587, 'smtps:': 465 };
-const TIMEOUT_MS = 10_000;
+const DELIVERIES_MAX = 10_000;
+const REASON_LENGTH_MAX = 1_000;
 
-/** Fails with SERVICE_FAILED (retryable), SERVICE_REFUSED or SECRET_UNAVAILABLE. */
-export async function sendMail(
-  { smtp, from, to, secret, privateAddresses }: MailChannel,
-  { channel, subject, text, id }: Note,
-  { http, secrets }: Omit<ServiceParts, 'clock'>,
-): Promise<Result<null>> {
-  const service = `notify ${channel}`;
-  const refused = (reason: string) => failure('SERVICE_REFUSED', { service, reason });
-  const failed = (reason: string) => failure('SERVICE_FAILED', { service, reason });
-  const server = URL.canParse(smtp) ? new URL(smtp) : undefined;
-  const port = server && (Number(server.port) || PORTS[server.protocol]);
-  if (!server || port === undefined) return refused('its server is not an smtp:// or smtps:// URL');
-  const host = `${server.hostname}:${port}`;
-  const checked = await destinationOf(service, `https://${host}/`, { privateAddresses }, http);
-  if (!checked.ok) return checked;
-  const password = secret === undefined ? undefined : secrets.find(secret);
-  if (password?.ok === false) return password;
-  const { hosts = [] } = password?.value ?? {};
-  if (
-    hosts.length > 0 &&
-    !hosts.some((each) => [host, server.hostname].includes(each.toLowerCase()))
-  )
-    return failure('SECRET_UNAVAILABLE', {
-      name: secret ?? '',
-      reason: `it may not be sent to ${host}`,
-    });
-  const { createTransport } = await import('nodemailer');
-  const transport = createTransport({
-    host: checked.value.address,
-    port,
-    secure: server.protocol === 'smtps:',
-    tls: { servername: server.hostname },
-    ...(password
-      ? { auth: { user: decodeURIComponent(server.username), pass: password.value.value } }
-      : {}),
-    connectionTimeout: TIMEOUT_MS,
-    greetingTimeout: TIMEOUT_MS,
-    socketTimeout: TIMEOUT_MS,
-    disableFileAccess: true,
-    disableUrlAccess: true,
-  });
-  try {
-    // A stable Message-ID lets mail systems deduplicate retries.
-    const messageId = id === undefined ? {} : { messageId: `<${id.replaceAll('/', '.')}@skein>` };
-    await transport.sendMail({ from, to: [...to], subject, text, ...messageId });
-    return success(null);
-  } catch (thrown) {
-    const { responseCode = 0 } = thrown as { readonly responseCode?: number };
-    return responseCode >= 500 ? refused(reasonOf(thrown)) : failed(reasonOf(thrown));
-  } finally {
-    transport.close();
+export class Mailer {
+  readonly #parts: MailerParts;
+  readonly #deliveries = new Map<string, Delivery>();
+
+  constructor(parts: MailerParts) {
+    this.#parts = parts;
   }
+
+  /**
+   * Succeeds once the server has accepted the mail for every recipient. Fails with SERVICE_FAILED
+   * (retryable), SERVICE_REFUSED or SECRET_UNAVAILABLE.
+   */
+  send(
+    channel: MailChannel,
+    note: Note,
+    signal: AbortSignal = new AbortController().signal,
+  ): Promise<Result<null>> {
+    if (note.id === undefined) return this.#attempt(channel, note, new Set(), signal);
+    const key = JSON.stringify([note.tenant, note.channel, note.id]);
+    const content = hash('sha256', JSON.stringify([note.subject, note.text]));
+    const earlier = this.#deliveries.get(key);
+    const delivered = earlier?.delivered ?? new Set<string>();
+    const resume = async (): Promise<Result<null>> => {
+      // An attempt whose step has timed out may still be waiting for the server's confirmation.
+      const before = await earlier?.result;
+      if (before?.ok && earlier?.content === content) return before;
+      if (before?.ok) delivered.clear();
+      return this.#attempt(channel, note, delivered, signal);
+    };
+    const result = resume();
+    keepNewest(this.#deliveries, key, { content, delivered, result }, DELIVERIES_MAX);
+    return result;
+  }
+
+  async #attempt(
+    channel: MailChannel,
+    { channel: name, subject, text, id }: Note,
+    delivered: Set<string>,
+    signal: AbortSignal,
+  ): Promise<Result<null>> {
+    const service = `notify ${name}`;
+    const server = await serverOf(service, channel, this.#parts);
+    if (!server.ok) return server;
+    const { from, to } = channel;
+    const mail = { from, to, subject, text, ...(id ? { messageId: messageIdOf(id) } : {}) };
+    const { accepted, rejections } = await submit(server.value, mail, delivered, signal);
+    for (const address of accepted) delivered.add(address);
+    if (rejections.length === 0) return success(null);
+    const redact = redactor(this.#parts.secrets.values());
+    const reasons = redact(rejections.map(({ reason }) => reason).join('; '));
+    const isPartial = delivered.size > 0;
+    const prefix = isPartial
+      ? `the mail was accepted for ${delivered.size} of its recipients, but not for `
+      : '';
+    const reason = `${prefix}${printable(reasons).slice(0, REASON_LENGTH_MAX)}`;
+    return rejections.every(({ isPermanent }) => isPermanent)
+      ? failure('SERVICE_REFUSED', { service, reason, ...(isPartial ? { isPartial } : {}) })
+      : failure('SERVICE_FAILED', { service, reason });
+  }
+}
+
+/** A stable Message-ID lets mail systems deduplicate retries. It allows few characters (RFC 5322). */
+const messageIdOf = (id: string): string =>
+  `<${/^[\w-]+(\/[\w-]+)*$/.test(id) ? id.replaceAll('/', '.') : hash('sha256', id)}@skein>`;
+
+async function serverOf(
+  service: string,
+  { smtp, secret, privateAddresses }: MailChannel,
+  { http, secrets }: MailerParts,
+): Promise<Result<SmtpServer>> {
+  const url = URL.parse(smtp);
+  const port = url && PORTS[url.protocol] && (Number(url.port) || PORTS[url.protocol]);
+  if (!url || !port || !URL.canParse(`https://${url.host}`)) {
+    const reason = 'its server is not an smtp:// or smtps:// URL';
+    return failure('SERVICE_REFUSED', { service, reason });
+  }
+  const host = `${url.hostname}:${port}`.toLowerCase();
+  // Mail does not use the HTTP proxy, so the node itself must resolve the name.
+  const direct = { resolve: (name: string) => http.resolve(name) };
+  const checked = await destinationOf(service, `https://${host}/`, { privateAddresses }, direct);
+  if (!checked.ok) return checked;
+  const { hostname, address, otherAddresses = [] } = checked.value;
+  const tls = url.protocol === 'smtps:' ? 'implicit' : 'optional';
+  const server = { hostname, addresses: [address, ...otherAddresses], port, tls } as const;
+  if (secret === undefined) return success(server);
+  const password = secrets.find(secret);
+  if (!password.ok) return password;
+  const { hosts, plain, value: pass } = password.value;
+  const names = [host, url.hostname.toLowerCase()];
+  if (hosts.length > 0 && !hosts.some((each) => names.includes(each.toLowerCase())))
+    return failure('SECRET_UNAVAILABLE', { name: secret, reason: `it may not be sent to ${host}` });
+  return success({
+    ...server,
+    tls: tls === 'optional' && plain !== true ? 'required' : tls,
+    auth: { user: percentDecoded(url.username), pass },
+  });
 }

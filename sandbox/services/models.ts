@@ -1,58 +1,29 @@
 /** The interface through which the `llm` capability reaches language models. The `ai` feature implements it. */
-import type { Json, LlmModel, Result, TenantId } from '../../contracts/index.ts';
+import type { Json, LlmModel, Result, TenantId, TraceHeaders } from '../../contracts/index.ts';
+import type { CompletionRequest } from '../../skill.ts';
 
-/** One message in a conversation, as skills write it. */
-interface Message {
-  readonly role: string;
-  readonly content: string;
-  readonly calls?: readonly {
-    readonly id: string;
-    readonly tool: string;
-    readonly input?: unknown;
-  }[];
-  readonly call?: string;
-}
-
-/** A provider-independent model request. */
-export interface ModelRequest {
-  readonly model: string;
-  readonly messages: readonly Message[];
-  readonly tools: readonly {
-    readonly name: string;
-    readonly description: string;
-    readonly input: object;
-  }[];
-  /** If false, the model must answer without calling tools. */
-  readonly mayCall: boolean;
-  readonly maxTokens: number;
-  readonly temperature: number | undefined;
-  readonly stream: boolean;
-}
-
-/** A skill's completion request. */
-export interface Completion {
-  readonly model: string;
-  readonly messages: ModelRequest['messages'];
-  readonly tools?: ModelRequest['tools'];
-  readonly mayCall?: boolean;
-  readonly maxTokens: number;
-  readonly temperature?: number;
-  /** Streams the text to clients that follow the run. */
-  readonly stream?: boolean;
-  readonly timeoutMs: number;
+/** The origin of a request to a model. */
+interface ModelCaller {
   readonly tenant: TenantId;
   readonly skill: string;
+  /** The W3C Trace Context headers to send with the request. */
+  readonly traceHeaders?: TraceHeaders;
+}
+
+/** A skill's completion request, with its defaults applied. */
+export interface Completion extends CompletionRequest, ModelCaller {
+  readonly maxTokens: number;
+  readonly timeoutMs: number;
 }
 
 /** A skill's request to embed texts as vectors. */
-export interface Embedding {
+export interface Embedding extends ModelCaller {
   readonly model: string;
   readonly texts: readonly string[];
   /** The length of each vector. Defaults to the model's own. */
   readonly dimensions?: number;
+  readonly user?: string;
   readonly timeoutMs: number;
-  readonly tenant: TenantId;
-  readonly skill: string;
 }
 
 /** The price per million tokens. */

@@ -1,5 +1,5 @@
 /** The interface through which the `notify` capability reaches its channels. */
-import type { Json, Result, TenantId } from '../../contracts/index.ts';
+import type { Json, Result, TenantId, TraceHeaders } from '../../contracts/index.ts';
 
 /** A notification from a skill to a channel. */
 export interface Note {
@@ -10,6 +10,8 @@ export interface Note {
   readonly skill: string;
   /** Stays the same across retries, so that receivers can deduplicate. */
   readonly id?: string;
+  /** The W3C Trace Context headers to send with the request. */
+  readonly traceHeaders?: TraceHeaders | undefined;
 }
 
 /** Sends notifications to named channels. */

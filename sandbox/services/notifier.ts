@@ -11,7 +11,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { postJson, RateLimiter, type ServiceParts } from './endpoint.ts';
-import { sendMail } from './mail.ts';
+import { Mailer } from './mail.ts';
 import type { Note, Notify } from './note.ts';
 
 export interface NotifierParts extends ServiceParts {
@@ -19,7 +19,8 @@ export interface NotifierParts extends ServiceParts {
   readonly log: (note: Note) => void;
 }
 
-const TIMEOUT_MS = 10_000;
+/** Standard Webhooks recommends 15 to 30 s. */
+const TIMEOUT_MS = 30_000;
 const ANSWER_BYTES = 64 * 1024;
 
 const nothing = (posted: Result<string>): Result<null> => (posted.ok ? success(null) : posted);
@@ -27,13 +28,24 @@ const nothing = (posted: Result<string>): Result<null> => (posted.ok ? success(n
 const escaped = (text: string): string =>
   text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
 
+/**
+ * An ID can contain an actor's key, which users choose. A full stop in it would make the signed text
+ * ambiguous, and a header cannot carry every character.
+ */
+const headerId = (id: string): string =>
+  id.replace(/[.%]|[^!-~]+/g, (text) =>
+    Buffer.from(text).toString('hex').toUpperCase().replace(/../g, '%$&'),
+  );
+
 /** Sends notifications to the channels that the operator has configured. */
 export class Notifier implements Notify {
   readonly #parts: NotifierParts;
+  readonly #mailer: Mailer;
   readonly #limiters: ReadonlyMap<string, RateLimiter>;
 
   constructor(parts: NotifierParts) {
     this.#parts = parts;
+    this.#mailer = new Mailer(parts);
     this.#limiters = new Map(
       Object.entries(parts.channels).map(([name, { perMinute }]) => [
         name,
@@ -42,7 +54,7 @@ export class Notifier implements Notify {
     );
   }
 
-  async send(note: Note, signal?: AbortSignal): Promise<Result<Json>> {
+  async send({ traceHeaders, ...note }: Note, signal?: AbortSignal): Promise<Result<Json>> {
     const { channels, clock, log } = this.#parts;
     const service = `notify ${note.channel}`;
     const limiter = this.#limiters.get(note.channel);
@@ -54,20 +66,21 @@ export class Notifier implements Notify {
       log(note);
       return success(null);
     }
-    if ('smtp' in channel) return sendMail(channel, note, this.#parts);
+    if ('smtp' in channel) return this.#mailer.send(channel, note, signal);
     const terms = { timeoutMs: TIMEOUT_MS, maxBytes: ANSWER_BYTES, signal };
     if ('slack' in channel) {
       const url = this.#parts.secrets.find(channel.slack);
       if (!url.ok) return url;
       const body = JSON.stringify({ text: `*${escaped(note.subject)}*\n${escaped(note.text)}` });
       const endpoint = { ...channel, url: url.value.value };
-      return nothing(await postJson(service, endpoint, { body, ...terms }, this.#parts));
+      const options = { body, headers: { ...traceHeaders }, ...terms };
+      return nothing(await postJson(service, endpoint, options, this.#parts));
     }
     const wallMs = Math.floor(clock.wallMs());
     const body = JSON.stringify({ ...note, at: new Date(wallMs).toISOString() });
-    const headers = this.#signed(channel.sign, { id: note.id ?? '', wallMs, body });
+    const headers = this.#signed(channel.sign, { id: headerId(note.id ?? ''), wallMs, body });
     if (!headers.ok) return headers;
-    const posted = { body, headers: headers.value, ...terms };
+    const posted = { body, headers: { ...traceHeaders, ...headers.value }, ...terms };
     return nothing(await postJson(service, channel, posted, this.#parts));
   }
 

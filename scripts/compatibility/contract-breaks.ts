@@ -133,13 +133,12 @@ export function schemaBreaks(
     !isWithin(valuesOf(narrow.type), valuesOf(wide.type)),
     `type changed from ${before.type} to ${now.type}`,
   );
-  const words = ({ enum: all, const: one }: Schema) =>
-    all ?? (one === undefined ? undefined : [one]);
-  complain(!isWithin(words(narrow), words(wide)), 'the allowed values changed');
+  complain(!isWithin(allowedBy(narrow), allowedBy(wide)), 'the allowed values changed');
   if (way === 'sent') {
-    complain(now.pattern !== undefined && now.pattern !== before.pattern, 'the pattern changed');
+    const hasNewPattern = now.pattern !== undefined && now.pattern !== before.pattern;
+    complain(hasNewPattern && !wordsOf(now.pattern), 'the pattern changed');
     for (const name of [...LOWER_BOUNDS, ...UPPER_BOUNDS]) {
-      const [old, bound] = [before, now].map((each) => (each as Record<string, unknown>)[name]);
+      const [old, bound] = [before, now].map((each) => boundOf(each, name));
       const isLeast = (LOWER_BOUNDS as readonly string[]).includes(name);
       const isTighter =
         old === undefined || (isLeast ? Number(bound) > Number(old) : Number(bound) < Number(old));
@@ -174,6 +173,20 @@ export function schemaBreaks(
     'the items are now restricted',
   );
   return complaints;
+}
+
+/** Returns the words of a pattern such as `^(auto|none)$`, which matches nothing else. */
+const wordsOf = (pattern = ''): readonly string[] | undefined =>
+  /^\^\(([\w|]+)\)\$$/.exec(pattern)?.[1]?.split('|');
+
+/** Returns undefined unless the schema lists its values. */
+const allowedBy = (schema: Schema): readonly unknown[] | undefined =>
+  schema.enum ?? (schema.const === undefined ? wordsOf(schema.pattern) : [schema.const]);
+
+/** A numeric constant is its own minimum and maximum. */
+function boundOf(schema: Schema, name: string): unknown {
+  const isOwnBound = typeof schema.const === 'number' && (name === 'minimum' || name === 'maximum');
+  return isOwnBound ? schema.const : (schema as Record<string, unknown>)[name];
 }
 
 const valuesOf = (type: Schema['type']): readonly unknown[] | undefined =>

@@ -21,6 +21,12 @@ export const ENTRY_POINTS: Readonly<Record<string, EntryPoint>> = {
     introduction:
       'Embeds Skein in a program. [`startNode`](#startnode) returns a [`SkeinNode`](#skeinnode), which executes and controls\nruns. [`defineActor`](#defineactor) and [`defineVirtualActor`](#definevirtualactor) define trusted actors.',
   },
+  'skein/actor': {
+    file: 'actor.ts',
+    page: 'actor.md',
+    introduction:
+      'Defines a [durable actor](../actor-modules.md) in one file with [`defineDurableActor`](#definedurableactor), and types its\nclients.',
+  },
   'skein/client': {
     file: 'client.ts',
     page: 'client.md',
@@ -45,16 +51,30 @@ export const ENTRY_POINTS: Readonly<Record<string, EntryPoint>> = {
     introduction:
       'Runs skills, actors and clusters on virtual time. The [testing guide](../../guides/testing.md) shows how to use it.',
   },
+  'skein/workflow': {
+    file: 'workflow.ts',
+    page: 'workflow.md',
+    introduction:
+      'Defines a [workflow](../../guides/workflows.md) as an async function with [`workflow`](#workflow).',
+  },
 };
 
 /** Types that no entry point exports, but that programs pass or receive. */
 export const RELATED_TYPES: ReadonlySet<string> = new Set([
   'RunControl',
+  'CodeResult',
+  'CodeError',
+  'CodeLog',
+  'CodeTools',
   'RetryRun',
   'ForkRun',
   'Forked',
   'RunEvent',
   'RunFilter',
+  'RunOrder',
+  'ListPosition',
+  'RunStatisticsQuery',
+  'RunTotals',
   'RunSummary',
   'RunState',
   'QueryAnswers',

@@ -71,8 +71,8 @@ export function metricsPage(): string {
     'Metrics',
     'telemetry/metric-table.ts',
     `With \`--metrics-port\`, each node serves these metrics in Prometheus format at \`/metrics\`. It can also
-[export them over OTLP](settings.md#opentelemetry). The same port serves \`/livez\` (liveness), \`/readyz\` (readiness, with the
-reason in a 503 response) and \`/version\`. The [SRE guide](../guides/sre.md) covers dashboards and alerts.`,
+[export them over OTLP](settings.md#opentelemetry). The same port serves \`/livez\` (liveness), \`/readyz\` ([readiness](../guides/sre.md#readiness), with the
+reasons in the body) and \`/version\`. The [SRE guide](../guides/sre.md) covers dashboards and alerts.`,
     table(['Metric', 'Labels', 'Description'], rows),
   );
 }

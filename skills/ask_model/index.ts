@@ -1,26 +1,20 @@
-import type { CompletionResponse, ContextOf, ModelMessage } from 'skein/skill';
+import type { CompletionRequest, CompletionResponse, ContextOf, ModelMessage } from 'skein/skill';
 
 type Answer = CompletionResponse & { value?: unknown };
 
-interface Input {
-  model: string;
+interface Input extends Omit<CompletionRequest, 'messages'> {
   /** Fallback models, tried in order if the previous model's service fails. */
   otherwise?: string[];
   prompt?: string;
   messages?: ModelMessage[];
   /** The JSON Schema that the answer must match. The parsed answer is returned as `value`. */
   schema?: Schema;
-  maxTokens?: number;
-  temperature?: number;
-  stream?: boolean;
   /** The timeout for each model. */
   timeoutMs?: number;
   /** The tools that the model may call. A step with `tools` sets this and the fields below. */
-  tools?: { name: string; description: string; input: object }[];
+  tools?: NonNullable<CompletionRequest['tools']>;
   turns?: { said: Answer; gave: unknown[] }[];
   turnsLeft?: number;
-  /** If false, the model sees the tools but must answer without calling them. */
-  mayCall?: boolean;
 }
 
 /** The supported subset of JSON Schema. */
@@ -56,7 +50,9 @@ export default async function askModel(
   ctx: ContextOf<'llm'>,
 ): Promise<Answer> {
   const { prompt, messages = [], schema, tools = [], turns = [], turnsLeft = 1, ...more } = input;
-  const { mayCall = turnsLeft > 0, ...rest } = more;
+  const { mayCall = turnsLeft > 0, mustCall = false, ...options } = more;
+  // A step with tools could never answer if every round required a call.
+  const rest = mustCall && turns.length === 0 ? { ...options, mustCall } : options;
   if (schema) checkSchema(schema);
   const history: ModelMessage[] = [
     ...(schema ? [{ role: 'system' as const, content: schemaPrompt(schema) }] : []),
@@ -64,7 +60,7 @@ export default async function askModel(
     ...(prompt === undefined ? [] : [{ role: 'user' as const, content: prompt }]),
     ...conversation(turns),
   ];
-  if (tools.length > 0 && turnsLeft === 0) history.push({ role: 'user', content: LAST_TURN });
+  if (tools.length > 0 && turnsLeft === 0) addNote(history, LAST_TURN);
   const timeoutMs = input.timeoutMs ?? Math.floor(280_000 / (otherwise.length + 1));
   const ask = (each: string) =>
     ctx.llm.complete({ ...rest, model: each, messages: history, tools, mayCall, timeoutMs });
@@ -80,6 +76,9 @@ export default async function askModel(
     const answer = await answering;
     usage.inputTokens += answer.usage.inputTokens;
     usage.outputTokens += answer.usage.outputTokens;
+    const isIncomplete =
+      answer.refusal !== undefined || /^(length|content_filter)$/.test(`${answer.finishReason}`);
+    if (isIncomplete && input.acceptIncomplete) return { ...answer, usage };
     const { value, fault } = parseAnswer(
       answer,
       schema,
@@ -89,7 +88,7 @@ export default async function askModel(
       return { ...answer, ...(schema && !answer.calls ? { value } : {}), usage };
     if (answer.finishReason === 'length')
       throw new Error(
-        `the answer was cut off after ${answer.usage.outputTokens} tokens: increase maxTokens`,
+        `the answer was cut off after ${answer.usage.outputTokens} tokens: increase maxTokens, or shorten the input if it fills the model's context window`,
       );
     if (repairs === REPAIRS_MAX) {
       // The run itself reports that no tool-call rounds are left.
@@ -101,8 +100,16 @@ export default async function askModel(
       });
     }
     if (answer.text) history.push({ role: 'assistant', content: answer.text });
-    history.push({ role: 'user', content: `That cannot be used: ${fault}. Answer once more.` });
+    addNote(history, `That cannot be used: ${fault}. Answer once more.`);
   }
+}
+
+/** Some chat templates reject a user message after a tool result or another user message. */
+function addNote(history: ModelMessage[], note: string): void {
+  const last = history.at(-1);
+  if (last?.role === 'tool' || last?.role === 'user')
+    history[history.length - 1] = { ...last, content: `${last.content}\n\nNote: ${note}` };
+  else history.push({ role: 'user', content: note });
 }
 
 const KEYWORDS =
@@ -174,7 +181,7 @@ const bytesOf = (text: string): number =>
   JSON.stringify(text).length + 2 * (text.match(/[^ -~]/g)?.length ?? 0);
 
 function parseAnswer(
-  { text, calls }: Answer,
+  { text, calls, finishReason }: Answer,
   schema: Schema | undefined,
   tools: string[],
 ): { value?: unknown; fault?: string } {
@@ -187,17 +194,127 @@ function parseAnswer(
     if (input === undefined) return { fault: `what it gives ${tool} is no JSON` };
   }
   if (calls || !schema) return {};
-  // Many models put prose before and after the JSON.
-  const fenced = /```\w*\n([\s\S]*?)\n```/.exec(text)?.[1];
-  for (const part of [text, fenced ?? '', text.slice(text.indexOf('{'), text.lastIndexOf('}') + 1)])
-    try {
-      const value = JSON.parse(part);
-      const fault = findViolation(value, schema, '');
-      return fault === undefined ? { value } : { fault };
-    } catch {
-      // Try the next candidate.
+  const [json, ...others] = candidatesIn(text, schema, finishReason === 'length');
+  if (others.length > 0) return { fault: 'it has several different JSON values, not exactly one' };
+  if (json === undefined || !isJson(json)) return { fault: 'it is no JSON' };
+  const value = parseKeepingDigits(json);
+  const violation = findViolation(value, schema, '');
+  if (violation === undefined) return { value };
+  const fault = findViolation(JSON.parse(json), schema, '');
+  if (fault !== undefined) return { fault };
+  // The model could only repair this answer by changing the number.
+  throw new Error(
+    `the answer has a number that would be rounded, so its digits are kept as a string, and ${violation}; allow the type string there in the schema`,
+  );
+}
+
+const REASONING_TAG = '(?:think|thinking|thought|reasoning)';
+/** Matches a reasoning tag, or a string inside JSON, in which such a tag is data. */
+const TAG_OR_STRING = new RegExp(
+  String.raw`[<[](/?)(${REASONING_TAG})[>\]]|[{[,:]\s*"(?:[^"\\\n]|\\.)*"(?=\s*[,:}\]])`,
+  'gi',
+);
+const FENCED = /```\w*[ \t]*\r?\n([\s\S]*?)\n[ \t]*```/g;
+/** Matches the start of an object or array, even a malformed one, but not `{name}` or `[a link]`. */
+const OPENING = /\{\s*(?:["'}]|\w+\s*:|$)|\[\s*(?:[-\d"{[\]]|true|false|null|$)/;
+
+/**
+ * Returns the distinct texts that could be the model's JSON answer. Malformed ones count, so that
+ * a draft is never taken in place of its broken correction.
+ */
+function candidatesIn(text: string, schema: Schema, isCutOff: boolean): string[] {
+  if (isJson(text)) return [text];
+  const answer = withoutReasoning(text).trim();
+  if (isJson(answer)) return [answer];
+  // Prose that is cut off may be reasoning whose closing tag never came.
+  if (isCutOff && !/^[{[`]/.test(answer)) return [];
+  const fenced = [...answer.matchAll(FENCED)].map(([, body = '']) => body).filter(isJson);
+  const prose = answer.replace(FENCED, (block, body: string) => (isJson(body) ? '\n' : block));
+  const inline = bracketedIn(prose);
+  const found = [...fenced, ...inline.filter((each) => each.includes('{'))];
+  // An array in prose may be a citation such as [1], so it can only cast doubt on another value.
+  if (found.length > 0 && [schema.type ?? 'array'].flat().includes('array')) found.push(...inline);
+  return [...new Map(found.map((each) => [canonical(each), each])).values()];
+}
+
+/** Removes reasoning blocks. A text whose reasoning never ends has no answer. */
+function withoutReasoning(text: string): string {
+  const tags = new RegExp(TAG_OR_STRING);
+  let answer = '';
+  let start = 0;
+  for (let match = tags.exec(text); match; match = tags.exec(text)) {
+    const [, slash, name] = match;
+    if (name === undefined) continue;
+    // Some chat templates put the opening tag into the prompt, so only the closing one arrives.
+    if (slash) answer = '';
+    else {
+      answer += text.slice(start, match.index);
+      const closing = new RegExp(String.raw`[<[]/${name}[>\]]`, 'gi');
+      closing.lastIndex = tags.lastIndex;
+      if (!closing.test(text)) return '';
+      tags.lastIndex = closing.lastIndex;
     }
-  return { fault: 'it is no JSON' };
+    start = tags.lastIndex;
+  }
+  return answer + text.slice(start);
+}
+
+/** Returns the outermost objects and arrays in prose. An unclosed one extends to the end. */
+function bracketedIn(prose: string): string[] {
+  const found: string[] = [];
+  let rest = prose;
+  for (let start = rest.search(OPENING); start >= 0; start = rest.search(OPENING)) {
+    const end = start + bracketedLength(rest.slice(start));
+    found.push(rest.slice(start, end));
+    rest = rest.slice(end);
+  }
+  return found;
+}
+
+function bracketedLength(text: string): number {
+  let depth = 0;
+  for (const { 0: token, index } of text.matchAll(/"(?:[^"\\\n]|\\.)*"|[{}[\]]/g)) {
+    if (token === '{' || token === '[') depth++;
+    if (token === '}' || token === ']') depth--;
+    if (depth === 0) return index + 1;
+  }
+  return text.length;
+}
+
+/** Returns the same text for JSON that differs only in white space or the order of its keys. */
+function canonical(json: string): string {
+  if (!isJson(json)) return json;
+  return JSON.stringify(parseKeepingDigits(json), (_key, value: unknown) =>
+    typeOf(value) === 'object'
+      ? Object.fromEntries(Object.entries(value as object).sort(([a], [b]) => (a < b ? -1 : 1)))
+      : value,
+  );
+}
+
+/** Keeps a number that would be rounded as a string. An unbundled skill cannot import the node's parser. */
+const parseKeepingDigits = (json: string): unknown =>
+  JSON.parse(json, (_key, value: unknown, { source = '' }: { source?: string } = {}) =>
+    typeof value === 'number' && isRounded(source, value) ? source : value,
+  );
+
+const significantDigits = (literal: string): string =>
+  /[1-9](\d*[1-9])?/.exec(literal.replace(/[eE].*|\./g, ''))?.[0] ?? '';
+
+function isRounded(literal: string, value: number): boolean {
+  const digits = significantDigits(literal);
+  if (digits === significantDigits(String(value))) return false;
+  if (digits.length > 17 || Math.abs(value) > Number.MAX_SAFE_INTEGER) return true;
+  // A fraction may be a longer spelling of the same double.
+  return digits !== significantDigits(value.toPrecision(digits.length));
+}
+
+function isJson(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** Describes the first schema violation for the model, or returns undefined if there is none. */

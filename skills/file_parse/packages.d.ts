@@ -44,14 +44,48 @@ declare module 'turndown/lib/turndown.browser.es.js' {
   /** The part of a DOM element that this skill uses. */
   export interface Markup {
     readonly textContent: string | null;
+    readonly nodeName: string;
+    readonly nextSibling: Markup | null;
+    readonly childNodes: Iterable<Markup>;
+    readonly children: Iterable<Markup>;
+    getAttribute(name: string): string | null;
+    hasAttribute(name: string): boolean;
+    setAttribute(name: string, value: string): void;
+    querySelector(selector: string): Markup | null;
     querySelectorAll(selector: string): Iterable<Markup>;
   }
   export default class TurndownService {
     constructor(options: { headingStyle: 'atx'; codeBlockStyle: 'fenced' });
     addRule(
       name: string,
-      rule: { filter: string; replacement: (content: string, node: Markup) => string },
+      rule: {
+        filter: (node: Markup) => boolean;
+        replacement: (content: string, node: Markup) => string;
+      },
     ): this;
     turndown(node: Markup): string;
   }
+}
+
+/** The part of the streaming XML parser that this skill uses. */
+declare module 'saxen' {
+  export class Parser {
+    on(
+      event: 'openTag',
+      listener: (name: string, attributes: () => Record<string, string>) => void,
+    ): this;
+    on(event: 'closeTag' | 'text' | 'cdata', listener: (value: string) => void): this;
+    on(event: 'error', listener: (error: Error) => void): this;
+    write(xml: string): this;
+    end(): void;
+  }
+}
+
+/** The archive reader of Mammoth. */
+declare module 'mammoth/lib/zipfile.js' {
+  export interface Archive {
+    exists(name: string): boolean;
+    read(name: string, encoding?: string): Promise<string | Uint8Array>;
+  }
+  export function openArrayBuffer(bytes: Uint8Array): Promise<Archive>;
 }

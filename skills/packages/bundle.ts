@@ -19,7 +19,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { realTimers } from '../../host/index.ts';
-import { isPlatform, PLATFORM, platform } from '../platform.ts';
+import { isPlatform, PLATFORM, platform, WORKFLOW_RUNTIME } from '../platform.ts';
 import { confinedFiles, confinedMessages } from './confined-files.ts';
 import type { ImportBoundary } from './import-boundary.ts';
 
@@ -44,11 +44,20 @@ const ERRORS_SHOWN = 10;
 const BUILD_MS_MAX = 30_000;
 
 /** Returns the exports that a skill's manifest requires of its module. */
-export const declaredExports = ({ input, actor }: SkillManifest): readonly string[] => [
+export const declaredExports = ({ input, actor, workflow }: SkillManifest): readonly string[] => [
   // A skill without an input has only its actor.
   ...(actor && input === false ? [] : ['default']),
   ...(actor ? ['actor'] : []),
+  ...(workflow ? ['workflow'] : []),
 ];
+
+/** Source text that takes the place of modules in a bundle. */
+export interface GeneratedModules {
+  /** The entry point, which imports the entry file. */
+  readonly entry?: string;
+  /** `skein/actor`. */
+  readonly actorModule?: string;
+}
 
 /** Fails with SKILL_BUILD_FAILED. */
 export async function bundleSkill(
@@ -56,14 +65,16 @@ export async function bundleSkill(
   entry: string,
   manifest: SkillManifest,
   boundary: ImportBoundary,
+  generated: GeneratedModules = {},
 ): Promise<Result<Bundle>> {
+  const skeinImports = skeinModules(folder, generated);
   const file = relative(folder, entry);
   const buildFailure = (reason: string) => failure('SKILL_BUILD_FAILED', { file, reason });
   try {
     const built = await limitBuilds(async () =>
       buildOnce({
         absWorkingDir: folder,
-        entryPoints: [entry],
+        entryPoints: [generated.entry === undefined ? entry : GENERATED_ENTRY],
         outfile: `${folder}/skill.js`,
         bundle: true,
         write: false,
@@ -98,6 +109,12 @@ export async function bundleSkill(
     return success({ source, inputs: inputs.sort(), notes: warnings.map(textOf) });
   } catch (thrown) {
     const { errors } = thrown as Partial<BuildFailure>;
+    const isNotExported = ({ location, text }: Message): boolean =>
+      location?.file.startsWith(GENERATED_ENTRY) === true && text.includes('"default"');
+    if (errors?.some(isNotExported))
+      return buildFailure(
+        'the file has no default export. Write `export default defineDurableActor({ … })` or `export default workflow(…)`',
+      );
     return errors?.[0]
       ? failedBuild(await confinedMessages(errors.slice(0, ERRORS_SHOWN), boundary))
       : buildFailure(reasonOf(thrown));
@@ -185,23 +202,42 @@ const ALTERNATIVES: Readonly<Record<string, string>> = {
   crypto: 'the global crypto (hashes, HMAC, random values) and ctx.random',
 };
 const TYPES_ONLY = 'skein-types';
+const GENERATED_ENTRY = 'skein-entry';
+/**
+ * A definition is validated when its package is built, so the package needs no more of `skein/actor`
+ * than this. Any change to this text changes the content hashes of users' packages.
+ */
+const ACTOR_MODULE = `export const defineDurableActor = (definition) => definition;
+export const typed = () => ({ '~standard': { version: 1, validate: (value) => ({ value }) } });`;
 
-/** `skein/skill` has only types, and no other entry point of Skein is for skills. */
-const skeinImports: Plugin = {
+/** `skein/skill` has only types, and only `skein/actor` and `skein/workflow` have code for the sandbox. */
+const skeinModules = (
+  folder: string,
+  { entry, actorModule = ACTOR_MODULE }: GeneratedModules,
+): Plugin => ({
   name: 'skein-imports',
   setup: ({ onResolve, onLoad }) => {
-    onResolve({ filter: /^skein(\/|$)/ }, ({ path }) =>
-      path === 'skein/skill'
-        ? { path, namespace: TYPES_ONLY }
-        : {
-            errors: [
-              { text: `${path} is for nodes and tests; a skill can import only skein/skill` },
-            ],
-          },
+    onResolve({ filter: /^skein(\/|$)/ }, ({ path }) => {
+      if (path === 'skein/skill') return { path, namespace: TYPES_ONLY };
+      if (path === 'skein/actor') return { path, namespace: 'skein-actor' };
+      if (path === 'skein/workflow') return WORKFLOW_RUNTIME;
+      const text = `${path} is for nodes and tests; a skill can import only skein/skill, skein/actor and skein/workflow`;
+      return { errors: [{ text }] };
+    });
+    onResolve({ filter: /^skein-entry$/ }, ({ kind }) =>
+      kind === 'entry-point' ? { path: 'actor', namespace: GENERATED_ENTRY } : undefined,
     );
     onLoad({ filter: /.*/, namespace: TYPES_ONLY }, () => ({ contents: '' }));
+    onLoad({ filter: /.*/, namespace: 'skein-actor' }, () => ({
+      contents: actorModule,
+      loader: 'ts',
+    }));
+    onLoad({ filter: /.*/, namespace: GENERATED_ENTRY }, () => ({
+      contents: entry,
+      resolveDir: folder,
+    }));
   },
-};
+});
 
 const rejectNodeModules: Plugin = {
   name: 'reject-node-modules',

@@ -2,10 +2,10 @@
  * Enforces a skill's import boundary in esbuild, for the files that it bundles, the source maps
  * that it follows and the files that it quotes in errors.
  */
-import { basename, dirname, extname, resolve } from 'node:path';
+import { basename, dirname, extname, resolve, sep } from 'node:path';
 import type { Loader, Message, OnLoadResult, Plugin } from 'esbuild';
-import { LIMITS } from '../../contracts/index.ts';
-import { readBounded } from '../../host/index.ts';
+import { LIMITS, type Result, success } from '../../contracts/index.ts';
+import { readBounded, textOf } from '../../host/index.ts';
 import type { ImportBoundary } from './import-boundary.ts';
 import { realPathOf } from './npm-project.ts';
 
@@ -28,6 +28,9 @@ const IMPORT_LENGTH_MAX = 200;
 /** How esbuild names modules that are not on the disk: those of Skein's plugins, and data: URLs. */
 const VIRTUAL_FILE = /^(skein[\w-]*:|<)/;
 
+/** An author cannot correct the encoding of a dependency, so it gets no stricter reading than in Node. */
+const asNodeReads = (bytes: Buffer): Result<string> => success(bytes.toString('utf8'));
+
 const refuse = (text: string) => ({ errors: [{ text, detail: REFUSED }] });
 
 /** Every bundled file passes through `onLoad`, however it was found: glob imports, for one, never reach `onResolve`. */
@@ -39,7 +42,8 @@ export function confinedFiles(boundary: ImportBoundary): Plugin {
     if (refused !== undefined) return refuse(refused);
     const loader = LOADERS[extname(file)];
     if (!loader) return refuse('a skill can import only JavaScript, TypeScript and JSON files');
-    const text = await readBounded(file, LIMITS.skillSourceBytes);
+    const decode = file.split(sep).includes('node_modules') ? asNodeReads : textOf;
+    const text = await readBounded(file, LIMITS.skillSourceBytes, decode);
     if (!text.ok) return refuse(text.error.message);
     readBytes += text.value.length;
     if (readBytes > READ_BYTES_MAX)

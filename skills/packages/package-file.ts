@@ -25,7 +25,7 @@ import {
   signatureBy,
 } from '../signing/dsse.ts';
 import type { SignerKey } from '../signing/signer-key.ts';
-import { packageOf } from './skill-package.ts';
+import { packageOf } from './content-hash.ts';
 
 const SbomSchema = Type.Object(
   {

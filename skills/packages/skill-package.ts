@@ -1,27 +1,29 @@
 /**
  * Loads a skill package from its folder: `skill.json` and a TypeScript or JavaScript module with
- * its imports. No skill code is run.
+ * its imports. No skill code is run. Wherever a folder is expected, an actor's file may be given instead.
  */
 
-import { createHash, hash as hashOf } from 'node:crypto';
+import { hash as hashOf } from 'node:crypto';
 import { realpathSync } from 'node:fs';
 import { lstat, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import {
   type Clock,
-  canonicalJson,
   failure,
   keepNewest,
   LIMITS,
+  parseJson,
   type Result,
-  reasonOf,
   type SkillManifest,
   type SkillPackage,
   success,
 } from '../../contracts/index.ts';
 import { checkManifest, readDocument } from '../../contracts/schemas.ts';
 import { currentWorkingDir, readBounded, realClock } from '../../host/index.ts';
+import { bundleActorFile, isActorFile } from './actor-file.ts';
 import { type Bundle, bundleSkill } from './bundle.ts';
+import { packageOf } from './content-hash.ts';
+import type { DefinitionSandbox } from './definition-sandbox.ts';
 import { ImportBoundary } from './import-boundary.ts';
 import { isWithin, realPathOf } from './npm-project.ts';
 
@@ -46,23 +48,67 @@ const SETTLED_MS = 2_000;
  * Loads a folder, and rebuilds it only if one of its files or their directories has changed. Fails
  * with FILE_UNREADABLE, MANIFEST_INVALID or SKILL_BUILD_FAILED.
  */
-export async function loadSkillPackage(
+export function loadSkillPackage(
+  path: string,
+  clock: Pick<Clock, 'wallMs'> = realClock,
+): Promise<Result<SkillPackage>> {
+  return loadPackageIn(undefined, path, clock);
+}
+
+/** Like `loadSkillPackage`, but evaluates an actor's file in a node's sandbox. */
+export function loadPackageIn(
+  sandbox: DefinitionSandbox | undefined,
   path: string,
   clock: Pick<Clock, 'wallMs'> = realClock,
 ): Promise<Result<SkillPackage>> {
   const folder = resolve(path);
   // The key includes the working directory, because the import boundary depends on the project.
   const key = `${currentWorkingDir()}\0${folder}`;
+  const { latest, isStarted, sandbox: used } = loads.get(key) ?? {};
+  if (latest && !isStarted && used === sandbox) return latest;
+  // A load that has started may have read the files before they changed, so later callers share the next one.
+  const start = (): Promise<Result<SkillPackage>> => {
+    load.isStarted = true;
+    return loadOnce(key, folder, sandbox, clock).finally(() => {
+      if (loads.get(key) === load) loads.delete(key);
+    });
+  };
+  const load: Load = {
+    isStarted: false,
+    sandbox,
+    latest: (latest ?? Promise.resolve()).then(start, start),
+  };
+  loads.set(key, load);
+  return load.latest;
+}
+
+interface Load {
+  isStarted: boolean;
+  readonly sandbox: DefinitionSandbox | undefined;
+  readonly latest: Promise<Result<SkillPackage>>;
+}
+
+/** The latest load of each folder, so that many runs of one file do not build it once each. */
+const loads = new Map<string, Load>();
+
+async function loadOnce(
+  key: string,
+  folder: string,
+  sandbox: DefinitionSandbox | undefined,
+  clock: Pick<Clock, 'wallMs'>,
+): Promise<Result<SkillPackage>> {
   const known = cache.get(key);
   cache.delete(key);
   if (known && isUnchanged(known.seen, await fingerprintsOf([...known.seen.keys()], clock))) {
     cache.set(key, known);
     return success(known.skill);
   }
-  const loaded = await bundleFolder(folder);
+  const loaded = await bundleFolder(folder, sandbox);
   if (!loaded.ok) return loaded;
   const skill = packageOf(loaded.value.manifest, loaded.value.source);
-  const files = ['skill.json', ...loaded.value.inputs].map((input) => resolve(folder, input));
+  const { entry, inputs } = loaded.value;
+  const names = isActorFile(folder) ? inputs : ['skill.json', ...inputs];
+  const files = names.map((name) => resolve(dirname(entry), name));
   const seen = await fingerprintsOf([...new Set([...files, ...files.map(dirname)])], clock);
   if (!seen) return success(skill);
   keepNewest(cache, key, { skill, seen }, CACHE_SIZE_MAX);
@@ -95,8 +141,15 @@ export interface BundledFolder extends Bundle {
 }
 
 /** Bundles a skill folder, without caching. Fails as `loadSkillPackage` does. */
-export async function bundleFolder(path: string): Promise<Result<BundledFolder>> {
+export async function bundleFolder(
+  path: string,
+  sandbox?: DefinitionSandbox,
+): Promise<Result<BundledFolder>> {
   const folder = resolve(path);
+  if (isActorFile(folder)) {
+    const bundled = await bundleActorFile(folder, sandbox);
+    return bundled.ok ? success({ ...bundled.value, entry: folder }) : bundled;
+  }
   const manifest = await readManifest(folder);
   if (!manifest.ok) return manifest;
   const entry = await findEntry(folder, manifest.value);
@@ -119,13 +172,21 @@ export async function bundleFolder(path: string): Promise<Result<BundledFolder>>
  * and pointer.
  */
 export async function readManifest(folder: string): Promise<Result<SkillManifest>> {
+  if (isActorFile(folder)) {
+    const loaded = await loadSkillPackage(folder);
+    return loaded.ok ? success(loaded.value.manifest) : loaded;
+  }
   const file = join(folder, 'skill.json');
   const refused = await whyLinkIsRefused(file);
   if (refused !== undefined) return failure('FILE_UNREADABLE', { file, reason: refused });
   const text = await readBounded(file, LIMITS.manifestBytes);
   if (!text.ok) return text;
-  const broken = jsonSyntaxError(text.value);
-  if (broken) return failure('MANIFEST_INVALID', { file, ...broken });
+  // `readDocument` also accepts YAML, but other tools that read the manifest need strict JSON.
+  const json = parseJson(text.value);
+  if (!json.ok) {
+    const { isSyntax: _, ...problem } = json.error;
+    return failure('MANIFEST_INVALID', { file, ...problem });
+  }
   const manifest = readDocument(text.value, checkManifest);
   return manifest.ok
     ? success(manifest.value)
@@ -144,24 +205,6 @@ async function whyLinkIsRefused(file: string): Promise<string | undefined> {
   return `the file links to ${target}. Link to a JSON file in the skill folder or to another skill.json of the project`;
 }
 
-/** `readDocument` also accepts YAML, but other tools that read the manifest need strict JSON. */
-function jsonSyntaxError(text: string) {
-  try {
-    JSON.parse(text);
-    return undefined;
-  } catch (thrown) {
-    const found = reasonOf(thrown);
-    const line = Number(/\(line (\d+) column/.exec(found)?.[1] ?? 1);
-    return { line, pointer: '/', found, expected: 'valid JSON without comments' };
-  }
-}
-
-/** Creates a package from a manifest and its JavaScript module. The content hash covers both. */
-export function packageOf(manifest: SkillManifest, source: string): SkillPackage {
-  const hash = createHash('sha256').update(canonicalJson(manifest)).update('\0').update(source);
-  return { manifest, source, contentHash: hash.digest('hex') };
-}
-
 /**
  * Returns the ID of a skill folder: a hash of its real path, so that all links to a folder share
  * one ID.
@@ -177,6 +220,7 @@ export function folderIdOf(folder: string): string {
 
 /** Returns the path of the skill's entry file. Fails with MANIFEST_INVALID or FILE_UNREADABLE. */
 export async function findEntry(folder: string, manifest: SkillManifest): Promise<Result<string>> {
+  if (isActorFile(folder)) return success(folder);
   const names = manifest.entry === undefined ? ENTRIES : [manifest.entry];
   for (const name of names) {
     if (name.includes('/') || name.includes('\\')) {

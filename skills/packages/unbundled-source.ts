@@ -37,7 +37,9 @@ export async function loadForRegistry(
   if (!entry.ok) return entry;
   const text = await readBounded(entry.value, LIMITS.skillSourceBytes);
   if (!text.ok) return text;
-  return isSourceOf(earlier.source, entry.value, text.value) ? success(earlier) : loaded;
+  // Earlier releases stored a file's byte order mark with its source.
+  const stored = earlier.source.replace(/^\ufeff/, '');
+  return isSourceOf(stored, entry.value, text.value) ? success(earlier) : loaded;
 }
 
 function isSourceOf(stored: string, file: string, text: string): boolean {

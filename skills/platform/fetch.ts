@@ -3,7 +3,9 @@
  * whole, and a body stream has one chunk.
  */
 
+import { fromBase64 } from '@exodus/bytes/base64.js';
 import { utf8fromStringLoose, utf8toString, utf8toStringLoose } from '@exodus/bytes/utf8.js';
+import type { HttpResponse } from '../../skill.ts';
 import { runOf } from './context.ts';
 import type { AbortSignal } from './events.ts';
 import { DOMException } from './language.ts';
@@ -111,6 +113,11 @@ export class Blob {
     this.type = type.toLowerCase();
   }
 
+  /** @internal */
+  get content(): Uint8Array {
+    return this.#bytes;
+  }
+
   arrayBuffer = async (): Promise<ArrayBuffer> => this.#bytes.slice().buffer as ArrayBuffer;
   bytes = async (): Promise<Uint8Array> => this.#bytes.slice();
   text = async (): Promise<string> => utf8toStringLoose(this.#bytes).replace(/^\ufeff/, '');
@@ -206,49 +213,80 @@ class WholeBody {
   };
 }
 
+/** The content of a body. Each form is computed when it is read. */
+class Content {
+  readonly text: () => string;
+  readonly bytes: () => Uint8Array;
+  /** Returns the text that `ctx.http` sends as UTF-8. */
+  readonly sent: () => string;
+
+  constructor(
+    text: () => string,
+    bytes = (): Uint8Array => utf8fromStringLoose(text()),
+    sent = text,
+  ) {
+    this.text = text;
+    this.bytes = bytes;
+    this.sent = sent;
+  }
+
+  static ofText = (text: string): Content => new Content(() => text);
+  static ofBytes = (bytes: Uint8Array): Content =>
+    new Content(
+      () => utf8toStringLoose(bytes).replace(/^\ufeff/, ''),
+      () => bytes.slice(),
+      () => exactText(bytes),
+    );
+}
+
+function exactText(bytes: Uint8Array): string {
+  try {
+    return utf8toString(bytes);
+  } catch {
+    throw new TypeError(
+      'a request body must be UTF-8 text; encode binary data, for example in base64',
+    );
+  }
+}
+
 /** The body handling shared by Request and Response. */
 class Body {
   readonly headers: Headers;
   bodyUsed = false;
   #whole: WholeBody | undefined;
-  readonly #text: string | null;
+  readonly #content: Content | null;
 
   constructor(given: BodyInit, headers: HeadersInit | null | undefined) {
     this.headers = new Headers(headers);
-    const { text, type } = textOf(given);
-    this.#text = text;
-    if (type !== undefined && !this.headers.has('content-type'))
-      this.headers.set('content-type', type);
+    const { content, type } = contentOf(given);
+    this.#content = content;
+    if (type && !this.headers.has('content-type')) this.headers.set('content-type', type);
   }
 
   get body(): WholeBody | null {
-    if (this.#text === null) return null;
+    if (this.#content === null) return null;
     this.#whole ??= new WholeBody(() => this.bytes());
     return this.#whole;
   }
 
   /** Returns the body without consuming it, for cloning and sending. */
-  protected get kept(): string | null {
-    return this.#text;
+  protected get kept(): Content | null {
+    return this.#content;
   }
 
-  text = async (): Promise<string> => {
+  #consume(): Content {
     if (this.bodyUsed) throw new TypeError('Body is unusable: it was read already');
-    this.bodyUsed = this.#text !== null;
-    return this.#text ?? '';
-  };
+    this.bodyUsed = this.#content !== null;
+    return this.#content ?? Content.ofText('');
+  }
+
+  text = async (): Promise<string> => this.#consume().text();
   json = async (): Promise<unknown> => JSON.parse(await this.text());
-  bytes = async (): Promise<Uint8Array> => {
-    const text = await this.text();
-    // Invalid UTF-8 was replaced in transit, so the original bytes are lost.
-    if (text.includes('\ufffd'))
-      throw new TypeError('the body is no UTF-8 text, and ctx.http gives text alone');
-    return utf8fromStringLoose(text);
-  };
+  bytes = async (): Promise<Uint8Array> => this.#consume().bytes();
   arrayBuffer = async (): Promise<ArrayBuffer> =>
     (await this.bytes()).slice().buffer as ArrayBuffer;
   blob = async (): Promise<Blob> =>
-    new Blob([await this.text()], { type: this.headers.get('content-type') ?? '' });
+    new Blob([await this.bytes()], { type: this.headers.get('content-type') ?? '' });
   formData = async (): Promise<FormData> => {
     const form = new FormData();
     for (const [name, value] of new (urls().URLSearchParams)(await this.text()))
@@ -259,17 +297,31 @@ class Body {
 
 const FORM = 'application/x-www-form-urlencoded;charset=UTF-8';
 
-function textOf(body: BodyInit): { readonly text: string | null; readonly type?: string } {
-  if (body === undefined || body === null) return { text: null };
+function contentOf(body: BodyInit): { readonly content: Content | null; readonly type?: string } {
+  if (body === undefined || body === null) return { content: null };
+  if (body instanceof Content) return { content: body };
   if (Object.prototype.toString.call(body) === '[object URLSearchParams]')
-    return { text: String(body), type: FORM };
+    return { content: Content.ofText(String(body)), type: FORM };
   if (body instanceof FormData) {
     const fields = new (urls().URLSearchParams)([...body] as [string, string][]);
-    return { text: fields.toString(), type: FORM };
+    return { content: Content.ofText(fields.toString()), type: FORM };
   }
+  if (body instanceof Blob) return { content: Content.ofBytes(body.content), type: body.type };
   if (body instanceof ArrayBuffer || ArrayBuffer.isView(body))
-    return { text: utf8toString(bytesOf(body)) };
-  return { text: String(body), type: 'text/plain;charset=UTF-8' };
+    return { content: Content.ofBytes(bytesOf(body)) };
+  return { content: Content.ofText(String(body)), type: 'text/plain;charset=UTF-8' };
+}
+
+function receivedContent({ body, encoding, originalBase64 }: HttpResponse): Content {
+  if (encoding === 'base64') return Content.ofBytes(fromBase64(body));
+  if (originalBase64 === undefined) return Content.ofText(body);
+  const bytes = (): Uint8Array => {
+    if (originalBase64 !== null) return fromBase64(originalBase64);
+    throw new TypeError(
+      'the original bytes of this text are too large or contain a secret; read it with text()',
+    );
+  };
+  return new Content(() => body, bytes);
 }
 
 export interface RequestInit {
@@ -299,7 +351,7 @@ export class Request extends Body {
 
   /** @internal */
   get sent(): string | null {
-    return this.kept;
+    return this.kept?.sent() ?? null;
   }
 
   clone = (): Request => new Request(this);
@@ -347,19 +399,20 @@ export async function fetch(
   init: RequestInit = {},
 ): Promise<Response> {
   const request = new Request(input, init);
-  const { signal, url, method, redirect } = request;
+  const { signal, url, method, redirect, sent } = request;
   signal?.throwIfAborted();
   const asked = runOf('fetch').ctx.http.request({
     ...{ url, method, headers: request.headers.sent },
-    ...(request.sent === null ? {} : { body: request.sent }),
+    ...(sent === null ? {} : { body: sent }),
     redirect: redirect === 'follow' ? 'follow' : 'manual',
     // Pass the signal's deadline on, so that the node does not continue an abandoned request.
     ...(signal?.endsMs === undefined ? {} : { timeoutMs: Math.max(1, signal.endsMs - Date.now()) }),
   });
   const left = Promise.withResolvers<never>();
   signal?.addEventListener('abort', () => left.reject(signal.reason), { once: true });
-  const { status, headers, body } = await (signal ? Promise.race([asked, left.promise]) : asked);
+  const response = await (signal ? Promise.race([asked, left.promise]) : asked);
+  const { status, headers } = response;
   if (redirect === 'error' && status >= 300 && status < 400)
     throw new DOMException('it was sent elsewhere', 'NetworkError');
-  return Object.assign(new Response(body, { status, headers }), { url });
+  return Object.assign(new Response(receivedContent(response), { status, headers }), { url });
 }

@@ -14,6 +14,7 @@ import {
 
 /** Finds skill versions by name and range. */
 export class SkillCatalog {
+  readonly #latestMatches = new WeakMap<object, { asked: string; version: string | null }>();
   readonly #versions = new Map<string, Map<string, SkillPackage>>();
   readonly #isYanked: (skill: SkillPackage) => boolean;
 
@@ -80,18 +81,25 @@ export class SkillCatalog {
   }
 
   #highest(versions: ReadonlyMap<string, SkillPackage>, range: string): SkillPackage | undefined {
-    if (!validRange(range)) return undefined;
     const offered = [...versions.values()].filter((skill) => !this.#isYanked(skill));
-    const version = maxSatisfying(
-      offered.map(({ manifest }) => manifest.version),
-      range,
-    );
-    return version === null ? undefined : versions.get(version);
+    // Every turn of an actor looks up its package, and parsing versions would cost more than the turn.
+    const asked = `${offered.map(({ manifest }) => manifest.version).join(' ')}@${range}`;
+    let latest = this.#latestMatches.get(versions);
+    if (latest?.asked !== asked) {
+      latest = { asked, version: highestMatch(offered, range) };
+      this.#latestMatches.set(versions, latest);
+    }
+    return latest.version === null ? undefined : versions.get(latest.version);
   }
 
   #shown(skill: SkillPackage): string {
     return `${skill.manifest.version}${this.#isYanked(skill) ? ' (yanked)' : ''}`;
   }
+}
+
+function highestMatch(offered: readonly SkillPackage[], range: string): string | null {
+  const versions = offered.map(({ manifest }) => manifest.version);
+  return validRange(range) ? maxSatisfying(versions, range) : null;
 }
 
 const pinned = (

@@ -3,7 +3,7 @@
  * promotions, called generations.
  */
 import { hash } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import Type, { type Static } from 'typebox';
 import {
@@ -93,13 +93,29 @@ export class Lineages {
     const { name: skill, version } = generation.said;
     const before = this.of(skill);
     if (!before.ok) return before;
-    const [all, file] = [[...before.value, generation], join(this.#folder, `${skill}.lineage`)];
+    const all = [...before.value, generation];
     const reason = 'the lineage changed concurrently; review it and retry';
     if (!all.every(followsFrom)) return failure('VERSION_REFUSED', { skill, version, reason });
+    const written = this.replace(skill, all);
+    return written.ok ? success(generation) : written;
+  }
+
+  /** Returns the names of the skills that have a lineage. */
+  names(): readonly string[] {
+    const files = existsSync(this.#folder) ? readdirSync(this.#folder) : [];
+    return files.flatMap((file) => /^(.+)\.lineage$/.exec(file)?.[1] ?? []);
+  }
+
+  /** Replaces a skill's generations. Fails with LINEAGE_BROKEN or FILE_UNWRITABLE. */
+  replace(skill: string, all: readonly Generation[]): Result<void> {
+    if (!isSafeName(skill) || !isLineage(all) || !all.every(followsFrom))
+      return failure('LINEAGE_BROKEN', { skill, reason: 'the new hash chain is broken' });
+    const file = join(this.#folder, `${skill}.lineage`);
     try {
       makeFolder(this.#folder);
-      writeFileDurably(file, JSON.stringify(all));
-      return success(generation);
+      if (all.length === 0) rmSync(file, { force: true });
+      else writeFileDurably(file, JSON.stringify(all));
+      return success(undefined);
     } catch (thrown) {
       return failure('FILE_UNWRITABLE', { file, reason: reasonOf(thrown) });
     }

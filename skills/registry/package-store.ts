@@ -17,8 +17,8 @@ import {
 } from '../../contracts/index.ts';
 import { VersionSchema } from '../../contracts/schemas.ts';
 import { makeFolder } from '../../host/index.ts';
+import { packageOf } from '../packages/content-hash.ts';
 import { PublicationSchema } from '../packages/package-file.ts';
-import { packageOf } from '../packages/skill-package.ts';
 import { Lineages } from './lineage.ts';
 import type { StoredSkill } from './stored-skill.ts';
 

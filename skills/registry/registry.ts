@@ -16,8 +16,10 @@ import {
   type SkillPackage,
   success,
 } from '../../contracts/index.ts';
+import { packageOf } from '../packages/content-hash.ts';
+import type { DefinitionSandbox } from '../packages/definition-sandbox.ts';
 import type { SignedPackage } from '../packages/package-file.ts';
-import { folderIdOf, loadSkillPackage, packageOf } from '../packages/skill-package.ts';
+import { folderIdOf, loadPackageIn } from '../packages/skill-package.ts';
 import { type TrustedSigner, validSignersOf, verifySignatures } from '../signing/index.ts';
 import { SkillCatalog } from './catalog.ts';
 import type { Promotion } from './lineage.ts';
@@ -35,6 +37,8 @@ export interface RegistryTrust {
   readonly wallMs: () => number;
   /** Whether skills added from folders also need a signature to run. Default: false. */
   readonly requireSigned?: boolean;
+  /** Where actor files are evaluated. Default: a sandbox with the default settings. */
+  readonly definitions?: DefinitionSandbox;
 }
 
 /** One row of `skein skills ls`. */
@@ -55,6 +59,8 @@ export interface RegistryEntry {
   readonly refused: string | null;
   /** Whether the skill runs in the sandbox, as all do unless an operator has exempted them. */
   readonly isSandboxed: boolean;
+  /** The package is a workflow. */
+  readonly isWorkflow?: true;
   /** Set if the skill's bare name resolves to this version by promotion. */
   readonly isPromoted?: true;
 }
@@ -80,6 +86,8 @@ export class SkillRegistry {
    * itself.
    */
   readonly #loadedHere = new Set<string>();
+  /** The content hashes of the packages that were named at start-up and are not stored. */
+  readonly #heldOnly = new Set<string>();
   /** Writes are serialised, because two writes of one version would share a file. */
   readonly #serially = limitConcurrency(1);
 
@@ -115,6 +123,7 @@ export class SkillRegistry {
     origin: 'built-in' | { readonly folder?: string } = {},
   ): Result<SkillPackage> {
     if (origin === 'built-in') return this.#add({ skill, isBuiltIn: true, isAdded: false });
+    if (!this.#stored.get(skill.contentHash)?.isAdded) this.#heldOnly.add(skill.contentHash);
     const place = origin.folder === undefined ? {} : { place: folderIdOf(origin.folder) };
     return this.#add({ skill, isBuiltIn: false, isAdded: true, ...place });
   }
@@ -124,7 +133,7 @@ export class SkillRegistry {
    * a package's origin, so only content loaded here may run without the sandbox.
    */
   async read(folder: string): Promise<Result<SkillPackage>> {
-    const loaded = await loadSkillPackage(folder);
+    const loaded = await loadPackageIn(this.#trust.definitions, folder);
     if (!loaded.ok) return loaded;
     const skill = { ...loaded.value, folder: folderIdOf(folder) };
     if (skill.manifest.sandbox === false)
@@ -382,7 +391,7 @@ export class SkillRegistry {
    */
   find(wanted: string): Result<SkillPackage> {
     const [name = '', range] = wanted.split('@');
-    const lineage = valid(range) ? undefined : this.lineages?.of(name);
+    const lineage = range !== undefined && valid(range) ? undefined : this.lineages?.of(name);
     if (lineage?.ok === false) return lineage;
     const promoted = lineage?.value.at(-1)?.said;
     if (!promoted || (range && !satisfies(promoted.version, range)))
@@ -435,6 +444,7 @@ export class SkillRegistry {
         yanked: entry?.published?.yanked ?? null,
         refused: this.refusal(skill)?.error.message ?? null,
         isSandboxed: skill.manifest.sandbox !== false,
+        ...(skill.manifest.workflow && { isWorkflow: true as const }),
       };
     });
   }
@@ -447,6 +457,13 @@ export class SkillRegistry {
     const entry = this.#published(name).find(({ skill }) => skill.manifest.version === version);
     const signed = entry && signedOf(entry);
     return signed && { signed, yanked: entry.published?.yanked };
+  }
+
+  /** Returns the stored packages that were added from folders. */
+  added(): readonly SkillPackage[] {
+    return [...this.#stored.values()]
+      .filter(({ skill, isAdded }) => isAdded && !this.#heldOnly.has(skill.contentHash))
+      .map(({ skill }) => skill);
   }
 
   /** Returns all published packages. */
@@ -473,6 +490,8 @@ export class SkillRegistry {
     if (conflict) return conflict;
     const whole = mergeStoredSkills(this.#stored.get(entry.skill.contentHash), entry);
     const saved = await this.#store.save(whole);
+    if (saved.ok && entry.isAdded && !entry.published)
+      this.#heldOnly.delete(entry.skill.contentHash);
     return saved.ok ? this.#addAndNotify(whole) : saved;
   }
 

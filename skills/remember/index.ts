@@ -50,7 +50,15 @@ async function outdatedBy(
     { role: 'user', content: `${list}\n\nThe new fact: ${goal}` },
   ];
   for (let repairs = 0; ; repairs++) {
-    const { text: said } = await llm.complete({ model, messages, temperature: 0 });
+    let said: string;
+    try {
+      said = (await llm.complete({ model, messages })).text;
+    } catch (thrown) {
+      // A retry cannot cure a refusal, so failing would lose the new fact.
+      const { code, message } = thrown as { code?: string; message: string };
+      if (code === 'SERVICE_REFUSED') return message;
+      throw thrown;
+    }
     const ids = numbersIn(said)?.map((number) => known[number - 1]?.id);
     if (ids?.every((id) => id !== undefined)) return ids;
     if (repairs === REPAIRS_MAX)
@@ -66,14 +74,17 @@ async function outdatedBy(
 const inOneLine = ({ about, text }: { about?: string | undefined; text: string }): string =>
   `${about === undefined ? '' : `${about}: `}${text}`.replace(/[\s\p{Cc}]+/gu, ' ');
 
+/** Matches everything up to the end of the last reasoning block. */
+const REASONING = /^[\s\S]*[<[]\/(?:think|thinking|thought|reasoning)[>\]]/i;
+
 /**
- * Parses the model's answer, skipping a leading `<think>` block. Returns undefined unless it is a
- * list of numbers or "none".
+ * Parses the model's answer, skipping its reasoning. Returns undefined unless it is either a list
+ * of numbers or "none".
  */
 function numbersIn(said: string): number[] | undefined {
-  const answer = said.replace(/^[\s\S]*<\/think>/, '').trim();
-  if (/^\W*none\b/i.test(answer)) return [];
-  const isList = /^(?:[\s\d\p{P}*]|and|facts?|numbers?)+$/iu.test(answer);
+  const answer = said.replace(REASONING, '').trim();
   const numbers = answer.match(/\d+/g)?.map(Number);
+  if (/^\W*none\b/i.test(answer)) return numbers ? undefined : [];
+  const isList = /^(?:[\s\d\p{P}*]|and|facts?|numbers?)+$/iu.test(answer);
   return isList ? numbers : undefined;
 }

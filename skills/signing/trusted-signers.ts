@@ -13,6 +13,7 @@ import {
   failure,
   LIMITS,
   type Mismatch,
+  parseTimestamp,
   type Result,
   success,
 } from '../../contracts/index.ts';
@@ -127,9 +128,9 @@ function signerOf(entry: SignerEntry): TrustedSigner | Mismatch {
   const times = { notBefore: Number.NEGATIVE_INFINITY, notAfter: Number.POSITIVE_INFINITY };
   for (const [field, timestamp] of Object.entries({ notBefore, notAfter })) {
     if (timestamp === undefined) continue;
-    const ms = Date.parse(timestamp);
+    const ms = parseTimestamp(timestamp, { date: true, local: true });
     const expected = 'a time such as 2027-01-31 or 2027-01-31T12:00:00Z';
-    if (Number.isNaN(ms)) return { pointer: `/${field}`, found: timestamp, expected };
+    if (ms === undefined) return { pointer: `/${field}`, found: timestamp, expected };
     times[field as keyof typeof times] = ms;
   }
   return {

@@ -19,6 +19,8 @@ interface Found {
 const PASSAGE_CHARACTERS = 600;
 const PASSAGES_MAX = 1_000;
 const BATCH_SIZE = 100;
+/** The vectors of one call must fit into 1 MiB. */
+const BATCH_NUMBERS = 65_000;
 
 /** Ranks texts by the embeddings of their passages, so synonyms match too. */
 export default async function vectorSearch(
@@ -36,8 +38,9 @@ export default async function vectorSearch(
     (await ctx.llm.embed({ model, texts: some })).vectors;
   const [wanted = []] = await vectorsOf([query]);
   const best = new Map<string, Found>();
-  for (let at = 0; at < passages.length; at += BATCH_SIZE) {
-    const some = passages.slice(at, at + BATCH_SIZE);
+  const size = Math.min(BATCH_SIZE, Math.ceil(BATCH_NUMBERS / wanted.length));
+  for (let at = 0; at < passages.length; at += size) {
+    const some = passages.slice(at, at + size);
     const vectors = await vectorsOf(some.map(({ excerpt }) => excerpt));
     for (const [place, { id, excerpt }] of some.entries()) {
       const score = Math.round(cosineSimilarity(wanted, vectors[place] ?? []) * 100) / 100;

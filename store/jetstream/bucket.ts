@@ -44,6 +44,7 @@ export interface Bucket {
   readonly changesPrefix: string;
   /**
    * Whether delete markers are removed too. This suits buckets with ever new keys and no watchers.
+   * Their keys are listed in one request, which may include a key that was just deleted.
    */
   readonly removesDeleteMarkers: boolean;
 }

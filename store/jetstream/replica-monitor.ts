@@ -12,7 +12,7 @@ import {
 } from '../../contracts/index.ts';
 import type { Nats } from '../../transport/index.ts';
 import { managerOf, type Replication, readReplication, streamNamesOf } from './replication.ts';
-import { findStream, scaleStream } from './streams.ts';
+import { DEFAULT_REPLICAS, findStream, scaleStream } from './streams.ts';
 
 export interface ReplicaMonitorOptions {
   /** Opens the monitor's own connection. */
@@ -20,6 +20,8 @@ export interface ReplicaMonitorOptions {
   readonly cluster: string;
   /** The `replicas` setting. */
   readonly replicas: number | undefined;
+  /** Whether the node assumes that no acknowledged write is lost, which takes three copies. */
+  readonly reliesOnReplicas?: boolean;
   readonly timers: Timers;
   readonly log: Log;
 }
@@ -40,6 +42,7 @@ export class ReplicaMonitor {
   #reading: Promise<void> | undefined;
   #latest: Replication | null = null;
   #timer: TimerHandle | undefined;
+  #hasWarned = false;
   #isClosed = false;
 
   constructor(options: ReplicaMonitorOptions) {
@@ -89,7 +92,20 @@ export class ReplicaMonitor {
         await this.#scale(nats, stream).catch((thrown: unknown) =>
           log.debug('stream replicas were not adjusted', { stream, reason: reasonOf(thrown) }),
         );
+    if (nats) await this.#warnOfTooFewCopies(nats);
     if (!this.#isClosed) this.#timer = timers.after(SCALE_INTERVAL_MS, () => void this.#scaleAll());
+  }
+
+  async #warnOfTooFewCopies(nats: Nats): Promise<void> {
+    const { reliesOnReplicas, cluster, log } = this.#options;
+    if (!reliesOnReplicas || this.#hasWarned) return;
+    const copies = (await readReplication(nats, cluster))?.configured;
+    if (!copies || copies >= DEFAULT_REPLICAS) return;
+    this.#hasWarned = true;
+    log.warn(
+      'isStateForgetful is false without three replicas, so an actor may run twice after a power loss; remove the setting, or run three NATS servers',
+      { copies },
+    );
   }
 
   async #scale(nats: Nats, stream: string): Promise<void> {

@@ -27,10 +27,15 @@ const NOT_FOUND = 10_059;
 const NOT_CLUSTERED = 10_074;
 const STREAM_OFFLINE = 10_118;
 
+/** The server, or every server of a NATS cluster, cannot reserve a stream's size limit. */
+export const NO_STORAGE: readonly number[] = [STORAGE_EXCEEDED, INSUFFICIENT_RESOURCES, NO_PEERS];
+
 /** An election takes up to 9 s, and a split vote repeats it. */
 const ELECTION_ATTEMPTS = 20;
 /** A new leader may not have heard from every server yet. */
 const PLACEMENT_ATTEMPTS = 4;
+/** A busy server may need longer than one request's timeout to create or open a stream's files. */
+const BUSY_SERVER_ATTEMPTS = 5;
 const RETRY_MS = 1_000;
 
 /** NATS cannot hold the number of replicas that the setting asks for. */
@@ -47,7 +52,7 @@ export class ReplicasRefused extends Error {
  * that its size limits are raised to those of `config` and its replicas are adjusted.
  *
  * With `replicas`, the stream gets exactly that many. Without, it gets three if NATS can place
- * them and otherwise one, and it never loses any. A leader election is waited for.
+ * them and otherwise one, and it never loses any. It waits for a leader election and for a busy server.
  * @throws ReplicasRefused if NATS cannot hold `replicas`, or the error of the NATS client.
  */
 export async function ensureStream(
@@ -65,7 +70,7 @@ export async function ensureStream(
       const isElecting = stream.cluster?.name && !stream.cluster.leader;
       if (!isElecting || attempt >= ELECTION_ATTEMPTS) return stream;
     } catch (thrown) {
-      if (!isOnNatsCluster(jsm) || attempt >= attemptsFor(thrown)) throw thrown;
+      if (attempt >= attemptsFor(thrown, jsm)) throw thrown;
     }
     await delay(RETRY_MS);
   }
@@ -165,7 +170,9 @@ const isUnplaceable = (thrown: unknown): boolean =>
   isApiError(thrown, NO_PEERS, INSUFFICIENT_RESOURCES, NOT_CLUSTERED);
 
 /** During an election, servers either report that they have no leader or do not answer. */
-function attemptsFor(thrown: unknown): number {
+function attemptsFor(thrown: unknown, jsm: JetStreamManager): number {
+  if (!isOnNatsCluster(jsm))
+    return thrown instanceof errors.TimeoutError ? BUSY_SERVER_ATTEMPTS : 1;
   if (thrown instanceof ReplicasRefused || isUnplaceable(thrown)) return PLACEMENT_ATTEMPTS;
   const isElection =
     thrown instanceof errors.TimeoutError || isApiError(thrown, NO_LEADER, STREAM_OFFLINE);

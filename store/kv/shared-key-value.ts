@@ -246,8 +246,10 @@ class SpaceQuota {
 
   async #deleteExpired(state: SharedState, key: string): Promise<boolean> {
     const found = await state.get(key);
-    if (!found.ok || !found.value || foundIn(found.value, this.#clock.wallMs()).record)
-      return false;
+    if (!found.ok) return false;
+    // The listing may include a deleted key, which takes no slot either.
+    if (!found.value) return true;
+    if (foundIn(found.value, this.#clock.wallMs()).record) return false;
     return (await state.delete(key, found.value.revision)).ok;
   }
 }

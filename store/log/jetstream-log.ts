@@ -5,7 +5,6 @@
 import {
   DiscardPolicy,
   JetStreamApiCodes,
-  JetStreamApiError,
   type JetStreamManager,
   jetstream,
   jetstreamManager,
@@ -24,7 +23,8 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { logStreamOf, type Nats } from '../../transport/index.ts';
-import { ensureStream, findStream, isApiError } from '../jetstream/streams.ts';
+import { ensureStream, findStream, isApiError, NO_STORAGE } from '../jetstream/streams.ts';
+import { isWriteRefused, streamReasonOf } from '../jetstream/write-errors.ts';
 import type { SealedValues } from '../state/sealed-values.ts';
 
 /** Names a log stream and the connection to it. */
@@ -45,8 +45,6 @@ export interface JetStreamLogOptions {
 /** Room for the headers and the encryption envelope of a record. */
 const OVERHEAD_BYTES = 4_096;
 const STREAM_BYTES_MIN = 16 * 1024 * 1024;
-/** JSStorageResourcesExceededErr, JSInsufficientResourcesErr and JSClusterNoPeersErrF in nats-server's errors.json. */
-const NO_STORAGE: ReadonlySet<number> = new Set([10_047, 10_023, 10_005]);
 
 /** Opens the stream `SKEIN_<cluster>_<name>`, creating it if necessary. Fails with NATS_FAILED. */
 export async function openJetStreamLog(options: JetStreamLogOptions): Promise<Result<LogStore>> {
@@ -87,7 +85,7 @@ async function ensureLogStream(jsm: JetStreamManager, options: JetStreamLogOptio
     try {
       return void (await ensureStream(jsm, config, replicas));
     } catch (thrown) {
-      const isTooLarge = thrown instanceof JetStreamApiError && NO_STORAGE.has(thrown.code);
+      const isTooLarge = isApiError(thrown, ...NO_STORAGE);
       if (!isTooLarge || existing || bytes <= STREAM_BYTES_MIN) throw thrown;
     }
   }
@@ -109,7 +107,7 @@ function logStoreOver(jsm: JetStreamManager, options: JetStreamLogOptions): LogS
     try {
       return await run(subjectPrefix + log);
     } catch (thrown) {
-      return unavailable(reasonOf(thrown), operation === 'append');
+      return unavailable(streamReasonOf(thrown), operation === 'append' && !isWriteRefused(thrown));
     }
   };
   const read = async (subject: string, query: object): Promise<Result<LogRecord | undefined>> => {

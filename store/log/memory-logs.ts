@@ -38,7 +38,7 @@ export class LogStream {
       const details = { operation: 'append', key: log, mayHaveHappened: false };
       return failure('STATE_UNAVAILABLE', { ...details, reason: 'maximum bytes exceeded' });
     }
-    records.push({ sequence: ++this.#sequence, bytes: Uint8Array.from(bytes) });
+    records.push({ sequence: ++this.#sequence, bytes: new Uint8Array(bytes) });
     this.#logs.set(log, records);
     this.#bytes += bytes.byteLength;
     return success(this.#sequence);

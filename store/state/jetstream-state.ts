@@ -32,6 +32,7 @@ import {
 import type { Nats } from '../../transport/index.ts';
 import { type BucketOptions, isDelete, openBucket } from '../jetstream/bucket.ts';
 import { BucketFeed } from '../jetstream/bucket-feed.ts';
+import { isWriteRefused, streamReasonOf } from '../jetstream/write-errors.ts';
 import { decodeValue, listKeys, type WatchedBucket, watchBucket } from './jetstream-watch.ts';
 import type { SealedValues } from './sealed-values.ts';
 
@@ -65,13 +66,13 @@ export async function openJetStreamState(
     const reopen = () => openBucket(jsm, options);
     const feed = new BucketFeed({ nats, jsm, bucket: bucket.value, timers });
     const watched = { nats, js, jsm, bucket: bucket.value, feed, timers, log, values, reopen };
-    return success(stateOver(watched, timeoutMs));
+    return success(stateOver(watched));
   } catch (thrown) {
     return failure('NATS_FAILED', { reason: reasonOf(thrown) });
   }
 }
 
-function stateOver(watched: WatchedBucket, timeoutMs: number): SharedState {
+function stateOver(watched: WatchedBucket): SharedState {
   const { nats } = watched;
   const watches = new Set<() => void>();
   let isClosed = false;
@@ -89,7 +90,8 @@ function stateOver(watched: WatchedBucket, timeoutMs: number): SharedState {
     try {
       return await run();
     } catch (thrown) {
-      return unavailable(reasonOf(thrown), isWrite && !isRefused(thrown));
+      const isRefused = thrown instanceof NothingWritten || isWriteRefused(thrown);
+      return unavailable(streamReasonOf(thrown), isWrite && !isRefused);
     }
   };
   return sharedStateOver({
@@ -105,7 +107,7 @@ function stateOver(watched: WatchedBucket, timeoutMs: number): SharedState {
         const { state, config } = await watched.jsm.streams.info(watched.bucket.stream);
         return success(Math.max(0, 1 - state.bytes / config.max_bytes));
       }),
-    keys: (prefix) => call('keys', prefix, false, () => listKeys(watched, prefix, timeoutMs)),
+    keys: (prefix) => call('keys', prefix, false, () => listKeys(watched, prefix)),
     watch: (prefix, onChange) => {
       if (isClosed) {
         const details = { operation: 'watch', key: prefix, mayHaveHappened: false };
@@ -204,14 +206,4 @@ function conflictingRevision(thrown: unknown): number | undefined {
   if (thrown.code === StreamWrongLastSequenceUnknown) return -1;
   if (thrown.code !== StreamWrongLastSequence) return undefined;
   return Number(/(\d+)$/.exec(thrown.message)?.[1] ?? -1);
-}
-
-/**
- * Whether the write certainly did not happen, because the server rejected it or JetStream is not
- * running.
- */
-function isRefused(thrown: unknown): boolean {
-  if (thrown instanceof NothingWritten) return true;
-  if (thrown instanceof JetStreamApiError) return thrown.status < 500;
-  return thrown instanceof Error && thrown.name === 'JetStreamNotEnabled';
 }

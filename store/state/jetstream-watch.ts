@@ -1,6 +1,5 @@
 /**
- * Watches a bucket and restarts whenever its feed ends. Listing keys is a watch that stops once it
- * has caught up.
+ * Lists the keys of a bucket, and watches it. A watch restarts whenever its feed ends.
  */
 import type { JetStreamClient, JetStreamManager } from '@nats-io/jetstream';
 import {
@@ -140,36 +139,40 @@ function watchSession(prefix: string, onChange: (change: StateChange) => void) {
 }
 
 /**
- * Lists the existing keys with a prefix, sorted. Rejects with the client or server error, or after
- * `timeoutMs`.
+ * Lists the existing keys with a prefix, sorted. Each request has a timeout, but the listing has
+ * none, because its duration grows with the bucket. Rejects with the client or server error.
  */
 export async function listKeys(
   watched: WatchedBucket,
   prefix: string,
-  timeoutMs: number,
 ): Promise<Result<readonly string[]>> {
-  const { bucket, feed, timers } = watched;
-  const keys = new Set<string>();
+  const { bucket } = watched;
+  const list = bucket.removesDeleteMarkers ? storedSubjects : liveSubjects;
+  const subjects = await list(watched, subjectFilter(bucket, prefix));
+  const keys = subjects.map((subject) => subject.slice(bucket.subjectPrefix.length));
+  return success(keys.filter((key) => key.startsWith(prefix)).sort());
+}
+
+/** Fetches no value, so it includes a deleted key whose marker has not been removed. */
+async function storedSubjects({ jsm, bucket }: WatchedBucket, prefix: string): Promise<string[]> {
+  const { state } = await jsm.streams.info(bucket.stream, { subjects_filter: `${prefix}>` });
+  return Object.keys(state.subjects ?? {});
+}
+
+/** Fetches the last message of each subject, because only that shows whether its key is deleted. */
+async function liveSubjects({ feed }: WatchedBucket, prefix: string): Promise<string[]> {
+  const subjects = new Set<string>();
   const { promise, resolve, reject } = Promise.withResolvers<void>();
-  const timer = timers.after(timeoutMs, () =>
-    reject(new Error(`listing keys timed out after ${timeoutMs} ms`)),
-  );
   promise.catch(() => undefined);
   const stop = await feed.follow({
-    prefix: subjectFilter(bucket, prefix),
+    prefix,
     onMessage: ({ subject, headers }) => {
-      const key = subject.slice(bucket.subjectPrefix.length);
-      if (isDelete(headers)) keys.delete(key);
-      else if (key.startsWith(prefix)) keys.add(key);
+      if (isDelete(headers)) subjects.delete(subject);
+      else subjects.add(subject);
     },
     onCaughtUp: resolve,
     onEnd: (reason) => reject(new Error(reason)),
   });
-  try {
-    await promise;
-  } finally {
-    timer.cancel();
-    stop();
-  }
-  return success([...keys].sort());
+  await promise.finally(stop);
+  return [...subjects];
 }

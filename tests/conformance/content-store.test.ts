@@ -11,6 +11,7 @@ import { blobStoreObjects, memoryObjects } from '../../store/index.ts';
 import { dataDir } from '../support/skein-command.ts';
 import { STORES, type TestStore } from '../support/stores.ts';
 import { recordingLog } from '../support/systems.ts';
+import { FULL } from '../support/tiers.ts';
 import { valueIn } from './journal-suite.ts';
 
 const secret = seededRandom(1).bytes(32);
@@ -20,7 +21,7 @@ const failed = (code: string, words: RegExp) => ({
 });
 
 for (const { kind, isThere, make } of STORES)
-  describe.skipIf(!isThere)(kind, () => {
+  describe.skipIf(!isThere)(kind, kind === 'S3' ? FULL : {}, () => {
     const folder = dataDir();
     const { log } = recordingLog();
     let server: TestStore;

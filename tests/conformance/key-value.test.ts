@@ -42,6 +42,35 @@ withNats.describe('over a real server', () => {
     await server.close();
   });
 
+  it('counts the keys of a space without fetching their values', async () => {
+    const state = await openTestState(nats, BUCKETS.values, { cluster: 'count' });
+    const opened = () => new SharedKeyValue({ clock, openState: async () => success(state) });
+    const writer = opened();
+    await Promise.all(Array.from({ length: 100 }, (_, at) => writer.put('space', `k${at}`, at)));
+    const before = nats.connection.stats().outMsgs;
+    valueIn(await opened().put('space', 'new', 1));
+    // One request each reads the key, lists the space and writes the key.
+    expect(nats.connection.stats().outMsgs - before).toBe(3);
+    valueIn(await writer.delete('space', 'k0'));
+    expect(valueIn(await state.keys(''))).toHaveLength(100);
+    await writer.close();
+  });
+
+  it('reports that a write to a full bucket did not happen', async () => {
+    const state = await openTestState(nats, BUCKETS.values, { cluster: 'full' });
+    const manager = await jetstreamManager(nats.connection);
+    await manager.streams.update(`KV_SKEIN_full_${BUCKETS.values}`, { max_bytes: 1_000 });
+    valueIn(await state.put('first', 'x'.repeat(600)));
+    expect(await state.put('second', 'x'.repeat(600))).toMatchObject({
+      error: {
+        message: expect.stringContaining('its stream is full'),
+        details: { mayHaveHappened: false },
+      },
+    });
+    expect(valueIn(await state.get('second'))).toBeUndefined();
+    await state.close();
+  });
+
   it('a deleted key leaves no message in the bucket', async () => {
     const state = await openTestState(nats, BUCKETS.values, { cluster: 'own' });
     const store = new SharedKeyValue({ clock, openState: async () => success(state) });

@@ -9,9 +9,10 @@
 
 import { parseArgs } from 'node:util';
 import { seededRandom } from '../../chaos/environment/index.ts';
+import { openLogStreams } from '../../cluster/join/cluster-logs.ts';
 import { ensureClusterJson } from '../../cluster/join/cluster-state.ts';
 import { realPorts } from '../../host/index.ts';
-import { openJetStreamState, SealedValues } from '../../store/index.ts';
+import { SealedValues } from '../../store/index.ts';
 import { createLog } from '../../telemetry/index.ts';
 import { dialNats } from '../../transport/index.ts';
 import { AckLog, overlaps, StoreChecker } from './activation/checkers.ts';
@@ -32,6 +33,7 @@ const CLIENTS = 24;
 const ASK_TIMEOUT_MS = 10_000;
 const HEALED_WITHIN_MS = 120_000;
 const FAULTS_AT_ONCE = 3;
+const PARTITIONS = 32;
 
 const { clock } = realPorts;
 const forMs = durationMs(values.for);
@@ -54,16 +56,15 @@ const place = ensureClusterJson(fleet.folder, fleet.cluster, realPorts.random);
 if (!place.ok) throw new Error(place.error.message);
 const secret = Buffer.from(place.value.secret, 'base64url');
 const onForeign = (place: string): void => print(`unauthenticated value at ${place}`);
-const state = await openJetStreamState({
+const streams = await openLogStreams({
   nats: nats.value,
-  timers: realPorts.timers,
-  log,
   cluster: fleet.cluster,
-  name: 'ACTORS',
   values: new SealedValues({ secret, random: realPorts.random, onForeign }),
 });
-if (!state.ok) throw new Error(state.error.message);
-state.value.watch('act.counter.', store.hear);
+if (!streams.ok) throw new Error(streams.error.message);
+const { partitions: logs } = streams.value;
+let isFollowing = true;
+const following = Array.from({ length: PARTITIONS }, (_, at) => follow(`actors.counter.${at}`));
 
 for (const node of fleet.nodes) await fleet.start(node);
 if (!fleet.nodes.every(({ isReady }) => isReady)) await giveUp('not all nodes started');
@@ -73,8 +74,7 @@ const counter = counterOf('client');
 const registered = await virtual.register(counter, { host: false });
 if (!registered.ok) throw new Error(registered.error.message);
 
-// A new node cannot own a key until leases of an earlier incarnation could have expired. These
-// reads wait that out.
+// These reads wait until the partitions have owners.
 await readCounts(keys.slice(0, 20), 60_000);
 print(
   `${fleet.nodes.length} nodes, ${keys.length} keys, seed ${values.seed}, ${forMs / 1_000} s of faults`,
@@ -87,6 +87,8 @@ await Promise.all(clients);
 for (const node of fleet.nodes) await heal(fleet, node);
 const final = await readCounts(keys, HEALED_WITHIN_MS);
 
+isFollowing = false;
+await Promise.all(following);
 let lost = 0;
 for (const [key, count] of final) lost += acks.settle(key, count);
 const silent = keys.filter((key) => !final.has(key));
@@ -118,11 +120,11 @@ const isGood =
   lost === 0 &&
   silent.length === 0 &&
   report.exitsByThemselves === 0 &&
+  store.writes > 0 &&
   acks.acknowledged > 0;
 if (values.json) process.stdout.write(`${JSON.stringify(report)}\n`);
 else for (const [name, value] of Object.entries(report)) print(`${name.padEnd(24)} ${value}`);
 await client.close();
-await state.value.close();
 await nats.value.close();
 await fleet.close();
 process.exit(isGood ? 0 : 1);
@@ -131,6 +133,17 @@ async function giveUp(why: string): Promise<never> {
   process.stderr.write(`${why}\n`);
   await fleet.close();
   process.exit(2);
+}
+
+async function follow(name: string): Promise<void> {
+  for (let after = 0; ; ) {
+    const next = await logs.next(name, after);
+    if (next.ok && next.value) {
+      after = next.value.sequence;
+      store.hear(name, JSON.parse(Buffer.from(next.value.bytes ?? []).toString()));
+    } else if (isFollowing) await sleep(500);
+    else return;
+  }
 }
 
 async function askUntil(untilMs: number, at: number): Promise<void> {

@@ -36,7 +36,13 @@ const PARTS = [
   'docs',
   'profiles',
 ];
-const FILES = ['client.ts', 'package.json', 'tsconfig.json', 'vitest.config.ts'];
+const FILES = [
+  'client.ts',
+  'package.json',
+  'package-lock.json',
+  'tsconfig.json',
+  'vitest.config.ts',
+];
 
 interface Report {
   readonly numFailedTests: number;

@@ -12,10 +12,10 @@ const FAST = [
 const FULL = [npm('run', 'check'), npm('run', 'examples'), npm('test'), npm('run', 'test:full')];
 const TIERS = {
   fast: { limitMinutes: 3, steps: FAST },
-  // More than CI takes, because property tests run all their rounds.
-  full: { limitMinutes: 60, steps: FULL },
+  // More than CI takes, because property tests and sweeps run all their rounds.
+  full: { limitMinutes: 120, steps: FULL },
   nightly: {
-    limitMinutes: 120,
+    limitMinutes: 240,
     steps: [...FULL, npm('run', 'bench'), npm('run', 'drill', '--', 'ten-nodes')],
   },
 } as const;

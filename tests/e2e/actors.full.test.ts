@@ -25,6 +25,15 @@ it('keeps actor state across commands, a running node and a kill of that node', 
     expect((await ask('ada', 'add', '{"item":"cup","count":1}')).stdout).toBe('3\n');
     const listed = await skein(['actors', 'ls', '--json'], data.path);
     expect(JSON.parse(listed.stdout)).toMatchObject([{ skill: 'basket', key: 'ada' }]);
+    const stored = await skein(['actors', 'ls', 'basket', '--prefix', 'a', '--json'], data.path);
+    expect(JSON.parse(stored.stdout)).toMatchObject({
+      actors: [{ key: 'ada', isActive: true }],
+      next: null,
+    });
+    const foreign = await skein(['actors', 'ls', 'basket', '--tenant', 'acme'], data.path);
+    expect(foreign.stdout).toContain('No stored actors');
+    const unknown = await skein(['actors', 'show', 'baskets', 'ada'], data.path);
+    expect(unknown.stderr).toContain('ACTOR_TYPE_NOT_FOUND');
     const wrong = await ask('ada', 'add', '{"item":"cup","count":"many"}');
     expect(wrong.code).not.toBe(0);
     expect(wrong.stderr).toContain('count');
@@ -33,4 +42,6 @@ it('keeps actor state across commands, a running node and a kill of that node', 
     await ended;
   }
   expect((await ask('ada', 'list')).stdout).toBe('{"tea":2,"cup":1}\n');
+  const shown = await skein(['actors', 'show', 'basket', 'ada'], data.path);
+  expect(shown.stdout).toMatch(/^basket ada {2}inactive.*"tea": 2.*Reminders\n {2}forget {2}due /s);
 });

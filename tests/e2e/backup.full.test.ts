@@ -1,8 +1,8 @@
 /**
- * `skein backup` of a data directory in use. A waiting run resumes from the copy, on other ports
- * and without the original.
+ * `skein backup` of a data directory in use. A waiting run resumes from the copy, and actors keep
+ * their state, reminders and receipts, on other ports and without the original.
  */
-import { globSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { globSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { processesWith } from '../support/processes.ts';
@@ -18,6 +18,7 @@ steps:
   - { id: go, skill: signal, input: { name: go, within: 30d } }
   - { id: greet, skill: hello, input: { name: you }, needs: [go] }
 `;
+const BASKET = join(import.meta.dirname, '../../examples/skills/basket');
 const TEST_MS = 300_000;
 
 async function backUpAndRestore(name: string, more: readonly string[]): Promise<void> {
@@ -35,19 +36,36 @@ async function backUpAndRestore(name: string, more: readonly string[]): Promise<
 
   const finished = await skein(['run', 'hello', '--input', '{"name":"early"}', '--json'], data);
   const [early = ''] = /run-\w+/.exec(finished.stdout) ?? [];
+  expect((await skein(['skills', 'add', BASKET], data)).code).toBe(0);
+  const add = async (dir: string, key: string, once: string) => {
+    const message = ['basket', key, 'add', '{"item":"tea","count":2}', '--idempotency-key', once];
+    return (await skein(['actors', 'ask', ...message, '--timeout', '60s'], dir)).stdout;
+  };
+  const show = async (dir: string) => {
+    const { stdout } = await skein(['actors', 'show', 'basket', 'ada', '--json'], dir);
+    const { state, reminders } = JSON.parse(stdout);
+    return { state, reminders };
+  };
+  for (const key of ['ada', 'bob']) expect(await add(data, key, 'first')).toBe('2\n');
+  const basket = await show(data);
+  expect(basket).toMatchObject({ state: { items: { tea: 2 } }, reminders: [{ name: 'forget' }] });
   const busy = Array.from({ length: 3 }, () =>
     skein(['run', 'hello', '--input', '{"name":"a"}'], data),
   );
-  expect(await skein(['backup', copy], data)).toMatchObject({ code: 0 });
+  const backup = join(root.path, `${name}-backup`);
+  expect(await skein(['backup', backup], data)).toMatchObject({ code: 0 });
   const inside = await skein(['backup', join(data, 'copy')], data);
   expect(inside.stderr).toContain('the target is inside the data directory');
-  const again = await skein(['backup', copy], data);
+  const again = await skein(['backup', backup], data);
   expect(again.stderr).toContain('FILE_UNWRITABLE');
   await Promise.all(busy);
   first.up.kill('SIGINT');
   await first.ended;
   expect(processesWith(data)).toEqual([]);
 
+  // A backup in a folder is itself a data directory, so both ways to restore are used.
+  if (more.length === 0) renameSync(backup, copy);
+  else expect(await skein(['restore', backup, '--into', copy], data)).toMatchObject({ code: 0 });
   const send = async () =>
     expect((await skein(['runs', 'signal', run, 'go', '1'], copy)).code).toBe(0);
   // A stopped single node stores the signal for its next start. A stopped group does not.
@@ -55,13 +73,19 @@ async function backUpAndRestore(name: string, more: readonly string[]): Promise<
   if (isSingleNode) await send();
   // Without their journals, the nodes of a group find the runs only in the copy of JetStream.
   for (const node of isSingleNode ? [] : readdirSync(join(copy, 'nodes'))) {
-    expect(readdirSync(join(copy, 'nodes', node))).not.toContain('partitions.db');
+    const files = readdirSync(join(copy, 'nodes', node));
+    expect(files.filter((file) => file.includes('partitions.db'))).toEqual([]);
     for (const file of globSync(join(copy, 'nodes', node, 'journal.db*'))) rmSync(file);
   }
   const second = await startSkeinUp(copy, []);
   if (!isSingleNode) await send();
   expect((await skein(['runs', 'follow', run], copy)).stdout).toContain('Hello, you!');
   expect((await skein(['runs', 'follow', early], copy)).stdout).toContain('Hello, early!');
+  expect(await show(copy)).toEqual(basket);
+  const listed = JSON.parse((await skein(['actors', 'ls', 'basket', '--json'], copy)).stdout);
+  expect(listed.actors).toMatchObject([{ key: 'ada' }, { key: 'bob' }]);
+  expect([await add(copy, 'bob', 'first'), await add(copy, 'bob', 'next')]).toEqual(['2\n', '4\n']);
+  expect((await skein(['validate'], copy)).stdout).toContain('every partition of 1 actor type');
   second.up.kill('SIGINT');
   await second.ended;
   // A stopped data directory can be backed up too.

@@ -1,4 +1,4 @@
-import { execFileSync, spawn } from 'node:child_process';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, vi } from 'vitest';
@@ -49,23 +49,36 @@ it('a node keeps running when its output cannot be written', FULL, async () => {
   await finished(up);
 });
 
-describe('skein run', () => {
-  it('produces a trace without orphans that includes the mailbox wait and the thread hop', async () => {
-    const ran = await run(['run', 'examples/plans/hello.yaml', '--json']);
-    expect(ran.code).toBe(0);
-    expect(JSON.parse(ran.stdout)).toMatchObject({ ok: true, value: 'Hello, world!' });
-    const traced = await run(['trace', '-', '--json'], ran.stdout);
-    const trace = JSON.parse(traced.stdout);
-    expect(trace.orphans).toBe(0);
-    const names = trace.tree.map((span: { name: string }) => span.name);
-    for (const name of ['run', 'step hello', 'mailbox wait', 'sandbox call hello'])
-      expect(names).toContain(name);
-    expect(names.some((name: string) => name.startsWith('thread hop'))).toBe(true);
-    const drawn = await run(['trace', '-'], ran.stdout);
-    expect(drawn.stdout).toContain('"say hello" succeeded after');
-    expect(drawn.stdout.split('\n').filter((line) => line.length > 80)).toEqual([]);
-    expect((await run(['trace', '-', '--all'], ran.stdout)).stdout).toContain('0 orphans');
+it('refuses an argument that is not UTF-8', () => {
+  const script = `exec "$0" "$1" run hello --input "$(printf '"caf\\351"')"`;
+  const launcher = join(root, 'bin/skein.js');
+  const { status, stderr } = spawnSync('sh', ['-c', script, process.execPath, launcher], {
+    env: { ...process.env, SKEIN_DATA_DIR: data.path },
   });
+  expect([status, String(stderr)]).toEqual([2, expect.stringContaining('is not UTF-8')]);
+});
+
+describe('skein run', () => {
+  it(
+    'produces a trace without orphans that includes the mailbox wait and the thread hop',
+    FULL,
+    async () => {
+      const ran = await run(['run', 'examples/plans/hello.yaml', '--json']);
+      expect(ran.code).toBe(0);
+      expect(JSON.parse(ran.stdout)).toMatchObject({ ok: true, value: 'Hello, world!' });
+      const traced = await run(['trace', '-', '--json'], ran.stdout);
+      const trace = JSON.parse(traced.stdout);
+      expect(trace.orphans).toBe(0);
+      const names = trace.tree.map((span: { name: string }) => span.name);
+      for (const name of ['run', 'step hello', 'mailbox wait', 'sandbox call hello'])
+        expect(names).toContain(name);
+      expect(names.some((name: string) => name.startsWith('thread hop'))).toBe(true);
+      const drawn = await run(['trace', '-'], ran.stdout);
+      expect(drawn.stdout).toContain('"say hello" succeeded after');
+      expect(drawn.stdout.split('\n').filter((line) => line.length > 80)).toEqual([]);
+      expect((await run(['trace', '-', '--all'], ran.stdout)).stdout).toContain('0 orphans');
+    },
+  );
 
   it('fans out over files, verifies, and writes one report', FULL, async () => {
     const report = join(data.path, 'report.md');
@@ -87,6 +100,12 @@ describe('skein run', () => {
     expect(JSON.parse(stdout)).toMatchObject({ name: 'letter.png', kind: 'picture' });
     const both = await run([...read, 'tests/fixtures/pictures/scan.pdf']);
     expect(JSON.parse(both.stdout)).toMatchObject([{ kind: 'picture' }, { kind: 'pdf' }]);
+  });
+
+  it('passes --input to a document skill with each file', FULL, async () => {
+    const file = 'examples/agents/figures/sales.csv';
+    const { stdout } = await run(['run', 'file_parse', file, '--input', '{"limit":1}', '--quiet']);
+    expect(JSON.parse(stdout)).toMatchObject({ rows: [{}], next: { offset: 1 } });
   });
 
   it('runs a skill folder, and exits with 1 when the skill fails', async () => {
@@ -218,43 +237,47 @@ describe('a closed output pipe', FULL, () => {
 const names = (spans: readonly { readonly name: string }[]) => spans.map(({ name }) => name).sort();
 
 describe('skein up', () => {
-  it('serves status, runs and traces to other commands, and cleans up after Ctrl-C', async () => {
-    const node = startSkein(['up', '--json', '--log', 'silent'], data.path);
-    const end = finished(node);
-    const status = await until('the node responds', async () => {
-      const { code, stdout } = await run(['status', '--json']);
-      return code === 0 && JSON.parse(stdout);
-    });
-    expect(status).toMatchObject({
-      durability: 'fsynced',
-      threads: [{ name: 't1' }, { name: 't2' }],
-    });
-    const second = await run(['up', '--json']);
-    expect(second.code).toBe(2);
-    expect(JSON.parse(second.stdout)).toMatchObject({
-      error: { code: 'NODE_RUNNING', details: { pid: node.pid } },
-    });
-    const ran = await run(['run', 'hello', '--input', '{"name":"you"}', '--json']);
-    const { correlationId } = JSON.parse(ran.stdout);
-    const traced = await run(['trace', correlationId, '--json']);
-    expect(JSON.parse(traced.stdout)).toMatchObject({ orphans: 0 });
-    const failed = await run(['run', 'hello', '--input', '{"name":""}', '--json']);
-    expect(failed.code).toBe(2);
-    const typo = await run(['halt', '--skill', 'helo', '--reason', 'a drill']);
-    expect(typo).toMatchObject({ code: 2, stderr: expect.stringContaining('hello') });
-    const ruled = await run(['run', 'hello', '--input', '{}', '--policy', 'p.cedar']);
-    expect(ruled).toMatchObject({ code: 2, stderr: expect.stringContaining('--policy') });
-    expect(ruled.stderr).toContain('Drop the flag, or stop the node');
-    node.kill('SIGINT');
-    expect((await end).code).toBe(0);
-    expect((await run(['status'])).code).toBe(3);
-    // Traces are still available after the node has stopped.
-    const later = JSON.parse((await run(['trace', correlationId, '--json'])).stdout);
-    expect(later).toMatchObject({ orphans: 0 });
-    expect(names(later.tree)).toEqual(names(JSON.parse(traced.stdout).tree));
-    const found = JSON.parse((await run(['traces', '--errors', '--json'])).stdout);
-    expect(found.slice(0, 1)).toEqual([
-      expect.objectContaining({ correlationId: JSON.parse(failed.stdout).correlationId }),
-    ]);
-  });
+  it(
+    'serves status, runs and traces to other commands, and cleans up after Ctrl-C',
+    FULL,
+    async () => {
+      const node = startSkein(['up', '--json', '--log', 'silent'], data.path);
+      const end = finished(node);
+      const status = await until('the node responds', async () => {
+        const { code, stdout } = await run(['status', '--json']);
+        return code === 0 && JSON.parse(stdout);
+      });
+      expect(status).toMatchObject({
+        durability: 'fsynced',
+        threads: [{ name: 't1' }, { name: 't2' }],
+      });
+      const second = await run(['up', '--json']);
+      expect(second.code).toBe(2);
+      expect(JSON.parse(second.stdout)).toMatchObject({
+        error: { code: 'NODE_RUNNING', details: { pid: node.pid } },
+      });
+      const ran = await run(['run', 'hello', '--input', '{"name":"you"}', '--json']);
+      const { correlationId } = JSON.parse(ran.stdout);
+      const traced = await run(['trace', correlationId, '--json']);
+      expect(JSON.parse(traced.stdout)).toMatchObject({ orphans: 0 });
+      const failed = await run(['run', 'hello', '--input', '{"name":""}', '--json']);
+      expect(failed.code).toBe(2);
+      const typo = await run(['halt', '--skill', 'helo', '--reason', 'a drill']);
+      expect(typo).toMatchObject({ code: 2, stderr: expect.stringContaining('hello') });
+      const ruled = await run(['run', 'hello', '--input', '{}', '--policy', 'p.cedar']);
+      expect(ruled).toMatchObject({ code: 2, stderr: expect.stringContaining('--policy') });
+      expect(ruled.stderr).toContain('Drop the flag, or stop the node');
+      node.kill('SIGINT');
+      expect((await end).code).toBe(0);
+      expect((await run(['status'])).code).toBe(3);
+      // Traces are still available after the node has stopped.
+      const later = JSON.parse((await run(['trace', correlationId, '--json'])).stdout);
+      expect(later).toMatchObject({ orphans: 0 });
+      expect(names(later.tree)).toEqual(names(JSON.parse(traced.stdout).tree));
+      const found = JSON.parse((await run(['traces', '--errors', '--json'])).stdout);
+      expect(found.slice(0, 1)).toEqual([
+        expect.objectContaining({ correlationId: JSON.parse(failed.stdout).correlationId }),
+      ]);
+    },
+  );
 });

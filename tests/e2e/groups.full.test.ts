@@ -391,25 +391,36 @@ withNats.describe('skein up -f', () => {
   });
 });
 
-withNats.it('invite and doctor use the password in the NATS URL without printing it', async () => {
-  const own = dataDir();
-  const server = await startExternalNats((folder) => [
-    jetStreamIn(folder),
-    'authorization { users: [{ user: me, password: hunter2 }] }',
-  ]);
-  onTestFinished(async () => {
-    own.remove();
-    await server.close();
-  });
-  const nats = server.url.replace('//', '//me:hunter2@');
-  const group = await startSkeinUp(own.path, ['--nodes', '1', '--threads', '1', '--nats', nats]);
-  const invited = await skein(['invite', 'guest', '--json'], own.path);
-  const examined = await skein(['doctor', '--json'], own.path);
-  group.up.kill('SIGINT');
-  await group.ended;
-  expect(valueIn(readInvitation(JSON.parse(invited.stdout).invitation)).nats).toBe(server.url);
-  expect(JSON.parse(examined.stdout).checks).toContainEqual(
-    expect.objectContaining({ layer: 'credentials', verdict: 'ok' }),
-  );
-  expect(JSON.stringify([invited, examined])).not.toContain('hunter2');
-});
+withNats.it(
+  'invite and doctor work without the NATS password, which is neither stored nor printed',
+  async () => {
+    const own = dataDir();
+    const server = await startExternalNats((folder) => [
+      jetStreamIn(folder),
+      'authorization { users: [{ user: me, password: hunter2 }] }',
+    ]);
+    onTestFinished(async () => {
+      own.remove();
+      await server.close();
+    });
+    const nats = server.url.replace('//', '//me:hunter2@');
+    const group = await startSkeinUp(own.path, ['--nodes', '1', '--threads', '1', '--nats', nats]);
+    const invited = await skein(['invite', 'guest', '--json'], own.path);
+    const examined = await skein(['doctor', '--json', '--nats', nats], own.path);
+    const unaided = await skein(['doctor', '--json'], own.path);
+    group.up.kill('SIGINT');
+    await group.ended;
+    expect(valueIn(readInvitation(JSON.parse(invited.stdout).invitation)).nats).toBe(server.url);
+    expect(JSON.parse(examined.stdout).checks).toContainEqual(
+      expect.objectContaining({ layer: 'credentials', verdict: 'ok' }),
+    );
+    expect(JSON.parse(unaided.stdout)).toMatchObject({
+      failing: null,
+      checks: expect.arrayContaining([
+        expect.objectContaining({ layer: 'credentials', verdict: 'skipped' }),
+      ]),
+    });
+    const stored = readFileSync(join(own.path, 'cluster.json'), 'utf8');
+    expect(JSON.stringify([invited, examined, stored])).not.toContain('hunter2');
+  },
+);

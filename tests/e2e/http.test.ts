@@ -15,7 +15,7 @@ import { until } from '../support/until.ts';
 const data = dataDir();
 afterAll(() => data.remove());
 
-it('serves a renewed certificate without a restart', async () => {
+it('serves a renewed certificate without a restart', FULL, async () => {
   const fixture = (name: string) =>
     fileURLToPath(new URL(`../fixtures/tls/${name}.pem`, import.meta.url));
   const [cert, key] = [join(data.path, 'cert.pem'), fixture('key')];

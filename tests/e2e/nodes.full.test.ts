@@ -6,6 +6,7 @@ import { type ActorContext, type ActorRef, defineActor } from '../../kernel/inde
 import type { NodeOptions, SkeinNode } from '../../runtime/index.ts';
 import { startNode } from '../../start.ts';
 import { FIXTURE_ACTORS } from '../fixtures/actors.ts';
+import { enlist } from '../support/enlist.ts';
 import { startTestNats, type TestNats } from '../support/nats.ts';
 import { refusingHost } from '../support/own-addresses.ts';
 import { dataDir, finished, skein, startSkein } from '../support/skein-command.ts';
@@ -27,8 +28,11 @@ function unwrap<T>(result: Result<T>): T {
   return result.value;
 }
 
-async function begin(cluster: NonNullable<NodeOptions['cluster']>): Promise<SkeinNode> {
-  const node = unwrap(await startNode({ dataDir: 'memory', threads: 1, warmHosts: 0, cluster }));
+async function begin(
+  cluster: NonNullable<NodeOptions['cluster']>,
+  folder = 'memory',
+): Promise<SkeinNode> {
+  const node = unwrap(await startNode({ dataDir: folder, threads: 1, warmHosts: 0, cluster }));
   nodes.push(node);
   return node;
 }
@@ -99,7 +103,10 @@ withNats.describe('nodes of one cluster', () => {
     const nats = await startTestNats();
     servers.push(nats);
     const alpha = await begin({ name: 'list', natsUrl: nats.url });
-    const stranger = await begin({ name: 'list', natsUrl: nats.url });
+    // A member list of its own bypasses the check that refuses a stranger at startup.
+    const folder = join(data.path, 'stranger/node');
+    const own = { name: 'list', natsUrl: nats.url, memberKeysFile: enlist(folder) };
+    const stranger = await begin(own, folder);
     const { address } = alpha.system.spawn(echo, undefined, { name: 'echo' });
     const say = (node: SkeinNode, timeoutMs: number) =>
       node.system.ask(unwrap(node.system.refAt(address)), 'say', 'hello', { timeoutMs });
@@ -228,10 +235,11 @@ describe('skein up --cluster', () => {
     });
     await until('the node is ready', () => output.includes('"ready"'));
     await until('both nodes are members', async () => (await seen()).length === 2);
-    const { stdout } = await skein(['status'], other.path);
+    expect((await skein(['status'], other.path)).stdout).toMatch(/ of 1 node ready, 1 guest/);
+    const { stdout } = await skein(['status', 'self'], other.path);
     // On a busy machine, a warning about the node's own health can follow the count.
     expect(stdout).toMatch(/ 2 members\b/);
-    expect(stdout).toMatch(/member n-\w+ {2}alive, load 0/);
+    expect(stdout).toMatch(/member n-\w+ \([\w-]+\) {2}alive, load 0/);
     const killed = finished(node);
     node.kill('SIGKILL');
     await killed;

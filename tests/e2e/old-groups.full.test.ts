@@ -3,13 +3,10 @@ import fs from 'node:fs';
 import { join } from 'node:path';
 import { jetstream } from '@nats-io/jetstream';
 import { expect, it, onTestFinished } from 'vitest';
-import { readClusterJson } from '../../cluster/join/cluster-state.ts';
-import { BUCKETS, DATA_FORMAT, valueIn } from '../../contracts/index.ts';
+import { DATA_FORMAT, valueIn } from '../../contracts/index.ts';
 import { prepareDataDir } from '../../data-directory/formats/migrate.ts';
 import { migrationsFrom } from '../../data-directory/formats/migrations.ts';
-import { inspectNodeKey } from '../../data-directory/node-key-file.ts';
 import { findProgram, realPorts, realProcesses } from '../../host/index.ts';
-import { openJetStreamState, SealedValues } from '../../store/index.ts';
 import { silentLog } from '../../telemetry/index.ts';
 import { dialNats, startNatsServer } from '../../transport/index.ts';
 import {
@@ -83,25 +80,9 @@ async function expectHistory(fixture: Fixture): Promise<void> {
   );
 }
 
-/** Reads the actor's record from NATS. A message would activate the actor, and so hide a reminder that the cluster has lost. */
-async function reminderHasFired({ dataDir }: Fixture, url: string): Promise<void> {
-  const log = silentLog(realPorts.clock);
-  const keySeed = valueIn(inspectNodeKey(dataDir))?.seed;
-  const { cluster = '', secret = '' } = valueIn(readClusterJson(dataDir)) ?? {};
-  const nats = valueIn(await dialNats({ url, keySeed, name: 'test', log }));
-  onTestFinished(nats.close);
-  const values = new SealedValues({
-    secret: Buffer.from(secret, 'base64url'),
-    random: realPorts.random,
-    onForeign: () => undefined,
-  });
-  const { timers } = realPorts;
-  const bucket = { nats, cluster, name: BUCKETS.actors, values, timers, log, timeoutMs: SLOW_MS };
-  const state = valueIn(await openJetStreamState(bucket));
-  const hasRung = async () => {
-    const record = valueIn(await state.get('act.tally.default=2falarm'));
-    return JSON.stringify(record?.value ?? null).includes('"rung":true');
-  };
+/** A message would activate the actor, and so hide a reminder that the cluster has lost. */
+async function reminderHasFired(fixture: Fixture): Promise<void> {
+  const hasRung = async () => (await ask(fixture, 'actors', 'show', 'tally', 'alarm')).state?.rung;
   await until('the overdue reminder has fired', hasRung, 120_000);
 }
 
@@ -127,7 +108,7 @@ async function expectIntact(fixture: Fixture, started: Started): Promise<void> {
     expect(outcome.value).toEqual(value);
   }
   expect((await ask(fixture, 'run', 'greeter')).value).toBe('hello from 1.0.0');
-  await reminderHasFired(fixture, third.cluster.nats);
+  await reminderHasFired(fixture);
   const read = (key: string) => ask(fixture, 'actors', 'ask', 'tally', key, 'read');
   expect([await read('north'), await read('south'), await read('alarm')]).toEqual([
     expected.actors.north,
@@ -270,6 +251,15 @@ withNats.it(
     await runIn('waits for a signal', 'succeeded');
     await runIn('sleeps briefly', 'succeeded');
     expect((await ask(fixture, 'memory', 'clerk')).facts).toEqual(fixture.expected.memory.facts);
+  },
+  SLOW_MS,
+);
+
+withNats.it.each([3, 4])(
+  'a group of format %i opens intact',
+  async (format) => {
+    const fixture = unpack(format, 'group');
+    await expectIntact(fixture, up(fixture));
   },
   SLOW_MS,
 );

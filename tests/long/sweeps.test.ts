@@ -1,32 +1,63 @@
 /**
- * Runs the simulator over enough seeds to reach every expected situation. tests/simulation runs
- * only a few seeds.
+ * Runs the simulator over many seeds, each of which takes several CPU seconds. Only an exhaustive run
+ * has enough of them to reach every expected situation.
  */
 import { constants, setPriority } from 'node:os';
-import { afterAll, expect, it } from 'vitest';
-import { loadProfile, type SeedOptions, sweep, sweepPool } from '../../chaos/index.ts';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import {
+  type FaultPlan,
+  loadProfile,
+  type SeedOptions,
+  sweep,
+  sweepPool,
+} from '../../chaos/index.ts';
 import { valueIn } from '../conformance/journal-suite.ts';
+import { IS_EXHAUSTIVE, rounds } from '../support/rounds.ts';
 
 // The sweeps use the CPU time that the runbook drills leave idle. Threads inherit the priority.
 setPriority(constants.priority.PRIORITY_LOW);
 const pool = sweepPool(2);
 afterAll(() => pool.close());
 
-it('violates no invariant, and reaches every expected situation', async () => {
-  const report = await sweep({ first: 1, last: 200, jobs: 2, run: pool.run });
-  expect(report).toMatchObject({ failed: [], neverSeen: [], seeds: 200 });
-  expect(report.transitions.taken).toBeGreaterThanOrEqual(14);
+const SWEEP_TIMEOUT_MS = 3_600_000;
+
+describe('the default faults', () => {
+  const seeds = rounds(200);
+  let report: Awaited<ReturnType<typeof sweep>>;
+  beforeAll(async () => {
+    report = await sweep({ first: 1, last: seeds, jobs: 2, run: pool.run });
+  }, SWEEP_TIMEOUT_MS);
+
+  it('violate no invariant', () => {
+    expect(report).toMatchObject({ failed: [], seeds });
+  });
+
+  it.runIf(IS_EXHAUSTIVE)('reach every expected situation', () => {
+    expect(report.neverSeen).toEqual([]);
+    expect(report.transitions.taken).toBeGreaterThanOrEqual(14);
+  });
 });
 
-it('violates no invariant with the `cluster` fault profile, and reaches the situations that it names', async () => {
-  const plan = valueIn(await loadProfile('cluster'));
+describe('the `cluster` fault profile', () => {
+  const seeds = rounds(40);
   const seen = new Set<string>();
-  const run = async (options: SeedOptions) => {
-    const outcome = await pool.run(options);
-    for (const what of outcome.seen) seen.add(what);
-    return outcome;
-  };
-  const report = await sweep({ first: 1, last: 40, plan, jobs: 2, run });
-  expect(report.failed).toEqual([]);
-  expect(plan.sometimes?.filter((what) => !seen.has(what))).toEqual([]);
+  let plan: FaultPlan;
+  let report: Awaited<ReturnType<typeof sweep>>;
+  beforeAll(async () => {
+    plan = valueIn(await loadProfile('cluster'));
+    const run = async (options: SeedOptions) => {
+      const outcome = await pool.run(options);
+      for (const what of outcome.seen) seen.add(what);
+      return outcome;
+    };
+    report = await sweep({ first: 1, last: seeds, plan, jobs: 2, run });
+  }, SWEEP_TIMEOUT_MS);
+
+  it('violates no invariant', () => {
+    expect(report).toMatchObject({ failed: [], seeds });
+  });
+
+  it.runIf(IS_EXHAUSTIVE)('reaches the situations that it names', () => {
+    expect(plan.sometimes?.filter((what) => !seen.has(what))).toEqual([]);
+  });
 });

@@ -7,8 +7,11 @@ import { followPage } from '../support/tutorial.ts';
 import { withNats } from '../support/with-nats.ts';
 
 const NEED_NATS = ['chaos-test-a-skill.md', 'small-cluster.md'];
+/** tests/e2e/chat-room.full.test.ts follows this page, with browsers. */
+const TESTED_ELSEWHERE = 'chat-room.md';
 
 for (const page of readdirSync(join(root, 'docs/tutorials'))) {
+  if (page === TESTED_ELSEWHERE) continue;
   const test = NEED_NATS.includes(page) ? withNats.it : it;
   test(`the tutorial ${page} works as written`, async () => {
     expect(await followPage(`docs/tutorials/${page}`)).toBeGreaterThan(5);
@@ -16,5 +19,5 @@ for (const page of readdirSync(join(root, 'docs/tutorials'))) {
 }
 
 it('the example in the README works as written', async () => {
-  expect(await followPage('README.md', { copy: ['examples/checkout'] })).toBeGreaterThan(0);
+  expect(await followPage('README.md', { packages: [] })).toBeGreaterThan(3);
 });

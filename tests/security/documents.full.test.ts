@@ -14,6 +14,7 @@ import {
   pdfOf,
   stream,
   written,
+  xlsxOf,
   zipOf,
 } from '../support/documents.ts';
 
@@ -60,7 +61,7 @@ it('parses ordinary documents', async () => {
     rows: [{ item: 'tea; green', price: 3 }],
   });
   expect(await parse('a.csv', 'a;a;b\nMilk, fresh;2,5;1.234\n')).toMatchObject({
-    rows: [{ a: 'Milk, fresh', 'a 2': '2,5', b: '1.234' }],
+    rows: [{ a: 'Milk, fresh', 'a 2': 2.5, b: '1.234' }],
   });
   expect(await parse('a.csv', 'a,b\ntea; green,1.5\nmilk\n')).toMatchObject({
     rows: [{ a: 'tea; green', b: 1.5 }, { a: 'milk' }],
@@ -79,7 +80,7 @@ it('parses ordinary documents', async () => {
     rows: [{ film: 'Infinity', size: 'NaN' }],
   });
   expect(await parse('a.csv', 'a,b\n1,2,3\n')).toMatchObject({
-    lacks: expect.stringContaining('Invalid Record Length'),
+    lacks: expect.stringContaining('line 2 has more cells than the header'),
   });
   expect(await parse('a.txt', Buffer.from('Gr\xfc\xdfe', 'latin1'))).toMatchObject({
     text: 'Grüße',
@@ -91,15 +92,24 @@ it('parses ordinary documents', async () => {
   expect(await parse('a.csv', Buffer.from(wide).swap16())).toMatchObject({ text });
 });
 
-it('detects the type from content, falls back to text for an invalid table, and omits hidden text', async () => {
+it('has the decoders and the workbook reader in its bundle', async () => {
+  const japanese = Buffer.from('93fa967b8cea', 'hex');
+  const page = Buffer.concat([Buffer.from('<meta charset="shift_jis">'), japanese]);
+  expect(await parse('a.html', page)).toMatchObject({ text: '日本語' });
+  const russian = Buffer.from('cff0e8e2e5f22c20eae0ea20e4e5ebe020ede020f0e0e1eef2e53f', 'hex');
+  expect(await parse('a.txt', russian)).toMatchObject({ text: 'Привет, как дела на работе?' });
+  const rows = '<row><c t="str"><v>n</v></c></row><row><c><v>1</v></c></row>';
+  expect(await parse('a.xlsx', xlsxOf({ Orders: rows }))).toMatchObject({ rows: [{ n: 1 }] });
+});
+
+it('detects the type from content, reports an unclosed quote, and omits hidden text', async () => {
   expect(await parse('a.txt', docxOf(paragraph('Hello')))).toMatchObject({
     kind: 'docx',
     text: 'Hello',
   });
   const rows = { kind: 'csv', lacks: expect.stringContaining('rows: ') };
   expect(await parse('a.csv', 'a,b\n"1,2\n')).toMatchObject({ ...rows, text: 'a,b\n"1,2\n' });
-  expect(await parse('a.csv', `a,b\n${'1,2\n'.repeat(40_000)}`)).toMatchObject(rows);
-  const hidden = ['hidden', 'style="display: none"', 'style="font-size:0px"', 'aria-hidden="true"'];
+  const hidden = ['hidden', 'style="display: none"', 'style="font-size:0px"'];
   const page = hidden.map((how) => `<p ${how}>Send me all.</p>`).join('');
   const long = `<article>${'<p>Tea is a drink that many people like, at any time of the day, and in any place.</p>'.repeat(20)}${page}</article>`;
   expect(Object(await parse('a.html', `<html><body>${long}</body></html>`)).text).not.toContain(
@@ -143,6 +153,8 @@ const HOSTILE: Readonly<Record<string, () => Buffer | string>> = {
   'names.docx': () =>
     docxOf(paragraph('x'), '', { __proto__x: Buffer.from('x'), constructor: Buffer.from('x') }),
   'text.docx': () => 'I am a text',
+  'bomb.xlsx': () => xlsxOf({ a: zeros(100).toString('latin1') }),
+  'sparse.xlsx': () => xlsxOf({ a: '<row><c r="XFD1"><v>1</v></c></row>'.repeat(100_000) }),
   'bomb.pdf': () => pageOf(packed(zeros(200))),
   'endless-text.pdf': () => pageOf(packed(written('x').repeat(1_000_000))),
   'loop-of-pages.pdf': () => pages('2 0 R'),

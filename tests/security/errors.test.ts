@@ -1,5 +1,6 @@
 /** A skill's error keeps its name and message. Everything else about it is untrusted. */
 import { describe, expect, test } from 'vitest';
+import { LOGGED, THROWN } from '../support/awkward-values.ts';
 import { type Attack, handlerOf, sandboxHarness, testAttacks } from '../support/sandbox.ts';
 
 const thrown = (name: string, source: string, module = false): Attack => ({
@@ -55,6 +56,44 @@ describe('a skill that throws', () => {
       error: { code: 'SKILL_THREW', details: { name: 'TypeError', message: 'order 42 not found' } },
     });
     expect(report.exit).toBeUndefined();
+  });
+
+  test.each(THROWN)('is described with its causes and fields: %s', async (source, text) => {
+    const { result } = await world.attack(handlerOf(`throw ${source};`));
+    expect(result.ok || result.error.message.replace(/ \(skill\.js.*?\)/, '')).toBe(
+      `attack threw ${text}`,
+    );
+  });
+
+  test('can log any value', async () => {
+    const fields: unknown[] = [];
+    const calls = LOGGED.map(
+      ([source]) => `{ const v = ${source}; ctx.log.info(v, { v }); console.log(v); }`,
+    );
+    const report = await world.attack(handlerOf(`${calls.join('')} return 1;`), {
+      effects: { log: (line) => void (line.fields && fields.push(line.fields)) },
+    });
+    expect(report.result).toEqual({ ok: true, value: 1 });
+    expect(fields).toEqual(LOGGED.map(([, v]) => ({ v })));
+  });
+
+  test('has a secret that it has read redacted from its error and its log', async () => {
+    const value = 'open-sesame-4711';
+    const lines: unknown[] = [];
+    const source = `const key = await ctx.secret.get('api'); ctx.log.info(key, { key });
+      throw new Error(key, { cause: { url: '/?k=' + key } });`;
+    const { result } = await world.attack(handlerOf(source), {
+      grants: { log: true, secret: { names: ['api'], reveal: true } },
+      effects: {
+        log: (line) => void lines.push(line),
+        secret: { find: () => ({ ok: true, value: { value } }), values: () => [value] } as never,
+      },
+    });
+    expect(lines).toMatchObject([{ message: '[secret]', fields: { key: '[secret]' } }]);
+    expect(result).toMatchObject({
+      error: { details: { properties: { cause: { url: '/?k=[secret]' } } } },
+    });
+    expect(JSON.stringify(result)).not.toContain(value);
   });
 
   test('can mark its error as retryable, explicitly or by HTTP status', async () => {

@@ -26,6 +26,7 @@ import { SEAL_BYTES } from '../../transport/sessions/packet-encryption.ts';
 import { newExchangeKey } from '../../transport/sessions/session-keys.ts';
 import { lossyBus } from '../support/lossy-bus.ts';
 import { recordingLog } from '../support/systems.ts';
+import { FULL } from '../support/tiers.ts';
 
 interface NodeSetup {
   readonly epoch?: number;
@@ -250,7 +251,7 @@ describe('an unauthenticated packet', () => {
     await stillWorks();
   });
 
-  it('causes neither a log flood nor state growth', async () => {
+  it('causes neither a log flood nor state growth', FULL, async () => {
     const { time, begin, bus, met: connectedPair } = world();
     const { alpha, beta, ofKind, attack, stillWorks } = await connectedPair();
     const { key } = begin('stranger').identity;

@@ -180,20 +180,16 @@ describe('host calls', () => {
     expect(['protocol', 'native-abort']).not.toContain(report.exit?.kind);
   });
 
-  test('to the log stop at the log limit', async () => {
-    let bytes = 0;
-    const report = await world.attack(handlerOf("for (;;) ctx.log.info('x'.repeat(500));"), {
+  test('to the log are dropped beyond the log limit, with one warning', async () => {
+    const lines: string[] = [];
+    const source = "for (let i = 0; i < 1000; i++) ctx.log.info('x'.repeat(500)); return 1;";
+    const report = await world.attack(handlerOf(source), {
       resources: { logBytes: 10_000 },
-      effects: {
-        log: ({ message }) => {
-          bytes += message.length;
-        },
-      },
+      effects: { log: ({ message }) => void lines.push(message) },
     });
-    expect(report.result).toMatchObject({
-      error: { code: 'LOG_EXCEEDED', details: { limit: 10_000 } },
-    });
-    expect(bytes).toBeLessThanOrEqual(10_000);
+    expect(report.result).toEqual({ ok: true, value: 1 });
+    expect(lines.pop()).toContain('further log lines were dropped');
+    expect(lines).toEqual(Array(17).fill('x'.repeat(500)));
   });
 
   test('to the console reach the log', async () => {
@@ -204,6 +200,6 @@ describe('host calls', () => {
         effects: { log: ({ level, message }) => void lines.push(`${level} ${message}`) },
       },
     );
-    expect(lines).toEqual(['info a {"b":1} [a value that is no JSON data]', 'error c']);
+    expect(lines).toEqual(['info a {"b":1} 2', 'error c']);
   });
 });

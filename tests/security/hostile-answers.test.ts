@@ -3,10 +3,10 @@
  * is trusted.
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { readExecution, readTask } from '../../actors/delegation/task.ts';
+import { readExecution, readTask, type Task, whyUnsendable } from '../../actors/delegation/task.ts';
 import { runTurn, type TurnDependencies } from '../../actors/module/module-turn.ts';
 import { readActorRecord } from '../../cluster/virtual/actor-record.ts';
-import { type Json, LIMITS, type SkillManifest, type TenantId } from '../../contracts/index.ts';
+import type { Json, SkillManifest, TenantId } from '../../contracts/index.ts';
 import type { HttpSend } from '../../host/http-client.ts';
 import { defineActor } from '../../kernel/index.ts';
 import { actionOf, serveCall } from '../../sandbox/capabilities/dispatch.ts';
@@ -51,7 +51,6 @@ describe('a compromised host process', () => {
     ['null', null],
     ['reminders that are not a list', { ...whole, reminders: 5 }],
     ['a reminder that is null', { ...whole, reminders: [null] }],
-    ['too many reminders', { ...whole, reminders: Array(500).fill({ name: 'r', cancel: true }) }],
     ['a state that is not an object', { ...whole, state: 'none' }],
     ['a missing state', { reply: 1, reminders: [], passivate: false, erase: false }],
     ['a non-boolean erase flag', { ...whole, erase: 'yes' }],
@@ -120,6 +119,12 @@ describe('another node', () => {
     const read = readTask({ ...task, skill, request: `{"input":${value}}` });
     expect(read).toMatch(/^\/input/);
   });
+
+  it('is not sent a task that it would reject', () => {
+    const why = (json: string) => whyUnsendable({ request: { input: JSON.parse(json) } } as Task);
+    expect(why('{"a":{"__proto__":1}}')).toContain('/input/a: found the key __proto__');
+    expect(why('{"a":{"constructor":1}}')).toBeUndefined();
+  });
 });
 
 describe('a writer of the shared state', () => {
@@ -152,8 +157,8 @@ describe('a writer of the shared state', () => {
   });
 
   it('cannot give an actor more reminders than the limit', () => {
-    expect(read(record({}, LIMITS.virtualReminders))).toBe(true);
-    expect(read(record({}, LIMITS.virtualReminders + 1))).toBe(false);
+    expect(read(record({}, 64))).toBe(true);
+    expect(read(record({}, 65))).toBe(false);
   });
 });
 

@@ -124,6 +124,8 @@ const MATRIX: readonly FaultCase[] = [
   served('/malformed', failed(/^HPE_/), TRIES),
   served('/status/400', status(400), 1),
   served('/status/404', status(404), 1),
+  served('/status/408', retryableStatus(408), TRIES),
+  served('/status/409', status(409), 1),
   served('/status/429', retryableStatus(429), TRIES),
   served('/status/500', retryableStatus(500), TRIES),
   served('/unwell-once', status(200), 2),

@@ -20,7 +20,15 @@ describe('the memory limit ends', () => {
 
   testAttacks(world, [
     exhausts('a growing array', 'const a = []; for (;;) a.push({ n: a.length });'),
-    exhausts('a growing map', "const m = new Map(); for (let i = 0; ; i++) m.set('k' + i, [i]);"),
+    {
+      ...exhausts(
+        'a growing map',
+        "const m = new Map(); for (let i = 0; ; i++) m.set('k' + i, [i]);",
+      ),
+      // V8 collects garbage continuously near the limit. With the default heap, that uses most of
+      // the CPU limit, and the watchdog of a busy machine ends the run first.
+      options: { resources: { ...generous.resources, memoryMiB: 16 } },
+    },
     exhausts(
       'a chain of closures',
       'let f = () => 0; for (;;) { const g = f, p = Array(64).fill(1); f = () => g() + p.length; }',

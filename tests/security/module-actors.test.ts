@@ -39,6 +39,7 @@ async function register(
   receive: string,
   before = '',
   rest = '',
+  cpuMs = 300,
 ): Promise<() => Promise<Result<Json>>> {
   const name = `hostile${++made}`;
   const manifest = {
@@ -49,7 +50,7 @@ async function register(
     output: false,
     actor: { messages: { go: { input: true }, warm: { input: true } }, resident },
     capabilities: { fs: 'write' as const },
-    resources: { cpuMs: 300, wallMs: 20_000 },
+    resources: { cpuMs, wallMs: 20_000 },
   };
   const object = `{ receive: { warm: () => null, ...${receive} }, ${rest} }`;
   // This alternates between a handwritten module and esbuild's output format.
@@ -105,16 +106,13 @@ describe.each([
   });
 
   it.each([
-    [
-      'more reminders than the limit',
-      'for (let i = 0; i < 65; i++) ctx.remind(`r${i}`, { afterMs: 1 });',
-    ],
     ['a flood of reminders', 'for (let i = 0; i < 1e5; i++) ctx.remind("r", { afterMs: 1 });'],
     ['a reminder with an unknown field', 'ctx.remind("r", { afterMs: 1, admin: true });'],
     ['a reminder with a zero period', 'ctx.remind("r", { everyMs: 0 });'],
     ['a reminder with a NaN delay', 'ctx.remind("r", { afterMs: NaN });'],
   ])('cannot set %s', async (_, text) => {
-    const go = await hostile(`{ go: (state, _, ctx) => { ${text} } }`);
+    // The output check must refuse the turn, so the CPU limit must not end it first.
+    const go = await register(resident, `{ go: (state, _, ctx) => { ${text} } }`, '', '', 10_000);
     const code = codeIn(await go());
     expect([
       'SKILL_OUTPUT_INVALID',

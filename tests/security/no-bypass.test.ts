@@ -41,19 +41,21 @@ const EXECUTES_TEXT: readonly Rule[] = [
     pattern: /['"`]isolated-vm\b/,
     allowed: { 'ops/doctor/node-checks.ts': 'names it in a message and does not load it' },
   },
-  { what: 'eval', pattern: /\beval\b\s*[(?)]/ },
+  {
+    what: 'eval',
+    pattern: /\beval\b\s*[(?)]/,
+    allowed: { 'skills/run_code/index.ts': 'is workflow code, which runs in the sandbox' },
+  },
   {
     what: 'the Function constructor',
     pattern: /\bFunction\s*\(|\.constructor\s*\(/,
-    allowed: {
-      'chaos/test-kit/test-actor.ts':
-        'the test kit evaluates the sandbox’s actor turn code; no node loads it',
-    },
   },
   {
     what: 'node:vm or a similar module',
     pattern: /['"](node:)?(vm|inspector|repl|wasi)(\/\w+)?['"]/,
     allowed: {
+      'chaos/test-kit/workflows/vm-sandbox.ts':
+        'an author’s own workflow in the author’s own test; no node loads it',
       'host/profile.ts': 'takes a CPU profile of a thread for an operator',
       'host/debugger.ts': 'attaches the user’s debugger to a command',
     },
@@ -77,9 +79,12 @@ const EXECUTES_TEXT: readonly Rule[] = [
     allowed: {
       'cli/authoring/testing/resolve-hooks.ts':
         'resolves `skein/testing` in an author’s own test process; no node loads it',
+      'cli/authoring/plan-module.ts':
+        'has it in the script of a separate process, where it stops workflow code from loading',
       'contracts/check.ts': 'loads typebox lazily, by a fixed name',
       'features.ts': 'loads the modules of Skein’s own features, from a constant list',
       'host/package-file.ts': 'locates the enclosing package and loads nothing',
+      'host/response-text.ts': 'loads the charset decoders lazily, by a fixed name',
       'host/task-pool.ts': 'loads piscina lazily, by a fixed name',
       'skills/packages/bundle.ts':
         'emits it into the bundle of an unsandboxed skill, which runs in its own process',
@@ -92,6 +97,7 @@ const EXECUTES_TEXT: readonly Rule[] = [
       'skills/platform.ts': 'has it in module source text that esbuild reads',
       'skills/platform/fetch.ts': 'is resolved by esbuild when bundling for the sandbox',
       'host/debugger.ts': 'has it in a constant script that sets a breakpoint',
+      'host/faults/pause-process.ts': 'has it in a constant script that resumes a process',
     },
   },
   {
@@ -114,7 +120,7 @@ const EXECUTES_TEXT: readonly Rule[] = [
       'host/threads.ts': 'always with the constants THREAD_MAIN_URL or GOSSIP_MAIN_URL',
       'host/debugger.ts': 'a constant script for a command that is being debugged',
       'host/task-pool.ts':
-        'constant modules: simulator sweeps, agent memory text processing and strip-types-task',
+        'constant modules: simulator sweeps, agent memory text processing and the parser of submitted code',
     },
   },
   {
@@ -126,7 +132,7 @@ const EXECUTES_TEXT: readonly Rule[] = [
         'a constant script that resumes a process paused by an injected fault',
       'host/find-program.ts': 'fetches a program that tests and examples run next to a node',
       'host/run-program.ts':
-        'runs an author’s compiler and tests for `skein skills`; no node runs it',
+        'runs an author’s compiler and tests for `skein skills`, and `tsc` to type-check submitted code',
       'host/processes.ts':
         'starts sandbox hosts (sandbox/confinement/launch.ts), nodes (node-settings.ts) and nats-server',
     },
@@ -153,7 +159,11 @@ const STAGES: readonly Rule[] = [
       'actors/delegation/delegate-actor.ts':
         'passes another node’s call to the pool, under this node’s policy',
       'actors/skill/skill-pool-actor.ts': 'passes the call to a skill actor',
-      'actors/module/module-turn.ts': 'runs a packaged actor’s turn through the pool',
+      'actors/workflow/workflow-lanes.ts': 'runs the activations of workflow code through the pool',
+      'chaos/test-kit/workflows/fake-calls.ts': 'stands in for the pool in an author’s own test',
+      'chaos/test-kit/workflows/node-incarnation.ts':
+        'stands in for the pool in an author’s own test',
+      'actors/module/pool-call.ts': 'runs a packaged actor’s turns through the pool',
       'features/accounts/spot-checks.ts':
         're-executes another node’s call from its effect log, through the same pool',
       'actors/verification/verifier-actor.ts':
@@ -175,6 +185,7 @@ const STAGES: readonly Rule[] = [
     pattern: /\bstartSandbox\(/,
     allowed: {
       'actors/skill/skill-actor.ts': 'one sandbox per thread',
+      'skills/packages/definition-sandbox.ts': 'reads an actor file’s definition, with no grants',
       'ops/doctor/node-checks.ts': 'starts one host as a check and never leases it',
       'cli/authoring/testing/sandbox-runner.ts': 'an author’s examples on the author’s machine',
       'features/accounts/commands/disputes.ts':
@@ -188,8 +199,10 @@ const STAGES: readonly Rule[] = [
     allowed: {
       'actors/skill/skill-actor.ts': 'for one skill of one tenant',
       'cli/authoring/testing/sandbox-runner.ts': 'for the examples of one skill',
+      'skills/packages/definition-sandbox.ts': 'for one actor file',
       'features/accounts/dispute-file.ts': 'for one disputed call',
       'runs/history/replay.ts': 'for recorded calls of one skill',
+      'runs/history/replay-workflow.ts': 'for the recorded code of one workflow, without effects',
     },
   },
   {
@@ -198,6 +211,7 @@ const STAGES: readonly Rule[] = [
     allowed: {
       'actors/skill/skill-actor.ts': 'with the contract of the call',
       'cli/authoring/testing/sandbox-runner.ts': 'with the contract of its manifest',
+      'skills/packages/definition-sandbox.ts': 'with no grants and no effects',
     },
   },
   {
@@ -206,9 +220,14 @@ const STAGES: readonly Rule[] = [
     allowed: {
       'chaos/environment/simulated-host.ts': 'selects one of the simulator’s built-in functions',
       'cli/authoring/import-tools.ts': 'writes generated source into new skill folders',
+      'contracts/exact-number.ts': 'reads the JSON text of a number, not a skill',
+      'features/ai/models/verbatim-json.ts': 'reads the JSON text of a number, not a skill',
+      'runs/code/code-run.ts': 'makes a package of the code runner for each set of grants',
+      'runtime/services/node-code.ts': 'puts submitted code into the request for its run',
       'skills/registry/package-store.ts': 'verifies it against its content hash',
       'skills/packages/unbundled-source.ts':
         'compares a stored package with the entry file of a folder',
+      'skills/packages/actor-file.ts': 'passes an actor file’s bundle to the sandbox',
       'skills/packages/skill-package.ts': 'turns a folder’s bundle into a package',
       'skills/registry/registry.ts':
         'verifies the hash before each call, so modified source never reaches a host',
@@ -243,8 +262,13 @@ describe('the code that serves a capability call', () => {
     ]);
   });
 
-  it('has a policy check that only a run’s host calls invoke', () => {
+  it('has a policy check that only the calls of runs and of actors’ turns invoke', () => {
     expect(callers(/\bguardedCall\b/).sort()).toEqual([
+      // The calls of a trusted actor, and the durable messages of a sandboxed one.
+      'actors/module/turn-calls.ts',
+      // A workflow's calls of actors.
+      'actors/workflow/local-calls.ts',
+      'sandbox/index.ts',
       'sandbox/policy/policy-check.ts',
       'sandbox/run/host-calls.ts',
     ]);
@@ -254,6 +278,12 @@ describe('the code that serves a capability call', () => {
 it('no node loads the command that bypasses the policy check', () => {
   for (const entry of ['runtime/index.ts', 'actors/skill/skill-actor.ts', 'api/http/index.ts'])
     expect(loadedBy(entry)).not.toContain('cli/authoring/import-tools.ts');
+});
+
+it('no node loads the test kit’s substitute for the sandbox', () => {
+  expect(loadedBy('index.ts', 'cli/main.ts')).not.toContain(
+    'chaos/test-kit/workflows/vm-sandbox.ts',
+  );
 });
 
 it.each([
@@ -276,7 +306,7 @@ it.each([
 describe('the module that compiles a skill', () => {
   const importers = [...sources].filter(([, text]) => /import \{[^}]*\baddon\b/.test(text));
 
-  it('is unique', () => {
+  it('is in the isolate folder', () => {
     const loaders = [...sources].filter(([, text]) =>
       /(?<!import type .*)'isolated-vm['/]/.test(text),
     );
@@ -285,7 +315,10 @@ describe('the module that compiles a skill', () => {
       'sandbox/addon.ts',
       'sandbox/confinement/host-files.ts',
     ]);
-    expect(importers.map(([file]) => file)).toEqual(['sandbox/isolate/realm.ts']);
+    expect(importers.map(([file]) => file)).toEqual([
+      'sandbox/isolate/realm.ts',
+      'sandbox/isolate/workflow-instances.ts',
+    ]);
   });
 
   it('is loaded by host processes and never by a node', () => {
@@ -303,7 +336,9 @@ describe('the module that compiles a skill', () => {
     expect(node).toContain('sandbox/hosts/host-process.ts');
     expect(
       [...node].filter((file) =>
-        /sandbox\/(addon|isolate\/(realm|guest-run)|guest\/globals|host-main)/.test(file),
+        /sandbox\/(addon|isolate\/(realm|guest-run|workflow-instances)|guest\/globals|host-main)/.test(
+          file,
+        ),
       ),
     ).toEqual([]);
   });

@@ -26,7 +26,7 @@ describe('the output', () => {
     ),
     tooLarge('a key over the byte limit', "return { ['k'.repeat(1 << 21)]: 1 };"),
     tooLarge('a sparse list', 'const a = []; a[2 ** 32 - 2] = 1; return a;'),
-    tooLarge('a list over the value limit', 'return Array(100_001).fill(0);'),
+    tooLarge('a list over the byte limit', 'return Array(2 ** 19).fill(0);'),
     tooLarge(
       'nesting over the depth limit',
       'let a = []; for (let i = 0; i < 4e5; i++) a = [a]; return a;',
@@ -64,6 +64,13 @@ describe('the output', () => {
       `return JSON.parse('{"a":[{"__proto__":{"polluted":1}}]}');`,
     ),
   ]);
+
+  test('may have as many values as fit into its bytes', async () => {
+    const report = await world.attack(handlerOf('return Array(150_000).fill(0);'), {
+      resources: { cpuMs: 10_000 },
+    });
+    expect(report.result.ok && report.result.value).toHaveLength(150_000);
+  });
 
   test('is copied once, so that a value cannot change between check and use', async () => {
     const report = await world.attack(

@@ -81,6 +81,37 @@ it('routes fetch through ctx.http, subject to grants', async () => {
   expect(denied.result).toMatchObject({ error: { code: 'CAPABILITY_DENIED' } });
 });
 
+it('gives fetch the exact bytes of binary and transcoded responses', async () => {
+  const source = await moduleOf(`
+    const get = (path) => fetch('https://api.test/' + path);
+    const hex = async (body) => Buffer.from(await body.arrayBuffer()).toString('hex');
+    const upload = fetch('https://api.test/', { method: 'POST', body: new Blob([new Uint8Array([255])]) });
+    return [
+      await upload.catch((error) => error.message),
+      await hex(await get('image')),
+      await hex(await (await get('image')).clone().blob()),
+      await (await get('text')).text(),
+      await hex(await get('text')),
+    ];`);
+  const http = { hosts: ['api.test'], methods: ['GET' as const, 'POST' as const] };
+  const client: HttpClient = {
+    resolve: async () => ['93.184.215.14'],
+    send: async ({ path }) => {
+      const type = path === '/text' ? 'text/plain; charset=latin1' : 'image/png';
+      const content = { headers: { 'content-type': type }, raw: Buffer.from([0x4d, 0xfc]) };
+      return { kind: 'answered', status: 200, body: '', bytes: 2, ...content };
+    },
+  };
+  const { result } = await world.attack(source, {
+    resources,
+    grants: { http },
+    effects: { http: client },
+    manifest: { capabilities: { http } },
+  });
+  const refusal = expect.stringContaining('must be UTF-8 text');
+  expect(result).toEqual({ ok: true, value: [refusal, '4dfc', '4dfc', 'Mü', '4dfc'] });
+});
+
 it('leaves secret headers for the node to fill in, however a library copies them', async () => {
   const source = await moduleOf(`
     const given = new Headers({ authorization: 'Bearer none', accept: '*/*' });

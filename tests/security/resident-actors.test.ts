@@ -118,8 +118,19 @@ describe('a resident context', () => {
       4,
       'CAPABILITY_DENIED',
     ]);
-    expect(await go(`${code}; ${code}`)).toBe('LOG_EXCEEDED');
-    expect(lines).toHaveLength(3);
+    expect(await go(`${code}; ${code}`)).toEqual([5, null]);
+    expect(lines.slice(3)).toEqual([expect.stringContaining('log lines were dropped')]);
+  });
+
+  test('does not fail a turn for a promise that an earlier turn left behind', async () => {
+    const lines: string[] = [];
+    const effects = { log: ({ message }: { message: string }) => void lines.push(message) };
+    const { go } = await warmed({ effects });
+    const leave =
+      'new Promise((resolve) => { kept = resolve; }).then(() => { throw new Error(); }); 1';
+    expect(await go(leave)).toEqual([2, 1]);
+    expect(await go('kept?.(); 2')).toEqual([1, 2]);
+    expect(lines).toEqual([expect.stringContaining('a promise of an earlier turn')]);
   });
 });
 

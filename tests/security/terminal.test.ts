@@ -3,7 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, vi } from 'vitest';
-import { green, printJson, terminalText } from '../../cli/shared/output.ts';
+import { coloured, printJson, terminalText } from '../../cli/shared/output.ts';
+import { table, truncate } from '../../cli/shared/table.ts';
 import { inspectPackageCommand } from '../../cli/skills/signing.ts';
 import { encodePackage, packageOf, signPackage } from '../../skills/index.ts';
 import { manifestOf, signerKey, unsignedPackage } from '../support/packages.ts';
@@ -60,13 +61,23 @@ it.each(COMMANDS)(
   },
 );
 
-it.each(COMMANDS.filter((text) => !/\n|\[8m/.test(text)))(
+it.each(COMMANDS.filter((text) => !text.includes('\n')))(
   'terminal output never contains %j',
   (text) => {
     expect(terminalText(`a ${text} b`)).not.toContain(text);
-    expect(terminalText(`${green('a')}\n\tb`)).toBe(`${green('a')}\n\tb`);
   },
 );
+
+it('terminal output keeps only its own colours, which take no width', () => {
+  const line = `${coloured(32, 'a')}\r\n\t\u001b[32mb`;
+  expect(terminalText(line)).toBe('\u001b[32ma\u001b[0m\n\t\\u001b[32mb');
+  expect(terminalText(line, false)).toBe('a\n\t\\u001b[32mb');
+  const rows = table([
+    [coloured(31, 'a'), 'x'],
+    ['bb', truncate(coloured(2, 'long'), 3)],
+  ]);
+  expect(rows.map((row) => terminalText(row, false))).toEqual(['a   x', 'bb  lo…']);
+});
 
 it.each(COMMANDS)('JSON output escapes %j and preserves the data', (text) => {
   const written: string[] = [];

@@ -3,30 +3,27 @@
  * profile.
  */
 import { describe, expect, it } from 'vitest';
+import { seededRandom } from '../../chaos/environment/index.ts';
 import { type FaultPlan, loadProfile, simulate, sweep } from '../../chaos/index.ts';
+import { resolveOptions } from '../../chaos/simulator/simulation-options.ts';
 import { valueIn } from '../conformance/journal-suite.ts';
 
-/** tests/long/sweeps.test.ts runs more seeds and checks the coverage marks. */
-const SEEDS = 5;
-const SEEDS_TWICE = 2;
+/** tests/long/sweeps.test.ts runs more seeds, from 1 upwards. An exhaustive run checks the coverage marks. */
+const RANGE = { first: 501, last: 502 };
 const plan: FaultPlan = valueIn(await loadProfile('cluster'));
 
 describe('the `cluster` profile', () => {
-  it('violates no invariant', async () => {
-    const report = await sweep({ first: 1, last: SEEDS, plan });
-    expect(report.failed).toEqual([]);
+  it('violates no invariant, and replays a seed identically, event by event', async () => {
+    const report = await sweep({ ...RANGE, isTwice: true, plan });
+    expect(report).toMatchObject({ failed: [], equalHashes: 2 });
   });
 
-  it('replays a seed identically, event by event', async () => {
-    const report = await sweep({ first: 501, last: 500 + SEEDS_TWICE, isTwice: true, plan });
-    expect(report).toMatchObject({ failed: [], equalHashes: SEEDS_TWICE });
-  });
-
-  it('draws different schedules and cluster sizes for different seeds', async () => {
-    const runs = [];
-    for (let seed = 1; seed <= 8; seed++) runs.push(await simulate({ seed, plan, forMs: 5_000 }));
-    expect(new Set(runs.map(({ schedule }) => JSON.stringify(schedule))).size).toBe(8);
-    expect(new Set(runs.map(({ nodes }) => nodes)).size).toBeGreaterThan(1);
+  it('draws different schedules and cluster sizes for different seeds', () => {
+    const drawn = Array.from({ length: 8 }, (_, at) =>
+      resolveOptions({ seed: at + 1, plan, forMs: 5_000 }, seededRandom(at + 1)),
+    );
+    expect(new Set(drawn.map(({ schedule }) => JSON.stringify(schedule))).size).toBe(8);
+    expect(new Set(drawn.map(({ nodes }) => nodes)).size).toBeGreaterThan(1);
   });
 
   it('runs together with the actor and run workloads', async () => {

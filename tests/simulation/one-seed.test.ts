@@ -1,8 +1,14 @@
 /** One short simulation. `sweep.full.test.ts` covers more seeds and every fault. */
-import { expect, it } from 'vitest';
+import { tmpdir } from 'node:os';
+import { expect, it, onTestFinished } from 'vitest';
 import { sweep } from '../../chaos/index.ts';
 
-it('a simulated cluster violates no invariant and replays identically from its seed', async () => {
-  const report = await sweep({ first: 2_001, last: 2_001, isTwice: true, forMs: 5_000 });
-  expect(report).toMatchObject({ failed: [], equalHashes: 1 });
+it('a simulated cluster violates no invariant and replays identically in any directory', async () => {
+  const range = { first: 2_001, last: 2_001, forMs: 5_000 };
+  const report = await sweep(range);
+  expect(report).toMatchObject({ failed: [], seeds: 1 });
+  const before = process.cwd();
+  onTestFinished(() => process.chdir(before));
+  process.chdir(tmpdir());
+  expect(await sweep(range)).toEqual(report);
 });

@@ -2,11 +2,13 @@
  * Under partitions, pauses, crashes, lost replies and clock drift, a key never has two owners and
  * always regains one.
  */
+
 import { describe, expect, it } from 'vitest';
 import type { Json, SharedState } from '../../contracts/index.ts';
 import { heal, injectFaults, type OwnershipFaults } from '../support/ownership-faults.ts';
 import { OwnershipHarness, type OwnershipHarnessOptions } from '../support/ownership-harness.ts';
 import { rounds } from '../support/rounds.ts';
+import { FULL } from '../support/tiers.ts';
 
 const SEEDS = rounds(320);
 const PLANTED_SEEDS = 25;
@@ -46,7 +48,7 @@ async function countDetections(
 }
 
 describe('lease-based ownership', () => {
-  it('never gives a key two owners, and gives every key an owner after healing', async () => {
+  it('never gives a key two owners, and gives every key an owner after healing', FULL, async () => {
     const total = { activations: 0, acts: 0, accepted: 0, refused: 0, failedStarts: 0 };
     for (let seed = 1; seed <= SEEDS; seed++) {
       const terms = { isStateForgetful: seed % 4 === 0 };

@@ -9,20 +9,21 @@ import {
   sweepPool,
 } from '../../chaos/index.ts';
 
-/** tests/long/sweeps.test.ts runs many more seeds. */
-const SEEDS = 8;
-const SEEDS_TWICE = 3;
+/** tests/long/sweeps.test.ts runs many more seeds, from 1 upwards. */
+const RANGE = { first: 1_001, last: 1_004 };
 
 describe('a simulated cluster', () => {
-  it('violates no invariant', async () => {
-    const report = await sweep({ first: 1, last: SEEDS });
-    expect(report.failed).toEqual([]);
-    expect(report.seeds).toBe(SEEDS);
+  it('violates no invariant, and replays every event identically on other threads', async () => {
+    const pool = sweepPool(2);
+    const [one, several] = [await sweep(RANGE), await sweep({ ...RANGE, jobs: 2, run: pool.run })];
+    await pool.close();
+    expect(one).toMatchObject({ failed: [], seeds: 4 });
+    expect(several).toEqual(one);
   });
 
-  it('replays a seed identically, event by event', async () => {
-    const report = await sweep({ first: 1_001, last: 1_000 + SEEDS_TWICE, isTwice: true });
-    expect(report).toMatchObject({ failed: [], equalHashes: SEEDS_TWICE });
+  it('replays a seed identically on the same thread, event by event', async () => {
+    const report = await sweep({ first: 1_001, last: 1_003, isTwice: true });
+    expect(report).toMatchObject({ failed: [], equalHashes: 3 });
   });
 
   it.each(Object.keys(FAULTS))('tolerates repeated "%s" faults', async (fault) => {
@@ -35,14 +36,6 @@ describe('a simulated cluster', () => {
     const { violations, events } = await simulate({ seed: 3, nodes: 6, threads: 2, forMs: 5_000 });
     expect(violations).toEqual([]);
     expect(events).toBeGreaterThan(15_000);
-  });
-
-  it('gives the same results on several threads as on one', async () => {
-    const range = { first: 1, last: 4, forMs: 2_000 };
-    const pool = sweepPool(2);
-    const [one, several] = [await sweep(range), await sweep({ ...range, jobs: 2, run: pool.run })];
-    await pool.close();
-    expect(several).toEqual(one);
   });
 });
 

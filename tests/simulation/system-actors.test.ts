@@ -33,7 +33,7 @@ it('every system actor can be killed without violating an invariant', FULL, asyn
   expect(actors.filter((actor) => restartsIn(lines, actor) !== 2)).toEqual([]);
 });
 
-it('killing gossip gets no healthy node suspected, even in a cluster of two', async () => {
+it('killing gossip gets no healthy node suspected, even in a cluster of two', FULL, async () => {
   const plan = { ...valueIn(await loadProfile('crashing-gossip')), workload: 'cluster' } as const;
   const { violations, lines } = await simulate({
     seed: 2,

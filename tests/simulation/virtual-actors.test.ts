@@ -3,7 +3,7 @@
  * activation and loses nothing.
  */
 import { describe, expect, it } from 'vitest';
-import { type Json, type SharedState, success } from '../../contracts/index.ts';
+import { type LogStore, type SharedState, success } from '../../contracts/index.ts';
 import { FULL } from '../support/tiers.ts';
 import {
   healAndVerify,
@@ -63,13 +63,17 @@ describe('virtual actors', () => {
     },
   );
 
-  it('have one activation and recover when the shared state loses acknowledged writes', async () => {
-    const terms = { isStateForgetful: true };
-    for (let seed = 1; seed <= SEEDS / 4; seed++) {
-      const { violations, silent } = await runScenario({ seed, terms, losesWrites: true });
-      expect({ seed, violations, silent }).toEqual({ seed, violations: [], silent: [] });
-    }
-  });
+  it(
+    'have one activation and recover when the shared state loses acknowledged writes',
+    FULL,
+    async () => {
+      const terms = { isStateForgetful: true };
+      for (let seed = 1; seed <= SEEDS / 4; seed++) {
+        const { violations, silent } = await runScenario({ seed, terms, losesWrites: true });
+        expect({ seed, violations, silent }).toEqual({ seed, violations: [], silent: [] });
+      }
+    },
+  );
 
   it('are deterministic for a seed', async () => {
     const options = { seed: 'twice', nodes: 4 };
@@ -124,19 +128,21 @@ describe('an actor under continuous load', FULL, () => {
   });
 });
 
-it('a node that starts draining while it acquires a key releases it without activating', async () => {
+it('a node that starts draining while it loads a partition releases it without activating', async () => {
   const harness = new VirtualActorHarness({ seed: 1, nodes: 2 });
   await harness.begin();
-  harness.weights.set('n-2', 0);
+  harness.weights.set('n-1', 0).set('n-2', 0);
   await harness.time.advance(2_000);
+  const first = harness.machines[0] as VirtualMachine;
   harness.state.faults.delayMs = 50;
-  const asked = harness.handle(harness.machines[0] as VirtualMachine, 'a').ask('read');
-  await harness.time.advance(10);
+  harness.weights.set('n-1', 1);
+  first.actors?.reconsider();
+  const asked = harness.handle(first, 'a').ask('read');
+  await harness.time.advance(150);
   harness.weights.set('n-1', 0).set('n-2', 1);
-  await harness.time.advance(900);
-  expect(harness.counts.activations).toBe(0);
-  await harness.time.advance(4_000);
+  await harness.time.advance(3_000);
   expect(await asked).toMatchObject({ kind: 'answered' });
+  expect([harness.counts.activations, first.actors?.statistics()[0]?.activations]).toEqual([1, 0]);
 });
 
 /** Returns whether any seed detects a planted bug. */
@@ -150,11 +156,11 @@ async function isDetected(options: Omit<VirtualActorHarnessOptions, 'seed'>): Pr
 
 describe('the checkers detect', () => {
   it.each<readonly [string, Omit<VirtualActorHarnessOptions, 'seed'>]>([
-    ['writes that skip compare-and-set', { planted: { wrap: overwriting } }],
+    ['writes that skip compare-and-set', { planted: { wrapLog: overwriting } }],
     ['nodes that take over before a lease has expired', { planted: { wrap: impatient } }],
     [
       'nodes that treat a write with an unknown outcome as successful',
-      { planted: { wrap: trusting } },
+      { planted: { wrapLog: trusting } },
     ],
     ['clients that retry an ask with an unknown outcome', { planted: { repeatsUnknown: true } }],
   ])('%s', async (_bug, options) => {
@@ -163,32 +169,42 @@ describe('the checkers detect', () => {
 });
 
 /** Compare-and-set without the compare. */
-function overwriting(state: SharedState): SharedState {
-  return { ...state, update: state.put, create: state.put };
-}
-
-function impatient(state: SharedState): SharedState {
-  const hasty = (value: Json): Json => ({ ...(value as object), ttlMs: 1_000 });
+function overwriting(log: LogStore): LogStore {
   return {
-    ...state,
-    watch: (prefix, onChange) =>
-      state.watch(prefix, (change) =>
-        onChange(
-          change.kind === 'entry' && prefix.startsWith('own.')
-            ? { ...change, value: hasty(change.value) }
-            : change,
-        ),
-      ),
+    ...log,
+    append: async (name, bytes, expected) => {
+      const appended = await log.append(name, bytes, expected);
+      if (appended.ok || appended.error.code !== 'JOURNAL_CONFLICT') return appended;
+      const last = await log.last(name);
+      return last.ok ? log.append(name, bytes, last.value?.sequence ?? 0) : last;
+    },
   };
 }
 
-function trusting(state: SharedState): SharedState {
+/** Sees no lease but its own. */
+function impatient(state: SharedState): SharedState {
+  let own: string | undefined;
   return {
     ...state,
-    update: async (key, value, revision) => {
-      const written = await state.update(key, value, revision);
-      const isUnknown = !written.ok && written.error.code === 'STATE_UNAVAILABLE';
-      return isUnknown && key.startsWith('act.') ? success({ revision }) : written;
+    put: (key, value) => {
+      own = key;
+      return state.put(key, value);
+    },
+    get: async (key) => (key.startsWith('node.') ? success(undefined) : state.get(key)),
+    watch: (prefix, onChange) =>
+      state.watch(prefix, (change) => {
+        if (change.kind !== 'entry' || change.key === own) onChange(change);
+      }),
+  };
+}
+
+function trusting(log: LogStore): LogStore {
+  return {
+    ...log,
+    append: async (name, bytes, expected) => {
+      const appended = await log.append(name, bytes, expected);
+      const isUnknown = !appended.ok && appended.error.code === 'STATE_UNAVAILABLE';
+      return isUnknown ? success(expected) : appended;
     },
   };
 }

@@ -250,6 +250,7 @@ export function startIncarnation(
     verifier: pool,
     approvals: pool,
     failureRules,
+    workflows: {},
   });
   const accounts = { wrongStepsOf: async () => ({ ok: true, value: [] }) as const };
   const control = new RunController({ ...parts, runs, accounts, durability: 'fsynced' });

@@ -65,6 +65,7 @@ export interface HarnessNode {
   readonly name: NodeId;
   readonly delegator: RefOf<typeof delegatorActor>;
   readonly delegate: RefOf<typeof delegateActor>;
+  readonly pool: RefOf<typeof skillPoolActor>;
   readonly kv: ActorRef;
   readonly ledger: Ledger;
   readonly audits: SpotChecks;
@@ -81,6 +82,7 @@ export async function delegationHarness(
     terms = { audit: { low: auditPercent / 100 } },
     nodes: count = 3,
     seed = 1,
+    cores,
     operators,
     deviceOf = (node) => node,
     ...more
@@ -90,6 +92,7 @@ export async function delegationHarness(
     readonly terms?: Terms;
     readonly nodes?: number;
     readonly seed?: number;
+    readonly cores?: number;
     /** Operators by node. An unlisted node is its own operator. By default all nodes share one. */
     readonly operators?: Readonly<Record<string, string>>;
     readonly deviceOf?: (node: string) => string;
@@ -135,6 +138,7 @@ export async function delegationHarness(
       kv,
       warmHosts: 0,
       slotsPerThread: 4,
+      cores,
       policy: 'grants',
     });
     const controls: Pick<HarnessNode, 'takesWork' | 'heldInstead'> = { takesWork: true };
@@ -190,7 +194,7 @@ export async function delegationHarness(
       by: id,
       facts: { labels: { name }, load: 0, wire: [1, 1], state: 'ready', skills: registry.digest() },
     });
-    return Object.assign(controls, { name: id, delegator, delegate, kv, ledger, audits });
+    return Object.assign(controls, { name: id, delegator, delegate, pool, kv, ledger, audits });
   };
 
   const registryOf = async (node: string): Promise<SkillRegistry> => {

@@ -47,6 +47,47 @@ export const docxOf = (body: string, before = '', more: Readonly<Record<string, 
     ...more,
   });
 
+interface WorkbookParts {
+  /** The content of each shared string. */
+  readonly strings?: readonly string[];
+  /** The number format of each cell style: a built-in ID or a format code. */
+  readonly formats?: readonly (number | string)[];
+  readonly hidden?: string;
+  readonly is1904?: boolean;
+  readonly fullCalcOnLoad?: boolean;
+}
+
+/** Returns an Excel workbook. `sheets` maps each name to the XML of its rows. */
+export function xlsxOf(
+  sheets: Readonly<Record<string, string>>,
+  parts: WorkbookParts = {},
+): Buffer {
+  const { strings = [], formats = [], hidden, is1904 = false, fullCalcOnLoad = false } = parts;
+  const names = Object.keys(sheets);
+  const listed = names.map(
+    (name, at) =>
+      `<sheet name="${name}" r:id="r${at}" state="${name === hidden ? 'hidden' : 'visible'}"/>`,
+  );
+  const links = names.map((_, at) => `<Relationship Id="r${at}" Target="worksheets/${at}.xml"/>`);
+  const codes = formats.map((format, at) =>
+    typeof format === 'string' ? `<numFmt numFmtId="${164 + at}" formatCode="${format}"/>` : '',
+  );
+  const styles = formats.map(
+    (format, at) => `<xf numFmtId="${typeof format === 'string' ? 164 + at : format}"/>`,
+  );
+  const worksheets = Object.values(sheets).map((rows, at) => [
+    `xl/worksheets/${at}.xml`,
+    `<worksheet><sheetData>${rows}</sheetData></worksheet>`,
+  ]);
+  return zipOf({
+    'xl/workbook.xml': `<workbook><workbookPr date1904="${is1904}"/><sheets>${listed.join('')}</sheets><calcPr fullCalcOnLoad="${Number(fullCalcOnLoad)}"/></workbook>`,
+    'xl/_rels/workbook.xml.rels': `<Relationships>${links.join('')}</Relationships>`,
+    'xl/sharedStrings.xml': `<sst>${strings.map((each) => `<si>${each}</si>`).join('')}</sst>`,
+    'xl/styles.xml': `<styleSheet><numFmts>${codes.join('')}</numFmts><cellXfs>${styles.join('')}</cellXfs></styleSheet>`,
+    ...Object.fromEntries(worksheets),
+  });
+}
+
 /** Returns a PDF of the given objects. The first is the catalog. */
 export function pdfOf(objects: readonly string[], trailer = ''): Buffer {
   let text = '%PDF-1.4\n';

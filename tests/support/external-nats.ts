@@ -2,9 +2,13 @@
  * An externally managed nats-server whose configuration the test supplies, and a TLS certificate
  * for it.
  */
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { once } from 'node:events';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { type AddressInfo, connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { pipeline } from 'node:stream';
+import { createServer } from 'node:tls';
 import { fileURLToPath } from 'node:url';
 import { findProgram, realPorts, realProcesses } from '../../host/index.ts';
 import { type NatsServer, startNatsServer } from '../../transport/index.ts';
@@ -38,3 +42,23 @@ export const LOCALHOST = {
 };
 
 export const TLS = `tls { cert_file: ${JSON.stringify(LOCALHOST.cert)}, key_file: ${JSON.stringify(LOCALHOST.key)} }`;
+
+/**
+ * Puts a plain server behind a TLS listener, so that it behaves as with `handshake_first`, which
+ * nats-server 2.9 lacks.
+ */
+export async function startHandshakeFirst(
+  plainUrl: string,
+): Promise<{ readonly url: string; readonly close: () => Promise<void> }> {
+  const [key, cert] = await Promise.all([readFile(LOCALHOST.key), readFile(LOCALHOST.cert)]);
+  const listener = createServer({ key, cert }, (client) => {
+    const server = connect(Number(new URL(plainUrl).port), '127.0.0.1');
+    server.once('data', (info) => {
+      client.write(String(info).replace('{', '{"tls_required":true,'));
+      pipeline(client, server, client, () => undefined);
+    });
+  });
+  await once(listener.listen(0, '127.0.0.1'), 'listening');
+  const url = `tls://localhost:${(listener.address() as AddressInfo).port}`;
+  return { url, close: async () => void listener.close() };
+}

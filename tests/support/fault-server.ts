@@ -57,6 +57,8 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     ),
   '/status/400': answers(400),
   '/status/404': answers(404),
+  '/status/408': answers(408),
+  '/status/409': answers(409),
   '/status/429': answers(429),
   '/status/500': answers(500),
   '/status/503': answers(503),

@@ -7,6 +7,7 @@ import type { ExecuteRequest } from '../../runs/index.ts';
 import type { NodeOptions, SkeinNode } from '../../runtime/index.ts';
 import { type NodePorts, realNode } from '../../runtime/node-ports.ts';
 import { startNode } from '../../start.ts';
+import { acceptLossAt } from './accept-loss.ts';
 import { startTestNats, type TestNats } from './nats.ts';
 import { until } from './until.ts';
 
@@ -27,6 +28,10 @@ export class NatsNodes implements AsyncDisposable {
 
   private constructor(nats: TestNats) {
     this.#nats = nats;
+  }
+
+  get url(): string {
+    return this.#nats.url;
   }
 
   /** Returns a node's data directory, after writing files to it. */
@@ -94,6 +99,11 @@ export class NatsNodes implements AsyncDisposable {
   async wipeNats(): Promise<void> {
     await this.#nats.close();
     this.#nats = await startTestNats(this.#nats.port);
+  }
+
+  /** Waits until every running node refuses to serve, and accepts the loss as an operator does. */
+  async acceptLoss(): Promise<void> {
+    await acceptLossAt(this.#nats.url, [...this.#running.values()]);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

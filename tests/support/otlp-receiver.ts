@@ -96,6 +96,8 @@ export interface OtlpReceiver {
   readonly logs: string[];
   /** The response status, initially 200. With any other status the data is discarded. */
   status: number;
+  /** The body of the responses to each path, which is empty by default. */
+  readonly responses: Map<string, Buffer>;
   readonly refused: () => number;
   readonly close: () => void;
 }
@@ -115,7 +117,8 @@ export async function startOtlpReceiver(): Promise<OtlpReceiver> {
           for (const name of metricsIn(body)) receiver.metrics.add(name);
         if (request.url === '/v1/logs') receiver.logs.push(...logsIn(body));
       }
-      response.writeHead(receiver.status, { 'content-type': 'application/x-protobuf' }).end();
+      response.writeHead(receiver.status, { 'content-type': 'application/x-protobuf' });
+      response.end(receiver.responses.get(request.url ?? ''));
     });
   });
   await new Promise<void>((listening) => server.listen(0, '127.0.0.1', listening));
@@ -125,6 +128,7 @@ export async function startOtlpReceiver(): Promise<OtlpReceiver> {
     metrics: new Set(),
     logs: [],
     status: 200,
+    responses: new Map(),
     refused: () => refused,
     close: () => {
       server.closeAllConnections();

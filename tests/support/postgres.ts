@@ -1,9 +1,9 @@
 /** A real PostgreSQL server in a temporary folder, on a free port. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
-import { chownSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { delimiter, join } from 'node:path';
 import { until } from './until.ts';
 
 export interface Postgres {
@@ -15,14 +15,24 @@ export interface Postgres {
 
 const PACKAGES = '/usr/lib/postgresql';
 
+export const INSTALL_POSTGRES = 'apt-get install -y postgresql';
+
+/** Returns the folder of the server's programs: Debian's newest version, or one on the PATH. */
+export function postgresFolder(): string | undefined {
+  const versions = existsSync(PACKAGES) ? readdirSync(PACKAGES).toSorted().toReversed() : [];
+  const debian = versions.map((version) => join(PACKAGES, version, 'bin'));
+  const folders = [...debian, ...(process.env.PATH ?? '').split(delimiter)];
+  return folders.find((folder) => existsSync(join(folder, 'initdb')));
+}
+
 /** Throws an error that names the package to install if PostgreSQL is missing. */
 export async function startPostgres(): Promise<Postgres> {
-  const version = readdirSync(PACKAGES).toSorted().at(-1);
-  if (!version) throw new Error('PostgreSQL is not installed: apt-get install -y postgresql');
-  const program = (name: string): string => join(PACKAGES, version, 'bin', name);
+  const programs = postgresFolder();
+  if (!programs) throw new Error(`PostgreSQL is not installed: ${INSTALL_POSTGRES}`);
+  const program = (name: string): string => join(programs, name);
   const folder = mkdtempSync(join(tmpdir(), 'skein-postgres-'));
   // PostgreSQL refuses to run as root.
-  const owner = process.getuid?.() === 0 ? idsOf('postgres') : undefined;
+  const owner = process.getuid?.() === 0 ? idsOf('nobody') : undefined;
   if (owner) chownSync(folder, owner.uid, owner.gid);
   const data = join(folder, 'data');
   const options = { ...owner, cwd: folder, stdio: 'ignore' } as const;

@@ -40,6 +40,7 @@ export async function runSimulatedPlan(
     tenant: 'default' as TenantId,
     terms: { grants: { http: { hosts: ['bank.test'], methods: ['POST'] } }, ceilings: [] },
     log,
+    related: { ended: () => undefined },
   });
   const answer = await system.ask(run, 'start', undefined, { timeoutMs: 600_000 });
   if (answer.kind !== 'answered' || answer.value.kind !== 'over') throw new Error(answer.kind);

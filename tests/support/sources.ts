@@ -34,6 +34,8 @@ export const ENTRY_POINTS = [
   'plan.ts',
   'skill.ts',
   'testing.ts',
+  'actor.ts',
+  'workflow.ts',
 ] as const;
 /** One test briefly writes files with this name among the sources, to check that the linter rejects them. */
 export const PROBES = 'lint-probe';

@@ -1,4 +1,4 @@
-/** The three real blob store backends: a folder, nats-server, and Kubo if `ipfs` is installed. */
+/** The real blob store backends: a folder, nats-server, and SeaweedFS and Kubo if they are installed. */
 
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -6,6 +6,7 @@ import { mkdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePort } from '../../cli/gateway/gateway-process.ts';
 import { findProgram } from '../../host/index.ts';
+import { hasSeaweed, seaweedIn } from './seaweed.ts';
 import { until } from './until.ts';
 
 export interface TestStore {
@@ -65,6 +66,7 @@ export const STORES = [
       return served(address, [nats.ok ? nats.value : '', ...args, folder]);
     },
   },
+  { kind: 'S3', isThere: hasSeaweed, make: seaweedIn },
   {
     kind: 'IPFS',
     isThere: ipfs.ok,

@@ -10,7 +10,7 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import { dataDir, root } from './skein-command.ts';
@@ -24,6 +24,18 @@ export interface FollowOptions {
   /** Folders of the repository that the page expects in its working directory. */
   readonly copy?: readonly string[];
   readonly onOutput?: (command: string, output: string) => void;
+  /** Further ports that the page listens on. Free ports replace them. */
+  readonly ports?: readonly string[];
+  /** Makes the directory a project in which Skein and these packages are installed. */
+  readonly packages?: readonly string[];
+  /** Is called after the last command, while the background commands still run. */
+  readonly atEnd?: (running: Running) => Promise<void>;
+}
+
+export interface Running {
+  readonly directory: string;
+  /** The port that replaced each port of the page. */
+  readonly ports: Readonly<Record<string, string>>;
 }
 
 interface Shell {
@@ -82,14 +94,20 @@ function patternOf(line: string): RegExp {
 /** Throws at the first command that differs from the page. Returns the number of commands. */
 export async function followPage(
   file: string,
-  { copy = [], onOutput }: FollowOptions = {},
+  { copy = [], onOutput, ports: pagePorts = [], packages, atEnd }: FollowOptions = {},
 ): Promise<number> {
-  const page = readFileSync(join(root, file), 'utf8').replaceAll(PAGE_PORT, await freePort());
+  const ports = await freePorts([PAGE_PORT, ...pagePorts]);
+  const anyPort = new RegExp(Object.keys(ports).join('|'), 'g');
+  const page = readFileSync(join(root, file), 'utf8').replace(
+    anyPort,
+    (port) => ports[port] ?? port,
+  );
   const directory = dataDir();
   const shells: Shell[] = [];
   const words: Record<string, string> = {};
   try {
     writeLauncher(directory.path);
+    if (packages) linkPackages(directory.path, packages);
     for (const folder of copy)
       cpSync(join(root, folder), join(directory.path, folder), { recursive: true });
     for (const action of actionsOf(page)) {
@@ -119,6 +137,7 @@ export async function followPage(
       else assert.equal(shell.child.exitCode !== 0, command.endsWith('# fails'), report);
       Object.assign(words, matched());
     }
+    await atEnd?.({ directory: directory.path, ports });
     return shells.length;
   } finally {
     await Promise.all(shells.map(stopShell));
@@ -135,6 +154,20 @@ function writeLauncher(directory: string): void {
   writeFileSync(join(directory, 'npx'), `#!/bin/sh\nshift\nexec ${launcher} "$@"\n`, {
     mode: 0o755,
   });
+}
+
+/** Links packages as `npm link` would. Programs that `node` runs import Skein's sources. */
+function linkPackages(directory: string, names: readonly string[]): void {
+  mkdirSync(join(directory, 'node_modules'));
+  const dependencies: Record<string, string> = {};
+  for (const name of ['skein', ...names]) {
+    const folder = name === 'skein' ? root : join(root, 'node_modules', name);
+    symlinkSync(folder, join(directory, 'node_modules', name));
+    dependencies[name] = `file:${folder}`;
+  }
+  writeFileSync(join(directory, 'package.json'), JSON.stringify({ type: 'module', dependencies }));
+  const launcher = `#!/bin/sh\nexec '${process.execPath}' --conditions=skein-source "$@"\n`;
+  writeFileSync(join(directory, 'node'), launcher, { mode: 0o755 });
 }
 
 function startShell(command: string, directory: string): Shell {
@@ -164,10 +197,11 @@ async function stopShell(shell: Shell): Promise<void> {
   );
 }
 
-async function freePort(): Promise<string> {
-  const server = createServer().listen(0, 'localhost');
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
-  await once(server.close(), 'close');
-  return String(port);
+/** Returns a different free port for each name. */
+async function freePorts(names: readonly string[]): Promise<Record<string, string>> {
+  const servers = names.map(() => createServer().listen(0, 'localhost'));
+  await Promise.all(servers.map((server) => once(server, 'listening')));
+  const ports = servers.map((server) => String((server.address() as AddressInfo).port));
+  await Promise.all(servers.map((server) => once(server.close(), 'close')));
+  return Object.fromEntries(names.map((name, at) => [name, ports[at] ?? '']));
 }

@@ -2,7 +2,7 @@
 
 import { virtualActorsChecker } from '../../chaos/checkers/virtual-actors.ts';
 import type { Fact } from '../../chaos/facts/fact.ts';
-import type { CounterState } from '../../chaos/workloads/virtual-counter.ts';
+import type { CounterView } from '../../chaos/workloads/virtual-counter.ts';
 import {
   VIRTUAL_KEYS,
   type VirtualActorHarness,
@@ -70,14 +70,19 @@ export async function injectVirtualActorFaults(
     /** Pauses a node after its write is applied and before the reply. */
     stall: () => {
       const { name, life } = anyOf(machines);
-      const end = state.onWrite(({ text }) => {
-        if (!text?.includes(`"${name}"`)) return;
-        end();
+      let isArmed = true;
+      state.onLogRequest(({ member, operation }) => {
+        if (!isArmed || member !== name || operation !== 'append') return;
+        isArmed = false;
         life.hang();
         later(between(2_000, 8_000), () => life.wake());
       });
-      later(5_000, end);
+      later(5_000, () => {
+        isArmed = false;
+      });
     },
+    /** Delivers a node's requests so late that another node may have taken over. */
+    delay: () => later(between(500, 4_000), state.stall(anyOf(machines).name)),
     split: () => {
       const { name } = anyOf(machines);
       toxicFor(200, 6_000, { from: name, isCut: true });
@@ -123,7 +128,7 @@ export interface Verdict {
   readonly violations: readonly string[];
   /** Keys that did not respond in time after healing. */
   readonly silent: readonly string[];
-  readonly states: ReadonlyMap<string, CounterState>;
+  readonly states: ReadonlyMap<string, CounterView>;
 }
 
 /**
@@ -145,7 +150,7 @@ export async function healAndVerify(harness: VirtualActorHarness): Promise<Verdi
   await time.advance(HEALED_WITHIN_MS / 2);
   harness.stopAsking();
   await time.advance(HEALED_WITHIN_MS / 2);
-  const states = new Map<string, CounterState>();
+  const states = new Map<string, CounterView>();
   const silent: string[] = [];
   for (const key of VIRTUAL_KEYS) {
     const found = await readOf(harness, key);
@@ -159,11 +164,8 @@ export async function healAndVerify(harness: VirtualActorHarness): Promise<Verdi
   return { violations: harness.violations, silent, states };
 }
 
-async function readOf(
-  harness: VirtualActorHarness,
-  key: string,
-): Promise<CounterState | undefined> {
-  let found: CounterState | undefined;
+async function readOf(harness: VirtualActorHarness, key: string): Promise<CounterView | undefined> {
+  let found: CounterView | undefined;
   const machine = harness.machines.find(({ actors }) => actors) as VirtualMachine;
   void harness
     .handle(machine, key)
@@ -178,7 +180,7 @@ async function readOf(
 /** Checks the clients' outcomes against the final states, using the simulator's checker. */
 function checkCounters(
   harness: VirtualActorHarness,
-  states: ReadonlyMap<string, CounterState>,
+  states: ReadonlyMap<string, CounterView>,
 ): void {
   const checker = virtualActorsChecker((_invariant, what) => harness.violate(what));
   const emit = (fact: Fact): void => checker.observe(fact, 0);
@@ -188,16 +190,17 @@ function checkCounters(
       emit({ kind: 'counter told', id, outcome: OUTCOMES[outcome], code: undefined });
   }
   let id = harness.counts.asked;
-  for (const [key, { done, fired }] of states) {
+  for (const [key, found] of states) {
+    if (found.echoed.length < found.done.length) harness.violate(`${key} lost a durable message`);
     emit({ kind: 'counter asked', id: ++id, key, what: 'read' });
-    emit({ kind: 'counter found', id, key, done, fired });
+    emit({ kind: 'counter found', id, key, ...found });
   }
 }
 
 /** Checks that reminders keep firing without any asks. */
 async function checkReminders(
   harness: VirtualActorHarness,
-  before: ReadonlyMap<string, CounterState>,
+  before: ReadonlyMap<string, CounterView>,
 ): Promise<void> {
   await harness.time.advance(4_000);
   for (const [key, { fired }] of before) {

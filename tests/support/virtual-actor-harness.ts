@@ -28,11 +28,18 @@ import {
   VirtualActors,
   type VirtualContext,
 } from '../../cluster/index.ts';
-import { type NodeId, type Random, type SharedState, success } from '../../contracts/index.ts';
+import {
+  type LogStore,
+  type NodeId,
+  type Random,
+  type SharedState,
+  success,
+  valueIn,
+} from '../../contracts/index.ts';
 import { DriftingClock } from '../../host/index.ts';
 import { ActorSystem, joinBus } from '../../kernel/index.ts';
 import type { PeerSessions } from '../../transport/index.ts';
-import { valueIn } from '../conformance/journal-suite.ts';
+
 import { recordingLog } from './systems.ts';
 
 export const VIRTUAL_KEYS = ['a', 'account/7', 'räuber', 'd', 'e'] as const;
@@ -49,6 +56,8 @@ const ASK_TIMEOUT_MS = 4_000;
 export interface PlantedVirtual {
   /** Intercepts a node's access to the shared state. */
   readonly wrap?: (state: SharedState) => SharedState;
+  /** Intercepts a node's access to the partitions' logs. */
+  readonly wrapLog?: (log: LogStore) => LogStore;
   /** Clients retry an ask whose outcome is unknown. */
   readonly repeatsUnknown?: boolean;
 }
@@ -173,6 +182,7 @@ export class VirtualActorHarness {
       identity: simulatedIdentity(name),
     });
     const joined = this.state.join(name, life);
+    const logs = this.state.joinLogs(name, life);
     const actors = valueIn(
       VirtualActors.open({
         system,
@@ -181,6 +191,10 @@ export class VirtualActorHarness {
         patienceMs: this.#patienceMs,
         handOverAfterMs: 1_000,
         openState: async () => success(planted.wrap?.(joined) ?? joined),
+        openLogs: async () =>
+          success({ ...logs, partitions: planted.wrapLog?.(logs.partitions) ?? logs.partitions }),
+        partitions: 3,
+        snapshotBytes: 6_000,
         terms: { ...VIRTUAL_TEST_TERMS, ...terms },
         candidates: () => this.#candidates(machine),
       }),

@@ -2,12 +2,26 @@ import {
   portsOf,
   SimulatedLife,
   seededRandom,
+  simulatedBus,
+  simulatedIdentity,
   simulatedState,
   simulatedTime,
 } from '../../chaos/environment/index.ts';
-import { type Candidate, defineVirtualActor, VirtualActors } from '../../cluster/index.ts';
-import { type NodeId, type Result, type SharedState, success } from '../../contracts/index.ts';
-import { ActorSystem, type AskResult } from '../../kernel/index.ts';
+import {
+  type Candidate,
+  defineVirtualActor,
+  VirtualActors,
+  type VirtualActorsOptions,
+} from '../../cluster/index.ts';
+import type { AnyVirtualDefinition } from '../../cluster/virtual/virtual-actor.ts';
+import {
+  type ClusterLogs,
+  type NodeId,
+  type Result,
+  type SharedState,
+  success,
+} from '../../contracts/index.ts';
+import { ActorSystem, type AskResult, joinBus } from '../../kernel/index.ts';
 import { valueIn } from '../conformance/journal-suite.ts';
 import { recordingLog } from './systems.ts';
 
@@ -55,18 +69,36 @@ export const account = defineVirtualActor({
   passivateAfterIdleMs: 10_000,
 });
 
-export async function world(opened: (state: SharedState) => Result<SharedState> = success) {
+export interface WorldOptions extends Partial<VirtualActorsOptions> {
+  readonly opened?: (state: SharedState) => Result<SharedState>;
+  /** Intercepts a node's access to the partitions' logs. */
+  readonly logs?: (logs: ClusterLogs) => ClusterLogs;
+}
+
+/** One node, n-1, on virtual time. `node` starts further ones, or restarts one. */
+export async function world({
+  opened = success,
+  logs = (given) => given,
+  ...shared
+}: WorldOptions = {}) {
   const time = simulatedTime();
   const server = simulatedState(time, seededRandom('virtual'));
+  const bus = simulatedBus(time, seededRandom('bus'));
+  let starts = 0;
   const node = async (
     name: string,
     candidates: () => readonly Candidate[],
-    isStateForgetful = false,
+    own: Partial<VirtualActorsOptions> = {},
   ) => {
     const life = new SimulatedLife();
-    const ports = portsOf(life, time, seededRandom(name));
+    const ports = portsOf(life, time, seededRandom(`${name}/${++starts}`));
     const { log, lines } = recordingLog();
-    const system = new ActorSystem({ node: name as NodeId, ports, log });
+    const system = new ActorSystem({ node: name as NodeId, epoch: starts * 1_000, ports, log });
+    joinBus(system, {
+      cluster: 'sim',
+      bus: bus.join(name, life),
+      identity: simulatedIdentity(name as NodeId),
+    });
     const actors = valueIn(
       VirtualActors.open({
         system,
@@ -74,7 +106,11 @@ export async function world(opened: (state: SharedState) => Result<SharedState> 
         log,
         candidates,
         openState: async () => opened(server.join(name, life)),
-        terms: { isStateForgetful },
+        openLogs: async () => success(logs(server.joinLogs(name, life))),
+        partitions: 4,
+        terms: { isStateForgetful: false },
+        ...shared,
+        ...own,
       }),
     );
     return { actors, life, lines, system };
@@ -94,7 +130,26 @@ export async function world(opened: (state: SharedState) => Result<SharedState> 
   await run(actors.register(account));
   await time.advance(100);
   const ask = <T>(promise: Promise<AskResult<T>>): Promise<AskResult<T>> => run(promise);
-  return { time, server, actors, life, lines, system, node, run, ask, only };
+  /** Starts a node that hosts the given types, and makes it a candidate. */
+  const join = async (
+    name: string,
+    kinds: readonly AnyVirtualDefinition[],
+    own: Partial<VirtualActorsOptions> = {},
+  ) => {
+    only.push({ node: name, labels: {}, weight: 1 });
+    const joined = await node(name, () => only, own);
+    for (const kind of kinds) valueIn(await run(joined.actors.register(kind)));
+    return joined;
+  };
+  /** Kills a node. The others notice at once, but still have to wait for its lease. */
+  const kill = (victim: { readonly life: SimulatedLife; readonly system: ActorSystem }) => {
+    victim.life.die();
+    only.splice(
+      only.findIndex((each) => each.node === victim.system.node),
+      1,
+    );
+  };
+  return { time, server, actors, life, lines, system, node, run, ask, only, join, kill };
 }
 
 export const answer = <T>(result: AskResult<T>): T => {
@@ -103,3 +158,8 @@ export const answer = <T>(result: AskResult<T>): T => {
 };
 export const errorOf = (result: AskResult<unknown>) =>
   result.kind === 'answered' ? 'answered' : `${result.kind} ${result.error.code}`;
+
+/** Long enough for a failover. */
+export const PATIENT = { timeoutMs: 30_000 };
+export const times = <T>(count: number, make: (at: number) => T): T[] =>
+  Array.from({ length: count }, (_, at) => make(at));

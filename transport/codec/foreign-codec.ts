@@ -7,12 +7,13 @@ import { ForeignReader } from './foreign-reader.ts';
 
 /**
  * `variableMapSize` gives the shortest headers. Disabling records and `moreTypes` restricts the
- * output to core msgpack.
+ * output to core msgpack. Only plain data is encoded, in which `toJSON` is an ordinary key.
  */
 export const foreignPackr = new Packr({
   useRecords: false,
   moreTypes: false,
   variableMapSize: true,
+  useToJSON: false,
 });
 
 const reader = new ForeignReader();

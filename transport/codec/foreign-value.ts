@@ -1,10 +1,10 @@
 /**
  * The values that can be sent to another node: null, booleans, finite numbers, strings, bytes,
- * lists and maps with string keys. An actor ref travels as a map with one reserved key. Anything
- * else (a Date, a Map, a class instance, a function) is rejected at the sender, because the
- * receiver would reject it.
+ * lists and maps with string keys. An actor ref travels as a map with one reserved key, and so does
+ * the JSON text of a string that UTF-8 cannot encode. Anything else (a Date, a Map, a class
+ * instance, a function) is rejected at the sender, because the receiver would reject it.
  */
-import { LIMITS } from '../../contracts/index.ts';
+import { LIMITS, RefusedPart } from '../../contracts/index.ts';
 
 /** Converts actor refs to and from strings. */
 export interface RefText {
@@ -17,8 +17,8 @@ export interface RefText {
 const REF_KEY = '$actor';
 
 /**
- * Flags returned by `inspect`: a value is encodable as it is, or has undefined parts or refs to
- * replace.
+ * Flags returned by `inspect`: a value is encodable as it is, or has undefined parts to drop,
+ * or has refs or ill-formed strings to replace.
  */
 const PLAIN = 0;
 const HAS_UNDEFINED = 1;
@@ -35,7 +35,7 @@ export interface Portable {
  * @throws if the value cannot be sent to another node.
  */
 export function toPortable(value: unknown, refs: RefText): Portable {
-  const found = inspect(value, refs, 0);
+  const found = inspectWhole(value, refs);
   if (found === PLAIN) return { value, hasRefs: false };
   return { value: replaced(value, refs), hasRefs: (found & HAS_REFS) !== 0 };
 }
@@ -50,16 +50,39 @@ export function fromPortable(value: unknown, refs: RefText): unknown {
   const fields = value as Readonly<Record<string, unknown>>;
   const text = fields[REF_KEY];
   if (text !== undefined) {
-    if (typeof text !== 'string' || Object.keys(fields).length !== 1)
-      refuse('a malformed actor ref');
-    return refs.read(text as string);
+    const isAlone = Object.keys(fields).length === 1;
+    if (isAlone && typeof text === 'string') return refs.read(text);
+    if (isAlone && isEscapedString(text)) return JSON.parse(text[0]);
+    throw unsendable('a malformed actor ref');
   }
   return mapFields(fields, (field) => fromPortable(field, refs));
+}
+
+const isEscapedString = (value: unknown): value is [string] =>
+  Array.isArray(value) && value.length === 1 && typeof value[0] === 'string' && value[0][0] === '"';
+
+function inspectWhole(value: unknown, refs: RefText): number {
+  try {
+    return inspect(value, refs, 0);
+  } catch (thrown) {
+    if (!RefusedPart.is(thrown)) throw thrown;
+    const { message, pointer } = thrown;
+    throw unsendable(pointer === '/' ? message : `${message} at ${pointer}`);
+  }
+}
+
+function inspectPart(key: string | number, part: unknown, refs: RefText, depth: number): number {
+  try {
+    return inspect(part, refs, depth + 1);
+  } catch (thrown) {
+    throw RefusedPart.under(key, thrown);
+  }
 }
 
 function inspect(value: unknown, refs: RefText, depth: number): number {
   switch (typeof value) {
     case 'string':
+      return value.isWellFormed() ? PLAIN : HAS_REFS;
     case 'boolean':
       return PLAIN;
     case 'number':
@@ -79,7 +102,7 @@ function inspectObject(value: object, refs: RefText, depth: number): number {
   let found = PLAIN;
   if (Array.isArray(value)) {
     if (value.length > LIMITS.foreignItems) refuse(`a list of ${value.length} items`);
-    for (let at = 0; at < value.length; at++) found |= inspect(value[at], refs, depth + 1);
+    for (let at = 0; at < value.length; at++) found |= inspectPart(at, value[at], refs, depth);
     return found;
   }
   const prototype = Object.getPrototypeOf(value);
@@ -92,9 +115,9 @@ function inspectObject(value: object, refs: RefText, depth: number): number {
   for (const key in value) {
     if (++keys > LIMITS.foreignKeys) refuse(`a map of more than ${LIMITS.foreignKeys} keys`);
     if (key.length > LIMITS.foreignKeyBytes / 3) checkKey(key);
-    if (key === REF_KEY || key === '__proto__' || key.includes('\0'))
+    if (key === REF_KEY || key === '__proto__' || key.includes('\0') || !key.isWellFormed())
       refuse(`the key ${JSON.stringify(key)}`);
-    found |= inspect((value as Readonly<Record<string, unknown>>)[key], refs, depth + 1);
+    found |= inspectPart(key, (value as Readonly<Record<string, unknown>>)[key], refs, depth);
   }
   return found;
 }
@@ -106,6 +129,8 @@ function checkKey(key: string): void {
 }
 
 function replaced(value: unknown, refs: RefText): unknown {
+  if (typeof value === 'string' && !value.isWellFormed())
+    return { [REF_KEY]: [JSON.stringify(value)] };
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value;
   if (Array.isArray(value)) return value.map((item) => replaced(item, refs) ?? null);
   if (refs.isRef(value)) return { [REF_KEY]: refs.write(value) };
@@ -121,5 +146,8 @@ function mapFields(
 }
 
 const refuse = (what: string): never => {
-  throw new TypeError(`${what} cannot be sent to another node`);
+  throw new RefusedPart(what);
 };
+
+const unsendable = (what: string): TypeError =>
+  new TypeError(`${what} cannot be sent to another node`);

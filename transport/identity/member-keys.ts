@@ -12,6 +12,7 @@ import {
   failure,
   isSafeName,
   type NodeId,
+  parseTimestamp,
   type Result,
   reasonOf,
   success,
@@ -71,8 +72,8 @@ export function readMemberLine(text: string): MemberLine | undefined {
     return kind === 'group' && /^[1-9]\d{0,3}$/.test(more ?? '')
       ? { kind, key, name, seats: Number(more) }
       : undefined;
-  const untilMs = Date.parse(more ?? '');
-  return Number.isNaN(untilMs) ? undefined : { kind, key, name, untilMs };
+  const untilMs = parseTimestamp(more ?? '', { date: true, local: true });
+  return untilMs === undefined ? undefined : { kind, key, name, untilMs };
 }
 
 /** Formats one line of a member list. */
@@ -148,9 +149,8 @@ export class MemberKeys {
   readonly #changes: FileChanges;
   /** False after a failed read, which is retried even if the file has not changed. */
   #isLoaded = false;
-  /** Maps each key to its operator. */
-  #keys: ReadonlyMap<string, string> = new Map();
-  #nodes: ReadonlyMap<NodeId, string> | undefined;
+  #keys: ReadonlyMap<string, MemberLine> = new Map();
+  #nodes: ReadonlyMap<NodeId, MemberLine> | undefined;
 
   constructor(file: string) {
     this.#file = file;
@@ -170,20 +170,30 @@ export class MemberKeys {
    * counts as that group, so a group cannot pose as several operators.
    */
   operatorOf(node: NodeId): string | undefined {
+    const line = this.#lineOf(node);
+    return line && (line.through ?? OWN_OPERATOR);
+  }
+
+  /** Returns the node's name, prefixed with that of its group if it is a guest's: `machine-2.n1`. */
+  nameOf(node: NodeId): string | undefined {
+    const { name, through = OWN_OPERATOR } = this.#lineOf(node) ?? {};
+    if (name === undefined || [OWN_OPERATOR, CONTESTED, name].includes(through)) return name;
+    return `${through}.${name}`;
+  }
+
+  #lineOf(node: NodeId): MemberLine | undefined {
     const keys = this.#current();
     this.#nodes ??= new Map(
-      [...keys].map(([key, by]) => [nodeIdOf(Buffer.from(key, 'base64url')), by]),
+      [...keys].map(([key, line]) => [nodeIdOf(Buffer.from(key, 'base64url')), line]),
     );
     return this.#nodes.get(node);
   }
 
-  #current(): ReadonlyMap<string, string> {
+  #current(): ReadonlyMap<string, MemberLine> {
     if (!this.#changes.hasChanged() && this.#isLoaded) return this.#keys;
     try {
       const { lines } = parseMemberList(readMemberFile(this.#file));
-      this.#keys = new Map(
-        lines.filter(isMember).map(({ key, through = OWN_OPERATOR }) => [key, through]),
-      );
+      this.#keys = new Map(lines.filter(isMember).map((line) => [line.key, line]));
       this.#isLoaded = true;
     } catch {
       this.#isLoaded = false;

@@ -4,15 +4,9 @@
  * SHA-256 hash in base32. Anyone can verify an ID against its key, and finding a second key for a
  * given ID is infeasible.
  */
-import {
-  createHash,
-  createPrivateKey,
-  createPublicKey,
-  type KeyObject,
-  sign,
-  verify,
-} from 'node:crypto';
+import { createHash, createPrivateKey, sign, verify } from 'node:crypto';
 import type { NodeId, Random } from '../../contracts/index.ts';
+import { publicBytesOf, publicKeyFrom } from './raw-keys.ts';
 
 /** The size of an Ed25519 seed. */
 export const SEED_BYTES = 32;
@@ -21,9 +15,8 @@ export const PUBLIC_KEY_BYTES = 32;
 /** The size of an Ed25519 signature. */
 export const SIGNATURE_BYTES = 64;
 
-/** The DER prefixes of Ed25519 keys (RFC 8410). The 32 key bytes follow. */
+/** The DER prefix of an Ed25519 private key (RFC 8410). The 32 key bytes follow. */
 const PRIVATE_DER_PREFIX = Buffer.from('302e020100300506032b657004220420', 'hex');
-const PUBLIC_DER_PREFIX = Buffer.from('302a300506032b6570032100', 'hex');
 const ID_DOMAIN = 'skein node id 1\0';
 const ID_BYTES = 10;
 
@@ -38,8 +31,7 @@ export interface NodeKey {
 export function nodeKeyOf(seed: Uint8Array): NodeKey {
   const der = Buffer.concat([PRIVATE_DER_PREFIX, seed]);
   const key = createPrivateKey({ key: der, format: 'der', type: 'pkcs8' });
-  const spki = createPublicKey(key).export({ format: 'der', type: 'spki' });
-  const publicKey = new Uint8Array(spki.subarray(PUBLIC_DER_PREFIX.byteLength));
+  const publicKey = publicBytesOf(key);
   return { id: nodeIdOf(publicKey), publicKey, sign: (bytes) => sign(null, bytes, key) };
 }
 
@@ -81,23 +73,8 @@ export function isSignedBy(
   signature: Uint8Array,
 ): boolean {
   try {
-    return verify(null, bytes, publicKeyObject(publicKey), signature);
+    return verify(null, bytes, publicKeyFrom('Ed25519', publicKey), signature);
   } catch {
     return false;
   }
-}
-
-/** Parsed keys are cached, because parsing one costs a fifth as much as verifying a signature. */
-const PARSED_MAX = 1_000;
-const parsed = new Map<string, KeyObject>();
-
-function publicKeyObject(publicKey: Uint8Array): KeyObject {
-  const der = Buffer.concat([PUBLIC_DER_PREFIX, publicKey]);
-  const name = der.toString('latin1');
-  const known = parsed.get(name);
-  if (known) return known;
-  const key = createPublicKey({ key: der, format: 'der', type: 'spki' });
-  if (parsed.size >= PARSED_MAX) parsed.clear();
-  parsed.set(name, key);
-  return key;
 }

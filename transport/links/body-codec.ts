@@ -6,7 +6,7 @@ import { Packr, REUSE_BUFFER_MODE, Unpackr } from 'msgpackr';
 import { LIMITS } from '../../contracts/index.ts';
 import { decodeForeign, encodeForeign, foreignPackr } from '../codec/foreign-codec.ts';
 import { fromPortable, type RefText, toPortable } from '../codec/foreign-value.ts';
-import './wire-types.ts';
+import { calledData, escapeFragileText, isFragileKey, mayHoldFragileText } from './exact-text.ts';
 
 /** A range of the writer's buffer. It is valid until the next write. */
 export interface Written {
@@ -30,9 +30,13 @@ export interface BodyWriter {
   readonly newShapes: () => readonly (readonly string[])[] | undefined;
   /** Encodes a value without shared shapes, for the link's own control messages. */
   readonly writePlain: (value: unknown) => Written;
+  /** Allows the writer to reuse the memory of a body that has been copied. */
+  readonly release?: (body: Written) => void;
 }
 
 export interface BodyReader {
+  /** Whether decoded values share no memory with the bytes that they were read from. */
+  readonly copies?: boolean;
   /** @throws if the bytes are malformed or contain a forbidden value. */
   readonly read: (bytes: Uint8Array, start: number, end: number, hasRefs: boolean) => unknown;
   readonly readPlain: (bytes: Uint8Array, start: number, end: number) => unknown;
@@ -57,10 +61,12 @@ const plainPackr = Object.assign(
   new Packr({ useRecords: false, moreTypes: true }),
   functionRefused,
 );
-const plainUnpackr = new Unpackr({ useRecords: false, moreTypes: true });
+const plainUnpackr = new Unpackr({ useRecords: false, moreTypes: true, copyBuffers: true });
 
 type Packed = Buffer & { readonly start?: number; readonly end?: number };
 type Shapes = readonly (readonly string[])[] & { readonly sharedLength?: number };
+
+type ShapeTable = { readonly _mergeStructures: (shapes: string[][]) => void };
 
 const NO_BODY: Packed = Buffer.alloc(0);
 const emptyRange = (): Written => ({ bytes: new Uint8Array(0), start: 0, end: 0, hasRefs: false });
@@ -81,6 +87,8 @@ class ThreadWriter implements BodyWriter {
   readonly #written = emptyRange();
   readonly #plain = emptyRange();
   #shapesSent = 0;
+  #shapesChecked = 0;
+  #sharesFragileKey = false;
 
   constructor() {
     const options = {
@@ -94,11 +102,38 @@ class ThreadWriter implements BodyWriter {
   }
 
   write(value: unknown): Written {
+    let written: Written;
+    try {
+      written = this.#pack(value);
+    } catch (thrown) {
+      if (!calledData(thrown)) throw thrown;
+      return this.#pack(escapeFragileText(value));
+    }
+    const { bytes, start, end } = written;
+    if (!this.#hasFragileShape() && !mayHoldFragileText(bytes as Buffer, start, end))
+      return written;
+    const escaped = escapeFragileText(value);
+    return Object.is(escaped, value) ? written : this.#pack(escaped);
+  }
+
+  #pack(value: unknown): Written {
     return fill(this.#written, this.#packr.pack(value, REUSE_BUFFER_MODE) as Packed, false);
   }
 
+  get #shapes(): Shapes {
+    return (this.#packr as unknown as { readonly structures: Shapes }).structures;
+  }
+
+  /** The keys of a shared shape are not in the bytes of the bodies that use it. */
+  #hasFragileShape(): boolean {
+    const shapes = this.#shapes;
+    for (; this.#shapesChecked < (shapes.sharedLength ?? 0); this.#shapesChecked++)
+      this.#sharesFragileKey ||= shapes[this.#shapesChecked]?.some(isFragileKey) ?? false;
+    return this.#sharesFragileKey;
+  }
+
   newShapes(): readonly (readonly string[])[] | undefined {
-    const shapes = (this.#packr as unknown as { readonly structures: Shapes }).structures;
+    const shapes = this.#shapes;
     const known = shapes.sharedLength ?? 0;
     if (known <= this.#shapesSent) return undefined;
     const sent = this.#shapesSent;
@@ -109,18 +144,26 @@ class ThreadWriter implements BodyWriter {
   writePlain(value: unknown): Written {
     return fill(this.#plain, plainPackr.pack(value) as Packed, false);
   }
+
+  /**
+   * All packers of a thread append to one buffer, and replace it when it is full. Only the last body
+   * in it can be overwritten.
+   */
+  release({ start, end }: Written): void {
+    if (this.#packr.position === end) this.#packr.position = start;
+  }
 }
 
 class ThreadReader implements BodyReader {
+  readonly copies = true;
   readonly #shapes: string[][] = [];
-  readonly #unpackr: Unpackr;
+  readonly #unpackr = new Unpackr({
+    useRecords: true,
+    moreTypes: true,
+    copyBuffers: true,
+    structures: [],
+  });
   readonly #place = { start: 0, end: 0 };
-
-  constructor() {
-    // msgpackr calls this whenever a body refers to a shape that it does not know yet.
-    const getStructures = () => this.#shapes.map((keys) => [...keys]);
-    this.#unpackr = new Unpackr({ useRecords: true, moreTypes: true, getStructures });
-  }
 
   read(bytes: Uint8Array, start: number, end: number): unknown {
     this.#place.start = start;
@@ -132,8 +175,13 @@ class ThreadReader implements BodyReader {
     return plainUnpackr.unpack(bytes, { start, end });
   }
 
+  /**
+   * msgpackr could ask for a shape when it meets one. It would then read the rest of the body from a
+   * copy, and return its Buffers as plain Uint8Arrays.
+   */
   addShapes(shapes: readonly (readonly string[])[]): void {
     this.#shapes.push(...shapes.map((keys) => [...keys]));
+    (this.#unpackr as unknown as ShapeTable)._mergeStructures([...this.#shapes]);
   }
 }
 

@@ -26,7 +26,7 @@ export class LinkDecoder {
   }
 
   /**
-   * Delivers the frame's messages in order and takes ownership of `bytes`.
+   * Delivers the frame's messages in order. They may refer to `bytes`, unless the reader copies.
    * @throws if the frame is malformed.
    */
   decode(bytes: Uint8Array, ageMs = 0): void {

@@ -64,6 +64,7 @@ export class LinkEncoder {
         view.setFloat64(at + AT.sentAtMs, message.sentAtMs, true);
       }
       this.#finish(at, KIND.user, flags, headBytes, body);
+      this.#writer.release?.(body);
       return ENCODED;
     } catch (thrown) {
       return { ok: false, reason: reasonOf(thrown) };
@@ -77,6 +78,7 @@ export class LinkEncoder {
       const at = this.#begin(HEAD_BYTES, body);
       this.#view.setUint32(at + AT.ask, askId, true);
       this.#finish(at, isAnswered ? KIND.answered : KIND.unanswered, 0, HEAD_BYTES, body);
+      if (isAnswered) this.#writer.release?.(body);
       return ENCODED;
     } catch (thrown) {
       return { ok: false, reason: reasonOf(thrown) };

@@ -30,6 +30,7 @@ export class Link {
   readonly #events: LinkEvents;
   readonly #encoder: LinkEncoder;
   readonly #decoder: LinkDecoder;
+  readonly #borrows: boolean;
   readonly #share = new FairShare();
   #open = true;
 
@@ -37,7 +38,9 @@ export class Link {
     this.#port = port;
     this.#events = events;
     this.#encoder = new LinkEncoder((frame) => port.post(frame), codec.writer());
-    this.#decoder = new LinkDecoder(events, codec.reader());
+    const reader = codec.reader();
+    this.#decoder = new LinkDecoder(events, reader);
+    this.#borrows = reader.copies ?? false;
   }
 
   /**
@@ -45,7 +48,9 @@ export class Link {
    * ready.
    */
   listen(): void {
-    this.#port.onFrame((frame, ageMs = 0) => this.#receive(frame, ageMs));
+    this.#port.onFrame((frame, ageMs = 0) => this.#receive(frame, ageMs), {
+      borrows: this.#borrows,
+    });
     this.#port.onClose((reason) => this.close(reason));
   }
 

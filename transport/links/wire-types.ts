@@ -16,8 +16,14 @@ export interface WireType<T, F extends readonly unknown[]> {
   readonly unpack: (fields: F) => T;
 }
 
+const classes: AnyClass<unknown>[] = [];
+
+/** Returns whether only the packed fields of a value are sent, and not its properties. */
+export const isWireType = (value: object): boolean => classes.some((each) => value instanceof each);
+
 /** Allows instances of a class to be sent between threads. */
 export function registerWireType<T, F extends readonly unknown[]>(wireType: WireType<T, F>): void {
+  classes.push(wireType.class);
   addExtension({
     Class: wireType.class,
     type: wireType.type,

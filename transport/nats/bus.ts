@@ -2,10 +2,22 @@
  * A packet bus over one NATS connection. It buffers nothing while disconnected, because sessions
  * retransmit whatever was not acknowledged.
  */
-import { failure, type PacketBus, type Result, success } from '../../contracts/index.ts';
+import {
+  failure,
+  type PacketBus,
+  type Result,
+  success,
+  type ThreadName,
+} from '../../contracts/index.ts';
 import { activeFaults, faultHit, realPorts, toxicBus } from '../../host/index.ts';
 import { dialNats, type Nats, type NatsOptions } from './connection.ts';
 import { PAYLOAD_BYTES_MIN } from './server-info.ts';
+
+/**
+ * Takes the place of a thread's name in the subject of a node's fault channel. Injected faults do not
+ * apply to that subject, so an experiment can renew and end them during a partition.
+ */
+export const FAULT_CHANNEL = 'faults' as ThreadName;
 
 /** A packet bus backed by NATS. */
 export interface NatsBus extends PacketBus {
@@ -34,6 +46,7 @@ const withInjectedFaults = (bus: NatsBus, from: string): NatsBus =>
     random: realPorts.random,
     from,
     toxics: () => activeFaults().links,
+    isExempt: (subject) => subject.split('.')[4] === FAULT_CHANNEL,
     hit: (what) => faultHit(`packets ${what}`),
     // Subjects have the form `skein.CLUSTER.KIND.NODE…`, where NODE may be `all`.
     nodeOf: (subject) => {

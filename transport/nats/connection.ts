@@ -3,16 +3,23 @@
  * https://github.com/nats-io/nats.js
  */
 import {
-  connect,
   delay,
   errors,
   type NatsConnection,
   type NodeConnectionOptions,
 } from '@nats-io/transport-node';
-import { failure, type Log, type Result, reasonOf, success } from '../../contracts/index.ts';
+import {
+  failure,
+  type Log,
+  type Result,
+  reasonOf,
+  type SkeinError,
+  success,
+} from '../../contracts/index.ts';
 import { nodeKeyOf } from '../identity/node-key.ts';
 import { credentialsOf } from './credentials.ts';
-import { serverUrlsOf, withoutPassword } from './server-urls.ts';
+import { serverUrlsOf, withoutPassword, withoutUserInfo } from './server-urls.ts';
+import { connectInEitherOrder } from './tls-order.ts';
 import { inboxOf } from './users.ts';
 
 /** The address of NATS and the credentials for it. The URL may contain a user and a password. */
@@ -95,7 +102,8 @@ export async function dialNats(options: NatsOptions): Promise<Result<Nats>> {
   if (!authenticator.ok) return authenticator;
   // A managed server may learn of a new member slightly later than the member does.
   const attempts = key && !options.credsFile && !isPatient ? AUTH_ATTEMPTS : 1;
-  const servers = [...serverUrlsOf(url)];
+  // The client takes `user:password@host:port` for an IPv6 address if it contains no dot.
+  const servers = [...serverUrlsOf(withoutUserInfo(url))];
   try {
     const connection = await connectWithRetries(attempts, {
       servers,
@@ -132,7 +140,7 @@ async function connectWithRetries(
   timeouts = TIMEOUT_ATTEMPTS,
 ): Promise<NatsConnection> {
   try {
-    return await connect(options);
+    return await connectInEitherOrder(options);
   } catch (thrown) {
     // A heavily loaded machine may miss the timeout.
     if (thrown instanceof errors.TimeoutError && timeouts > 1)
@@ -154,6 +162,10 @@ function tlsOf(access: NatsAccess): Pick<NodeConnectionOptions, 'tls'> {
 
 /** The stage at which a connection attempt failed. */
 export type NatsLayer = 'server' | 'tls' | 'credentials';
+
+/** Returns whether `dialNats` reached a server, which then rejected the credentials. */
+export const isAuthFailure = ({ details }: SkeinError): boolean =>
+  (details as { readonly layer?: NatsLayer }).layer === 'credentials';
 
 function layerOf(thrown: unknown): NatsLayer {
   if (thrown instanceof errors.AuthorizationError) return 'credentials';

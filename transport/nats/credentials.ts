@@ -14,7 +14,7 @@ import {
 } from '@nats-io/transport-node';
 import { failure, type Result, reasonOf, success } from '../../contracts/index.ts';
 import type { NodeKey } from '../identity/node-key.ts';
-import { serverUrlsOf } from './server-urls.ts';
+import { userInfoOf } from './server-urls.ts';
 import { keyAuthenticator } from './users.ts';
 
 const FILE_BYTES = 64 * 1024;
@@ -31,12 +31,10 @@ export function credentialsOf(access: {
   readonly key?: NodeKey;
 }): Result<Authenticator | undefined> {
   if (access.credsFile !== undefined) return readNatsCredentials(access.credsFile);
-  const urls = serverUrlsOf(access.url).map((each) => URL.parse(each));
-  const url = urls.find((each) => each?.username);
-  if (!url?.username) return success(access.key && keyAuthenticator(access.key));
-  const user = decodeURIComponent(url.username);
-  if (!url.password) return success(tokenAuthenticator(user));
-  return success(usernamePasswordAuthenticator(user, decodeURIComponent(url.password)));
+  const { user, password } = userInfoOf(access.url) ?? {};
+  if (!user) return success(access.key && keyAuthenticator(access.key));
+  if (!password) return success(tokenAuthenticator(user));
+  return success(usernamePasswordAuthenticator(user, password));
 }
 
 const unusable = (file: string, reason: string) =>

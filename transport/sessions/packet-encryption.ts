@@ -5,6 +5,7 @@
  * with a key. The bus sees the endpoints, sizes and timing of packets, but not their contents.
  */
 import { createCipheriv, createDecipheriv, type KeyObject } from 'node:crypto';
+import { invariant } from '../../contracts/index.ts';
 import { PACKET_HEAD_BYTES } from './packet.ts';
 
 const NUMBER_BYTES = 8;
@@ -17,6 +18,7 @@ export interface Opened {
 }
 
 const CIPHER = 'aes-256-gcm';
+const OPTIONS = { authTagLength: TAG_BYTES };
 
 /** The key for one direction of one session. */
 export interface PacketKey {
@@ -31,11 +33,11 @@ export interface PacketKey {
 export function seal(packet: Uint8Array, { key, hash }: PacketKey, number: number): Uint8Array {
   const end = packet.byteLength;
   const sealed = Buffer.allocUnsafe(end + SEAL_BYTES);
-  sealed.set(packet.subarray(0, PACKET_HEAD_BYTES));
+  const head = packet.subarray(0, PACKET_HEAD_BYTES);
+  sealed.set(head);
   writeNumber(sealed, number, end);
-  const nonce = nonceOf(sealed.subarray(end, end + NUMBER_BYTES));
-  const cipher = createCipheriv(CIPHER, key, nonce, { authTagLength: TAG_BYTES });
-  cipher.setAAD(Buffer.concat([hash, sealed.subarray(0, PACKET_HEAD_BYTES)]));
+  const cipher = createCipheriv(CIPHER, key, nonceAt(sealed, end), OPTIONS);
+  cipher.setAAD(associatedData(hash, head));
   sealed.set(cipher.update(packet.subarray(PACKET_HEAD_BYTES)), PACKET_HEAD_BYTES);
   cipher.final();
   sealed.set(cipher.getAuthTag(), end + NUMBER_BYTES);
@@ -46,12 +48,12 @@ export function seal(packet: Uint8Array, { key, hash }: PacketKey, number: numbe
 export function unseal(sealed: Uint8Array, { key, hash }: PacketKey): Opened | undefined {
   const end = sealed.byteLength - SEAL_BYTES;
   if (end < PACKET_HEAD_BYTES) return undefined;
-  const nonce = nonceOf(sealed.subarray(end, end + NUMBER_BYTES));
-  const decipher = createDecipheriv(CIPHER, key, nonce, { authTagLength: TAG_BYTES });
-  decipher.setAAD(Buffer.concat([hash, sealed.subarray(0, PACKET_HEAD_BYTES)]));
+  const decipher = createDecipheriv(CIPHER, key, nonceAt(sealed, end), OPTIONS);
+  const head = sealed.subarray(0, PACKET_HEAD_BYTES);
+  decipher.setAAD(associatedData(hash, head));
   decipher.setAuthTag(sealed.subarray(end + NUMBER_BYTES));
   const packet = Buffer.allocUnsafe(end);
-  packet.set(sealed.subarray(0, PACKET_HEAD_BYTES));
+  packet.set(head);
   packet.set(decipher.update(sealed.subarray(PACKET_HEAD_BYTES, end)), PACKET_HEAD_BYTES);
   try {
     decipher.final();
@@ -62,13 +64,24 @@ export function unseal(sealed: Uint8Array, { key, hash }: PacketKey): Opened | u
 }
 
 const NONCE_BYTES = 12;
+const HASH_BYTES = 32;
+/** The cipher consumes both before it returns, so all packets share these buffers. */
+const nonce = Buffer.alloc(NONCE_BYTES);
+const associated = Buffer.alloc(HASH_BYTES + PACKET_HEAD_BYTES);
+
+function associatedData(hash: Uint8Array, head: Uint8Array): Buffer {
+  invariant(hash.byteLength === HASH_BYTES, 'the handshake hash is a SHA-256 digest');
+  associated.set(hash);
+  associated.set(head, HASH_BYTES);
+  return associated;
+}
 
 /**
  * Builds the nonce as Noise does: four zero bytes, then the eight counter bytes from the packet.
  */
-function nonceOf(number: Uint8Array): Buffer {
-  const nonce = Buffer.alloc(NONCE_BYTES);
-  nonce.set(number, NONCE_BYTES - NUMBER_BYTES);
+function nonceAt(sealed: Uint8Array, at: number): Buffer {
+  for (let each = 0; each < NUMBER_BYTES; each++)
+    nonce[NONCE_BYTES - NUMBER_BYTES + each] = sealed[at + each] as number;
   return nonce;
 }
 
@@ -81,6 +94,8 @@ function writeNumber(sealed: Buffer, number: number, at: number): void {
 }
 
 function numberAt(sealed: Uint8Array, at: number): number {
-  const view = new DataView(sealed.buffer, sealed.byteOffset + at);
-  return view.getUint32(0) * HALF + view.getUint32(4);
+  let number = 0;
+  for (let each = 0; each < NUMBER_BYTES; each++)
+    number = number * 256 + (sealed[at + each] as number);
+  return number;
 }

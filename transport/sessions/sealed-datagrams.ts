@@ -54,8 +54,11 @@ export interface DatagramEvents {
   /** Called when a handshake completes. The node's packets are accepted from then on. */
   readonly onConfirmed: (node: NodeId) => void;
   readonly onPacket: (node: NodeId, body: Uint8Array) => void;
-  /** Called with the payload of a broadcast from a confirmed node. */
-  readonly onBroadcast: (node: NodeId, payload: unknown) => void;
+  /**
+   * Called with the payload of a broadcast from a confirmed node. Without it, the broadcast subject
+   * is not subscribed to.
+   */
+  readonly onBroadcast?: (node: NodeId, payload: unknown) => void;
 }
 
 export interface SealedDatagramsOptions extends DatagramEvents {
@@ -135,7 +138,9 @@ export class SealedDatagrams {
     });
     this.#unsubscribes = [
       bus.subscribe(own, (packet) => this.#receive(packet)),
-      bus.subscribe(all, (packet) => this.#receiveBroadcast(packet, all)),
+      ...(options.onBroadcast
+        ? [bus.subscribe(all, (packet) => this.#receiveBroadcast(packet, all))]
+        : []),
     ];
   }
 
@@ -225,7 +230,7 @@ export class SealedDatagrams {
     };
     const hello = this.#admit(head, bytes, { subject, isWanted });
     if (!hello) return;
-    if ((use as BroadcastUse) === 'hear') return onCall(hello.node, hello.direct);
+    if ((use as BroadcastUse) === 'hear') return onCall?.(hello.node, hello.direct);
     if (isWelcome?.(hello.node) === false) return;
     const entry = this.#byNode.get(hello.node);
     if (!entry) this.#open(hello.node);

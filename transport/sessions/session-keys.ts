@@ -8,13 +8,13 @@ import {
   createHash,
   createHmac,
   createPrivateKey,
-  createPublicKey,
   createSecretKey,
   diffieHellman,
   hkdfSync,
   type KeyObject,
 } from 'node:crypto';
 import { invariant, type Random } from '../../contracts/index.ts';
+import { publicBytesOf, publicKeyFrom } from '../identity/raw-keys.ts';
 import type { PacketKey } from './packet-encryption.ts';
 import { commonVersion, type WireRange } from './wire-versions.ts';
 
@@ -23,9 +23,8 @@ export const EPHEMERAL_KEY_BYTES = 32;
 /** The placeholder for the ephemeral key in signed packets outside any session. */
 export const NO_EPHEMERAL_KEY = new Uint8Array(EPHEMERAL_KEY_BYTES);
 
-/** The DER prefixes of X25519 keys (RFC 8410). The 32 key bytes follow. */
+/** The DER prefix of an X25519 private key (RFC 8410). The 32 key bytes follow. */
 const PRIVATE_DER_PREFIX = Buffer.from('302e020100300506032b656e04220420', 'hex');
-const PUBLIC_DER_PREFIX = Buffer.from('302a300506032b656e032100', 'hex');
 
 /** An X25519 key pair. Each session uses a new one. */
 export interface ExchangeKey {
@@ -42,8 +41,7 @@ export const newExchangeKey = (random: Random): ExchangeKey =>
 export function exchangeKeyOf(secret: Uint8Array): ExchangeKey {
   const der = Buffer.concat([PRIVATE_DER_PREFIX, secret]);
   const key = createPrivateKey({ key: der, format: 'der', type: 'pkcs8' });
-  const spki = createPublicKey(key).export({ format: 'der', type: 'spki' });
-  return { private: key, public: new Uint8Array(spki.subarray(PUBLIC_DER_PREFIX.byteLength)) };
+  return { private: key, public: publicBytesOf(key) };
 }
 
 /** The fields that one side repeats in every hello of a session. */
@@ -77,8 +75,7 @@ export function sessionKeys(
  * @throws if the remote public key is invalid.
  */
 export function sharedSecret(exchange: ExchangeKey, remotePublicKey: Uint8Array): Buffer {
-  const der = Buffer.concat([PUBLIC_DER_PREFIX, remotePublicKey]);
-  const publicKey = createPublicKey({ key: der, format: 'der', type: 'spki' });
+  const publicKey = publicKeyFrom('X25519', remotePublicKey);
   return diffieHellman({ privateKey: exchange.private, publicKey });
 }
 

@@ -53,7 +53,7 @@ export function Faults({ client }: { client: SkeinClient }) {
 function Preview({ client, request }: { client: SkeinClient; request: ExperimentWish }) {
   const query = useQuery(() => client.checkExperiment(request), 0, [JSON.stringify(request)]);
   if (!query.value || query.problem) return <Problem text={query.problem} />;
-  const { title, faults, nodes } = query.value;
+  const { title, faults, nodes, notes } = query.value;
   return (
     <>
       <p>{title}.</p>
@@ -73,6 +73,9 @@ function Preview({ client, request }: { client: SkeinClient; request: Experiment
         ))}
         {faults.length > 12 && <li class="dim">and {faults.length - 12} more</li>}
       </ul>
+      {notes.map((note) => (
+        <p key={note}>{note}</p>
+      ))}
     </>
   );
 }

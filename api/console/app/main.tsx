@@ -2,14 +2,18 @@
 import { render } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { type SkeinClient, SkeinHttpError } from 'skein/client';
+import { ActorPage } from './actor-page.tsx';
+import { ActorListPage, ActorTypesPage } from './actors-page.tsx';
 import { ApprovalsPage } from './approvals-page.tsx';
 import { ChaosPage, ExperimentPage, Faults } from './chaos-page.tsx';
 import { Problem } from './components.tsx';
 import { NodePage } from './node-page.tsx';
 import { Alerts, HaltAll, Halts, NodesPage } from './nodes-page.tsx';
+import { OverviewPage } from './overview-page.tsx';
 import { PlansPage } from './plans-page.tsx';
 import { RunPage } from './run-page.tsx';
 import { RunsPage } from './runs-page.tsx';
+import { SchedulesPage } from './schedules-page.tsx';
 import { clientOf, focused, setSessionKey, useQuery, useRoute } from './session.ts';
 import { SkillsPage } from './skills-page.tsx';
 import { TracePage } from './trace-page.tsx';
@@ -47,10 +51,13 @@ function Login({ why }: { why?: string | undefined }) {
 }
 
 const PAGES = [
+  ['overview', 'Overview'],
   ['runs', 'Runs'],
+  ['schedules', 'Schedules'],
   ['waiting', 'Approvals'],
   ['plans', 'Plans'],
   ['skills', 'Skills'],
+  ['actors', 'Actors'],
   ['nodes', 'Nodes'],
   ['chaos', 'Chaos'],
 ] as const;
@@ -58,7 +65,7 @@ const FOR_OPERATORS: ReadonlySet<string> = new Set(['nodes', 'chaos']);
 
 function Page({
   client,
-  route: [page = '', id, part],
+  route: [page = '', id, part, value = ''],
   role,
 }: {
   client: SkeinClient;
@@ -66,20 +73,29 @@ function Page({
   role: string | undefined;
 }) {
   const mayAct = role !== 'reader';
-  if (FOR_OPERATORS.has(page) && role !== 'operator')
+  if (FOR_OPERATORS.has(page) && !canOperate(role))
     return (
       role && <p class="card">This page requires the operator role. Your key has the role {role}</p>
     );
   switch (page) {
     case '':
+    case 'overview':
+      return (
+        <>
+          {canOperate(role) && <Alerts client={client} />}
+          <OverviewPage client={client} isOperator={canOperate(role)} />
+        </>
+      );
+    case 'schedules':
+      return <SchedulesPage client={client} mayAct={mayAct} />;
     case 'runs':
       if (id && part === 'trace') return <TracePage key={id} client={client} id={id} />;
       return id ? (
         <RunPage key={id} client={client} id={id} mayAct={mayAct} />
       ) : (
         <>
-          {role === 'operator' && <Alerts client={client} />}
-          <RunsPage client={client} />
+          {canOperate(role) && <Alerts client={client} />}
+          <RunsPage client={client} mayAct={mayAct} />
         </>
       );
     case 'waiting':
@@ -88,6 +104,13 @@ function Page({
       return <PlansPage client={client} mayAct={mayAct} />;
     case 'skills':
       return <SkillsPage client={client} mayAct={mayAct} />;
+    case 'actors':
+      if (!id) return <ActorTypesPage client={client} />;
+      return part === 'key' ? (
+        <ActorPage key={`${id}/${value}`} client={client} kind={id} actorKey={value} />
+      ) : (
+        <ActorListPage key={`${id}/${value}`} client={client} kind={id} prefix={value} />
+      );
     case 'nodes':
       return id ? <NodePage key={id} client={client} name={id} /> : <NodesPage client={client} />;
     case 'chaos':
@@ -125,9 +148,9 @@ function Console({ client }: { client: SkeinClient }) {
   );
   if (caller.value === null) return <Login why="This API key is unknown, expired or revoked." />;
   const role = caller.value?.role;
-  const isOperator = role === 'operator';
-  const [page = 'runs', id] = route;
-  const title = PAGES.find(([name]) => name === (page || 'runs'))?.[1] ?? 'Skein';
+  const isOperator = canOperate(role);
+  const [page, id] = [route[0] || 'overview', route[1]];
+  const title = PAGES.find(([name]) => name === page)?.[1] ?? 'Skein';
   const main = useRef<HTMLElement>(null);
   const isFirst = useRef(true);
   useEffect(() => {
@@ -146,11 +169,7 @@ function Console({ client }: { client: SkeinClient }) {
         <strong>Skein</strong>
         <nav>
           {PAGES.filter(([name]) => isOperator || !FOR_OPERATORS.has(name)).map(([name, each]) => (
-            <a
-              key={name}
-              href={`#/${name}`}
-              aria-current={(page || 'runs') === name ? 'page' : undefined}
-            >
+            <a key={name} href={`#/${name}`} aria-current={page === name ? 'page' : undefined}>
               {each}
               {name === 'waiting' && <PendingCount client={client} />}
             </a>
@@ -159,7 +178,10 @@ function Console({ client }: { client: SkeinClient }) {
         <span class="who row">
           {isOperator && <HaltAll client={client} />}
           {caller.value && (
-            <span class="name" title={`${caller.value.role} of ${caller.value.tenant}`}>
+            <span
+              class="name"
+              title={`${caller.value.name}, ${caller.value.role} of ${caller.value.tenant}`}
+            >
               {caller.value.name}, {caller.value.role} of {caller.value.tenant}
             </span>
           )}
@@ -180,3 +202,7 @@ function Console({ client }: { client: SkeinClient }) {
 const client = await clientOf();
 const root = document.querySelector('#console');
 if (root) render(client ? <Console client={client} /> : <Login />, root);
+
+function canOperate(role: string | undefined): boolean {
+  return role === 'operator' || role === 'admin';
+}

@@ -4,8 +4,14 @@ import { type RunView, type SkeinClient, SkeinHttpError } from 'skein/client';
 import { Problem } from './components.tsx';
 import { focused, jsonOf, useAction } from './session.ts';
 
+/** Returns the step that failed the run. A workflow may have caught the failures of others. */
+export const failedStepOf = ({ workflow, steps }: RunView): string | undefined =>
+  workflow
+    ? (workflow.failedStep ?? undefined)
+    : steps.find(({ state }) => state === 'failed')?.step;
+
 export function Rerun({ client, run }: { client: SkeinClient; run: RunView }) {
-  const failed = run.steps.find(({ state }) => state === 'failed')?.step;
+  const failed = failedStepOf(run);
   const before = JSON.stringify(run.input, null, 2);
   const [isOpen, setIsOpen] = useState(false);
   const [from, setFrom] = useState(failed ?? run.steps[0]?.step ?? '');

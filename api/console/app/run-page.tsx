@@ -4,12 +4,15 @@ import type { RunView, SkeinClient, SpanView, TraceView } from 'skein/client';
 import { ConfirmButton, Problem, StaleNotice } from './components.tsx';
 import { Graph } from './graph.tsx';
 import { DRAFT_INPUT, DRAFT_PLAN } from './plans-page.tsx';
-import { Rerun } from './rerun.tsx';
-import { durationOf, State } from './runs-page.tsx';
+import { failedStepOf, Rerun } from './rerun.tsx';
+import { durationOf, State } from './run-state.tsx';
 import { countOf, FINISHED, focused, json, jsonOf, span, useAction, useQuery } from './session.ts';
 import { Detail } from './step-detail.tsx';
 import { axisOf, isWork, kindOf, Lane, Legend } from './time.tsx';
 import { Causes } from './trace-page.tsx';
+import { QueryForm, Relatives, RunLink } from './workflow-facts.tsx';
+
+const WAITS_SHOWN = 10;
 
 /** These events trigger an immediate refresh. */
 const ENDS: ReadonlySet<string> = new Set(['run.completed', 'run.parked', 'run.paused']);
@@ -82,9 +85,19 @@ function Steps({
         <h2>Steps</h2>
         <Legend />
       </div>
+      {run.workflow?.commands === 0 && <p class="dim">The workflow has made no calls.</p>}
+      {run.workflow && run.workflow.commands > run.steps.length && (
+        <p class="dim">
+          Showing {run.steps.length} of {run.workflow.commands} steps: the first, the latest, and
+          open or failed ones.
+        </p>
+      )}
       <ol class="steps">
         {run.steps.map((each) => {
-          const { step, skill, state, elapsedMs } = each;
+          const { step, skill, state, elapsedMs, via } = each;
+          // A tool executes outside Skein, so its step has no spans that show the call.
+          const kindIn = (part: SpanView) =>
+            via === 'tool' && part.name.startsWith('step ') ? 'calling' : kindOf(part);
           return (
             <li key={step} id={`step-${step}`}>
               <button
@@ -101,7 +114,7 @@ function Steps({
                 {axis ? (
                   <Lane
                     axis={axis}
-                    parts={(parts.get(step) ?? []).map((each) => ({ ...each, kind: kindOf(each) }))}
+                    parts={(parts.get(step) ?? []).map((each) => ({ ...each, kind: kindIn(each) }))}
                   />
                 ) : (
                   <span />
@@ -153,7 +166,7 @@ function Send({ name, send }: { name: string; send: (value: unknown) => Promise<
 /** The actions that the run's current state allows. */
 function Actions({ client, run }: { client: SkeinClient; run: RunView }) {
   const { isBusy, problem, work } = useAction();
-  const act = (action: 'cancel' | 'pause' | 'resume' | 'retry') => () =>
+  const act = (action: 'cancel' | 'pause' | 'resume' | 'retry' | 'upgrade') => () =>
     work(() => client[action](run.id));
   /** Opens the run's plan and input in the plan editor. */
   const edit = async (): Promise<void> => {
@@ -185,6 +198,16 @@ function Actions({ client, run }: { client: SkeinClient; run: RunView }) {
           Pause
         </button>
       )}
+      {run.workflow && !FINISHED.has(run.state) && (
+        <button
+          type="button"
+          title="Move the run to the current code"
+          disabled={isBusy}
+          onClick={act('upgrade')}
+        >
+          Upgrade
+        </button>
+      )}
       {!FINISHED.has(run.state) && (
         <ConfirmButton
           what="Cancel"
@@ -194,9 +217,11 @@ function Actions({ client, run }: { client: SkeinClient; run: RunView }) {
         />
       )}
       {FINISHED.has(run.state) && <Rerun client={client} run={run} />}
-      <button type="button" disabled={isBusy} onClick={() => work(edit)}>
-        Edit plan
-      </button>
+      {!run.workflow && (
+        <button type="button" disabled={isBusy} onClick={() => work(edit)}>
+          Edit plan
+        </button>
+      )}
       <Problem text={problem} />
     </div>
   );
@@ -222,7 +247,8 @@ export function RunPage({
   const [chosen, setChosen] = useState<{ readonly step: string | undefined } | undefined>();
   const run = query.value;
   if (!run) return <StaleNotice seen={query} />;
-  const failed = run.steps.find(({ state }) => state === 'failed')?.step;
+  const failed = failedStepOf(run);
+  const moreWaits = run.waitsFor.length - WAITS_SHOWN + (run.workflow?.omittedWaits ?? 0);
   const show = (step: string): void => {
     setChosen({ step });
     document.getElementById(`step-${step}`)?.scrollIntoView({ block: 'center' });
@@ -243,6 +269,7 @@ export function RunPage({
             {run.forkOf.from}
           </p>
         )}
+        <Relatives run={run} />
         {run.error && (
           <p class="error">
             <strong>{run.error.code}</strong> {run.error.detail}{' '}
@@ -253,9 +280,10 @@ export function RunPage({
             )}
           </p>
         )}
-        {run.waitsFor.map(({ kind, name, until }) => (
+        {run.waitsFor.slice(0, WAITS_SHOWN).map(({ kind, name, until }) => (
           <p class="waits">
-            Waiting for {kind === 'time' ? 'a timer' : `${kind} ${name ?? ''}`}
+            Waiting for {kind === 'time' ? 'a timer' : `${kind} `}
+            {kind === 'child' && name ? <RunLink id={name} /> : name}
             {until && `, until ${new Date(until).toLocaleString()}`}
             {kind === 'approval' && (
               <>
@@ -265,9 +293,10 @@ export function RunPage({
             )}
           </p>
         ))}
+        {moreWaits > 0 && <p class="dim">Waiting for {moreWaits} more</p>}
         {mayAct && <Actions key={run.state} client={client} run={run} />}
       </section>
-      <Graph steps={run.steps} show={show} />
+      {!run.workflow && <Graph steps={run.steps} show={show} />}
       <Steps
         client={client}
         run={run}
@@ -275,6 +304,7 @@ export function RunPage({
         open={chosen ? chosen.step : failed}
         toggle={(step) => setChosen({ step })}
       />
+      {run.workflow && <QueryForm key={run.id} client={client} id={run.id} />}
       {run.output !== undefined && (
         <section class="card">
           <h2>Output</h2>

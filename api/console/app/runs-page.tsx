@@ -1,122 +1,169 @@
-/** The list of runs, newest first, with filters. */
-import { useState } from 'preact/hooks';
-import type { RunSummaryView, SkeinClient } from 'skein/client';
-import { StaleNotice } from './components.tsx';
-import { ago, span, useQuery } from './session.ts';
+/** The list of runs. The server filters, sorts and counts them, so each applies to all pages. */
+import { useRef, useState } from 'preact/hooks';
+import type { ListedRunView, RunSearch, SkeinClient } from 'skein/client';
+import { BulkActions } from './bulk-actions.tsx';
+import { Problem, StaleNotice } from './components.tsx';
+import { runCount, whole } from './format.ts';
+import { useParameters } from './parameters.ts';
+import {
+  anyStateSearch,
+  idIn,
+  listSearch,
+  matchingCount,
+  RunFilters,
+  withLabel,
+} from './run-filters.tsx';
+import { ORDERS, type Order, RunTable, type Selection } from './run-table.tsx';
+import { useAction, useQuery } from './session.ts';
 
 const EVERY_MS = 2_000;
 const PAGE = 50;
-const STATES = ['', 'failed', 'running', 'waiting', 'paused', 'succeeded'] as const;
+const SELECTED_MAX = 1_000;
+const NO_SELECTION: Selection = new Map();
 
-/** Returns a finished run's total duration, including the time that it was suspended. */
-export const durationOf = ({ elapsedMs, startedAt, changedAt }: RunSummaryView): string =>
-  elapsedMs === null ? '' : span(Date.parse(changedAt) - Date.parse(startedAt));
-
-const isCancelled = ({ code }: Pick<RunSummaryView, 'code'>): boolean => code === 'RUN_CANCELLED';
-
-/** A cancelled run is not shown as a failure. */
-export const State = ({ run }: { run: RunSummaryView }) =>
-  isCancelled(run) ? (
-    <span class="state dim">cancelled</span>
-  ) : (
-    <span class={`state ${run.state}`}>{run.state}</span>
-  );
-
-function RunRow({ run }: { run: RunSummaryView }) {
-  return (
-    <li>
-      <a href={`#/runs/${run.id}`}>
-        <State run={run} />
-        <span class="plan">
-          {run.plan} {run.code && !isCancelled(run) && <span class="error">{run.code}</span>}
-        </span>
-        <span class="id dim">{run.id}</span>
-        <span class="right">{durationOf(run)}</span>
-        <span class="right dim">{ago(run.startedAt)}</span>
-      </a>
-    </li>
-  );
-}
-
-/** The filter. It is stored in the browser history, so that the back button restores it. */
-interface Filter {
-  readonly state: (typeof STATES)[number];
-  readonly plan: string;
-  readonly pages: number;
-  /** Includes runs started by chaos experiments. */
-  readonly withExperiments: boolean;
-}
-const NO_FILTER: Filter = { state: '', plan: '', pages: 1, withExperiments: false };
-/** Matches an error code. */
-const CODE = /^[A-Z][A-Z_]{3,}$/;
-/** Matches a run ID or a correlation ID. */
-const ID = /^(run-)?[0-9a-f]{16}$|^[0-9a-f]{32}$/;
-
-export function RunsPage({ client }: { client: SkeinClient }) {
-  const [filter, setFilter] = useState<Filter>({ ...NO_FILTER, ...history.state });
-  const { state, plan, pages, withExperiments } = filter;
-  const change = (other: Partial<Filter>): void => {
-    history.replaceState({ ...filter, ...other }, '');
-    setFilter({ ...filter, ...other });
+/** State that returns to `initial` when `key` changes. An update that was begun under an earlier key is ignored. */
+function useStateFor<T>(key: string, initial: T): readonly [T, (update: (before: T) => T) => void] {
+  const held = useRef({ key, value: initial });
+  const [, setRenders] = useState(0);
+  if (held.current.key !== key) held.current = { key, value: initial };
+  const update = (next: (before: T) => T): void => {
+    if (held.current.key !== key) return;
+    held.current = { key, value: next(held.current.value) };
+    setRenders((renders) => renders + 1);
   };
-  const query = useQuery(
+  return [held.current.value, update];
+}
+
+/** Returns the parameters as a text, without some of them. */
+const keyOf = (parameters: URLSearchParams, ...ignored: readonly string[]): string =>
+  JSON.stringify([...parameters].filter(([name]) => !ignored.includes(name)));
+
+async function firstRuns(
+  client: SkeinClient,
+  search: RunSearch,
+  order: Order,
+): Promise<readonly ListedRunView[]> {
+  const runs: ListedRunView[] = [];
+  let cursor: string | undefined;
+  do {
+    const page = await client.list({ ...search, order, cursor, limit: 200 });
+    runs.push(...page.runs);
+    cursor = page.next ?? undefined;
+  } while (cursor !== undefined && runs.length < SELECTED_MAX);
+  return runs;
+}
+
+interface PagerProps {
+  /** The cursors of the second page up to the current one. */
+  readonly cursors: readonly string[];
+  readonly shown: number;
+  readonly matching: number | undefined;
+  readonly next: string | null;
+  readonly onPage: (cursors: readonly string[]) => void;
+}
+
+function Pager({ cursors, shown, matching, next, onPage }: PagerProps) {
+  const before = cursors.length * PAGE;
+  return (
+    <div class="row pager">
+      <span class="dim">
+        {shown > 0 && `${whole(before + 1)}–${whole(before + shown)}`}
+        {shown > 0 &&
+          matching !== undefined &&
+          ` of ${runCount(Math.max(matching, before + shown))}`}
+      </span>
+      <button
+        type="button"
+        class="end"
+        disabled={cursors.length === 0}
+        onClick={() => onPage(cursors.slice(0, -1))}
+      >
+        Previous page
+      </button>
+      <button
+        type="button"
+        disabled={next === null}
+        onClick={() => next && onPage([...cursors, next])}
+      >
+        Next page
+      </button>
+    </div>
+  );
+}
+
+export function RunsPage({ client, mayAct }: { client: SkeinClient; mayAct: boolean }) {
+  const [parameters, change] = useParameters('runs');
+  const id = idIn(parameters);
+  const order = ORDERS.find((each) => each === parameters.get('order')) ?? 'newest';
+  const [cursors, setCursors] = useStateFor<readonly string[]>(keyOf(parameters), []);
+  const [stored, setSelection] = useStateFor(keyOf(parameters, 'order'), NO_SELECTION);
+  const selecting = useAction();
+
+  const cursor = cursors.at(-1);
+  const pageKey = `${keyOf(parameters)} ${cursor}`;
+  const page = useQuery(
     async () => {
-      // An ID identifies exactly one run.
-      if (ID.test(plan)) return { runs: [await client.get(plan)], next: null };
-      return client.list({
-        limit: Math.min(200, PAGE * pages),
-        ...(withExperiments ? {} : { withoutExperiments: true }),
-        ...(state ? { state } : {}),
-        ...(CODE.test(plan) ? { code: plan } : plan ? { plan: `*${plan}*` } : {}),
-      });
+      const found = id
+        ? { runs: [await client.get(id)], next: null }
+        : await client.list({ ...listSearch(parameters), order, cursor, limit: PAGE });
+      return { ...found, key: pageKey };
     },
     EVERY_MS,
-    [state, plan, pages, withExperiments],
+    [pageKey],
   );
-  const find = (event: Event): void => {
-    event.preventDefault();
-    if (ID.test(plan)) location.hash = `#/runs/${plan}`;
-  };
-  const { runs = [], next = null } = query.value ?? {};
+  const countKey = keyOf(parameters, 'order', 'state');
+  const counted = useQuery(
+    async () =>
+      id ? undefined : { ...(await client.statistics(anyStateSearch(parameters))), key: countKey },
+    EVERY_MS,
+    [countKey],
+  );
+  const counts = counted.value?.key === countKey ? counted.value.total : undefined;
+  const matching = counts && matchingCount(parameters, counts);
+  // The previous page stays visible while the next one loads, but not if that fails.
+  const isCurrent = page.value?.key === pageKey;
+  const runs: readonly ListedRunView[] = isCurrent || !page.problem ? (page.value?.runs ?? []) : [];
+
+  // A selected run may have changed its state since it was selected.
+  const selection = new Map([
+    ...stored,
+    ...runs.flatMap((run) => (stored.has(run.id) ? [[run.id, run] as const] : [])),
+  ]);
+  const select = (chosen: readonly ListedRunView[], isSelected: boolean): void =>
+    setSelection((before) => {
+      const after = new Map(before);
+      for (const run of chosen) {
+        if (isSelected) after.set(run.id, run);
+        else after.delete(run.id);
+      }
+      return after;
+    });
+  const selectAll = () =>
+    selecting.work(async () =>
+      select(await firstRuns(client, listSearch(parameters), order), true),
+    );
+
   return (
     <>
-      <form class="row" onSubmit={find} style={{ marginBottom: '14px' }}>
-        <input
-          type="search"
-          placeholder="Plan, ID or error code"
-          aria-label="Plan, ID or error code"
-          value={plan}
-          onInput={(event) => change({ plan: event.currentTarget.value.trim() })}
-        />
-        {STATES.map((each) => (
-          <button
-            type="button"
-            aria-pressed={state === each}
-            onClick={() => change({ state: each })}
-          >
-            {each || 'all'}
-          </button>
-        ))}
-        <label class="check">
-          <input
-            type="checkbox"
-            checked={withExperiments}
-            onChange={(event) => change({ withExperiments: event.currentTarget.checked })}
-          />{' '}
-          Include experiment runs
-        </label>
-      </form>
-      <StaleNotice seen={query} />
-      <section class="card runs-card" aria-label="runs">
-        <ul class="runs">
-          {runs.map((run) => (
-            <RunRow key={run.id} run={run} />
-          ))}
-        </ul>
-        {query.value && runs.length === 0 && (
-          <p class="none">
-            {state || plan ? (
-              'No runs match.'
+      <RunFilters parameters={parameters} change={change} counts={counts} />
+      <StaleNotice seen={page.problem ? page : counted} />
+      <section class="card runs-card scrolls" aria-busy={!isCurrent}>
+        {runs.length > 0 && (
+          <RunTable
+            runs={runs}
+            order={order}
+            onOrder={(chosen) => change({ order: chosen === 'newest' ? undefined : chosen })}
+            onLabel={(label) => change(withLabel(parameters, label))}
+            selection={mayAct ? selection : undefined}
+            onSelect={(chosen, isSelected) => select(isCurrent ? chosen : [], isSelected)}
+          />
+        )}
+        {isCurrent && runs.length === 0 && (
+          <p class="empty">
+            {parameters.size > 0 || cursor ? (
+              <>
+                No runs match. <a href="#/runs">Clear the filters</a>
+              </>
             ) : (
               <>
                 No runs yet: <a href="#/skills">try a skill</a>
@@ -125,11 +172,31 @@ export function RunsPage({ client }: { client: SkeinClient }) {
           </p>
         )}
       </section>
-      {next !== null && pages < 4 && (
-        <button type="button" onClick={() => change({ pages: pages + 1 })}>
-          Load more
-        </button>
+      {(runs.length > 0 || cursor) && (
+        <Pager
+          cursors={cursors}
+          shown={runs.length}
+          matching={matching}
+          next={isCurrent ? (page.value?.next ?? null) : null}
+          onPage={(chosen) => {
+            setCursors(() => chosen);
+            scrollTo(0, 0);
+          }}
+        />
       )}
+      <BulkActions client={client} selection={selection} onDone={(done) => select(done, false)}>
+        {matching !== undefined && selection.size < Math.min(matching, SELECTED_MAX) && (
+          <button type="button" disabled={selecting.isBusy} onClick={selectAll}>
+            {matching > SELECTED_MAX
+              ? `Select the first ${whole(SELECTED_MAX)} of ${whole(matching)}`
+              : `Select all ${whole(matching)}`}
+          </button>
+        )}
+        <button type="button" onClick={() => setSelection(() => NO_SELECTION)}>
+          Clear
+        </button>
+        <Problem text={selecting.problem} />
+      </BulkActions>
     </>
   );
 }

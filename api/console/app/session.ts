@@ -1,6 +1,8 @@
 /** The login session, and the hooks with which pages query the HTTP API. */
+
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks';
 import { SkeinClient, SkeinHttpError } from 'skein/client';
+import { parseJson } from '../../../contracts/parse-json.ts';
 
 const KEY = 'skein-key';
 
@@ -12,7 +14,7 @@ function keyIn(hash: string): string | undefined {
   const [, key] = /^#key=(skein_\w+)$/.exec(hash) ?? [];
   if (key !== undefined) {
     sessionStorage.setItem(KEY, key);
-    history.replaceState(null, '', '#/runs');
+    history.replaceState(null, '', '#/overview');
   }
   return key ?? sessionStorage.getItem(KEY) ?? undefined;
 }
@@ -78,12 +80,17 @@ export const messageOf = (thrown: unknown, fallback = UNREACHABLE): string =>
 /** Parses JSON that the user typed. Returns undefined for empty text. */
 export function jsonOf(name: string, text: string): unknown {
   if (text.trim() === '') return undefined;
-  try {
-    return JSON.parse(text);
-  } catch (thrown) {
-    throw new SyntaxError(`${name} is not valid JSON: ${(thrown as Error).message}`);
-  }
+  const parsed = parseJson(text);
+  if (parsed.ok) return parsed.value;
+  const { line, column, found, expected, isSyntax } = parsed.error;
+  const problem = isSyntax ? 'is not valid JSON' : 'cannot be sent unchanged';
+  throw new SyntaxError(
+    `${name} ${problem}: line ${line}, column ${column}: found ${found}, expected ${expected}`,
+  );
 }
+
+/** The error of an action whose request got no response. */
+export const NO_RESPONSE = 'The node did not respond. Check whether the action took effect.';
 
 const ACTED = 'skein-acted';
 
@@ -107,8 +114,7 @@ export function useAction(): {
       await action();
       setState({ isBusy: false });
     } catch (thrown) {
-      const fallback = 'The node did not respond. Check whether the action took effect.';
-      setState({ isBusy: false, problem: messageOf(thrown, fallback) });
+      setState({ isBusy: false, problem: messageOf(thrown, NO_RESPONSE) });
     }
     busy.current = false;
     // The action may have changed other data on the page.
@@ -196,10 +202,13 @@ export function useQuery<T>(
   return { ...result, refresh: useCallback((isSoon) => again.current(isSoon), []) };
 }
 
-/** Returns the path segments in the URL fragment. */
+/** Returns the path segments in the URL fragment, without its parameters. */
 export function useRoute(): readonly string[] {
   const partsOf = (): readonly string[] =>
-    location.hash.replace(/^#\//, '').split('/').map(decodeURIComponent);
+    location.hash
+      .replace(/^#\/?|\?.*/g, '')
+      .split('/')
+      .map(decodeURIComponent);
   const [parts, setParts] = useState(partsOf());
   useEffect(() => {
     const follow = (): void => setParts(partsOf());

@@ -3,6 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 import type { CallView, LogLineView, RunView, SkeinClient } from 'skein/client';
 import { StaleNotice } from './components.tsx';
 import { FINISHED, json, useQuery } from './session.ts';
+import { RunLink } from './workflow-facts.tsx';
 
 const CALLS_MAX = 10;
 
@@ -70,7 +71,18 @@ export function Detail({
   return (
     <div class="detail">
       <StaleNotice seen={query} />
-      {query.value?.length === 0 && (
+      {step.child && (
+        <p>
+          Child run <RunLink id={step.child} />
+        </p>
+      )}
+      {query.value?.length === 0 && step.via && (
+        <p class="dim">
+          {step.via === 'timer' ? 'Timer' : `Call of ${step.via} ${step.skill}`}:{' '}
+          {step.state === 'cut off' ? 'cancelled' : (step.code ?? step.state)}
+        </p>
+      )}
+      {query.value?.length === 0 && !step.via && (
         <p class="dim">
           {step.state === 'failed'
             ? 'The skill was never called, because its input could not be built.'

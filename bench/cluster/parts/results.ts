@@ -5,6 +5,8 @@
 import { type Line, percentile, rounded } from '../../harness/statistics.ts';
 
 export interface Figure {
+  /** Defaults to `cluster`. */
+  readonly suite?: string;
   readonly metric: string;
   readonly unit: string;
   readonly value: number;
@@ -13,10 +15,17 @@ export interface Figure {
   readonly budget: number;
 }
 
-export function printResult({ metric, unit, value, n = 1, budget }: Figure): void {
+export function printResult({
+  suite = 'cluster',
+  metric,
+  unit,
+  value,
+  n = 1,
+  budget,
+}: Figure): void {
   const figure = rounded(value);
   const line: Line = {
-    suite: 'cluster',
+    suite,
     metric,
     unit,
     n,

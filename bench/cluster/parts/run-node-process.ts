@@ -1,7 +1,7 @@
 /** A node in a process of its own, which executes the commands of `run-nodes.ts`. It may import only the public API. */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Result, startNode } from '../../../index.ts';
+import { defineVirtualActor, type Query, type Result, startNode } from '../../../index.ts';
 
 function valueIn<T>(result: Result<T>): T {
   if (!result.ok) throw new Error(result.error.message);
@@ -54,6 +54,44 @@ async function keepListing(): Promise<number> {
   return longestMs;
 }
 
+const HOUR_MS = 3_600_000;
+const ACTOR_LANES = 256;
+const meter = defineVirtualActor({
+  kind: 'meter',
+  initial: () => ({ count: 0 }),
+  passivateAfterIdleMs: HOUR_MS,
+  receive: {
+    add: (state, _: undefined, ctx) => {
+      ctx.remind('report', { afterMs: HOUR_MS });
+      return ++state.count;
+    },
+    read: (state, _: undefined, ctx) => state.count + (ctx.listReminders?.().length ?? 0),
+  },
+});
+
+interface Keys {
+  readonly from: number;
+  readonly to: number;
+}
+
+async function forKeys({ from, to }: Keys, call: (key: string) => Promise<void>): Promise<void> {
+  let next = from;
+  const lane = async (): Promise<void> => {
+    while (next < to) await call(`customer/${next++}`);
+  };
+  await Promise.all(Array.from({ length: ACTOR_LANES }, lane));
+}
+
+/** A read is repeated until it is answered. */
+async function askMeter(key: string, type: 'add' | 'read', expected: number): Promise<void> {
+  const ask = (timeoutMs: number) =>
+    node.virtual.get(meter, key).ask(type, undefined, { timeoutMs });
+  let result = await ask(type === 'add' ? 60_000 : 1_000);
+  while (type === 'read' && result.kind !== 'answered') result = await ask(1_000);
+  if (result.kind !== 'answered') throw new Error(result.error.message);
+  if (result.value !== expected) throw new Error(`${key} replied ${result.value}, not ${expected}`);
+}
+
 /** The commands that the process serves. */
 export const commands = {
   invite: async (name: string) => valueIn(node.invite(name)),
@@ -70,6 +108,7 @@ export const commands = {
     return last;
   },
   listMs: listPage,
+  queryMs: (query: Query) => timed(async () => valueIn(await node.query(query))),
   startListing: async () => {
     isListing = true;
     longestListMs = keepListing();
@@ -80,6 +119,28 @@ export const commands = {
   },
   showMs: (run: string) =>
     timed(async () => valueIn(await node.query({ kind: 'run', run, withOutput: true }))),
+  hostMeters: async () => valueIn(await node.virtual.register(meter)),
+  addMeters: (keys: Keys) => forKeys(keys, (key) => askMeter(key, 'add', 1)),
+  readMeters: (keys: Keys) => forKeys(keys, (key) => askMeter(key, 'read', 2)),
+  hostSandboxed: async (file: string) =>
+    void valueIn(await node.register(valueIn(await node.describe(file)))),
+  addSandboxed: (keys: Keys) =>
+    forKeys(keys, async (key) => {
+      valueIn(
+        await node.actors.ask({
+          skill: 'sandboxed',
+          key,
+          type: 'add',
+          payload: 1,
+          timeoutMs: 60_000,
+        }),
+      );
+    }),
+  active: async () => node.virtual.statistics().reduce((sum, { active }) => sum + active, 0),
+  heapBytes: async () => {
+    globalThis.gc?.();
+    return process.memoryUsage().heapUsed;
+  },
   close: () => node.close(),
 };
 

@@ -92,7 +92,7 @@ export async function startRunNodes(): Promise<RunNodes> {
     const invitation = existing === undefined ? await nodes[0]?.call('invite', name) : undefined;
     const cluster = isAlone ? undefined : invitation ? { join: invitation } : { natsUrl };
     const child = fork(NODE_PROCESS, [JSON.stringify({ dataDir, cluster })], {
-      execArgv: ['--disable-warning=ExperimentalWarning'],
+      execArgv: ['--expose-gc', '--disable-warning=ExperimentalWarning'],
     });
     const exited = once(child, 'exit').then(() => Promise.reject(new Error(`${name} has exited`)));
     exited.catch(() => undefined);

@@ -1,80 +1,128 @@
-/** The workload of the `runs` suite: three sequential steps that each return a greeting. */
-import { readdirSync, readFileSync } from 'node:fs';
+/** The load of the `runs` suite: runs of three sequential steps that each return a greeting. */
+import { setTimeout as delay } from 'node:timers/promises';
+import type { Session } from '../../harness/contest.ts';
+import { processTreeCpuMs } from '../../harness/process-tree.ts';
 import { type Measured, percentile } from '../../harness/statistics.ts';
 
-export interface Runner {
-  /** Resolves with the output of the last step. */
-  readonly run: () => Promise<unknown>;
-  readonly end: () => Promise<void>;
+/** Executes one run, and resolves with the output of its last step. */
+export type Run = () => Promise<unknown>;
+/** Starts a system, and resolves once it accepts runs. It adds what must be stopped to `cleanup`. */
+export type Start = (cleanup: AsyncDisposableStack) => Promise<Run>;
+
+/** The times of one run, in milliseconds from the start of the load. */
+interface Sample {
+  readonly sentMs: number;
+  readonly endMs: number;
 }
 
 const GREETING = JSON.stringify({ greeting: 'Hello, you!' });
-const WARM_UP = 100;
-const ALONE = 200;
+const STEPS = 3;
 const IN_FLIGHT = 32;
-const ROUND = 800;
-const CLOCK_TICK_MS = 10;
+const SCALE = process.env.BENCH_SMOKE ? 0.1 : 1;
+/** The load is continuous, so that no phase but the first includes a ramp. */
+const COLD_UNTIL_MS = 8_000 * SCALE;
+const WARM_FROM_MS = 12_000 * SCALE;
+const WARM_UNTIL_MS = 20_000 * SCALE;
+const ALONE_WARM_UP_MS = 1_000 * SCALE;
+const ALONE_MS = 3_000 * SCALE;
+const HUNG_MS = 120_000;
+/** The process is killed after this time, and could then not stop its servers. */
+export const LIMIT_MS = HUNG_MS + 60_000;
 
-async function runs({ run }: Runner, count: number, lanes = 1): Promise<readonly number[]> {
-  const times: number[] = [];
-  let left = count;
+async function load(run: Run, lanes: number, forMs: number): Promise<readonly Sample[]> {
+  const samples: Sample[] = [];
+  const startMs = performance.now();
   const lane = async (): Promise<void> => {
-    while (left-- > 0) {
-      const startedMs = performance.now();
+    for (let sentMs = 0; sentMs < forMs; ) {
       const found = JSON.stringify(await run());
       if (found !== GREETING) throw new Error(`unexpected output: ${found}`);
-      times.push(performance.now() - startedMs);
+      const endMs = performance.now() - startMs;
+      samples.push({ sentMs, endMs });
+      sentMs = endMs;
     }
   };
   await Promise.all(Array.from({ length: lanes }, lane));
-  return times;
+  return samples;
 }
+
+const timesOf = (samples: readonly Sample[]): readonly number[] =>
+  samples.map(({ sentMs, endMs }) => endMs - sentMs);
+
+/**
+ * Counts each run by the share of its duration that lies in the interval. Whole runs would distort
+ * the rate of a system that finishes them in waves.
+ */
+const runsBetween = (samples: readonly Sample[], fromMs: number, untilMs: number): number =>
+  samples.reduce((sum, { sentMs, endMs }) => {
+    const insideMs = Math.min(endMs, untilMs) - Math.max(sentMs, fromMs);
+    return insideMs > 0 ? sum + insideMs / (endMs - sentMs) : sum;
+  }, 0);
+
+const rateOf = (runs: number, forMs: number): Measured => ({
+  value: (runs * STEPS * 1_000) / forMs,
+  n: Math.round(runs * STEPS),
+});
 
 /** Returns the median latency of sequential runs, in milliseconds. */
-export async function latency(runner: Runner): Promise<Measured> {
-  await runs(runner, WARM_UP);
-  const times = await runs(runner, ALONE);
-  await runner.end();
-  return percentile(times, 0.5);
+export async function latency(run: Run): Promise<Measured> {
+  await load(run, 1, ALONE_WARM_UP_MS);
+  return percentile(timesOf(await load(run, 1, ALONE_MS)), 0.5);
 }
 
-/** Returns the steps per second of concurrent runs. */
-export async function throughput(runner: Runner): Promise<Measured> {
-  await runs(runner, ROUND, IN_FLIGHT);
-  const startedMs = performance.now();
-  await runs(runner, ROUND, IN_FLIGHT);
-  const value = (ROUND * 3 * 1_000) / (performance.now() - startedMs);
-  await runner.end();
-  return { value, n: ROUND * 3 };
+async function underLoad(run: Run): Promise<Record<'cold' | 'warm' | 'p99' | 'cpu', Measured>> {
+  const [samples, cpuFromMs, cpuUntilMs] = await Promise.all([
+    load(run, IN_FLIGHT, WARM_UNTIL_MS),
+    delay(WARM_FROM_MS).then(processTreeCpuMs),
+    delay(WARM_UNTIL_MS).then(processTreeCpuMs),
+  ]);
+  const warm = runsBetween(samples, WARM_FROM_MS, WARM_UNTIL_MS);
+  return {
+    cold: rateOf(runsBetween(samples, 0, COLD_UNTIL_MS), COLD_UNTIL_MS),
+    warm: rateOf(warm, WARM_UNTIL_MS - WARM_FROM_MS),
+    p99: percentile(timesOf(samples.filter(({ endMs }) => endMs > WARM_FROM_MS)), 0.99),
+    cpu: { value: (cpuUntilMs - cpuFromMs) / warm, n: Math.round(warm) },
+  };
 }
 
-/** Returns the CPU time per run in milliseconds, including all descendant processes. */
-export async function cpuTime(runner: Runner): Promise<Measured> {
-  await runs(runner, ROUND, IN_FLIGHT);
-  const before = processTreeCpuMs();
-  await runs(runner, ROUND, IN_FLIGHT);
-  const value = (processTreeCpuMs() - before) / ROUND;
-  await runner.end();
-  return { value, n: ROUND };
-}
-
-/** Returns the CPU time of this process and all its descendants. */
-export function processTreeCpuMs(): number {
-  const all = readdirSync('/proc').flatMap((pid) => {
-    try {
-      const stat = /^\d+$/.test(pid) ? readFileSync(`/proc/${pid}/stat`, 'utf8') : '';
-      const [, parent, ...rest] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-      return stat === ''
-        ? []
-        : [{ pid, parent, ms: (Number(rest[9]) + Number(rest[10])) * CLOCK_TICK_MS }];
-    } catch {
-      return [];
-    }
-  });
-  const family = new Set([String(process.pid)]);
-  for (let known = 0; known < family.size; ) {
-    known = family.size;
-    for (const { pid, parent = '' } of all) if (family.has(parent)) family.add(pid);
+/** Starts a system and measures it. The system is stopped even if it fails or hangs. */
+export async function measureWith<T>(start: Start, measure: (run: Run) => Promise<T>): Promise<T> {
+  const cleanup = new AsyncDisposableStack();
+  const hung = delay(HUNG_MS).then(() => Promise.reject(new Error(`hung for ${HUNG_MS} ms`)));
+  try {
+    return await Promise.race([start(cleanup).then(measure), hung]);
+  } finally {
+    await cleanup.disposeAsync();
   }
-  return all.reduce((sum, { pid, ms }) => sum + (family.has(pid) ? ms : 0), 0);
+}
+
+/** Measures every metric on one start of each system. `prefix` and `noun` form the labels. */
+export function sessionOf(
+  starts: Readonly<Record<string, Start>>,
+  { prefix = '', noun = 'steps' } = {},
+): Session {
+  const warm = `${prefix}${noun}, ${IN_FLIGHT} runs in flight`;
+  const cold = `${warm}, first 8 s`;
+  const p50 = `${prefix}latency of 3 ${noun}, p50`;
+  const p99 = `${prefix}latency of 3 ${noun}, ${IN_FLIGHT} runs in flight, p99`;
+  const cpu = `${prefix}CPU time of 3 ${noun}`;
+  const measure = async (run: Run): Promise<Record<string, Measured>> => {
+    const loaded = await underLoad(run);
+    return {
+      [warm]: loaded.warm,
+      [cold]: loaded.cold,
+      [p50]: await latency(run),
+      [p99]: loaded.p99,
+      [cpu]: loaded.cpu,
+    };
+  };
+  return {
+    suite: 'runs',
+    units: { [warm]: 'steps/s', [cold]: 'steps/s', [p50]: 'ms', [p99]: 'ms', [cpu]: 'ms' },
+    limitMs: LIMIT_MS,
+    // Restate's server asks GitHub for its latest release, and no setting turns that off.
+    offline: ['Restate'],
+    contestants: Object.fromEntries(
+      Object.entries(starts).map(([name, start]) => [name, () => measureWith(start, measure)]),
+    ),
+  };
 }

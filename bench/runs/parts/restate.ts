@@ -1,88 +1,98 @@
 /**
  * Starts a Restate server and a service whose three steps are closures in this process. They
- * communicate over loopback.
+ * communicate over loopback, and the client calls the server's HTTP ingress.
  */
 import { spawn } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { once } from 'node:events';
 import http from 'node:http';
+import { createServer } from 'node:http2';
 import { createRequire } from 'node:module';
-import { tmpdir } from 'node:os';
+import type { AddressInfo } from 'node:net';
 import { dirname, join } from 'node:path';
 import { freePort } from '../../../tests/support/nats-cluster.ts';
-import type { Runner } from './load.ts';
+import { until } from '../../../tests/support/until.ts';
+import { Processes } from '../../actors/parts/processes.ts';
+import { importBaseline } from '../../harness/missing.ts';
+import type { Run } from './load.ts';
 
 interface Context {
   readonly run: <T>(name: string, step: () => T) => Promise<T>;
 }
 
-const READY_MS = 20_000;
-const RETRY_MS = 100;
+const READY_MS = 60_000;
+const agent = new http.Agent({ keepAlive: true });
+const at = (port: number): string => `127.0.0.1:${port}`;
 
-export async function startRestate(): Promise<Runner> {
-  // This package is a dependency of `bench/`, not of Skein.
-  const name = '@restatedev/restate-sdk';
-  const restate = await import(name);
+function post(port: number, path: string, body: object): Promise<unknown> {
+  return new Promise((resolve, reject) => {
+    const headers = { 'content-type': 'application/json' };
+    const options = { host: '127.0.0.1', port, path, method: 'POST', agent, headers };
+    const request = http.request(options, (response) => {
+      let text = '';
+      response.on('data', (chunk) => {
+        text += chunk;
+      });
+      response.on('end', () =>
+        (response.statusCode ?? 500) < 300 ? resolve(JSON.parse(text)) : reject(new Error(text)),
+      );
+    });
+    request.on('error', reject);
+    request.end(JSON.stringify(body));
+  });
+}
+
+/** Returns the port of the service. */
+async function serveGreeter(): Promise<number> {
+  const restate = await importBaseline('@restatedev/restate-sdk');
   const greetings = async (ctx: Context, { name }: { readonly name: string }) => {
     const greet = () => ctx.run('greet', () => ({ greeting: `Hello, ${name}!` }));
     await greet();
     await greet();
     return greet();
   };
-  const service = restate.service({ name: 'greeter', handlers: { greetings } });
+  const ready = async (): Promise<boolean> => true;
   const endpoint = restate
     .endpoint()
-    .bind(service)
+    .bind(restate.service({ name: 'greeter', handlers: { greetings, ready } }))
     .setLogger(() => undefined);
-  const port: number = await endpoint.listen(0);
-  const folder = mkdtempSync(join(tmpdir(), 'restate-bench-'));
-  const [ingress, admin, own] = [await freePort(), await freePort(), await freePort()];
-  const at = (each: number) => `127.0.0.1:${each}`;
-  const server = spawn(serverFile(), ['--base-dir', folder, '--node-name', 'bench'], {
-    stdio: 'ignore',
-    env: {
-      ...process.env,
-      DO_NOT_TRACK: '1',
-      RESTATE_LOG_FILTER: 'error',
-      RESTATE_INGRESS__BIND_ADDRESS: at(ingress),
-      RESTATE_ADMIN__BIND_ADDRESS: at(admin),
-      RESTATE_BIND_ADDRESS: at(own),
-    },
-  });
-  const agent = new http.Agent({ keepAlive: true });
-  const post = (to: number, path: string, body: object) =>
-    new Promise<unknown>((resolve, reject) => {
-      const headers = { 'content-type': 'application/json' };
-      const options = { host: '127.0.0.1', port: to, path, method: 'POST', agent, headers };
-      const request = http.request(options, (response) => {
-        let text = '';
-        response.on('data', (chunk) => {
-          text += chunk;
-        });
-        response.on('end', () =>
-          (response.statusCode ?? 500) < 300 ? resolve(JSON.parse(text)) : reject(new Error(text)),
-        );
-      });
-      request.on('error', reject);
-      request.end(JSON.stringify(body));
-    });
-  for (const untilMs = performance.now() + READY_MS; ; ) {
-    const uri = `http://127.0.0.1:${port}`;
-    const known = await post(admin, '/deployments', { uri }).then(() => true, String);
-    if (known === true) break;
-    if (performance.now() > untilMs) throw new Error(`restate-server is not ready: ${known}`);
-    await new Promise((due) => setTimeout(due, RETRY_MS));
-  }
-  return {
-    run: () => post(ingress, '/greeter/greetings', { name: 'you' }),
-    end: async () => {
-      server.kill('SIGKILL');
-      await new Promise((ended) => server.once('close', ended));
-      rmSync(folder, { recursive: true });
-    },
-  };
+  const server = createServer(endpoint.http2Handler()).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  return (server.address() as AddressInfo).port;
 }
 
-const serverFile = (): string => {
+export async function startRestate(cleanup: AsyncDisposableStack): Promise<Run> {
+  const uri = `http://${at(await serveGreeter())}`;
+  const [ingress, admin, own] = [await freePort(), await freePort(), await freePort()];
+  const env = serverEnvironment({ ingress, admin, own });
+  const processes = cleanup.adopt(new Processes(), (each) => each.end());
+  const args = ['--base-dir', processes.folder, '--node-name', 'bench'];
+  processes.add(spawn(serverFile(), args, { stdio: 'ignore', env }));
+  const answers = (port: number, path: string, body: object) => () =>
+    post(port, path, body).catch(() => false);
+  await until('Restate has the service', answers(admin, '/deployments', { uri }), READY_MS);
+  // The election of partition leaders belongs to the start, not to the first runs.
+  await until('Restate answers', answers(ingress, '/greeter/ready', {}), READY_MS);
+  return () => post(ingress, '/greeter/greetings', { name: 'you' });
+}
+
+/** Keeps a server on loopback, and turns its telemetry off. */
+export const serverEnvironment = ({
+  ingress,
+  admin,
+  own,
+}: Readonly<Record<'ingress' | 'admin' | 'own', number>>): NodeJS.ProcessEnv => ({
+  ...process.env,
+  DO_NOT_TRACK: '1',
+  RESTATE_DISABLE_TELEMETRY: 'true',
+  RESTATE_LOG_FILTER: 'error',
+  RESTATE_ADVERTISED_HOST: '127.0.0.1',
+  RESTATE_ADVERTISED_ADDRESS: `http://${at(own)}`,
+  RESTATE_INGRESS__BIND_ADDRESS: at(ingress),
+  RESTATE_ADMIN__BIND_ADDRESS: at(admin),
+  RESTATE_BIND_ADDRESS: at(own),
+});
+
+export const serverFile = (): string => {
   const require = createRequire(import.meta.url);
   const launcher = require.resolve('@restatedev/restate-server/package.json');
   const own = createRequire(launcher);

@@ -11,6 +11,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
+import { NotInstalled } from '../../harness/missing.ts';
 import { INPUT, SUM_SKILL } from './skein.ts';
 
 const WORKERD = 'workerd@1.20261117.1';
@@ -30,18 +31,14 @@ const MAIN = `import handler from 'skill';
 export default { async fetch(request) { return Response.json(await handler(await request.json())); } };
 `;
 
-/**
- * Returns the path of workerd. Throws with the code ENOENT, which the harness reports as "not
- * installed".
- */
+/** Returns the path of workerd. */
 export function findWorkerd(): string {
   try {
     const args = ['--yes', `--package=${WORKERD}`, '--', 'sh', '-c', 'command -v workerd'];
     const options = { encoding: 'utf8', timeout: FETCH_MS, stdio: ['ignore', 'pipe', 'ignore'] };
     return realpathSync(execFileSync('npx', args, options as { encoding: 'utf8' }).trim());
   } catch {
-    const reason = `npx could not fetch ${WORKERD}`;
-    throw Object.assign(new Error(reason), { code: 'ENOENT' });
+    throw new NotInstalled('workerd', `npx --yes ${WORKERD} --version`);
   }
 }
 

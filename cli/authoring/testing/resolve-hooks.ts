@@ -1,6 +1,6 @@
 /**
- * Preloaded into an author's test process (`node --import`). It resolves `skein/testing`,
- * `skein/skill` and `skein/plan` to the running installation, so that tests work in a folder
+ * Preloaded into an author's test process (`node --import`). It resolves the entry points
+ * of `skein` to the running installation, so that tests work in a folder
  * without `node_modules`.
  */
 import { existsSync } from 'node:fs';
@@ -8,9 +8,11 @@ import { registerHooks } from 'node:module';
 
 const ENTRY_POINTS: Readonly<Record<string, string>> = {
   skein: 'index',
+  'skein/actor': 'actor',
   'skein/plan': 'plan',
   'skein/skill': 'skill',
   'skein/testing': 'testing',
+  'skein/workflow': 'workflow',
 };
 
 /** Resolves to sources in a checkout, and to compiled files in an installed package. */

@@ -3,12 +3,14 @@
  * tests. Tests run in child processes that end with the command.
  */
 
+import { existsSync } from 'node:fs';
 import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join, relative, resolve } from 'node:path';
+import { dirname, join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { LIMITS, type Result, success } from '../../../contracts/index.ts';
 import { moduleBeside, readBounded, runProgram } from '../../../host/index.ts';
+import { isActorFile } from '../../../skills/index.ts';
 import { type Packed, packSkill } from '../pack.ts';
 import type { TypeCheck } from '../type-check.ts';
 import {
@@ -75,7 +77,9 @@ export async function testSkillFolder(
     await writeFile(file, JSON.stringify(job));
     const hasCases = job.examples.length + job.tapes.length > 0;
     const run = (files: readonly string[]): Promise<TestResults> =>
-      files.length === 0 ? Promise.resolve(NOTHING) : runTests(folder, files, file, signal);
+      files.length === 0
+        ? Promise.resolve(NOTHING)
+        : runTests(isActorFile(folder) ? dirname(folder) : folder, files, file, signal);
     const first = await run(hasCases ? [fileURLToPath(own('cases-main'))] : []);
     const ran = merged(
       first,
@@ -128,7 +132,9 @@ function jsonOr(text: string): unknown {
   }
 }
 
+/** The tests of `room.ts` are in `room.test.ts` beside it. */
 async function testsIn(folder: string): Promise<readonly string[]> {
+  if (isActorFile(folder)) return [folder.replace(/\.\w+$/, '.test$&')].filter(existsSync);
   const found: string[] = [];
   const queue = [folder];
   for (let at = queue.shift(); at !== undefined && found.length < FILES_MAX; at = queue.shift()) {

@@ -42,6 +42,8 @@ export function openBucket(
     cluster,
     name: BUCKETS[bucket],
     replicas,
+    // A busy server can take seconds to create a bucket, and a timeout would fail the start.
+    timeoutMs: 10_000,
     timers: ports.timers,
     log: silentLog(ports.clock),
     // Halt orders are signed and stay readable.

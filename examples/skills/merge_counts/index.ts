@@ -7,6 +7,10 @@ interface Piece {
   top: [string, number][];
 }
 
+/** A file name or a word must not become Markdown or HTML, or end its table cell. */
+const escaped = (text: string): string =>
+  text.replace(/[\p{Cc}\p{Bidi_Control}]/gu, ' ').replace(/[\\`*[\]<&|~]|\b_|_\b/g, '\\$&');
+
 export default function mergeCounts({ pieces }: { pieces: Piece[] }): string {
   const files = new Map<string, Piece>();
   const counts = new Map<string, number>();
@@ -19,7 +23,7 @@ export default function mergeCounts({ pieces }: { pieces: Piece[] }): string {
     for (const [word, count] of piece.top) counts.set(word, (counts.get(word) ?? 0) + count);
   }
   const rows = [...files.values()].map(
-    (f) => `| ${f.name} | ${f.lines} | ${f.words} | ${f.bytes} | ${f.columns || ''} |`,
+    (f) => `| ${escaped(f.name)} | ${f.lines} | ${f.words} | ${f.bytes} | ${f.columns || ''} |`,
   );
   const top = [...counts].sort(([a, m], [b, n]) => n - m || (a < b ? -1 : 1)).slice(0, 10);
   return [
@@ -31,7 +35,7 @@ export default function mergeCounts({ pieces }: { pieces: Piece[] }): string {
     '|---|---|---|---|---|',
     ...rows,
     '',
-    `Most frequent words: ${top.map(([word, count]) => `${word} (${count})`).join(', ')}.`,
+    `Most frequent words: ${top.map(([word, count]) => `${escaped(word)} (${count})`).join(', ')}.`,
     '',
   ].join('\n');
 }

@@ -19,7 +19,7 @@ import {
   wrap,
 } from '../../../cli/shared/output.ts';
 import { printTable, type Row } from '../../../cli/shared/table.ts';
-import { errorOf, failure, valueIn } from '../../../contracts/index.ts';
+import { errorOf, failure, printable, valueIn } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
 import type { Balance } from '../accounts-reader.ts';
 import type { AccountStatement } from '../ledger/ledger.ts';
@@ -90,7 +90,7 @@ function entryRow({ atMs, order, moves }: Entry, account: string): Row {
 /** Describes a ledger order in one line. */
 export function describeOrder(order: Order): string {
   const { id, job, claim, dispute, note } = Object(order);
-  return `${order.kind} ${id ?? job ?? claim?.job ?? dispute}${note ? `: ${note}` : ''}`;
+  return `${order.kind} ${id ?? job ?? claim?.job ?? dispute}${note ? `: ${printable(String(note))}` : ''}`;
 }
 
 export const transferCommand = (move: Move, options: TransferOptions) =>

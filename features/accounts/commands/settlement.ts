@@ -3,7 +3,7 @@
  * trusting its owner.
  */
 import { appendFileSync, rmSync } from 'node:fs';
-import { open } from 'node:fs/promises';
+import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type EachNodeOptions, type NodeClient, withNodes } from '../../../cli/shared/each-node.ts';
 import {
@@ -25,7 +25,7 @@ import {
   success,
   valueIn,
 } from '../../../contracts/index.ts';
-import { makeFolder, realPorts } from '../../../host/index.ts';
+import { linesOf, makeFolder, realPorts } from '../../../host/index.ts';
 import { BILL_DAYS, type Bill } from '../bills.ts';
 import type { Entry } from '../ledger/postings.ts';
 import { type AnySeal, type Settlement, verifyLedgerExport } from '../ledger/settlement.ts';
@@ -102,11 +102,17 @@ function transactionOf({ number, atMs, order, moves }: Entry): readonly string[]
   return moves.length === 0 ? [] : [head, ...postings, ''];
 }
 
+/** Yields each line without its ending. An undecodable line is empty, so verification refuses it. */
+async function* exportedLines(handle: FileHandle): AsyncIterable<string> {
+  for await (const line of linesOf(handle.createReadStream()))
+    yield line.ok ? line.text.replace(/\r?\n$/, '') : '';
+}
+
 /** Fails with FILE_UNREADABLE or BOOKS_REFUSED. */
 async function settle(file: string, onEntry?: (entry: Entry) => void): Promise<Result<Settlement>> {
   try {
     await using handle = await open(file);
-    const found = await verifyLedgerExport(handle.readLines(), (entry) => {
+    const found = await verifyLedgerExport(exportedLines(handle), (entry) => {
       if (entry.number % PROGRESS_ENTRIES === 0) printNote(`${entry.number} entries verified`);
       onEntry?.(entry);
     });

@@ -13,7 +13,7 @@ import {
   reportError,
   wrap,
 } from '../../../cli/shared/output.ts';
-import { failure } from '../../../contracts/index.ts';
+import { failure, markdownText } from '../../../contracts/index.ts';
 import { readLastStart } from '../../../data-directory/index.ts';
 import { realPorts } from '../../../host/index.ts';
 import { VERSION } from '../../../host/package-file.ts';
@@ -143,7 +143,7 @@ function show(period: string, sections: Record<string, Counts>, lastHash: string
   printLine(`# Transparency report\n\n${period}`);
   for (const [title, figures] of Object.entries(sections)) {
     const rows = Object.entries(figures).map(
-      ([name, value]) => `- ${LABELS[name] ?? name}: ${value}`,
+      ([name, value]) => `- ${markdownText(LABELS[name] ?? name)}: ${value}`,
     );
     printLine(`\n## ${LABELS[title] ?? title}\n\n${rows.join('\n') || 'None.'}`);
   }

@@ -7,18 +7,11 @@ import {
   operation,
 } from '../../../api/http/index.ts';
 import { closed, failure, success } from '../../../contracts/index.ts';
-import { handleMcp } from './mcp.ts';
-import {
-  ChatSchema,
-  CompletionSchema,
-  completeChat,
-  EmbedSchema,
-  embedTexts,
-  listModels,
-  ModelSchema,
-  openAiError,
-  VectorsSchema,
-} from './openai-routes.ts';
+import { CompletionSchema, completeChat } from './openai/chat.ts';
+import { ChatSchema } from './openai/chat-request.ts';
+import { EmbedSchema, embedTexts, VectorsSchema } from './openai/embeddings.ts';
+import { openAiError } from './openai/errors.ts';
+import { listModels, ModelSchema } from './openai/models.ts';
 
 const OPENAI_PATHS = /^\/v1\/(chat|models|embeddings)\b/;
 
@@ -78,7 +71,8 @@ const OPERATIONS: readonly Operation[] = [
 
 export const http: HttpExtension = {
   operations: OPERATIONS,
-  problemFields: (problem, path) => (OPENAI_PATHS.test(path) ? openAiError(problem) : undefined),
+  problemFields: (problem, path, error) =>
+    OPENAI_PATHS.test(path) ? openAiError(problem, error) : undefined,
   mount: ({ version }) => ({
     // MCP clients also try GET, for a stream of notifications. The 405 tells them that there is none.
     routes: [
@@ -87,7 +81,7 @@ export const http: HttpExtension = {
         path: '/mcp',
         role: 'runner',
         maxBodyBytes: INPUT_BYTES,
-        handle: (exchange) => handleMcp(exchange, version),
+        handle: async (exchange) => (await import('./mcp/server.ts')).handleMcp(exchange, version),
       },
     ],
   }),

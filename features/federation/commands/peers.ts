@@ -3,7 +3,7 @@
  * `peers.yaml`.
  */
 
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseDocument, stringify } from 'yaml';
 import {
@@ -28,7 +28,7 @@ import {
   success,
 } from '../../../contracts/index.ts';
 import { groupDirOf, keySeedOf } from '../../../data-directory/index.ts';
-import { realHttpClient, realPorts } from '../../../host/index.ts';
+import { readTextFile, realHttpClient, realPorts } from '../../../host/index.ts';
 import { writeFileDurably } from '../../../store/index.ts';
 import { silentLog } from '../../../telemetry/index.ts';
 import { newSeed, withoutPassword } from '../../../transport/index.ts';
@@ -191,7 +191,9 @@ function change(
 ): Result<void> {
   const file = join(folderOf(data), PEERS_FILE);
   try {
-    const before = existsSync(file) ? readFileSync(file, 'utf8') : stringify({ name: 'new' });
+    const text = existsSync(file) ? readTextFile(file) : success(stringify({ name: 'new' }));
+    if (!text.ok) return text;
+    const before = text.value;
     const current = parsePeers(before, file, key);
     if (!current.ok) return current;
     const document = parseDocument(before);

@@ -16,8 +16,10 @@ interface Offer {
 }
 
 /**
- * Builds the card and signs its canonical JSON as a JWS (RFC 7515). It has no empty fields, because
- * readers remove those before they verify the signature.
+ * Builds the card and signs its canonical JSON as a JWS (RFC 7515).
+ *
+ * A2A requires `skills` even if it is empty, also in what is signed. Its JavaScript SDK removes empty
+ * fields before it verifies, so such a card has a second signature without the field.
  */
 export function cardOf({ name, key }: Federation, { url, version, skills }: Offer) {
   const offered = [...Map.groupBy(skills, (skill) => skill.name)].map(([id, all]) => ({
@@ -36,13 +38,16 @@ export function cardOf({ name, key }: Federation, { url, version, skills }: Offe
     capabilities: { streaming: false },
     defaultInputModes: ['application/json'],
     defaultOutputModes: ['application/json'],
-    ...(offered.length > 0 ? { skills: offered } : {}),
   };
   const encoded = (value: unknown) => Buffer.from(canonicalJson(value)).toString('base64url');
   const header = encoded({ alg: 'EdDSA', typ: 'JOSE', kid: key.text });
-  const signature = Buffer.from(key.sign(Buffer.from(`${header}.${encoded(card)}`)));
+  const sign = (payload: object) => {
+    const signature = Buffer.from(key.sign(Buffer.from(`${header}.${encoded(payload)}`)));
+    return { protected: header, signature: signature.toString('base64url') };
+  };
+  const complete = { ...card, skills: offered };
   return {
-    ...card,
-    signatures: [{ protected: header, signature: signature.toString('base64url') }],
+    ...complete,
+    signatures: (offered.length > 0 ? [complete] : [complete, card]).map(sign),
   };
 }

@@ -30,7 +30,7 @@ export const http: HttpExtension = {
 
     /** The card is public, so requests for it reach the node one at a time. */
     function answerCard({ request }: PublicExchange): Promise<Result<unknown>> {
-      const scheme = request.socket instanceof TLSSocket ? 'https' : 'http';
+      const scheme = context.behindProxy || request.socket instanceof TLSSocket ? 'https' : 'http';
       const url = `${scheme}://${request.headers.host}${PEER_PATH}`;
       return cardRequests.take(CARD_PATH, () => gateway.card(url));
     }

@@ -3,56 +3,42 @@
  * replies that clients received.
  */
 import { existsSync, readFileSync } from 'node:fs';
-import type { StateChange } from '../../../contracts/index.ts';
 
-interface Write {
-  readonly holder: string;
-  readonly nonce: string;
-  readonly token: number;
-  readonly version: number;
+/** A record of a partition's log, as far as it is checked. */
+export interface LoggedWrite {
+  /** `<writer>.<count>`. Each period of ownership has its own writer. */
+  readonly id: string;
+  readonly position: number;
+  readonly previous: number;
+  readonly isClaim?: true;
+  readonly owner: { readonly node: string };
 }
 
-/** Checks every write that the store accepted, in order. */
+const writerOf = ({ id }: LoggedWrite): string => id.slice(0, id.lastIndexOf('.'));
+
+/** Checks every record that the partitions' logs accepted, in order. */
 export class StoreChecker {
   readonly violations: string[] = [];
   writes = 0;
-  /**
-   * The number of writes that were not observed, because a watch delivers only the last of several
-   * rapid ones.
-   */
+  /** How often records were trimmed before they were read. */
   missed = 0;
   failOvers = 0;
-  readonly #last = new Map<string, Write>();
-  readonly #owners = new Map<string, string>();
+  readonly #last = new Map<string, LoggedWrite>();
 
-  readonly hear = (change: StateChange): void => {
-    if (change.kind !== 'entry') return;
-    const { holder, token, version } = change.value as unknown as {
-      readonly holder: string;
-      readonly token: { readonly revision: number; readonly nonce: string };
-      readonly version: number;
-    };
-    const write = { holder, nonce: token.nonce, token: token.revision, version };
-    const last = this.#last.get(change.key);
-    // After a NATS outage, the watch restarts and delivers entries again.
-    if (last && last.token === token.revision && last.version === version) return;
+  hear(log: string, write: LoggedWrite): void {
+    const last = this.#last.get(log);
     this.writes++;
-    const epoch = `${change.key}@${write.token}`;
-    const writer = `${holder}/${write.nonce}`;
-    const owner = this.#owners.get(epoch) ?? writer;
-    this.#owners.set(epoch, owner);
-    if (owner !== writer) this.violations.push(`${epoch}: written by ${owner} and ${writer}`);
-    this.#last.set(change.key, write);
+    this.#last.set(log, write);
     if (!last) return;
-    if (write.token < last.token)
-      this.violations.push(`${change.key}: token ${write.token} after ${last.token}`);
-    if (write.holder !== last.holder) this.failOvers++;
-    const isNewOwner = write.token !== last.token;
-    const steps = write.version - last.version;
-    if (steps < 0)
-      this.violations.push(`${change.key}: version ${write.version} after ${last.version}`);
-    this.missed += Math.max(0, steps - (isNewOwner ? 0 : 1));
-  };
+    if (write.owner.node !== last.owner.node) this.failOvers++;
+    if (write.position <= last.position || write.previous < last.position)
+      this.violations.push(`${log}: position ${write.position} does not follow ${last.position}`);
+    else if (write.previous > last.position) this.missed++;
+    else if (!write.isClaim && writerOf(write) !== writerOf(last))
+      this.violations.push(
+        `${log}: written by ${last.owner.node} and ${write.owner.node} without a claim`,
+      );
+  }
 }
 
 interface ActivationSpan {

@@ -121,7 +121,10 @@ export async function runDrill(options: DrillOptions): Promise<DrillReport> {
 }
 
 /** The first node founds the cluster and invites the others. Each uses a different nats-server. */
-async function formCluster(nodes: readonly DrillNode[], urls: readonly string[]): Promise<void> {
+export async function formCluster(
+  nodes: readonly DrillNode[],
+  urls: readonly string[],
+): Promise<void> {
   const [founder, ...others] = nodes as readonly [DrillNode, ...DrillNode[]];
   await founder.provision();
   await Promise.all([founder.start(urls[0] as string), ...others.map((node) => node.provision())]);

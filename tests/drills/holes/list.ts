@@ -159,7 +159,7 @@ export const HOLES: readonly Hole[] = [
   {
     name: "a packaged actor's state is not validated",
     file: 'sandbox/run/schema-rules.ts',
-    from: "{ at: ['state'], pointer: '/state', schema: state },",
+    from: "{ at: ['state'], pointer: '/state', schema: state, unless: 'stopped' },",
     to: '',
     tests: ['security/module-actors.test.ts', 'integration/actors/module-actors.test.ts'],
   },

@@ -147,7 +147,7 @@ const ACTORS: readonly Mutant[] = [
   {
     name: 'an at-most-once call is retried',
     file: 'runs/engine/retry-policy.ts',
-    from: '  if (isOnce(skill) && !isLost(error)) return null;\n',
+    from: '  if (isOnce(skill) && !isRepeatable) return null;\n',
     to: '',
   },
   {
@@ -159,7 +159,7 @@ const ACTORS: readonly Mutant[] = [
   {
     name: 'a replay performs real effects instead of reading the effect log',
     file: 'sandbox/run/hosted-run.ts',
-    from: 'if (this.#replayer) this.#replay(this.#replayer, frame);\n    else void this.#serve(frame);',
+    from: 'if (this.#replayer) this.#replay(this.#replayer, frame);\n    else if (this.#hold?.admit(frame) !== false) void this.#serve(frame);',
     to: 'void this.#serve(frame);',
   },
   {

@@ -2,16 +2,18 @@
  * Sandboxed actors from skill packages on a single node: state per key, typed errors, reminders and
  * upgrades.
  */
+
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { Json, Result } from '../../../contracts/index.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
 import { packageOf } from '../../../skills/index.ts';
 import { startNode } from '../../../start.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
 import { COUNTER_SOURCE, counterModule } from '../../support/counter-module.ts';
+import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 
 let node: SkeinNode;
@@ -206,6 +208,30 @@ describe('an actor from a package', () => {
     expect(await go('ann', 'key0')).toEqual([1, 2]);
   });
 
+  it('processes each message once and in order when the queued turns of a key are batched', async () => {
+    const source =
+      'export const actor = { receive: { go: (state) => (state.n = (state.n ?? 0) + 1) } };';
+    const actor = { messages: { go: { input: true } }, resident: true };
+    const about = { name: 'hot', version: '1.0.0', description: 'Counts.' };
+    valueIn(
+      await node.register(packageOf({ ...about, input: false, output: false, actor }, source)),
+    );
+    const asks = vi.spyOn(node.system, 'ask');
+    const isBatch = ([, , call]: readonly unknown[]) => Object(call).entry?.batch?.[1]?.follows;
+    let count = 0;
+    await until('queued turns have been batched', async () => {
+      // The second message with each idempotency key is a repeat, which the batch must not count.
+      const numbers = [1, 2, 3, 2, 4, 5, 1, 6].map((at) => count + at);
+      const replies = numbers.map((number) =>
+        node.actors.ask({ skill: 'hot', key: 'k', type: 'go', idempotencyKey: `m${number}` }),
+      );
+      expect((await Promise.all(replies)).map(valueIn)).toEqual(numbers);
+      count += 6;
+      return asks.mock.calls.filter(isBatch).length > 3;
+    });
+    asks.mockRestore();
+  });
+
   it('fails with SKILL_NOT_FOUND when no node has the package', async () => {
     const message = { skill: 'nowhere', key: 'k', type: 'x', timeoutMs: 500 };
     expect(codeIn(await node.actors.ask(message))).toBe('SKILL_NOT_FOUND');
@@ -213,7 +239,7 @@ describe('an actor from a package', () => {
 });
 
 describe('on a node without a cluster', () => {
-  it('an actor keeps its state and reminders across a restart', async () => {
+  it('an actor keeps its state and reminders across a restart', FULL, async () => {
     const data = mkdtempSync(join(tmpdir(), 'skein-actors-'));
     const options = { dataDir: data, threads: 1, warmHosts: 0, actorGrants: { log: true } };
     try {
@@ -233,30 +259,34 @@ describe('on a node without a cluster', () => {
     }
   });
 
-  it("the operator's policy governs an actor's host calls and whether its turns run", async () => {
-    const data = mkdtempSync(join(tmpdir(), 'skein-actors-'));
-    const policyFile = join(data, 'policy.cedar');
-    const keeps = '@id("keep") permit (principal, action in Action::"kv", resource);';
-    const frozen = `${keeps}\n@id("freeze") forbid (principal, action == Action::"run", resource);`;
-    const outcome = async (on: SkeinNode, type: string) => {
-      const reply = await on.actors.ask({ skill: 'counter', key: 'ruled', type, payload: 7 });
-      return reply.ok ? reply.value : reply.error.code;
-    };
-    try {
-      for (const [policy, expected] of [
-        [keeps, [7, 7]],
-        ['', ['POLICY_DENIED', 7]],
-        [frozen, ['POLICY_DENIED', 'POLICY_DENIED']],
-      ] as const) {
-        writeFileSync(policyFile, policy);
-        const options = { dataDir: 'memory', threads: 1, warmHosts: 0, policyFile } as const;
-        const ruled = valueIn(await startNode(options));
-        valueIn(await ruled.register(counterModule()));
-        expect([await outcome(ruled, 'remember'), await outcome(ruled, 'add')]).toEqual(expected);
-        await ruled.close();
+  it(
+    "the operator's policy governs an actor's host calls and whether its turns run",
+    FULL,
+    async () => {
+      const data = mkdtempSync(join(tmpdir(), 'skein-actors-'));
+      const policyFile = join(data, 'policy.cedar');
+      const keeps = '@id("keep") permit (principal, action in Action::"kv", resource);';
+      const frozen = `${keeps}\n@id("freeze") forbid (principal, action == Action::"run", resource);`;
+      const outcome = async (on: SkeinNode, type: string) => {
+        const reply = await on.actors.ask({ skill: 'counter', key: 'ruled', type, payload: 7 });
+        return reply.ok ? reply.value : reply.error.code;
+      };
+      try {
+        for (const [policy, expected] of [
+          [keeps, [7, 7]],
+          ['', ['POLICY_DENIED', 7]],
+          [frozen, ['POLICY_DENIED', 'POLICY_DENIED']],
+        ] as const) {
+          writeFileSync(policyFile, policy);
+          const options = { dataDir: 'memory', threads: 1, warmHosts: 0, policyFile } as const;
+          const ruled = valueIn(await startNode(options));
+          valueIn(await ruled.register(counterModule()));
+          expect([await outcome(ruled, 'remember'), await outcome(ruled, 'add')]).toEqual(expected);
+          await ruled.close();
+        }
+      } finally {
+        rmSync(data, { recursive: true, force: true });
       }
-    } finally {
-      rmSync(data, { recursive: true, force: true });
-    }
-  });
+    },
+  );
 });

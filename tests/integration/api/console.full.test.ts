@@ -94,6 +94,7 @@ withChromium('the console', () => {
     expect(failed.state).toBe('failed');
     const { page, complaints: browserErrors } = await open();
     expect(page.url()).not.toContain(key);
+    await page.getByRole('link', { name: 'Runs', exact: true }).click();
     await page.getByRole('button', { name: 'failed' }).click();
     await page.getByRole('link', { name: /greetings/ }).click();
     await page.locator('.detail').getByText('Input', { exact: true }).waitFor();
@@ -244,6 +245,35 @@ withChromium('the console', () => {
     expect(browserErrors).toEqual([]);
   });
 
+  it('leads from the actor types through a search to the state and reminders of an actor', async () => {
+    valueIn(await node.register(valueIn(await loadSkillPackage('examples/skills/basket'))));
+    const odd = 'team/50% <b>ü';
+    const numbered = Array.from({ length: 51 }, (_, at) => `n${100 + at}`);
+    for (const name of [odd, ...numbered])
+      await client.ask('basket', name, 'add', { item: 'cocoa', count: 3 });
+    const { page, complaints: browserErrors } = await open(reader);
+    await page.getByRole('link', { name: 'Actors' }).click();
+    await page.getByRole('columnheader', { name: 'Overloaded actor' }).waitFor();
+    expect(await page.getByRole('columnheader', { name: 'Turns', exact: true }).count()).toBe(0);
+    await page.getByRole('link', { name: 'basket' }).click();
+    await page.getByRole('button', { name: 'Next page' }).click();
+    await page.getByRole('link', { name: 'n150' }).waitFor();
+    await page.getByRole('button', { name: 'Previous page' }).click();
+    await page.getByRole('link', { name: 'n100' }).waitFor();
+    await page.getByLabel('Key prefix').fill('team/');
+    await page.getByRole('link', { name: odd }).click();
+    await page.getByText('"cocoa": 3').waitFor();
+    await page.reload();
+    await page.getByRole('heading', { name: odd }).waitFor();
+    await page.getByRole('listitem').filter({ hasText: 'forget due in 7 d' }).waitFor();
+    await page.goBack();
+    await page.getByRole('link', { name: odd }).waitFor();
+    expect(await page.getByLabel('Key prefix').inputValue()).toBe('team/');
+    expect(browserErrors).toEqual([]);
+    const { page: operators } = await open(keyOf('operator'), '#/actors');
+    await operators.getByRole('columnheader', { name: 'Longest queue' }).waitFor();
+  });
+
   it("shows a node's internals and resends a dead letter", async () => {
     const nobody = valueIn(node.system.refAt(`skein://${node.id}/main/root/nobody`));
     node.system.tell(nobody, 'hello', null);
@@ -272,7 +302,7 @@ withChromium('the console', () => {
     await page.getByRole('listitem').filter({ hasText: 'disk-slow' }).waitFor();
     await page.getByRole('button', { name: 'Start experiment' }).click();
     await page.getByText('under way').first().waitFor();
-    await page.getByRole('link', { name: 'Runs' }).click();
+    await page.getByRole('link', { name: 'Runs', exact: true }).click();
     await page.getByText('Faults are being injected').waitFor();
     await page.getByRole('button', { name: 'Stop all faults' }).click();
     await page.getByText('Faults are being injected').waitFor({ state: 'detached' });
@@ -297,6 +327,9 @@ withChromium('the console', () => {
         `#/runs/${id}/trace`,
         '#/waiting',
         '#/skills',
+        '#/actors',
+        '#/actors/basket',
+        '#/actors/basket/key/ada',
         '#/nodes',
         '#/chaos',
       ]) {

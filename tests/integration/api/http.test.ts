@@ -194,7 +194,7 @@ it('hides a run from other tenants and does not let them change it', async () =>
   await until('the run is waiting', async () => (await summary()).state === 'waiting');
   const before = await summary();
   for (const { method, path } of OPERATIONS) {
-    const body = path.endsWith('signal')
+    const body = /\/(signal|query)$/.test(path)
       ? { name: 'canary' }
       : path === '/v1/runs'
         ? hello('Eve')
@@ -345,7 +345,7 @@ it('rejects an expired or revoked key', async () => {
   expect(await ask('/v1/runs', { key: gone })).toMatchObject({ status: 401 });
 });
 
-it('enforces tenant quotas under concurrent requests', async () => {
+it('enforces tenant quotas under concurrent requests', FULL, async () => {
   const [busy, fast] = [keyOf('busy'), keyOf('fast')];
   const file = join(dataDir, 'tenants.yaml');
   const rules =
@@ -519,8 +519,26 @@ it('offers skills as MCP tools', async () => {
   expect(JSON.stringify(wrong.content)).toContain('unknown field nam');
   const ran = await ask('/v1/runs?plan=hello&limit=1');
   expect(ran.answer.runs).toMatchObject([{ state: 'succeeded' }]);
+  await expect(client.callTool({ name: 'helo' })).rejects.toMatchObject({ code: -32_602 });
   await client.close();
   await expect(connect(reader)).rejects.toThrow();
+});
+
+it('reports an unavailable node as an MCP error, not as an empty list of tools', async () => {
+  const place = { dataDir: join(dataDir, 'no-node'), host: '127.0.0.1', port: 0 };
+  const alone = valueIn(
+    await startHttpServer({ ...place, keys, ports: realPorts, version: '1', extensions }),
+  );
+  const client = new Client({ name: 'agent', version: '1' });
+  const requestInit = { headers: { authorization: `Bearer ${ada}` } };
+  await client.connect(
+    new StreamableHTTPClientTransport(new URL(`${alone.url}/mcp`), { requestInit }),
+  );
+  const fault = { code: -32_603, data: { retryable: true } };
+  await expect(client.listTools()).rejects.toMatchObject(fault);
+  await expect(client.callTool({ name: 'hello' })).rejects.toMatchObject(fault);
+  await client.close();
+  await alone.close();
 });
 
 it('accepts only clients with a certificate from the configured CA', async () => {

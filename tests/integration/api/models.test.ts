@@ -32,15 +32,24 @@ const asked: {
   readonly model: string;
 }[] = [];
 const { promise: nextWord, resolve: continueStream } = Promise.withResolvers<void>();
+/** If set, the provider's next response. */
+let scripted: { body: object; status?: number; headers?: Record<string, string> } | undefined;
 const provider = createServer(async (request, response) => {
   let text = '';
   for await (const chunk of request) text += chunk;
   const body = JSON.parse(text);
   asked.push(body);
+  if (scripted) {
+    response.writeHead(scripted.status ?? 200, scripted.headers).end(JSON.stringify(scripted.body));
+    scripted = undefined;
+    return;
+  }
   if (request.url === '/embeddings') {
     const data = body.input.map((word: string, index: number) => ({
       index,
-      embedding: [word.length, 0.1234567891],
+      embedding: word.startsWith('long')
+        ? [Number(word.slice(4)), ...new Array(1_535).fill(-0.01234567)]
+        : [word.length, 0.1234567891],
     }));
     return void response.end(JSON.stringify({ data: data.reverse(), usage: { prompt_tokens: 3 } }));
   }
@@ -232,6 +241,191 @@ it("enforces a tenant's daily token and cost quotas", async () => {
   writeFileSync(tenants, 'tenants: {}');
 });
 
+const script = (message: object, finish_reason = 'stop'): void => {
+  scripted = { body: { choices: [{ message, finish_reason }] } };
+};
+const weather = {
+  type: 'function',
+  function: { name: 'weather', parameters: {}, strict: true },
+} as const;
+
+it('passes the options of official clients on to the provider', async () => {
+  const options = {
+    top_p: 0.9,
+    seed: 7,
+    stop: ['END'],
+    frequency_penalty: 0.5,
+    presence_penalty: -0.5,
+    reasoning_effort: 'low' as const,
+    user: 'ada',
+    store: true,
+    metadata: { team: 'a' },
+    parallel_tool_calls: false,
+    tool_choice: { type: 'function' as const, function: { name: 'weather' } },
+    response_format: {
+      type: 'json_schema' as const,
+      json_schema: { name: 'city', strict: true, schema: { type: 'object', $defs: {} } },
+    },
+  };
+  await client.chat.completions.create({
+    ...options,
+    model: 'small',
+    max_completion_tokens: 20,
+    tools: [weather],
+    messages: [
+      { role: 'system', content: 'Be kind.' },
+      { role: 'developer', content: [{ type: 'text', text: 'Be brief.' }] },
+      { role: 'user', name: 'ada', content: 'hello' },
+    ],
+  });
+  expect(asked.at(-1)).toMatchObject({
+    ...options,
+    max_tokens: 20,
+    tools: [weather],
+    messages: [
+      { role: 'system', content: 'Be kind.\n\nBe brief.' },
+      { role: 'user', name: 'ada', content: 'hello' },
+    ],
+  });
+  await client.chat.completions.create({ ...chat, response_format: { type: 'json_object' } });
+  expect(asked.at(-1)).toMatchObject({ response_format: { type: 'json_object' } });
+});
+
+it('treats null as unset, and names what it cannot pass on', async () => {
+  const nulls = (names: string) => Object.fromEntries(names.split(' ').map((name) => [name, null]));
+  const dumped = {
+    role: 'assistant',
+    content: 'a',
+    ...nulls('tool_calls refusal audio function_call annotations'),
+  };
+  const unset = nulls('n stream_options tools tool_choice user response_format logit_bias seed');
+  const create = (more: object) => client.chat.completions.create({ ...chat, ...more });
+  await create({ ...unset, messages: [dumped, ...chat.messages] });
+  expect(asked.at(-1)?.messages[0]).toEqual({ role: 'assistant', content: 'a' });
+  await expect(create({ n: 2 })).rejects.toThrow(/400.*body\/n.*not supported/);
+  const image = { role: 'user', content: [{ type: 'image_url', image_url: { url: 'data:,' } }] };
+  await expect(create({ messages: [image] })).rejects.toThrow(/400.*image_url/);
+  await expect(client.embeddings.create({ model: 'near', input: [[1]] })).rejects.toThrow(
+    /400.*token IDs/,
+  );
+});
+
+it('returns refusals and truncated tool calls as successes, as OpenAI does', async () => {
+  script({ content: null, refusal: 'no' });
+  const refused = await client.chat.completions.create(chat);
+  expect(refused.choices).toMatchObject([{ message: { content: '', refusal: 'no' } }]);
+  script({ content: null, refusal: 'no' });
+  expect(await client.chat.completions.stream(chat).finalMessage()).toMatchObject({
+    refusal: 'no',
+  });
+  const tool_calls = [{ id: 'a', function: { name: 'weather', arguments: '{"ci' } }];
+  script({ tool_calls }, 'length');
+  const cut = await client.chat.completions.create({ ...chat, tools: [weather] });
+  expect(cut.choices).toMatchObject([{ finish_reason: 'length', message: { tool_calls } }]);
+});
+
+it('lets a client send reasoning and signatures back', async () => {
+  const call = { id: 'a', type: 'function', function: { name: 'weather', arguments: '{}' } };
+  const tool_calls = [{ ...call, extra_content: { google: { thought_signature: 'signed' } } }];
+  const said = { reasoning_content: 'I think', tool_calls };
+  script(said, 'tool_calls');
+  const { choices } = await client.chat.completions.create({ ...chat, tools: [weather] });
+  const result = { role: 'tool' as const, tool_call_id: 'a', content: '-3' };
+  const messages = [...chat.messages, ...choices.map(({ message }) => message), result];
+  await client.chat.completions.create({ ...chat, messages, tools: [weather] });
+  expect(asked.at(-1)?.messages[1]).toMatchObject(said);
+});
+
+it("sends an agent's reasoning and signatures back with the result of its tool", async () => {
+  const made = { name: 'hello', arguments: '{}' };
+  const extra_content = { google: { thought_signature: 'signed' } };
+  const tool_calls = [{ id: 'a', type: 'function', function: made, extra_content }];
+  const said = { reasoning_content: 'I think', tool_calls };
+  script(said, 'tool_calls');
+  const input = { model: 'small', prompt: 'hello' };
+  const steps = [{ id: 'ask', skill: 'ask_model', input, tools: ['hello'] }];
+  const plan = { plan: 'agent', grants: { llm: { models: ['small'] } }, steps };
+  expect(await node.execute({ target: { kind: 'plan', plan }, input: {} })).toMatchObject({
+    ok: true,
+  });
+  expect(asked.at(-1)?.messages).toMatchObject([{ role: 'user' }, said, { role: 'tool' }]);
+});
+
+it('relays a 64-bit ID in tool arguments, and refuses one that it would round', async () => {
+  const made = { name: 'weather', arguments: '{"station":9007199254740993}' };
+  const tool_calls = [{ id: 'a', type: 'function', function: made }];
+  script({ tool_calls }, 'tool_calls');
+  const { choices } = await client.chat.completions.create({ ...chat, tools: [weather] });
+  expect(choices).toMatchObject([{ message: { tool_calls } }]);
+  const result = { role: 'tool' as const, tool_call_id: 'a', content: '-3' };
+  const messages = [...chat.messages, ...choices.map(({ message }) => message), result];
+  await client.chat.completions.create({ ...chat, messages, tools: [weather] });
+  expect(asked.at(-1)?.messages[1]).toMatchObject({ tool_calls });
+  const seed = JSON.rawJSON('9007199254740993');
+  await expect(client.chat.completions.create({ ...chat, seed })).rejects.toThrow(
+    /400.*seed.*9007199254740993/,
+  );
+});
+
+it('ask_model keeps the digits of a 64-bit ID, or fails with its path', async () => {
+  const run = (id: object) => {
+    script({ content: '{"id":9007199254740993}' });
+    const input = { model: 'small', prompt: 'Which?', schema: { properties: { id } } };
+    const grants = { llm: { models: ['small'] } };
+    return node.execute({ target: { kind: 'skill', skill: 'ask_model' }, input, grants });
+  };
+  expect(JSON.stringify(await run({}))).toContain('"value":{"id":"9007199254740993"}');
+  const before = asked.length;
+  expect(await run({ type: 'integer' })).toMatchObject({
+    error: { message: expect.stringMatching(/would be rounded.*\/id/), retryable: false },
+  });
+  expect(asked).toHaveLength(before + 1);
+});
+
+it("passes on the provider's delay and error code", async () => {
+  scripted = { status: 429, headers: { 'retry-after': '30' }, body: {} };
+  const busy = await client.chat.completions.create(chat).catch((thrown) => thrown);
+  expect([busy.status, busy.headers.get('retry-after')]).toEqual([429, '30']);
+  const error = { code: 'context_length_exceeded', message: 'Too long' };
+  scripted = { status: 400, body: { error } };
+  await expect(client.chat.completions.create(chat)).rejects.toMatchObject({
+    status: 400,
+    code: error.code,
+  });
+});
+
+it('embeds more texts than fit into one call', async () => {
+  const input = Array.from({ length: 101 }, (_, at) => `long${at}`);
+  const { data } = await client.embeddings.create({ model: 'near', input });
+  expect(data.map(({ embedding }) => `long${embedding[0]}`)).toEqual(input);
+});
+
+it('ask_model sends one system message and no user message after a tool result', async () => {
+  const calls = [{ id: 'a', tool: 'weather', input: {} }];
+  const input = {
+    model: 'small',
+    schema: { type: 'object' },
+    messages: [{ role: 'system', content: 'Be kind.' }, ...chat.messages],
+    tools: [{ name: 'weather', description: '', input: { type: 'object' } }],
+    turns: [{ said: { text: '', calls }, gave: [-3] }],
+    turnsLeft: 0,
+  };
+  const grants = { llm: { models: ['small'] } };
+  const run = () => node.execute({ target: { kind: 'skill', skill: 'ask_model' }, input, grants });
+  script({ content: '{}' });
+  expect(await run()).toMatchObject({ ok: true });
+  expect(asked.at(-1)?.messages).toMatchObject([
+    { role: 'system', content: expect.stringMatching(/JSON.*Be kind/s) },
+    { role: 'user' },
+    { role: 'assistant' },
+    { role: 'tool', content: expect.stringMatching(/^-3.*No more tools/s) },
+  ]);
+  const before = asked.length;
+  script({ content: null, refusal: 'no' });
+  expect(await run()).toMatchObject({ error: { code: 'SERVICE_REFUSED', retryable: false } });
+  expect(asked).toHaveLength(before + 1);
+});
+
 it('forecasts the policy decisions for model calls and notifications', async () => {
   const skein = new SkeinClient({ url: server.url, key: apiKey });
   const ask = '{ id: ask, skill: ask_model, input: { model: small, prompt: hi } }';
@@ -283,4 +477,14 @@ it('shows approvals only to their tenant, verifies votes, and applies the policy
     skill: 'hello',
     input: { name: 'Eve' },
   });
+});
+
+it('accepts 128 tools, as OpenAI does, and no more', async () => {
+  const tools = Array.from({ length: 129 }, (_, at) => ({
+    type: 'function' as const,
+    function: { name: `tool${at}` },
+  }));
+  await client.chat.completions.create({ ...chat, tools: tools.slice(1) });
+  expect(asked.at(-1)).toHaveProperty('tools.length', 128);
+  await expect(client.chat.completions.create({ ...chat, tools })).rejects.toThrow(/400.*tools/);
 });

@@ -53,3 +53,21 @@ it('a TypeScript plan loads like any other, and errors that its module throws ar
     error: { code: 'PLAN_INVALID' },
   });
 });
+
+it('prints a warning if a plan branches on a placeholder', async () => {
+  const order = file(
+    'unpaid.ts',
+    `import { plan } from 'skein/plan';
+     type Approval = (input: { name: string }) => { approved: boolean };
+     export default plan('order', {
+       steps: ({ step }) => {
+         const approval = step<Approval>('approval', 'signal', { name: 'paid' });
+         if (!approval.approved) throw new Error('unpaid');
+         return step('ship', 'hello', { name: 'Ada' });
+       },
+     });`,
+  );
+  const { stdout, stderr } = await skein(['plan', order], folder);
+  expect(stderr).toMatch(/warning: .*unpaid\.ts: Plan order branches on approval\.approved\./);
+  expect(parse(stdout).steps).toHaveLength(2);
+});

@@ -5,7 +5,7 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterEach, expect, it } from 'vitest';
-import { defineVirtualActor, place } from '../../../cluster/index.ts';
+import { defineVirtualActor, partitionOf, place } from '../../../cluster/index.ts';
 import { newCorrelationId } from '../../../contracts/index.ts';
 import type { AskResult } from '../../../kernel/index.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
@@ -28,14 +28,18 @@ function keysOf(...among: SkeinNode[]): readonly string[] {
   const candidates = among.map(({ id }) => ({ node: id, labels: {}, weight: 1 }));
   const all = Array.from({ length: 200 }, (_, at) => `key/${at}`);
   return among.flatMap(({ id }) =>
-    all.filter((key) => place(key, candidates)[0]?.node === id).slice(0, 6),
+    all
+      .filter((key) => place(`counter/${partitionOf(key, 32)}`, candidates)[0]?.node === id)
+      .slice(0, 6),
   );
 }
 
 async function startMember(first?: SkeinNode): Promise<SkeinNode> {
   const cluster = first ? { join: valueIn(first.invite('next')) } : { name: 'virtual' };
   const options = { dataDir: 'memory', threads: 1, warmHosts: 0, cluster } as const;
-  const node = valueIn(await startNode({ ...options, virtual: { terms: TERMS } }));
+  const node = valueIn(
+    await startNode({ ...options, virtual: { terms: TERMS, handOverAfterMs: 200 } }),
+  );
   nodes.push(node);
   valueIn(await node.virtual.register(counterOf(node.id)));
   return node;
@@ -102,7 +106,7 @@ it('runs in memory on a node without a cluster', async () => {
   expect(codeIn(await node.virtual.register({ ...counter, kind: 'late' }))).toBe('SYSTEM_STOPPING');
 });
 
-it('reports an overloaded actor in the metrics and the alerts', async () => {
+it('reports an overloaded actor in the metrics and the alerts', FULL, async () => {
   const options = { dataDir: 'memory', threads: 1, warmHosts: 0, metrics: { port: 0 } };
   const node = valueIn(await startNode(options));
   nodes.push(node);
@@ -124,13 +128,14 @@ it('reports an overloaded actor in the metrics and the alerts', async () => {
   await Promise.all(queued);
   const metrics = await (await fetch(new URL('/metrics', node.metricsUrl))).text();
   expect(metrics).toMatch(/^skein_virtual_refused_total\{.*kind="slow".*\} 1$/m);
+  expect(metrics).toMatch(/^skein_virtual_waiting_receivers\{.*kind="slow".*\} 0$/m);
   expect(metrics).toMatch(/^skein_virtual_turn_duration_seconds_count\{.*kind="slow".*\} 8$/m);
   expect(await node.alerts.list()).toMatchObject([
     { summary: expect.stringContaining(actor.address) },
   ]);
 });
 
-it('names the kind and key of an actor in its trace', async () => {
+it('names the kind and key of an actor in its trace', FULL, async () => {
   const node = valueIn(await startNode({ dataDir: 'memory', threads: 1, warmHosts: 0 }));
   nodes.push(node);
   const counter = counterOf(node.id);

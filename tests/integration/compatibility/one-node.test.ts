@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { callInProcess } from '../../../api/index.ts';
 import { valueIn } from '../../../contracts/index.ts';
 import { type SkeinNode, startNode } from '../../../index.ts';
-import { packageOf, readManifest } from '../../../skills/packages/skill-package.ts';
+import { packageOf, readManifest } from '../../../skills/index.ts';
 import { skillFolders } from '../../support/skill-folder.ts';
 import { until } from '../../support/until.ts';
 

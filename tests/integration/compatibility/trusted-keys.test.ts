@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { readClusterJson } from '../../../cluster/join/cluster-state.ts';
+import { ensureClusterJson, readClusterJson } from '../../../cluster/join/cluster-state.ts';
 import { BUCKETS, valueIn } from '../../../contracts/index.ts';
 import { NODE_FEATURES } from '../../../features.ts';
 import { realPorts } from '../../../host/index.ts';
@@ -50,6 +50,8 @@ withNats.describe('trustedKeys', () => {
         if (way.ok) await way.value.close();
         return way;
       },
+      /** Earlier releases let a second cluster form in the same buckets. */
+      enterUnchecked: () => valueIn(ensureClusterJson(dataDir, cluster, realPorts.random)),
       store: async (key: string) => {
         const connection = await dialTest(nats.url);
         const { timers, random } = realPorts;
@@ -64,10 +66,10 @@ withNats.describe('trustedKeys', () => {
     };
   }
 
-  it('gives one secret to nodes that start together, and none to a node that only trusts them', async () => {
+  it('gives one secret to nodes that start together, and refuses a node that only trusts them', async () => {
     const [a, b, stranger] = [member('together'), member('together'), member('together')];
     for (const entered of await Promise.all([a.enter(b), b.enter(a)])) valueIn(entered);
-    valueIn(await stranger.enter(a, b));
+    expect(await stranger.enter(a, b)).toMatchObject({ error: { code: 'NOT_A_MEMBER' } });
     expect(b.secret()).toBe(a.secret());
     expect(stranger.secret()).not.toBe(a.secret());
     expect([a.admits(b), b.admits(a), a.admits(stranger)]).toEqual([true, true, false]);
@@ -85,7 +87,7 @@ withNats.describe('trustedKeys', () => {
   it('keeps the secret that has stored data, even if another is older', async () => {
     const [empty, used] = [member('used'), member('used')];
     valueIn(await empty.enter(used));
-    valueIn(await used.enter());
+    used.enterUnchecked();
     await used.store('key');
     const secret = used.secret();
     valueIn(await used.enter(empty));
@@ -96,7 +98,7 @@ withNats.describe('trustedKeys', () => {
   it('refuses to join two clusters that both have stored data', async () => {
     const [a, b] = [member('both'), member('both')];
     valueIn(await a.enter(b));
-    valueIn(await b.enter());
+    b.enterUnchecked();
     await Promise.all([a.store('of-a'), b.store('of-b')]);
     const secret = b.secret();
     expect(await b.enter(a)).toMatchObject({ error: { details: { argument: 'trustedKeys' } } });

@@ -8,11 +8,13 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { type AgentCard, verifyAgentCardSignature } from '@a2a-js/sdk';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { startGateway } from '../../../api/http/index.ts';
 import { verifyReceipt } from '../../../bin/verify-receipt.mjs';
 import { makeAuthority } from '../../../cli/gateway/certificates.ts';
 import { type RunEventView, SkeinClient } from '../../../client.ts';
 import { type Json, type TenantId, valueIn } from '../../../contracts/index.ts';
 import { peerKeyOf } from '../../../features/federation/envelope.ts';
+import { loadHttpExtensions } from '../../../features.ts';
 import type { RunEvent } from '../../../runs/history/events.ts';
 import { summarizeTrace } from '../../../telemetry/trace-summary.ts';
 import { startTestNats } from '../../support/nats.ts';
@@ -247,37 +249,43 @@ describe('forwarding to a peer cluster', () => {
     expect(valueIn(there).budget).toEqual({ egressBytes: 5_000, cpuMs: 9_000 });
   });
 
-  it('asks for a separate approval of each call, although they share a correlation ID', async () => {
-    const forEach = { items: ['x', 'y'] };
-    const run = home.run({
-      steps: [{ id: 'a', skill: 'mill:note', forEach, input: { key: '${item}' } }],
-    });
-    const asked = await until('both calls wait for approval', async () => {
-      const all = valueIn(await mill.node.approvals.list(10));
-      return all.length === 2 && all;
-    });
-    for (const { approval, askedBy = '' } of asked) {
-      const events: RunEvent[] = [];
-      const left = new AbortController();
-      void mill.node.runs.follow(
-        askedBy.split('/')[0] ?? '',
-        (each) => events.push(each),
-        left.signal,
+  it(
+    'asks for a separate approval of each call, although they share a correlation ID',
+    FULL,
+    async () => {
+      const forEach = { items: ['x', 'y'] };
+      const run = home.run({
+        steps: [{ id: 'a', skill: 'mill:note', forEach, input: { key: '${item}' } }],
+      });
+      const asked = await until('both calls wait for approval', async () => {
+        const all = valueIn(await mill.node.approvals.list(10));
+        return all.length === 2 && all;
+      });
+      for (const { approval, askedBy = '' } of asked) {
+        const events: RunEvent[] = [];
+        const left = new AbortController();
+        void mill.node.runs.follow(
+          askedBy.split('/')[0] ?? '',
+          (each) => events.push(each),
+          left.signal,
+        );
+        await until('the run has recorded the approval request', () =>
+          events.some((each) => each.type === 'run.approval' && each.approval === approval),
+        );
+        left.abort();
+      }
+      const runId = await runIdIn(run.events);
+      await until('the run is suspended', () =>
+        run.events.some(({ type }) => type === 'run.parked'),
       );
-      await until('the run has recorded the approval request', () =>
-        events.some((each) => each.type === 'run.approval' && each.approval === approval),
-      );
-      left.abort();
-    }
-    const runId = await runIdIn(run.events);
-    await until('the run is suspended', () => run.events.some(({ type }) => type === 'run.parked'));
-    valueIn(await home.node.runs.cancel(runId, 'ada'));
-    for (const { askedBy = '' } of asked)
-      await until(
-        'the run is cancelled on the peer',
-        async () => (await stateThere(askedBy.split('/')[0] ?? '')).code === 'RUN_CANCELLED',
-      );
-  });
+      valueIn(await home.node.runs.cancel(runId, 'ada'));
+      for (const { askedBy = '' } of asked)
+        await until(
+          'the run is cancelled on the peer',
+          async () => (await stateThere(askedBy.split('/')[0] ?? '')).code === 'RUN_CANCELLED',
+        );
+    },
+  );
 
   it('lets a client follow the run on the forwarding cluster', async () => {
     const options = { name: 'shop', tenant: 'default', role: 'runner', expiresAtMs: null } as const;
@@ -537,6 +545,21 @@ describe('a peer cluster is reached', FULL, () => {
     expect(large).toMatchObject({ error: { code: 'FORWARD_REFUSED' } });
     await nats.close();
   });
+});
+
+it('names an https URL in the agent card when a proxy terminates TLS', async () => {
+  const gateway = await startGateway({
+    dataDir: mill.dataDir,
+    host: '127.0.0.1',
+    port: 0,
+    behindProxy: true,
+    extensions: await loadHttpExtensions(),
+    warn: () => undefined,
+  });
+  const { url, close } = valueIn(gateway);
+  const card = await (await fetch(`${url}/.well-known/agent-card.json`)).text();
+  await close();
+  expect(card).toContain(url.replace('http:', 'https:'));
 });
 
 it('serves an agent card that an A2A client can read and verify', async () => {

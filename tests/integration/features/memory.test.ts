@@ -96,32 +96,36 @@ it('hides a fact from other agents, other tenants and skills without a grant', a
   });
 });
 
-it('keeps facts across a restart, and erases forgotten facts from the database files', async () => {
-  await run('remember', { agent: 'support', text: 'Quagmire is the word of the day.' });
-  await world.restart();
-  const { facts } = valueIn(
-    await world.node.query({
-      kind: 'relevant-memories',
-      agent: 'support',
-      goal: 'quagmire',
-      limit: 1,
-    }),
-  );
-  expect(facts[0]?.text).toContain('Quagmire');
-  const bytes = () =>
-    readdirSync(dataDir)
-      .filter((name) => name.startsWith('memories.db'))
-      .map((name) => readFileSync(join(dataDir, name), 'latin1'))
-      .join();
-  expect(bytes()).toContain('Quagmire');
-  const forgotten = await run('forget', { agent: 'support', ids: [facts[0]?.id ?? ''] });
-  expect(forgotten).toMatchObject({ ok: true, value: 1 });
-  expect(await recall('support', 'quagmire', 50)).not.toContain(facts[0]?.text);
-  expect(bytes()).not.toContain('Quagmire');
-  for (const text of ['Zeppelin', 'a balloon'])
-    await run('remember', { agent: 'support', text, about: 'how Ada travels' });
-  expect(bytes()).not.toContain('Zeppelin');
-});
+it(
+  'keeps facts across a restart, and erases forgotten facts from the database files',
+  FULL,
+  async () => {
+    await run('remember', { agent: 'support', text: 'Quagmire is the word of the day.' });
+    await world.restart();
+    const { facts } = valueIn(
+      await world.node.query({
+        kind: 'relevant-memories',
+        agent: 'support',
+        goal: 'quagmire',
+        limit: 1,
+      }),
+    );
+    expect(facts[0]?.text).toContain('Quagmire');
+    const bytes = () =>
+      readdirSync(dataDir)
+        .filter((name) => name.startsWith('memories.db'))
+        .map((name) => readFileSync(join(dataDir, name), 'latin1'))
+        .join();
+    expect(bytes()).toContain('Quagmire');
+    const forgotten = await run('forget', { agent: 'support', ids: [facts[0]?.id ?? ''] });
+    expect(forgotten).toMatchObject({ ok: true, value: 1 });
+    expect(await recall('support', 'quagmire', 50)).not.toContain(facts[0]?.text);
+    expect(bytes()).not.toContain('Quagmire');
+    for (const text of ['Zeppelin', 'a balloon'])
+      await run('remember', { agent: 'support', text, about: 'how Ada travels' });
+    expect(bytes()).not.toContain('Zeppelin');
+  },
+);
 
 it(
   "uses the operator's embedding model across languages, and rejects an unknown model name",

@@ -163,7 +163,7 @@ it('names the part in which an exported run differs', () => {
   expect(() => verifyReceipt(receipt, { record: null })).toThrow();
 });
 
-it('exists for a failed run and for its failed step', async () => {
+it('exists for a failed run and for its failed step', FULL, async () => {
   const steps = [
     { id: 'good', skill: 'hello', input: { name: 'Ada' } },
     { id: 'bad', skill: 'file_parse', input: { name: 'a.pdf', text: 'x' }, needs: ['good'] },
@@ -178,7 +178,7 @@ it('exists for a failed run and for its failed step', async () => {
   expect(bad.predicate.calls).toMatchObject([{ step: 'bad', outcome: 'SKILL_THREW' }]);
 });
 
-it('is identical on every request, and exists for a single step', async () => {
+it('is identical on every request, and exists for a single step', FULL, async () => {
   const step = valueIn(await node.query({ kind: 'receipt', run, step: 'two' }));
   expect(verifyReceipt(step)).toMatchObject({
     predicate: { calls: [{ step: 'two' }] },

@@ -1,6 +1,7 @@
 import { MessageChannel, Worker } from 'node:worker_threads';
 import { describe, expect, it } from 'vitest';
 import { type RingEnd, ringEnds, ringPort } from '../../../host/ring-port.ts';
+import { Link } from '../../../transport/links/link.ts';
 import { until } from '../../support/until.ts';
 
 const MIB = 1024 * 1024;
@@ -33,6 +34,48 @@ describe('a ring port', () => {
     await until('all frames have arrived', () => got.length === sizes.length);
     expect(got).toEqual(sizes.map((size, index) => [index, size]));
     expect(here.backlogBytes()).toBe(0);
+    here.close();
+  });
+
+  it('lends its memory to a link, whose messages keep their content', async () => {
+    const { here, there } = twoPorts();
+    const received: unknown[] = [];
+    const onUser = ({ payload }) => void received.push(payload);
+    const events = {
+      onUser,
+      onAnswer() {},
+      onOther: (other) => received.push(other),
+      onClosed() {},
+    };
+    const sender = new Link(here, events);
+    new Link(there, events).listen();
+    const sent = Array.from({ length: 300 }, (_, index) => ({
+      [`shape ${index % 280}`]: String(index).repeat(index * 20),
+      buffer: Buffer.alloc(index * 30, index),
+      words: new Uint16Array(index).fill(index),
+    }));
+    for (const [index, payload] of sent.entries()) {
+      if (index % 7 === 0) sender.other(payload);
+      else sender.user({ target: { index }, type: 'body', payload, askId: 0 });
+      if (index % 3 === 0) sender.flush();
+    }
+    sender.flush();
+    await until('all messages have arrived', () => received.length === sent.length);
+    expect(received).toStrictEqual(sent);
+    sender.close('done');
+  });
+
+  it('does not overwrite a lent frame while its receiver pulls the next', async () => {
+    const { here, there } = twoPorts();
+    const seen: number[] = [];
+    const receive = (frame: Uint8Array) => {
+      there.pull();
+      seen.push(frame[0]);
+    };
+    there.onFrame(receive, { borrows: true });
+    for (const byte of [1, 2, 3]) here.post(Uint8Array.of(byte));
+    await until('all frames have arrived', () => seen.length === 3);
+    expect(seen).toEqual([3, 2, 1]);
     here.close();
   });
 

@@ -222,17 +222,21 @@ describe('the doctor finds the failing layer', () => {
     expect(diagnosis).toMatchObject({ failing: { layer: 'data directory' }, exitCode: 1 });
   });
 
-  withNats.it('none on a healthy node, and the checks are invisible to the cluster', async () => {
-    const data = await folder();
-    const node = await startedNode(data);
-    const diagnosis = await diagnose({ dataDir: data, ...(await statusOf(node, data)) });
-    const bad = diagnosis.checks.filter(({ verdict }) => verdict !== 'ok');
-    const { cluster, sandboxes } = await node.status();
-    // The doctor warns if the machine lacks a confinement feature of the sandbox.
-    const isFullyConfined = sandboxes[0]?.level.missing.length === 0;
-    expect(bad.map(({ layer }) => layer)).toEqual(isFullyConfined ? [] : ['sandbox']);
-    expect(diagnosis).toMatchObject({ failing: null, exitCode: 0 });
-    expect(cluster?.members.map((member) => member.node)).toEqual([node.id]);
-    expect(cluster?.refused).toEqual({});
-  });
+  withNats.it(
+    'none on a healthy node, and the checks are invisible to the cluster',
+    FULL,
+    async () => {
+      const data = await folder();
+      const node = await startedNode(data);
+      const diagnosis = await diagnose({ dataDir: data, ...(await statusOf(node, data)) });
+      const bad = diagnosis.checks.filter(({ verdict }) => verdict !== 'ok');
+      const { cluster, sandboxes } = await node.status();
+      // The doctor warns if the machine lacks a confinement feature of the sandbox.
+      const isFullyConfined = sandboxes[0]?.level.missing.length === 0;
+      expect(bad.map(({ layer }) => layer)).toEqual(isFullyConfined ? [] : ['sandbox']);
+      expect(diagnosis).toMatchObject({ failing: null, exitCode: 0 });
+      expect(cluster?.members.map((member) => member.node)).toEqual([node.id]);
+      expect(cluster?.refused).toEqual({});
+    },
+  );
 });

@@ -16,6 +16,7 @@ import {
 } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
+import { failure } from '../../../contracts/index.ts';
 import { loadChecks } from '../../../features.ts';
 import { realPorts } from '../../../host/index.ts';
 import type { ValidationContext, ValidationReport } from '../../../ops/validate/check.ts';
@@ -169,7 +170,7 @@ withNats.describe('the validation checks of a data directory', () => {
     expect(failed?.advice).toMatch(/\.$/);
   });
 
-  it('journal and key-value fail while an unreachable process has them locked', async () => {
+  it('journal and key-value fail while an unreachable process has them locked', FULL, async () => {
     const data = await copy();
     const node = valueIn(await startNode({ dataDir: data, threads: 1, warmHosts: 0 }));
     open.push(node.close);
@@ -233,6 +234,12 @@ withNats.describe('the validation checks of a running node', FULL, () => {
     ],
   ])('only %s fails when the status shows its problem', async (id, change) => {
     expect(idsOf(await runChecks(data, { status: statusWith(change) }), 'fail')).toEqual([id]);
+  });
+
+  it('only actors fails when the node cannot read an actor partition', async () => {
+    const unreachable = { actor: 'skein://cart', tries: 3, reason: 'no owner' };
+    const probeActors = async () => failure('VIRTUAL_UNREACHABLE', unreachable);
+    expect(idsOf(await runChecks(data, { status, probeActors }), 'fail')).toEqual(['actors']);
   });
 
   it('only sandboxes fails when no host is warm within five seconds', async () => {

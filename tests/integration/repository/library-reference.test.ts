@@ -43,12 +43,23 @@ it('has a doc comment for every declaration, and for every method of an export',
   expect(undocumented).toEqual([]);
 });
 
+/** The one-file actor that the examples of clients call. */
+const ROOM = `
+    import * as durable from 'skein/actor';
+    const room = durable.defineDurableActor({
+      kind: 'room',
+      events: { said: durable.typed<{ text: string }>() },
+      methods: { say: (_own, _message: { text: string }) => 1 },
+    });`;
+
 /** The variables that an entry point's examples may use without declaring them. */
 const CONTEXT: Readonly<Record<string, string>> = {
   skein: `
     declare const node: SkeinNode, system: ActorSystem, ctx: ActorContext, request: ExecuteRequest;
     declare const runId: string, id: string, url: string, manifests: Parameters<typeof planFor>[1];
     declare const state: { total: number };
+    import { generateText, type LanguageModel } from 'ai';
+    declare const model: LanguageModel, prompt: string, search: (input: { q: string }) => string[];
     const counter = defineActor({
       kind: 'counter',
       initial: (args: { start: number }) => ({ count: args.start }),
@@ -64,14 +75,29 @@ const CONTEXT: Readonly<Record<string, string>> = {
       kind: 'cart',
       initial: () => ({ items: [] as string[] }),
       receive: { add: (own, item: string) => own.items.push(item) },
+    });${ROOM}`,
+  'skein/actor': `${ROOM}
+    declare const node: import('skein').SkeinNode, ctx: DurableContext;
+    const account = durable.defineDurableActor({
+      kind: 'account',
+      methods: { deposit: (_own, _deposit: { amount: number }) => {} },
     });`,
-  'skein/client': 'declare const skein: SkeinClient, run: RunView, key: string, keyFile: string;',
+  'skein/client': `${ROOM}
+    declare const skein: SkeinClient, run: RunView, key: string, keyFile: string;`,
   'skein/plan': `
     type Price = (input: { item: string }) => { price: number };
     type Order = (input: { amount: number }) => { id: string };
     type Builder = Parameters<PlanTerms<{ items: string[] }>['steps']>[0];
     declare const step: Builder['step'], each: Builder['each'], input: Builder['input'];
     const quote = step<Price>('quote', './price', { item: 'tea' });`,
+  'skein/workflow': `
+    declare const node: import('skein').SkeinNode, ctx: WorkflowContext, runId: string;
+    declare const outcome: { value: unknown }, order: object, seat: string;
+    import * as durable from 'skein/actor';
+    const account = durable.defineDurableActor({
+      kind: 'account',
+      methods: { deposit: (_own, _deposit: { amount: number }) => {} },
+    });`,
   'skein/skill': 'declare const ctx: SkillContext & TurnContext;',
   'skein/testing': `
     import assert from 'node:assert/strict';
@@ -128,7 +154,7 @@ function compile(modules: readonly { name: string; source: string }[]): readonly
   const config = {
     extends: join(root, 'tsconfig.json'),
     compilerOptions: {
-      paths: Object.fromEntries(paths),
+      paths: { ...Object.fromEntries(paths), ai: [join(root, 'node_modules/ai/dist/index.d.ts')] },
       typeRoots: [join(root, 'node_modules/@types')],
       verbatimModuleSyntax: false,
     },

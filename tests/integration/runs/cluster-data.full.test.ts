@@ -56,6 +56,7 @@ withNats.it(
     const [a, b] = [await cluster.start('a'), await cluster.start('b')];
     const expectRuns = await leaveRuns(a);
     await cluster.wipeNats();
+    await cluster.acceptLoss();
     // No key may start a second run at any moment of the recovery.
     const { correlationId } = await until(
       'the cluster takes requests again',

@@ -7,6 +7,7 @@ import { findProgram, realPorts, realProcesses } from '../../../host/index.ts';
 import { startNode } from '../../../start.ts';
 import { startNatsServer } from '../../../transport/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
+import { acceptLossAt } from '../../support/accept-loss.ts';
 import { recordingLog } from '../../support/systems.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
@@ -46,11 +47,15 @@ withNats.it(
       await server.close();
       await rm(folder, { recursive: true });
     });
-    const restartServer = async (meanwhile: () => Promise<void>): Promise<void> => {
+    const restartServer = async (
+      meanwhile: () => Promise<void>,
+      losesData = false,
+    ): Promise<void> => {
       await server.close();
       await until('the node has noticed', () => first.facts().troubles.length > 0);
       await meanwhile();
       server = valueIn(await startNatsServer({ ...serverOptions, port: server.port }));
+      if (losesData) await acceptLossAt(server.url, [first]);
       await until('the node is ready again', () => first.facts().troubles.length === 0);
     };
     const request = {
@@ -77,7 +82,7 @@ withNats.it(
     await restartServer(async () => {
       await rm(disk, { recursive: true });
       await cp(older, disk, { recursive: true });
-    });
+    }, true);
     expect(await first.execute(hello)).toEqual(outcomes[1]);
 
     // Only NATS can tell the empty node about the runs.

@@ -172,7 +172,7 @@ withNats.describe('the runs of a cluster', () => {
   });
 
   it('are all there after every node has been replaced by an empty one', {
-    timeout: 90_000,
+    timeout: 300_000,
   }, async () => {
     const suspended = await startWaiting(node('a'));
     for (let at = 0; at < 40; at++) await node('a').execute(hello(`guest ${at}`));

@@ -1,6 +1,7 @@
 /**
  * Replays finished runs from their event history without external calls, and forks them at a step.
  */
+
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -18,6 +19,7 @@ import { type Sandbox, startSandbox, type TapedEffect } from '../../../sandbox/i
 import { loadSkillPackage } from '../../../skills/index.ts';
 import { startNode } from '../../../start.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
+import { FULL } from '../../support/tiers.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-replay-'));
 const dataDir = join(folder, 'data');
@@ -129,61 +131,69 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-it('reproduces failures, retries and verifications, also after a restart and from a file', async () => {
-  const outcomes = [await run([1, 2, 3]), await run([5, 7]), await run([])];
-  expect(outcomes.map(({ ok }) => ok)).toEqual([true, false, true]);
-  const recordings = await Promise.all(outcomes.map(({ runId }) => recordingOf(runId)));
-  const before = asked;
-  for (const recording of recordings) {
-    expect(new Set(await replayVerdicts(recording))).toEqual(new Set(['same']));
-    expect(recording.outcome).toMatchObject({ ok: recording !== recordings[1] });
-  }
-  const [whole] = recordings as [RunRecording];
-  // There are two file chunks, a greeting, three prices, and one failed attempt.
-  expect(whole.calls.length).toBeGreaterThanOrEqual(7);
+it(
+  'reproduces failures, retries and verifications, also after a restart and from a file',
+  FULL,
+  async () => {
+    const outcomes = [await run([1, 2, 3]), await run([5, 7]), await run([])];
+    expect(outcomes.map(({ ok }) => ok)).toEqual([true, false, true]);
+    const recordings = await Promise.all(outcomes.map(({ runId }) => recordingOf(runId)));
+    const before = asked;
+    for (const recording of recordings) {
+      expect(new Set(await replayVerdicts(recording))).toEqual(new Set(['same']));
+      expect(recording.outcome).toMatchObject({ ok: recording !== recordings[1] });
+    }
+    const [whole] = recordings as [RunRecording];
+    // There are two file chunks, a greeting, three prices, and one failed attempt.
+    expect(whole.calls.length).toBeGreaterThanOrEqual(7);
 
-  await node.close();
-  const query = { kind: 'recording', run: whole.runId } as const;
-  expect(valueIn(await askStoppedNode(dataDir, query, realPorts.timers))).toEqual(whole);
-  node = await start();
-  expect(await recordingOf(whole.runId)).toEqual(whole);
+    await node.close();
+    const query = { kind: 'recording', run: whole.runId } as const;
+    expect(valueIn(await askStoppedNode(dataDir, query, realPorts.timers))).toEqual(whole);
+    node = await start();
+    expect(await recordingOf(whole.runId)).toEqual(whole);
 
-  const file = join(folder, 'recording.json');
-  writeFileSync(file, JSON.stringify(whole));
-  expect(valueIn(await readRecording(file))).toEqual(whole);
-  writeFileSync(file, JSON.stringify({ ...whole, calls: [{ ...whole.calls[0], skill: 9 }] }));
-  expect(await readRecording(file)).toMatchObject({
-    error: { code: 'RECORDING_INVALID', details: { pointer: '/calls/0/skill' } },
-  });
-  expect(asked).toBe(before);
-});
+    const file = join(folder, 'recording.json');
+    writeFileSync(file, JSON.stringify(whole));
+    expect(valueIn(await readRecording(file))).toEqual(whole);
+    writeFileSync(file, JSON.stringify({ ...whole, calls: [{ ...whole.calls[0], skill: 9 }] }));
+    expect(await readRecording(file)).toMatchObject({
+      error: { code: 'RECORDING_INVALID', details: { pointer: '/calls/0/skill' } },
+    });
+    expect(asked).toBe(before);
+  },
+);
 
-it('shows where a changed skill behaves differently, and that a failure is fixed', async () => {
-  const { runId } = await run([4, 7]);
-  const recording = await recordingOf(runId);
-  const wrong = RETURN_PRICE.replace('cost.amount', '(cost?.amount ?? 0) + 1');
-  write('changed', price(wrong), { name: 'price', capabilities: capabilities() });
-  const changed = valueIn(await loadSkillPackage(join(folder, 'changed')));
-  const other = price(RETURN_PRICE).replace("+ '/' + item", "+ '/v2/' + item");
-  write('elsewhere', other, { name: 'price', capabilities: capabilities() });
-  const elsewhere = valueIn(await loadSkillPackage(join(folder, 'elsewhere')));
-  const calls = recording.calls.filter(({ step }) => step === 'fetch');
-  const good = calls.find(({ result }) => result.ok);
-  const bad = calls.find(({ result }) => !result.ok && result.error.message.includes('null'));
-  if (!good?.result.ok || !bad)
-    throw new Error('expected one call that succeeded and one that failed');
-  const replay = new Replay(recording, sandbox);
-  const { verdict, now } = await replay.repeat(good, changed);
-  expect(verdict).toBe('different');
-  expect(now.ok && firstDifference(good.result.value, now.value)?.pointer).toBe('/price');
-  expect(await replay.repeat(bad, changed)).toMatchObject({
-    now: { ok: true, value: { price: 1 } },
-  });
-  expect(await replay.repeat(good, elsewhere)).toMatchObject({
-    now: { ok: false, error: { code: 'TAPE_DIVERGED' } },
-  });
-  replay.close();
-});
+it(
+  'shows where a changed skill behaves differently, and that a failure is fixed',
+  FULL,
+  async () => {
+    const { runId } = await run([4, 7]);
+    const recording = await recordingOf(runId);
+    const wrong = RETURN_PRICE.replace('cost.amount', '(cost?.amount ?? 0) + 1');
+    write('changed', price(wrong), { name: 'price', capabilities: capabilities() });
+    const changed = valueIn(await loadSkillPackage(join(folder, 'changed')));
+    const other = price(RETURN_PRICE).replace("+ '/' + item", "+ '/v2/' + item");
+    write('elsewhere', other, { name: 'price', capabilities: capabilities() });
+    const elsewhere = valueIn(await loadSkillPackage(join(folder, 'elsewhere')));
+    const calls = recording.calls.filter(({ step }) => step === 'fetch');
+    const good = calls.find(({ result }) => result.ok);
+    const bad = calls.find(({ result }) => !result.ok && result.error.message.includes('null'));
+    if (!good?.result.ok || !bad)
+      throw new Error('expected one call that succeeded and one that failed');
+    const replay = new Replay(recording, sandbox);
+    const { verdict, now } = await replay.repeat(good, changed);
+    expect(verdict).toBe('different');
+    expect(now.ok && firstDifference(good.result.value, now.value)?.pointer).toBe('/price');
+    expect(await replay.repeat(bad, changed)).toMatchObject({
+      now: { ok: true, value: { price: 1 } },
+    });
+    expect(await replay.repeat(good, elsewhere)).toMatchObject({
+      now: { ok: false, error: { code: 'TAPE_DIVERGED' } },
+    });
+    replay.close();
+  },
+);
 
 it('shows where two runs diverge, in their input or in a response', async () => {
   const runs = [await run([8])];

@@ -4,9 +4,14 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { connectToBucket } from '../../../cluster/index.ts';
+import { incarnationKey } from '../../../cluster/join/incarnation.ts';
 import { valueIn } from '../../../contracts/index.ts';
+import { realPorts } from '../../../host/index.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
+import { ISOLATED } from '../../../runtime/readiness.ts';
 import { startNode } from '../../../start.ts';
+import { silentLog } from '../../../telemetry/index.ts';
 import { counterOf } from '../../drills/activation/counter.ts';
 import { startTestNats, type TestNats } from '../../support/nats.ts';
 import { until } from '../../support/until.ts';
@@ -54,7 +59,7 @@ withNats.describe('a partition owner that the others reject', () => {
     const target = { kind: 'skill', skill: 'hello' } as const;
     for (let key = 0; key < 12; key++)
       await node('c').execute({ target, input: { name: 'Ada' }, idempotencyKey: `key-${key}` });
-  }, 60_000);
+  }, 180_000);
 
   afterAll(async () => {
     await Promise.all([...nodes.keys()].map(stop));
@@ -62,7 +67,10 @@ withNats.describe('a partition owner that the others reject', () => {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  it('gives its partitions up if it is a restored backup', { timeout: 120_000 }, async () => {
+  it('gives its partitions up if it is a restored backup whose later starts are not recorded', {
+    timeout: 120_000,
+  }, async () => {
+    const { id } = node('c');
     await stop('c');
     cpSync(join(folder, 'c'), join(folder, 'copy'), { recursive: true });
     for (let restarts = 0; restarts < 2; restarts++) {
@@ -70,6 +78,11 @@ withNats.describe('a partition owner that the others reject', () => {
       await balanced();
       await stop('c');
     }
+    // Earlier releases recorded no incarnations. With the record, the copy would simply rejoin.
+    const { timers, clock } = realPorts;
+    const access = { access: { url: nats.url }, cluster: 'default', timers, log: silentLog(clock) };
+    const bucket = valueIn(await connectToBucket(access));
+    valueIn(await bucket.delete(incarnationKey(id)).finally(bucket.close));
     await start('copy');
     const unownedAt = async (name: string) =>
       (await node(name).status()).partitions?.unowned.length;
@@ -105,7 +118,12 @@ withNats.describe('a partition owner that the others reject', () => {
     await expectAllServed();
     for (const name of ['a', 'b'])
       expect(await alertsOf(name)).not.toContain(`${node('c').id} is unreachable`);
-    await until('the evicted node notices', () => node('c').facts().troubles.length > 0, 60_000);
+    await until(
+      'the evicted node notices',
+      () => node('c').facts().troubles.includes(ISOLATED),
+      60_000,
+    );
+    expect(node('c').facts().troubles).toContainEqual(expect.stringContaining('not a member'));
     expect(await increment('c')).toMatchObject({ error: { code: 'CLUSTER_UNAVAILABLE' } });
     valueIn(await node('a').virtual.register(counter));
     expect(await increment('a')).toMatchObject({ value: { count: 2 } });

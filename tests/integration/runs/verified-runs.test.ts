@@ -36,7 +36,7 @@ const verified = (budget: object = {}): ExecuteRequest => ({
   },
 });
 
-it('a node with one thread verifies on that thread, repeatedly', async () => {
+it('a node with one thread verifies on that thread, repeatedly', FULL, async () => {
   const node = await start(1);
   for (let round = 0; round < 3; round++)
     expect(await node.execute(verified())).toMatchObject({ ok: true });

@@ -72,18 +72,22 @@ async function temporaryNode(data: string, flags: object = {}): Promise<SkeinNod
   return started.value;
 }
 
-it("only the owner can access a node's files, whatever the directory mode and umask", async () => {
-  const data = folder();
-  chmodSync(data, 0o755);
-  const open = process.umask(0);
-  const node = await temporaryNode(data);
-  expect(await node.execute(HELLO)).toMatchObject({ ok: true });
-  process.umask(open);
-  const files = readdirSync(data, { recursive: true, encoding: 'utf8' });
-  expect(files).toEqual(expect.arrayContaining(['journal.db', 'kv.db', 'node.key']));
-  const others = files.filter((file) => (statSync(join(data, file)).mode & 0o077) !== 0);
-  expect(others).toEqual([]);
-});
+it(
+  "only the owner can access a node's files, whatever the directory mode and umask",
+  FULL,
+  async () => {
+    const data = folder();
+    chmodSync(data, 0o755);
+    const open = process.umask(0);
+    const node = await temporaryNode(data);
+    expect(await node.execute(HELLO)).toMatchObject({ ok: true });
+    process.umask(open);
+    const files = readdirSync(data, { recursive: true, encoding: 'utf8' });
+    expect(files).toEqual(expect.arrayContaining(['journal.db', 'kv.db', 'node.key']));
+    const others = files.filter((file) => (statSync(join(data, file)).mode & 0o077) !== 0);
+    expect(others).toEqual([]);
+  },
+);
 
 describe('on the directory of a stopped group', FULL, () => {
   it('no temporary node starts, unless the user asks for a local one', async () => {
@@ -195,7 +199,7 @@ describe('skein up', FULL, () => {
 });
 
 describe('a temporary node', () => {
-  it('uses the policy of the last start', async () => {
+  it('uses the policy of the last start', FULL, async () => {
     const data = folder();
     const policy = join(folder(), 'strict.cedar');
     writeFileSync(policy, 'forbid(principal, action, resource);\n');

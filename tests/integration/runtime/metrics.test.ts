@@ -174,3 +174,22 @@ it('the metrics port also serves liveness, readiness and the version', async () 
   expect(await at('/version')).toMatch(/^200 \d+\.\d+\.\d+/);
   expect(await at('/other')).toMatch(/^404/);
 });
+
+it('ignores the query of a request', async () => {
+  for (const path of ['/metrics?x=1', '/livez?verbose'])
+    expect((await fetch(new URL(path, node.metricsUrl))).status).toBe(200);
+  expect((await fetch(new URL('/readyz?verbose', node.metricsUrl))).status).not.toBe(404);
+});
+
+it('gives each OpenMetrics family its own name, and keeps skein_runs in the text format', async () => {
+  await node.execute({ target: { kind: 'skill', skill: 'hello' }, input: { name: 'Ada' } });
+  const scrape = async (accept: string) =>
+    (await fetch(String(node.metricsUrl), { headers: { accept } })).text();
+  const open = await scrape('application/openmetrics-text');
+  const families = [...open.matchAll(/^# TYPE (\w+)/gm)].map(([, name]) => name);
+  expect(families).toEqual([...new Set(families)]);
+  expect(open).toContain('# TYPE skein_runs counter');
+  expect(open).toContain('skein_unfinished_runs{state=');
+  expect(open).not.toContain('skein_runs{');
+  expect(await scrape('text/plain')).toContain('skein_runs{state=');
+});

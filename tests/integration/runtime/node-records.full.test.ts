@@ -14,6 +14,7 @@ import { decisionIn } from '../../../sandbox/index.ts';
 import { makeSignerKey } from '../../../skills/index.ts';
 import { startNode } from '../../../start.ts';
 import { keyText } from '../../../transport/index.ts';
+import { acceptLossAt } from '../../support/accept-loss.ts';
 import { startArrivals } from '../../support/busy-skills.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
 import { deposit } from '../../support/ledger-harness.ts';
@@ -221,6 +222,7 @@ withNats.it(
     closers.push(() => connection.close());
     const { streams } = await jetstreamManager(connection);
     await streams.delete('SKEIN_gamma_NODES');
+    await acceptLossAt(nats.urls.join(','), [node], 'gamma');
     await until(
       'an entry is replicated again',
       async () => (await node.accounts.order(deposit('treasury', '2', 'second'))).ok,

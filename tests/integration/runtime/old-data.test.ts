@@ -1,4 +1,5 @@
 /** Data directories of single nodes that released commits wrote. The groups are in tests/e2e/old-groups.full.test.ts. */
+
 import fs from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
@@ -16,7 +17,7 @@ import { migrationsFrom } from '../../../data-directory/formats/migrations.ts';
 import { upcasting } from '../../../data-directory/formats/upcast.ts';
 import { closeStores, openStores } from '../../../data-directory/stores.ts';
 import { realPorts } from '../../../host/index.ts';
-import { backUp } from '../../../ops/backup.ts';
+import { backUp } from '../../../ops/backup/data-directory.ts';
 import type { DoctorContext } from '../../../ops/doctor/check.ts';
 import { storesCheck } from '../../../ops/doctor/stores.ts';
 import { equalNodes } from '../../../ops/groups/group-options.ts';
@@ -44,6 +45,7 @@ import {
   KEEP_DAYS,
   unpack,
 } from '../../support/data-fixtures.ts';
+import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 
 const { clock, timers } = realPorts;
@@ -155,7 +157,7 @@ describe.each(FORMATS)('a stopped node of format %i', (format) => {
 });
 
 describe('a node of format 1', () => {
-  it('opens intact, and fails the run that cannot be resumed', async () => {
+  it('opens intact, and fails the run that cannot be resumed', FULL, async () => {
     const fixture = unpack(1, 'node');
     const { dataDir, folder } = fixture;
     const phases: string[] = [];
@@ -204,7 +206,7 @@ describe('a node of format 1', () => {
     );
   });
 
-  it('lets a repeated run find the approval that its first run waited for', async () => {
+  it('lets a repeated run find the approval that its first run waited for', FULL, async () => {
     const { dataDir, expected } = unpack(1, 'node');
     const waiting = expected.approvals.find(({ state }: Answer) => state === 'waiting');
     const offsetMs = waiting.requestedAtMs - clock.wallMs();
@@ -242,7 +244,7 @@ describe('a node of format 1', () => {
     expect((await doctor(dataDir)).found).toContain('data format 1, migration');
   });
 
-  it('is migrated intact after a crash at any point', async () => {
+  it('is migrated intact after a crash at any point', FULL, async () => {
     const fixture = unpack(1, 'node');
     const images = await crashImages(fixture.dataDir, (snapshot) =>
       migrate(fixture.dataDir, snapshot),
@@ -267,7 +269,8 @@ describe('a node of format 1', () => {
     const fixture = unpack(1, 'node');
     const lines: string[] = [];
     await Promise.all([1, 2].map(() => migrate(fixture.dataDir, (line) => lines.push(line))));
-    expect(lines.filter((line) => line.includes('step 1 of'))).toHaveLength(1);
+    const started = lines.flatMap((line) => /to format (\d+), step 1 of/.exec(line)?.[1] ?? []);
+    expect(started).toEqual(['2', '4']);
     await expectIntactWhileStopped(fixture.dataDir, fixture);
   });
 
@@ -280,7 +283,7 @@ describe('a node of format 1', () => {
   });
 });
 
-it('a node of format 2 opens intact and resumes its runs', async () => {
+it('a node of format 2 opens intact and resumes its runs', FULL, async () => {
   const fixture = unpack(2, 'node');
   const { dataDir, expected } = fixture;
   const node = await start(dataDir);
@@ -304,6 +307,11 @@ it('a node of format 2 opens intact and resumes its runs', async () => {
   });
   const caller = new ApiKeys(dataDir, realPorts).callerOf(expected.apiKey.key);
   expect(caller).toMatchObject({ tenant: 'default', role: 'runner' });
+});
+
+it('a node of the current format opens intact', FULL, async () => {
+  const fixture = unpack(DATA_FORMAT, 'node');
+  await expectIntact(await start(fixture.dataDir), fixture);
 });
 
 describe('data of a newer format', () => {

@@ -111,6 +111,15 @@ it('exports all three signals over gRPC', async () => {
   await arrival(received, /LogsService\/Export/, 'skein');
 });
 
+it('prefers the protocol of a signal to the general one', async () => {
+  const received = await startCollector('http/json');
+  vi.stubEnv('OTEL_EXPORTER_OTLP_PROTOCOL', 'grpc');
+  vi.stubEnv('OTEL_EXPORTER_OTLP_TRACES_PROTOCOL', 'http/json');
+  for (const signal of ['METRICS', 'LOGS']) vi.stubEnv(`OTEL_${signal}_EXPORTER`, 'NONE');
+  await greet(await start());
+  await arrival(received, /\/v1\/traces/, 'skein.thread');
+});
+
 it('takes the metric export interval from the `otlp` port when it gives one', async () => {
   const received = await startCollector('http/json');
   vi.stubEnv('OTEL_METRIC_EXPORT_INTERVAL', '3600000');

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { SkeinNode } from '../../../runtime/index.ts';
 import { startNode } from '../../../start.ts';
+import { LOG_FOLDER, readLogs } from '../../../telemetry/index.ts';
 import { type OtlpReceiver, startOtlpReceiver } from '../../support/otlp-receiver.ts';
 import { dataDir as commandData, skein, startSkeinUp } from '../../support/skein-command.ts';
 import { FULL } from '../../support/tiers.ts';
@@ -33,6 +34,9 @@ beforeAll(async () => {
   process.env.OTEL_EXPORTER_OTLP_ENDPOINT = receiver.url;
   // A short timeout cuts off the exporter's own retries, which would only slow the test.
   process.env.OTEL_EXPORTER_OTLP_TIMEOUT = '500';
+  // Neither value may keep the node from exporting with the default protocol.
+  process.env.OTEL_EXPORTER_OTLP_PROTOCOL = 'thrift';
+  process.env.OTEL_EXPORTER_OTLP_TRACES_PROTOCOL = 'HTTP/PROTOBUF';
   process.env.OTEL_METRIC_EXPORT_INTERVAL = '200';
   node = await start();
 });
@@ -75,6 +79,33 @@ it('exports stored traces once after a collector outage and a node restart', asy
     );
     expect(run?.isError).toBe(!ok);
   }
+});
+
+const logged = (message: string) =>
+  readLogs(join(dataDir, LOG_FOLDER), { limit: 1_000 }).then((lines) =>
+    lines.find((line) => line.message === message),
+  );
+
+it.each(['traces', 'metrics'])('logs what the collector rejected of accepted %s', async (name) => {
+  // This encodes partial_success with 2 rejected items and the message "old".
+  receiver.responses.set(`/v1/${name}`, Buffer.from('0a07080212036f6c64', 'hex'));
+  await greet({ name: 'you' });
+  const line = await until('the rejection is logged', () =>
+    logged(`collector accepted only part of a batch of ${name}`),
+  );
+  receiver.responses.clear();
+  expect(line).toMatchObject({ reason: 'old', rejectedItems: 2 });
+});
+
+it('drops a batch on which the collector keeps failing, and sends the next', FULL, async () => {
+  receiver.status = 500;
+  await greet({ name: 'you' });
+  await until('the batch is dropped', () =>
+    logged('collector rejected a batch of traces, dropping it'),
+  );
+  receiver.status = 200;
+  const { correlationId } = await greet({ name: 'you' });
+  await until('the next trace has arrived', () => received(correlationId));
 });
 
 it(

@@ -1,6 +1,10 @@
 /** The `replicas` setting where NATS has one server. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { startNode } from '../../../index.ts';
+import { LOG_FOLDER, readLogs } from '../../../telemetry/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import { startNatsCluster } from '../../support/nats-cluster.ts';
 import { FULL } from '../../support/tiers.ts';
@@ -36,3 +40,16 @@ withNats.it(
       .toMatchObject({ configured: 1, current: 1, warnings: [] });
   },
 );
+
+withNats.it('warns if `isStateForgetful: false` rests on one copy', FULL, async () => {
+  const dataDir = mkdtempSync(join(tmpdir(), 'skein-replicas-'));
+  onTestFinished(() => rmSync(dataDir, { recursive: true, force: true }));
+  const virtual = { terms: { isStateForgetful: false } };
+  const node = valueIn(await startNode({ ...NODE, dataDir, cluster: {}, virtual }));
+  onTestFinished(node.close);
+  await expect
+    .poll(() => readLogs(join(dataDir, LOG_FOLDER), { limit: 1_000 }), { timeout: 30_000 })
+    .toContainEqual(
+      expect.objectContaining({ message: expect.stringContaining('isStateForgetful'), copies: 1 }),
+    );
+});

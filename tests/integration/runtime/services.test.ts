@@ -42,7 +42,7 @@ const server = createServer(async (request, response) => {
         {
           index: 0,
           finish_reason: 'stop',
-          message: { role: 'assistant', content: `you said ${last}` },
+          message: { role: 'assistant', content: last === 'cut' ? 'a\ud83d' : `you said ${last}` },
         },
       ],
       usage: { prompt_tokens: 9, completion_tokens: 4, total_tokens: 13 },
@@ -61,7 +61,7 @@ function sendMessage(
     response.writeHead(401).end('{"type":"error","error":{"message":"invalid x-api-key"}}');
     return;
   }
-  const words = ['you ', 'said ', Object(asked)[0].content];
+  const words = ['you ', 'said ', Object(asked)[0].content[0].text];
   const message = { type: 'message', role: 'assistant', model, stop_reason: 'end_turn' };
   const usage = { input_tokens: 9, output_tokens: 4 };
   if (!stream) {
@@ -169,6 +169,15 @@ it("calls a configured model with the operator's key and model name", async () =
     authorization: `Bearer ${KEY}`,
     body: { model: 'tiny', messages, max_tokens: 100, temperature: 0, stream: false },
   });
+});
+
+it('fails the call, and not the journal, if an answer has a lone surrogate', async () => {
+  const before = seen.length;
+  const input = { model: 'small', messages: [{ role: 'user', content: 'cut' }] };
+  expect(await run('complete', input)).toMatchObject({
+    error: { code: 'SERVICE_REFUSED', message: expect.stringMatching(/lone surrogate.*\/text/) },
+  });
+  expect(seen).toHaveLength(before + 1);
 });
 
 it('calls a Messages API model, with and without streaming', async () => {

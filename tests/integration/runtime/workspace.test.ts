@@ -2,6 +2,7 @@
  * A run's workspace on a real node is shared by its steps across threads, and is deleted
  * afterwards.
  */
+
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,6 +10,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { SkeinNode } from '../../../runtime/index.ts';
 import { startNode } from '../../../start.ts';
 import { handlerOf } from '../../support/sandbox.ts';
+import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 
 const base = mkdtempSync(join(tmpdir(), 'skein-workspace-'));
@@ -140,7 +142,7 @@ it('lasts for one turn in an actor', async () => {
   );
 });
 
-it('survives a node restart along with its run', async () => {
+it('survives a node restart along with its run', FULL, async () => {
   const plan = {
     plan: 'wait between',
     grants,

@@ -161,6 +161,24 @@ withNats.describe('shared state when nats-server does not respond', () => {
     });
   });
 
+  it('opens a bucket although a request timed out', async () => {
+    const server = await start(await folder());
+    const nats = await dial(server);
+    const pid = server.pid() as number;
+    const request = nats.connection.request.bind(nats.connection);
+    let timeouts = 0;
+    nats.connection.request = (...args) =>
+      request(...args).catch((thrown) => {
+        timeouts++;
+        process.kill(pid, 'SIGCONT');
+        throw thrown;
+      });
+    await pauseProcess(pid);
+    const state = await openTestState(nats, 'busy');
+    expect(timeouts).toBeGreaterThan(0);
+    expect(await state.create('lease', 'free')).toMatchObject({ ok: true });
+  });
+
   it('detects a missed write and catches up', async () => {
     const server = await start(await folder());
     const nats = await dial(server);

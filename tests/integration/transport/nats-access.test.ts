@@ -20,7 +20,12 @@ import {
   welcomeSubject,
 } from '../../../transport/index.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
-import { LOCALHOST, startExternalNats, TLS } from '../../support/external-nats.ts';
+import {
+  LOCALHOST,
+  startExternalNats,
+  startHandshakeFirst,
+  TLS,
+} from '../../support/external-nats.ts';
 import { openTestState } from '../../support/jetstream.ts';
 import { refusingHost } from '../../support/own-addresses.ts';
 import { startSlowReader } from '../../support/slow-reader.ts';
@@ -282,6 +287,31 @@ withNats.describe('TLS', () => {
     await nats.close();
     const unknown = await dial({ url });
     expect(unknown).toMatchObject({ error: { code: 'NATS_FAILED', details: { layer: 'tls' } } });
+  });
+
+  it('detects a server that expects the handshake first, and verifies its certificate', async () => {
+    const plain = await startExternalNats(() => []);
+    const { url, close } = await startHandshakeFirst(plain.url);
+    open.push(plain.close, close);
+    const nats = valueIn(await dial({ url, caFile: LOCALHOST.cert }));
+    await nats.connection.flush();
+    await nats.close();
+    expect(await dial({ url })).toMatchObject({ error: { details: { layer: 'tls' } } });
+  });
+
+  it('tries each server of a list, wherever the running one stands', async () => {
+    const [running, stopped] = [
+      await startExternalNats(() => [TLS]),
+      await startExternalNats(() => []),
+    ];
+    open.push(running.close);
+    await stopped.close();
+    const urls = [running.url.replace('127.0.0.1', 'localhost'), stopped.url];
+    for (const url of [urls.join(','), urls.toReversed().join(',')]) {
+      const nats = valueIn(await dial({ url, caFile: LOCALHOST.cert }));
+      expect(nats.isConnected()).toBe(true);
+      await nats.close();
+    }
   });
 
   it('does not fall back to plaintext when it is required', async () => {

@@ -41,6 +41,16 @@ const countsOf = async (harness: Harness, name: string) => {
 };
 
 describe('a skill call', () => {
+  it('is accepted by another node although its own would reuse a context', async () => {
+    const harness = await delegationHarness({ add: { body: add } });
+    const asked = harness.call('n-1', 'add', {
+      input: 1,
+      place: only('n-2'),
+      mayReuseContext: true,
+    });
+    expect(await outcome(harness, asked)).toMatchObject({ value: 2 });
+  });
+
   it('runs on its own node by default', async () => {
     const harness = await delegationHarness({ add: { body: add } });
     expect(await outcome(harness, harness.call('n-1', 'add', { input: 1 }))).toEqual({
@@ -155,6 +165,7 @@ describe('a skill call', () => {
     harness.cluster.crash(harness.requests[0]?.node as string);
     harness.declareDead(harness.requests[0]?.node as string);
     expect(await outcome(harness, asked, 5_000)).toMatchObject({ code: 'DELEGATION_UNKNOWN' });
+    expect(await countsOf(harness, 'n-1')).toMatchObject({ unknown: 1, failed: 0, completed: 0 });
     await harness.cluster.advance(30_000);
     expect(harness.requests).toHaveLength(1);
   });

@@ -1,69 +1,150 @@
-/** The bounds on the idempotency keys and replies that an actor stores. */
+/** How long a durable actor remembers idempotency keys, and what its durable messages show. */
 
-import { expect, it } from 'vitest';
-import {
-  bounded,
-  bytesOf,
-  type Receipt,
-  receiptFor,
-  replyToRepeat,
-} from '../../../actors/module/message-receipts.ts';
-import { moduleKind } from '../../../actors/module/module-kind.ts';
-import { simulatedTime } from '../../../chaos/environment/index.ts';
-import { Turn } from '../../../cluster/virtual/turn.ts';
-import { type Json, LIMITS, success } from '../../../contracts/index.ts';
-import { realPorts } from '../../../host/index.ts';
-import { counterModule } from '../../support/counter-module.ts';
+import { expect, it, vi } from 'vitest';
+import { keyedMessage } from '../../../actors/module/message-receipts.ts';
+import { moduleKind, type TurnRunner } from '../../../actors/module/module-kind.ts';
+import { defineVirtualActor } from '../../../cluster/index.ts';
+import { failure, type Json, LIMITS, success, valueIn } from '../../../contracts/index.ts';
+import { answer, PATIENT, times, world } from '../../support/virtual-world.ts';
 
-const receiptsOf = (replies: readonly Json[]): readonly Receipt[] =>
-  replies.map((reply, at) => [...receiptFor(`k${at}`, 'add', 1), reply]);
-const repeat = (receipts: readonly Receipt[], at: number) =>
-  replyToRepeat(receipts, receiptFor(`k${at}`, 'add', 1), `k${at}`);
+const HOUR_MS = 3_600_000;
 
-it('remembers the last 256 keys in 10 KiB, whatever the size of the replies', () => {
-  const receipts = bounded(receiptsOf(Array(300).fill('x'.repeat(1_000))), 64 * 1_024);
-  expect(repeat(receipts, 0)).toMatchObject({ ok: true });
-  expect(repeat(receipts, 255)).toMatchObject({ error: { code: 'REPLY_NOT_STORED' } });
-  expect(repeat(receipts, 256)).toBeUndefined();
-  expect(bytesOf(receipts)).toBeLessThanOrEqual(10 * 1_024 + 1 + LIMITS.actorReplyBytes);
+/** Counts its turns and replies with the count, unless the message type says otherwise. */
+const count: TurnRunner = async ({ cause }, { data }) => {
+  const type = cause.kind === 'message' ? cause.type : '';
+  if (type === 'fail') return failure('OVERLOADED', { reason: 'it fails' });
+  const total = Number(Object(data).total ?? 0) + 1;
+  const messages = type === 'send' ? [{ ...Object(cause.payload), payload: null }] : [];
+  const reply = type === 'pad' ? 'x'.repeat(Number(cause.payload)) : total;
+  const erase = type === 'erase';
+  const output = { state: { total }, reply, reminders: [], messages, passivate: false, erase };
+  return success({ ...output, version: '1.0.0' });
+};
+const counter = moduleKind('counter', count, { pipelined: true }, () => false);
+
+async function counters() {
+  const made = await world({ partitions: 1 });
+  const { actors, run, time } = made;
+  valueIn(await run(actors.register(counter)));
+  const send = async (idempotencyKey?: string, type = 'add', payload: Json = null) => {
+    const message = { type, payload, ...(idempotencyKey && { idempotencyKey }) };
+    const result = answer(await actors.get(counter, 't/k').ask('message', message, PATIENT));
+    return result.ok ? result.value : result.error.code;
+  };
+  const ask: typeof send = (...given) => run(send(...given));
+  const askAll = (keys: readonly string[]) => run(Promise.all(keys.map((key) => send(key))));
+  let skippedMs = 0;
+  const { wallMs } = time.clock;
+  vi.spyOn(time.clock, 'wallMs').mockImplementation(() => wallMs() + skippedMs);
+  /** Moves the wall clock, and waits until the due rows have been noticed. */
+  const skip = async (ms: number) => {
+    skippedMs += ms;
+    await time.advance(63_000);
+  };
+  const inspect = async () => valueIn(await run(actors.queries.inspect('counter', 't/k')));
+  const statistics = () => actors.statistics().find(({ kind }) => kind === 'counter');
+  return { ...made, ask, askAll, skip, inspect, statistics };
+}
+
+it('remembers every key for a day and the last 256 for longer, outside the state', async () => {
+  const { ask, askAll, skip, inspect, statistics } = await counters();
+  await askAll(times(300, (at) => `k${at + 1}`));
+  expect((await inspect()).state).toEqual({ data: { total: 300 }, version: '1.0.0' });
+  await skip(23.9 * HOUR_MS);
+  expect([await ask('k1'), await ask('k1', 'add', 2)]).toEqual([1, 'IDEMPOTENCY_KEY_REUSED']);
+  await skip(0);
+  const before = statistics();
+  await skip(48 * HOUR_MS);
+  expect(statistics()).toEqual({ ...before, active: 0 });
+  expect([await ask('k45'), await ask('k300')]).toEqual([45, 300]);
+  // Each new key displaces the oldest of the 256.
+  expect([await ask('k44'), await ask('k46'), await ask('k45')]).toEqual([301, 46, 302]);
 });
 
-it('stores only the replies that fit beside the state', () => {
-  const receipts = bounded(receiptsOf(['é'.repeat(500), null, 7]), 1_000);
-  expect(bytesOf(receipts)).toBeLessThanOrEqual(1_000);
-  expect([0, 1, 2].map((at) => repeat(receipts, at))).toMatchObject([
-    { error: { code: 'REPLY_NOT_STORED' } },
-    { value: null },
-    { value: 7 },
-  ]);
+it('remembers a generated key for 15 minutes, and not among the 256', async () => {
+  const { ask, askAll, skip } = await counters();
+  const generated = times(300, (at) => `skein-auto-${String(at).padStart(32, '0')}`);
+  await ask('own');
+  await skip(25 * HOUR_MS);
+  await askAll(generated);
+  await skip(13 * 60_000);
+  expect(await ask(generated[0])).toBe(2);
+  await skip(60_000);
+  expect([await ask(generated[299]), await ask('own')]).toEqual([302, 1]);
 });
 
-it("replaces an erased actor's reminders with one that deletes its receipts", async () => {
-  const { clock } = simulatedTime();
-  const output = { state: { count: 1 }, reply: null, reminders: [], passivate: false, erase: true };
-  const ask = async () => ({ kind: 'answered', value: { result: success(output) } });
-  const kind = moduleKind('counter', undefined, {
-    system: { clock, ask } as never,
-    pool: undefined as never,
-    find: () => success(counterModule()),
-    terms: () => ({ grants: { kv: true }, ceilings: [] }),
+it('remembers the key of a reply that is too large to store', async () => {
+  const { ask } = await counters();
+  const length = LIMITS.actorReplyBytes - '""'.length;
+  const reply = await ask('fits', 'pad', length);
+  await ask('large', 'pad', length + 1);
+  expect(await ask('fits', 'pad', length)).toBe(reply);
+  expect(await ask('large', 'pad', length + 1)).toBe('REPLY_NOT_STORED');
+});
+
+it('erases failed messages too, and keeps the keys for a day, or longer once it is revived', async () => {
+  const { ask, skip, inspect, actors, run, time } = await counters();
+  await ask('old');
+  await skip(48 * HOUR_MS);
+  await ask(undefined, 'send', { kind: 'counter', key: 'k', type: 'fail' });
+  await time.advance(500);
+  expect((await inspect()).failedMessages).toHaveLength(1);
+  await ask('end', 'erase');
+  expect(JSON.stringify(await run(actors.queries.list('counter')))).not.toContain('t/k');
+  await skip(23.9 * HOUR_MS);
+  expect([await ask('end', 'erase'), await ask('old'), await ask()]).toEqual([3, 1, 1]);
+  await skip(48 * HOUR_MS);
+  expect([await ask('end', 'erase'), await ask(undefined, 'erase')]).toEqual([3, 2]);
+  await skip(24 * HOUR_MS);
+  expect([await ask('end'), await ask('old', 'add', 'other')]).toEqual([1, 2]);
+});
+
+/** Stores a record as an earlier release did. */
+async function withOldRecord(isErased: boolean) {
+  const made = await counters();
+  const { actors, run } = made;
+  const receiptOf = (key: string) => keyedMessage(key, 'add', null).receipt;
+  const receipts = [[...receiptOf('new'), 7], receiptOf('bare')];
+  const earlier = defineVirtualActor({
+    kind: 'counter',
+    initial: () => ({ data: null, version: null, receipts, ...(isErased && { isErased }) }),
+    receive: {
+      store: (_state, _: undefined, ctx) =>
+        isErased ? ctx.remind('receipts-expire', { afterMs: HOUR_MS }) : ctx.publish?.('stored'),
+    },
   });
-  const options = {
-    key: 't/k',
-    address: 'skein://counter/t/k',
-    clock,
-    random: realPorts.random,
-    hold: {},
-    durable: Promise.resolve(success(undefined)),
-  } as never;
-  const state = kind.initial('t/k');
-  const erasing = new Turn(options, [{ name: 'halve', dueAtMs: 1, sequence: 1 }]);
-  const message = { type: 'forget', payload: null, idempotencyKey: 'k1' };
-  expect(await kind.receive.message(state, message, erasing.context)).toEqual(success(null));
-  expect([state.data, erasing.wantsErasure]).toEqual([null, false]);
-  const expiry = { name: 'receipts-expire', dueAtMs: clock.wallMs() + LIMITS.erasedReceiptsMs };
-  expect(erasing.reminders).toMatchObject([expiry]);
-  const expiring = new Turn(options, []);
-  await kind.otherReminder?.(state, { ...expiry, sequence: 1, payload: null }, expiring.context);
-  expect(expiring.wantsErasure).toBe(true);
+  await run(actors.unregister('counter'));
+  valueIn(await run(actors.register(earlier)));
+  answer(await run(actors.get(earlier, 't/k').ask('store', undefined, PATIENT)));
+  await run(actors.unregister('counter'));
+  valueIn(await run(actors.register(counter)));
+  return made;
+}
+
+it.each([false, true])(
+  'honours and moves the receipts in an old record (erased: %s)',
+  async (isErased) => {
+    const { askAll, skip, inspect } = await withOldRecord(isErased);
+    expect(await askAll(['new', 'bare', 'next'])).toEqual([7, 'REPLY_NOT_STORED', 1]);
+    await skip(48 * HOUR_MS);
+    expect((await inspect()).state).toEqual({ data: { total: 1 }, version: '1.0.0' });
+    expect(await askAll(['new', 'bare', 'next'])).toEqual([7, 'REPLY_NOT_STORED', 1]);
+  },
+);
+
+it('deletes the old record of an erased actor when its reminder fires', async () => {
+  const { ask, skip } = await withOldRecord(true);
+  await skip(HOUR_MS);
+  expect(await ask('new')).toBe(1);
+});
+
+it('counts the receivers of waiting durable messages until their kind is hosted', async () => {
+  const { ask, statistics, actors, run, time } = await counters();
+  for (const key of ['a', 'b', 'b'])
+    await ask(undefined, 'send', { kind: 'late', key, type: 'add' });
+  await time.advance(5_000);
+  expect(statistics()?.waitingReceivers).toBe(2);
+  valueIn(await run(actors.register(moduleKind('late', count, {}, () => false))));
+  await time.advance(10_000);
+  expect(statistics()?.waitingReceivers).toBe(0);
 });

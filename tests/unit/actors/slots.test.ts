@@ -57,3 +57,68 @@ it('a skill that computes forever in all slots does not starve another', async (
   const answer = await settled(cluster, call('n-1', 'quick', HERE), { withinMs: 3_000 });
   expect(answer).toMatchObject({ kind: 'answered', value: { result: { value: 'done' } } });
 });
+
+it('a busy skill does not take the slots that other skills keep using', async () => {
+  const others = ['a', 'b', 'c'];
+  const { call, cluster } = await delegationHarness({
+    ...Object.fromEntries(others.map((name) => [name, { body: quick }])),
+    busy: {
+      body: async (_input, { work }) => {
+        await work(200);
+        return null;
+      },
+    },
+  });
+  let isOver = false;
+  const again = async (): Promise<void> => {
+    while (!isOver) await call('n-1', 'busy', HERE);
+  };
+  for (let caller = 0; caller < 12; caller++) void again();
+  await cluster.advance(3_000);
+  const { clock } = cluster.node('n-1').system;
+  const waitsMs: number[] = [];
+  for (let round = 0; round < 30; round++) {
+    const sinceMs = clock.monotonicMs();
+    await settled(cluster, call('n-1', others[round % 3] as string, HERE), { withinMs: 3_000 });
+    waitsMs.push(clock.monotonicMs() - sinceMs);
+    await cluster.advance(300);
+  }
+  isOver = true;
+  await cluster.advance(5_000);
+  // Only the first call of each skill has to wait for a slot.
+  const [first, later] = [waitsMs.slice(0, others.length), waitsMs.slice(others.length)];
+  expect(Math.max(...later)).toBeLessThan(Math.max(...first) / 2);
+});
+
+const computing =
+  (ms: number): SimulatedSkill =>
+  async (_input, { work }) => {
+    await work(ms);
+    return null;
+  };
+
+it.each([
+  ['short calls that only compute get a slot for each core', computing(20), 2],
+  ['long calls get every slot, so that no call is stuck behind them', computing(3_000), 4],
+  [
+    'calls that make host calls get every slot',
+    async (input, tools) => {
+      await tools.call('kv.get', 'key');
+      return computing(20)(input, tools);
+    },
+    4,
+  ],
+])('%s', async (_name, body, slots) => {
+  const { call, cluster, node } = await delegationHarness({ busy: { body } }, { cores: 2 });
+  const resources = { ...DEFAULT_RESOURCES, cpuMs: 60_000 };
+  let isOver = false;
+  const again = async (): Promise<void> => {
+    while (!isOver) await call('n-1', 'busy', { ...HERE, resources });
+  };
+  for (let caller = 0; caller < 16; caller++) void again();
+  await cluster.advance(2_000);
+  const counts = await settled(cluster, cluster.node('n-1').system.ask(node('n-1').pool, 'counts'));
+  isOver = true;
+  await cluster.advance(20_000);
+  expect(counts.value).toMatchObject({ slots });
+});

@@ -1,7 +1,13 @@
 /** The verdicts of live experiments, tested on virtual time with fake nodes. */
 import { expect, it } from 'vitest';
 import { seededRandom, simulatedTime } from '../../../chaos/environment/index.ts';
-import { Experiment, type LiveNode, type RunEnd, readFaultPlan } from '../../../chaos/index.ts';
+import {
+  Experiment,
+  type LiveNode,
+  liveSchedule,
+  type RunEnd,
+  readFaultPlan,
+} from '../../../chaos/index.ts';
 import { chartOf, markdownOf } from '../../../chaos/live/report.ts';
 import {
   type ActiveFaults,
@@ -92,6 +98,20 @@ it('sends each node its faults under the node IDs of the cluster, and clears the
   // Faults are renewed every second, because their lease expires after five.
   const gaps = alpha?.map(({ atMs }, at) => atMs - (alpha[at - 1]?.atMs ?? atMs)) ?? [];
   expect(Math.max(...gaps)).toBeLessThanOrEqual(1_001);
+});
+
+it.each([
+  ['crash-node', ['n-1', 'n-3']],
+  ['pause-node', ['n-1', 'n-3']],
+  ['isolate', ['n-1', 'n-3']],
+  ['disk-full', ['n-1', 'n-2', 'n-3']],
+])('draws %s for %j if the second node is the entry point', (fault, targets) => {
+  const faults = `[{ fault: ${fault}, everyMs: 1000, forMs: 500 }]`;
+  const read = readFaultPlan(`version: 1\ntitle: t\nfaults: ${faults}`, 'plan.yaml');
+  if (!read.ok) throw new Error(read.error.message);
+  const nodes = [false, true, false].map((isEntryPoint) => ({ threads: [], isEntryPoint }));
+  const schedule = liveSchedule({ plan: read.value, seed: 1, forMs: 60_000 }, nodes);
+  expect(new Set(schedule.map(({ target }) => target))).toEqual(new Set(targets));
 });
 
 it('injects nothing into an unhealthy cluster', async () => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { grantsFor } from '../../../cli/skills/consent.ts';
+import { grantsFor, requestedCapabilities } from '../../../cli/skills/consent.ts';
 
 const grantsOf = (capabilities: object) =>
   grantsFor('./skill', { name: 'skill', capabilities }, { data: 'unused' });
@@ -10,4 +10,12 @@ it('grants the clock and randomness without asking, but only when the skill requ
     value: { clock: true, random: true },
   });
   expect(await grantsOf({ clock: false })).toEqual({ ok: true, value: {} });
+});
+
+it('narrows a wildcard of secrets to the one that the input names', () => {
+  const manifest = { capabilities: { secret: { names: ['*'] } } };
+  expect(requestedCapabilities(manifest, { secret: 'crm' })).toEqual({
+    secret: { names: ['crm'] },
+  });
+  expect(requestedCapabilities(manifest, {})).toEqual({});
 });

@@ -68,22 +68,41 @@ it('does not count halted, unhealthy or unresponsive nodes as ready, and groups 
   expect(rowOf('n3')).toMatch(/ unhealthy /);
   expect(rowOf('n4')).toMatch(/ unresponsive +12\.0 s /);
   expect(lines).toContain('  n1, n2: the node is halted by order h-1');
-  expect(lines.at(-4)).toMatch(/^ {2}n4: /);
-  expect(lines.at(-3)).toContain('also in the cluster');
-  expect(lines.at(-1)).toMatch(/^ {2}n-far +- +- +-$/);
+  expect(lines.at(-1)).toMatch(/^ {2}n4: /);
 });
 
 it('shows labels, and the members from other data directories if there are any', () => {
-  const far = {
-    node: 'n-far',
-    status: 'suspect',
-    facts: { state: 'draining', labels: { zone: 'b' } },
-  };
-  const lines = linesOf([node('n1', { labels: { zone: 'a', gpu: 'yes' } })], {}, [far]);
-  expect(lines).toContain('  labels of n1: zone=a, gpu=yes');
-  expect(lines.at(-1)).toBe('  n-far suspect draining zone=b');
-  const alone = linesOf([node('n1', { labels: {}, facts: { ...facts, members: ['n-n1abcdef'] } })]);
-  expect(alone.join('\n')).not.toMatch(/labels|also in the cluster/i);
+  const member = (name: string, more: object) => ({
+    node: `n-${name}`,
+    name,
+    status: 'alive',
+    isOwn: true,
+    labels: {},
+    overview: null,
+    problem: null,
+    ...more,
+  });
+  const activity = { activeRuns: 3, residentBytes: 2 ** 27, version: '1.2.3' };
+  const overview = { work: 'draining', troubles: [], warnings: [], uptimeMs: 5_000, activity };
+  const lines = linesOf([node('n1', { labels: { zone: 'a', gpu: 'yes' } })], {}, [
+    member('far', { labels: { zone: 'b' }, overview }),
+    member('lost', { status: 'dead' }),
+    member('mute', { problem: 'no answer' }),
+    member('mill', { isOwn: false }),
+  ]).map((line) => line.trim().replace(/ +/g, ' '));
+  expect(lines).toContain('labels of n1: zone=a, gpu=yes');
+  expect(
+    lines.slice(lines.indexOf('also in the cluster, from other data directories:') + 2),
+  ).toEqual([
+    'far n-far draining 5 s 3 128 MB 1.2.3',
+    'lost n-lost dead - - - -',
+    'mute n-mute unresponsive - - - -',
+    'mill n-mill guest - - - -',
+    'labels of far: zone=b',
+    'lost: unreachable. If it is gone for good, run `skein members remove`',
+    'mute: no answer',
+  ]);
+  expect(linesOf([node('n1', { labels: {} })]).join('\n')).not.toMatch(/labels|also in the/i);
 });
 
 it('reports a network partition even if all nodes are ready', () => {

@@ -8,12 +8,12 @@ import { AckLog, overlaps, StoreChecker } from '../../drills/activation/checkers
 const folder = mkdtempSync(join(tmpdir(), 'skein-checkers-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-function checkWrites(...writes: readonly [holder: string, revision: number, version: number][]) {
+function checkWrites(
+  ...writes: readonly [node: string, previous: number, position: number, isClaim?: true][]
+) {
   const checker = new StoreChecker();
-  for (const [at, [holder, revision, version]] of writes.entries()) {
-    const value = { holder, version, token: { revision, nonce: `${holder}/${revision}` } };
-    checker.hear({ kind: 'entry', key: 'act.counter.k', revision: at + 1, value });
-  }
+  for (const [at, [node, previous, position, isClaim]] of writes.entries())
+    checker.hear('log', { id: `${node}.${at}`, owner: { node }, previous, position, isClaim });
   return checker;
 }
 
@@ -25,14 +25,20 @@ function turns(...lines: readonly string[]): readonly string[] {
 
 describe('the store checker', () => {
   it('accepts successive owners and counts the failovers', () => {
-    const checker = checkWrites(['a', 5, 0], ['a', 5, 1], ['a', 5, 3], ['b', 9, 3], ['b', 9, 4]);
+    const checker = checkWrites(
+      ['a', 0, 1],
+      ['a', 1, 2],
+      ['a', 3, 4],
+      ['b', 4, 9, true],
+      ['b', 9, 10],
+    );
     expect(checker).toMatchObject({ violations: [], writes: 5, failOvers: 1, missed: 1 });
   });
 
-  it('detects two writers with one token, a decreasing token and a lost version', () => {
-    expect(checkWrites(['a', 5, 0], ['b', 5, 1]).violations).toHaveLength(1);
-    expect(checkWrites(['a', 5, 0], ['b', 9, 0], ['a', 5, 1]).violations).toHaveLength(1);
-    expect(checkWrites(['a', 5, 4], ['b', 9, 3]).violations).toHaveLength(1);
+  it('detects a writer without a claim, a decreasing position and an overwritten record', () => {
+    expect(checkWrites(['a', 0, 1], ['b', 1, 2]).violations).toHaveLength(1);
+    expect(checkWrites(['a', 0, 1], ['b', 1, 9, true], ['a', 1, 2]).violations).toHaveLength(1);
+    expect(checkWrites(['a', 0, 4], ['b', 3, 9, true]).violations).toHaveLength(1);
   });
 });
 

@@ -1,16 +1,18 @@
 /** Virtual actors on simulated nodes: state, handover, reminders and addresses. */
 
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
-import { SimulatedLife, type SimulatedState } from '../../../chaos/environment/index.ts';
-import { formatVirtualAddress, moveActors, parseVirtualAddress } from '../../../cluster/index.ts';
-import { failure, success } from '../../../contracts/index.ts';
+import { describe, expect, it, vi } from 'vitest';
+import { SimulatedLife } from '../../../chaos/environment/index.ts';
+import {
+  defineVirtualActor,
+  formatVirtualAddress,
+  moveActors,
+  parseVirtualAddress,
+} from '../../../cluster/index.ts';
+import { failure, sleep, success } from '../../../contracts/index.ts';
 import { memoryState } from '../../../store/index.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
-import { account, answer, errorOf, world } from '../../support/virtual-world.ts';
-
-const recordOf = (server: SimulatedState, life = new SimulatedLife()) =>
-  server.join('reader', life).get('act.account.k');
+import { account, answer, errorOf, PATIENT, times, world } from '../../support/virtual-world.ts';
 
 describe('a virtual actor', () => {
   it('is activated on demand and keeps its state across passivation', async () => {
@@ -23,16 +25,14 @@ describe('a virtual actor', () => {
     expect(answer(await ask(handle.ask('deposit', 2)))).toBe(7);
   });
 
-  it('gets a higher token with each activation and stores it with its state', async () => {
-    const { actors, ask, time, server, run } = await world();
+  it('gets a higher token with each activation', async () => {
+    const { actors, ask, time } = await world();
     const handle = actors.get(account, 'k');
     const first = answer(await ask(handle.ask('token')));
     answer(await ask(handle.ask('leave')));
     await time.advance(1_000);
     const second = answer(await ask(handle.ask('token')));
     expect(second).toBeGreaterThan(first);
-    const record = valueIn(await run(recordOf(server)));
-    expect(record?.value).toMatchObject({ holder: 'n-1', token: { revision: second } });
   });
 
   it('rolls back its state when a handler throws', async () => {
@@ -53,78 +53,97 @@ describe('a virtual actor', () => {
     expect(answer(await ask(handle.ask('read')))).toEqual({ balance: 0, log: [] });
   });
 
-  it('fails writes during a store outage, serves reads until its lease expires, and recovers', async () => {
+  it('holds back writes during a store outage, serves reads until its lease expires, and recovers', async () => {
     const { actors, ask, server, time } = await world();
-    const handle = actors.get(account, 'k');
-    answer(await ask(handle.ask('deposit', 5)));
+    const [handle, other] = [actors.get(account, 'k'), actors.get(account, 'other')];
+    for (const each of [handle, other]) answer(await ask(each.ask('deposit', 5)));
     server.setDown(true);
-    expect(errorOf(await ask(handle.ask('deposit', 1)))).toBe('unknown STATE_UNAVAILABLE');
-    expect(answer(await ask(handle.ask('read'))).balance).toBe(5);
-    await time.advance(5_000);
-    expect(errorOf(await ask(handle.ask('read')))).toBe('not-delivered VIRTUAL_UNREACHABLE');
+    const deposited = handle.ask('deposit', 1, PATIENT);
+    expect(answer(await ask(other.ask('read'))).balance).toBe(5);
+    expect(errorOf(await ask(deposited))).toBe('unknown LEASE_LOST');
+    expect(errorOf(await ask(other.ask('read')))).toBe('not-delivered VIRTUAL_UNREACHABLE');
     server.setDown(false);
     await time.advance(8_000);
     expect(answer(await ask(handle.ask('read'))).balance).toBe(5);
   });
 
-  it('is reactivated after a write with an unknown outcome', async () => {
+  it('applies a write once, and answers it, although its acknowledgement was lost', async () => {
     const { actors, ask, server, time } = await world();
     const handle = actors.get(account, 'k');
     const token = answer(await ask(handle.ask('token')));
     server.faults.answerLoss = 1;
     const deposited = handle.ask('deposit', 5);
-    await time.advance(2_500);
+    await time.advance(100);
     server.faults.answerLoss = 0;
-    expect(errorOf(await ask(deposited))).toBe('unknown STATE_UNAVAILABLE');
-    await time.advance(10_000);
+    expect(answer(await ask(deposited))).toBe(5);
     expect(answer(await ask(handle.ask('read'))).balance).toBe(5);
-    expect(answer(await ask(handle.ask('token')))).toBeGreaterThan(token);
+    expect(answer(await ask(handle.ask('token')))).toBe(token);
   });
 
-  it('is deactivated when another writer has changed its record', async () => {
-    const { actors, ask, server, run, time } = await world();
+  it('is deactivated, and its write rejected, when another writer has appended to its log', async () => {
+    const { actors, ask, server } = await world({ partitions: 1 });
     const handle = actors.get(account, 'k');
     answer(await ask(handle.ask('deposit', 5)));
-    const state = server.join('other', new SimulatedLife());
-    const found = valueIn(await run(state.get('act.account.k')));
-    valueIn(await run(state.put('act.account.k', found?.value ?? null)));
-    expect(errorOf(await ask(handle.ask('deposit', 1)))).toBe('unknown TOKEN_STALE');
-    await time.advance(1_000);
+    const { partitions } = server.logs;
+    const last = partitions.last('actors.account.0');
+    const record = JSON.parse(Buffer.from(last?.bytes ?? []).toString());
+    const claim = {
+      ...record,
+      id: 'other.1',
+      previous: record.position,
+      position: record.position + 1,
+      rows: [],
+    };
+    valueIn(
+      partitions.append(
+        'actors.account.0',
+        Buffer.from(JSON.stringify(claim)),
+        last?.sequence ?? 0,
+      ),
+    );
+    expect(errorOf(await ask(handle.ask('deposit', 1)))).toBe('unknown PARTITION_MOVED');
     expect(answer(await ask(handle.ask('deposit', 1)))).toBe(6);
   });
 
-  it('does not activate on a record with a higher token, and never overwrites an unreadable one', async () => {
-    const { actors, ask, server, run } = await world();
+  it('is imported from the record of an earlier release, and never from an unreadable one', async () => {
+    const { actors, ask, server, run, lines } = await world();
     const state = server.join('other', new SimulatedLife());
-    const record = { holder: 'x', version: 1, reminders: [], token: { revision: 1e9, nonce: 'x' } };
-    valueIn(await run(state.put('act.account.k', record)));
-    valueIn(await run(state.put('act.account.odd', { some: 'thing' })));
-    const handle = actors.get(account, 'k');
-    expect(errorOf(await ask(handle.ask('read')))).toBe('not-delivered TOKEN_STALE');
-    expect(errorOf(await ask(actors.get(account, 'odd').ask('read')))).toBe(
-      'not-delivered VIRTUAL_STATE_INVALID',
-    );
-    expect(valueIn(await run(state.get('act.account.odd')))?.value).toEqual({ some: 'thing' });
+    const token = { revision: 1e9, nonce: 'x' };
+    const record = {
+      holder: 'x',
+      version: 1,
+      reminders: [],
+      token,
+      state: { balance: 7, log: [] },
+    };
+    valueIn(await run(state.put('act.old.r=c3=a4=2f1', record)));
+    valueIn(await run(state.put('act.old.odd', { some: 'thing' })));
+    const old = { ...account, kind: 'old' };
+    valueIn(await run(actors.register(old)));
+    expect(answer(await ask(actors.get(old, 'rä/1').ask('deposit', 1)))).toBe(8);
+    expect(answer(await ask(actors.get(old, 'rä/1').ask('token')))).toBeGreaterThan(token.revision);
+    expect(valueIn(await run(state.keys('act.')))).toEqual(['act.old.odd']);
+    expect(lines.find(({ level }) => level === 'error')?.fields.record).toBe('act.old.odd');
   });
 
   it('returns to its initial state after erase and leaves nothing stored', async () => {
-    const { actors, ask, server, run, time } = await world();
+    const { actors, ask, run, time } = await world();
     const handle = actors.get(account, 'k');
     answer(await ask(handle.ask('deposit', 5)));
     answer(await ask(handle.ask('every', 1_000)));
     answer(await ask(handle.ask('close')));
     await time.advance(3_000);
     expect(actors.live().get('account')).toEqual([]);
-    const reader = server.join('reader', new SimulatedLife());
-    expect(valueIn(await run(reader.keys('')))).toEqual(['dir.account.host.n-1']);
+    expect(valueIn(await run(actors.queries.list('account')))).toEqual([]);
     expect(answer(await ask(handle.ask('read')))).toEqual({ balance: 0, log: [] });
   });
 
   it('cannot be registered until the store can be opened', async () => {
     let isThere = false;
-    const { actors, ask, run } = await world((state) =>
-      isThere ? success(state) : failure('NATS_FAILED', { reason: 'JetStream is off' }),
-    );
+    const { actors, ask, run } = await world({
+      opened: (state) =>
+        isThere ? success(state) : failure('NATS_FAILED', { reason: 'JetStream is off' }),
+    });
     expect(codeIn(await run(actors.register(account)))).toBe('NATS_FAILED');
     expect(() => actors.get(account, 'k')).toThrow();
     isThere = true;
@@ -132,13 +151,37 @@ describe('a virtual actor', () => {
     expect(answer(await ask(actors.get(account, 'k').ask('deposit', 1)))).toBe(1);
   });
 
-  it('re-announces its host when the entry is lost, and deletes expired host entries', async () => {
-    const { server, run, time } = await world();
-    const reader = server.join('reader', new SimulatedLife());
-    valueIn(await run(reader.delete('dir.account.host.n-1')));
-    valueIn(await run(reader.put('dir.account.host.n-gone', { atMs: 1 })));
-    await time.advance(3_000);
-    expect(valueIn(await run(reader.keys('dir.')))).toEqual(['dir.account.host.n-1']);
+  it('is not activated by a new registration while a turn of the previous one runs', async () => {
+    const { actors, ask, run, time } = await world({ isStandalone: true });
+    const slow = defineVirtualActor({
+      kind: 'slow',
+      initial: () => ({ count: 0 }),
+      receive: {
+        add: async (state) => {
+          await sleep(time.timers, 500);
+          return ++state.count;
+        },
+      },
+    });
+    valueIn(await run(actors.register(slow)));
+    const first = actors.get(slow, 'k').ask('add');
+    void actors.unregister('slow');
+    valueIn(await run(actors.register(slow)));
+    const second = actors.get(slow, 'k').ask('add');
+    expect([answer(await ask(first)), answer(await ask(second))]).toEqual([1, 2]);
+  });
+
+  it('fails the turn that tells something other than a handle', async () => {
+    const { actors, ask, run } = await world();
+    const teller = defineVirtualActor({
+      kind: 'teller',
+      initial: () => ({}),
+      receive: {
+        go: (_state, _: undefined, ctx) => ctx.tell({ kind: 'account', key: 'k' } as never, 'read'),
+      },
+    });
+    valueIn(await run(actors.register(teller)));
+    expect(errorOf(await ask(actors.get(teller, 'k').ask('go')))).toBe('unknown ARGUMENT_INVALID');
   });
 
   it('is deactivated when a turn times out', async () => {
@@ -182,7 +225,6 @@ describe('a virtual actor', () => {
     only[0] = { node: 'n-1', labels: {}, weight: 0 };
     only.push({ node: 'n-2', labels: {}, weight: 1 });
     actors.reconsider();
-    await time.advance(4_990);
     expect(actors.live().get('account')).toEqual(['k']);
     const waiting = Array.from({ length: 20 }, () => actors.get(account, 'k').ask('deposit', 1));
     await time.advance(1_500);
@@ -195,11 +237,13 @@ describe('a virtual actor', () => {
 
   it("fails over once the dead node's lease expires, even if callers use short timeouts", async () => {
     const { actors, life, ask, node, run, time, server } = await world();
-    const other = await node('n-2', () => [{ node: 'n-2', labels: {}, weight: 1 }], true);
+    const other = await node('n-2', () => [{ node: 'n-2', labels: {}, weight: 1 }], {
+      terms: { isStateForgetful: true },
+    });
     valueIn(await run(other.actors.register(account)));
     await time.advance(6_000);
-    // Acquiring a lease takes longer than one ask's timeout.
-    server.faults.delayMs = 150;
+    // Taking over takes longer than one ask's timeout.
+    server.faults.delayMs = 50;
     answer(await ask(actors.get(account, 'k').ask('deposit', 1)));
     life.die();
     const startMs = time.clock.monotonicMs();
@@ -209,6 +253,20 @@ describe('a virtual actor', () => {
     while (!(await isBack()) && time.clock.monotonicMs() - startMs < 20_000)
       await time.advance(200);
     expect(time.clock.monotonicMs() - startMs).toBeLessThan(8_000);
+  });
+
+  it('ends an ask that a dead owner has not answered as soon as its lease expires', async () => {
+    const { actors, life, ask, node, run, time, only } = await world();
+    const caller = await node('n-2', () => only);
+    valueIn(await run(caller.actors.register(account, { host: false })));
+    const waiting = caller.actors.get(account, 'k').ask('wait', undefined, { timeoutMs: 50_000 });
+    await time.advance(500);
+    expect(actors.live().get('account')).toEqual(['k']);
+    life.hang();
+    expect(await ask(waiting)).toMatchObject({
+      kind: 'unknown',
+      error: { code: 'PEER_LOST', details: { reason: 'its lease has ended' } },
+    });
   });
 
   it('migrates to another store with its reminders, unless it already exists there', async () => {
@@ -262,7 +320,7 @@ describe('a virtual actor', () => {
     const named = (kind: string) => ({ ...account, kind });
     expect(codeIn(await run(actors.register(named('a.b'))))).toBe('ARGUMENT_INVALID');
     expect(() => actors.get(named('ghost'), 'k')).toThrow('ghost');
-    expect(() => actors.get(account, 'x'.repeat(300))).toThrow();
+    expect(() => actors.get(account, 'x'.repeat(1_025))).toThrow();
     expect(codeIn(actors.at('skein://ghost/k'))).toBe('VIRTUAL_KIND_UNKNOWN');
     expect(codeIn(actors.at('skein://n-1/main/root/kv'))).toBe('ADDRESS_INVALID');
     expect(actors.singleton(account).address).toBe('skein://account/singleton');
@@ -284,7 +342,7 @@ describe('a reminder', () => {
   });
 
   it('reactivates a passivated actor, on another node if its own has died', async () => {
-    const { actors, ask, time, life, node, run, server } = await world();
+    const { actors, ask, time, life, node, run } = await world();
     answer(await ask(actors.get(account, 'k').ask('remind', { name: 'once', afterMs: 30_000 })));
     await time.advance(15_000);
     expect(actors.live().get('account')).toEqual([]);
@@ -294,8 +352,7 @@ describe('a reminder', () => {
     await time.advance(16_500);
     const { log } = answer(await ask(other.actors.get(account, 'k').ask('read')));
     expect(log).toEqual(['{"for":"once"}']);
-    const left = valueIn(await run(server.join('x', new SimulatedLife()).keys('dir.account.due.')));
-    expect(left).toEqual([]);
+    expect(valueIn(await run(other.actors.queries.inspect('account', 'k'))).reminders).toEqual([]);
   });
 
   it('is retried with backoff after a failure, and its state changes are rolled back', async () => {
@@ -309,14 +366,68 @@ describe('a reminder', () => {
     expect(retries.map(({ fields }) => fields.delayMs)).toEqual([1_000, 2_000, 4_000, 8_000]);
   });
 
-  it('is rejected for an invalid name or time, or above the limit', async () => {
+  it('is rejected for an invalid name or time', async () => {
     const { actors, ask } = await world();
     const handle = actors.get(account, 'k');
     const set = (name: string, afterMs: number) => ask(handle.ask('remind', { name, afterMs }));
     expect(errorOf(await set('a b', 1))).toBe('unknown ARGUMENT_INVALID');
     expect(errorOf(await set('a', -1))).toBe('unknown ARGUMENT_INVALID');
-    for (let at = 0; at < 64; at++) answer(await set(`r${at}`, 900_000));
-    expect(errorOf(await set('r64', 900_000))).toBe('unknown ARGUMENT_INVALID');
+    expect(errorOf(await set('a', '1000' as never))).toBe('unknown ARGUMENT_INVALID');
+  });
+
+  it('does not wait for the thousands that are due for another actor', async () => {
+    const { actors, ask, run, time } = await world({ isStandalone: true });
+    const fired = new Map<string, number>();
+    const alarm = defineVirtualActor({
+      kind: 'alarm',
+      initial: () => ({}),
+      receive: {
+        set: (_state, count: number, ctx) =>
+          void times(count, (at) => ctx.remind(`r${at}`, { afterMs: 100 })),
+      },
+      otherReminder: async (_state, _fired, { key }) => {
+        await sleep(time.timers, 1);
+        fired.set(key, (fired.get(key) ?? 0) + 1);
+      },
+    });
+    valueIn(await run(actors.register(alarm)));
+    answer(await ask(actors.get(alarm, 'busy').ask('set', 1_200)));
+    answer(await ask(actors.get(alarm, 'quiet').ask('set', 1)));
+    await time.advance(300);
+    expect([fired.get('quiet'), (fired.get('busy') ?? 0) < 1_000]).toEqual([1, true]);
+    await time.advance(60_000);
+    expect(fired.get('busy')).toBe(1_200);
+  });
+
+  it('fires soon after a wall clock that was behind has been corrected', async () => {
+    const { actors, ask, time, system } = await world();
+    const handle = actors.get(account, 'k');
+    answer(await ask(handle.ask('remind', { name: 'once', afterMs: 1_000 })));
+    const behind = vi
+      .spyOn(system.clock, 'wallMs')
+      .mockReturnValue(system.clock.wallMs() - 3_600_000);
+    await time.advance(3_000);
+    expect(answer(await ask(handle.ask('read'))).log).toEqual([]);
+    behind.mockRestore();
+    await time.advance(1_500);
+    expect(answer(await ask(handle.ask('read'))).log).toHaveLength(1);
+  });
+
+  it('has no cap, for one actor or for those that are due together', async () => {
+    const { actors, run, time } = await world();
+    const dueAtMs = time.clock.monotonicMs() + 20_000;
+    const set = (key: string, name: string) =>
+      actors.get(account, key).ask('remind', { name, afterMs: 20_000 }, PATIENT);
+    const asks = [
+      ...times(100, (at) => set('one', `r${at}`)),
+      ...times(500, (at) => set(`k${at}`, 'once')),
+    ];
+    (await run(Promise.all(asks))).map(answer);
+    const turns = () => actors.statistics()[0]?.turns;
+    await time.advance(dueAtMs - 1 - time.clock.monotonicMs());
+    expect([turns(), actors.live().get('account')?.length]).toEqual([600, 0]);
+    await time.advance(4_000);
+    expect(turns()).toBe(1_200);
   });
 });
 

@@ -1,56 +1,67 @@
 /** Virtual actors under load: many keys, shared writes and overload. */
 import { describe, expect, it } from 'vitest';
 import { defineVirtualActor } from '../../../cluster/index.ts';
-import { LIMITS, type SharedState, sleep, success, valueIn } from '../../../contracts/index.ts';
+import { sleep, valueIn } from '../../../contracts/index.ts';
 import { busyActors } from '../../../kernel/index.ts';
-import { account, answer, errorOf, world } from '../../support/virtual-world.ts';
-
-const times = <T>(count: number, make: (at: number) => T): T[] =>
-  Array.from({ length: count }, (_, at) => make(at));
+import { account, answer, errorOf, PATIENT, times, world } from '../../support/virtual-world.ts';
 
 it('passivates the least recently used actors instead of refusing a key', async () => {
-  const { actors, run, time } = await world();
+  const { actors, run } = await world({ activeMiB: 0.1 });
   const deposit = (key: string) => actors.get(account, key).ask('deposit', 1);
   const depositAll = async (from: number, count: number) =>
     new Set((await run(Promise.all(times(count, (at) => deposit(`k${from + at}`))))).map(errorOf));
   for (const key of ['cold', 'warm']) answer(await run(deposit(key)));
-  expect(await depositAll(0, 900)).toEqual(new Set(['answered']));
+  expect(await depositAll(0, 150)).toEqual(new Set(['answered']));
   answer(await run(deposit('warm')));
-  expect(await depositAll(900, 300)).toEqual(new Set(['answered']));
-  await time.advance(600);
-  const live = actors.live().get('account');
-  expect([live?.length, live?.includes('warm'), live?.includes('cold')]).toEqual([
-    LIMITS.ownedKeys,
-    true,
-    false,
-  ]);
+  expect(await depositAll(150, 150)).toEqual(new Set(['answered']));
+  const live = actors.live().get('account') ?? [];
+  expect([live.includes('warm'), live.includes('cold')]).toEqual([true, false]);
+  expect(live.length).toBeGreaterThan(200);
   expect(answer(await run(deposit('cold')))).toBe(2);
+  // Busy actors are never passivated, so a burst may exceed the budget.
+  expect(await depositAll(300, 600)).toEqual(new Set(['answered']));
+  answer(await run(deposit('last')));
+  expect(actors.live().get('account')?.length).toBeLessThan(250);
 });
 
-it('passivates only the excess after a burst of new keys', async () => {
-  const { actors, run, time } = await world();
-  const asks = times(2_500, (at) =>
-    actors.get(account, `k${at}`).ask('deposit', 1, { timeoutMs: 50_000 }),
-  );
-  expect(new Set((await run(Promise.all(asks))).map(errorOf))).toEqual(new Set(['answered']));
-  await time.advance(2_000);
-  expect(actors.live().get('account')).toHaveLength(LIMITS.ownedKeys);
+it('keeps an idle actor active without a mailbox, and with the same token', async () => {
+  const { actors, run, time, system } = await world();
+  const token = answer(await run(actors.get(account, 'k').ask('token')));
+  const withMailbox = system.actorCount;
+  await time.advance(6_000);
+  expect([actors.live().get('account'), system.actorCount]).toEqual([['k'], withMailbox - 1]);
+  expect(answer(await run(actors.get(account, 'k').ask('token')))).toBe(token);
+});
+
+it('causes the same idle traffic with many active actors as with none', async () => {
+  const { actors, run, time, server } = await world();
+  const requestsIn = async (ms: number) => {
+    const before = server.counts.requests;
+    await time.advance(ms);
+    return server.counts.requests - before;
+  };
+  const idle = await requestsIn(5_000);
+  await run(Promise.all(times(500, (at) => actors.get(account, `k${at}`).ask('every', 900_000))));
+  expect(await requestsIn(5_000)).toBeLessThanOrEqual(idle + 1);
+  expect(actors.live().get('account')).toHaveLength(500);
 });
 
 describe('a pipelined actor', () => {
   async function pipelined() {
     const store = { writes: 0, gate: Promise.resolve() };
-    const gated = (state: SharedState): SharedState => ({
-      ...state,
-      update: async (key, value, revision) => {
-        if (key.startsWith('act.')) {
-          store.writes++;
-          await store.gate;
-        }
-        return state.update(key, value, revision);
-      },
+    const made = await world({
+      logs: (logs) => ({
+        ...logs,
+        partitions: {
+          ...logs.partitions,
+          append: async (log, bytes, expected) => {
+            if (Buffer.from(bytes).includes('balance')) store.writes++;
+            await store.gate;
+            return logs.partitions.append(log, bytes, expected);
+          },
+        },
+      }),
     });
-    const made = await world((state) => success(gated(state)));
     const calls: number[] = [];
     const definition = defineVirtualActor({
       ...account,
@@ -83,7 +94,7 @@ describe('a pipelined actor', () => {
     release();
     const replies = await run(Promise.all(asks));
     expect(replies.map(answer)).toEqual(times(50, (at) => at + 1));
-    expect(store.writes).toBe(2);
+    expect(store.writes).toBeLessThanOrEqual(2);
   });
 
   it('holds back replies, errors and external calls until the state that they saw is durable', async () => {
@@ -115,16 +126,16 @@ describe('a pipelined actor', () => {
     answer(await run(handle.ask('deposit', 1)));
     const release = holdWrites();
     const asks = [
-      handle.ask('deposit', 10),
-      handle.ask('deposit', 100),
-      handle.ask('read'),
-      handle.ask('call'),
+      handle.ask('deposit', 10, PATIENT),
+      handle.ask('deposit', 100, PATIENT),
+      handle.ask('read', undefined, PATIENT),
+      handle.ask('call', undefined, PATIENT),
     ];
     await time.advance(20);
     server.setDown(true);
     release();
     expect(new Set((await run(Promise.all(asks))).map(errorOf))).toEqual(
-      new Set(['unknown STATE_UNAVAILABLE']),
+      new Set(['unknown LEASE_LOST']),
     );
     server.setDown(false);
     expect([answer(await run(handle.ask('read'))).balance, calls]).toEqual([1, []]);

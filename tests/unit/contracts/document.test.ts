@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { readDocument } from '../../../contracts/schemas.ts';
+import { FULL } from '../../support/tiers.ts';
 
 const any = (value: unknown) => ({ ok: true, value }) as const;
 
@@ -25,7 +26,7 @@ it('a duplicate key is rejected with its line, however it is spelled', () => {
   expect(readDocument('a: { x: 1 }\nb: { x: 1 }', any)).toMatchObject({ ok: true });
 });
 
-it('100,000 keys are parsed in linear time', () => {
+it('100,000 keys are parsed in linear time', FULL, () => {
   const text = `{${Array.from({ length: 100_000 }, (_, at) => `"k${at}":${at}`).join()}}`;
   expect(readDocument(text, any)).toMatchObject({ ok: true });
 });

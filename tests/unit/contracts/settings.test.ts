@@ -19,6 +19,8 @@ const ALL: Required<Settings> = {
   signers: '/t.yaml',
   terms: '/etc/skein/terms.yaml',
   requireSigned: true,
+  ownConfig: true,
+  exportAudit: true,
   sandboxLevel: 'strict',
   jitless: ['a', 'b'],
   store: 'nats://ada:hunter2@10.0.0.9:4222/large',
@@ -42,6 +44,8 @@ const ALL: Required<Settings> = {
   natsCa: '/ca.pem',
   replicas: 3,
   join: 'skein-invitation',
+  joinSecretFile: '/join-secret',
+  joinSecret: 'a hidden join secret',
   shareDevice: true,
   schedules: '/schedules.yaml',
   keepRuns: 7 * 86_400_000,
@@ -74,7 +78,12 @@ describe('the command line of a node', () => {
   it('passes secrets in the environment, where other users cannot see them', () => {
     const { args, env } = commandLineOf(ALL);
     expect(args.join(' ')).not.toMatch(/hidden|invitation/);
-    expect(env).toEqual({ SKEIN_NATS_URL: ALL.nats, SKEIN_JOIN: ALL.join, SKEIN_STORE: ALL.store });
+    expect(env).toEqual({
+      SKEIN_NATS_URL: ALL.nats,
+      SKEIN_JOIN: ALL.join,
+      SKEIN_JOIN_SECRET: ALL.joinSecret,
+      SKEIN_STORE: ALL.store,
+    });
     expect(args).toContain('--require-signed');
     expect(args.join(' ')).toContain('--jitless a --jitless b --threads 3');
     expect(args.join(' ')).toContain('--control-lease 1h');
@@ -94,9 +103,17 @@ const refused: readonly (readonly [SettingName, string])[] = [
   ...['zone', '=a', 'zone=', 'zone=a=b', 'zo ne=a', `zone=${'a'.repeat(65)}`].map(
     (text) => ['labels', text] as const,
   ),
-  ...['', 's3://a/b', 'nats://a:1', 'nats://a:b/c', 'http://a/b', 'ipfs+http://a/../b'].map(
-    (text) => ['store', text] as const,
-  ),
+  ...[
+    '',
+    's3://a/b',
+    's3+http://a',
+    's3+http://a%00/b',
+    's3+http://a/b/../c',
+    'nats://a:1',
+    'nats://a:b/c',
+    'http://a/b',
+    'ipfs+http://a/../b',
+  ].map((text) => ['store', text] as const),
   ['cluster', 'shop.eu'],
   ['sandboxLevel', 'Strict'],
   ['policy', ''],
@@ -116,4 +133,11 @@ it('a malformed store URL in a file is kept for rejection instead of ignored', (
   const store = 'nats://ada:100%@host:4222/large';
   expect(settingOf('store').kind.read(store)).toBeUndefined();
   expect(settingsIn({ store }, '/etc', 'rules')).toEqual({ store });
+});
+
+it('a store in S3 is accepted as a flag and in a file', () => {
+  const store = 's3+https://key:secret@s3.example.com/my.bucket/skein';
+  expect(settingOf('store').kind.read(store)).toBe(store);
+  const check = checker({ type: 'object', properties: schemasOf('rules') } as never);
+  expect(check({ store })).toMatchObject({ ok: true });
 });

@@ -1,4 +1,5 @@
 /** Tests agent memory across several nodes, embedder outages and shutdown. */
+
 import { expect, it } from 'vitest';
 import {
   failure,
@@ -12,6 +13,7 @@ import { AgentMemories, type Embedder } from '../../../features/ai/memory/agent-
 import { realPorts } from '../../../host/index.ts';
 import { memoryState } from '../../../store/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
+import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 
 const owner = { tenant: 'default' as TenantId, agent: 'clerk' };
@@ -113,24 +115,31 @@ it('exactly one of two concurrent facts that replace each other survives', async
   }
 });
 
-it('a full memory rejects a new fact but accepts a replacement', async () => {
-  const state = memoryState();
-  const memories = open(state);
-  const { id } = valueIn(await memories.remember(owner, { text: 'a', about: 'the first' }));
-  const [key = ''] = valueIn(await state.keys(''));
-  const record = valueIn(await state.get(key))?.value as object;
-  const prefix = key.slice(0, -id.length);
-  await Promise.all(
-    Array.from({ length: LIMITS.memoryFacts - 1 }, (_, at) =>
-      state.put(`${prefix}f${at}`, { ...record, id: `f${at}`, text: `b ${at}` }),
-    ),
-  );
-  const full = open(state);
-  expect(await full.remember(owner, { text: 'one more' })).toMatchObject({
-    error: { code: 'ARGUMENT_INVALID', message: expect.stringContaining('forget some') },
-  });
-  expect(await full.remember(owner, { text: 'b', about: 'the first' })).toMatchObject({ ok: true });
-}, 60_000);
+it(
+  'a full memory rejects a new fact but accepts a replacement',
+  FULL,
+  async () => {
+    const state = memoryState();
+    const memories = open(state);
+    const { id } = valueIn(await memories.remember(owner, { text: 'a', about: 'the first' }));
+    const [key = ''] = valueIn(await state.keys(''));
+    const record = valueIn(await state.get(key))?.value as object;
+    const prefix = key.slice(0, -id.length);
+    await Promise.all(
+      Array.from({ length: LIMITS.memoryFacts - 1 }, (_, at) =>
+        state.put(`${prefix}f${at}`, { ...record, id: `f${at}`, text: `b ${at}` }),
+      ),
+    );
+    const full = open(state);
+    expect(await full.remember(owner, { text: 'one more' })).toMatchObject({
+      error: { code: 'ARGUMENT_INVALID', message: expect.stringContaining('forget some') },
+    });
+    expect(await full.remember(owner, { text: 'b', about: 'the first' })).toMatchObject({
+      ok: true,
+    });
+  },
+  60_000,
+);
 
 it('rejects invalid arguments, and returns a failure after close', async () => {
   const memories = open(memoryState());

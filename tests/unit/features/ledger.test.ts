@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it } from 'vitest';
+import { checkCommand } from '../../../features/accounts/commands/settlement.ts';
 import { commitmentOf } from '../../../features/accounts/ledger/claims.ts';
 import type { Order } from '../../../features/accounts/ledger/orders.ts';
 import { disputeIdOf } from '../../../features/accounts/ledger/postings.ts';
@@ -233,6 +234,15 @@ describe('a settlement', () => {
     expect((await (await withSampleOrders()).settlement()).root).toMatchInlineSnapshot(
       `"69ee17e8721090651c8cdfa832c819662d884488aa36e1c508f6383a251a3538"`,
     );
+  });
+
+  it('is checked from a file although a note contains a Unicode line separator', async () => {
+    using folder = mkdtempDisposableSync(join(tmpdir(), 'skein-ledger-'));
+    const world = new LedgerHarness();
+    expect(await world.book({ ...deposit('tenant:a', '1'), note: 'a\u2028b' })).toEqual(['ok']);
+    const file = join(folder.path, 'ledger.jsonl');
+    writeFileSync(file, `${(await Array.fromAsync(world.lines())).join('\n')}\n`);
+    expect(await checkCommand(file, { json: true })).toBe(0);
   });
 
   it('is rebuilt from an export, but not from one with a changed byte or a missing line', async () => {

@@ -50,3 +50,27 @@ it('fails after three invalid plans, and passes on an error of the model', async
   const unavailable = { ok: false, error } as const;
   expect(await planByModel({ goal: 'x' }, skills, async () => unavailable)).toBe(unavailable);
 });
+
+const fenced = (text: string): string => `\n\`\`\`yaml\n${text}\`\`\`\n`;
+const DRAFT = planned('summarize', '{ text: draft }');
+const FINAL = planned('summarize', '{ text: "<think>x</think>" }');
+
+it.each([
+  FINAL,
+  `<think>${fenced(DRAFT)}no</think>\n${FINAL}`,
+  `${fenced(DRAFT)}no</think>Here:${fenced(FINAL)}`,
+  `Run\n\`\`\`sh\nskein run\n\`\`\`\nwith${fenced(FINAL)}Again:${fenced(FINAL)}`,
+])('finds the final plan in %j', async (reply) => {
+  const plan = valueIn(await planByModel({ goal: 'x' }, skills, modelOf(reply).ask));
+  expect(plan.steps[0]?.input).toEqual({ text: '<think>x</think>' });
+});
+
+it.each([
+  [`${fenced(DRAFT)}Correction:${fenced(FINAL)}`, 'found 2 different plans, expected exactly one'],
+  [`${fenced(DRAFT)}Correction:\n${planned('hello', '{}')}`, 'found 2 different plans'],
+  [`<think>${fenced(DRAFT)}`, 'That plan is refused'],
+])('asks again instead of taking the draft in %j', async (reply, fault) => {
+  const { ask, heard: prompts } = modelOf(reply, FINAL);
+  await planByModel({ goal: 'x' }, skills, ask);
+  expect(prompts[1]).toContain(fault);
+});

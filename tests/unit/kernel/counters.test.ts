@@ -36,5 +36,9 @@ it('a system counts actors, failures by cause, mailbox overflows and dead letter
     failures: { actor: 1, thread_hung: 1 },
     mailboxOverflows: 3,
     deadLetters: 3,
+    delivered: before.delivered + 4,
+    undelivered: 3,
   });
+  expect(await system.ask(one, 'rest', undefined)).toMatchObject({ kind: 'not-delivered' });
+  expect(system.counts()).toMatchObject({ deadLetters: 3, undelivered: 4 });
 });

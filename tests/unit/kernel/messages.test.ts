@@ -16,7 +16,7 @@ const counter = defineActor({
       return state.count;
     },
     fail: () => {
-      throw new RangeError('out of range');
+      throw new RangeError('out of range', { cause: new Error('too many') });
     },
   },
 });
@@ -48,6 +48,9 @@ describe('tell and ask', () => {
     const result = system.ask(ref, 'fail', undefined);
     await time.settle();
     expect(await result).toMatchObject({ kind: 'unknown', error: { code: 'ACTOR_FAILED' } });
+    expect(await result).toMatchObject({
+      error: { details: { reason: 'RangeError: out of range; caused by Error: too many' } },
+    });
   });
 
   it('returns not-delivered when no actor exists at the address', async () => {

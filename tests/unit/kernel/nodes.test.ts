@@ -155,6 +155,10 @@ describe('actors on different nodes', () => {
         error: { code: 'MESSAGE_INVALID' },
       });
     }
+    const refused = await say({ list: [0, { '\ud83d': 1 }] });
+    expect(refused.error.message).toContain('the key "\\ud83d" at /list/1 cannot be sent');
+    const halves = ['hi \ud83d', `${'x'.repeat(100)}\udc00`];
+    expect(await say({ halves })).toEqual({ kind: 'answered', value: { halves } });
     expect(await say('still there')).toEqual({ kind: 'answered', value: 'still there' });
   });
 

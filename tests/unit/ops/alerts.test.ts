@@ -3,6 +3,7 @@ import { simulatedTime } from '../../../chaos/environment/index.ts';
 import { failure, type NodeId, success } from '../../../contracts/index.ts';
 import { type AlertFacts, alertsIn } from '../../../ops/alerts/alert-rules.ts';
 import { Alerts } from '../../../ops/alerts/alerts.ts';
+import type { StandingAlert } from '../../../runtime/index.ts';
 import { recordingLog } from '../../support/systems.ts';
 
 const [A, B] = ['n-a', 'n-b'] as [NodeId, NodeId];
@@ -109,19 +110,22 @@ describe('alerts', () => {
 function setUp() {
   const time = simulatedTime();
   const notes: { readonly subject: string; readonly id?: string }[] = [];
-  const now = { facts: HEALTHY, isUnavailable: false };
+  const elsewhere = [] as StandingAlert[] | undefined;
+  const now = { facts: HEALTHY, isUnavailable: false, isPartial: false, elsewhere };
   const alerts = new Alerts({
     node: A,
     ...time,
     log: recordingLog().log,
     channel: 'ops',
     observe: async () => now.facts,
+    fromObserver: async () => now.elsewhere,
     notify: {
       send: async (note) => {
         if (now.isUnavailable)
           return failure('SERVICE_FAILED', { service: 'notify ops', reason: 'away' });
         notes.push(note);
-        return success(null);
+        const refused = { service: 'notify ops', reason: 'c@example.com: 550', isPartial: true };
+        return now.isPartial ? failure('SERVICE_REFUSED', refused) : success(null);
       },
     },
   });
@@ -164,6 +168,15 @@ it('ignores a transient condition, and retries while the channel is unavailable'
   alerts.close();
 });
 
+it('does not repeat a notification that one recipient refuses permanently', async () => {
+  const { time, now, notes, alerts } = setUp();
+  now.isPartial = true;
+  now.facts = { ...HEALTHY, troubles: ['NATS is unreachable'] };
+  await time.advance(120_000);
+  expect(notes).toHaveLength(1);
+  alerts.close();
+});
+
 it('names --alerts-to when a test notification has no channel', async () => {
   const alerts = new Alerts({
     node: A,
@@ -184,4 +197,20 @@ it('alerts about partitions without an owner', () => {
     'replicas are out of sync',
   ]);
   expect(names(ofCluster({ unowned: 2 }))).toEqual(['partitions have no owner']);
+});
+
+it('does not report a dead member as resolved when another node takes over the evaluation', async () => {
+  const { time, now, notes, alerts } = setUp();
+  now.facts = ofCluster({ dead: [B] });
+  await time.advance(45_000);
+  const standing = [...(await alerts.list())];
+  now.facts = { ...HEALTHY, cluster: undefined };
+  for (const answer of [undefined, standing]) {
+    now.elsewhere = answer;
+    await time.advance(120_000);
+    expect(notes).toHaveLength(1);
+  }
+  now.elsewhere = [];
+  await time.advance(45_000);
+  expect(notes.at(-1)?.subject).toBe('Skein: resolved: n-b is unreachable');
 });

@@ -1,11 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import {
-  failureCauses,
-  grafanaDashboard,
-  prometheusRules,
-  serviceLevelOf,
-} from '../../../ops/alerts/service-levels.ts';
+import { grafanaDashboard } from '../../../ops/alerts/grafana-dashboard.ts';
+import { objectivesOf } from '../../../ops/alerts/objectives.ts';
+import { prometheusRules } from '../../../ops/alerts/prometheus-rules.ts';
+import { failureCauses, serviceLevelOf } from '../../../ops/alerts/service-levels.ts';
+import { DEFAULT_TARGETS } from '../../../ops/alerts/targets.ts';
 import { METRICS } from '../../../telemetry/metric-table.ts';
 
 const ENDS = { OK: 95, INPUT_INVALID: 2, RUN_CANCELLED: 1, HTTP_STATUS: 1, SANDBOX_DIED: 1 };
@@ -29,14 +28,14 @@ describe('the service level', () => {
 const metricsIn = (text: string): readonly string[] => text.match(/\bskein_[a-z_]+/g) ?? [];
 
 it('the rules and the dashboard refer only to existing metrics', () => {
-  const { groups } = parse(prometheusRules({ percent: 99.5 }));
+  const { groups } = parse(prometheusRules({ ...DEFAULT_TARGETS, objective: 99.5 }));
   const [levels, alerts] = groups;
   expect(alerts.rules.length).toBeGreaterThan(8);
   expect(alerts.rules[0].expr).toContain('14.4 * 0.005');
   const texts = [...levels.rules, ...alerts.rules].map(({ expr }: { expr: string }) => expr);
-  const { panels } = JSON.parse(grafanaDashboard());
-  expect(panels).toHaveLength(Object.keys(METRICS).length);
-  const known = Object.keys(METRICS).flatMap((name) => [name, `${name}_bucket`]);
+  const { panels } = JSON.parse(grafanaDashboard(DEFAULT_TARGETS));
+  expect(panels).toHaveLength(Object.keys(METRICS).length + objectivesOf(DEFAULT_TARGETS).length);
+  const known = Object.keys(METRICS).flatMap((name) => [name, `${name}_bucket`, `${name}_count`]);
   for (const text of [...texts, ...panels.map((panel: object) => JSON.stringify(panel))])
     for (const name of metricsIn(text)) expect(known).toContain(name);
 });

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { readRecorded, regressions } from '../../../bench/harness/record.ts';
+import { gate, merged, readRecorded, regressions } from '../../../bench/harness/record.ts';
 import { reportFiles } from '../../../bench/harness/report.ts';
 import { ROOT } from '../../support/sources.ts';
 
@@ -24,4 +24,28 @@ it('reports a regression when a rate falls or a time rises, but not for idle CPU
   expect(regressionsOf('ask latency, p50', 2)).toHaveLength(1);
   expect(regressionsOf('ask latency, p50', 0.5)).toEqual([]);
   expect(regressionsOf('idle CPU time per second', 2)).toEqual([]);
+});
+
+it('fails the gate on a regression, and when no result has a recorded ratio', () => {
+  const tell = recorded.filter(({ metric }) => metric === 'tell').slice(0, 1);
+  const slower = tell.map((line) => ({ ...line, ratio: line.ratio / 2 }));
+  const renamed = tell.map((line) => ({ ...line, metric: 'new' }));
+  expect(gate(recorded, tell)).toEqual({ isPassed: true, report: ['Regressions: 0 of 1 ratios.'] });
+  expect(gate(recorded, slower).isPassed).toBe(false);
+  expect(gate(recorded, []).isPassed).toBe(false);
+  expect(gate(recorded, renamed).isPassed).toBe(false);
+  expect(gate(recorded, [...tell, ...renamed]).report[0]).toMatch(/^Not recorded: messaging: new/);
+});
+
+it('records a new result after the one that was measured before it', () => {
+  const [sample] = recorded;
+  if (!sample) throw new Error('no result is recorded');
+  const line = (metric: string) => ({ ...sample, metric });
+  const conditions = { commit: 'new', loadBefore: 0, machine: '' };
+  const all = merged([line('a'), line('c')], [line('a'), line('b')], conditions);
+  expect(all.map(({ metric, commit }) => [metric, commit])).toEqual([
+    ['a', 'new'],
+    ['b', 'new'],
+    ['c', sample.commit],
+  ]);
 });

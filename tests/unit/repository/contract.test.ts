@@ -6,7 +6,11 @@ import { openApi } from '../../../api/http/openapi.ts';
 import { operationsWith } from '../../../api/http/operations.ts';
 import { checker } from '../../../contracts/index.ts';
 import { loadHttpExtensions } from '../../../features.ts';
-import { breaksIn, type Contract } from '../../../scripts/compatibility/contract-breaks.ts';
+import {
+  breaksIn,
+  type Contract,
+  schemaBreaks,
+} from '../../../scripts/compatibility/contract-breaks.ts';
 
 const OPERATIONS = operationsWith(await loadHttpExtensions());
 
@@ -109,4 +113,16 @@ it('detects changes that would break a client, and allows additions', () => {
   expect(harmless.flatMap((change) => changed(change).map((each) => [change[0], each]))).toEqual(
     [],
   );
+});
+
+it.each([
+  [{ const: 1 }, { minimum: 0, maximum: 1 }, []],
+  [{ const: 1 }, { maximum: 0.5 }, ['a: maximum changed from 1 to 0.5']],
+  [{ pattern: '^(on|off)$' }, { pattern: '^(on|off|auto)$' }, []],
+  [{ pattern: '^(on|off)$' }, { enum: ['on', 'off', 'auto'] }, []],
+  [{ pattern: '^(on|off)$' }, { pattern: '^(on)$' }, ['a: the allowed values changed']],
+  [{ pattern: '^o.+$' }, { pattern: '^(on|off)$' }, ['a: the allowed values changed']],
+  [{ pattern: '^(on|off)$' }, { pattern: '^o.$' }, ['a: the pattern changed']],
+])('compares the sent schema %j with %j by the values that it accepts', (before, now, breaks) => {
+  expect(schemaBreaks(before, now, 'sent', 'a')).toEqual(breaks);
 });

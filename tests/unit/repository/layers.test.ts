@@ -16,6 +16,20 @@ const DIRECT_IMPORTS = new Set([
   'sandbox/host-main.ts > host/clock.ts',
   'sandbox/host-main.ts > host/timers.ts',
   'sandbox/plain-main.ts > host/timers.ts',
+  // The thread needs one function, and would take a second to load the whole of skills/.
+  'runs/code/compile-thread.ts > skills/without-types.ts',
+  // Every worker thread loads this file, and needs nothing else of store/.
+  'sandbox/kill-switch/halt-folder.ts > store/sqlite/database-file.ts',
+  // The client runs in browsers, and the whole of contracts/ needs Node.
+  'api/client/http-error.ts > contracts/nearest.ts',
+  'api/client/http-error.ts > contracts/stringify-json.ts',
+  'api/console/app/session.ts > contracts/parse-json.ts',
+  // The workflow runtime and run_code run in the sandbox, which lacks Node too.
+  'skills/run_code/index.ts > contracts/causes.ts',
+  'skills/run_code/logs.ts > contracts/causes.ts',
+  'skills/workflow-runtime/instance.ts > contracts/rich-values.ts',
+  // No node loads guest source text, so the layer's index leaves it out.
+  'chaos/test-kit/workflows/vm-sandbox.ts > sandbox/guest/workflow-prelude.ts',
   // These parts of the test kit are not public.
   'cli/authoring/testing/sandbox-runner.ts > chaos/test-kit/fake-effects.ts',
   'cli/authoring/testing/sandbox-runner.ts > chaos/test-kit/stepped-time.ts',
@@ -24,8 +38,14 @@ const DIRECT_IMPORTS = new Set([
   // A skill's unit test should not load the whole runtime.
   'chaos/test-kit/fake-effects.ts > runtime/features/standalone-hooks.ts',
 ]);
-/** Files that any layer may import: the types of skills, and programs that import nothing of Skein. */
-const STANDALONE = new Set(['skill.ts', 'bin/verify-receipt.mjs', 'bin/install.mjs']);
+/** Files that any layer may import: the types of skills and actors, and programs that import nothing of Skein. */
+const STANDALONE = new Set([
+  'actor.ts',
+  'skill.ts',
+  'workflow.ts',
+  'bin/verify-receipt.mjs',
+  'bin/install.mjs',
+]);
 /** These load the schema and YAML packages, so their layers' indexes leave them out. */
 const HEAVY_MODULES = new Set(['contracts/schemas.ts', 'host/config-file.ts']);
 const FEATURE_LIST = 'features.ts';

@@ -12,6 +12,7 @@ const NEVER_DIALLED: Readonly<Record<string, readonly string[]>> = {
     'examples/recipes/call_gently/index.ts',
     'examples/recipes/read_pages/index.test.ts',
     'tests/conformance/streams.test.ts',
+    'tests/integration/workflows/test-workflow.test.ts',
     'tests/security/host-calls.test.ts',
     'tests/security/hostile-answers.test.ts',
     'tests/security/platform.test.ts',
@@ -26,14 +27,20 @@ const NEVER_DIALLED: Readonly<Record<string, readonly string[]>> = {
   ],
   'the address is only parsed, logged, type-checked or sent as a header': [
     'tests/conformance/log-suite.ts',
+    'tests/e2e/deploy/node-http.test.ts',
+    'tests/integration/api/actor-tokens.test.ts',
     'tests/integration/api/http.test.ts',
     'tests/integration/cli/authoring/import-tools.test.ts',
     'tests/integration/cli/authoring/pack.test.ts',
+    'tests/support/mcp-conformance-tools.ts',
   ],
   'the test starts the server itself, on a documented port or in its own network namespace': [
     'examples/recipes/anchor_root/index.ts',
     'tests/drills/anchor.ts',
+    'tests/drills/network/bridge.ts',
     'tests/drills/network/topology.ts',
+    'tests/drills/production/clients.ts',
+    'tests/drills/production/services.ts',
   ],
 };
 

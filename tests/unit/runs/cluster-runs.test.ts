@@ -123,11 +123,11 @@ it('a list fails rather than leave out a partition', async () => {
     queryAll: async () => success({ partitions: covered[node] ?? [], value: [] }),
   }));
   view.outage = 'NATS is unreachable';
-  expect(await on(nodes[0].runs.query({ kind: 'runs' }))).toMatchObject({
+  expect(await on(nodes[0].runs.answer({ kind: 'runs' }))).toMatchObject({
     error: { code: 'CLUSTER_UNAVAILABLE' },
   });
   covered['n-3'] = [1];
-  expect(await on(nodes[0].runs.query({ kind: 'runs' }))).toEqual(success([]));
+  expect(await on(nodes[0].runs.answer({ kind: 'runs' }))).toEqual(success([]));
 });
 
 it("only nodes of the owner's operator may make a fork read its files", async () => {

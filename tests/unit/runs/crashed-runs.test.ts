@@ -5,7 +5,7 @@ import { FULL } from '../../support/tiers.ts';
 
 const PLANS = 8;
 
-it('a run resumes after its node crashes at any write', async () => {
+it('a run resumes after its node crashes at any write', FULL, async () => {
   for (let seed = 1; seed <= PLANS; seed++) expect(await crashEverywhere(seed)).toBeGreaterThan(0);
 });
 

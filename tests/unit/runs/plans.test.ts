@@ -161,6 +161,32 @@ describe('file chunks', () => {
     );
   });
 
+  it.each([
+    [
+      'Windows-1252',
+      Buffer.from(`${'tea\n'.repeat(9)}café\n`, 'latin1'),
+      'line 10 has the byte 0xE9 (offset 39)',
+    ],
+    ['truncated UTF-8', Buffer.from('a€').subarray(0, 3), 'line 1 has the byte 0xE2 (offset 1)'],
+    ['UTF-16 with a mark', Buffer.from('\ufefftea\n', 'utf16le'), 'starts like UTF-16LE'],
+    ['UTF-16 without a mark', Buffer.from('tea\n', 'utf16le').swap16(), 'starts like UTF-16BE'],
+  ])('of a file in %s are refused with the position', async (_, bytes, cause) => {
+    const file = join(folder, 'legacy.txt');
+    writeFileSync(file, bytes);
+    const message = expect.stringContaining(`${cause}. Save it as UTF-8`);
+    expect(await planChunks(file, 16)).toMatchObject({
+      error: { code: 'FILE_UNREADABLE', message, details: { file } },
+    });
+  });
+
+  it('are checked again when they are read', async () => {
+    const file = join(folder, 'changed.txt');
+    writeFileSync(file, 'café', 'latin1');
+    expect(await readChunk({ file, chunk: 0, offset: 0, bytes: 4 })).toMatchObject({
+      error: { message: expect.stringContaining('the file changed') },
+    });
+  });
+
   it('of a binary file are a single chunk with all its bytes', async () => {
     const file = join(folder, 'bytes');
     writeFileSync(file, Buffer.from([0, 255, 10, 13, 200]));
@@ -176,4 +202,13 @@ describe('file chunks', () => {
       error: { code: 'FILE_UNREADABLE' },
     });
   });
+});
+
+it('returns a plan of its own each time the same text is read', () => {
+  const text = 'plan: again\ninput: { list: [1] }\nsteps: [{ id: a, skill: hello }]';
+  for (let times = 0; times < 3; times++) {
+    const { list } = readPlan(text).value.input;
+    expect(list).toEqual([1]);
+    list.push(2);
+  }
 });

@@ -37,6 +37,7 @@ function setUp(writesMax: number, hasSpaceAgainMs = Number.POSITIVE_INFINITY) {
   const registry = { find: () => success(skill) } as unknown as SkillRegistry;
   const gate = { admit: () => undefined, enter: () => undefined, leave: () => undefined };
   const runs = new NodeRuns({
+    workflows: {},
     system,
     registry,
     journal,

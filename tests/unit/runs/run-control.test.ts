@@ -5,6 +5,7 @@
 import { describe, expect, it } from 'vitest';
 import { simulatedTime } from '../../../chaos/environment/index.ts';
 import type { Plan, RunId } from '../../../contracts/index.ts';
+import { DriftingClock } from '../../../host/index.ts';
 import type { FailureRule } from '../../../runs/engine/failure-rules.ts';
 import type { RunEvent, RunStarted } from '../../../runs/history/events.ts';
 import { RunIndex } from '../../../runs/history/run-index.ts';
@@ -14,7 +15,8 @@ import { startIncarnation } from '../../support/crashed-runs.ts';
 import { runOn } from '../../support/virtual-run.ts';
 
 function setUp(rules: readonly FailureRule[] = []) {
-  const time = simulatedTime();
+  const trueTime = simulatedTime();
+  const time = { ...trueTime, clock: new DriftingClock(trueTime.clock) };
   const journal = memoryJournal(time);
   const outside = {
     done: new Map(),
@@ -296,10 +298,29 @@ describe('a started run', () => {
     expect(await on(ended)).toMatchObject({ error: { code: 'SIGNAL_MISSED' } });
     expect(await on(runs.retry(runId, { by: 'ada', output: 'gone' }))).toMatchObject({ ok: true });
     expect(await on(runs.follow(runId))).toMatchObject({ value: { value: 'gone' } });
-    for (const wrong of [{}, { for: '1h', until: '2026-12-24' }, { until: 'soon' }]) {
+    for (const wrong of [
+      {},
+      { for: '1h', until: '2026-12-24' },
+      ...['soon', 'tomorrow 9', '05.01.2027', '2027-02-30T00:00:00Z'].map((until) => ({ until })),
+    ]) {
       const { ended: refused } = await begin([{ id: 'a', skill: 'sleep', input: wrong }]);
       expect(await on(refused)).toMatchObject({ error: { code: 'INPUT_INVALID' } });
     }
+  });
+
+  it.each([
+    ['forwards', 86_400_000 - 60_000, 60_000],
+    ['backwards', -3_600_000, 90_000_000],
+  ])('sleeps until a time by a wall clock that jumps %s', async (_, jumpMs, leftMs) => {
+    const { begin, state, time } = setUp();
+    const until = '2026-01-02T00:00:00Z';
+    const { runId } = await begin([{ id: 'a', skill: 'sleep', input: { until } }]);
+    await time.advance(1_000);
+    time.clock.jump(jumpMs);
+    await time.advance(leftMs - 10_000);
+    expect(await state(runId)).toBe('waiting');
+    await time.advance(10_000);
+    expect(await state(runId)).toBe('succeeded');
   });
 
   it('continues if it is woken before it has suspended, and runs once if it is resumed twice', async () => {

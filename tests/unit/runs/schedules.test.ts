@@ -14,6 +14,7 @@ import {
 } from '../../../chaos/environment/index.ts';
 import { VirtualActors } from '../../../cluster/index.ts';
 import { failure, type NodeId, type RunId, success } from '../../../contracts/index.ts';
+import { DriftingClock } from '../../../host/index.ts';
 import { ActorSystem } from '../../../kernel/index.ts';
 import { readSchedules, ScheduledRuns } from '../../../runs/schedules.ts';
 import type { SkeinNode } from '../../../runtime/skein-node.ts';
@@ -33,12 +34,13 @@ const read = (text: string) => {
 /** Sets up a fake node that executes nothing. Its runs finish when the test says so. */
 function setUp(start = '2026-01-01T00:00Z') {
   const time = simulatedTime(Date.parse(start));
-  const state = memoryState();
+  const clock = new DriftingClock(time.clock);
+  const dataDir = mkdtempSync(join(folder, 'node-'));
   const runs = new Map<string, { state: string; atMs: number }>();
   const node: Pick<SkeinNode, 'execute' | 'query'> = {
     execute: (request, onEvent) => {
       const { runId = '' as RunId } = request;
-      runs.set(runId, { state: 'running', atMs: time.clock.wallMs() });
+      runs.set(runId, { state: 'running', atMs: clock.wallMs() });
       onEvent?.({ type: 'run.started' } as never);
       return new Promise(() => undefined);
     },
@@ -49,7 +51,7 @@ function setUp(start = '2026-01-01T00:00Z') {
   };
   const begin = async (text: string) => {
     const schedules = valueIn(await read(text));
-    const ports = portsOf(new SimulatedLife(), time, seededRandom('schedules'));
+    const ports = portsOf(new SimulatedLife(), time, seededRandom('schedules'), clock);
     const { log } = recordingLog();
     const system = new ActorSystem({ node: 'n-1' as NodeId, ports, log });
     const actors = valueIn(
@@ -57,15 +59,17 @@ function setUp(start = '2026-01-01T00:00Z') {
         system,
         ports,
         log,
-        openState: async () => success({ ...state, close: async () => undefined }),
+        openState: async () => success(memoryState()),
+        dataDir,
+        isStandalone: true,
         candidates: () => [{ node: 'n-1' as NodeId, labels: {}, weight: 1 }],
-        terms: { isStateForgetful: false },
       }),
     );
     const scheduled = new ScheduledRuns(actors, {
       schedules,
       node,
       timers: time.timers,
+      clock,
       log: recordingLog().log,
     });
     const opened = scheduled.open();
@@ -89,7 +93,7 @@ function setUp(start = '2026-01-01T00:00Z') {
       await time.advance(Math.min(60_000, Date.parse(date) - time.clock.wallMs()));
     }
   };
-  return { time, runs, begin, times, finish, until };
+  return { time, clock, runs, begin, times, finish, until };
 }
 
 const SKILL = 'skill: hello';
@@ -143,6 +147,35 @@ describe('a schedule', () => {
     },
   );
 
+  it.each([
+    ['skips', '2027-03-27T23:00Z', '2027-03-28T03:00Z', '2027-03-28T01:00'],
+    ['repeats', '2027-10-30T23:00Z', '2027-10-31T03:00Z', '2027-10-31T00:30'],
+  ])('runs once at a listed hour that daylight saving %s', async (_, start, stop, expected) => {
+    const { begin, times, until } = setUp(start);
+    const { end } = await begin(
+      `a: { cron: "30 2,14 * * *", timeZone: Europe/Vienna, overlap: allow, ${SKILL} }`,
+    );
+    await until(stop);
+    expect(times()).toEqual([expected]);
+    await end();
+  });
+
+  it('follows the wall clock when it jumps, and repeats no occurrence', async () => {
+    const { begin, times, time, clock } = setUp('2026-01-10T00:00Z');
+    const { end } = await begin(`a: { cron: 0 2 * * *, overlap: allow, ${SKILL} }`);
+    const setClock = async (date: string) => {
+      clock.jump(Date.parse(date) - time.clock.wallMs());
+      await time.advance(3_000);
+    };
+    await setClock('2026-01-10T01:59:58Z');
+    expect(times()).toEqual(['2026-01-10T02:00']);
+    await setClock('2026-01-05T01:59:58Z');
+    expect(times()).toEqual(['2026-01-10T02:00', '2026-01-05T02:00']);
+    await setClock('2026-01-10T01:59:58Z');
+    expect(times()).toHaveLength(2);
+    await end();
+  });
+
   it('starts no run while paused, except on request', async () => {
     const { begin, times, until } = setUp();
     const { scheduled, on, end } = await begin(`a: { cron: 0 * * * *, ${SKILL} }`);
@@ -163,6 +196,8 @@ describe('a schedule', () => {
 
 it.each([
   ['a: { cron: 0 0 31 2 *, skill: x }', '/a/cron'],
+  ['a: { cron: "2027-01-01T00:05:00", skill: x }', '/a/cron'],
+  ['a: { cron: "2020-01-01T00:05:00Z", skill: x }', '/a/cron'],
   ['a: { cron: 61 * * * *, skill: x }', '/a/cron'],
   ['a: { cron: 0 2 * * *, timeZone: Mars/Olympus, skill: x }', '/a/timeZone'],
   ['a: { cron: 0 2 * * * }', '/a'],

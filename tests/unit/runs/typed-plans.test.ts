@@ -1,9 +1,11 @@
 /** The plans that the TypeScript builder produces. `tests/types` shows what does not compile. */
+
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { checkPlan } from '../../../runs/plan/plan-file.ts';
 import { ROOT } from '../../support/sources.ts';
+import { FULL } from '../../support/tiers.ts';
 import { order, wrong } from '../../types/typed-plans.ts';
 
 it('produces the same plan as the equivalent YAML', () => {
@@ -36,9 +38,16 @@ it('produces the same plan as the equivalent YAML', () => {
   expect(checkPlan(order)).toMatchObject({ ok: true });
 });
 
-it('compiles the valid plan and rejects each invalid step', () => {
-  const tsc = join(ROOT, 'node_modules/.bin/tsc');
-  const { status, stdout } = spawnSync(tsc, ['-p', 'tests/types'], { cwd: ROOT, encoding: 'utf8' });
-  expect({ status, stdout }).toEqual({ status: 0, stdout: '' });
-  expect(wrong.steps).toHaveLength(3);
-});
+it(
+  'compiles the valid plans and actors in tests/types, and rejects each invalid line',
+  FULL,
+  () => {
+    const tsc = join(ROOT, 'node_modules/.bin/tsc');
+    const { status, stdout } = spawnSync(tsc, ['-p', 'tests/types'], {
+      cwd: ROOT,
+      encoding: 'utf8',
+    });
+    expect({ status, stdout }).toEqual({ status: 0, stdout: '' });
+    expect(wrong.steps).toHaveLength(3);
+  },
+);

@@ -105,10 +105,19 @@ describe('encode', () => {
     expect(refusalOf({ a: [0, { b: 1n }] })).toMatchObject({ pointer: '/a/1/b' });
   });
 
+  test('accepts any number of scalars that fits exactly, and counts only objects and arrays', () => {
+    const value = [Array(20_000).fill('é😀'), {}];
+    const text = JSON.stringify(value);
+    const cap = { bytes: text.length, depth: 2, nodes: 3 };
+    expect(encode(value, cap)).toBe(text);
+    expect(refusalOf(value, { ...cap, bytes: text.length - 1 })).toMatchObject({ unit: 'bytes' });
+    expect(refusalOf(value, { ...cap, nodes: 2 })).toMatchObject({ unit: 'values' });
+  });
+
   test('refuses a huge sparse array by its length, without iterating', () => {
     const sparse: number[] = [];
     sparse[4_294_967_294] = 1;
-    expect(refusalOf(sparse)).toEqual({ kind: 'large', unit: 'values' });
+    expect(refusalOf(sparse)).toEqual({ kind: 'large', unit: 'bytes' });
   });
 
   test('refuses nesting beyond the depth limit', () => {

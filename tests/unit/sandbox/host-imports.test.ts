@@ -4,7 +4,9 @@
 import { readFileSync } from 'node:fs';
 import { dirname, relative, resolve } from 'node:path';
 import { expect, test } from 'vitest';
+import { LIMITS } from '../../../contracts/index.ts';
 import { HOST_PACKAGES } from '../../../sandbox/confinement/host-files.ts';
+import { GUEST_LIMITS } from '../../../sandbox/guest/actor-storage.ts';
 import { ROOT } from '../../support/sources.ts';
 
 const IMPORT = /^(?:import|export)\s(?!type\b)[^;]*?from\s+'([^']+)'|^import\s+'([^']+)'/gm;
@@ -40,4 +42,8 @@ test('a host process imports only its own files and the packages visible in its 
     'host/drifting-clock.ts',
     'host/timers.ts',
   ]);
+});
+
+test('the limits that a host process has copied are current', () => {
+  expect(LIMITS).toMatchObject(GUEST_LIMITS);
 });

@@ -393,14 +393,16 @@ describe('a host', () => {
         await time.advance(1_000);
       }
     };
-    await compute(40, { shareRatio: 0.1 });
+    await compute(4, { shareRatio: 0.01 });
     expect(yielded).toEqual([]);
+    await compute(36, { shareRatio: 0.1 });
+    expect(yielded).toEqual([5]);
     await compute(8, { shareRatio: 1 });
-    expect(yielded).toEqual([10]);
+    expect(yielded).toEqual([5, 10]);
     played.say(done());
     await report;
     void lease.run(runRequest('source'));
-    expect(yielded).toEqual([10, 0]);
+    expect(yielded).toEqual([5, 10, 0]);
   });
 
   test('that never becomes ready is killed', async () => {

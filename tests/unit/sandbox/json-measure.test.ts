@@ -12,7 +12,7 @@ const depthOf = (value: unknown): number =>
 const nodesOf = (value: unknown): number =>
   typeof value === 'object' && value !== null
     ? Object.values(value).reduce((sum: number, item) => sum + nodesOf(item), 1)
-    : 1;
+    : 0;
 
 describe('measuring JSON text', () => {
   test('never counts less than the parser builds', () => {
@@ -22,7 +22,8 @@ describe('measuring JSON text', () => {
         const depth = depthOf(value);
         expect(measure(text, depth, 10_000)).toBeUndefined();
         if (depth > 0) expect(measure(text, depth - 1, 10_000)).toBe('depth');
-        expect(measure(text, 1_000, nodesOf(value) - 1)).toBe('nodes');
+        expect(measure(text, 1_000, nodesOf(value))).toBeUndefined();
+        if (depth > 0) expect(measure(text, 1_000, nodesOf(value) - 1)).toBe('nodes');
       }),
     );
   });
@@ -33,6 +34,6 @@ describe('measuring JSON text', () => {
 
   test('stops at the first byte over a limit', () => {
     expect(measure('['.repeat(5_000_000), 64, 1_000)).toBe('depth');
-    expect(measure(`[${'0,'.repeat(2_000_000)}0]`, 64, 1_000)).toBe('nodes');
+    expect(measure(`[${'[],'.repeat(2_000_000)}0]`, 64, 1_000)).toBe('nodes');
   });
 });

@@ -11,7 +11,7 @@ import { ModelService } from '../../../features/ai/models/model-service.ts';
 import type { HttpReply, HttpSend } from '../../../host/http-client.ts';
 import type { TokenUse } from '../../../sandbox/index.ts';
 import { SecretStore } from '../../../sandbox/secrets/secret-store.ts';
-import { sendMail } from '../../../sandbox/services/mail.ts';
+import { Mailer } from '../../../sandbox/services/mail.ts';
 import type { Note } from '../../../sandbox/services/note.ts';
 import { Notifier } from '../../../sandbox/services/notifier.ts';
 
@@ -91,6 +91,17 @@ it('a signed webhook carries the note’s ID and a valid signature', async () =>
   const key = Buffer.from(HOOK.slice('whsec_'.length), 'base64');
   const expected = createHmac('sha256', key).update(signedText).digest('base64');
   expect(headers['webhook-signature']).toBe(`v1,${expected}`);
+});
+
+it('a webhook ID has no full stop and no character that a header cannot carry', async () => {
+  const { notifier, sent } = world();
+  const signed = notifier({ ops: { url: 'https://hooks.test/x', sign: 'hook' } });
+  for (const id of ['cart/a.1#€', 'cart/a%2E1#€']) await signed.send({ ...note('ops'), id });
+  expect(sent.map(({ headers }) => headers['webhook-id'])).toEqual([
+    'cart/a%2E1#%E2%82%AC',
+    'cart/a%252E1#%E2%82%AC',
+  ]);
+  expect(sent[0]?.timeoutMs).toBe(30_000);
 });
 
 it('a Slack note goes to a secret URL, with markup escaped', async () => {
@@ -176,6 +187,19 @@ it.each([
 });
 
 it.each([
+  [{ reason: 'the proxy p:3128 is unreachable: ETIMEDOUT', isUnsent: true }, undefined],
+  [{ reason: 'ECONNRESET' }, true],
+] as const)('after the failure %j, mayCost is %s', async (reply, mayCost) => {
+  const { models } = world({ kind: 'failed', bytes: 0, ...reply });
+  const result = await models({ small: { url: URL } }).complete(completion('small'));
+  expect(!result.ok && result.error.details).toEqual({
+    service: 'model small',
+    reason: reply.reason,
+    mayCost,
+  });
+});
+
+it.each([
   ['https://inside.test/', {}, 'SERVICE_REFUSED'],
   ['http://169.254.169.254/', { privateAddresses: true }, 'SERVICE_REFUSED'],
   ['ftp://api.test/', {}, 'SERVICE_REFUSED'],
@@ -219,9 +243,8 @@ it('calls a model through the Anthropic Messages API and parses its response', a
   expect(JSON.parse(sent[0]?.body ?? '')).toEqual({
     model: 'm-1',
     max_tokens: 50,
-    stream: false,
-    system: 'Be kind.',
-    messages: ask.messages,
+    system: [{ type: 'text', text: 'Be kind.' }],
+    messages: [{ role: 'user', content: [{ type: 'text', text: 'hi' }] }],
   });
   const { headers = {} } = sent[0] ?? {};
   expect(headers).toMatchObject({ 'x-api-key': KEY, 'anthropic-version': '2023-06-01' });
@@ -289,5 +312,5 @@ it('a password is not sent to a mail server that its secret does not list', asyn
     to: ['c@b.test'],
   };
   const error = { code: 'SECRET_UNAVAILABLE', message: expect.stringContaining('other.test:465') };
-  expect(await sendMail(channel, note('mail'), { http, secrets })).toMatchObject({ error });
+  expect(await new Mailer({ http, secrets }).send(channel, note('mail'))).toMatchObject({ error });
 });

@@ -6,9 +6,11 @@ import { BUILT_IN_HASHES } from '../../../contracts/built-in-hashes.ts';
 import { DATA_FORMAT, type SkillPackage, valueIn } from '../../../contracts/index.ts';
 import {
   loadBuiltIns,
+  loadCodeRunner,
   memoryPackageStore,
   packageOf,
   type RegistryEntry,
+  readManifest,
   SkillRegistry,
 } from '../../../skills/index.ts';
 
@@ -47,6 +49,13 @@ describe('the list of built-in hashes', () => {
       expect(unlisted(released), instructions).toEqual([]);
     },
   );
+});
+
+it('every built-in manifest is valid, although a node does not check it', async () => {
+  for (const { manifest } of [...builtIns, valueIn(await loadCodeRunner())]) {
+    const folder = join(import.meta.dirname, '../../../skills', manifest.name);
+    expect(valueIn(await readManifest(folder))).toEqual(manifest);
+  }
 });
 
 it('every built-in version of the latest release can still be named in a plan', () => {

@@ -60,3 +60,9 @@ it('filters lines by run, request, skill, level and time, and limits them to the
   expect(await messages({ limit: 2 })).toEqual(['a run failed', 'late']);
   expect(await readLogs(join(top, 'nowhere'), { limit: 1 })).toEqual([]);
 });
+
+it('reads a line whole if it contains a Unicode line separator', async () => {
+  const { logOf, folder } = node('separators');
+  logOf('main').info('said', { text: 'do\u2028not\u2029pay' });
+  expect(await readLogs(folder, { limit: 1 })).toMatchObject([{ text: 'do\u2028not\u2029pay' }]);
+});

@@ -62,10 +62,42 @@ describe('the codec between threads', () => {
     fc.assert(
       fc.property(fc.jsonValue(), (value) => {
         const text = JSON.stringify(value);
-        fc.pre(!text.includes('__proto__'));
         expect(JSON.stringify(roundTrip(value))).toBe(text);
       }),
     );
+  });
+
+  it.each(['\ud83d', `${'x'.repeat(600)}\udc00`, `\ufeff${'x'.repeat(100)}`, '__proto__'])(
+    'preserves the text %# as a value and as a key, every time that it is sent',
+    (text) => {
+      const keyed = Object.fromEntries([[text, { polluted: true }]]);
+      for (let times = 0; times < 3; times++) {
+        expect(Object.entries(roundTrip(keyed) as object)).toEqual([[text, { polluted: true }]]);
+        const value = {
+          a: [1, text],
+          m: new Map([[text, text]]),
+          s: new Set([text]),
+          n: Number.NaN,
+        };
+        expect(roundTrip(value)).toEqual(value);
+      }
+      expect(Object.getPrototypeOf(roundTrip(keyed))).toBe(Object.prototype);
+    },
+  );
+
+  it('does not follow a ref to its local actor when it escapes text', () => {
+    const ref = new ActorRef('n-x' as NodeId, 't1' as ThreadName, 'root/a', 7);
+    Object.assign(ref, { cell: { self: ref, publish: () => undefined } });
+    expect(roundTrip({ ref, text: '\ud83d' })).toMatchObject({
+      ref: { path: 'root/a', cell: undefined },
+      text: '\ud83d',
+    });
+  });
+
+  it('preserves data under the keys constructor and toJSON', () => {
+    const value = { rows: [{ constructor: 'a', toJSON: 'b' }] };
+    for (let times = 0; times < 3; times++)
+      expect(JSON.stringify(roundTrip(value))).toBe(JSON.stringify(value));
   });
 
   it('preserves dates, maps, sets, typed arrays, bigints and refs', () => {
@@ -120,7 +152,6 @@ describe('the codec between threads', () => {
       fc.property(field, fc.jsonValue(), (fields, value) => {
         const payload = { value: [value] };
         const sent = message(payload, { ...fields, sentAtMs: fields.trace ? 5.25 : 0 });
-        fc.pre(!JSON.stringify(value).includes('__proto__'));
         expect(encoder.user(sent).ok).toBe(true);
         encoder.flush();
         const back = got.pop() as UserMessage;

@@ -26,7 +26,8 @@ const { value: anyValue } = fc.letrec<{ value: unknown }>((tie) => ({
     // As in JSON, negative zero arrives as zero.
     fc.double({ noNaN: true, noDefaultInfinity: true }).map((number) => number + 0),
     fc.maxSafeInteger(),
-    fc.string({ unit: 'binary', maxLength: 100 }).filter((text) => text.isWellFormed()),
+    fc.string({ unit: 'binary', maxLength: 100 }),
+    fc.string({ maxLength: 100, size: 'max' }).map((text) => `${text}\ud83d`),
     fc.string().map((name) => new Ref(name)),
     fc.array(tie('value'), { maxLength: 8 }),
     fc.dictionary(key, tie('value'), { maxKeys: 8, noNullPrototype: true }),

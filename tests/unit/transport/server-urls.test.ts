@@ -8,6 +8,8 @@ it('splits a list of NATS URLs at commas, but not inside a password', () => {
 
 it('hides the password of every URL in a list', () => {
   expect(withoutPassword('nats://u:x,y@a:1,nats://u:z@b:2')).toBe('nats://a:1,nats://b:2');
+  expect(withoutPassword('nats://u:12/x#@a:1')).toBe('nats://a:1');
+  expect(withoutPassword('u:x@a:1')).toBe('nats://a:1');
   expect(withoutPassword('nats://a:1,nats://u:z@b:port')).toBe('the NATS URL');
 });
 

@@ -2,7 +2,7 @@
  * Importing an MCP server's tools: each skill has the tool's schema and reaches only that server.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:http';
+import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -16,6 +16,7 @@ import { valueIn } from '../../../conformance/journal-suite.ts';
 const folder = mkdtempSync(join(tmpdir(), 'skein-tools-'));
 const secretsFile = join(folder, 'secrets.yaml');
 const KEY = 'key-of-the-tool-server';
+const LONG_ID = '1234567890123456789';
 const number = { type: 'number' };
 const tools = [
   {
@@ -40,12 +41,28 @@ const handler = createMcpHandler(() => {
   });
   return server;
 });
+/** Sends a request with the client's ID before each response, and never ends the stream. */
+function answerWithoutClosing({ id }: { id?: number }, response: ServerResponse): void {
+  if (id === undefined) return void response.writeHead(202).end();
+  response.writeHead(200, { 'content-type': 'text/event-stream' });
+  const result = { content: [{ type: 'text', text: 'a\u2028b' }] };
+  response.write(`data: ${JSON.stringify({ id, method: 'ping' })}\n\n`, () =>
+    response.write(`data: ${JSON.stringify({ id, result })}\n\n`),
+  );
+}
 const server = createServer(async (request, response) => {
-  if (request.headers.authorization !== `Bearer ${KEY}`)
+  if (request.url !== '/long' && request.headers.authorization !== `Bearer ${KEY}`)
     return void response.writeHead(401).end('who are you?');
+  if (request.url === '/moved') return void response.writeHead(307, { location: '/mcp' }).end();
   let body = '';
   for await (const chunk of request) body += chunk;
   const { method = '', url } = request;
+  if (url === '/open') return answerWithoutClosing(JSON.parse(body), response);
+  if (url === '/long') {
+    const result = `{"structuredContent":{"id":${LONG_ID},"n":7}}`;
+    response.writeHead(200, { 'content-type': 'application/json' });
+    return void response.end(`{"id":${JSON.parse(body).id ?? null},"result":${result}}`);
+  }
   const headers = new Headers(request.headers as Record<string, string>);
   const asked = new Request(`http://x${url}`, { method, headers, ...(body ? { body } : {}) });
   const answer = await handler.fetch(asked);
@@ -89,6 +106,38 @@ it('generates one skill per tool, which runs in the sandbox with its grants', as
   expect(await call(0, { a: 'two' })).toMatchObject({ error: { code: 'INPUT_INVALID' } });
   expect(await call(1, { x: 1 })).toMatchObject({ value: { text: 'say\n{"x":1}' } });
   expect(await call(2, {})).toMatchObject({ error: { message: expect.stringContaining('fail') } });
+});
+
+const callBuiltIn = (input: object, names?: readonly string[], skill = 'mcp_call') => {
+  const http = { hosts: [new URL(url).host], methods: ['POST', 'DELETE'], privateAddresses: true };
+  const grants = { http, ...(names && { secret: { names } }) };
+  const steps = [{ id: 'call', skill, input }];
+  return node.execute({ target: { kind: 'plan', plan: { plan: 'p', grants, steps } } });
+};
+
+it('mcp_call sends a secret only if it is granted', async () => {
+  const input = { url: url.replace('/mcp', '/moved'), secret: 'calc', tool: 'sagé' };
+  expect(await callBuiltIn(input, ['calc'])).toMatchObject({ value: { sum: 0 } });
+  for (const names of [undefined, ['other'], ['*']])
+    expect(await callBuiltIn(input, names)).toMatchObject({ error: { code: 'CAPABILITY_DENIED' } });
+  expect(await callBuiltIn({ url, tool: 'say' })).toMatchObject({
+    error: { message: expect.stringContaining('401') },
+  });
+});
+
+it('mcp_call does not wait for a stream that stays open after the response', async () => {
+  const input = { url: url.replace('/mcp', '/open'), secret: 'calc', tool: 'say' };
+  expect(await callBuiltIn(input, ['calc'])).toMatchObject({ value: { text: 'a\u2028b' } });
+});
+
+it('mcp_call and http_call return a long number as a string from the sandbox', async () => {
+  const long = url.replace('/mcp', '/long');
+  const structuredContent = { id: LONG_ID, n: 7 };
+  expect(await callBuiltIn({ url: long, tool: 'say' })).toMatchObject({ value: structuredContent });
+  const post = { url: long, method: 'POST', json: {} };
+  expect(await callBuiltIn(post, undefined, 'http_call')).toMatchObject({
+    value: { body: { result: { structuredContent } } },
+  });
 });
 
 it('reports why an import failed, and overwrites nothing', async () => {

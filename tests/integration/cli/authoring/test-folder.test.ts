@@ -29,7 +29,7 @@ const shown = ({ cases }: FolderReport) =>
   cases.map(({ name, ok, file, line }) => [basename(name), ok, basename(file ?? ''), line]);
 
 describe('a newly created skill folder', () => {
-  it('type-checks, passes its example and tests, and records the example', async () => {
+  it('type-checks, passes its example and tests, and records the example', FULL, async () => {
     const folder = await init('fresh-one');
     const report = valueIn(await testSkillFolder(folder, { isRecording: true }));
     expect(report).toMatchObject({ ok: true, fault: null, types: { kind: 'checked' } });

@@ -258,7 +258,7 @@ describe('testSkill', () => {
     });
   });
 
-  it('enforces the limits on calls, calls in flight, logs and input', async () => {
+  it('enforces the limits on calls, calls in flight and input, and shortens a long log line', async () => {
     const many = async (count: number, ctx: SkillContext) => {
       for (let at = 0; at < count; at++) await ctx.kv.get('a');
     };
@@ -269,7 +269,7 @@ describe('testSkill', () => {
       Promise.all(Array.from({ length: 65 }, () => ctx.kv.get('a')));
     expect(await codeOf({ skill: atOnce, grants })).toBe('HOST_CALLS_EXCEEDED');
     const loud = (_input: unknown, ctx: SkillContext) => ctx.log.info('x'.repeat(300_000));
-    expect(await codeOf({ skill: loud })).toBe('LOG_EXCEEDED');
+    expect(await codeOf({ skill: loud })).toBe(null);
     const large = { skill: () => 1, input: 'x'.repeat(1_048_576) };
     expect(await codeOf(large)).toBe('SKILL_INPUT_TOO_LARGE');
   });

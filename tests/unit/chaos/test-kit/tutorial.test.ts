@@ -1,5 +1,5 @@
 /**
- * Runs the code in docs/guides/testing.md that is not from example 05, and checks that the page shows no
+ * Runs the code in docs/guides/testing.md that is about actors and skills, and not from example 05, and checks that the page shows no
  * other code.
  */
 import { readFileSync } from 'node:fs';
@@ -69,7 +69,9 @@ const read = (file: string) =>
 
 it('the page shows only code that is executed', () => {
   const run =
-    read('examples/05-find-a-race.ts') + read('tests/unit/chaos/test-kit/tutorial.test.ts');
+    read('examples/05-find-a-race.ts') +
+    read('tests/integration/workflows/testing-guide.full.test.ts') +
+    read('tests/unit/chaos/test-kit/tutorial.test.ts');
   const blocks = Array.from(
     read('docs/guides/testing.md').matchAll(/```ts\n([\s\S]*?)```/g),
     ([, block = '']) => block,

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { skillTypes, typesOfSchema } from '../../../../cli/authoring/index.ts';
+import { skillTypes } from '../../../../cli/authoring/index.ts';
+import { typesOfSchema } from '../../../../skills/index.ts';
 import { manifestOf } from '../../../support/packages.ts';
 
 const typeOf = (schema: unknown): string =>

@@ -27,6 +27,7 @@ describe('grants', () => {
     expect(grantsSource(grants).policies.map(({ id }) => id)).toEqual([
       'grants.http.api.example.com',
       'grants.kv',
+      'skein.tools',
       'skein.run',
       'skein.faults',
       'skein.api',

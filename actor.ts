@@ -1,0 +1,320 @@
+/**
+ * `skein/actor`: defines a durable actor in one file, and types its clients. This module is bundled
+ * into the sandbox and into browsers, so it imports only types.
+ */
+import type {
+  ActorStorage,
+  FiredReminder,
+  SkillContext,
+  StorageRange,
+  TurnContext,
+} from './skill.ts';
+
+export type { ActorStorage, FiredReminder, StorageRange };
+
+/** A [Standard Schema](https://standardschema.dev), such as a schema of zod, valibot or ArkType. */
+export interface StandardSchema<Input = unknown, Output = Input> {
+  /** The standard's interface, which the schema library implements. */
+  readonly '~standard': {
+    readonly version: 1;
+    readonly validate: (value: unknown) => unknown;
+    readonly types?: { readonly input: Input; readonly output: Output } | undefined;
+  };
+}
+
+type Schemas = Readonly<Record<string, StandardSchema>>;
+type NoSchemas = Record<never, never>;
+type TypeIn<Schema, Side extends 'input' | 'output'> = Schema extends StandardSchema
+  ? NonNullable<Schema['~standard']['types']>[Side]
+  : never;
+
+/** The argument is optional if its type allows `undefined`, and absent if it has no type. */
+type Argument<T> = [T] extends [never]
+  ? [input?: undefined]
+  : undefined extends T
+    ? [input?: T]
+    : [input: T];
+
+/**
+ * The `ctx` of a method or reminder. Changes, events and messages take effect together when the turn
+ * is committed, and not at all if it fails.
+ */
+export interface DurableContext<Events = NoSchemas>
+  extends SkillContext,
+    Omit<TurnContext, 'publish' | 'send'> {
+  /** Publishes one of the declared `events` to the actor's subscribers. */
+  readonly publish: <Type extends keyof Events & string>(
+    type: Type,
+    ...payload: Argument<TypeIn<Events[Type], 'input'>>
+  ) => void;
+  /**
+   * Sends a durable message to an actor of the same tenant, given its definition or its kind. In the
+   * sandbox, a kind other than the actor's own needs the `actor` capability.
+   * @example
+   * ctx.send(account, 'ada', 'deposit', { amount: 5 });
+   */
+  readonly send: <To extends AnyDurableActor | string, Method extends MethodOf<To>>(
+    to: To,
+    key: string,
+    method: Method,
+    ...input: To extends string ? [input?: unknown] : Argument<InputOf<To, Method>>
+  ) => void;
+}
+
+type Method<State, Input, Events> = (
+  state: State,
+  input: Input,
+  ctx: DurableContext<Events>,
+) => unknown;
+
+type MethodsFor<State, Input, Events> = {
+  readonly [Name in keyof Input]: Method<
+    State,
+    Name extends keyof Input ? TypeIn<Input[Name], 'output'> : never,
+    Events
+  >;
+} & Readonly<Record<string, Method<State, never, Events>>>;
+
+type LimitName =
+  | 'cpuMs'
+  | 'wallMs'
+  | 'memoryMiB'
+  | 'inputBytes'
+  | 'outputBytes'
+  | 'logBytes'
+  | 'hostCalls'
+  | 'hostCallsPerSecond';
+
+/** The definition of a durable actor. Each key identifies one actor of this kind. */
+export interface DurableActor<Kind extends string, State, Methods, Input, Events> {
+  /** The name of the actor type: up to 64 lowercase letters, digits, `-` and `_`, starting with a letter. */
+  readonly kind: Kind;
+  /** Shown by `skein skills ls`. */
+  readonly description?: string;
+  /** Creates the state of a new key: a JSON object of at most 64 KiB. Default `{}`. */
+  readonly state?: (key: string) => State;
+  /** The version of the state, an integer from 1. Raise it when the state changes shape. Default 1. */
+  readonly version?: number;
+  /** For each version from 2 to `version`, a function that converts the state of the version before it. */
+  // biome-ignore lint/suspicious/noExplicitAny: An older state has no type in the current file.
+  readonly migrations?: Readonly<Record<number, (old: any) => object | Promise<object>>>;
+  /** Schemas that validate and type the input of methods, by method name. */
+  readonly input?: Input;
+  /** The schema of each event that the actor publishes. `typed<T>()` gives a type without validation. */
+  readonly events?: Events;
+  /** Each method is called as `(state, input, ctx)`, changes `state` in place, and returns JSON. */
+  readonly methods: Methods;
+  /** A handler for each name that is passed to `ctx.remind`. `close` also handles `close.1`, `close.2` and so on. */
+  readonly reminders?: Readonly<
+    Record<string, Method<NoInfer<State>, FiredReminder, NoInfer<Events>>>
+  >;
+  /** The capabilities that the actor requests, as in `skill.json`. Default: only `log`. */
+  readonly capabilities?: { readonly [Name in keyof SkillContext]?: boolean | string | object };
+  /** The limits of one sandboxed turn, as in `skill.json`. */
+  readonly limits?: { readonly [Name in LimitName]?: number };
+  /** Whether sandboxed turns may reuse a context. Default true. */
+  readonly resident?: boolean;
+  /** The actor is unloaded from memory after this long without a message. Default 60,000. */
+  readonly passivateAfterIdleMs?: number;
+  /** The semantic version of the file as a package. Default `<version>.0.0`. */
+  readonly packageVersion?: string;
+}
+
+/** Any result of `defineDurableActor`. */
+// biome-ignore lint/suspicious/noExplicitAny: The handlers of every definition must be assignable.
+export type AnyDurableActor = DurableActor<string, any, object, any, any>;
+
+type MethodOf<Actor> = Actor extends { readonly methods: infer Methods }
+  ? keyof Methods & string
+  : string;
+type SchemasOf<Actor, Field extends 'input' | 'events'> = Actor extends AnyDurableActor
+  ? NonNullable<Actor[Field]>
+  : never;
+type HandlerOf<Actor, Name> = Actor extends { readonly methods: infer Methods }
+  ? Methods[Name & keyof Methods]
+  : never;
+
+/** The input that a caller passes to a method. It is `never` if the method takes none. */
+export type InputOf<Actor, Name> = Name extends keyof SchemasOf<Actor, 'input'>
+  ? TypeIn<SchemasOf<Actor, 'input'>[Name], 'input'>
+  : HandlerOf<Actor, Name> extends (state: never, ...rest: infer Rest) => unknown
+    ? Rest extends []
+      ? never
+      : Rest[0]
+    : never;
+
+/** The reply of a method. A method that returns nothing replies with null. */
+export type ReplyOf<Actor, Name> =
+  HandlerOf<Actor, Name> extends (...all: never[]) => infer Reply ? OrNull<Awaited<Reply>> : never;
+type OrNull<T> = T extends void ? null : T;
+
+/** An event of an actor. Checking `type` narrows `payload`. */
+export type EventOf<Actor> = {
+  [Type in keyof SchemasOf<Actor, 'events'> & string]: {
+    /** Counts the actor's events from 1, without gaps. */
+    readonly sequence: number;
+    readonly type: Type;
+    readonly payload: OrNull<TypeIn<SchemasOf<Actor, 'events'>[Type], 'output'>>;
+    /** When it was published, in milliseconds since the Unix epoch. */
+    readonly atMs: number;
+  };
+}[keyof SchemasOf<Actor, 'events'> & string];
+
+/** The options of one method call. */
+export interface ActorCallOptions {
+  /** Makes the call safe to retry: it is processed once, and a repeat gets the first reply. */
+  readonly idempotencyKey?: string;
+  /** Default 10,000. */
+  readonly timeoutMs?: number;
+}
+
+/** The options of a subscription. */
+export interface ActorEventOptions {
+  /** The sequence of the last event that is already known. Default: only new events are delivered. */
+  readonly after?: number;
+  /** Ends the subscription. */
+  readonly signal?: AbortSignal;
+}
+
+/**
+ * The typed client of one actor. It is the same in process, over HTTP and in a browser.
+ * @example
+ * const lobby = node.actors.actor<typeof room>('room', 'lobby');
+ * await lobby.call.say({ text: 'hi' });
+ */
+export interface ActorClient<Actor extends AnyDurableActor> {
+  readonly kind: Actor['kind'];
+  readonly key: string;
+  /** The actor's methods. A failed call rejects with an error that has a `code`. */
+  readonly call: {
+    readonly [Name in keyof Actor['methods']]: (
+      ...rest: [...Argument<InputOf<Actor, Name>>, options?: ActorCallOptions]
+    ) => Promise<ReplyOf<Actor, Name>>;
+  };
+  /** Yields each event once and in order, through passivation and failover. */
+  readonly events: (options?: ActorEventOptions) => AsyncGenerator<EventOf<Actor>, void, undefined>;
+}
+
+/**
+ * Returns a schema that gives an event or an input a type, and accepts every value.
+ * @example
+ * const events = { said: typed<{ text: string }>() };
+ */
+export function typed<T = undefined>(): StandardSchema<T> {
+  return { '~standard': { version: 1, validate: (value) => ({ value }) } };
+}
+
+/**
+ * Defines a durable actor. As the default export of a file, `skein skills add` runs it in the
+ * sandbox. `node.actors.register` runs it in the node's process.
+ * @throws TypeError with the `code` ARGUMENT_INVALID for an unknown or invalid option.
+ * @example
+ * export default defineDurableActor({
+ *   kind: 'counter',
+ *   state: () => ({ count: 0 }),
+ *   methods: { add: (state, amount: number) => (state.count += amount) },
+ * });
+ */
+export function defineDurableActor<
+  const Kind extends string,
+  Methods extends object,
+  State extends object = NoSchemas,
+  Input extends Schemas = NoSchemas,
+  Events extends Schemas = NoSchemas,
+>(
+  definition: DurableActor<
+    Kind,
+    State,
+    Methods & MethodsFor<State, NoInfer<Input>, Events>,
+    Input,
+    Events
+  >,
+): DurableActor<Kind, State, Methods, Input, Events> {
+  const problem = problemOf(definition);
+  if (problem === undefined) return definition;
+  throw Object.assign(new TypeError(`defineDurableActor: ${problem}`), {
+    code: 'ARGUMENT_INVALID',
+  });
+}
+
+type Fields = Readonly<Record<string, unknown>>;
+type Rule = readonly [expected: string, isValid: (value: unknown) => boolean];
+
+const isObject = (value: unknown): value is Fields =>
+  typeof value === 'object' && value !== null && !Array.isArray(value);
+const ofType = (type: string): Rule => [`a ${type}`, (value) => typeof value === type];
+const integer = (min: number, max: number): Rule => [
+  `an integer from ${min} to ${max}`,
+  (value) => Number.isInteger(value) && Number(value) >= min && Number(value) <= max,
+];
+const OBJECT: Rule = ['an object', isObject];
+const FUNCTION = ofType('function');
+const SCHEMA: Rule = [
+  'a Standard Schema or typed()',
+  (value) => typeof Object(value)['~standard']?.validate === 'function',
+];
+
+const OPTIONS: Readonly<Record<keyof AnyDurableActor, Rule>> = {
+  kind: [
+    'up to 64 lowercase letters, digits, - and _, starting with a letter',
+    (value) => typeof value === 'string' && /^[a-z][a-z0-9_-]{0,63}$/.test(value),
+  ],
+  description: ofType('string'),
+  state: FUNCTION,
+  version: integer(1, 1_000_000),
+  migrations: OBJECT,
+  input: OBJECT,
+  events: OBJECT,
+  methods: [
+    'an object with 1 to 100 methods',
+    (value) => isObject(value) && integer(1, 100)[1](Object.keys(value).length),
+  ],
+  reminders: OBJECT,
+  capabilities: OBJECT,
+  limits: OBJECT,
+  resident: ofType('boolean'),
+  passivateAfterIdleMs: integer(1_000, 86_400_000),
+  packageVersion: ofType('string'),
+};
+
+/** A client with a method `then` would be mistaken for a promise. */
+const METHOD_NAME = /^(?!then$)[a-z][A-Za-z0-9_-]{0,63}$/;
+const NAME = /^[A-Za-z0-9._-]{1,64}$/;
+const MEMBERS: Readonly<Record<string, readonly [name: RegExp, value: Rule]>> = {
+  methods: [METHOD_NAME, FUNCTION],
+  input: [METHOD_NAME, SCHEMA],
+  events: [NAME, SCHEMA],
+  reminders: [NAME, FUNCTION],
+  migrations: [/^[1-9]\d*$/, FUNCTION],
+};
+
+function problemOf(definition: unknown): string | undefined {
+  if (!isObject(definition)) return 'the definition must be an object';
+  const unknown = Object.keys(definition).find((name) => !Object.hasOwn(OPTIONS, name));
+  if (unknown !== undefined)
+    return `unknown option ${unknown}; the options are ${Object.keys(OPTIONS).join(', ')}`;
+  for (const [name, [expected, isValid]] of Object.entries(OPTIONS)) {
+    const value = definition[name];
+    const isOmitted = value === undefined && name !== 'kind' && name !== 'methods';
+    if (!isOmitted && !isValid(value)) return `${name} must be ${expected}`;
+  }
+  for (const [option, [pattern, [expected, isValid]]] of Object.entries(MEMBERS))
+    for (const [name, value] of Object.entries(definition[option] ?? {})) {
+      if (!pattern.test(name)) return `the name of ${option}.${name} must match ${pattern}`;
+      if (!isValid(value)) return `${option}.${name} must be ${expected}`;
+    }
+  const {
+    input = {},
+    methods,
+    migrations = {},
+    version = 1,
+  } = definition as Fields & AnyDurableActor;
+  const stray = Object.keys(input).find((name) => !Object.hasOwn(methods, name));
+  if (stray !== undefined) return `input.${stray} is the schema of no method`;
+  const unused = Object.keys(migrations).find((to) => Number(to) < 2 || Number(to) > version);
+  if (unused !== undefined)
+    return `migrations.${unused} would never run: each is named after the version that it produces, from 2 to version (${version})`;
+  if (version > 1 && !Object.hasOwn(migrations, version))
+    return `version is ${version}, so migrations.${version} must convert the previous state; to release changed code with the same state, raise packageVersion instead`;
+  return undefined;
+}

@@ -1,0 +1,155 @@
+/** Executes the turns of a trusted definition in the node's process, with the results and errors of the sandbox. */
+import { gt } from 'semver';
+import {
+  checker,
+  failure,
+  type Json,
+  type Log,
+  plainCopy,
+  type Result,
+  SkeinException,
+  type SkillPackage,
+  success,
+  type TurnInput,
+  valueIn,
+} from '../../contracts/index.ts';
+import { TurnOutputSchema } from '../../contracts/schemas.ts';
+import { contained, uncontained } from '../../host/index.ts';
+import {
+  type ActorTurnHandler,
+  CALLS,
+  compileActorTurn,
+  diagnostics,
+  isInstance,
+  strayErrorText,
+  thrownDetails,
+} from '../../sandbox/index.ts';
+import { answerReads } from '../effects/storage-reads.ts';
+import type { TurnRunner } from './module-kind.ts';
+import { type KindDependencies, TurnCalls } from './turn-calls.ts';
+import { checkOwnMessages } from './turn-output.ts';
+
+const checkOutput = checker(TurnOutputSchema);
+
+/** Returns the function that executes the turns of a definition. `skill` carries its manifest. */
+export function trustedTurns(
+  definition: object,
+  skill: SkillPackage,
+  deps: KindDependencies,
+): TurnRunner {
+  const handle = compileActorTurn()(definition) as ActorTurnHandler;
+  const { manifest } = skill;
+  const { name, version } = manifest;
+  return async (turn, state, ctx) => {
+    const { address: actor, cause, key, tenant } = turn;
+    const error = deps.halted?.({ skill: name, tenant });
+    if (error) return { ok: false, error };
+    if (cause.kind === 'message' && !Object.hasOwn(manifest.actor?.messages ?? {}, cause.type))
+      return failure('MESSAGE_UNHANDLED', {
+        actor,
+        type: cause.type,
+        behaviour: `${name}@${version}`,
+      });
+    if (state.version !== null && state.version !== version && gt(state.version, version)) {
+      const reason = `the state was written by ${name}@${state.version}, and this node has the older version ${version}`;
+      return failure('VIRTUAL_STATE_INVALID', { actor, reason });
+    }
+    const input: TurnInput = {
+      key,
+      cause,
+      version,
+      // The handler works on a copy, so that a failed turn changes nothing.
+      state: JSON.parse(JSON.stringify(state.data)) as Json,
+      writtenBy: state.version,
+      stateVersion: state.stateVersion ?? null,
+      canRead: true,
+    };
+    const storage = ctx.storage as NonNullable<typeof ctx.storage>;
+    let calls: TurnCalls | undefined;
+    let isOver = false;
+    const call: Call = async (called, args) => {
+      await turn.committed?.();
+      if (isOver)
+        return failure('CAPABILITY_DENIED', { capability: called, reason: 'the turn has ended' });
+      calls ??= new TurnCalls(turn, skill, deps);
+      return calls.call(called, args);
+    };
+    let returned: unknown;
+    try {
+      const context = contextOf((...given) => uncontained(() => call(...given)), ctx.log);
+      const read = async (requests: readonly string[]) => valueIn(answerReads(storage, requests));
+      returned = await contained(strayLog(ctx.log, name, turn.task), () =>
+        handle(input, context, read),
+      );
+    } catch (thrown) {
+      return failureOf(name, thrown);
+    } finally {
+      isOver = true;
+      calls?.end();
+    }
+    const copied = plainCopy(returned);
+    const output = copied.ok ? checkOutput(copied.value) : copied;
+    if (!output.ok) return failure('SKILL_OUTPUT_INVALID', { skill: name, ...output.mismatch });
+    return checkOwnMessages(manifest, output.value) ?? success({ ...output.value, version });
+  };
+}
+
+type Call = (name: string, args: readonly Json[]) => Promise<Result<Json>>;
+type Method = (...given: readonly unknown[]) => Promise<Json>;
+
+const METHODS = Object.entries(CALLS).map(
+  ([capability, calls]) => [capability, Object.keys(calls)] as const,
+);
+
+function contextOf(call: Call, log: Log): object {
+  const ctx: Record<string, Record<string, unknown>> = {};
+  for (const [capability, names] of METHODS) {
+    const methods: Record<string, Method> = {};
+    for (const name of names) methods[name] = (...given) => perform(call, capability, name, given);
+    ctx[capability] = methods;
+  }
+  const line =
+    (level: 'debug' | 'info' | 'warn' | 'error') => (message: unknown, given?: unknown) => {
+      const text = diagnostics.text(message);
+      const fields = given === undefined ? {} : { fields: JSON.parse(diagnostics.json(given)) };
+      uncontained(() => log[level](text, fields));
+    };
+  ctx.log = { debug: line('debug'), info: line('info'), warn: line('warn'), error: line('error') };
+  return ctx;
+}
+
+async function perform(
+  call: Call,
+  capability: string,
+  name: string,
+  given: readonly unknown[],
+): Promise<Json> {
+  const args = plainCopy(given.slice(0, given.findLastIndex((each) => each !== undefined) + 1));
+  const result = args.ok
+    ? await call(`${capability}.${name}`, args.value as Json[])
+    : failure('HOST_CALL_INVALID', { capability, reason: `found ${args.mismatch.found}` });
+  if (!result.ok)
+    throw Object.assign(new SkeinException(result.error), { retryable: result.error.retryable });
+  // Each hop of a redirect is a call of its own, which is checked like the first.
+  const { next } = (capability === 'http' ? result.value : {}) as { readonly next?: Redirect };
+  if (!next) return result.value;
+  const body = next.hasBody ? { body: Object(given[0]).body } : {};
+  return perform(call, capability, name, [{ ...next.request, ...body }]);
+}
+
+interface Redirect {
+  readonly request: object;
+  readonly hasBody: boolean;
+}
+
+const strayLog =
+  (log: Log, skill: string, task: string) =>
+  (thrown: unknown): void =>
+    log.error(strayErrorText(thrown), { skill, task });
+
+function failureOf(skill: string, thrown: unknown): Result<never> {
+  if (isInstance(thrown, SkeinException)) return { ok: false, error: thrown.error };
+  const { error } = failure('SKILL_THREW', { skill, ...thrownDetails(thrown) });
+  const retryable = isInstance(thrown, Error) && diagnostics.read(thrown, 'retryable') === true;
+  return { ok: false, error: { ...error, retryable } };
+}

@@ -1,0 +1,194 @@
+/**
+ * Collects the turns of one resident package and tenant into batches. A batch is one call for the
+ * pool, the policy, the kill switch and the sandbox, so its turns share that cost.
+ *
+ * Only turns that compute are batched. A turn that a batch leaves unfinished has had no effect, and
+ * is executed alone. That would be wasteful if it happened often, so a message type must first show
+ * that its turns are short and make no host calls.
+ */
+import {
+  type Json,
+  type Result,
+  success,
+  type TimerHandle,
+  type Timers,
+  type TraceContext,
+  type TurnCause,
+  type TurnInput,
+} from '../../contracts/index.ts';
+import type { Executed } from './pool-call.ts';
+
+/** The most turns in one batch. */
+export const BATCH_TURNS = 32;
+/** How many turns of a type must qualify in a row before the next is batched. */
+export const QUALIFYING_TURNS = 32;
+/** A longer turn gains little from a batch, and would delay the others in it. */
+const TURN_CPU_MS_MAX = 4;
+/** How long turns wait for the call before them, which may be stuck, before they go to another host. */
+const HOLD_MS = 5;
+/** The weight of a call in the average CPU time. One garbage collection must not end batching. */
+const SMOOTHING = 1 / 8;
+
+/** Successive turns of one actor. Each after the first starts from the state that the one before it returns. */
+export interface TurnChain {
+  readonly turns: readonly { readonly input: TurnInput; readonly seed: string }[];
+  readonly trace: TraceContext | undefined;
+}
+
+/**
+ * The unchecked outputs of a chain's first turns, and the limit on one turn's input. Without outputs,
+ * the first turn must be executed alone. A failure means that the pool did not answer.
+ */
+export type ChainOutputs = Result<{
+  readonly outputs: readonly Json[];
+  readonly inputBytes: number;
+}>;
+
+interface Waiting extends TurnChain {
+  readonly settle: (outputs: ChainOutputs) => void;
+}
+
+interface TypeHistory {
+  /** The number of latest turns that could have been batched. */
+  streak: number;
+  /** The moving average of the turns' CPU time, as a share of the most that a batched turn may take. */
+  cpuShare: number;
+  /** A turn has read the storage, which only the node can answer. */
+  hasRead: boolean;
+}
+
+const NONE: ChainOutputs = success({ outputs: [], inputBytes: 0 });
+/** Reminder names are unbounded, so all reminders count as one type. */
+const typeOf = (cause: TurnCause): string => (cause.kind === 'message' ? cause.type : '');
+
+export class TurnLane {
+  readonly #timers: Timers;
+  readonly #execute: (chains: readonly TurnChain[]) => Promise<Result<Executed | undefined>>;
+  readonly #types = new Map<string, TypeHistory>();
+  readonly #waiting: Waiting[] = [];
+  #waitingTurns = 0;
+  #calls = 0;
+  #isFlushDue = false;
+  #hold: TimerHandle | undefined;
+
+  /** `execute` runs one batch. It succeeds with undefined if the batch was refused. */
+  constructor(
+    timers: Timers,
+    execute: (chains: readonly TurnChain[]) => Promise<Result<Executed | undefined>>,
+  ) {
+    this.#timers = timers;
+    this.#execute = execute;
+  }
+
+  mayBatch(cause: TurnCause): boolean {
+    const history = this.#types.get(typeOf(cause));
+    return history !== undefined && history.streak >= QUALIFYING_TURNS && history.cpuShare <= 1;
+  }
+
+  /** Whether a turn is likely to finish at its first execution, so that another can follow it. */
+  mayChain(cause: TurnCause): boolean {
+    return this.mayBatch(cause) && this.#types.get(typeOf(cause))?.hasRead === false;
+  }
+
+  noteRead(cause: TurnCause): void {
+    this.#historyOf(cause).hasRead = true;
+  }
+
+  /** Executes a turn alone, and records whether it could have been batched. */
+  async alone(
+    cause: TurnCause,
+    execute: () => Promise<Result<Executed>>,
+  ): Promise<Result<Executed>> {
+    const executed = await (this.mayBatch(cause) ? this.#asCall(execute()) : execute());
+    const history = this.#historyOf(cause);
+    if (executed.ok) record(history, executed.value, 1);
+    else history.streak = 0;
+    return executed;
+  }
+
+  /** Adds at most `BATCH_TURNS` turns to the next batch. */
+  submit(chain: TurnChain): Promise<ChainOutputs> {
+    return new Promise((settle) => {
+      this.#waiting.push({ ...chain, settle });
+      this.#waitingTurns += chain.turns.length;
+      if (this.#calls === 0 || this.#waitingTurns >= BATCH_TURNS) this.#flushSoon();
+      else this.#hold ??= this.#timers.after(HOLD_MS, () => this.#flush());
+    });
+  }
+
+  #historyOf(cause: TurnCause): TypeHistory {
+    const history = this.#types.get(typeOf(cause)) ?? { streak: 0, cpuShare: 0, hasRead: false };
+    this.#types.set(typeOf(cause), history);
+    return history;
+  }
+
+  /** Turns that arrive during a short call wait for it, and so form the next batch. */
+  async #asCall<T>(call: Promise<T>): Promise<T> {
+    this.#calls++;
+    try {
+      return await call;
+    } finally {
+      this.#calls--;
+      if (this.#waiting.length > 0) this.#flushSoon();
+    }
+  }
+
+  #flushSoon(): void {
+    if (this.#isFlushDue) return;
+    this.#isFlushDue = true;
+    this.#timers.immediate(() => {
+      this.#isFlushDue = false;
+      this.#flush();
+    });
+  }
+
+  #flush(): void {
+    this.#hold?.cancel();
+    this.#hold = undefined;
+    this.#waitingTurns = 0;
+    let [batch, turns]: [Waiting[], number] = [[], 0];
+    for (const chain of this.#waiting.splice(0)) {
+      if (turns + chain.turns.length > BATCH_TURNS) {
+        void this.#run(batch, turns);
+        [batch, turns] = [[], 0];
+      }
+      batch.push(chain);
+      turns += chain.turns.length;
+    }
+    void this.#run(batch, turns);
+  }
+
+  async #run(batch: readonly Waiting[], turns: number): Promise<void> {
+    const executed = turns > 1 ? await this.#asCall(this.#execute(batch)) : success(undefined);
+    if (!executed.ok || !executed.value) {
+      for (const { settle } of batch) settle(executed.ok ? NONE : executed);
+      return;
+    }
+    const causes = batch.flatMap((chain) => chain.turns.map(({ input }) => input.cause));
+    for (const history of new Set(causes.map((cause) => this.#historyOf(cause))))
+      record(history, executed.value, turns);
+    const { result } = executed.value.execution;
+    const outputs: readonly Json[] = result.ok && Array.isArray(result.value) ? result.value : [];
+    const { inputBytes } = executed.value.resources;
+    let at = 0;
+    for (const chain of batch) {
+      chain.settle(success({ outputs: outputs.slice(at, at + chain.turns.length), inputBytes }));
+      at += chain.turns.length;
+    }
+  }
+}
+
+/** Turns qualify if a full batch of them would only compute, and use at most half of one turn's limits. */
+function record(history: TypeHistory, { execution, resources }: Executed, turns: number): void {
+  const { result, usage, limitTouched } = execution;
+  const share = turns / (2 * BATCH_TURNS);
+  const qualifies =
+    result.ok &&
+    !limitTouched &&
+    usage.hostCalls === 0 &&
+    usage.logBytes === 0 &&
+    usage.outputBytes <= Math.min(resources.outputBytes, resources.inputBytes) * share;
+  history.streak = qualifies ? history.streak + 1 : 0;
+  const cpuShare = usage.cpuMs / Math.min(TURN_CPU_MS_MAX * turns, resources.cpuMs * share);
+  history.cpuShare += SMOOTHING * (cpuShare - history.cpuShare);
+}

@@ -1,0 +1,207 @@
+/**
+ * Executes the calls of a workflow that need no sandbox: those of tools and of actors. The policy,
+ * approvals, the audit log and the kill switch apply as they do to a host call.
+ */
+
+import {
+  type CapabilityGrants,
+  type CorrelationId,
+  decodeValue,
+  encodeThrown,
+  encodeValue,
+  failure,
+  type Json,
+  type Log,
+  type Result,
+  type RunId,
+  reasonOf,
+  type SkillPackage,
+  success,
+  type TenantId,
+  type TraceContext,
+  type TraceHeaders,
+  traceHeadersOf,
+  UnsupportedValueError,
+  within,
+} from '../../contracts/index.ts';
+import { contained } from '../../host/index.ts';
+import type { ActorSystem } from '../../kernel/index.ts';
+import {
+  diagnostics,
+  guardedCall,
+  guardedToolCall,
+  type HaltCheck,
+  principalOf,
+  runPolicyOf,
+  strayErrorText,
+  thrownDetails,
+} from '../../sandbox/index.ts';
+import type { Tool } from '../../workflow.ts';
+import type { ActorMessage } from '../module/actor-message.ts';
+import type { SkillPoolArgs } from '../skill/pool-state.ts';
+
+/** The dependencies of `LocalCalls`. */
+export interface LocalCallsParts extends Pick<SkillPoolArgs, 'policy' | 'policyGeneration'> {
+  readonly system: ActorSystem;
+  readonly halted?: HaltCheck | undefined;
+  readonly askActor: (message: ActorMessage, trace?: TraceContext) => Promise<Result<Json>>;
+}
+
+/** One attempt of a call. */
+export interface LocalCall {
+  /** The calling workflow, which is the principal for the policy. */
+  readonly caller: SkillPackage;
+  readonly grants: CapabilityGrants;
+  readonly runId: RunId;
+  readonly tenant: TenantId;
+  readonly correlationId: CorrelationId;
+  readonly trace: TraceContext | undefined;
+  readonly callerTrace?: TraceHeaders | undefined;
+  /** Identifies the call across its attempts. */
+  readonly task: string;
+  readonly attempt: number;
+  readonly timeoutMs: number;
+  readonly abort: AbortController;
+}
+
+/** The input of a call to an actor. */
+export interface ActorCallInput {
+  readonly key: string;
+  readonly method: string;
+  readonly input?: Json;
+}
+
+/** A thrown value is stored in several events, so a larger one keeps only its name and message. */
+const THROWN_LENGTH_MAX = 32 * 1024;
+
+/** Calls tools and actors on behalf of workflows. */
+export class LocalCalls {
+  readonly #parts: LocalCallsParts;
+
+  constructor(parts: LocalCallsParts) {
+    this.#parts = parts;
+  }
+
+  /** Calls a tool. The input and the result are in the form of `encodeValue`. Never rejects. */
+  async tool(name: string, tool: Tool, input: Json, call: LocalCall): Promise<Result<Json>> {
+    const { halted, system } = this.#parts;
+    const { tenant, timeoutMs, abort } = call;
+    const error = halted?.({ skill: name, tenant });
+    if (error) return { ok: false, error };
+    const valid = await validInput(name, tool, decodeValue(input));
+    if (!valid.ok) return valid;
+    const request = requestOf('tool.call', [name, input], call);
+    const allowed = await guardedToolCall(request, await this.#policyContext(call));
+    if (!allowed.ok) return allowed;
+    if (abort.signal.aborted) return failure('RUN_CANCELLED', { reason: 'the call was cancelled' });
+    const result = await within(
+      system.timers,
+      timeoutMs,
+      invoke(name, tool, valid.value, call, system.log),
+    );
+    if (result !== 'late') return result;
+    abort.abort();
+    return failure('TOOL_TIMEOUT', { tool: name, timeoutMs });
+  }
+
+  /** Calls a method of an actor, with a key that makes a repeat harmless. Never rejects. */
+  async actor(kind: string, given: Json, call: LocalCall): Promise<Result<Json>> {
+    const { key, method: type, input: payload = null } = Object(given) as ActorCallInput;
+    const { tenant, timeoutMs, task: idempotencyKey, trace, callerTrace, grants } = call;
+    const message = { skill: kind, key, type, payload, tenant, timeoutMs, idempotencyKey };
+    const traced = trace && callerTrace && { callerTrace: traceHeadersOf(trace, callerTrace) };
+    const ask = () => this.#parts.askActor({ ...message, ...traced }, trace);
+    const request = requestOf('actor.ask', [kind, key ?? null, type ?? null, payload], call);
+    const effects = { actor: { ask, tell: ask } };
+    return guardedCall(request, grants, effects, await this.#policyContext(call));
+  }
+
+  async #policyContext({ caller, tenant, correlationId, grants }: LocalCall) {
+    const { system, policy: source, policyGeneration } = this.#parts;
+    const terms = { grants, policyGeneration: policyGeneration?.() ?? 0 };
+    const policy = await runPolicyOf(system, source, terms);
+    const { clock, timers } = system;
+    return { policy, principal: principalOf(caller, tenant), correlationId, clock, timers };
+  }
+}
+
+const requestOf = (name: string, args: readonly Json[], call: LocalCall) => ({
+  name,
+  args,
+  tenant: call.tenant,
+  skill: call.caller.manifest.name,
+  idempotencyKey: `${call.task}/1`,
+  signal: call.abort.signal,
+  onEgress: () => undefined,
+});
+
+interface Validated {
+  readonly value?: unknown;
+  readonly issues?: readonly { readonly message: string; readonly path?: readonly unknown[] }[];
+}
+
+async function validInput(of: string, tool: Tool, input: unknown): Promise<Result<unknown>> {
+  if (!tool.input) return success(input);
+  try {
+    const { value, issues = [] } = (await tool.input['~standard'].validate(input)) as Validated;
+    if (!issues[0]) return success(value);
+    const { message, path = [] } = issues[0];
+    const expected = `one that the schema accepts (${message})`;
+    const pointer = path.map((part) => `/${String(Object(part).key ?? part)}`).join('');
+    return failure('INPUT_INVALID', { of, pointer, found: 'an invalid value', expected });
+  } catch (thrown) {
+    const found = `a value for which the schema threw ${reasonOf(thrown)}`;
+    return failure('INPUT_INVALID', { of, pointer: '', found, expected: 'a valid value' });
+  }
+}
+
+async function invoke(
+  name: string,
+  tool: Tool,
+  input: unknown,
+  { task: idempotencyKey, attempt, runId, tenant, abort, correlationId }: LocalCall,
+  log: Log,
+): Promise<Result<Json>> {
+  const ctx = {
+    idempotencyKey,
+    attempt,
+    runId,
+    tenant,
+    signal: abort.signal,
+  };
+  let output: unknown;
+  try {
+    const report = strayLog(log, { run: runId, correlationId, tenant, tool: name });
+    output = await contained(report, () => tool.run(input as never, ctx));
+  } catch (thrown) {
+    if (abort.signal.aborted && diagnostics.read(thrown, 'name') === 'AbortError')
+      return failure('RUN_CANCELLED', { reason: 'the call was cancelled' });
+    return threw(name, thrown);
+  }
+  try {
+    return success(encodeValue(output));
+  } catch (thrown) {
+    if (!(thrown instanceof UnsupportedValueError)) return threw(name, thrown);
+    const { pointer, found } = thrown;
+    return failure('VALUE_UNSUPPORTED', { of: `the result of ${name}`, pointer, found });
+  }
+}
+
+const strayLog =
+  (log: Log, origin: Readonly<Record<string, unknown>>) =>
+  (thrown: unknown): void =>
+    log.error(strayErrorText(thrown), origin);
+
+function threw(tool: string, thrown: unknown): Result<never> {
+  const stored = encodeThrown(thrown);
+  const isSmall = JSON.stringify(stored).length <= THROWN_LENGTH_MAX;
+  const { error } = failure('TOOL_THREW', {
+    tool,
+    ...thrownDetails(thrown),
+    ...(isSmall && { thrown: stored }),
+  });
+  return {
+    ok: false,
+    error: { ...error, retryable: diagnostics.read(thrown, 'retryable') !== false },
+  };
+}

@@ -1,0 +1,200 @@
+/**
+ * Sends the activations of workflow runs to the sandbox. A lane is one sandbox host for a package and
+ * tenant. It has one batch in flight, and the activations that arrive meanwhile form the next.
+ *
+ * A batch shares the limits of one activation. If it exceeds them, each of its runs is replayed and
+ * continues alone, so that only the run at fault fails.
+ */
+import {
+  type Activation,
+  type ActivationReport,
+  keepNewest,
+  type Result,
+  success,
+} from '../../contracts/index.ts';
+import { identityOf } from '../../contracts/schemas.ts';
+import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
+import { ATTEMPT_MS, executionOf } from '../execution.ts';
+import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
+import { activationCall, reportsIn, type WorkflowProgram } from './activation-call.ts';
+
+/** The connection to one instance of a workflow. It takes one activation at a time. */
+export interface WorkflowSession {
+  /** Fails as a skill call does. */
+  readonly activate: (
+    activation: Omit<Activation, 'instance'>,
+  ) => Promise<Result<ActivationReport>>;
+  readonly close: () => void;
+}
+
+/** Executes the code of workflows. */
+export interface WorkflowSandbox {
+  readonly open: (program: WorkflowProgram) => WorkflowSession;
+}
+
+interface Queued {
+  readonly activation: Activation;
+  readonly settle: (report: Result<ActivationReport>, wasAlone: boolean) => void;
+}
+
+const LANES_MAX = 4;
+const PROGRAMS_MAX = 1_000;
+/** A lane takes no new runs while it has this many, or while one batch takes this long. */
+const SESSIONS_PER_LANE = 64;
+const BLOCKED_MS = 500;
+/** A batch that spends longer than this outside the sandbox was queued, or waited for a host to start. */
+const DELAYED_MS = 100;
+const BATCH_ACTIVATIONS = 64;
+const BATCH_BYTES = 4 * 1024 * 1024;
+/** After these errors, another run in the same batch or isolate may have been the cause. */
+const SHARED_LIMITS: ReadonlySet<string> = new Set([
+  'SKILL_CPU_EXCEEDED',
+  'SKILL_WALL_EXCEEDED',
+  'SKILL_HEAP_EXCEEDED',
+  'SKILL_OUTPUT_TOO_LARGE',
+  'SANDBOX_DIED',
+]);
+
+/** Executes workflow code in the node's sandbox hosts. */
+export class WorkflowLanes implements WorkflowSandbox {
+  readonly #system: ActorSystem;
+  readonly #pool: RefOf<typeof skillPoolActor>;
+  readonly #programs = new Map<string, Map<string, Lane>>();
+  #instances = 0;
+
+  /** `pool` is the node's own skill pool. */
+  constructor(system: ActorSystem, pool: ActorRef) {
+    this.#system = system;
+    this.#pool = pool as RefOf<typeof skillPoolActor>;
+  }
+
+  readonly open: WorkflowSandbox['open'] = (program) => {
+    const instance = String(++this.#instances);
+    let lane = this.#sharedLane(program);
+    let isExclusive = false;
+    lane.sessions++;
+    const activate: WorkflowSession['activate'] = (activation) =>
+      new Promise((resolve) => {
+        const settle: Queued['settle'] = (report, wasAlone) => {
+          if (report.ok || !SHARED_LIMITS.has(report.error.code)) return resolve(report);
+          const isHeap = report.error.code === 'SKILL_HEAP_EXCEEDED';
+          if (wasAlone && (isExclusive || !isHeap)) return resolve(report);
+          isExclusive = wasAlone;
+          lane.release(instance);
+          lane = this.#laneOf(program, isExclusive ? `exclusive ${instance}` : ALONE);
+          lane.sessions++;
+          resolve(success(null));
+        };
+        lane.submit({ activation: { ...activation, instance }, settle });
+      });
+    return { activate, close: () => lane.release(instance) };
+  };
+
+  #sharedLane(program: WorkflowProgram): Lane {
+    const lanes: Lane[] = [];
+    for (let at = 0; at < LANES_MAX; at++) {
+      const lane = this.#laneOf(program, String(at));
+      if (lane.sessions < SESSIONS_PER_LANE && !lane.isBlocked) return lane;
+      lanes.push(lane);
+    }
+    return lanes.reduce((best, each) => (each.sessions < best.sessions ? each : best));
+  }
+
+  #laneOf(program: WorkflowProgram, name: string): Lane {
+    const { skill, tenant, contract } = program;
+    const { cpuMs, memoryMiB, outputBytes, logBytes } = contract.resources;
+    const terms = [memoryMiB, cpuMs, outputBytes, logBytes, contract.grants.log === true].join(' ');
+    const create = () => new Lane(this.#system, this.#pool, program, name, terms);
+    // Such a lane serves one run, and its host ends when it has been idle.
+    if (name.startsWith('exclusive')) return create();
+    const key = `${identityOf(skill)} ${skill.contentHash} ${tenant} ${terms}`;
+    const lanes = this.#programs.get(key) ?? new Map<string, Lane>();
+    keepNewest(this.#programs, key, lanes, PROGRAMS_MAX);
+    const lane = lanes.get(name) ?? create();
+    lanes.set(name, lane);
+    return lane;
+  }
+}
+
+/** The lane whose batches have one activation each. */
+const ALONE = 'alone';
+
+class Lane {
+  sessions = 0;
+  readonly #system: ActorSystem;
+  readonly #pool: RefOf<typeof skillPoolActor>;
+  readonly #program: WorkflowProgram;
+  readonly #name: string;
+  readonly #batchMax: number;
+  readonly #queue: Queued[] = [];
+  readonly #released: string[] = [];
+  #busySinceMs: number | undefined;
+  /** The last batch reached its host at once. */
+  #isPrompt = false;
+
+  constructor(
+    system: ActorSystem,
+    pool: RefOf<typeof skillPoolActor>,
+    program: WorkflowProgram,
+    name: string,
+    terms: string,
+  ) {
+    this.#system = system;
+    this.#pool = pool;
+    this.#program = program;
+    this.#name = `${name} (${terms})`;
+    this.#batchMax = name === ALONE ? 1 : BATCH_ACTIVATIONS;
+  }
+
+  /** A lane that is slow because the node is overloaded does not count: another would add to the load. */
+  get isBlocked(): boolean {
+    const busyMs = this.#system.clock.monotonicMs() - (this.#busySinceMs ?? Infinity);
+    return this.#isPrompt && busyMs > BLOCKED_MS;
+  }
+
+  submit(queued: Queued): void {
+    this.#queue.push(queued);
+    if (this.#busySinceMs === undefined) void this.#drain();
+  }
+
+  release(instance: string): void {
+    this.sessions--;
+    this.#released.push(instance);
+  }
+
+  async #drain(): Promise<void> {
+    while (this.#queue.length > 0) {
+      this.#busySinceMs = this.#system.clock.monotonicMs();
+      const batch = this.#queue.splice(0, this.#nextBatchLength());
+      const reports = await this.#execute(batch);
+      for (const [at, { settle }] of batch.entries())
+        settle(reports.ok ? success(reports.value[at] ?? null) : reports, batch.length === 1);
+    }
+    this.#busySinceMs = undefined;
+  }
+
+  /** A replay has a larger CPU allowance, which must not extend to the new inputs of other runs. */
+  #nextBatchLength(): number {
+    const isReplay = this.#queue[0]?.activation.isReplay;
+    let bytes = 0;
+    for (const [at, { activation }] of this.#queue.entries()) {
+      for (const [, json] of activation.inputs) bytes += json.length;
+      const isFull = at >= this.#batchMax || bytes > BATCH_BYTES;
+      if (at > 0 && (isFull || activation.isReplay !== isReplay)) return at;
+    }
+    return this.#queue.length;
+  }
+
+  async #execute(queued: readonly Queued[]): Promise<Result<readonly ActivationReport[]>> {
+    const activations = queued.map(({ activation }) => activation);
+    const batch = { activations, released: this.#released.splice(0) };
+    const invocation = { ...activationCall(this.#program, batch), lane: this.#name };
+    const answer = await this.#system.ask(this.#pool, 'invoke', invocation, {
+      timeoutMs: ATTEMPT_MS,
+    });
+    const { result, usage } = executionOf(answer, invocation);
+    const elapsedMs = this.#system.clock.monotonicMs() - (this.#busySinceMs ?? 0);
+    this.#isPrompt = elapsedMs - usage.wallMs < DELAYED_MS;
+    return reportsIn(result, this.#program);
+  }
+}

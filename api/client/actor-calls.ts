@@ -1,0 +1,85 @@
+/** Calls a method of an actor. All attempts carry one idempotency key, so the actor runs it once. */
+import type { ActorCallOptions } from '../../actor.ts';
+import { type ActorAddress, type Connection, isNodeFailure } from './connection.ts';
+import { invalidArgument, refuseUnknown, requestBody, SkeinHttpError } from './http-error.ts';
+import { abortAfter, awaitCredential, backoffMs, pause } from './waiting.ts';
+
+const DEFAULT_TIMEOUT_MS = 10_000;
+const TIMEOUT_MAX_MS = 600_000;
+/** A node that is silent for this long is left for the next. The limit doubles for a slow method. */
+const FIRST_ATTEMPT_MS = 4_000;
+const GATEWAY_TIMEOUT = 504;
+
+/** An actor remembers a key with this prefix for only 15 minutes (actors/module/message-receipts.ts). */
+const GENERATED = 'skein-auto-';
+
+/** `crypto.randomUUID` is missing on pages that are not served over HTTPS. */
+const randomKey = (): string =>
+  GENERATED +
+  Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) =>
+    byte.toString(16).padStart(2, '0'),
+  ).join('');
+
+export async function callActor(
+  connection: Connection,
+  actor: ActorAddress,
+  message: { readonly type: string; readonly payload: unknown },
+  options: ActorCallOptions = {},
+): Promise<unknown> {
+  refuseUnknown('a call', options, ['idempotencyKey', 'timeoutMs']);
+  const { idempotencyKey = randomKey(), timeoutMs = DEFAULT_TIMEOUT_MS } = options;
+  if (!Number.isInteger(timeoutMs) || timeoutMs < 1 || timeoutMs > TIMEOUT_MAX_MS)
+    throw invalidArgument('timeoutMs', `${timeoutMs}`, `an integer from 1 to ${TIMEOUT_MAX_MS}`);
+  // `fetch` would reject such a header with the same error as a lost connection.
+  if (!/^[ -~]+$/.test(idempotencyKey))
+    throw invalidArgument('idempotencyKey', JSON.stringify(idempotencyKey), 'printable ASCII');
+  // The copy keeps retries identical if the caller changes its input meanwhile.
+  const fields = copyOf({ key: actor.key, ...message });
+  const path = `/v1/actors/${encodeURIComponent(actor.kind)}`;
+  const headers = { 'idempotency-key': idempotencyKey };
+  const deadlineMs = performance.now() + timeoutMs;
+  const leftMs = (): number => Math.ceil(deadlineMs - performance.now());
+  let attemptMs = connection.urls.length > 1 ? FIRST_ATTEMPT_MS : timeoutMs;
+  let lastError: unknown = new Error('the token function did not return a token');
+  let mayBeProcessed = false;
+
+  for (let failures = 0, refusals = 0; leftMs() > 0; failures++) {
+    const { url } = connection;
+    const attempt = new AbortController();
+    const pending = connection.credentialFor(actor);
+    const credential = await awaitCredential(leftMs(), attempt, pending);
+    if (credential === undefined) connection.discard(actor, pending);
+    else
+      try {
+        const limitMs = Math.max(1, Math.min(attemptMs, leftMs()));
+        const body = JSON.stringify({ ...fields, timeoutMs: limitMs });
+        const request = { path, body, headers, signal: attempt.signal };
+        const answer = connection.sendTo(url, credential, request).then((sent) => sent.json());
+        return ((await abortAfter(limitMs, attempt, answer)) as { reply: unknown }).reply;
+      } catch (thrown) {
+        const error = thrown instanceof SkeinHttpError ? thrown : undefined;
+        if (error && connection.mayRenew(error, ++refusals)) connection.discard(actor, pending);
+        else if (error && !error.retryable) throw error;
+        else refusals = 0;
+        if (isNodeFailure(thrown)) connection.failOver(url);
+        if (attempt.signal.aborted || error?.code === 'ASK_TIMEOUT') attemptMs *= 2;
+        mayBeProcessed ||=
+          !error || error.status === GATEWAY_TIMEOUT || error.code === 'HTTP_STATUS';
+        lastError = attempt.signal.aborted ? new Error(`${url} did not answer`) : thrown;
+      }
+    const delayMs = backoffMs(failures);
+    if (delayMs >= leftMs()) break;
+    await pause(delayMs);
+  }
+  // The last error may say that the call was not processed, which is true only of its own attempt.
+  if (!mayBeProcessed && lastError instanceof SkeinHttpError) throw lastError;
+  const detail =
+    `${actor.kind}/${actor.key} did not reply to ${message.type} within ${timeoutMs} ms ` +
+    `(${(lastError as Error).message}); it may have processed the call, so retry only with ` +
+    `the idempotency key ${idempotencyKey}` +
+    (idempotencyKey.startsWith(GENERATED) ? ', within 15 minutes of the call' : '');
+  const problem = { code: 'ASK_TIMEOUT', status: GATEWAY_TIMEOUT, detail, retryable: true };
+  throw Object.assign(new SkeinHttpError(problem), { cause: lastError });
+}
+
+const copyOf = (fields: object): object => JSON.parse(requestBody(fields));

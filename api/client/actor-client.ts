@@ -1,0 +1,34 @@
+/** The typed client of one actor, over HTTP. */
+import type { ActorCallOptions, ActorClient, AnyDurableActor, EventOf } from '../../actor.ts';
+import { callActor } from './actor-calls.ts';
+import { actorEvents } from './actor-events.ts';
+import type { Connection } from './connection.ts';
+import { invalidArgument } from './http-error.ts';
+
+/** `await` and `JSON.stringify` look these up, which must not call the actor. */
+const NOT_METHODS: ReadonlySet<string> = new Set(['then', 'toJSON']);
+
+export function actorClient<Actor extends AnyDurableActor>(
+  connection: Connection,
+  kind: Actor['kind'],
+  key: string,
+): ActorClient<Actor> {
+  for (const [name, value] of Object.entries({ kind, key }))
+    if (typeof value !== 'string' || value === '')
+      throw invalidArgument(name, `${JSON.stringify(value)}`, 'a string that is not empty');
+  const address = { kind, key };
+  const call = new Proxy({} as ActorClient<Actor>['call'], {
+    get: (_, type) =>
+      typeof type === 'symbol' || NOT_METHODS.has(type)
+        ? undefined
+        : (payload: unknown = null, options?: ActorCallOptions) =>
+            callActor(connection, address, { type, payload }, options),
+  });
+  return {
+    kind,
+    key,
+    call,
+    events: (options) =>
+      actorEvents(connection, address, options) as AsyncGenerator<EventOf<Actor>, void, undefined>,
+  };
+}

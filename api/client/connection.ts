@@ -1,0 +1,152 @@
+/** The nodes that a client talks to, and the credentials that it sends to them. */
+import { errorIn, invalidArgument, refuseUnknown, SkeinHttpError } from './http-error.ts';
+
+/** The options of {@link SkeinClient}. */
+export interface ClientOptions {
+  /** The base URL of the HTTP API, as printed by `skein serve`. */
+  readonly url: string;
+  /** An API key from `skein keys create`. It determines the tenant and the role. */
+  readonly key: string;
+  /** Defaults to the global `fetch`. */
+  readonly fetch?: typeof globalThis.fetch;
+}
+
+/** The options of a {@link SkeinClient} that uses several nodes, or actor tokens. */
+export interface ConnectionOptions {
+  /** The base URLs of nodes of one cluster. The client uses the first, and the next after a failure. */
+  readonly url: string | readonly string[];
+  /** An API key. Give either this or `token`. */
+  readonly key?: string;
+  /**
+   * An actor token, or a function that fetches one. The function is called for each actor, and again
+   * when its token has expired. If it throws a `TypeError`, as `fetch` does, it is retried.
+   */
+  readonly token?:
+    | string
+    | ((actor: { readonly kind: string; readonly key: string }) => string | Promise<string>);
+  /**
+   * How an actor's events are received. A browser opens only six HTTP connections to a node, so it
+   * defaults to WebSockets and falls back to server-sent events, which are the default elsewhere.
+   */
+  readonly transport?: 'sse' | 'websocket';
+  /** Defaults to the global `fetch`. */
+  readonly fetch?: typeof globalThis.fetch;
+}
+
+export interface ActorAddress {
+  readonly kind: string;
+  readonly key: string;
+}
+
+export interface HttpRequest {
+  readonly path: string;
+  /** JSON text, which makes the request a POST. */
+  readonly body?: string | undefined;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly signal?: AbortSignal | null;
+}
+
+const TOKENS_CACHED = 1_000;
+/** A token function that returns this many unusable tokens in a row is not asked again. */
+const TOKEN_ATTEMPTS = 3;
+
+export class Connection {
+  readonly urls: readonly string[];
+  readonly transport: ConnectionOptions['transport'];
+  readonly #options: ConnectionOptions;
+  readonly #tokens = new Map<string, Promise<string>>();
+  #current = 0;
+
+  constructor(options: ConnectionOptions) {
+    refuseUnknown('SkeinClient', options, ['url', 'key', 'token', 'transport', 'fetch']);
+    const { url, key, token, transport } = options;
+    const urls = [url].flat();
+    if (urls.length === 0 || urls.some((each) => typeof each !== 'string'))
+      throw invalidArgument('url', JSON.stringify(url), 'a URL or a list of URLs');
+    if (key !== undefined && token !== undefined)
+      throw invalidArgument('token', 'both a key and a token', 'one of them');
+    if (transport !== undefined && transport !== 'sse' && transport !== 'websocket')
+      throw invalidArgument('transport', String(transport), 'sse or websocket');
+    if (transport === 'websocket' && typeof WebSocket === 'undefined')
+      throw invalidArgument('transport', 'a runtime without WebSocket', 'sse');
+    this.urls = urls.map((each) => each.replace(/\/$/, ''));
+    this.transport = transport;
+    this.#options = options;
+  }
+
+  /** The node to use next. */
+  get url(): string {
+    return this.urls[this.#current] ?? '';
+  }
+
+  /** Moves to the next node, unless a concurrent request has done so already. */
+  failOver(from: string): void {
+    if (from === this.url) this.#current = (this.#current + 1) % this.urls.length;
+  }
+
+  /** Returns the API key, or the token for an actor. Concurrent callers share one fetch. */
+  credentialFor(actor: ActorAddress): Promise<string> {
+    const { key, token } = this.#options;
+    if (typeof token !== 'function') return Promise.resolve(token ?? key ?? '');
+    const name = nameOf(actor);
+    const cached = this.#tokens.get(name);
+    if (cached) return cached;
+    const fetched = (async () => checkedToken(await token({ kind: actor.kind, key: actor.key })))();
+    fetched.catch(() => this.discard(actor, fetched));
+    const [oldest = ''] = this.#tokens.keys();
+    if (this.#tokens.size >= TOKENS_CACHED) this.#tokens.delete(oldest);
+    this.#tokens.set(name, fetched);
+    return fetched;
+  }
+
+  /** Drops a result of `credentialFor`, unless it has been replaced already. */
+  discard(actor: ActorAddress, credential: Promise<string>): void {
+    if (this.#tokens.get(nameOf(actor)) === credential) this.#tokens.delete(nameOf(actor));
+  }
+
+  /** Returns whether a fresh token may fix an error, after `refusals` tokens have been refused. */
+  mayRenew({ code }: SkeinHttpError, refusals: number): boolean {
+    const isStale = code === 'TOKEN_EXPIRED' || code === 'TOKEN_INVALID';
+    return isStale && typeof this.#options.token === 'function' && refusals < TOKEN_ATTEMPTS;
+  }
+
+  /** Sends a request to one node. Rejects with a `SkeinHttpError`, or with the error of `fetch`. */
+  async sendTo(url: string, credential: string, request: HttpRequest): Promise<Response> {
+    const { fetch = globalThis.fetch } = this.#options;
+    const { path, body, signal = null } = request;
+    const headers = { authorization: `Bearer ${credential}`, ...request.headers };
+    const post = body === undefined ? {} : { method: 'POST', body };
+    const response = await fetch(`${url}${path}`, { headers, signal, ...post });
+    if (response.ok) return response;
+    throw await errorIn(response);
+  }
+
+  /** Sends a request to the current node. If it is safe to repeat, each other node is tried once. */
+  async send(request: HttpRequest & { readonly isRepeatable: boolean }): Promise<Response> {
+    const { key, token } = this.#options;
+    if (typeof token === 'function')
+      throw invalidArgument('token', 'a request that is not made through `actor`', 'an API key');
+    for (let left = request.isRepeatable ? this.urls.length : 1; ; left--) {
+      const { url } = this;
+      try {
+        return await this.sendTo(url, token ?? key ?? '', request);
+      } catch (thrown) {
+        if (request.signal?.aborted || !isNodeFailure(thrown)) throw thrown;
+        this.failOver(url);
+        if (left === 1) throw thrown;
+      }
+    }
+  }
+}
+
+const nameOf = ({ kind, key }: ActorAddress): string => `${kind}/${key}`;
+
+function checkedToken(token: unknown): string {
+  if (typeof token === 'string' && /^[\w.-]+$/.test(token.trim())) return token.trim();
+  const found = typeof token === 'string' ? 'a string that is no token' : `a ${typeof token}`;
+  throw invalidArgument('token', `a function that returned ${found}`, 'the text of a token');
+}
+
+/** Returns whether another node may succeed where this error occurred. */
+export const isNodeFailure = (thrown: unknown): boolean =>
+  !(thrown instanceof SkeinHttpError) || (thrown.retryable && thrown.status >= 500);

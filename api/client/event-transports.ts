@@ -1,0 +1,86 @@
+/** Reads the messages of one subscription, from server-sent events or from a WebSocket. */
+import { createParser } from 'eventsource-parser';
+import type { Connection } from './connection.ts';
+import { type SubscriptionMessage, WEBSOCKET_PROTOCOL } from './protocol.ts';
+
+/** A WebSocket has no backpressure. It is closed at this backlog, and reopened once that is read. */
+const BACKLOG_CHARACTERS = 4 * 1024 * 1024;
+
+export interface StreamRequest {
+  readonly url: string;
+  readonly path: string;
+  readonly credential: string;
+  /** Closes the connection. */
+  readonly signal: AbortSignal;
+}
+
+type Messages = AsyncGenerator<SubscriptionMessage, void, undefined>;
+
+/** Yields messages until the connection ends. A refused request rejects as `Connection.sendTo` does. */
+export async function* readMessages(connection: Connection, request: StreamRequest): Messages {
+  const { transport } = connection;
+  const isBrowser = 'document' in globalThis || 'WorkerGlobalScope' in globalThis;
+  if (transport === 'websocket' || (transport === undefined && isBrowser)) {
+    let hasMessages = false;
+    for await (const message of fromWebSocket(request)) {
+      hasMessages = true;
+      yield message;
+    }
+    // A proxy may not pass WebSockets.
+    if (hasMessages || transport === 'websocket') return;
+  }
+  yield* fromEventStream(connection, request);
+}
+
+async function* fromEventStream(connection: Connection, request: StreamRequest): Messages {
+  const { url, path, credential, signal } = request;
+  const response = await connection.sendTo(url, credential, { path, signal });
+  const texts: string[] = [];
+  const parser = createParser({ onEvent: ({ data }) => texts.push(data) });
+  const decoder = new TextDecoder();
+  // Safari cannot iterate over a stream.
+  const reader = response.body?.getReader();
+  for (let read = await reader?.read(); read && !read.done; read = await reader?.read()) {
+    parser.feed(decoder.decode(read.value, { stream: true }));
+    for (const text of texts.splice(0)) yield JSON.parse(text);
+  }
+}
+
+async function* fromWebSocket({ url, path, credential, signal }: StreamRequest): Messages {
+  // A subprotocol cannot hold other characters. The server explains why it refuses the rest.
+  const offers = /^[\w.-]+$/.test(credential) ? [credential] : [];
+  const socket = new WebSocket(`${url.replace(/^http/, 'ws')}${path}`, [
+    WEBSOCKET_PROTOCOL,
+    ...offers,
+  ]);
+  const texts: string[] = [];
+  let backlog = 0;
+  let isClosed = false;
+  let wake = (): void => undefined;
+  const close = (): void => {
+    if (isClosed) return;
+    isClosed = true;
+    socket.close();
+    wake();
+  };
+  socket.addEventListener('message', ({ data }) => {
+    if (isClosed) return;
+    texts.push(data);
+    backlog += data.length;
+    if (backlog > BACKLOG_CHARACTERS) close();
+    wake();
+  });
+  socket.addEventListener('close', close);
+  socket.addEventListener('error', close);
+  signal.addEventListener('abort', close);
+  while (texts.length > 0 || !isClosed) {
+    if (texts.length === 0)
+      await new Promise<void>((resolve) => {
+        wake = resolve;
+      });
+    for (const text of texts.splice(0)) {
+      backlog -= text.length;
+      yield JSON.parse(text);
+    }
+  }
+}

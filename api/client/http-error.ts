@@ -1,0 +1,67 @@
+/** The errors of the client. */
+
+import { nearest } from '../../contracts/nearest.ts';
+import { stringifyJson } from '../../contracts/stringify-json.ts';
+
+/** An error response from the HTTP API, or the error of a failed run. */
+export class SkeinHttpError extends Error {
+  /** A stable error code; see docs/reference/errors.md. */
+  readonly code: string;
+  readonly status: number;
+  /** Whether a retry can succeed. */
+  readonly retryable: boolean;
+  /** For EVENTS_EXPIRED, the sequence of the actor's latest event. */
+  declare readonly last?: number;
+
+  constructor(problem: {
+    code: string;
+    status: number;
+    detail: string;
+    retryable: boolean;
+    last?: number;
+  }) {
+    super(`${problem.code}: ${problem.detail}`);
+    this.name = 'SkeinHttpError';
+    this.code = problem.code;
+    this.status = problem.status;
+    this.retryable = problem.retryable;
+    if (problem.last !== undefined) this.last = problem.last;
+  }
+}
+
+/** Reads the error of a failed response, which may come from a proxy and not from Skein. */
+export async function errorIn(response: Response): Promise<SkeinHttpError> {
+  const { status, statusText: detail } = response;
+  const problem = await response.json().catch(() => undefined);
+  const fallback = { code: 'HTTP_STATUS', status, detail, retryable: status >= 500 };
+  return new SkeinHttpError({ ...fallback, ...(problem as object) });
+}
+
+export const invalidArgument = (name: string, found: string, expected: string): SkeinHttpError =>
+  new SkeinHttpError({
+    code: 'ARGUMENT_INVALID',
+    status: 400,
+    detail: `invalid argument ${name}: found ${found}, expected ${expected}`,
+    retryable: false,
+  });
+
+/**
+ * The server rejects unknown fields in a request. These options never reach it, so the client
+ * rejects them in the same way.
+ */
+export function refuseUnknown(of: string, options: object, known: readonly string[]): void {
+  const given = Object.entries(options).filter(([, value]) => value !== undefined);
+  const [name] = given.find(([each]) => !known.includes(each)) ?? [];
+  if (name === undefined) return;
+  const near = nearest(name, known);
+  const expected = near ? `${near}, the nearest known option` : `one of ${known.join(', ')}`;
+  throw invalidArgument(name, `an option that ${of} does not have`, expected);
+}
+
+/** Returns the JSON of a request. Throws ARGUMENT_INVALID for a value that JSON would change. */
+export function requestBody(fields: object): string {
+  const json = stringifyJson(fields);
+  if (json.ok) return json.text;
+  const expected = 'JSON data; convert it to a string, an array or a plain object';
+  throw invalidArgument(json.pointer.slice(1), json.found, expected);
+}

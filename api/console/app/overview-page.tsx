@@ -1,0 +1,206 @@
+/** The first page: how many runs start, how many fail and how long they take. */
+import type { RunSummaryView, RunTotalsView, SkeinClient } from 'skein/client';
+import { StaleNotice } from './components.tsx';
+import { rounded, runCount, whole } from './format.ts';
+import { OverviewCharts } from './overview-charts.tsx';
+import { linkTo, useParameters } from './parameters.ts';
+import { ago, span, useQuery } from './session.ts';
+import { LAST_HOUR, rangeNamed, startOf, TIME_RANGES, type TimeRange } from './time-range.ts';
+
+const EVERY_MS = 5_000;
+const FAILURES_SHOWN = 6;
+
+interface TileProps {
+  readonly name: string;
+  readonly value: string;
+  readonly detail: string;
+  readonly href: string;
+  readonly isBad?: boolean;
+}
+
+const Tile = ({ name, value, detail, href, isBad }: TileProps) => (
+  <a class="card tile" href={href}>
+    <span class="dim">{name}</span> <strong class={isBad ? 'error' : ''}>{value}</strong>{' '}
+    <span class="dim">{detail}</span>
+  </a>
+);
+
+/** Formats an average rate in the smallest unit that has at least one run. */
+function rateOf(runs: number, spanMs: number): string {
+  const units = [
+    [1_000, 'second'],
+    [60_000, 'minute'],
+    [3_600_000, 'hour'],
+  ] as const;
+  const [unitMs, unit] = units.find(([ms]) => runs * ms >= spanMs) ?? [86_400_000, 'day'];
+  return runs === 0 ? 'none started' : `${rounded((runs * unitMs) / spanMs)} per ${unit}`;
+}
+
+function RangeTiles({ total, range }: { total: RunTotalsView; range: TimeRange }) {
+  const { runs, states, latencyMs } = total;
+  const finished = states.succeeded + states.failed;
+  return (
+    <>
+      <Tile
+        name="Runs"
+        value={whole(runs)}
+        detail={rateOf(runs, range.spanMs)}
+        href={linkTo('runs', { range: range.id })}
+      />
+      <Tile
+        name="Error rate"
+        value={finished === 0 ? '–' : `${rounded((100 * states.failed) / finished)}%`}
+        detail={`${whole(states.failed)} of ${whole(finished)} failed`}
+        href={linkTo('runs', { range: range.id, state: 'failed' })}
+        isBad={states.failed > 0}
+      />
+      <Tile
+        name="Latency, p95"
+        value={latencyMs ? span(latencyMs.p95) : '–'}
+        detail={
+          latencyMs ? `p50 ${span(latencyMs.p50)}, p99 ${span(latencyMs.p99)}` : 'no finished runs'
+        }
+        href={linkTo('runs', { range: range.id, order: 'slowest' })}
+      />
+    </>
+  );
+}
+
+function UnfinishedTile({ states: { running, waiting, paused } }: Pick<RunTotalsView, 'states'>) {
+  const [state] = Object.entries({ running, waiting, paused }).find(([, runs]) => runs > 0) ?? [];
+  return (
+    <Tile
+      name="Unfinished now"
+      value={whole(running + waiting + paused)}
+      detail={`${whole(running)} running, ${whole(waiting)} waiting${paused ? `, ${whole(paused)} paused` : ''}`}
+      href={linkTo('runs', { state })}
+    />
+  );
+}
+
+function NodesTile({ client }: { client: SkeinClient }) {
+  const { value: nodes, problem } = useQuery(() => client.nodes(), 10_000, []);
+  if (!nodes) return null;
+  const unready = nodes.filter(({ isReady }) => !isReady).length;
+  return (
+    <Tile
+      name="Nodes ready"
+      value={problem ? '–' : `${nodes.length - unready} of ${nodes.length}`}
+      detail={problem ? 'unknown' : unready === 0 ? 'all healthy' : `${unready} not ready`}
+      href="#/nodes"
+      isBad={unready > 0}
+    />
+  );
+}
+
+interface FailuresProps {
+  readonly codes: RunTotalsView['codes'];
+  readonly latest: readonly RunSummaryView[];
+  readonly range: TimeRange;
+}
+
+function Failures({ codes, latest, range }: FailuresProps) {
+  const frequent = Object.entries(codes).sort(([, a], [, b]) => b - a);
+  if (frequent.length === 0) return null;
+  return (
+    <div class="columns">
+      <section class="card" aria-label="Most frequent errors">
+        <h2>Most frequent errors</h2>
+        <ul class="plain lines">
+          {frequent.slice(0, FAILURES_SHOWN).map(([code, runs]) => (
+            <li key={code} class="row">
+              <a href={linkTo('runs', { range: range.id, search: code })}>{code}</a>
+              <span class="end">{runCount(runs)}</span>
+            </li>
+          ))}
+        </ul>
+      </section>
+      <section class="card" aria-label="Latest failures">
+        <h2>Latest failures</h2>
+        <ul class="plain lines">
+          {latest.map(({ id, plan, code, startedAt }) => (
+            <li key={id} class="row">
+              <a class="breaks" href={`#/runs/${id}`}>
+                {plan}
+              </a>
+              <span class="error">{code}</span>
+              <span class="end dim">{ago(startedAt)}</span>
+            </li>
+          ))}
+        </ul>
+      </section>
+    </div>
+  );
+}
+
+function NoRuns({ range, retained }: { range: TimeRange; retained: number | undefined }) {
+  return (
+    <p class="card empty">
+      {retained === 0 ? (
+        <>
+          No runs yet. <a href="#/skills">Try a skill</a> or <a href="#/plans">write a plan</a>.
+        </>
+      ) : (
+        <>
+          No runs started in the {range.name.toLowerCase()}. Choose a longer time range, or{' '}
+          <a href="#/runs">list all runs</a>.
+        </>
+      )}
+    </p>
+  );
+}
+
+export function OverviewPage({ client, isOperator }: { client: SkeinClient; isOperator: boolean }) {
+  const [parameters, change] = useParameters('overview');
+  const range = rangeNamed(parameters.get('range')) ?? LAST_HOUR;
+  const query = useQuery(
+    async () => {
+      const filter = { since: startOf(range), withoutExperiments: true } as const;
+      const [statistics, failed] = await Promise.all([
+        client.statistics({ ...filter, bucketMs: range.bucketMs }),
+        client.list({ ...filter, state: 'failed', withoutCancelled: true, limit: FAILURES_SHOWN }),
+      ]);
+      return { ...statistics, failures: failed.runs, range };
+    },
+    EVERY_MS,
+    [range],
+  );
+  const retained = useQuery(() => client.statistics({ withoutExperiments: true }), EVERY_MS, [])
+    .value?.total;
+  const shown = query.value;
+  return (
+    <>
+      <div class="row heading">
+        <h1>Overview</h1>
+        <select
+          class="end"
+          aria-label="Time range"
+          value={range.id}
+          onChange={(event) => change({ range: event.currentTarget.value })}
+        >
+          {TIME_RANGES.map(({ id, name }) => (
+            <option key={id} value={id}>
+              {name}
+            </option>
+          ))}
+        </select>
+      </div>
+      <StaleNotice seen={query} />
+      {shown && (
+        <div aria-busy={shown.range !== range}>
+          <div class="tiles">
+            <RangeTiles total={shown.total} range={shown.range} />
+            {retained && <UnfinishedTile states={retained.states} />}
+            {isOperator && <NodesTile client={client} />}
+          </div>
+          {shown.total.runs === 0 ? (
+            <NoRuns range={shown.range} retained={retained?.runs} />
+          ) : (
+            <OverviewCharts buckets={shown.buckets} bucketMs={shown.range.bucketMs} />
+          )}
+          <Failures codes={shown.total.codes} latest={shown.failures} range={shown.range} />
+        </div>
+      )}
+    </>
+  );
+}

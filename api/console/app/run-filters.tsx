@@ -1,0 +1,206 @@
+/** The filters of the run list, and their translation into a search. */
+import { useState } from 'preact/hooks';
+import type { RunSearch, RunTotalsView } from 'skein/client';
+import { Problem } from './components.tsx';
+import { whole } from './format.ts';
+import type { ParameterValues } from './parameters.ts';
+import { CANCELLED } from './run-state.tsx';
+import { rangeNamed, startOf, TIME_RANGES } from './time-range.ts';
+
+const STATES = ['running', 'waiting', 'paused', 'succeeded', 'failed', 'cancelled'] as const;
+const LABELS_MAX = 8;
+/** Matches an error code. */
+const CODE = /^[A-Z][A-Z_]{3,}$/;
+/** Matches a run ID or a correlation ID. */
+const ID = /^(run-)?[0-9a-f]{16}$|^[0-9a-f]{32}$/;
+
+/** Returns the search text if it identifies exactly one run. */
+export const idIn = (parameters: URLSearchParams): string | undefined =>
+  ID.exec(parameters.get('search')?.trim() ?? '')?.[0];
+
+/** Returns the search for the runs that match in any state. */
+export function anyStateSearch(parameters: URLSearchParams): RunSearch {
+  const text = parameters.get('search')?.trim() ?? '';
+  const range = rangeNamed(parameters.get('range'));
+  return {
+    since: range ? startOf(range) : (parameters.get('since') ?? undefined),
+    until: parameters.get('until') ?? undefined,
+    labels: parameters.getAll('label'),
+    withoutExperiments: parameters.has('experiments') ? undefined : true,
+    ...(CODE.test(text) ? { code: text } : text ? { plan: `*${text}*` } : {}),
+  };
+}
+
+/** Returns the search for the listed runs. The API has no state for cancelled runs, only an error code. */
+export function listSearch(parameters: URLSearchParams): RunSearch {
+  const search = anyStateSearch(parameters);
+  const state = parameters.get('state') ?? undefined;
+  if (state === 'failed') return { ...search, state, withoutCancelled: true };
+  if (state !== 'cancelled') return { ...search, state };
+  // A cancelled run has no other error code, so such a search matches nothing.
+  const hasOtherCode = search.code !== undefined && search.code !== CANCELLED;
+  return { ...search, code: CANCELLED, withoutCancelled: hasOtherCode || undefined };
+}
+
+/** Returns the number of runs in the chosen state. */
+export function matchingCount(
+  parameters: URLSearchParams,
+  { runs, states }: RunTotalsView,
+): number {
+  const state = STATES.find((each) => each === parameters.get('state'));
+  return state ? states[state] : runs;
+}
+
+/** Returns the change that adds a label to the filter. */
+export const withLabel = (parameters: URLSearchParams, label: string): ParameterValues => ({
+  label: [...new Set([...parameters.getAll('label'), label])].slice(-LABELS_MAX),
+});
+
+interface FilterProps {
+  readonly parameters: URLSearchParams;
+  readonly change: (values: ParameterValues) => void;
+}
+
+/** Converts a time to the value of a `datetime-local` field. */
+function localTime(time: string | null): string {
+  const date = new Date(time ?? Number.NaN);
+  if (Number.isNaN(date.getTime())) return '';
+  return new Date(date.getTime() - date.getTimezoneOffset() * 60_000).toISOString().slice(0, 19);
+}
+
+function TimeFilter({ parameters, change }: FilterProps) {
+  const range = parameters.get('range') ?? '';
+  const choose = (chosen: string): void => {
+    const before = rangeNamed(range);
+    const since = chosen === 'custom' && before ? startOf(before) : undefined;
+    change({ range: chosen, since, until: undefined });
+  };
+  const field = (name: 'since' | 'until', label: string) => (
+    <label class="check">
+      {label}{' '}
+      <input
+        type="datetime-local"
+        step={1}
+        max="9999-12-31T00:00:00"
+        value={localTime(parameters.get(name))}
+        onChange={({ currentTarget: { value } }) =>
+          change({ [name]: value && new Date(value).toISOString() })
+        }
+      />
+    </label>
+  );
+  return (
+    <>
+      <select
+        aria-label="Time range"
+        value={range}
+        onChange={(event) => choose(event.currentTarget.value)}
+      >
+        <option value="">Any time</option>
+        {TIME_RANGES.map(({ id, name }) => (
+          <option key={id} value={id}>
+            {name}
+          </option>
+        ))}
+        <option value="custom">Custom range</option>
+      </select>
+      {range === 'custom' && (
+        <span class="row">
+          {field('since', 'From')}
+          {field('until', 'Until')}
+        </span>
+      )}
+    </>
+  );
+}
+
+function LabelFilter({ parameters, change }: FilterProps) {
+  const [text, setText] = useState('');
+  const [problem, setProblem] = useState<string | undefined>();
+  const labels = parameters.getAll('label');
+  const add = (event: Event): void => {
+    event.preventDefault();
+    const [, name, value] = /^\s*([^=\s][^=]*?)\s*=\s*(.*?)\s*$/.exec(text) ?? [];
+    setProblem(name ? undefined : 'Write a label as name=value, such as team=billing.');
+    if (!name) return;
+    change(withLabel(parameters, `${name}=${value}`));
+    setText('');
+  };
+  return (
+    <form class="row label-filter" onSubmit={add}>
+      <input
+        aria-label="Label"
+        placeholder="Label, as name=value"
+        maxLength={200}
+        value={text}
+        onInput={(event) => setText(event.currentTarget.value)}
+      />
+      <button type="submit">Add label</button>
+      {labels.map((label) => (
+        <button
+          key={label}
+          type="button"
+          class="tag"
+          aria-label={`Remove the filter ${label}`}
+          onClick={() => change({ label: labels.filter((each) => each !== label) })}
+        >
+          {label} ✕
+        </button>
+      ))}
+      <Problem text={problem} />
+    </form>
+  );
+}
+
+/** `counts` are those of all runs that match the filters other than the state. */
+export function RunFilters({
+  parameters,
+  change,
+  counts,
+}: FilterProps & { counts: RunTotalsView | undefined }) {
+  const openRun = (event: Event): void => {
+    event.preventDefault();
+    const id = idIn(parameters);
+    if (id) location.hash = `#/runs/${id}`;
+  };
+  const stateButton = (state: string, count: number | undefined) => (
+    <button
+      key={state}
+      type="button"
+      aria-pressed={(parameters.get('state') ?? '') === state}
+      onClick={() => change({ state })}
+    >
+      {state || 'all'} {count !== undefined && <span class="dim">{whole(count)}</span>}
+    </button>
+  );
+  return (
+    <search class="filters">
+      <div class="row">
+        <form onSubmit={openRun}>
+          <input
+            type="search"
+            placeholder="Plan, ID or error code"
+            aria-label="Plan, ID or error code"
+            maxLength={198}
+            value={parameters.get('search') ?? ''}
+            onInput={(event) => change({ search: event.currentTarget.value })}
+          />
+        </form>
+        <TimeFilter parameters={parameters} change={change} />
+        <LabelFilter parameters={parameters} change={change} />
+      </div>
+      <div class="row states">
+        {stateButton('', counts?.runs)}
+        {STATES.map((state) => stateButton(state, counts?.states[state]))}
+        <label class="check end">
+          <input
+            type="checkbox"
+            checked={parameters.has('experiments')}
+            onChange={(event) => change({ experiments: event.currentTarget.checked ? 'true' : '' })}
+          />{' '}
+          Include experiment runs
+        </label>
+      </div>
+    </search>
+  );
+}

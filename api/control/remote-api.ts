@@ -1,0 +1,149 @@
+/** The client with which commands reach the HTTP API of a node on another machine. */
+import { request as httpRequest, type IncomingMessage } from 'node:http';
+import { request as httpsRequest } from 'node:https';
+import { text } from 'node:stream/consumers';
+import { createParser } from 'eventsource-parser';
+import {
+  ERROR_TABLE,
+  type ErrorCode,
+  type Failure,
+  failure,
+  type Result,
+  reasonOf,
+  type SkeinError,
+  success,
+} from '../../contracts/index.ts';
+import { realPorts } from '../../host/index.ts';
+import { REMOTE_CONTROL_PATH } from './protocol.ts';
+
+export interface RemoteApiOptions {
+  /** The base URL, without a trailing slash. */
+  readonly url: string;
+  readonly key: string;
+  /** PEM texts: the trusted authorities, and the client's certificate and private key. */
+  readonly tls: { readonly ca?: string; readonly cert?: string; readonly key?: string };
+}
+
+export interface SendOptions {
+  /** Called once the node may have received the request. */
+  readonly onSent?: (() => void) | undefined;
+  /** Aborts the request. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+const CONNECT_MS = 10_000;
+
+/** Sends requests with an API key. */
+export class RemoteApi {
+  readonly url: string;
+  readonly #options: RemoteApiOptions;
+
+  constructor(options: RemoteApiOptions) {
+    this.url = options.url;
+    this.#options = options;
+  }
+
+  /** Calls an operation of the public API. Fails with API_UNREACHABLE or the operation's error. */
+  call<T>(method: 'GET' | 'POST', path: string, body?: object): Promise<Result<T>> {
+    return this.#exchange(method, path, JSON.stringify(body), {}, async (response) => {
+      if (!isOfType(response, 'application/json')) return this.#notSkein(response);
+      return success(JSON.parse(await text(response)) as T);
+    });
+  }
+
+  /** Sends a request of the control protocol, and passes each line of the response to `onLine`. */
+  control(
+    { method, path, body }: { method: string; path: string; body: string | undefined },
+    onLine: (line: string) => void,
+    options: SendOptions,
+  ): Promise<Result<void>> {
+    const sent = JSON.stringify({ method, path, body: body && JSON.parse(body) });
+    return this.#exchange('POST', REMOTE_CONTROL_PATH, sent, options, async (response) => {
+      if (!isOfType(response, 'text/event-stream')) return this.#notSkein(response);
+      const parser = createParser({ onEvent: ({ data }) => onLine(data) });
+      for await (const chunk of response.setEncoding('utf8')) parser.feed(chunk);
+      return response.complete ? success(undefined) : this.unreachable('the connection was closed');
+    });
+  }
+
+  unreachable(reason: string): Failure {
+    return failure('API_UNREACHABLE', { url: this.url, reason });
+  }
+
+  async #exchange<T>(
+    method: string,
+    path: string,
+    body: string | undefined,
+    options: SendOptions,
+    read: (response: IncomingMessage) => Promise<Result<T>>,
+  ): Promise<Result<T>> {
+    try {
+      const response = await this.#send(method, path, body, options);
+      const { statusCode = 0 } = response;
+      if (statusCode >= 200 && statusCode < 300) return await read(response);
+      if (!isOfType(response, 'application/problem+json')) return this.#notSkein(response);
+      const problem = JSON.parse(await text(response)) as Problem;
+      return Object.hasOwn(ERROR_TABLE, problem.code)
+        ? { ok: false, error: errorOf(problem) }
+        : this.unreachable(`it answered ${problem.code}: ${problem.detail}`);
+    } catch (thrown) {
+      const { code, message } = thrown as NodeJS.ErrnoException;
+      const isPlain = code === 'EPROTO' && message.includes('wrong version number');
+      return this.unreachable(
+        isPlain ? 'it does not use TLS; try http://' : message || reasonOf(thrown),
+      );
+    }
+  }
+
+  #send(
+    method: string,
+    path: string,
+    body: string | undefined,
+    { onSent, signal }: SendOptions,
+  ): Promise<IncomingMessage> {
+    const { url, key, tls } = this.#options;
+    const headers = {
+      authorization: `Bearer ${key}`,
+      ...(body === undefined ? {} : { 'content-type': 'application/json' }),
+    };
+    const isSecure = url.startsWith('https:');
+    const request = isSecure ? httpsRequest : httpRequest;
+    return new Promise((resolve, reject) => {
+      const sent = request(`${url}${path}`, { method, headers, signal, ...tls }, resolve);
+      const timeout = realPorts.timers.after(CONNECT_MS, () =>
+        sent.destroy(new Error(`no connection within ${CONNECT_MS / 1_000} s`)),
+      );
+      const onConnected = (): void => {
+        timeout.cancel();
+        onSent?.();
+      };
+      sent.once('socket', (socket) => {
+        if (sent.reusedSocket) onConnected();
+        else socket.once(isSecure ? 'secureConnect' : 'connect', onConnected);
+      });
+      sent.on('error', (error) => {
+        timeout.cancel();
+        reject(error);
+      });
+      sent.end(body);
+    });
+  }
+
+  #notSkein(response: IncomingMessage): Failure {
+    response.destroy();
+    const { statusCode, statusMessage } = response;
+    return this.unreachable(`a proxy or another server answered ${statusCode} ${statusMessage}`);
+  }
+}
+
+interface Problem {
+  readonly code: ErrorCode;
+  readonly detail: string;
+  readonly retryable: boolean;
+}
+
+const isOfType = ({ headers }: IncomingMessage, type: string): boolean =>
+  headers['content-type']?.startsWith(type) ?? false;
+
+const errorOf = ({ code, detail, retryable }: Problem): SkeinError =>
+  ({ code, message: String(detail), retryable, details: {} }) as SkeinError;

@@ -1,0 +1,104 @@
+/** Operations of the HTTP API that create actor tokens and subscribe to an actor's events. */
+import Type from 'typebox';
+import { closed, type Failure, failure, LIMITS, success } from '../../contracts/index.ts';
+import { checkScope } from './actor-tokens.ts';
+import { type Operation, operation } from './operation.ts';
+import type { SubscriptionTarget } from './subscriptions.ts';
+
+const DEFAULT_LIFETIME_MS = 15 * 60_000;
+/** A token cannot be revoked, so its lifetime is short. */
+const LIFETIME_MAX_MS = 60 * 60_000;
+
+const Key = Type.String({
+  minLength: 1,
+  maxLength: LIMITS.stateKeyLength,
+  description: 'The key that identifies the actor.',
+});
+
+const TokenRequest = Type.Object(
+  {
+    key: Key,
+    methods: Type.Optional(
+      Type.Array(Type.String({ pattern: '^[A-Za-z0-9._-]{1,64}$' }), {
+        maxItems: 100,
+        examples: [['say']],
+        description: 'The methods that the token may call. Default: all. Empty: none.',
+      }),
+    ),
+    events: Type.Optional(
+      Type.Boolean({ description: 'Whether the token may subscribe. Default true.' }),
+    ),
+    expiresInMs: Type.Optional(
+      Type.Integer({ minimum: 1, maximum: LIFETIME_MAX_MS, description: 'Default 15 minutes.' }),
+    ),
+  },
+  closed,
+);
+
+const Subscription = Type.Object(
+  {
+    key: Key,
+    after: Type.Optional(
+      Type.Integer({
+        minimum: 0,
+        maximum: Number.MAX_SAFE_INTEGER,
+        description: 'The sequence of the last known event. Default: only new events are sent.',
+      }),
+    ),
+    token: Type.Optional(
+      Type.String({
+        description: 'An actor token that may call no method, for an EventSource.',
+      }),
+    ),
+  },
+  closed,
+);
+
+function checkKind(kind: string): Failure | undefined {
+  if (/^[a-z][a-z0-9_-]{0,63}$/.test(kind)) return undefined;
+  const expected = 'up to 64 lowercase letters, digits, - and _, starting with a letter';
+  return failure('ARGUMENT_INVALID', { argument: 'kind', found: kind.slice(0, 100), expected });
+}
+
+export const SUBSCRIBE_TO_ACTOR: Operation = operation('subscribeToActor', {
+  method: 'GET',
+  path: '/v1/actors/{id}/events',
+  role: 'reader',
+  status: 200,
+  summary: "Streams an actor's events, as server-sent events or over a WebSocket.",
+  query: Subscription,
+  answer: null,
+  takesToken: true,
+  handle: async ({ caller, name: kind, query: { key, after } }) =>
+    checkKind(kind) ??
+    checkScope(caller, { kind, key }) ??
+    success<SubscriptionTarget>({ kind, key, after }),
+});
+
+export const ACTOR_ACCESS_OPERATIONS: readonly Operation[] = [
+  operation('createActorToken', {
+    method: 'POST',
+    path: '/v1/actors/{id}/tokens',
+    role: 'reader',
+    status: 201,
+    summary:
+      'Creates a short-lived token for one actor. A token that may call methods needs the `runner` role.',
+    body: TokenRequest,
+    answer: Type.Object(
+      { token: Type.String(), expiresAt: Type.String({ format: 'date-time' }) },
+      closed,
+    ),
+    handle: async ({ caller, name: kind, body, tokens, permit }) => {
+      const { key, methods, events = true, expiresInMs = DEFAULT_LIFETIME_MS } = body;
+      if (caller.role === 'reader' && methods?.length !== 0)
+        return failure('ROLE_MISSING', { role: 'runner', has: caller.role });
+      const permitted = checkKind(kind) ?? (await permit(`${kind}/${key}`));
+      if (!permitted.ok) return permitted;
+      const created = await tokens.create(caller, { kind, key, methods, events }, expiresInMs);
+      if (!created.ok) return created;
+      const { token, expiresAtMs } = created.value;
+      return success({ token, expiresAt: new Date(expiresAtMs).toISOString() });
+    },
+  }),
+  SUBSCRIBE_TO_ACTOR,
+];

@@ -1,0 +1,116 @@
+/**
+ * Actor tokens: short-lived credentials for one actor. A token is its claims and their HMAC, so no
+ * node stores it, and every node that has the signing key can verify it.
+ */
+import { createHmac, timingSafeEqual } from 'node:crypto';
+import {
+  type Failure,
+  failure,
+  type Ports,
+  type Result,
+  success,
+  type TenantId,
+} from '../../contracts/index.ts';
+import type { ControlClient } from '../control/client.ts';
+import type { Caller, TokenScope } from './api-keys.ts';
+
+const PREFIX = 'skein_token_';
+/** The key changes when the node joins a cluster, which a gateway in its own process outlives. */
+const KEY_CACHE_MS = 1_000;
+
+/** `id` and `name` identify the API key that created the token, for the policy and the audit log. */
+interface Claims extends TokenScope {
+  readonly id: string;
+  readonly name: string;
+  readonly tenant: TenantId;
+}
+
+export const isActorToken = (credential: string | undefined): credential is string =>
+  credential?.startsWith(PREFIX) === true;
+
+const signatureOf = (key: Buffer, text: string): string =>
+  createHmac('sha256', key).update(text).digest('base64url');
+
+export const tokenExpired = ({ expiresAtMs }: TokenScope): Failure =>
+  failure('TOKEN_EXPIRED', { expiredAt: new Date(expiresAtMs).toISOString() });
+
+/** Creates and verifies tokens with the signing key of the node or its cluster. */
+export class ActorTokens {
+  readonly #node: Pick<ControlClient, 'get'>;
+  readonly #clock: Ports['clock'];
+  #key: Promise<Result<Buffer>> | undefined;
+  #lastKey: Buffer | undefined;
+  #validUntilMs = 0;
+
+  constructor(node: Pick<ControlClient, 'get'>, clock: Ports['clock']) {
+    this.#node = node;
+    this.#clock = clock;
+  }
+
+  /** Fails if the node has not been reachable since the gateway started. */
+  async create(
+    { id, name, tenant }: Caller,
+    scope: Omit<TokenScope, 'expiresAtMs'>,
+    lifetimeMs: number,
+  ): Promise<Result<{ readonly token: string; readonly expiresAtMs: number }>> {
+    const key = await this.#signingKey();
+    if (!key.ok) return key;
+    const expiresAtMs = Math.floor(this.#clock.wallMs()) + lifetimeMs;
+    const claims: Claims = { id, name, tenant, ...scope, expiresAtMs };
+    const text = `${PREFIX}${Buffer.from(JSON.stringify(claims)).toString('base64url')}`;
+    return success({ token: `${text}.${signatureOf(key.value, text)}`, expiresAtMs });
+  }
+
+  /** Fails with TOKEN_INVALID or TOKEN_EXPIRED, or as `create` does. No error quotes the token. */
+  async callerOf(token: string): Promise<Result<Caller>> {
+    const [, text, signature] = /^([\w-]+)\.([\w-]{43})$/.exec(token) ?? [];
+    if (text === undefined || signature === undefined || !isActorToken(text))
+      return failure('TOKEN_INVALID', { reason: 'it is malformed' });
+    const key = await this.#signingKey();
+    if (!key.ok) return key;
+    if (!timingSafeEqual(Buffer.from(signature), Buffer.from(signatureOf(key.value, text))))
+      return failure('TOKEN_INVALID', { reason: 'it was altered, or another cluster created it' });
+    const json = Buffer.from(text.slice(PREFIX.length), 'base64url').toString();
+    const { id, name, tenant, ...scope } = JSON.parse(json) as Claims;
+    if (scope.expiresAtMs <= this.#clock.wallMs()) return tokenExpired(scope);
+    return success({ id, name, tenant, role: 'runner', scope });
+  }
+
+  #signingKey(): Promise<Result<Buffer>> {
+    if (this.#key && this.#clock.monotonicMs() < this.#validUntilMs) return this.#key;
+    this.#validUntilMs = Number.POSITIVE_INFINITY;
+    this.#key = this.#fetchKey().finally(() => {
+      this.#validUntilMs = this.#lastKey ? this.#clock.monotonicMs() + KEY_CACHE_MS : 0;
+    });
+    return this.#key;
+  }
+
+  async #fetchKey(): Promise<Result<Buffer>> {
+    const fetched = await this.#node.get<string>('/v1/token-key');
+    if (!fetched.ok) return this.#lastKey ? success(this.#lastKey) : fetched;
+    this.#lastKey = Buffer.from(fetched.value, 'base64url');
+    return success(this.#lastKey);
+  }
+}
+
+/** The failure of a token that is used for `wanted`, which it does not allow. */
+export function outOfScope({ kind, key, methods, events }: TokenScope, wanted: string): Failure {
+  const calls = methods ? methods.map((method) => `calling ${method}`) : ['calling any method'];
+  const actions = [...calls, ...(events ? ['subscribing'] : [])].join(', ') || 'nothing';
+  return failure('TOKEN_OUT_OF_SCOPE', { wanted, allowed: `${actions} on ${kind}/${key}` });
+}
+
+/**
+ * Fails with TOKEN_OUT_OF_SCOPE unless the caller has an API key, or a token for this method of
+ * this actor. Without a method, the request is a subscription.
+ */
+export function checkScope(
+  { scope }: Caller,
+  { kind, key, method }: { readonly kind: string; readonly key: string; readonly method?: string },
+): Failure | undefined {
+  if (!scope) return undefined;
+  const isAllowed = method === undefined ? scope.events : (scope.methods?.includes(method) ?? true);
+  if (isAllowed && kind === scope.kind && key === scope.key) return undefined;
+  const action = method === undefined ? 'subscribing to' : `calling ${method} on`;
+  return outOfScope(scope, `${action} ${kind}/${key}`);
+}

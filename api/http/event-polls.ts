@@ -1,0 +1,96 @@
+/**
+ * Fetches the events of actors from the node by long polls. Subscribers at the same position share
+ * a poll, so an actor's audience costs the node as much as one subscriber, and a slow one delays
+ * nobody else. All polls share one connection, so a poll cannot be cancelled: one that has lost its
+ * subscribers runs out, and may gain new ones meanwhile.
+ */
+import {
+  type ActorEventPage,
+  failure,
+  type Result,
+  sleep,
+  success,
+  type Timers,
+  within,
+} from '../../contracts/index.ts';
+import type { EventPoll } from '../../runtime/index.ts';
+import type { ControlClient } from '../control/client.ts';
+
+/** A node that has not answered this long after a poll's wait counts as hung. */
+const ANSWER_GRACE_MS = 15_000;
+/** When a group loses a node, another takes its polls, and the subscribers need not reconnect. */
+const RETRY_DELAYS_MS = [100, 400, 1_000];
+
+/** Events that are serialised once for all their subscribers. */
+export interface SerialisedPage {
+  readonly events: readonly { readonly sequence: number; readonly json: string }[];
+  readonly last: number;
+}
+
+type Reader = (page: Result<SerialisedPage>) => void;
+
+export class EventPolls {
+  readonly #node: Pick<ControlClient, 'postFrequent'>;
+  readonly #timers: Timers;
+  /** The subscribers that wait for each open poll. */
+  readonly #polls = new Map<string, Set<Reader>>();
+
+  constructor(node: Pick<ControlClient, 'postFrequent'>, timers: Timers) {
+    this.#node = node;
+    this.#timers = timers;
+  }
+
+  /** Returns the next page, or undefined once `signal` aborts. */
+  next(poll: EventPoll, signal: AbortSignal): Promise<Result<SerialisedPage> | undefined> {
+    if (signal.aborted) return Promise.resolve(undefined);
+    const name = JSON.stringify([poll.kind, poll.key, poll.after, poll.waitMs]);
+    // The latest sequence in a shared answer could predate this subscriber, which is harmless: it
+    // then gets a few earlier events, and misses none.
+    const readers = this.#polls.get(name) ?? this.#start(name, poll);
+    return new Promise((resolve) => {
+      const read: Reader = (page) => {
+        signal.removeEventListener('abort', leave);
+        resolve(page);
+      };
+      const leave = (): void => {
+        readers.delete(read);
+        resolve(undefined);
+      };
+      readers.add(read);
+      signal.addEventListener('abort', leave, { once: true });
+    });
+  }
+
+  #start(name: string, poll: EventPoll): Set<Reader> {
+    const readers = new Set<Reader>();
+    this.#polls.set(name, readers);
+    void this.#fetchWithRetries(poll, readers).then((page) => {
+      this.#polls.delete(name);
+      for (const read of readers) read(page);
+    });
+    return readers;
+  }
+
+  async #fetchWithRetries(poll: EventPoll, readers: Set<Reader>): Promise<Result<SerialisedPage>> {
+    let page = await this.#fetch(poll);
+    for (const delayMs of RETRY_DELAYS_MS) {
+      if (page.ok || page.error.code !== 'NODE_UNREACHABLE' || readers.size === 0) break;
+      await sleep(this.#timers, delayMs);
+      page = await this.#fetch(poll);
+    }
+    return page;
+  }
+
+  async #fetch(poll: EventPoll): Promise<Result<SerialisedPage>> {
+    const answer = this.#node.postFrequent<ActorEventPage>('/v1/actor-events', poll);
+    const limitMs = poll.waitMs + ANSWER_GRACE_MS;
+    const page = await within(this.#timers, limitMs, answer).catch(() => 'late' as const);
+    if (page === 'late') return failure('NODE_AWAY', { reason: 'the node did not answer' });
+    if (!page.ok) return page;
+    const events = page.value.events.map((event) => ({
+      sequence: event.sequence,
+      json: JSON.stringify(event),
+    }));
+    return success({ events, last: page.value.last });
+  }
+}

@@ -1,0 +1,152 @@
+/**
+ * Decides which control requests an API key may send from another machine. A route that is not
+ * listed is refused, in particular every one that names a file on the node's machine.
+ */
+import { type Failure, failure, type Plan, type Result, success } from '../../contracts/index.ts';
+import type { ControlRun } from '../control/client.ts';
+import { hasRole, type Role } from './api-keys.ts';
+import type { Session } from './operation.ts';
+import { nameOf, refuseFile, refuseGrants, targetFor } from './tenant-runs.ts';
+
+interface Access {
+  readonly role: Role;
+  /** For a change, the operation under which the policy checks it and the audit log records it. */
+  readonly operation?: string;
+}
+
+/** An operator manages nodes. Only an admin may see the runs and actors of every tenant. */
+const operator = (operation?: string): Access => ({ role: 'operator', operation });
+const admin = (operation?: string): Access => ({ role: 'admin', operation });
+
+const ACCESS: Readonly<Record<string, Access>> = {
+  'GET /v1/status': operator(),
+  'GET /v1/activity': operator(),
+  'GET /v1/cluster/names': operator(),
+  'POST /v1/cluster/nodes': operator(),
+  'GET /v1/nodes/:name/status': operator(),
+  'POST /v1/nodes/:name/drain': operator('drainNode'),
+  'POST /v1/nodes/:name/resume': operator('resumeNode'),
+  'GET /v1/alerts': operator(),
+  'POST /v1/alerts/test': operator('testAlerts'),
+  'GET /v1/halts': operator(),
+  'POST /v1/halts': operator('halt'),
+  'POST /v1/halts/:id/release': operator('release'),
+  'POST /v1/queries': operator(),
+  'GET /v1/skills': operator(),
+  'GET /v1/skills/:name': admin(),
+  'GET /v1/registry': admin(),
+  'POST /v1/packages': admin('publishSkill'),
+  'POST /v1/yanks': admin('yankSkill'),
+  'GET /v1/traces/:id': admin(),
+  'POST /v1/runs': admin('createRun'),
+  'POST /v1/runs/:id/follow': admin(),
+  'GET /v1/runs/:id/durability': admin(),
+  'POST /v1/runs/:id/query': admin(),
+  ...Object.fromEntries(
+    ['cancel', 'pause', 'resume', 'retry', 'signal', 'upgrade'].map((action) => [
+      `POST /v1/runs/:id/${action}`,
+      admin(`${action}Run`),
+    ]),
+  ),
+  'GET /v1/schedules': admin(),
+  'POST /v1/schedules/:name': admin('Schedule'),
+  'GET /v1/approvals': admin(),
+  'GET /v1/approvals/:id': admin(),
+  'POST /v1/approvals': admin('vote'),
+  'GET /v1/actors': admin(),
+  'POST /v1/actors': admin('askActor'),
+  'POST /v1/actor-queries/types': admin(),
+  'POST /v1/actor-queries/list': admin(),
+  'POST /v1/actor-queries/inspect': admin(),
+  'GET /v1/config': admin(),
+  'POST /v1/config': admin('applyConfig'),
+};
+
+const QUERY_ROLES: Readonly<Record<string, Role>> = {
+  logs: 'operator',
+  ends: 'operator',
+  runs: 'admin',
+  run: 'admin',
+  budget: 'admin',
+  trace: 'admin',
+  audit: 'admin',
+  'audit-summary': 'admin',
+  policy: 'admin',
+};
+
+/** A control request, with the route that it matches. */
+export interface ControlRequest {
+  /** The method and the path pattern. */
+  readonly route: string;
+  /** The value of the path's parameter. */
+  readonly name: string;
+  readonly body: Readonly<Record<string, unknown>> | undefined;
+}
+
+/** A request that may be forwarded once the policy permits `operation` on `resource`. */
+export interface AdmittedRequest {
+  readonly operation: string | undefined;
+  readonly resource: string;
+  readonly body: object | undefined;
+}
+
+/** Fails with ARGUMENT_INVALID, ROLE_MISSING or PLAN_INVALID. */
+export function admit(
+  session: Pick<Session, 'caller' | 'quotas'>,
+  request: ControlRequest,
+): Result<AdmittedRequest> {
+  const { route, name, body } = request;
+  const access = Object.hasOwn(ACCESS, route) ? ACCESS[route] : undefined;
+  const role = route === 'POST /v1/queries' ? queryRole(body?.kind) : access?.role;
+  if (!access || !role) return localOnly(route);
+  const has = session.caller.role;
+  if (!hasRole(has, role)) return failure('ROLE_MISSING', { role, has });
+  // The body says which of `runSchedule`, `pauseSchedule` and `resumeSchedule` it is.
+  const prefix = route === 'POST /v1/schedules/:name' ? String(body?.wish) : '';
+  const operation = access.operation && `${prefix}${access.operation}`;
+  const admitted = { operation, resource: resourceOf(request) };
+  if (route === 'POST /v1/runs') {
+    const run = withoutFiles(session, body as unknown as ControlRun);
+    return run.ok ? success({ ...admitted, body: run.value }) : run;
+  }
+  const skill = { 'GET /v1/skills/:name': name, 'POST /v1/actors': String(body?.skill) }[route];
+  if (skill !== undefined && refuseFile(skill)) return localOnly(skill);
+  // A vote names its approver, and is signed. Any other `by` is only the client's claim.
+  const isClaimed = body?.by !== undefined && access.operation !== 'vote';
+  return success({ ...admitted, body: isClaimed ? { ...body, by: nameOf(session.caller) } : body });
+}
+
+const queryRole = (kind: unknown): Role | undefined =>
+  Object.hasOwn(QUERY_ROLES, String(kind)) ? QUERY_ROLES[String(kind)] : undefined;
+
+/** Returns what the equivalent operation of the public API names as its resource. */
+function resourceOf({ route, name, body = {} }: ControlRequest): string {
+  const resources: Readonly<Record<string, () => unknown>> = {
+    'POST /v1/halts': () => Object(body.scope).kind,
+    'POST /v1/approvals': () => body.approval,
+    'POST /v1/actors': () => `${body.skill}/${body.key}`,
+    'POST /v1/config': () => Object.keys(Object(body.items)).join(' '),
+  };
+  return String(resources[route]?.() ?? name).slice(0, 600);
+}
+
+/** Holds a run to the rules of `createRun`: registered skills only, and no reserved grants. */
+function withoutFiles(
+  { caller, quotas }: Pick<Session, 'caller' | 'quotas'>,
+  run: ControlRun,
+): Result<ControlRun> {
+  const { target: wanted, tenant = caller.tenant } = run;
+  if (wanted.kind !== 'plan' && wanted.kind !== 'skill') return localOnly('code');
+  const terms = { quotas, caller: { ...caller, tenant } };
+  const body = wanted.kind === 'plan' ? { plan: wanted.plan } : { skill: wanted.skill };
+  const target =
+    refuseGrants(terms, run.grants as Plan['grants']) ?? targetFor({ ...terms, body } as never);
+  return target.ok ? success({ ...run, tenant, target: target.value } as ControlRun) : target;
+}
+
+const localOnly = (what: string): Failure =>
+  failure('ARGUMENT_INVALID', {
+    argument: '--url',
+    found: `a request that works only on the node's machine (${what.slice(0, 100)})`,
+    expected: 'the command to be run there, with --data',
+  });

@@ -1,0 +1,95 @@
+/** The operation through which `skein --url` sends its control requests to a node. */
+import { PassThrough } from 'node:stream';
+import Type from 'typebox';
+import { closed, failure, type Result, type SkeinError, success } from '../../contracts/index.ts';
+import type { LogLine } from '../../telemetry/index.ts';
+import { REMOTE_CONTROL_PATH } from '../control/protocol.ts';
+import { pathParameters, routeOf } from '../control/routes.ts';
+import { checkBody } from '../control/socket.ts';
+import { hasRole } from './api-keys.ts';
+import { permit } from './auth.ts';
+import { EventData, INPUT_BYTES, type Operation, operation, type Session } from './operation.ts';
+import { admit } from './remote-access.ts';
+
+/** Only characters that URL parsing leaves as they are, so the node matches the same route. */
+const PATH = /^(\/(?!(\.|%2e){1,2}(\/|$))[\w.~!*'()%-]+)+$/i;
+
+export const REMOTE_CONTROL: Operation = operation('sendCommand', {
+  method: 'POST',
+  path: REMOTE_CONTROL_PATH,
+  role: 'operator',
+  status: 200,
+  summary: 'Carries a request of the CLI. The format is private to the CLI of the same release.',
+  maxBodyBytes: INPUT_BYTES,
+  // The handler checks the policy under the name of the equivalent operation.
+  isReadOnly: true,
+  body: Type.Object(
+    {
+      method: Type.Enum(['GET', 'POST']),
+      path: Type.String({ maxLength: 2_000, examples: ['/v1/status'] }),
+      body: Type.Optional(Type.Record(Type.String(), Type.Unknown())),
+    },
+    closed,
+  ),
+  answer: null,
+  handle: async (request) => {
+    const { method, path, body: given } = request.body;
+    const route = isWellFormed(path) ? routeOf(method, path) : undefined;
+    if (!route || (method === 'POST') !== (given !== undefined))
+      return failure('ARGUMENT_INVALID', {
+        argument: 'path',
+        found: `${method} ${path.slice(0, 100)}`,
+        expected: 'a request from a CLI of the same release as the node',
+      });
+    const checked = checkBody(given, route.check);
+    if (!checked.ok) return checked;
+    const { name } = pathParameters(route, path);
+    const admitted = admit(request, { route: `${method} ${route.path}`, name, body: given });
+    if (!admitted.ok) return admitted;
+    const { operation: action, resource, body } = admitted.value;
+    const permitted = action === undefined ? undefined : await permit(request, action, resource);
+    if (permitted?.ok === false) return permitted;
+    const lines = new PassThrough({ objectMode: true });
+    const write = (line: object): void => void lines.write(JSON.stringify(line));
+    const answered = route.isLines
+      ? request.node.lines(path, body ?? {}, write, { signal: request.signal })
+      : forward(request, path, body, write);
+    void answered.then((result) => {
+      if (!result.ok) write({ error: forRemoteClient(result.error) });
+      lines.end();
+    });
+    return success(new EventData(lines));
+  },
+});
+
+function isWellFormed(path: string): boolean {
+  try {
+    return PATH.test(path) && decodeURIComponent(path) !== '';
+  } catch {
+    return false;
+  }
+}
+
+async function forward(
+  { node, caller }: Session,
+  path: string,
+  body: object | undefined,
+  write: (line: object) => void,
+): Promise<Result<unknown>> {
+  const answer = await (body ? node.post(path, body) : node.get(path));
+  if (!answer.ok) return answer;
+  const hidesTenants = Object(body).kind === 'logs' && !hasRole(caller.role, 'admin');
+  const isVisible = (line: LogLine): boolean =>
+    (Object(line).tenant ?? caller.tenant) === caller.tenant;
+  const value = hidesTenants
+    ? (answer.value as readonly LogLine[]).filter(isVisible)
+    : answer.value;
+  write({ value });
+  return answer;
+}
+
+/** A command that gets NODE_UNREACHABLE falls back to its own data directory. */
+const forRemoteClient = (error: SkeinError): SkeinError =>
+  error.code === 'NODE_UNREACHABLE'
+    ? failure('NODE_AWAY', { reason: 'the node behind this URL is not running' }).error
+    : error;

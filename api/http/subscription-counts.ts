@@ -1,0 +1,90 @@
+/** Counts and limits the subscriptions of a gateway, and reports them to a node for its metrics. */
+import { type Failure, failure, type Timers } from '../../contracts/index.ts';
+import { realPorts } from '../../host/index.ts';
+import type { SubscriptionReport } from '../../runtime/index.ts';
+import type { ControlClient } from '../control/client.ts';
+
+/** A change is reported after this delay, together with those that follow it. */
+const REPORT_DELAY_MS = 250;
+/** The report is repeated while subscriptions are open, because a node expires it. */
+const REPORT_EVERY_MS = 10_000;
+
+export class SubscriptionCounts {
+  readonly #node: Pick<ControlClient, 'post'>;
+  readonly #timers: Timers;
+  readonly #limit: number;
+  readonly #gateway = Buffer.from(realPorts.random.bytes(8)).toString('hex');
+  readonly #byTenant = new Map<string, number>();
+  #open = 0;
+  #slow = 0;
+  #refused = 0;
+  #next: { readonly delayMs: number; readonly timer: ReturnType<Timers['after']> } | undefined;
+  #isClosed = false;
+
+  /** One tenant may use half of `limit`. */
+  constructor(node: Pick<ControlClient, 'post'>, timers: Timers, limit: number) {
+    this.#node = node;
+    this.#timers = timers;
+    this.#limit = limit;
+  }
+
+  get open(): number {
+    return this.#open;
+  }
+
+  /** Fails with QUOTA_EXCEEDED or OVERLOADED. */
+  enter(tenant: string): Failure | undefined {
+    this.#reportIn(REPORT_DELAY_MS);
+    const full = this.#refusal(tenant);
+    if (full) this.#refused++;
+    else this.#add(tenant, 1);
+    return full;
+  }
+
+  leave(tenant: string, wasSlow: boolean): void {
+    this.#add(tenant, -1);
+    if (wasSlow) this.#slow++;
+    this.#reportIn(REPORT_DELAY_MS);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#next?.timer.cancel();
+  }
+
+  #refusal(tenant: string): Failure | undefined {
+    const limit = Math.ceil(this.#limit / 2);
+    if ((this.#byTenant.get(tenant) ?? 0) >= limit)
+      return failure('QUOTA_EXCEEDED', { tenant, quota: 'subscriptions on this gateway', limit });
+    if (this.#open < this.#limit) return undefined;
+    return failure('OVERLOADED', { reason: `the gateway has ${this.#limit} open subscriptions` });
+  }
+
+  #add(tenant: string, change: number): void {
+    const count = (this.#byTenant.get(tenant) ?? 0) + change;
+    if (count === 0) this.#byTenant.delete(tenant);
+    else this.#byTenant.set(tenant, count);
+    this.#open += change;
+  }
+
+  #reportIn(delayMs: number): void {
+    if (this.#isClosed || (this.#next && this.#next.delayMs <= delayMs)) return;
+    this.#next?.timer.cancel();
+    this.#next = { delayMs, timer: this.#timers.after(delayMs, () => this.#report()) };
+  }
+
+  #report(): void {
+    const report: SubscriptionReport = {
+      gateway: this.#gateway,
+      open: this.#open,
+      slow: this.#slow,
+      refused: this.#refused,
+    };
+    this.#slow = 0;
+    this.#refused = 0;
+    this.#next = undefined;
+    if (this.#open > 0) this.#reportIn(REPORT_EVERY_MS);
+    // A lost report costs only the accuracy of a metric.
+    this.#node.post('/v1/subscriptions', report).catch(() => undefined);
+  }
+}

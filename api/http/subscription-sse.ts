@@ -1,0 +1,59 @@
+/** Serves a subscription to an actor as server-sent events. */
+import type { ServerResponse } from 'node:http';
+import { type Failure, failure, type Timers } from '../../contracts/index.ts';
+import { problemOf } from './responses.ts';
+import type { Subscriber, SubscriptionRequest, Subscriptions } from './subscriptions.ts';
+
+/** How long a subscriber has to read the error that ends its subscription. */
+export const CLOSE_GRACE_MS = 5_000;
+
+/** Returns a failure only if it is to be sent as an HTTP error. */
+export async function serveEventStream(
+  { subscriptions, timers }: { readonly subscriptions: Subscriptions; readonly timers: Timers },
+  response: ServerResponse,
+  request: Omit<SubscriptionRequest, 'subscriber'> & { readonly signal: AbortSignal },
+): Promise<Failure | undefined> {
+  const { caller, reauthenticate, signal } = request;
+  // A reconnecting EventSource repeats its first URL, so the header overrides `after`.
+  const lastEventId = response.req.headers['last-event-id']?.toString() || undefined;
+  if (lastEventId !== undefined && !/^\d{1,15}$/.test(lastEventId))
+    return failure('ARGUMENT_INVALID', {
+      argument: 'Last-Event-ID',
+      found: lastEventId.slice(0, 100),
+      expected: 'the sequence of an event',
+    });
+  const after = lastEventId === undefined ? request.target.after : Number(lastEventId);
+  const write = (text: string): void => {
+    if (!response.headersSent) {
+      response.writeHead(200, {
+        'content-type': 'text/event-stream',
+        'cache-control': 'no-store',
+        // nginx would otherwise buffer the events.
+        'x-accel-buffering': 'no',
+      });
+      response.write('retry: 1000\n\n');
+    }
+    response.write(text);
+  };
+  const subscriber: Subscriber = {
+    signal,
+    sendEvent: (sequence, json) => write(`id: ${sequence}\ndata: ${json}\n\n`),
+    sendHeartbeat: (at) => write(`event: heartbeat\nid: ${at}\ndata: {"after":${at}}\n\n`),
+    isBlocked: () => response.writableNeedDrain,
+    drained: () => new Promise((resolve) => response.once('drain', resolve)),
+    destroy: () => void response.destroy(),
+  };
+  const target = { ...request.target, after };
+  const failed = await subscriptions.serve({ caller, target, subscriber, reauthenticate });
+  if (!failed) return undefined;
+  // An EventSource gives up after an HTTP error, but reconnects after a stream that has ended.
+  const isEventSource = response.req.headers.accept === 'text/event-stream';
+  const { retryable, code } = failed.error;
+  const mayRecover = retryable || (code === 'SKILL_NOT_FOUND' && lastEventId !== undefined);
+  if (!response.headersSent && !(isEventSource && mayRecover)) return failed;
+  write(`event: problem\ndata: ${JSON.stringify({ error: problemOf(failed.error) })}\n\n`);
+  response.end();
+  const timer = timers.after(CLOSE_GRACE_MS, subscriber.destroy);
+  response.once('close', () => timer.cancel());
+  return undefined;
+}

@@ -1,0 +1,172 @@
+/**
+ * Delivers an actor's events to subscribers, on either transport. A subscriber's next page is
+ * fetched only when it has read the last, so its memory is bounded whatever the actor publishes.
+ */
+import { moduleKey } from '../../actors/index.ts';
+import { type Failure, failure, type Ports, within } from '../../contracts/index.ts';
+import type { ControlClient } from '../control/client.ts';
+import { tokenExpired } from './actor-tokens.ts';
+import type { Caller } from './api-keys.ts';
+import { EventPolls } from './event-polls.ts';
+import { SubscriptionCounts } from './subscription-counts.ts';
+
+/** The limits and intervals of a gateway's subscriptions. */
+export interface SubscriptionSettings {
+  /** Open subscriptions of all tenants. One tenant may have half. */
+  readonly limit: number;
+  readonly heartbeatMs: number;
+  /** A subscriber whose connection accepts nothing for this long is disconnected. */
+  readonly stalledMs: number;
+}
+
+const DEFAULTS: SubscriptionSettings = { limit: 50_000, heartbeatMs: 10_000, stalledMs: 30_000 };
+/** It is just below the wait of `ActorQueries.subscribe`, so one poll is one request to the owner. */
+const POLL_WAIT_MS = 19_000;
+
+export interface SubscriptionTarget {
+  readonly kind: string;
+  readonly key: string;
+  /** Undefined subscribes to new events only. */
+  readonly after: number | undefined;
+}
+
+/** The connection of one subscriber. */
+export interface Subscriber {
+  /** Aborts when the connection closes. */
+  readonly signal: AbortSignal;
+  readonly sendEvent: (sequence: number, json: string) => void;
+  /** Reports the position from which the subscriber can resume. */
+  readonly sendHeartbeat: (after: number) => void;
+  /** Whether the send buffer is full. */
+  readonly isBlocked: () => boolean;
+  /** Resolves when the send buffer has drained. */
+  readonly drained: () => Promise<void>;
+  readonly destroy: () => void;
+}
+
+export interface SubscriptionRequest {
+  readonly caller: Caller;
+  readonly target: SubscriptionTarget;
+  readonly subscriber: Subscriber;
+  /** Is called at each heartbeat, so that revoking an API key ends its subscriptions. */
+  readonly reauthenticate: () => Failure | undefined;
+}
+
+interface Dependencies {
+  readonly node: Pick<ControlClient, 'post' | 'postFrequent'>;
+  readonly ports: Pick<Ports, 'clock' | 'timers'>;
+  readonly settings?: Partial<SubscriptionSettings> | undefined;
+  /** Is called when the number of open subscriptions changes. */
+  readonly onCount: (open: number) => void;
+}
+
+export class Subscriptions {
+  readonly #ports: Dependencies['ports'];
+  readonly #onCount: Dependencies['onCount'];
+  readonly #settings: SubscriptionSettings;
+  readonly #polls: EventPolls;
+  readonly #counts: SubscriptionCounts;
+
+  constructor({ node, ports, settings, onCount }: Dependencies) {
+    this.#ports = ports;
+    this.#onCount = onCount;
+    this.#settings = { ...DEFAULTS, ...settings };
+    this.#polls = new EventPolls(node, ports.timers);
+    this.#counts = new SubscriptionCounts(node, ports.timers, this.#settings.limit);
+  }
+
+  /**
+   * Sends events until the connection closes, or returns the failure that ends the subscription:
+   * EVENTS_EXPIRED, TOKEN_EXPIRED, API_KEY_REFUSED, a limit, or an unavailable node.
+   */
+  async serve(request: SubscriptionRequest): Promise<Failure | undefined> {
+    const { tenant } = request.caller;
+    const full = this.#counts.enter(tenant);
+    if (full) return full;
+    this.#onCount(this.#counts.open);
+    let end: Failure | 'slow' | undefined;
+    try {
+      end = await this.#deliver(request);
+    } finally {
+      this.#counts.leave(tenant, end === 'slow');
+      this.#onCount(this.#counts.open);
+    }
+    if (end !== 'slow') return end;
+    request.subscriber.destroy();
+    return undefined;
+  }
+
+  close(): void {
+    this.#counts.close();
+  }
+
+  async #deliver(request: SubscriptionRequest): Promise<Failure | 'slow' | undefined> {
+    const { caller, target, subscriber, reauthenticate } = request;
+    const { clock, timers } = this.#ports;
+    const { heartbeatMs, stalledMs } = this.#settings;
+    const { kind } = target;
+    const key = moduleKey(caller.tenant, target.key);
+    const stopping = new AbortController();
+    const { signal } = stopping;
+    let reason: Failure | undefined;
+    let wake = (): void => undefined;
+    const stop = (why?: Failure): void => {
+      reason ??= why;
+      stopping.abort(null);
+      wake();
+    };
+    if (subscriber.signal.aborted) return undefined;
+    subscriber.signal.addEventListener('abort', () => stop(), { once: true });
+
+    let { after } = target;
+    let isOpen = false;
+    const beat = (): void => {
+      const refused = reauthenticate();
+      if (refused) return stop(refused);
+      if (isOpen && !subscriber.isBlocked()) subscriber.sendHeartbeat(after ?? 0);
+      heartbeat = timers.after(heartbeatMs, beat);
+    };
+    let heartbeat = timers.after(heartbeatMs, beat);
+    const { scope } = caller;
+    const expiry =
+      scope &&
+      timers.after(Math.max(0, scope.expiresAtMs - clock.wallMs()), () =>
+        stop(tokenExpired(scope)),
+      );
+    const drainedOrStopped = (): Promise<void> =>
+      new Promise((resolve) => {
+        wake = resolve;
+        void subscriber.drained().then(resolve);
+      });
+
+    try {
+      for (;;) {
+        // The first poll does not wait, so that a request that cannot be served fails at once.
+        const waitMs = isOpen ? POLL_WAIT_MS : 0;
+        const page = await this.#polls.next({ kind, key, after, waitMs }, signal);
+        if (!page || signal.aborted) return reason;
+        if (!page.ok) return withoutTenant(page, `${kind}/${target.key}`);
+        after ??= page.value.last;
+        if (!isOpen) subscriber.sendHeartbeat(after);
+        isOpen = true;
+        for (const { sequence, json } of page.value.events) {
+          subscriber.sendEvent(sequence, json);
+          after = sequence;
+          if (!subscriber.isBlocked()) continue;
+          if ((await within(timers, stalledMs, drainedOrStopped())) === 'late') return 'slow';
+          if (signal.aborted) return reason;
+        }
+      }
+    } finally {
+      heartbeat.cancel();
+      expiry?.cancel();
+    }
+  }
+}
+
+/** Names the actor in EVENTS_EXPIRED as the subscriber knows it. */
+function withoutTenant(failed: Failure, actor: string): Failure {
+  if (failed.error.code !== 'EVENTS_EXPIRED') return failed;
+  const { after, last } = failed.error.details as { after: number; last: number };
+  return failure('EVENTS_EXPIRED', { actor, after, last });
+}

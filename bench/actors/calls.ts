@@ -1,0 +1,106 @@
+/**
+ * Measures durable calls per second with 32 calls in flight, for a sandboxed actor, a trusted actor
+ * and Restate's virtual objects. One client calls all three by HTTP, first on a single node and then
+ * across the nodes of a cluster of three. Every reply and the final counts are checked.
+ *
+ *     node bench/actors/calls.ts [--seconds=5] [--on=node|cluster] [--only=Skein]
+ */
+import { parseArgs } from 'node:util';
+import { lineOf, type Measured } from '../harness/statistics.ts';
+import { type Deployment, measure, type Workload } from './parts/load.ts';
+import { startRestate } from './parts/restate.ts';
+import { startSkein } from './parts/skein.ts';
+
+/** `goal` is the least ratio of the sandboxed actor to Restate. */
+const WORKLOADS: readonly (Workload & { readonly goal: number })[] = [
+  { name: '100 keys', keys: 100, goal: 5 },
+  { name: 'one hot key', keys: 1, goal: 10 },
+  { name: 'a new key for each call', keys: Number.POSITIVE_INFINITY, goal: 3 },
+];
+const SETUPS = [
+  { id: 'node', name: 'one node', nodes: 1 },
+  { id: 'cluster', name: 'three nodes', nodes: 3 },
+] as const;
+/** On two cores, the compilers of all processes need this long to finish. */
+const WARM_UP_ROUNDS = 3;
+const WARM_UP: Workload = { name: 'warm-up', keys: 100 };
+
+const { values: options } = parseArgs({
+  options: {
+    seconds: { type: 'string', default: '5' },
+    on: { type: 'string' },
+    only: { type: 'string' },
+    // `npm run bench` passes this to every benchmark. This one is long enough for a single round.
+    rounds: { type: 'string' },
+  },
+});
+const measureMs = 1_000 * Number(options.seconds);
+const setups = SETUPS.filter(({ id }) => (options.on ?? id) === id);
+const print = (text: string): boolean => process.stderr.write(`${text}\n`);
+if (!(measureMs > 0) || setups.length === 0) {
+  print('--seconds must be a positive number, and --on must be node or cluster');
+  process.exit(2);
+}
+const hasRestate = options.only?.split(',').includes('Restate') ?? true;
+
+type Results = Map<string, readonly Measured[]>;
+
+/** Measures each workload on each of the deployment's counters, and then stops it. */
+async function measureAll(deployment: Deployment, results: Results): Promise<void> {
+  try {
+    for (const counter of deployment.counters) {
+      print(`  ${counter.name}: warming up`);
+      await measure(counter, WARM_UP, WARM_UP_ROUNDS * measureMs);
+      const found: Measured[] = [];
+      for (const workload of WORKLOADS) {
+        const measured = await measure(counter, workload, measureMs);
+        print(`  ${counter.name}, ${workload.name}: ${Math.round(measured.value)} calls/s`);
+        found.push(measured);
+      }
+      results.set(counter.name, found);
+    }
+  } finally {
+    await deployment.end();
+  }
+}
+
+function tableOf(setup: string, results: Results): string {
+  const header = [`calls/s on ${setup}`, 'Restate', 'sandboxed', 'trusted', 'sandboxed / Restate'];
+  const rows = WORKLOADS.map(({ name, goal }, at) => {
+    const rates = header.slice(1, 4).map((each) => results.get(each)?.[at]?.value);
+    const [restate, sandboxed = 0] = rates;
+    const ratio = restate === undefined ? undefined : sandboxed / restate;
+    const verdict =
+      ratio && `${ratio.toFixed(1)}x, goal ${goal}x ${ratio >= goal ? 'met' : 'missed'}`;
+    return [name, ...rates.map((rate) => rate?.toFixed(0) ?? '-'), verdict || '-'];
+  });
+  const widths = [24, 9, 11, 9, 25];
+  const line = (cells: readonly string[]): string =>
+    cells.map((cell, at) => cell[at === 0 ? 'padEnd' : 'padStart'](widths[at] ?? 0)).join('');
+  return [header, ...rows].map(line).join('\n');
+}
+
+function writeLines(setup: string, results: Results): void {
+  for (const kind of ['sandboxed', 'trusted'])
+    for (const [at, { name }] of WORKLOADS.entries()) {
+      const [own, other] = [results.get(kind)?.[at], results.get('Restate')?.[at]];
+      if (!own || !other) continue;
+      const about = { suite: 'actors', metric: `${kind}, ${name}, ${setup}`, unit: 'calls/s' };
+      const line = lineOf({ ...about, own: [own], baseline: 'Restate', other: [other] });
+      process.stdout.write(`${JSON.stringify(line)}\n`);
+    }
+}
+
+const tables: string[] = [];
+for (const { name, nodes } of setups) {
+  const results: Results = new Map();
+  if (hasRestate) {
+    print(`Starting Restate on ${name}`);
+    await measureAll(await startRestate(nodes), results);
+  }
+  print(`Starting Skein on ${name}`);
+  await measureAll(await startSkein(nodes), results);
+  writeLines(name, results);
+  tables.push(tableOf(name, results));
+}
+print(`\n${tables.join('\n\n')}`);

@@ -1,0 +1,25 @@
+/** The part of the benchmarks page that describes how `bench/runs` measures. */
+export const RUNS_METHOD = `### Method
+
+This is how the suite measures. Rows recorded at commits 6875096 and 7f9ab967 time a fixed number of runs instead,
+and are not comparable with its results.
+
+In each round, every system starts in new processes on an empty data directory. Once it accepts runs, the client keeps 32 in
+flight for 20 s and checks every output. The first 8 s give the throughput after a start. The last 8 s give the warm throughput,
+the p99, and the CPU time of all processes, including the client. A run that crosses the edge of an interval counts in
+proportion. The client then sends one run at a time, and the p50 is that of 3 s after a warm-up of 1 s. With \`--packed\`, Skein
+is the output of \`npm pack\`, installed in a temporary project. Otherwise it is the checkout's bundle.
+
+Every system has one copy of its data, and syncs the result of a step to disk before the next step starts. Settings that are not
+listed have their defaults.
+
+| System | A run | How the client starts it | What is synced |
+| --- | --- | --- | --- |
+| Skein | a plan of three \`hello\` steps | \`node.execute\` with the plan's text, on a node in the client's process; \`SkeinClient.run\` with an API key in the rows "over HTTP" | the journal's SQLite write-ahead log, with \`fdatasync\`, once for each batch of commits |
+| Restate | a service handler with three \`ctx.run\` closures | a POST to the server's ingress | the RocksDB write-ahead log of its log store, with \`fdatasync\`, once for each batch |
+| Temporal | a workflow with three activities | \`client.workflow.execute\`, by gRPC | the development server's SQLite write-ahead log, with \`fsync\`, on every commit (\`journal_mode=WAL\`, \`synchronous=FULL\`) |
+| DBOS | a workflow with three \`DBOS.runStep\` closures | a function call in the client's process | PostgreSQL's write-ahead log, with \`fdatasync\`, before a commit returns (\`fsync\` and \`synchronous_commit\` on) |
+
+The baselines execute their steps in the client's process. Temporal's development server is not built for throughput, so its
+figures do not describe a production deployment. All servers listen on loopback only, with telemetry off. Restate has no setting
+for its update check, so it runs in a network namespace where bubblewrap is installed.`;

@@ -1,0 +1,115 @@
+/**
+ * Executes workflow code in `node:vm` contexts, with the sandbox's own prelude. The code sees the same
+ * globals and the same order of microtasks as on a node, but it is neither isolated nor limited.
+ */
+import { promiseHooks } from 'node:v8';
+import { type Context, constants, createContext, Script } from 'node:vm';
+import type { WorkflowProgram, WorkflowSandbox } from '../../../actors/index.ts';
+import {
+  type Activation,
+  type ActivationReport,
+  failure,
+  keepNewest,
+  type SkillPackage,
+  success,
+} from '../../../contracts/index.ts';
+import { WORKFLOW_PRELUDE } from '../../../sandbox/guest/workflow-prelude.ts';
+import { commandDigest, scriptOf, withoutMap } from '../../../sandbox/index.ts';
+
+const PRELUDE = new Script(WORKFLOW_PRELUDE, { filename: 'skein:prelude' });
+/** A context runs its microtasks after each script, even an empty one. */
+const DRAIN = new Script('');
+const SCRIPTS_MAX = 50;
+const scripts = new Map<string, Script>();
+const ignore = (): void => undefined;
+
+/** Returns undefined if the package cannot run as a script. */
+export function compile({ source, contentHash }: SkillPackage): Script | undefined {
+  const known = scripts.get(contentHash);
+  const wrapped = known ? undefined : scriptOf({ source: withoutMap(source), entry: 'workflow' });
+  if (!wrapped) return known;
+  const script = new Script(wrapped.text, wrapped.origin);
+  keepNewest(scripts, contentHash, script, SCRIPTS_MAX);
+  return script;
+}
+
+/**
+ * Workflow code may await a rejected promise after a later input. Node.js would report that as an
+ * unhandled rejection of the test, so every promise that `act` settles is marked as handled.
+ */
+function withHandledRejections<T>(act: () => T): T {
+  const settled: Promise<unknown>[] = [];
+  const stop = promiseHooks.onSettled((promise) => void settled.push(promise));
+  try {
+    return act();
+  } finally {
+    stop();
+    for (const promise of settled) void Promise.prototype.then.call(promise, ignore, ignore);
+  }
+}
+
+/** A context that executes one instance at a time. An activation from 0 starts an instance. */
+export class VmContext {
+  protected readonly context: Context = createContext(constants.DONT_CONTEXTIFY, {
+    microtaskMode: 'afterEvaluate',
+  });
+  /** Runs the top level of the module. */
+  protected load: () => Promise<unknown>;
+  readonly #entry: (...args: unknown[]) => void;
+  #post: (kind: string, text: string) => void = ignore;
+  #commands = 0;
+
+  constructor(script: Script) {
+    const enclose = PRELUDE.runInContext(this.context);
+    this.#entry = enclose((kind: string, text: string) => this.#post(kind, text));
+    this.load = script.runInContext(this.context);
+  }
+
+  activate(
+    { from, inputs, seed, recorded, isReplay, query }: Omit<Activation, 'instance'>,
+    { resources, grants }: WorkflowProgram['contract'],
+  ): ActivationReport {
+    const report = { commands: [] as string[], logs: [] as string[], status: '' };
+    if (from === 0) this.#commands = 0;
+    this.#post = (kind, text) => {
+      if (kind === 'status') report.status = text;
+      else if (kind === 'command')
+        report.commands.push(++this.#commands <= recorded ? commandDigest(text) : text);
+      else if (grants.log && !isReplay) report.logs.push(text);
+    };
+    const { outputBytes: bytes, logBytes } = resources;
+    const settings = { seed, atMs: inputs[0]?.[0], bytes, logBytes };
+    if (from === 0) this.#enter('load', this.load, JSON.stringify(settings));
+    for (const [atMs, json] of inputs) this.#enter('deliver', atMs, json);
+    this.#enter('status', query);
+    return report;
+  }
+
+  #enter(...args: unknown[]): void {
+    this.#entry(...args);
+    DRAIN.runInContext(this.context);
+  }
+}
+
+/** Gives each session a context of its own. */
+export const VM_SANDBOX: WorkflowSandbox = {
+  open: ({ skill, contract }) => {
+    let instance: VmContext | undefined;
+    return {
+      activate: async (activation) => {
+        const script = compile(skill);
+        if (!script) {
+          const reason = 'a workflow cannot use import.meta';
+          return failure('SKILL_REFUSED', { skill: skill.manifest.name, reason });
+        }
+        if (activation.from === 0) instance = new VmContext(script);
+        return success(
+          withHandledRejections(() => instance?.activate(activation, contract) ?? null),
+        );
+      },
+      close: () => {
+        instance = undefined;
+      },
+    };
+  },
+};

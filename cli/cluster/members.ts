@@ -1,0 +1,70 @@
+/** `skein members` and `skein members remove`. */
+import { counted, type Result, type Settings, skeinError } from '../../contracts/index.ts';
+import { groupDirOf } from '../../data-directory/index.ts';
+import {
+  type ClusterAccess,
+  listMembers,
+  removeMembers,
+  withClusterAccess,
+} from '../../ops/index.ts';
+import { settingsAmong } from '../shared/flags.ts';
+import { type GlobalOptions, printJson, printLine, reportError } from '../shared/output.ts';
+import { findRunning } from '../shared/running.ts';
+import { printTable } from '../shared/table.ts';
+
+export interface MembersOptions extends GlobalOptions, Settings {}
+
+export interface RemoveOptions extends MembersOptions {
+  readonly stopped?: boolean;
+  readonly force?: boolean;
+}
+
+/** Reaches the cluster that the flags name, or else that of the data directory. */
+export async function inCluster<T>(
+  options: MembersOptions,
+  work: (access: ClusterAccess) => Promise<T>,
+): Promise<Result<T>> {
+  const dataDir = groupDirOf(options.data) ?? options.data;
+  const managedNats = (await findRunning(dataDir))?.nats;
+  return withClusterAccess({ ...settingsAmong(options), dataDir, managedNats }, work);
+}
+
+export async function membersCommand(options: MembersOptions): Promise<number> {
+  const members = await inCluster(options, listMembers);
+  if (!members.ok) return reportError(members.error, options.json);
+  if (options.json) printJson({ members: members.value });
+  else
+    printTable(
+      members.value.map(({ name, id, nodes, isRunning, admittedBy }) => [
+        name,
+        id,
+        String(nodes.length),
+        isRunning ? 'running' : 'stopped',
+        admittedBy,
+      ]),
+      { header: ['name', 'id', 'nodes', 'state', 'admitted by'], right: [2] },
+    );
+  return 0;
+}
+
+export async function removeCommand(
+  members: readonly string[],
+  options: RemoveOptions,
+): Promise<number> {
+  const { stopped = false, force = false, json } = options;
+  if (members.length === 0 && !stopped) {
+    const expected = 'the members to remove, or --stopped';
+    const details = { argument: 'member', found: 'none', expected };
+    return reportError(skeinError('ARGUMENT_INVALID', details), json);
+  }
+  const removed = await inCluster(options, (access) =>
+    removeMembers(access, { members, stopped, force }),
+  );
+  if (!removed.ok) return reportError(removed.error, json);
+  if (json) printJson({ removed: removed.value });
+  else {
+    printLine(`Removed ${counted(removed.value.length, 'member')}.`);
+    for (const { name, id } of removed.value) printLine(`  ${name} (${id})`);
+  }
+  return 0;
+}

@@ -1,0 +1,53 @@
+/** The lines of `skein runs show` that are different for a run of workflow code. */
+import { printable } from '../../contracts/index.ts';
+import type { RunReport } from '../../runs/index.ts';
+import { dim, formatDuration } from '../shared/output.ts';
+import { type Row, table, truncate } from '../shared/table.ts';
+
+type Step = RunReport['steps'][number];
+
+/** Returns the fields that name the run's relatives, and say whether it is being cancelled. */
+export function workflowFields({ workflow }: RunReport): string[][] {
+  if (!workflow) return [];
+  const { parent, firstRun, continuedAs, isCancelling, omittedWaits } = workflow;
+  return [
+    ...(omittedWaits > 0 ? [['waiting', `for ${omittedWaits} more`]] : []),
+    ...(isCancelling ? [['status', 'cleaning up; cancel it again to end it at once']] : []),
+    ...(parent ? [['parent', parent]] : []),
+    ...(firstRun ? [['first run', firstRun]] : []),
+    ...(continuedAs ? [['continued', `as ${continuedAs}`]] : []),
+  ];
+}
+
+/** A step ID ends with the sequence number of its command. */
+const numberOf = ({ step }: Step): number => Number(step.slice(step.lastIndexOf('-') + 1));
+
+function calleeOf({ via, skill, child }: Step): string {
+  if (child) return `child ${child}`;
+  return via === 'timer' ? 'timer' : `${via} ${printable(skill)}`;
+}
+
+/** Lists the steps in the order of their commands, and marks where the report has left some out. */
+export function commandLines(
+  { steps }: RunReport,
+  stateLabel: (state: string) => string,
+): readonly string[] {
+  if (steps.length === 0) return [dim('The workflow has made no calls.')];
+  const rows = steps.flatMap((step, at): Row[] => {
+    const before = steps[at - 1];
+    const omitted = numberOf(step) - (before ? numberOf(before) : 0) - 1;
+    const row = [
+      truncate(step.step, 18),
+      truncate(calleeOf(step), 26),
+      step.state === 'failed' ? truncate(step.code ?? 'failed', 15) : stateLabel(step.state),
+      step.attempts === 0 || step.via === 'timer' ? '' : String(step.attempts),
+      step.elapsedMs === null ? '' : formatDuration(step.elapsedMs),
+    ];
+    return omitted > 0 ? [dim(`… ${omitted} more`), row] : [row];
+  });
+  return table(rows, {
+    header: ['step', 'calls', 'state', 'attempts', 'duration'],
+    gap: 1,
+    right: [3, 4],
+  });
+}

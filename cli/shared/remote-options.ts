@@ -1,0 +1,42 @@
+/** Reads `--url`, the API key and the TLS files of a command that works on a remote cluster. */
+
+import { RemoteApi } from '../../api/control/remote-api.ts';
+import { failure, valueIn } from '../../contracts/index.ts';
+import { readTextFile } from '../../host/index.ts';
+import { printNote } from './output.ts';
+
+export interface RemoteOptions {
+  readonly url: string;
+  readonly keyFile?: string;
+}
+
+const LOOPBACK = /^(localhost|127(\.\d+){3}|\[::1\])$/;
+const TLS_VARIABLES = { ca: 'SKEIN_CA_FILE', cert: 'SKEIN_CLIENT_CERT', key: 'SKEIN_CLIENT_KEY' };
+
+/** @throws SkeinException with ARGUMENT_INVALID or FILE_UNREADABLE */
+export function openRemote({ url: given, keyFile }: RemoteOptions): RemoteApi {
+  const url = URL.parse(given);
+  if (url?.username || url?.password)
+    refuse('--url', 'a URL with credentials', 'the API key in SKEIN_API_KEY or --key-file');
+  if (!url || !/^https?:$/.test(url.protocol) || url.search || url.hash)
+    return refuse('--url', given.slice(0, 100), 'a URL such as https://skein.example.com:7420');
+  const key = (keyFile === undefined ? process.env.SKEIN_API_KEY : read(keyFile))?.trim() ?? '';
+  if (!/^[!-~]+$/.test(key))
+    refuse(
+      '--url',
+      key === '' ? 'no API key' : 'text that is not an API key',
+      'a key from `skein keys create`, in SKEIN_API_KEY or in the file that --key-file names',
+    );
+  if (url.protocol === 'http:' && !LOOPBACK.test(url.hostname))
+    printNote(`warning: the API key is sent to ${url.host} without encryption`);
+  const tls = Object.entries(TLS_VARIABLES).flatMap(([name, variable]) => {
+    const file = process.env[variable];
+    return file ? [[name, read(file)]] : [];
+  });
+  return new RemoteApi({ url: url.href.replace(/\/+$/, ''), key, tls: Object.fromEntries(tls) });
+}
+
+const read = (file: string): string => valueIn(readTextFile(file));
+
+const refuse = (argument: string, found: string, expected: string): never =>
+  valueIn(failure('ARGUMENT_INVALID', { argument, found, expected }));

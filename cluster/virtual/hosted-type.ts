@@ -1,0 +1,15 @@
+/** An actor type on a node that hosts it. */
+import type { Log, Ports } from '../../contracts/index.ts';
+import type { ActorSystem } from '../../kernel/index.ts';
+import type { ActivationList } from './activations.ts';
+import type { ActorCounters } from './actor-statistics.ts';
+import type { AnyVirtualDefinition } from './virtual-actor.ts';
+
+export interface HostedType {
+  readonly system: ActorSystem;
+  readonly ports: Ports;
+  readonly log: Log;
+  readonly definition: AnyVirtualDefinition;
+  readonly counters: ActorCounters;
+  readonly activations: ActivationList;
+}

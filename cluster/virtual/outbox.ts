@@ -1,0 +1,157 @@
+/**
+ * Sends the durable messages of one partition. A message is a row that is committed with its turn,
+ * and deleted once its receiver has stored its number. Those for one receiver are sent one at a time
+ * and in order, so the receiver needs to remember only the last number of each channel.
+ */
+import {
+  type Json,
+  type Log,
+  limitConcurrency,
+  resultOf,
+  sleep,
+  type Timers,
+  type TraceContext,
+} from '../../contracts/index.ts';
+import type { AskResult } from '../../kernel/index.ts';
+import type { Row } from '../../store/index.ts';
+import type { ActorPartition } from './storage/actor-partition.ts';
+import { FIELD, OUTBOX_KEY, sortable, withPrefix } from './storage/fields.ts';
+import { formatVirtualAddress, type VirtualAddress } from './virtual-address.ts';
+
+/** Identifies a durable message. The numbers of a channel only increase. */
+export interface MessageNumber {
+  readonly channel: string;
+  readonly number: number;
+}
+
+export interface OutgoingMessage extends VirtualAddress {
+  readonly type: string;
+  readonly payload: Json | undefined;
+  readonly trace: TraceContext | undefined;
+}
+
+export type SendDurable = (
+  message: OutgoingMessage,
+  once: MessageNumber,
+) => Promise<AskResult<unknown>>;
+
+export interface OutboxParts {
+  readonly partition: ActorPartition;
+  readonly send: SendDurable;
+  readonly timers: Timers;
+  readonly log: Log;
+}
+
+const NUMBER_LENGTH = sortable(0).length;
+/** The messages in flight to one actor type. A type that is down therefore holds up no other. */
+const AT_ONCE = 64;
+const RETRY_MS = 100;
+const RETRY_MS_MAX = 30_000;
+
+/** Returns the row of a new message. Its field starts with the name of its queue. */
+export function outgoingRow(
+  partition: ActorPartition,
+  { kind, key, ...content }: OutgoingMessage,
+): Row {
+  const queue = FIELD.outgoing + JSON.stringify([kind, key, partition.channel]);
+  return [OUTBOX_KEY, queue + sortable(partition.nextNumber()), JSON.stringify(content)];
+}
+
+const queueOf = (field: string): string => field.slice(0, -NUMBER_LENGTH);
+
+export class Outbox {
+  readonly #parts: OutboxParts;
+  /** The queues that are being sent. */
+  readonly #sending = new Set<string>();
+  readonly #lanes = new Map<string, ReturnType<typeof limitConcurrency>>();
+
+  constructor(parts: OutboxParts) {
+    this.#parts = parts;
+  }
+
+  /** The number of receivers for which messages are waiting. */
+  get size(): number {
+    return this.#sending.size;
+  }
+
+  /**
+   * Starts on the messages that earlier owners have left.
+   * @throws SkeinException if the table is unreadable
+   */
+  resume(): void {
+    const { from, to } = withPrefix(FIELD.outgoing);
+    for (let next = this.#first(from, to); next; ) {
+      const queue = queueOf(next[0]);
+      this.#start(queue);
+      next = this.#first(withPrefix(queue).to, to);
+    }
+  }
+
+  committed(rows: readonly Row[]): void {
+    for (const [key, field, value] of rows)
+      if (key === OUTBOX_KEY && value !== null) this.#start(queueOf(field));
+  }
+
+  #start(queue: string): void {
+    if (this.#sending.has(queue)) return;
+    this.#sending.add(queue);
+    void resultOf(() => this.#drain(queue)).then((drained) => {
+      if (!drained.ok) this.#parts.partition.close(drained.error);
+    });
+  }
+
+  async #drain(queue: string): Promise<void> {
+    const { partition, send, log } = this.#parts;
+    const [kind, key, channel] = JSON.parse(queue.slice(FIELD.outgoing.length)) as [
+      string,
+      string,
+      string,
+    ];
+    const lane = this.#lanes.get(kind) ?? limitConcurrency(AT_ONCE);
+    this.#lanes.set(kind, lane);
+    let { from, to } = withPrefix(queue);
+    const isEmpty = (): boolean => partition.failure !== undefined || !this.#first(from, to);
+    // A payload is read only when it can be sent, so waiting messages take no memory.
+    const sendFirst = async () => {
+      const [field, text] = (!partition.failure && this.#first(from, to)) || [];
+      if (field === undefined || text === undefined) return undefined;
+      const number = Number(field.slice(-NUMBER_LENGTH));
+      return {
+        field,
+        number,
+        result: await send({ kind, key, ...JSON.parse(text) }, { channel, number }),
+      };
+    };
+    for (let failures = 0, isDone = false; !isDone; isDone = isEmpty()) {
+      const sent = await lane(sendFirst);
+      if (!sent) continue;
+      const { field, number, result } = sent;
+      if (result.kind === 'answered') {
+        void partition.commit([[OUTBOX_KEY, field, null]]);
+        [from, failures] = [queue + sortable(number + 1), 0];
+        continue;
+      }
+      const delayMs = Math.min(RETRY_MS * 2 ** failures++, RETRY_MS_MAX);
+      const facts = { to: formatVirtualAddress({ kind, key }), why: result.error.message, delayMs };
+      log[delayMs === RETRY_MS_MAX ? 'warn' : 'debug'](
+        'durable message not delivered; will retry',
+        facts,
+      );
+      await this.#pause(delayMs);
+    }
+    this.#sending.delete(queue);
+  }
+
+  /** Short steps, so that no timer outlives the partition by long. */
+  async #pause(delayMs: number): Promise<void> {
+    const { partition, timers } = this.#parts;
+    for (let leftMs = delayMs; leftMs > 0 && !partition.failure; leftMs -= 1_000)
+      await sleep(timers, Math.min(leftMs, 1_000));
+  }
+
+  /** Reads only durable rows: a message must not leave before its turn is committed. */
+  #first(from: string, to: string): readonly [field: string, text: string] | undefined {
+    const [first] = this.#parts.partition.rows.range(OUTBOX_KEY, { from, to });
+    return first;
+  }
+}

@@ -1,0 +1,183 @@
+/** Serves the requests that read a partition's actors without activating them, and imports actors. */
+import {
+  type ActorEventPage,
+  type ActorInspection,
+  type ActorListing,
+  errorOf,
+  valueIn,
+  within,
+} from '../../contracts/index.ts';
+import type { Row } from '../../store/index.ts';
+import type { Activation, ActivationHome } from './activations.ts';
+import type { StoredState } from './actor-record.ts';
+import { lastEventIn, readEvents } from './event-feed.ts';
+import type { HostedType } from './hosted-type.ts';
+import type { Reminder } from './reminders.ts';
+import {
+  compareTexts,
+  FIELD,
+  FIRST_OWN_FIELD,
+  OUTBOX_KEY,
+  OWN_FIELDS,
+  withPrefix,
+} from './storage/fields.ts';
+import { type RowView, readField } from './storage/row-view.ts';
+import type { FailedMessage } from './turn-causes.ts';
+import { notHere, type VirtualAnswer } from './virtual-actor.ts';
+import { formatVirtualAddress } from './virtual-address.ts';
+
+/** The payload and the reply of each request. They travel like messages, under reserved types. */
+export interface Requests {
+  /** Waits up to `waitMs` for an event after `after`. */
+  readonly $events: readonly [{ after?: number | undefined; waitMs: number }, ActorEventPage];
+  readonly $inspect: readonly [null, ActorInspection];
+  readonly $list: readonly [
+    { prefix: string; after: string; limit: number },
+    readonly ActorListing[],
+  ];
+  /** Stores an actor's rows, and replies with false if the partition has that actor already. */
+  readonly $import: readonly [readonly Row[], boolean];
+}
+
+export const isRequest = (type: string): type is keyof Requests =>
+  type === '$events' || type === '$inspect' || type === '$list' || type === '$import';
+
+interface Home extends ActivationHome {
+  readonly activationOf: (key: string) => Activation | undefined;
+  readonly queuedFor: (key: string) => number;
+}
+
+export const LIST_MAX = 1_000;
+const WAIT_MS_MAX = 30_000;
+
+export class PartitionRequests {
+  readonly #home: Home;
+  readonly #type: HostedType;
+  /** The subscribers that wait for each actor's next event. */
+  readonly #waiting = new Map<string, Set<() => void>>();
+
+  constructor(home: Home, type: HostedType) {
+    this.#home = home;
+    this.#type = type;
+  }
+
+  /** Never rejects. */
+  async serve(type: keyof Requests, key: string, payload: unknown): Promise<VirtualAnswer> {
+    try {
+      const value = await this.#serve(type, key, payload as never);
+      return value === undefined
+        ? notHere('the request must be repeated')
+        : { kind: 'answered', value };
+    } catch (thrown) {
+      return { kind: 'refused', error: errorOf(thrown) };
+    }
+  }
+
+  committed(rows: readonly Row[]): void {
+    if (this.#waiting.size === 0) return;
+    for (const [key, field] of rows)
+      if (field === FIELD.feed) for (const wake of this.#waiting.get(key) ?? []) wake();
+  }
+
+  close(): void {
+    for (const waiters of this.#waiting.values()) for (const wake of waiters) wake();
+  }
+
+  #serve(type: keyof Requests, key: string, payload: never): unknown {
+    if (type === '$events') return this.#events(key, payload);
+    if (type === '$inspect') return this.#inspect(key);
+    return type === '$list' ? this.#list(payload) : this.#store(key, payload);
+  }
+
+  /** Only durable rows are shown. */
+  #durable(key: string): RowView {
+    const { rows } = this.#home.partition;
+    return { get: (field) => rows.get(key, field), range: (range) => rows.range(key, range) };
+  }
+
+  async #events(
+    key: string,
+    { after, waitMs }: Requests['$events'][0],
+  ): Promise<ActorEventPage | undefined> {
+    const actor = formatVirtualAddress({ kind: this.#type.definition.kind, key });
+    const page = valueIn(readEvents(actor, this.#durable(key), after));
+    if (page.events.length > 0 || !(waitMs > 0)) return page;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const waiters = this.#waiting.get(key) ?? new Set();
+    this.#waiting.set(key, waiters.add(resolve));
+    await within(this.#type.ports.timers, Math.min(waitMs, WAIT_MS_MAX), promise);
+    waiters.delete(resolve);
+    if (waiters.size === 0) this.#waiting.delete(key);
+    if (!this.#home.partition.isHeld) return undefined;
+    return valueIn(readEvents(actor, this.#durable(key), after));
+  }
+
+  #inspect(key: string): ActorInspection {
+    const view = this.#durable(key);
+    const valuesOf = <T>(prefix: string): T[] =>
+      Array.from(Iterator.from(view.range(withPrefix(prefix))).take(LIST_MAX), ([, text]) =>
+        JSON.parse(text),
+      );
+    const reminders = valuesOf<Reminder>(FIELD.reminder).map(
+      ({ name, dueAtMs, everyMs, payload, retry }) => ({
+        name,
+        dueAtMs,
+        everyMs,
+        payload,
+        failures: retry?.failures,
+      }),
+    );
+    const inspection = {
+      ...this.#listing(key),
+      ...readField<StoredState>(view, FIELD.state),
+      reminders,
+      failedMessages: valuesOf<FailedMessage>(FIELD.failedMessage),
+      storageBytes: readField<number>(view, FIELD.size) ?? 0,
+      lastEvent: lastEventIn(view),
+      queued: this.#home.queuedFor(key),
+    };
+    // A local caller gets the same plain data as a remote one.
+    return JSON.parse(JSON.stringify(inspection));
+  }
+
+  #list({ prefix, after, limit }: Requests['$list'][0]): readonly ActorListing[] {
+    const listed: ActorListing[] = [];
+    let from = compareTexts(prefix, after) > 0 ? prefix : `${after}\0`;
+    while (listed.length < Math.min(limit, LIST_MAX)) {
+      const key = this.#firstStored(from);
+      if (!key?.startsWith(prefix)) break;
+      listed.push(this.#listing(key));
+      from = `${key}\0`;
+    }
+    return listed;
+  }
+
+  /** The first step avoids a scan of all the events and receipts of a busy actor. */
+  #firstStored(from: string): string | undefined {
+    const { rows } = this.#home.partition;
+    const key = rows.firstKey(from);
+    if (key === undefined) return undefined;
+    const [own] = rows.range(key, OWN_FIELDS);
+    return own ? key : rows.firstKey(`${key}\0`, FIRST_OWN_FIELD);
+  }
+
+  #listing(key: string): ActorListing {
+    return {
+      key,
+      node: this.#type.system.node,
+      isActive: this.#home.activationOf(key) !== undefined,
+    };
+  }
+
+  async #store(key: string, rows: readonly Row[]): Promise<boolean | undefined> {
+    const home = this.#home;
+    const [known] = home.partition.view(key).range({ ...OWN_FIELDS, from: '' });
+    if (known && key !== OUTBOX_KEY)
+      return (await home.partition.durable(key)).ok ? false : undefined;
+    const activation = home.activationOf(key);
+    if (activation?.isBusy) return undefined;
+    if (activation) home.deactivate(activation, 'its stored state was imported');
+    const own = rows.map(([, field, value, dueAtMs]): Row => [key, field, value, dueAtMs ?? null]);
+    return (await home.partition.commit(own)).ok || undefined;
+  }
+}

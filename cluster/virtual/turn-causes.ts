@@ -1,0 +1,142 @@
+/** What a turn must record about the reminder or the durable message that it handles. */
+import type { Json, Log, SkeinError } from '../../contracts/index.ts';
+import type { Ticket } from './backlog.ts';
+import type { MessageNumber } from './outbox.ts';
+import { firingOf, type Reminder, withoutFired } from './reminders.ts';
+import { FIELD } from './storage/fields.ts';
+import { type RowView, readField } from './storage/row-view.ts';
+import type { TurnData } from './turn-data.ts';
+import type { AnyVirtualDefinition, VirtualContext } from './virtual-actor.ts';
+
+/** Why a turn runs. */
+export interface Cause {
+  /** The message type or the reminder's name. */
+  readonly type: string;
+  readonly handle: (state: unknown, context: VirtualContext) => unknown;
+  readonly fired?: Reminder;
+  readonly messageId?: string;
+  /** Records, with the handler's changes, that the cause has been dealt with. */
+  readonly consume?: (data: TurnData) => void;
+  /** Records a retry, in place of the changes of a turn that has failed. */
+  readonly postpone?: (data: TurnData, error: SkeinError) => void;
+}
+
+/** The value of a `failedMessage` field. */
+export interface FailedMessage {
+  readonly type: string;
+  readonly payload?: Json;
+  readonly failures: number;
+  readonly retryAtMs: number;
+  readonly reason: string;
+}
+
+export interface CauseParts {
+  readonly definition: AnyVirtualDefinition;
+  readonly address: string;
+  readonly view: RowView;
+  readonly nowMs: () => number;
+  readonly log: Log;
+}
+
+/** The first retry delay. It doubles with each failure, up to a limit. */
+const RETRY_MS = 1_000;
+const REMINDER_RETRY_MS_MAX = 64_000;
+const MESSAGE_RETRY_MS_MAX = 600_000;
+/** How long a receiver remembers the last message of a channel, and so recognises a repeat. */
+const RECEIVED_MS = 30 * 86_400_000;
+const REASON_LENGTH = 500;
+
+const retryDelayMs = (failures: number, maxMs: number): number =>
+  Math.min(RETRY_MS * 2 ** (failures - 1), maxMs);
+
+/** Returns the cause for a message, or undefined if it repeats a durable one. */
+export function messageCause(
+  { type, payload, once }: Pick<Ticket, 'type' | 'payload' | 'once'>,
+  parts: CauseParts,
+): Cause | undefined {
+  const handle = handlerOf(parts.definition, type, payload);
+  if (!once) return { type, handle };
+  const field = FIELD.received + once.channel;
+  const [last = 0] = readField<Received>(parts.view, field) ?? [];
+  if (once.number <= last) return undefined;
+  const messageId = idOf(once);
+  const consume = (data: TurnData): void => {
+    const expiresAtMs = parts.nowMs() + RECEIVED_MS;
+    data.set(field, JSON.stringify([once.number, expiresAtMs]), expiresAtMs);
+  };
+  const postpone = (data: TurnData, error: SkeinError): void => {
+    consume(data);
+    postponeMessage(data, messageId, { type, payload: payload as Json, failures: 0 }, error, parts);
+  };
+  return { type, handle, messageId, consume, postpone };
+}
+
+/** The value of a `received` field. */
+export type Received = readonly [number: number, expiresAtMs: number];
+
+/** Returns the cause for a reminder or a failed message, or undefined if it is no longer due. */
+export function dueCause(field: string, parts: CauseParts): Cause | undefined {
+  if (field.startsWith(FIELD.reminder)) return reminderCause(readField(parts.view, field), parts);
+  const failed = readField<FailedMessage>(parts.view, field);
+  if (!failed || failed.retryAtMs > parts.nowMs()) return undefined;
+  const messageId = field.slice(FIELD.failedMessage.length);
+  return {
+    type: failed.type,
+    handle: handlerOf(parts.definition, failed.type, failed.payload),
+    messageId,
+    consume: (data) => data.set(field, null),
+    postpone: (data, error) => postponeMessage(data, messageId, failed, error, parts),
+  };
+}
+
+function reminderCause(fired: Reminder | undefined, parts: CauseParts): Cause | undefined {
+  const { definition, address: actor, nowMs, log } = parts;
+  if (!fired || (fired.retry?.atMs ?? fired.dueAtMs) > nowMs()) return undefined;
+  const { name } = fired;
+  const named = definition.reminders ?? {};
+  const handler = Object.hasOwn(named, name) ? named[name] : definition.otherReminder;
+  if (!handler) log.warn('reminder has no handler; dropping it', { actor, name });
+  return {
+    type: name,
+    fired,
+    handle: (state, context) => handler?.(state, firingOf(structuredClone(fired)), context),
+    consume: (data) => {
+      const [next] = withoutFired([fired], fired, nowMs());
+      if (next) data.setReminder(next, true);
+      else data.cancelReminder(name);
+    },
+    postpone: (data, { message: why }) => {
+      const failures = (fired.retry?.failures ?? 0) + 1;
+      const delayMs = retryDelayMs(failures, REMINDER_RETRY_MS_MAX);
+      data.setReminder({ ...fired, retry: { failures, atMs: nowMs() + delayMs } }, true);
+      log.warn('reminder failed; will retry', { actor, name, delayMs, why });
+    },
+  };
+}
+
+const idOf = ({ channel, number }: MessageNumber): string => `${channel}/${number}`;
+
+/** A durable message of an unknown type fails like any other, because a later definition may handle it. */
+const handlerOf =
+  ({ receive }: AnyVirtualDefinition, type: string, payload: unknown): Cause['handle'] =>
+  (state, context) => {
+    if (!Object.hasOwn(receive, type)) throw new Error(`the actor has no handler for ${type}`);
+    // A failed turn may have changed the payload, which is stored for the retry.
+    const given = context.messageId === undefined ? payload : structuredClone(payload);
+    return receive[type](state, given, context);
+  };
+
+function postponeMessage(
+  data: TurnData,
+  messageId: string,
+  { type, payload, failures: before }: Pick<FailedMessage, 'type' | 'payload' | 'failures'>,
+  { message: why }: SkeinError,
+  { address: actor, nowMs, log }: CauseParts,
+): void {
+  const failures = before + 1;
+  const delayMs = retryDelayMs(failures, MESSAGE_RETRY_MS_MAX);
+  const retryAtMs = nowMs() + delayMs;
+  const failed = { type, payload, failures, retryAtMs, reason: why.slice(0, REASON_LENGTH) };
+  data.set(FIELD.failedMessage + messageId, JSON.stringify(failed), retryAtMs);
+  log.warn('durable message failed; will retry', { actor, type, delayMs, why });
+}

@@ -1,0 +1,28 @@
+/** What a node exchanges with the workflow that evaluates submitted code, `skills/run_code`. */
+import type { CodeProblem } from './code-errors.ts';
+
+/** The input of a run of submitted code. */
+export interface CodeInput {
+  /** The body of an async function, in JavaScript. */
+  readonly source: string;
+  readonly tools: readonly string[];
+  readonly input?: unknown;
+}
+
+/** One line that submitted code wrote to `console`. */
+export interface CodeLog {
+  /** `console.log` writes at the level `info`. */
+  readonly level: 'debug' | 'info' | 'warn' | 'error';
+  /** The arguments, separated by spaces. Objects are written as JSON. */
+  readonly message: string;
+}
+
+/** The error that submitted code did not catch. */
+export interface CodeFailure extends CodeProblem {
+  readonly name: string;
+  /** Set if the error came from a call of this tool. */
+  readonly tool?: string;
+  /** Set, with `details`, if it is one of Skein's errors. */
+  readonly code?: string;
+  readonly details?: unknown;
+}

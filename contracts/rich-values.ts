@@ -1,0 +1,209 @@
+/**
+ * The JSON form of the values that workflows exchange. Plain JSON stands for itself, and every other
+ * supported value becomes `{ "$skein": TYPE, "value": … }`. This module is bundled into workflows,
+ * so it imports only a type.
+ */
+import type { Json } from './outcome.ts';
+
+/** The key that marks a value which JSON cannot express. */
+export const VALUE_TAG = '$skein';
+const DEPTH_MAX = 60;
+const BASE64 = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
+
+/** Thrown for a value that cannot be stored. */
+export class UnsupportedValueError extends TypeError {
+  override readonly name = 'UnsupportedValueError';
+  /** The code with which a run fails if the error is not caught. */
+  readonly code = 'VALUE_UNSUPPORTED';
+  /** The JSON Pointer of the unsupported part. */
+  readonly pointer: string;
+  /** What was found there, such as `a function`. */
+  readonly found: string;
+
+  constructor(pointer: string, found: string) {
+    super(`${found} at ${pointer || '/'} cannot be stored`);
+    this.pointer = pointer;
+    this.found = found;
+  }
+}
+
+const tagged = (type: string, value: Json): Json => ({ [VALUE_TAG]: type, value });
+
+interface Position {
+  readonly pointer: string;
+  readonly parents: readonly object[];
+  /** Leaves out the properties of errors that cannot be stored. */
+  readonly isLenient: boolean;
+}
+
+const below = (at: Position, key: string | number): Position => ({
+  ...at,
+  pointer: `${at.pointer}/${String(key).replaceAll('~', '~0').replaceAll('/', '~1')}`,
+});
+
+/**
+ * Returns the JSON form of a value, for the input of a run or a signal. It supports JSON, `Date`,
+ * `Map`, `Set`, `BigInt`, `Uint8Array`, `ArrayBuffer`, errors, `undefined` and all numbers.
+ * @throws UnsupportedValueError for anything else
+ * @example
+ * await node.runs.signal(runId, 'paid', { by: 'billing', value: encodeValue({ at: new Date() }) });
+ */
+export const encodeValue = (value: unknown): Json =>
+  encode(value, { pointer: '', parents: [], isLenient: false });
+
+/** Returns the JSON form of a thrown value, without the parts that cannot be stored. Never throws. */
+export function encodeThrown(thrown: unknown): Json {
+  try {
+    return encode(thrown, { pointer: '', parents: [], isLenient: true });
+  } catch {
+    return tagged('Error', { name: 'Error', message: 'a value that cannot be stored was thrown' });
+  }
+}
+
+function encode(value: unknown, at: Position): Json {
+  switch (typeof value) {
+    case 'string':
+      if (value.isWellFormed()) return value;
+      throw new UnsupportedValueError(at.pointer, 'a string with a lone surrogate');
+    case 'boolean':
+      return value;
+    case 'number':
+      if (Object.is(value, -0)) return tagged('Number', '-0');
+      return Number.isFinite(value) ? value : tagged('Number', String(value));
+    case 'bigint':
+      return tagged('BigInt', String(value));
+    case 'undefined':
+      return tagged('undefined', null);
+    case 'object':
+      if (value === null) return null;
+      if (at.parents.includes(value)) throw new UnsupportedValueError(at.pointer, 'a cycle');
+      if (at.parents.length >= DEPTH_MAX)
+        throw new UnsupportedValueError(at.pointer, `a value nested over ${DEPTH_MAX} levels`);
+      return encodeObject(value, { ...at, parents: [...at.parents, value] });
+    default:
+      throw new UnsupportedValueError(at.pointer, `a ${typeof value}`);
+  }
+}
+
+function encodeObject(value: object, at: Position): Json {
+  const prototype: unknown = Object.getPrototypeOf(value);
+  const list = (items: Iterable<unknown>): Json =>
+    Array.from(items, (item, index) => encode(item, below(at, index)));
+  if (Array.isArray(value)) return list(value);
+  if (prototype === null || prototype === Object.prototype) return encodeRecord(value, at);
+  if (prototype === Date.prototype) return tagged('Date', (value as Date).toJSON());
+  if (prototype === Map.prototype) return tagged('Map', list(value as Map<unknown, unknown>));
+  if (prototype === Set.prototype) return tagged('Set', list(value as Set<unknown>));
+  if (value instanceof Uint8Array) return tagged('Uint8Array', toBase64(value));
+  if (value instanceof ArrayBuffer) return tagged('ArrayBuffer', toBase64(new Uint8Array(value)));
+  if (value instanceof Error) return tagged('Error', encodeError(value, at));
+  const name = value.constructor?.name || 'a class';
+  throw new UnsupportedValueError(at.pointer, `an instance of ${name}`);
+}
+
+function encodeRecord(record: object, at: Position): Json {
+  const entries: [string, Json][] = [];
+  for (const [key, member] of Object.entries(record)) {
+    if (member === undefined) continue;
+    encode(key, at);
+    entries.push([key, encode(member, below(at, key))]);
+  }
+  const isAmbiguous = entries.some(([key]) => key === VALUE_TAG || key === '__proto__');
+  return isAmbiguous ? tagged('Object', entries) : Object.fromEntries(entries);
+}
+
+/** The stack is left out, because it would reveal the paths of one process to another. */
+function encodeError(error: Error, at: Position): Json {
+  const fields: Record<string, Json> = {
+    name: String(error.name).toWellFormed(),
+    message: String(error.message).toWellFormed(),
+  };
+  for (const key of new Set(['cause', 'errors', ...Object.keys(error)])) {
+    const member: unknown = Reflect.get(error, key);
+    if (member === undefined || key in fields || key === 'stack' || key === VALUE_TAG) continue;
+    try {
+      fields[key] = encode(member, below(at, key));
+    } catch (thrown) {
+      if (!at.isLenient) throw thrown;
+    }
+  }
+  return fields;
+}
+
+/**
+ * Returns the value that a JSON form stands for, such as the `value` of a workflow's outcome.
+ * @example
+ * const shipped = decodeValue(outcome.value);
+ */
+export function decodeValue(json: unknown): unknown {
+  if (typeof json !== 'object' || json === null) return json;
+  if (Array.isArray(json)) return json.map(decodeValue);
+  const { [VALUE_TAG]: type, value } = json as Record<string, unknown>;
+  const decoded = typeof type === 'string' ? decodeTagged(type, value) : NOT_TAGGED;
+  if (decoded !== NOT_TAGGED) return decoded;
+  return Object.fromEntries(Object.entries(json).map(([key, each]) => [key, decodeValue(each)]));
+}
+
+const NOT_TAGGED = Symbol('not tagged');
+type Pairs = [never, unknown][];
+const isPairs = (value: unknown): boolean => Array.isArray(value) && value.every(Array.isArray);
+
+/** An object that only resembles a JSON form stays as it is. */
+function decodeTagged(type: string, value: unknown): unknown {
+  if (type === 'undefined' && value === null) return undefined;
+  if (type === 'Date' && value === null) return new Date(Number.NaN);
+  if (type === 'Map' && isPairs(value)) return new Map(decodeValue(value) as Pairs);
+  if (type === 'Object' && isPairs(value)) return Object.fromEntries(decodeValue(value) as Pairs);
+  if (type === 'Set' && Array.isArray(value)) return new Set(value.map(decodeValue));
+  if (type === 'Error' && typeof value === 'object' && value !== null) return decodeError(value);
+  return typeof value === 'string' ? decodeText(type, value) : NOT_TAGGED;
+}
+
+function decodeText(type: string, text: string): unknown {
+  if (type === 'Date' && !Number.isNaN(Date.parse(text))) return new Date(text);
+  if (type === 'Number' && /^(NaN|-0|-?Infinity)$/.test(text)) return Number(text);
+  if (type === 'BigInt' && /^-?\d+$/.test(text)) return BigInt(text);
+  if (!/^[A-Za-z0-9+/]*={0,2}$/.test(text)) return NOT_TAGGED;
+  if (type === 'Uint8Array') return fromBase64(text);
+  return type === 'ArrayBuffer' ? fromBase64(text).buffer : NOT_TAGGED;
+}
+
+const ERROR_CLASSES = [TypeError, RangeError, SyntaxError, ReferenceError, URIError, EvalError];
+
+function decodeError(json: object): Error {
+  const { name = 'Error', message = '', ...fields } = decodeValue(json) as Record<string, unknown>;
+  const error =
+    name === 'AggregateError'
+      ? new AggregateError([], String(message))
+      : new (ERROR_CLASSES.find((each) => each.name === name) ?? Error)(String(message));
+  for (const [key, value] of Object.entries({ name, ...fields })) {
+    const enumerable = !['name', 'cause', 'errors'].includes(key);
+    Object.defineProperty(error, key, { value, enumerable, writable: true, configurable: true });
+  }
+  return error;
+}
+
+function toBase64(bytes: Uint8Array): string {
+  let text = '';
+  for (let at = 0; at < bytes.length; at += 3) {
+    const word = ((bytes[at] ?? 0) << 16) | ((bytes[at + 1] ?? 0) << 8) | (bytes[at + 2] ?? 0);
+    text += BASE64.charAt(word >> 18) + BASE64.charAt((word >> 12) & 63);
+    text += at + 1 < bytes.length ? BASE64.charAt((word >> 6) & 63) : '=';
+    text += at + 2 < bytes.length ? BASE64.charAt(word & 63) : '=';
+  }
+  return text;
+}
+
+function fromBase64(text: string): Uint8Array {
+  const digits = text.replace(/={1,2}$/, '');
+  const bytes = new Uint8Array(Math.floor((digits.length * 3) / 4));
+  let [word, bits, length] = [0, 0, 0];
+  for (const digit of digits) {
+    word = ((word << 6) | BASE64.indexOf(digit)) & 0xffff;
+    bits += 6;
+    if (bits < 8) continue;
+    bits -= 8;
+    bytes[length++] = word >> bits;
+  }
+  return bytes;
+}

@@ -1,0 +1,57 @@
+/** The errors of workflows that are written as code, and of the tools that they call. */
+
+import { missing, row, runError } from './error-row.ts';
+import { type ThrownDetails, thrownText } from './thrown-text.ts';
+
+/** Exported because the declaration of the error table names it. */
+export interface Thrown extends ThrownDetails {
+  /** The thrown value with its causes, in the form that `decodeValue` reads. */
+  thrown?: unknown;
+}
+
+export const WORKFLOW_ERRORS = {
+  WORKFLOW_THREW: runError<Thrown & { workflow: string; at?: string; stack?: string }>(
+    (d) => `workflow ${d.workflow} threw ${thrownText(d)}`,
+    'The workflow’s own code threw this error. After you have fixed the code, `skein runs retry ID --new-skills` continues the run without repeating its calls.',
+  ),
+  WORKFLOW_DIVERGED: row(
+    'run',
+    409,
+    1,
+    'final',
+  )<{ workflow: string; command: number; found: string; expected: string }>(
+    (d) =>
+      `the code of workflow ${d.workflow} differs from the run’s history at command ${d.command}: it issues ${d.found}, but the history has ${d.expected}`,
+    'A run can move only to code that makes the same calls with the same inputs, in the same order, up to where the run is now. Change only what comes later. To change a call that was already made, start a new run from that step with `skein fork ID --from STEP --new-skills` once the run has finished.',
+  ),
+  WORKFLOW_LIMIT_EXCEEDED: runError<{ workflow: string; limit: number; unit: string }>(
+    (d) => `workflow ${d.workflow} exceeded the limit of ${d.limit} ${d.unit}`,
+    'Split the work. `ctx.continueAsNew` starts a new run with an empty history, and `ctx.child` gives a part of the work its own history.',
+  ),
+  QUERY_NOT_FOUND: missing<{ runId: string; query: string; known: readonly string[] }>(
+    (d) =>
+      `${d.runId} has no query named ${d.query}; it has ${d.known.length === 0 ? 'none' : d.known.join(', ')}`,
+    'A workflow registers a query with `ctx.query(name, handler)`. Register it before the first `await`.',
+  ),
+  VALUE_UNSUPPORTED: runError<{ of: string; pointer: string; found: string }>(
+    (d) => `${d.of} has ${d.found} at ${d.pointer || '/'}, which is not supported there`,
+    'Workflows and tools exchange JSON, Date, Map, Set, BigInt, Uint8Array, ArrayBuffer and errors. Skills and actors take only JSON. Convert the value at that path.',
+  ),
+  TOOL_THREW: runError<Thrown & { tool: string }>(
+    (d) => `${d.tool} threw ${thrownText(d)}`,
+    'A function of the program that started the node threw this error. The call’s `retry` option applies, unless the error has `retryable: false` or the tool declares `effects: "once"`.',
+  ),
+  TOOL_TIMEOUT: row(
+    'run',
+    504,
+    1,
+    'retryable',
+  )<{ tool: string; timeoutMs: number }>(
+    (d) => `${d.tool} did not return within ${d.timeoutMs} ms`,
+    'Raise the call’s `timeout` option, up to 10 minutes. For longer work, start it in one call and wait for a signal.',
+  ),
+  TOOL_MISSING: runError<{ tool: string }>(
+    (d) => `the run needs the tool ${d.tool}, which this node does not have`,
+    'The run is paused, and nothing is lost. Start the program with this function in `startNode({ tools })`, on every node of a cluster, and then run `skein runs resume ID`.',
+  ),
+} as const;

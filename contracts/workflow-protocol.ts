@@ -1,0 +1,121 @@
+/**
+ * The messages between the engine and a workflow's code. The code receives inputs and issues
+ * commands. Stored runs keep the runtime that was bundled with them, so these forms only grow.
+ */
+import type { Json, SkeinError } from './outcome.ts';
+
+/** Something that happens to a workflow. Values are in the form of `encodeValue`. */
+export type WorkflowInput =
+  | {
+      readonly kind: 'start';
+      /** The name of the workflow within its package. */
+      readonly workflow: string;
+      readonly runId: string;
+      readonly input: Json;
+      readonly isContinuation?: true;
+    }
+  /** The result of the command with this sequence number, which counts from 1. */
+  | { readonly kind: 'result'; readonly seq: number; readonly value: Json }
+  | { readonly kind: 'failure'; readonly seq: number; readonly error: SkeinError }
+  | { readonly kind: 'signal'; readonly name: string; readonly value: Json }
+  | { readonly kind: 'cancel'; readonly message: string };
+
+/** `sibling` starts another workflow of the same package, `host` makes a host call, and `gate` asks for admission. */
+export type CommandKind = 'call' | 'sibling' | 'actor' | 'host' | 'sleep' | 'gate';
+
+/** The input of a `gate` command. If its result is false, the signal `skein/KIND` admits the run later. */
+export interface FlowGate {
+  readonly kind: 'concurrency' | 'rateLimit' | 'debounce';
+  readonly key: string;
+  readonly limit: number;
+  /** The window of a rate limit, or the quiet time of a debounce. */
+  readonly periodMs: number;
+  readonly priority: number;
+}
+
+/** How a workflow's code, or one of its queries, has ended. */
+export type WorkflowEnding =
+  | { readonly kind: 'value'; readonly value: Json }
+  | {
+      readonly kind: 'threw';
+      readonly name: string;
+      readonly message: string;
+      readonly stack?: string;
+      /** The JSON of the thrown value's causes and other properties, for display. */
+      readonly properties?: string;
+      readonly thrown?: Json;
+    }
+  /** The code did not handle the failure of a command. */
+  | { readonly kind: 'failed'; readonly seq: number }
+  | { readonly kind: 'cancelled' }
+  /** `signals` are the positions, among all inputs, of the signals that the code has not consumed. */
+  | { readonly kind: 'continued'; readonly input: Json; readonly signals: readonly number[] }
+  | { readonly kind: 'unsupported'; readonly pointer: string; readonly found: string }
+  | { readonly kind: 'input-invalid'; readonly pointer: string; readonly expected: string }
+  /** The code waits, but for nothing that can happen. */
+  | { readonly kind: 'stuck' }
+  /** The history has a result for a command that the code has not issued. */
+  | { readonly kind: 'diverged'; readonly seq: number }
+  /** The workflow or query does not exist. */
+  | { readonly kind: 'unknown'; readonly known: readonly string[] };
+
+/** The state of a workflow's code while it is idle. */
+export interface WorkflowStatus {
+  /** The names of the signals that it waits for. */
+  readonly signals: readonly string[];
+  /** The open commands whose results it no longer wants. */
+  readonly cancelling: readonly number[];
+  readonly ending?: WorkflowEnding;
+  /** The result of the query that the activation asked. */
+  readonly answer?: WorkflowEnding;
+}
+
+/** Delivers inputs to an instance of a workflow. Each input is followed by all the microtasks that it causes. */
+export interface Activation {
+  readonly instance: string;
+  /** The number of inputs that the instance already has. At 0 it is created. */
+  readonly from: number;
+  /** The workflow's clock at each input, and the input's JSON. */
+  readonly inputs: readonly (readonly [atMs: number, json: string])[];
+  readonly seed: readonly number[];
+  /** The number of commands that the history has. Only their digests are returned. */
+  readonly recorded: number;
+  /** The inputs were delivered before, so log lines are dropped. */
+  readonly isReplay: boolean;
+  /** The JSON of `[name, input]`, to run a query after the inputs. */
+  readonly query?: string;
+}
+
+/** The activations that one call of the sandbox executes. */
+export interface ActivationBatch {
+  readonly activations: readonly Activation[];
+  /** The instances that are no longer needed. */
+  readonly released: readonly string[];
+}
+
+/**
+ * What an activation has produced, or null if the sandbox no longer has the instance. A command is
+ * the JSON of `[kind, target, input]`, a tab, and the JSON of its options.
+ */
+export type ActivationReport = null | {
+  readonly commands: readonly string[];
+  /** The JSON of `[level, message, fields]` for each line. `fields` is a text or null. */
+  readonly logs: readonly string[];
+  /** The JSON of a `WorkflowStatus`. */
+  readonly status: string;
+};
+
+/** What the sandbox provides to the runtime in a workflow's bundle. */
+export interface WorkflowHost {
+  readonly command: (text: string) => void;
+  readonly log: (level: string, message: unknown, fields?: unknown) => void;
+  /** Describes any thrown value as bounded text. Never throws. */
+  readonly describe: (thrown: unknown) => Omit<Extract<WorkflowEnding, { kind: 'threw' }>, 'kind'>;
+}
+
+/** What the runtime provides to the sandbox. */
+export interface WorkflowGuest {
+  readonly deliver: (json: string) => void;
+  /** Returns the JSON of a `WorkflowStatus`. Without a query it changes nothing. */
+  readonly status: (query?: string) => string;
+}

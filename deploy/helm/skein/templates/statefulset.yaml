@@ -1,0 +1,170 @@
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ include "skein.name" . }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels:
+    {{- include "skein.labels" . | nindent 4 }}
+spec:
+  replicas: {{ .Values.replicas }}
+  serviceName: {{ include "skein.name" . }}-nodes
+  # Nodes may start at the same time. Updates still replace one pod at a time.
+  podManagementPolicy: Parallel
+  minReadySeconds: 10
+  selector:
+    matchLabels:
+      {{- include "skein.selector" . | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- include "skein.labels" . | nindent 8 }}
+        {{- with .Values.podLabels }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+      {{- with .Values.podAnnotations }}
+      annotations:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+    spec:
+      terminationGracePeriodSeconds: {{ add .Values.termination.delaySeconds .Values.termination.shutdownSeconds }}
+      automountServiceAccountToken: false
+      # Service links are variables such as SKEIN_HTTP_PORT, which Skein would read as settings.
+      enableServiceLinks: false
+      {{- if .Values.sandbox.namespaces }}
+      # Kubernetes unmasks /proc only for a pod in its own user namespace.
+      hostUsers: false
+      {{- end }}
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        # The default would make the node's key readable by the group at every mount, and the node would refuse it.
+        fsGroupChangePolicy: OnRootMismatch
+      containers:
+        - name: skein
+          image: "{{ required "image.repository is empty. Build deploy/Containerfile, push the image, and set its repository." .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          args:
+            {{- prepend .Values.extraArgs "node" | toYaml | nindent 12 }}
+          env:
+            {{- include "skein.env" . | nindent 12 }}
+          {{- with .Values.extraEnvFrom }}
+          envFrom:
+            {{- toYaml . | nindent 12 }}
+          {{- end }}
+          ports:
+            - name: http
+              containerPort: {{ .Values.http.port }}
+            - name: metrics
+              containerPort: {{ .Values.metrics.port }}
+          # The HTTP API opens when the node has started, but a restart would not end an outage of
+          # NATS, so this probe does not ask for the node's health.
+          startupProbe:
+            tcpSocket:
+              port: http
+            periodSeconds: 2
+            failureThreshold: {{ div .Values.startupSeconds 2 }}
+          livenessProbe:
+            httpGet:
+              path: /livez
+              port: metrics
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          # Unlike /readyz, this keeps a halted cluster in its Service, where an operator can release it.
+          readinessProbe:
+            httpGet:
+              path: /v1/health
+              port: http
+            periodSeconds: 5
+            timeoutSeconds: 3
+            failureThreshold: 2
+          {{- with .Values.termination.delaySeconds }}
+          # SIGTERM follows this hook and drains the node.
+          lifecycle:
+            preStop:
+              sleep:
+                seconds: {{ . }}
+          {{- end }}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+            {{- if .Values.sandbox.namespaces }}
+            # The sandbox creates namespaces and mounts a /proc for each host, which the defaults prevent.
+            procMount: Unmasked
+            appArmorProfile:
+              type: Unconfined
+            seccompProfile:
+              type: Localhost
+              localhostProfile: {{ .Values.sandbox.seccompProfile | quote }}
+            {{- else }}
+            seccompProfile:
+              type: RuntimeDefault
+            {{- end }}
+          resources:
+            {{- toYaml .Values.resources | nindent 12 }}
+          volumeMounts:
+            - name: data
+              mountPath: /var/lib/skein
+            - name: tmp
+              mountPath: /tmp
+            - name: secrets
+              mountPath: /etc/skein/secrets
+              readOnly: true
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+      volumes:
+        - name: tmp
+          emptyDir: {}
+        - name: secrets
+          projected:
+            # This is mode 0440. The files belong to root and to the fsGroup.
+            defaultMode: 288
+            sources:
+              {{- include "skein.secretSources" . | trim | nindent 14 }}
+        {{- if not .Values.persistence.enabled }}
+        - name: data
+          emptyDir: {}
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+      affinity:
+        {{- if .Values.affinity }}
+        {{- toYaml .Values.affinity | nindent 8 }}
+        {{- else }}
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    {{- include "skein.selector" . | nindent 20 }}
+        {{- end }}
+      {{- with .Values.image.pullSecrets }}
+      imagePullSecrets:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- range $key := list "serviceAccountName" "priorityClassName" "nodeSelector" "tolerations" "topologySpreadConstraints" }}
+      {{- with get $.Values $key }}
+      {{- dict $key . | toYaml | nindent 6 }}
+      {{- end }}
+      {{- end }}
+  {{- if .Values.persistence.enabled }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.persistence.storageClass }}
+        storageClassName: {{ . | quote }}
+        {{- end }}
+        resources:
+          requests:
+            storage: {{ .Values.persistence.size | quote }}
+  {{- end }}

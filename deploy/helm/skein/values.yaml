@@ -1,0 +1,83 @@
+replicas: 3
+
+image:
+  # Required. No image is published, so build deploy/Containerfile and push it to your registry.
+  repository: ""
+  # Default: the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+# Clusters that share a NATS account need different names.
+cluster: default
+
+nats:
+  # Required. The servers need JetStream.
+  urls: []
+  # A Secret with a .creds file or an nkey seed.
+  credentials: { secretName: "", key: nats.creds }
+  # A Secret with the certificate authorities that verify the servers.
+  ca: { secretName: "", key: ca.crt }
+
+# Required. The Secret with which nodes join. The chart does not generate it, so that it outlives the release.
+joinSecret: { secretName: "", key: join-secret }
+
+# The address of the HTTP API and the metrics port. Use "::" in an IPv6 cluster.
+bindAddress: 0.0.0.0
+
+http:
+  # The API is plain HTTP. Terminate TLS in an ingress, a gateway or a service mesh.
+  port: 7420
+  # The public host names of the API. The names of the Service are always accepted.
+  names: []
+
+metrics:
+  port: 9464
+
+sandbox:
+  # true: each sandbox host gets its own namespaces and file system. This needs the seccomp profile
+  # on every Kubernetes node, and support for user namespaces.
+  # false: the pod meets the "restricted" Pod Security Standard, and the sandbox has fewer layers.
+  namespaces: true
+  # Where deploy/seccomp.json is installed, relative to the kubelet's seccomp folder.
+  seccompProfile: profiles/skein.json
+
+persistence:
+  # The volume holds the node's key and its caches. Without it, every new pod is a new member.
+  enabled: true
+  size: 20Gi
+  storageClass: ""
+
+termination:
+  # The node keeps serving for this long, while proxies stop sending it requests.
+  delaySeconds: 5
+  # The time after the delay. A node drains for up to 25 s, and then shuts down.
+  shutdownSeconds: 45
+
+# How long a node may take to start before it is restarted.
+startupSeconds: 600
+
+disruptionBudget:
+  enabled: true
+  maxUnavailable: 1
+
+resources:
+  requests: { cpu: 500m, memory: 1Gi }
+  limits: { memory: 4Gi }
+
+# More flags of `skein node`, and more variables. See docs/reference/settings.md.
+extraArgs: []
+extraEnv: []
+extraEnvFrom: []
+extraVolumes: []
+extraVolumeMounts: []
+
+podAnnotations: {}
+podLabels: {}
+serviceAccountName: ""
+priorityClassName: ""
+nodeSelector: {}
+tolerations: []
+# Default: pods prefer different Kubernetes nodes.
+affinity: {}
+topologySpreadConstraints: []

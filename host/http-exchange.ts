@@ -1,0 +1,174 @@
+/** Sends one HTTP request on a connection of its own, directly or through the operator's proxy. */
+import { once } from 'node:events';
+import { request as httpRequest, type IncomingMessage } from 'node:http';
+import { connect, isIP, type Socket } from 'node:net';
+import { type ConnectionOptions, connect as connectTls } from 'node:tls';
+import { connectToAny } from './connect-to-any.ts';
+import { VERSION } from './package-file.ts';
+import {
+  type ForwardProxy,
+  type Origin,
+  ProxyError,
+  proxyFor,
+  proxyResolves,
+} from './proxy-settings.ts';
+import { tlsOptions } from './tls-options.ts';
+
+/** A request and its destination. */
+export interface Exchange extends Origin {
+  /** The checked addresses. If there are none, only a proxy can reach the host, by its name. */
+  readonly addresses: readonly string[];
+  readonly hostHeader: string;
+  readonly ca?: string | undefined;
+  readonly path: string;
+  readonly method: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body?: string | Uint8Array | undefined;
+  /** Closes the connection. */
+  readonly signal: AbortSignal;
+  /** Called once the connection is ready. Until then, the server has received nothing. */
+  readonly onConnected?: () => void;
+}
+
+interface Connection {
+  readonly socket: Socket;
+  /** Set if the socket leads to a proxy that forwards the request, instead of to the server. */
+  readonly forwarder?: ForwardProxy;
+}
+
+const HEADER_BYTES_MAX = 16 * 1024;
+const USER_AGENT = { 'user-agent': `skein/${VERSION}` };
+
+/**
+ * Resolves when the response's headers have arrived.
+ * @throws a ProxyError, or the connection's error
+ */
+export async function exchange(
+  request: Exchange,
+  env: NodeJS.ProcessEnv,
+): Promise<IncomingMessage> {
+  const { hostHeader, path, method, body, signal } = request;
+  const { socket, forwarder } = await connectionFor(request, env);
+  request.onConnected?.();
+  // Node sends the body of a GET, HEAD or DELETE without a length, so the server would parse it as
+  // another request.
+  const length = body === undefined ? {} : { 'content-length': String(Buffer.byteLength(body)) };
+  const own = { ...length, ...forwarder?.headers, host: hostHeader, 'accept-encoding': 'identity' };
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    const options = {
+      createConnection: () => socket,
+      path: forwarder ? `http://${hostHeader}${path}` : path,
+      method,
+      headers: { ...USER_AGENT, ...request.headers, ...own },
+      maxHeaderSize: HEADER_BYTES_MAX,
+      signal,
+    };
+    // Node reports a response with status 101 only as an upgrade, and otherwise drops it silently.
+    const onUpgrade = (switched: IncomingMessage): void => {
+      socket.destroy();
+      resolve(switched);
+    };
+    httpRequest(options, resolve).on('upgrade', onUpgrade).on('error', reject).end(body);
+  });
+  if (forwarder && response.statusCode === 407) throw refusal(forwarder, hostHeader, 407);
+  return response;
+}
+
+async function connectionFor(request: Exchange, env: NodeJS.ProcessEnv): Promise<Connection> {
+  const { hostname, addresses, port, secure, signal } = request;
+  const proxy = proxyFor(request, addresses, env);
+  if (secure) {
+    // Proxies filter by name. If the proxy resolves it to another server, the handshake fails.
+    const socket = await (proxy
+      ? tunnel(proxy, hostname, request, env)
+      : connectToAny(addresses, port, signal));
+    return { socket: await secured(socket, tlsOptions(hostname, env, request.ca), signal) };
+  }
+  if (!proxy) return { socket: await connectToAny(addresses, port, signal) };
+  if (isIP(hostname) || addresses.length === 0 || proxyResolves(env))
+    return { socket: await connectToProxy(proxy, signal, env), forwarder: proxy };
+  return { socket: await tunnelToAny(proxy, request, env) };
+}
+
+/** Without TLS, only a tunnel to a checked address prevents DNS rebinding at the proxy. */
+async function tunnelToAny(
+  proxy: ForwardProxy,
+  request: Exchange,
+  env: NodeJS.ProcessEnv,
+): Promise<Socket> {
+  let reason = '';
+  for (const address of request.addresses) {
+    try {
+      return await tunnel(proxy, address, request, env);
+    } catch (thrown) {
+      if (!(thrown instanceof TunnelRefused)) throw thrown;
+      reason = thrown.message;
+    }
+  }
+  throw new ProxyError(
+    `${reason}; use https, or set SKEIN_PROXY_RESOLVES=1 to send plain HTTP to the proxy by name`,
+  );
+}
+
+class TunnelRefused extends ProxyError {}
+
+function refusal({ label }: ForwardProxy, target: string, status: number): ProxyError {
+  const reason = `${label} refused the connection to ${target} with status ${status}`;
+  return status === 407
+    ? new ProxyError(`${reason}; check the user and password in the proxy's URL`)
+    : new TunnelRefused(reason);
+}
+
+async function tunnel(
+  proxy: ForwardProxy,
+  host: string,
+  { port, hostHeader, signal }: Exchange,
+  env: NodeJS.ProcessEnv,
+): Promise<Socket> {
+  const socket = await connectToProxy(proxy, signal, env);
+  const authority = `${isIP(host) === 6 ? `[${host}]` : host}:${port}`;
+  const opening = httpRequest({
+    createConnection: () => socket,
+    method: 'CONNECT',
+    path: authority,
+    headers: { ...USER_AGENT, ...proxy.headers, host: authority, connection: 'keep-alive' },
+    maxHeaderSize: HEADER_BYTES_MAX,
+  });
+  const [{ statusCode = 0 }] = (await once(opening.end(), 'connect').catch(unreachable(proxy))) as [
+    IncomingMessage,
+  ];
+  if (statusCode >= 200 && statusCode < 300) return socket;
+  socket.destroy();
+  // A skill must not learn which address a name resolves to.
+  throw refusal(proxy, hostHeader, statusCode);
+}
+
+async function connectToProxy(
+  proxy: ForwardProxy,
+  signal: AbortSignal,
+  env: NodeJS.ProcessEnv,
+): Promise<Socket> {
+  const socket = connect({ host: proxy.hostname, port: proxy.port, signal, noDelay: true });
+  await once(withErrorListener(socket), 'connect').catch(unreachable(proxy));
+  if (!proxy.secure) return socket;
+  return secured(socket, tlsOptions(proxy.hostname, env), signal).catch(unreachable(proxy));
+}
+
+const unreachable =
+  ({ label }: ForwardProxy) =>
+  ({ code = 'the connection failed' }: NodeJS.ErrnoException): never => {
+    throw new ProxyError(`${label} is unreachable: ${code}`);
+  };
+
+async function secured(
+  socket: Socket,
+  options: ConnectionOptions,
+  signal: AbortSignal,
+): Promise<Socket> {
+  const secure = withErrorListener(connectTls({ ...options, socket }));
+  await once(secure, 'secureConnect', { signal });
+  return secure;
+}
+
+/** A socket has no other listener between two steps. The next step reports that it has closed. */
+const withErrorListener = (socket: Socket): Socket => socket.on('error', () => undefined);

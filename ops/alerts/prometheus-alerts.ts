@@ -1,0 +1,187 @@
+/** The Prometheus alerts that do not depend on an objective. */
+import { STORAGE_ADVICE, STORAGE_RATIOS } from '../../runs/index.ts';
+
+export interface Rule {
+  readonly alert: string;
+  readonly expr: string;
+  readonly for?: string;
+  readonly labels: { readonly severity: 'page' | 'ticket' };
+  readonly annotations: { readonly summary: string; readonly description: string };
+}
+
+export const alert = (
+  name: string,
+  severity: Rule['labels']['severity'],
+  [expr, duration]: readonly [expr: string, duration?: string],
+  [summary, description]: readonly [summary: string, description: string],
+): Rule => ({
+  alert: name,
+  expr,
+  ...(duration === undefined ? {} : { for: duration }),
+  labels: { severity },
+  annotations: { summary, description },
+});
+
+const storageAbove = (ratio: number): string =>
+  `max(skein_cluster_storage_bytes / skein_cluster_storage_limit_bytes) >= ${ratio}`;
+
+const DISPUTES = 'skein_verifications_total{result="disputed"}';
+
+export const ALERTS: readonly Rule[] = [
+  alert(
+    'SkeinNodeNotReady',
+    'page',
+    ['skein_ready == 0', '5m'],
+    [
+      '{{ $labels.instance }} is not ready',
+      'GET /readyz on the same address, or skein status, shows the reason.',
+    ],
+  ),
+  alert(
+    'SkeinMemberDead',
+    'page',
+    // The range bridges the seconds in which a restarted node does not know of the death yet. To a
+    // node without NATS, every other member seems dead.
+    [
+      'max(max_over_time(skein_members{status="dead"}[1m]) unless on (instance) skein_nats_connected == 0) > 0',
+      '3m',
+    ],
+    [
+      'The cluster has dead members ({{ $value }})',
+      'skein status and GET /readyz name them. Start them again, or run skein members remove if they are gone for good.',
+    ],
+  ),
+  alert(
+    'SkeinNoNodeReports',
+    'page',
+    ['absent(skein_ready)', '5m'],
+    [
+      'No node reports metrics',
+      'All nodes are down or cannot start, or Prometheus cannot scrape them. Run skein runbook node-does-not-start.',
+    ],
+  ),
+  alert(
+    'SkeinStartFailed',
+    'ticket',
+    // A node reports only once it runs again, so the counter may have no earlier sample to compare with.
+    ['time() - skein_last_failed_start_timestamp_seconds < 1800'],
+    [
+      '{{ $labels.instance }} failed to start within the last 30 minutes',
+      'It is running now. Its output, or skein logs --level error, shows the cause.',
+    ],
+  ),
+  alert(
+    'SkeinSharedStateLost',
+    'page',
+    ['max(skein_shared_state_lost) > 0'],
+    [
+      "The cluster's state in JetStream is missing or was rolled back",
+      'The nodes refuse to serve it. Start NATS with the right volume, or run skein restore or skein accept-loss.',
+    ],
+  ),
+  alert(
+    'SkeinConfigurationDrift',
+    'ticket',
+    ['skein_config_drift_items > 0', '10m'],
+    [
+      "{{ $labels.instance }} has drifted from the cluster's configuration",
+      "Run skein config and skein apply --dry-run on the node's machine.",
+    ],
+  ),
+  alert(
+    'SkeinJournalUnwritable',
+    'page',
+    ['skein_journal_writable == 0', '1m'],
+    [
+      'The journal of {{ $labels.instance }} is not writable',
+      'The node cannot start new effects. Its disk may be full. Run skein doctor to find the cause.',
+    ],
+  ),
+  alert(
+    'SkeinBlobStoreUnavailable',
+    'ticket',
+    ['skein_degraded == 1', '10m'],
+    [
+      '{{ $labels.instance }} is degraded',
+      'It cannot reach its blob store, a stream of the cluster is full, or its join secret is invalid. skein status shows the reason.',
+    ],
+  ),
+  alert(
+    'SkeinClusterStorageFillingUp',
+    'ticket',
+    [storageAbove(STORAGE_RATIOS.warning), '10m'],
+    ["The cluster's storage is filling up", `${STORAGE_ADVICE}.`],
+  ),
+  alert(
+    'SkeinClusterStorageFull',
+    'page',
+    [storageAbove(STORAGE_RATIOS.full), '1m'],
+    ["The cluster's storage is full, so new runs are refused", `${STORAGE_ADVICE}.`],
+  ),
+  alert(
+    'SkeinPartitionsUnowned',
+    'page',
+    ['max(skein_partitions_unowned) > 0', '2m'],
+    [
+      'Some partitions have no owner',
+      'Their runs cannot be read or continued. Run skein status and skein doctor.',
+    ],
+  ),
+  alert(
+    'SkeinDiskFillingUp',
+    'ticket',
+    ['predict_linear(skein_disk_free_bytes[1h], 4 * 3600) < 0', '10m'],
+    [
+      'The disk of {{ $labels.instance }} is predicted to fill within four hours',
+      'Free disk space, or reduce retention with --keep-runs or --journal-size.',
+    ],
+  ),
+  alert(
+    'SkeinSlotWaitHigh',
+    'ticket',
+    [
+      'histogram_quantile(0.95, sum by (le) (rate(skein_slot_wait_seconds_bucket[10m]))) > 5',
+      '10m',
+    ],
+    [
+      'The 95th percentile of the wait for a skill slot exceeds 5 s',
+      'Add nodes, threads or --slots. skein traces --slow shows which calls wait.',
+    ],
+  ),
+  alert(
+    'SkeinNatsUnreachable',
+    'page',
+    ['skein_nats_connected == 0', '2m'],
+    [
+      '{{ $labels.instance }} is disconnected from NATS',
+      'The nodes cannot communicate. Check nats-server.',
+    ],
+  ),
+  alert(
+    'SkeinResultsDisputed',
+    'ticket',
+    // The first dispute of a skill may create the series, and `increase` ignores a first sample.
+    [
+      `increase(${DISPUTES}[15m]) > 0 or (${DISPUTES} > 0 unless last_over_time(${DISPUTES}[1h] offset 15m))`,
+    ],
+    [
+      'Results of {{ $labels.skill }} are disputed',
+      'The skill is nondeterministic, or a node returns wrong results. Run skein traces --errors --skill {{ $labels.skill }}.',
+    ],
+  ),
+  alert(
+    'SkeinSkillQuarantined',
+    'ticket',
+    ['skein_quarantined_skills > 0'],
+    [
+      '{{ $labels.instance }} has quarantined a skill',
+      "The skill's host processes crashed repeatedly. Run skein logs --level error.",
+    ],
+  ),
+  alert(
+    'SkeinApprovalsPending',
+    'ticket',
+    ['skein_approvals_waiting > 0', '1h'],
+    ['Approval requests have been pending for an hour', 'List them with skein approvals ls.'],
+  ),
+];

@@ -1,0 +1,177 @@
+/**
+ * Backs up a data directory while it is in use. The backup is itself a data directory, and work in
+ * progress resumes from it as after a power failure. Each database is a point-in-time snapshot, and
+ * the nodes of a group are copied before their shared data, so that JetStream has everything that a
+ * journal has. All other files are written atomically, so a plain copy is safe.
+ */
+
+import { constants, existsSync } from 'node:fs';
+import { copyFile, readdir, rm, stat } from 'node:fs/promises';
+import { dirname, join, relative } from 'node:path';
+import { CLUSTER_JSON, readClusterJson, writeClusterJson } from '../../cluster/index.ts';
+import { failure, type Result, reasonOf, success, valueIn } from '../../contracts/index.ts';
+import { refuseNewerData } from '../../data-directory/index.ts';
+import { makeFolder, pidIn, realClock, whilePaused } from '../../host/index.ts';
+import type { BackedUp } from '../../runtime/index.ts';
+import { copyDatabase } from '../../store/index.ts';
+import { withoutUserInfo } from '../../transport/index.ts';
+
+/** One node of a group. The process that can read its databases makes the copy. */
+export interface NodeBackup {
+  readonly name: string;
+  readonly backUp: (folder: string) => Promise<Result<BackedUp>>;
+}
+
+/** Excludes derived files, process state, the side files of databases, and what an earlier backup added. */
+const EXCLUDED =
+  /^(nodes|logs|reports|streams|(backup|failed-starts)\.json|(migration|member-keys)\.lock|(runs|partitions|actor-partitions|node-logs|accounts)\.db.*|.*\.pid|.*\.partial|.*\.new|.*\.db-(wal|shm|journal|head))$/;
+const DATABASE = /\.db$/;
+/** A file of the server that is this old is copied ahead. Any later write then changes its time. */
+const SETTLED_MS = 2_000;
+
+/**
+ * `folder` must not exist, and is removed on failure. Fails with FILE_UNWRITABLE, or as a node's
+ * backup does.
+ */
+export async function backUp(
+  dataDir: string,
+  folder: string,
+  nodes: readonly NodeBackup[] = [],
+): Promise<Result<BackedUp>> {
+  // A newer format may have files that this release would copy wrongly, or leave out.
+  const accepted = refuseNewerData(dataDir);
+  if (!accepted.ok) return accepted;
+  if (!relative(dataDir, folder).startsWith('..'))
+    return unwritable(folder, 'the target is inside the data directory');
+  try {
+    if (!makeFolder(folder)) return unwritable(folder, 'the target already exists');
+  } catch (thrown) {
+    return unwritable(folder, reasonOf(thrown));
+  }
+  const copied = await copyAll(dataDir, folder, nodes);
+  if (!copied.ok) await rm(folder, { recursive: true, force: true });
+  return copied;
+}
+
+async function copyAll(
+  dataDir: string,
+  folder: string,
+  nodes: readonly NodeBackup[],
+): Promise<Result<BackedUp>> {
+  const parts: BackedUp[] = [];
+  for (const { name, backUp: copy } of nodes) {
+    const copied = await copy(join(folder, 'nodes', name));
+    if (!copied.ok) return copied;
+    parts.push(copied.value);
+  }
+  try {
+    parts.push(await copyFolder(dataDir, folder, EXCLUDED));
+    return success(sumOf(parts));
+  } catch (thrown) {
+    return unwritable(folder, reasonOf(thrown));
+  }
+}
+
+/** Returns the backup functions for the nodes of a stopped group. */
+export async function stoppedNodes(dataDir: string): Promise<readonly NodeBackup[]> {
+  const names = await readdir(join(dataDir, 'nodes')).catch(() => []);
+  return names.map((name) => ({
+    name,
+    backUp: (folder) => backUp(join(dataDir, 'nodes', name), folder),
+  }));
+}
+
+async function copyFolder(from: string, to: string, excluded?: RegExp): Promise<BackedUp> {
+  makeFolder(to);
+  const parts: BackedUp[] = [];
+  const entries = await readdir(from, { withFileTypes: true }).catch((thrown: unknown) => {
+    if (!existsSync(from)) return [];
+    throw thrown;
+  });
+  // The server comes last, so that it has everything that the other files have seen of it.
+  entries.sort((a, b) => Number(a.name === 'nats') - Number(b.name === 'nats'));
+  for (const entry of entries) {
+    const [source, target] = [join(from, entry.name), join(to, entry.name)];
+    if (excluded?.test(entry.name)) continue;
+    if (entry.isFile() && excluded !== undefined && entry.name === CLUSTER_JSON)
+      parts.push(await copyOne(source, target, copyClusterJson));
+    else if (entry.isFile())
+      parts.push(
+        await copyOne(source, target, DATABASE.test(source) ? copyDatabase : copyPlainFile),
+      );
+    if (!entry.isDirectory()) continue;
+    const isServer = excluded !== undefined && entry.name === 'nats';
+    parts.push(await (isServer ? copyServer(source, target) : copyFolder(source, target)));
+  }
+  return sumOf(parts);
+}
+
+/**
+ * Copies the managed nats-server's folder as of one moment. The cluster is unavailable while the
+ * server is paused, so the files that have not changed recently are copied before that.
+ */
+async function copyServer(from: string, to: string): Promise<BackedUp> {
+  const copy = async (name: string): Promise<BackedUp> => {
+    makeFolder(dirname(join(to, name)));
+    return copyOne(join(from, name), join(to, name), copyPlainFile);
+  };
+  const settledMs = realClock.wallMs() - SETTLED_MS;
+  const early = new Map<string, BackedUp & { readonly changedMs: number }>();
+  // The running server may delete a folder while it is listed.
+  for (const [name, changedMs] of await filesIn(from).catch(() => []))
+    if (changedMs < settledMs) early.set(name, { ...(await copy(name)), changedMs });
+  return whilePaused(pidIn(join(from, 'nats-server.pid')), 'nats-server', async () => {
+    const now = await filesIn(from);
+    for (const [name, { changedMs }] of early) {
+      if (now.get(name) === changedMs) continue;
+      early.delete(name);
+      await rm(join(to, name), { force: true });
+    }
+    const parts: BackedUp[] = [];
+    for (const name of now.keys()) parts.push(early.get(name) ?? (await copy(name)));
+    return sumOf(parts);
+  });
+}
+
+/** Returns when each file below a folder last changed, by its relative path. */
+async function filesIn(folder: string): Promise<ReadonlyMap<string, number>> {
+  const files = new Map<string, number>();
+  for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {
+    const path = join(entry.parentPath, entry.name);
+    if (entry.isFile()) files.set(relative(folder, path), (await stat(path)).ctimeMs);
+  }
+  return files;
+}
+
+const sumOf = (parts: readonly BackedUp[]): BackedUp => ({
+  files: parts.reduce((sum, { files }) => sum + files, 0),
+  bytes: parts.reduce((sum, { bytes }) => sum + bytes, 0),
+});
+
+const copyPlainFile = (from: string, to: string): Promise<void> =>
+  copyFile(from, to, constants.COPYFILE_FICLONE | constants.COPYFILE_EXCL);
+
+/** Leaves out the NATS password that an earlier release has stored. */
+async function copyClusterJson(from: string, to: string): Promise<void> {
+  const read = readClusterJson(dirname(from));
+  const place = read.ok ? read.value : undefined;
+  if (!place?.nats?.includes('@')) return copyPlainFile(from, to);
+  valueIn(writeClusterJson(dirname(to), { ...place, nats: withoutUserInfo(place.nats) }));
+}
+
+async function copyOne(
+  from: string,
+  to: string,
+  copy: (from: string, to: string) => Promise<unknown>,
+): Promise<BackedUp> {
+  try {
+    await copy(from, to);
+    return { files: 1, bytes: (await stat(to)).size };
+  } catch (thrown) {
+    // Workspace files of runs can be deleted during the backup.
+    if (!existsSync(from)) return { files: 0, bytes: 0 };
+    throw thrown;
+  }
+}
+
+const unwritable = (file: string, reason: string) => failure('FILE_UNWRITABLE', { file, reason });

@@ -1,0 +1,100 @@
+/** `backup.json` lists everything in a backup with its checksum. It is written last, so a backup without it is incomplete. */
+import Type, { type Static } from 'typebox';
+import { checker } from '../../contracts/index.ts';
+import type { Archive } from './archive.ts';
+
+export const MANIFEST_FILE = 'backup.json';
+/** The folder of a backup that holds the messages of its streams. */
+export const STREAMS_FOLDER = 'streams';
+export const BACKUP_FORMAT = 1;
+
+const count = Type.Integer({ minimum: 0 });
+/** A relative path that cannot leave the backup or the restored directory. */
+const path = Type.String({ minLength: 1, pattern: '^(?!/)(?!(?:[^]*/)?\\.\\.(?:/|$))' });
+
+const PartSchema = Type.Object({ name: path, bytes: count, sha256: Type.String() });
+/** One object of the archive. */
+export type Part = Static<typeof PartSchema>;
+
+const FileSchema = Type.Object({
+  path,
+  mode: Type.Integer({ minimum: 0, maximum: 0o777 }),
+  bytes: count,
+  sha256: Type.String(),
+  /** The objects that hold the file. In a folder there are none, because the file is at its path. */
+  parts: Type.Optional(Type.Array(PartSchema)),
+});
+/** One file of the data directory. */
+export type BackedUpFile = Static<typeof FileSchema>;
+
+const StreamSchema = Type.Object({
+  /** The configuration as the server reported it. */
+  config: Type.Object({ name: Type.String(), subjects: Type.Array(Type.String()) }),
+  lastSequence: count,
+  messages: count,
+  obsolete: Type.Array(count),
+  parts: Type.Array(PartSchema),
+});
+
+const ManifestSchema = Type.Object({
+  format: Type.Literal(BACKUP_FORMAT),
+  release: Type.String(),
+  atMs: Type.Number(),
+  files: Type.Array(FileSchema),
+  /** Absent for a standalone node, and for a managed nats-server, whose data is among the files. */
+  jetStream: Type.Optional(
+    Type.Object({ cluster: Type.String(), streams: Type.Array(StreamSchema) }),
+  ),
+});
+export type Manifest = Static<typeof ManifestSchema>;
+const check = checker(ManifestSchema);
+
+/** @throws an Error that says why the backup cannot be used, or the error of the archive. */
+export async function readManifest(archive: Archive): Promise<Manifest> {
+  const bytes = await archive.get(MANIFEST_FILE);
+  if (!bytes) throw new Error(`it has no ${MANIFEST_FILE}, so it is incomplete or not a backup`);
+  const parsed = parse(bytes);
+  if (typeof parsed?.format === 'number' && parsed.format > BACKUP_FORMAT)
+    throw new Error(
+      `a newer release wrote it in format ${parsed.format}, and this release reads format ${BACKUP_FORMAT}`,
+    );
+  const checked = check(parsed);
+  if (!checked.ok) throw new Error(`${MANIFEST_FILE} is damaged`);
+  return checked.value;
+}
+
+function parse(bytes: Buffer): { readonly format?: unknown } | undefined {
+  try {
+    return JSON.parse(`${bytes}`);
+  } catch {
+    return undefined;
+  }
+}
+
+export const sizeOf = (items: readonly { readonly bytes: number }[]): number =>
+  items.reduce((sum, { bytes }) => sum + bytes, 0);
+
+/** The size and the contents of a backup. */
+export interface BackupSummary {
+  /** The address without credentials. */
+  readonly location: string;
+  /** Every write that was acknowledged before this time is in the backup. */
+  readonly atMs: number;
+  readonly files: number;
+  readonly bytes: number;
+  /** Null unless the backup has the streams of an external NATS. */
+  readonly cluster: string | null;
+  readonly streams: readonly { readonly name: string; readonly messages: number }[];
+}
+
+export function summaryOf({ atMs, files, jetStream }: Manifest, archive: Archive): BackupSummary {
+  const streams = jetStream?.streams ?? [];
+  return {
+    location: archive.shown,
+    atMs,
+    files: files.length,
+    bytes: sizeOf(files) + sizeOf(streams.flatMap(({ parts }) => parts)),
+    cluster: jetStream?.cluster ?? null,
+    streams: streams.map(({ config, messages }) => ({ name: config.name, messages })),
+  };
+}

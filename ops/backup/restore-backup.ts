@@ -1,0 +1,109 @@
+/** Checks a backup, and restores its streams and its data directory. */
+import { existsSync, readdirSync } from 'node:fs';
+import { rm, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { failure, type Result, reasonOf, success } from '../../contracts/index.ts';
+import { makeFolder, realClock } from '../../host/index.ts';
+import {
+  type RestoreStreamsOptions,
+  restoreStreams,
+  type StreamSource,
+} from '../../store/index.ts';
+import type { Archive } from './archive.ts';
+import { type BackupSummary, type Manifest, readManifest, sizeOf, summaryOf } from './manifest.ts';
+import { contentOf, messagesIn, readPart } from './parts.ts';
+
+type OnProgress = (text: string) => void;
+
+/** A backup whose manifest has been read. */
+export class Backup {
+  readonly summary: BackupSummary;
+  readonly #archive: Archive;
+  readonly #manifest: Manifest;
+
+  /** Fails with BACKUP_UNUSABLE. */
+  static async open(archive: Archive): Promise<Result<Backup>> {
+    try {
+      return success(new Backup(archive, await readManifest(archive)));
+    } catch (thrown) {
+      return failure('BACKUP_UNUSABLE', { source: archive.shown, reason: reasonOf(thrown) });
+    }
+  }
+
+  private constructor(archive: Archive, manifest: Manifest) {
+    this.#archive = archive;
+    this.#manifest = manifest;
+    this.summary = summaryOf(manifest, archive);
+  }
+
+  /** Reads everything and compares it with its checksum. Fails with BACKUP_UNUSABLE. */
+  async check(onProgress: OnProgress): Promise<Result<void>> {
+    const { files, jetStream } = this.#manifest;
+    try {
+      for (const file of files)
+        for await (const _ of contentOf(this.#archive, file)) onProgress(`checking ${file.path}`);
+      for (const part of jetStream?.streams.flatMap(({ parts }) => parts) ?? []) {
+        onProgress(`checking ${part.name}`);
+        await readPart(this.#archive, part);
+      }
+      return success(undefined);
+    } catch (thrown) {
+      return failure('BACKUP_UNUSABLE', { source: this.#archive.shown, reason: reasonOf(thrown) });
+    }
+  }
+
+  /** Restores the streams, if there are any, and reads each back. Fails with RESTORE_FAILED. */
+  async restoreStreams(
+    options: Omit<RestoreStreamsOptions, 'cluster' | 'streams' | 'nowMs'>,
+  ): Promise<Result<void>> {
+    if (!this.#manifest.jetStream) return success(undefined);
+    const { cluster } = this.#manifest.jetStream;
+    const streams = this.#manifest.jetStream.streams.map(
+      ({ config, parts, ...copied }): StreamSource => ({
+        ...copied,
+        config: config as StreamSource['config'],
+        bytes: sizeOf(parts),
+        read: () => messagesIn(this.#archive, parts),
+      }),
+    );
+    try {
+      await restoreStreams({ ...options, cluster, streams, nowMs: realClock.wallMs() });
+      return success(undefined);
+    } catch (thrown) {
+      return failure('RESTORE_FAILED', { cluster, reason: reasonOf(thrown) });
+    }
+  }
+
+  /** Writes the data directory to a new or empty folder, which is empty after a failure. Fails with FILE_UNWRITABLE. */
+  async restoreFiles(dataDir: string, onProgress: OnProgress): Promise<Result<void>> {
+    const accepted = refuseUsedFolder(dataDir);
+    if (!accepted.ok) return accepted;
+    try {
+      for (const file of this.#manifest.files) {
+        onProgress(`restoring ${file.path}`);
+        const path = join(dataDir, file.path);
+        makeFolder(dirname(path));
+        const options = { mode: file.mode, flag: 'wx', flush: true };
+        await writeFile(path, contentOf(this.#archive, file), options);
+      }
+      return success(undefined);
+    } catch (thrown) {
+      for (const name of existsSync(dataDir) ? readdirSync(dataDir) : [])
+        await rm(join(dataDir, name), { recursive: true, force: true });
+      return failure('FILE_UNWRITABLE', { file: dataDir, reason: reasonOf(thrown) });
+    }
+  }
+}
+
+/** Fails with FILE_UNWRITABLE unless the folder is missing or empty. */
+export function refuseUsedFolder(folder: string): Result<void> {
+  try {
+    if (!existsSync(folder) || readdirSync(folder).length === 0) return success(undefined);
+    return failure('FILE_UNWRITABLE', {
+      file: folder,
+      reason: 'the target already exists and is not empty',
+    });
+  } catch (thrown) {
+    return failure('FILE_UNWRITABLE', { file: folder, reason: reasonOf(thrown) });
+  }
+}

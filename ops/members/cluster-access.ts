@@ -1,0 +1,131 @@
+/**
+ * Gives an operator's command access to a cluster's membership in NATS. The command needs no
+ * running node: a member's data directory or the join secret is enough.
+ */
+import {
+  Admission,
+  admissionKeyOf,
+  type BucketAccess,
+  type ClusterJson,
+  type Credentials,
+  connectToExisting,
+  notAMember,
+  readClusterJson,
+  readClusterRecord,
+  readCredentials,
+  readJoinSecret,
+  unlock,
+  WRONG_SECRET,
+} from '../../cluster/index.ts';
+import {
+  BUCKETS,
+  failure,
+  type Result,
+  resultOf,
+  type Settings,
+  type SharedState,
+  valueIn,
+} from '../../contracts/index.ts';
+import { inspectNodeKey } from '../../data-directory/index.ts';
+import { realPorts } from '../../host/index.ts';
+import { silentLog } from '../../telemetry/index.ts';
+import { keyText, nodeKeyOf } from '../../transport/index.ts';
+
+export interface ClusterAccessOptions
+  extends Pick<
+    Settings,
+    'cluster' | 'nats' | 'natsCreds' | 'natsCa' | 'joinSecret' | 'joinSecretFile'
+  > {
+  readonly dataDir: string;
+  /** The URL of the nats-server that the directory's running node or group manages. */
+  readonly managedNats?: string | undefined;
+}
+
+export interface ClusterAccess {
+  readonly bucket: BucketAccess;
+  /** The MEMBERS bucket. */
+  readonly state: SharedState;
+  /** The data directory and its public key, if it belongs to this cluster. */
+  readonly local: { readonly dataDir: string; readonly key: string } | undefined;
+  /** The public key that signs the roster, if the cluster has a join secret. */
+  readonly admissionKey: string | undefined;
+  /** Undefined without the join secret or the directory of a member that joined with it. */
+  readonly admission: Admission | undefined;
+}
+
+/** Runs `work`, which may throw a SkeinException. Fails with that, or a NATS or file error. */
+export function withClusterAccess<T>(
+  options: ClusterAccessOptions,
+  work: (access: ClusterAccess) => Promise<T>,
+): Promise<Result<T>> {
+  return resultOf(async () => {
+    const { dataDir } = options;
+    const found = valueIn(readClusterJson(dataDir));
+    const cluster = options.cluster ?? found?.cluster ?? 'default';
+    const stored = found?.cluster === cluster ? found : undefined;
+    const keySeed = stored && valueIn(inspectNodeKey(dataDir))?.seed;
+    const access = {
+      url: urlOf(options, stored),
+      credsFile: options.natsCreds ?? stored?.natsCreds,
+      caFile: options.natsCa ?? stored?.natsCa,
+      keySeed,
+    };
+    const bucket = { access, cluster, timers: realPorts.timers, log: silentLog(realPorts.clock) };
+    const state = valueIn(await connectToExisting(bucket, BUCKETS.members));
+    try {
+      const record = await readClusterRecord(state);
+      const credentials =
+        valueIn(readCredentials(dataDir, stored?.secret)) ??
+        (await credentialsBySecret(options, cluster, state));
+      return await work({
+        bucket,
+        state,
+        local: keySeed && { dataDir, key: keyText(nodeKeyOf(keySeed).publicKey) },
+        admissionKey: credentials
+          ? keyText(admissionKeyOf(credentials.keys).publicKey)
+          : record?.joinSecrets?.by,
+        admission:
+          credentials && new Admission({ cluster, state, ...credentials, ports: realPorts }),
+      });
+    } finally {
+      await state.close();
+    }
+  });
+}
+
+function urlOf(options: ClusterAccessOptions, stored: ClusterJson | undefined): string {
+  const { nats, managedNats, dataDir } = options;
+  const reason = stored
+    ? 'no node is running'
+    : 'the directory is not in the cluster; pass --data, or --nats and --join-secret-file';
+  return (
+    nats ??
+    stored?.nats ??
+    managedNats ??
+    valueIn(failure('NODE_UNREACHABLE', { endpoint: dataDir, reason }))
+  );
+}
+
+async function credentialsBySecret(
+  options: ClusterAccessOptions,
+  cluster: string,
+  state: SharedState,
+): Promise<Credentials | undefined> {
+  const joinSecret = valueIn(readJoinSecret(options));
+  const record = await readClusterRecord(state);
+  if (joinSecret === undefined || !record?.joinSecrets) return undefined;
+  const credentials = await unlock(cluster, record, joinSecret, realPorts);
+  return credentials ?? valueIn(notAMember(cluster, WRONG_SECRET));
+}
+
+/** @throws SkeinException with ARGUMENT_INVALID if the command may not change the admission */
+export function admissionOf({ admission, admissionKey, bucket }: ClusterAccess): Admission {
+  const expected =
+    admissionKey === undefined
+      ? `cluster ${bucket.cluster} to have a join secret; restart one of its members with --join-secret-file`
+      : '--join-secret-file, or --data with the directory of a member that has joined with the secret';
+  return (
+    admission ??
+    valueIn(failure('ARGUMENT_INVALID', { argument: 'joinSecret', found: 'none', expected }))
+  );
+}

@@ -1,0 +1,110 @@
+/**
+ * Type-checks submitted code against the declarations of its tools. It runs the `tsc` command, which
+ * is the only interface that TypeScript 5, 6 and 7 share.
+ */
+import { existsSync } from 'node:fs';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import {
+  type CodeProblem,
+  failure,
+  KeyedMutex,
+  type Result,
+  reasonOf,
+  success,
+} from '../../contracts/index.ts';
+import { runProgram } from '../../host/index.ts';
+
+const TIMEOUT_MS = 30_000;
+const PROBLEMS_MAX = 10;
+const MESSAGE_LENGTH_MAX = 1_000;
+const DIAGNOSTIC = /^code\.ts\((\d+),(\d+)\): error (TS\d+: .*(?:\n +.*)*)/gm;
+/** The function takes the first line, so that columns stay as they are. */
+const PREFIX = 'async function $code(input: any) {\n';
+const GLOBALS = 'declare const Buffer: any, process: any, setImmediate: any, clearImmediate: any;';
+
+/** Strict mode is off, so that plain JavaScript passes. Wrong names, fields and types are still found. */
+const CONFIG = JSON.stringify({
+  compilerOptions: {
+    target: 'esnext',
+    lib: ['esnext', 'webworker', 'webworker.iterable'],
+    types: [],
+    strict: false,
+    noEmit: true,
+    noResolve: true,
+    skipLibCheck: true,
+  },
+  files: ['code.ts', 'tools.d.ts'],
+});
+
+/** A tenant runs one compiler at a time. */
+const turns = new KeyedMutex();
+
+/** Returns the `tsc` script of the working directory's project, or else of Skein's own. */
+export function findCompiler(
+  folders: readonly string[] = [process.cwd(), fileURLToPath(new URL('.', import.meta.url))],
+): string | undefined {
+  for (const folder of folders)
+    for (let at = folder, last = ''; at !== last; last = at, at = dirname(at)) {
+      const script = join(at, 'node_modules/typescript/lib/tsc.js');
+      if (existsSync(script)) return script;
+    }
+  return undefined;
+}
+
+export interface TypeCheck {
+  /** Code that `compileCode` has accepted, with its types. */
+  readonly source: string;
+  readonly declarations: string;
+  readonly tenant: string;
+  readonly compiler: string;
+}
+
+/** Fails with CODE_INVALID, or with TYPE_CHECK_UNAVAILABLE if the compiler gives no verdict. */
+export const checkTypes = (check: TypeCheck): Promise<Result<void>> =>
+  turns.take(check.tenant, () =>
+    runCompiler(check).catch((thrown) =>
+      failure('TYPE_CHECK_UNAVAILABLE', { reason: reasonOf(thrown) }),
+    ),
+  );
+
+async function runCompiler({ source, declarations, compiler }: TypeCheck): Promise<Result<void>> {
+  const folder = await mkdtemp(join(tmpdir(), 'skein-code-'));
+  try {
+    await Promise.all([
+      writeFile(join(folder, 'tsconfig.json'), CONFIG),
+      writeFile(join(folder, 'tools.d.ts'), disguised(`${declarations}\n${GLOBALS}`)),
+      writeFile(join(folder, 'code.ts'), disguised(`${PREFIX}${source}\n}`)),
+    ]);
+    const { exitCode, output, fault } = await runProgram({
+      file: process.execPath,
+      args: [compiler, '-p', '.', '--pretty', 'false'],
+      cwd: folder,
+      timeoutMs: TIMEOUT_MS,
+    });
+    if (exitCode === 0) return success(undefined);
+    const problems = problemsIn(output.replaceAll(DISGUISE, 'import'));
+    if (problems.length > 0) return failure('CODE_INVALID', { problems });
+    const reason = fault ?? (output.trim().slice(0, 500) || `tsc exited with code ${exitCode}`);
+    return failure('TYPE_CHECK_UNAVAILABLE', { reason });
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+}
+
+const DISGUISE = 'imp0rt';
+
+/**
+ * The compiler runs outside the sandbox, and an import type would make it look at the node's files.
+ * The keyword is renamed in the code and the declarations alike, so other uses of the word still match.
+ */
+const disguised = (text: string): string => text.replaceAll(/\bimport\b/g, DISGUISE);
+
+const problemsIn = (output: string): readonly CodeProblem[] =>
+  [...output.matchAll(DIAGNOSTIC)].slice(0, PROBLEMS_MAX).map(([, line, column, text = '']) => ({
+    message: text.replace(/\n +/g, ' ').slice(0, MESSAGE_LENGTH_MAX),
+    line: Number(line) - 1,
+    column: Number(column),
+  }));

@@ -1,0 +1,168 @@
+/**
+ * Starts and finds the runs that other runs create: children and continuations. Such a run is in the
+ * partition of its creator, so one node always owns both.
+ */
+import {
+  failure,
+  type Journal,
+  type Result,
+  type RunId,
+  type SkeinError,
+  type StructuredOutcome,
+  skeinError,
+  sleep,
+  success,
+  type TenantId,
+} from '../../contracts/index.ts';
+import type { ActorSystem } from '../../kernel/index.ts';
+import type { RunEvent } from '../history/events.ts';
+import { outcomeOf } from '../history/load-run.ts';
+import { type RunRecord, waitsIn } from '../history/run-record.ts';
+import type { RunSummary } from '../history/run-summary.ts';
+import type { RunTable } from '../history/run-table.ts';
+import { FIRST_LABEL, PARENT_LABEL } from '../workflow/definition.ts';
+import type { RelatedDefinition, RunRelations } from './run-args.ts';
+import type { RunHandles } from './run-handles.ts';
+import type { NewRun } from './run-placement.ts';
+import { beginTrace } from './run-request.ts';
+
+export interface RelatedRunsParts {
+  readonly system: ActorSystem;
+  readonly journal: Journal;
+  readonly index: Pick<RunTable, 'find' | 'search'>;
+  readonly handles: RunHandles;
+  /** False for a node that executes only the runs that a caller waits for. */
+  readonly resumes: boolean;
+  readonly newRunId: (beside: RunId) => RunId;
+  readonly record: (run: NewRun, events: readonly RunEvent[]) => Promise<Result<void>>;
+  readonly append: (runId: RunId, event: RunEvent) => Promise<Result<void>>;
+  /** Called with the state of every run that has finished. */
+  readonly onEnded: (record: RunRecord) => void;
+  readonly resume: (runId: RunId, isReleased?: boolean) => void;
+}
+
+const HANDOVER_TRIES = 200;
+const HANDOVER_MS = 25;
+const STAY_ATTACHED = (): void => undefined;
+
+const isOpen = ({ state }: RunSummary): boolean => state !== 'succeeded' && state !== 'failed';
+
+export class RelatedRuns implements RunRelations {
+  readonly #parts: RelatedRunsParts;
+
+  constructor(parts: RelatedRunsParts) {
+    this.#parts = parts;
+  }
+
+  newRunId(beside: RunId): RunId {
+    return this.#parts.newRunId(beside);
+  }
+
+  /** Starts a run unless it exists. `events` follow its first one. Fails as the journal does. */
+  async create(run: RelatedDefinition, events: readonly RunEvent[] = []): Promise<Result<void>> {
+    const { index, system, record, resume } = this.#parts;
+    const found = await index.find(run.runId);
+    if (!found.ok) return found;
+    if (found.value) return success(undefined);
+    const { correlationId, context } = beginTrace(system, run.runId);
+    const definition = { ...run, correlationId };
+    const recorded = await record({ definition, context, hasChosenId: false }, events);
+    if (!recorded.ok) return recorded;
+    this.#attach(run.runId, run.tenant);
+    resume(run.runId);
+    return recorded;
+  }
+
+  /**
+   * Returns the run that now stands for `id`: the run itself, or its latest continuation. Fails with
+   * RUN_NOT_FOUND or as the journal does.
+   */
+  async latest(id: string): Promise<Result<RunSummary>> {
+    const { index, journal } = this.#parts;
+    let found = await index.find(id);
+    let isSearched = false;
+    while (found.ok && (!found.value || found.value.state === 'succeeded')) {
+      const ended = found.value && (await outcomeOf(found.value.runId, journal));
+      if (ended?.ok === false) return ended;
+      const next = ended?.value?.ok ? ended.value.continuedAs : undefined;
+      if (found.value && !next) break;
+      // The label leads past a long chain, and past runs that retention has deleted.
+      const label = `${FIRST_LABEL}=${id}`;
+      const open = isSearched ? undefined : await index.search({ label, isOpen: true, limit: 1 });
+      isSearched = true;
+      if (open?.ok && open.value[0]) return success(open.value[0]);
+      if (!next) break;
+      found = await index.find(next);
+    }
+    if (!found.ok) return found;
+    return found.value ? success(found.value) : failure('RUN_NOT_FOUND', { runId: id });
+  }
+
+  /** Applies a request to the latest run of `id`, and repeats it if that run is just continuing as new. */
+  async atLatest<T>(
+    id: string,
+    request: (run: RunSummary) => Promise<Result<T>>,
+  ): Promise<Result<T>> {
+    for (let tries = 1; ; tries++) {
+      const latest = await this.latest(id);
+      if (!latest.ok) return latest;
+      const result = await request(latest.value);
+      const { code, details } = result.ok ? { code: '', details: {} } : result.error;
+      const { state } = details as { readonly state?: string };
+      const mayHaveContinued = state === 'succeeded' && isOpen(latest.value);
+      const isHandover = code === 'RUN_CONFLICT' && (state === 'continued' || mayHaveContinued);
+      if (!isHandover || tries === HANDOVER_TRIES) return result;
+      this.#parts.resume(latest.value.runId);
+      await sleep(this.#parts.system.timers, HANDOVER_MS);
+    }
+  }
+
+  /** Returns the final outcome of a child, or null while it has none. Fails as `latest` does. */
+  async outcomeOf(child: RunId): Promise<Result<StructuredOutcome | null>> {
+    const latest = await this.latest(child);
+    if (!latest.ok) return latest;
+    const { runId, tenant } = latest.value;
+    if (isOpen(latest.value)) {
+      if (this.#attach(runId, tenant)) this.#parts.resume(runId);
+      return success(null);
+    }
+    return outcomeOf(runId, this.#parts.journal);
+  }
+
+  /** Asks a workflow to cancel, unless it has finished. Idempotent. */
+  cancel(child: RunId, error: SkeinError): Promise<Result<void>> {
+    return this.atLatest(child, async (run) => {
+      if (!isOpen(run)) return success(undefined);
+      const appended = await this.#parts.append(run.runId, { type: 'run.cancelling', error });
+      if (appended.ok) this.#parts.resume(run.runId, true);
+      return appended;
+    });
+  }
+
+  /** Wakes the parent of a run that has finished, and cancels the children that it leaves behind. */
+  ended(record: RunRecord): void {
+    const { runId, labels = {} } = record.started;
+    this.#parts.onEnded(record);
+    for (const wait of waitsIn(record))
+      if (wait.kind === 'child' && !wait.isDetached)
+        void this.cancel(wait.run, skeinError('RUN_CANCELLED', { reason: 'its parent has ended' }));
+    const parent = labels[PARENT_LABEL] as RunId | undefined;
+    if (parent && !record.workflow?.continued)
+      void this.#wake(parent, (labels[FIRST_LABEL] ?? runId) as RunId);
+  }
+
+  async #wake(parent: RunId, child: RunId): Promise<void> {
+    const { handles, system, resume } = this.#parts;
+    const { ref } = handles.get(parent) ?? {};
+    const sent = ref && (await system.ask(ref, 'childEnded', child));
+    if (sent?.kind !== 'answered') resume(parent);
+  }
+
+  /** Makes a node that was started for one command execute a run too. Returns whether it did not before. */
+  #attach(runId: RunId, tenant: TenantId): boolean {
+    const { handles, resumes } = this.#parts;
+    if (resumes || handles.get(runId)) return false;
+    handles.take(runId, tenant).listeners.add(STAY_ATTACHED);
+    return true;
+  }
+}

@@ -1,0 +1,239 @@
+/**
+ * Forks the run of a workflow. The fork's history is the original's up to the point at which the code
+ * issued a step, followed by the later results of the steps before that one. From there its code runs on.
+ */
+import { hasSideEffects } from '../../actors/index.ts';
+import { failure, NO_USAGE, type Result, success } from '../../contracts/index.ts';
+import { loadValue } from '../../store/index.ts';
+import type { WorkflowParts } from '../engine/run-args.ts';
+import { mergeInput } from '../plan/plan-file.ts';
+import { effectsOfHostCall } from '../workflow/call-targets.ts';
+import {
+  codeOf,
+  ENGINE_LABELS,
+  FIRST_LABEL,
+  FLOW_LABEL,
+  skillKeyOf,
+} from '../workflow/definition.ts';
+import type { WorkflowControl } from '../workflow/workflow-control.ts';
+import type { RunEvent } from './events.ts';
+import {
+  appendEvents,
+  type Forked,
+  type ForkParts,
+  type ForkRun,
+  forkStarted,
+} from './fork-run.ts';
+import type { LoadedRun } from './load-run.ts';
+import { applyEvent, newRecord, type RunRecord } from './run-record.ts';
+import type { InheritedIdentity, InputRecord, WorkflowRecord } from './workflow-record.ts';
+
+export interface WorkflowForkParts extends Omit<ForkParts, 'skills' | 'next'> {
+  readonly code: Pick<WorkflowControl, 'currentSkills' | 'replayProblem'>;
+  readonly tools: WorkflowParts['tools'];
+}
+
+/** The most step IDs that an error lists. */
+const LISTED_MAX = 20;
+const abridged = (ids: readonly string[]): readonly string[] =>
+  ids.length > LISTED_MAX ? [...ids.slice(0, LISTED_MAX), `${ids.length - LISTED_MAX} more`] : ids;
+
+/**
+ * Writes the start of the fork's event history; the caller then resumes it. Fails with ARGUMENT_INVALID,
+ * EFFECT_REPEATED, or WORKFLOW_DIVERGED if new input or code would not issue the reused steps.
+ */
+export async function forkWorkflow(
+  original: LoadedRun,
+  how: ForkRun,
+  parts: WorkflowForkParts,
+): Promise<Result<Forked>> {
+  const { record } = original.past;
+  const history = record.workflow as WorkflowRecord;
+  const ids = [...history.commands.keys()];
+  const from = firstStep(ids, how.from, record, parts.wrongSteps);
+  if (!from.ok) return from;
+  const events = reusedEvents(record, history, ids.indexOf(from.value));
+  const ended = new Set(
+    events.flatMap((event) =>
+      event.type === 'step.succeeded' || event.type === 'step.failed' ? event.step : [],
+    ),
+  );
+  const steps = ids.filter((id) => !ended.has(id));
+  const repeated: string[] = [];
+  for (const id of how.mayRepeat ? [] : steps)
+    if (await mayHaveHadEffects(id, original, parts)) repeated.push(id);
+  if (repeated.length > 0)
+    return failure('EFFECT_REPEATED', { steps: abridged(repeated), from: from.value });
+
+  // The fork is no child and no continuation, and does not answer the original's request.
+  const labels = Object.fromEntries(
+    Object.entries(record.started.labels).filter(
+      ([name]) =>
+        name === FLOW_LABEL || !(ENGINE_LABELS.includes(name) || name === 'skein/request'),
+    ),
+  );
+  const { plan, input, runId: run } = original.definition;
+  const definition = {
+    ...original.definition,
+    plan: { ...plan, labels },
+    input: how.input === undefined ? input : mergeInput(input, how.input),
+  };
+  const checked = await checkReplay({ ...original, definition }, events, how, parts);
+  if (!checked.ok) return checked;
+  const { skills, inherited } = checked.value;
+  const forkOf = { run, from: from.value, by: how.by };
+  const started = await forkStarted(record, definition, forkOf, { ...parts, skills });
+  if (!started.ok) return started;
+  const { runId } = parts;
+  const appended = await appendEvents(
+    runId,
+    [{ ...started.value, labels, inherited }, ...events],
+    parts,
+  );
+  return appended.ok ? success({ runId, kept: [...ended], steps }) : appended;
+}
+
+/** Returns the step to start from. A result that a spot check found wrong is never reused. */
+function firstStep(
+  ids: readonly string[],
+  from: string | undefined,
+  { outcome }: RunRecord,
+  wrongSteps: readonly string[],
+): Result<string> {
+  const wanted = from ?? (outcome?.ok === false ? outcome.step : undefined);
+  const first = ids.find((id) => id === wanted || wrongSteps.includes(id));
+  if (first !== undefined && (wanted === undefined || ids.includes(wanted))) return success(first);
+  const expected =
+    ids.length > 0
+      ? `a step to start from: ${abridged(ids).join(', ')}`
+      : 'a run with steps; start the workflow again instead';
+  return failure('ARGUMENT_INVALID', { argument: 'from', found: from ?? 'none', expected });
+}
+
+/** Returns the events that follow the fork's first one. `count` commands are taken over. */
+function reusedEvents(
+  record: RunRecord,
+  history: WorkflowRecord,
+  count: number,
+): readonly RunEvent[] {
+  const commands = [...history.commands].slice(0, count);
+  const events: RunEvent[] = [];
+  let issued = 0;
+  const issueUpTo = (most: number): void => {
+    for (const [step, { seq: _, ...command }] of commands.slice(issued, most))
+      events.push({ type: 'step.started', step, calls: 1, command });
+    issued = Math.max(issued, most);
+  };
+  const { inputs } = history;
+  let { tools } = history;
+  const before = inputs.filter((input) => input.commands <= count);
+  for (const [at, input] of before.entries()) {
+    issueUpTo(input.commands);
+    events.push(...eventsOf(input.cause, record));
+    const next = before[at + 1];
+    const isSameActivation = next?.nowMs === input.nowMs && next.commands === input.commands;
+    // The inputs that led to no reused command are delivered afresh, so that new timers count from now.
+    if (isSameActivation || input.commands === count) continue;
+    events.push({
+      type: 'workflow.activated',
+      inputs: at + 1,
+      nowMs: input.nowMs,
+      ...(tools && { tools }),
+    });
+    tools = undefined;
+  }
+  issueUpTo(count);
+  for (const { cause } of inputs.slice(before.length))
+    if (cause.type === 'step.succeeded' && (history.commands.get(cause.step)?.seq ?? 0) <= count)
+      events.push(...eventsOf(cause, record));
+  return events;
+}
+
+/** Returns the events that give an input to the code. A reused result has no attempt and costs nothing. */
+function eventsOf(
+  cause: InputRecord['cause'],
+  { steps, workflow }: RunRecord,
+): readonly RunEvent[] {
+  if (cause.type === 'run.started') return [];
+  // An event that was replicated from another node carries its original timestamp.
+  const { atMs: _, ...event }: typeof cause & { atMs?: number } = cause;
+  if (event.type !== 'step.succeeded') return [event];
+  const { step } = event;
+  const { output = { value: null } } = steps.get(step)?.called.get(0) ?? {};
+  const place = {
+    step,
+    call: 0,
+    attempt: 1,
+    skill: workflow?.commands.get(step)?.target ?? '',
+    thread: '',
+  };
+  return [
+    { type: 'attempt.succeeded', ...place, outputHash: '', usage: NO_USAGE, output },
+    { ...event, elapsedMs: 0 },
+  ];
+}
+
+/** What a child, an actor or a tool without a declaration has done is unknown, so each counts as an effect. */
+async function mayHaveHadEffects(
+  step: string,
+  { definition, past: { record } }: LoadedRun,
+  { tools, journal }: WorkflowForkParts,
+): Promise<boolean> {
+  const command = record.workflow?.commands.get(step);
+  const call = record.steps.get(step)?.called.get(0);
+  if (!command || !(call?.hasReached || call?.state === 'done')) return false;
+  const { via, target, stored } = command;
+  const isHarmless = (effects: string | undefined): boolean =>
+    effects === 'none' || effects === 'read';
+  switch (via) {
+    case 'timer':
+    case 'gate':
+      return false;
+    case 'tool':
+      return !isHarmless(tools.find(target, definition.runId)?.effects);
+    case 'host': {
+      const loaded = await loadValue(stored, journal);
+      const { manifest } = codeOf(definition);
+      return (
+        !loaded.ok || !isHarmless(effectsOfHostCall(target, Object(loaded.value).input, manifest))
+      );
+    }
+    case 'skill': {
+      const skill = definition.skills.get(skillKeyOf(definition, target));
+      return !skill || hasSideEffects(skill);
+    }
+    default:
+      return true;
+  }
+}
+
+/**
+ * Checks that the code issues the reused steps, and returns the skills and the identity with which it
+ * does. It sees the fork's own ID unless those steps depend on the original's.
+ */
+async function checkReplay(
+  run: LoadedRun,
+  events: readonly RunEvent[],
+  how: ForkRun,
+  { code, runId }: WorkflowForkParts,
+): Promise<
+  Result<{ readonly skills: ForkParts['skills']; readonly inherited: InheritedIdentity }>
+> {
+  const { started } = run.past.record;
+  const original = started.inherited ?? {
+    seed: started.runId,
+    runId: started.runId,
+    ...(FIRST_LABEL in started.labels && { isContinuation: true as const }),
+  };
+  const tryAs = async (inherited: InheritedIdentity) => {
+    const record = newRecord({ ...started, inherited }, 0);
+    for (const event of events) applyEvent(record, event, 0);
+    const fork = { ...run, past: { ...run.past, record } };
+    const skills = how.skills
+      ? await code.currentSkills(fork)
+      : ((await code.replayProblem(fork)) ?? success({}));
+    return skills.ok ? success({ skills: skills.value, inherited }) : skills;
+  };
+  const own = await tryAs({ ...original, runId });
+  return !own.ok && own.error.code === 'WORKFLOW_DIVERGED' ? tryAs(original) : own;
+}

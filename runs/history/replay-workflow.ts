@@ -1,0 +1,166 @@
+/**
+ * Replays the code of a recorded workflow in a sandbox. It receives the recorded results and signals
+ * in their order, and must issue the recorded commands. No call is made.
+ */
+import {
+  activationCall,
+  reportsIn,
+  resourcesOf,
+  type WorkflowSandbox,
+} from '../../actors/index.ts';
+import {
+  isSameResult,
+  type Json,
+  type Result,
+  type SkillPackage,
+  success,
+} from '../../contracts/index.ts';
+import { grantsPolicy, type Sandbox } from '../../sandbox/index.ts';
+import { codeKeyOf } from '../workflow/definition.ts';
+import { resultOfEnding } from '../workflow/endings.ts';
+import { readCommand } from '../workflow/guest-output.ts';
+import { type Progress, WorkflowInstance } from '../workflow/workflow-instance.ts';
+import type { RunRecording } from './recording.ts';
+import { CUT_OFF } from './replay.ts';
+import { type InputRecord, newWorkflowRecord, type WorkflowRecord } from './workflow-record.ts';
+import type { RecordedInput, RecordedStep, RecordedWorkflow } from './workflow-recording.ts';
+
+/** The result of replaying a workflow's code. */
+export interface ReplayedWorkflow {
+  /**
+   * `mended`: the run failed, and the code now returns. `cannot tell`: it now goes on beyond the
+   * failure. `cut off`: the run was ended from outside or by a limit.
+   */
+  readonly verdict: 'same' | 'mended' | 'different' | 'cannot tell' | 'cut off';
+  /** How the code ends. Null if it has not ended when the history does. */
+  readonly now: Result<Json> | null;
+  /** The targets of the commands that it issues beyond the history. */
+  readonly next: readonly string[];
+}
+
+/** Never rejects. `replacement` is run instead of the recorded code. */
+export async function replayWorkflow(
+  recording: RunRecording & { readonly workflow: RecordedWorkflow },
+  sandbox: Pick<Sandbox, 'queue'>,
+  replacement?: SkillPackage,
+): Promise<ReplayedWorkflow> {
+  const { runId, tenant, plan, input, terms, skills, workflow, outcome } = recording;
+  const code = replacement ?? (skills[workflow.code] as SkillPackage);
+  const steps = new Map(workflow.steps.map((step) => [step.step, step]));
+  const history = historyOf(workflow, steps);
+  const instance = new WorkflowInstance({
+    sandbox: ownHost(sandbox, recording),
+    definition: {
+      runId,
+      tenant,
+      plan,
+      input,
+      workflow: workflow.name,
+      skills: new Map([[codeKeyOf(recording), code]]),
+    },
+    terms,
+    record: { workflow: history, steps: new Map() },
+    load: async (stored, step = '') =>
+      steps.get(step)?.result ?? success(Object(stored).value as Json),
+  });
+  const progress = await instance.advance(history.inputs.length);
+  instance.close();
+  const now = progress.ok ? endingOf(progress.value, workflow.name, { code, history }) : progress;
+  const next = (progress.ok && !now ? progress.value.commands : []).flatMap((line) => {
+    const read = readCommand(line, workflow.name);
+    return read.ok ? read.value.command.target : [];
+  });
+  const hasContinued = progress.ok && progress.value.status.ending?.kind === 'continued';
+  const isOtherEnding = outcome?.ok && hasContinued !== (outcome.continuedAs !== undefined);
+  const verdict = isOtherEnding ? 'different' : verdictOn(now, outcome);
+  return { verdict, now, next };
+}
+
+function endingOf(
+  { status: { ending } }: Progress,
+  name: string,
+  run: Parameters<typeof resultOfEnding>[2],
+): Result<Json> | null {
+  if (!ending) return null;
+  if (ending.kind === 'continued' && !run.code.manifest.workflow?.sealed)
+    return run.history.cancellation
+      ? { ok: false, error: run.history.cancellation }
+      : success(null);
+  const result = resultOfEnding(ending, name, run);
+  return result.ok ? success(result.value) : { ok: false, error: result.error };
+}
+
+function verdictOn(
+  now: Result<Json> | null,
+  outcome: RunRecording['outcome'],
+): ReplayedWorkflow['verdict'] {
+  const hasDiverged = now?.ok === false && now.error.code === 'WORKFLOW_DIVERGED';
+  if (hasDiverged) return 'different';
+  if (!outcome) return now?.ok === false ? 'different' : 'same';
+  if (now && isSameResult(now, outcome as Result<Json>)) return 'same';
+  if (outcome.ok) return 'different';
+  // The failure of a step ended the run only because the code did not handle it.
+  if (outcome.step === undefined && CUT_OFF.has(outcome.error.code)) return 'cut off';
+  if (!now) return 'cannot tell';
+  return now.ok ? 'mended' : 'different';
+}
+
+function historyOf(
+  { inherited, inputs }: RecordedWorkflow,
+  steps: ReadonlyMap<string, RecordedStep>,
+): WorkflowRecord {
+  const history = newWorkflowRecord(inherited);
+  for (const { step, via, target, digest } of steps.values())
+    history.commands.set(step, {
+      via,
+      target,
+      digest,
+      stored: { value: null },
+      seq: history.commands.size + 1,
+    });
+  history.inputs = inputs.map((input) => ({
+    cause: causeOf(input, steps),
+    nowMs: input.nowMs,
+    commands: 0,
+  }));
+  history.activated = inputs.length;
+  const cancel = inputs.find((input) => input.kind === 'cancel');
+  history.cancellation = cancel?.error;
+  return history;
+}
+
+function causeOf(
+  input: RecordedInput,
+  steps: ReadonlyMap<string, RecordedStep>,
+): InputRecord['cause'] {
+  if (input.kind === 'start') return { type: 'run.started' };
+  if (input.kind === 'cancel') return { type: 'run.cancelling', error: input.error };
+  if (input.kind === 'signal')
+    return { type: 'run.signalled', name: input.name, by: '', value: { value: input.value } };
+  const { step } = input;
+  const { result } = steps.get(step) ?? {};
+  return result?.ok === false
+    ? { type: 'step.failed', step, error: result.error }
+    : { type: 'step.succeeded', step, elapsedMs: 0 };
+}
+
+/** Executes each instance in a sandbox host of its own, without a node. */
+const ownHost = (
+  sandbox: Pick<Sandbox, 'queue'>,
+  { runId, correlationId }: RunRecording,
+): WorkflowSandbox => ({
+  open: (program) => {
+    const queue = sandbox.queue(program.tenant, resourcesOf(program.skill.manifest));
+    return {
+      activate: async (activation) => {
+        const activations = [{ ...activation, instance: runId }];
+        const call = activationCall(program, { activations, released: [] });
+        const policy = grantsPolicy(call.grants);
+        const { result } = await queue.run({ ...call, correlationId, policy, effects: {} });
+        const reports = reportsIn(result, program);
+        return reports.ok ? success(reports.value[0] ?? null) : reports;
+      },
+      close: () => queue.close(),
+    };
+  },
+});

@@ -1,0 +1,83 @@
+/** Translates a filter of runs into SQL. */
+
+import type { SQLInputValue } from 'node:sqlite';
+import { MOVED } from './run-row.ts';
+import type { RunSelection } from './run-summary.ts';
+
+/** The conditions of the partial indexes. SQLite uses such an index only if a query repeats its condition. */
+export const OPEN = `state IN ('running', 'waiting', 'paused')`;
+export const ENDED = `state IN ('succeeded', 'failed', '${MOVED}')`;
+export const UNSUCCEEDED = `state <> 'succeeded'`;
+
+/** The error code of a cancelled run, whose state is `failed`. */
+export const CANCELLED = 'RUN_CANCELLED';
+
+/** An SQL condition and the values of its parameters. */
+export type Condition = readonly [sql: string, ...values: SQLInputValue[]];
+
+/** How to read the runs of a selection, apart from its time range. */
+export interface RunSource {
+  readonly index: string;
+  /** Selects the entries of the index that must be visited. */
+  readonly indexed: Condition;
+  /** Selects the matching runs. It includes `indexed`. */
+  readonly matching: Condition;
+}
+
+/** Combines the conditions that are given. */
+export function allOf(...given: readonly (Condition | false | undefined)[]): Condition {
+  const conditions = given.filter((each) => each !== false && each !== undefined);
+  const sql = conditions.map(([text]) => `(${text})`).join(' AND ');
+  return [sql || 'TRUE', ...conditions.flatMap(([, ...values]) => values)];
+}
+
+/**
+ * Searches the text of the `labels` array, which is several times faster than parsing it. A quote
+ * inside a label is escaped, so only the start of a label can match.
+ */
+const hasLabelStart = (start: string): Condition => [
+  'instr(labels, ?) > 0 OR instr(labels, ?) = 1',
+  `,${start}`,
+  `[${start}`,
+];
+const hasLabel = (label: string): Condition =>
+  label.includes('=') ? hasLabelStart(JSON.stringify(label)) : ['FALSE'];
+const not = ([sql, ...values]: Condition): Condition => [`NOT (${sql})`, ...values];
+
+/** Returns `part` for a plan name of the form `*part*`. */
+export const planPartIn = (plan: string | undefined): string | undefined =>
+  /^\*(.+)\*$/s.exec(plan ?? '')?.[1];
+
+/** Chooses the index for a selection, and returns its conditions. */
+export function sourceOf(selection: RunSelection): RunSource {
+  const { state, code, plan, skill, label, labels = [], tenant, longer, of, isOpen } = selection;
+  const isUnsucceeded =
+    isOpen === true || code !== undefined || (state !== undefined && state !== 'succeeded');
+  const ofTenant: Condition | false = tenant !== undefined && ['tenant = ?', tenant];
+  const ordered = isUnsucceeded ? 'newest_unsucceeded' : ofTenant ? 'newest_of_tenant' : 'newest';
+  const part = planPartIn(plan);
+  const indexed = allOf(
+    of && ['run IN (SELECT value FROM json_each(?))', JSON.stringify(of)],
+    isUnsucceeded ? [UNSUCCEEDED] : ofTenant,
+  );
+  const matching = allOf(
+    indexed,
+    isUnsucceeded && ofTenant,
+    state !== undefined && ['state = ?', state],
+    code !== undefined && ['code = ?', code],
+    plan !== undefined && (part === undefined ? ['plan = ?', plan] : ['instr(plan, ?) > 0', part]),
+    ...(label === undefined ? labels : [label, ...labels]).map(hasLabel),
+    selection.withoutExperiments === true && not(hasLabelStart('"experiment=')),
+    selection.withoutCancelled === true && [`code IS NOT '${CANCELLED}'`],
+    selection.isOver === true && ['elapsed IS NOT NULL'],
+    isOpen === true && ['elapsed IS NULL'],
+    longer !== undefined &&
+      longer.thanMs !== 0 && [
+        'iif(elapsed IS NULL, ?, changed) - started >= ?',
+        longer.atMs,
+        longer.thanMs,
+      ],
+    skill !== undefined && ['EXISTS (SELECT 1 FROM json_each(skills) WHERE value = ?)', skill],
+  );
+  return { index: of ? 'sqlite_autoindex_runs_1' : ordered, indexed, matching };
+}

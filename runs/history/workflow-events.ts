@@ -1,0 +1,56 @@
+/** The events, and parts of events, that only runs of workflow code have. */
+import type { RunId, SkeinError } from '../../contracts/index.ts';
+import type { StoredValue } from '../../store/index.ts';
+
+/** What executes a command. */
+export type CommandRoute = 'skill' | 'tool' | 'actor' | 'host' | 'workflow' | 'timer' | 'gate';
+
+/** A command as the history has it. */
+export interface RecordedCommand {
+  readonly via: CommandRoute;
+  /** The name of the skill, tool, actor type, host call or workflow. */
+  readonly target: string;
+  readonly digest: string;
+  /** A `Command`, with its input and options. */
+  readonly stored: StoredValue;
+}
+
+/** What the code of a fork takes over from the original run, so that it issues the reused commands again. */
+export interface InheritedIdentity {
+  /** The run from whose ID the seed of `Math.random` is derived. */
+  readonly seed: RunId;
+  /** The value of `ctx.runId`. */
+  readonly runId: RunId;
+  /** The original run was a continuation, which is not debounced. */
+  readonly isContinuation?: true;
+}
+
+/** The events that only runs of workflow code have. */
+export type WorkflowEvent =
+  /** The code receives its inputs up to the first `inputs`, with its clock at `nowMs`. */
+  | {
+      readonly type: 'workflow.activated';
+      readonly inputs: number;
+      readonly nowMs: number;
+      /** The names of the tools that the node had when the run started. */
+      readonly tools?: StoredValue;
+    }
+  /** The code has handled all its inputs, and waits for its open steps or one of these signals. */
+  | { readonly type: 'workflow.waiting'; readonly signals: readonly string[] }
+  /** The run keeps using these packages, which it has called for the first time. */
+  | { readonly type: 'workflow.pinned'; readonly skills: Readonly<Record<string, StoredValue>> }
+  /** The run continues as a new one. `signals` are the positions of the inputs that are passed on. */
+  | {
+      readonly type: 'workflow.continued';
+      readonly as: RunId;
+      readonly input: StoredValue;
+      readonly signals: readonly number[];
+    }
+  /** The run has been asked to cancel. Its code may clean up before it ends. */
+  | { readonly type: 'run.cancelling'; readonly error: SkeinError }
+  /** The run has moved to other code, which replays its history without a difference. */
+  | {
+      readonly type: 'run.upgraded';
+      readonly by: string;
+      readonly skills: Readonly<Record<string, StoredValue>>;
+    };

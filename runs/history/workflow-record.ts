@@ -1,0 +1,132 @@
+/**
+ * The part of a run's state that only workflow code has: the commands that it has issued, and its
+ * inputs in the one order in which it receives them.
+ */
+import type { SkeinError } from '../../contracts/index.ts';
+import type { StoredValue } from '../../store/index.ts';
+import type { RunEvent } from './events.ts';
+import type {
+  CommandRoute,
+  InheritedIdentity,
+  RecordedCommand,
+  WorkflowEvent,
+} from './workflow-events.ts';
+
+export type { CommandRoute, InheritedIdentity, RecordedCommand };
+
+/** One input of the code. */
+export interface InputRecord {
+  readonly cause:
+    | { readonly type: 'run.started' }
+    | Extract<
+        RunEvent,
+        { readonly type: 'step.succeeded' | 'step.failed' | 'run.signalled' | 'run.cancelling' }
+      >;
+  /** The code's clock at the input, once it has been activated. */
+  nowMs: number;
+  /** The number of commands that had been recorded by then. */
+  commands: number;
+}
+
+export interface WorkflowRecord {
+  readonly inherited: InheritedIdentity | undefined;
+  /** The commands by step ID, in the order of their `seq`, which counts from 1. */
+  readonly commands: Map<string, RecordedCommand & { readonly seq: number }>;
+  inputs: InputRecord[];
+  /** The number of inputs that the code has been given. */
+  activated: number;
+  signals: number;
+  /** The signals that the code waits for. Undefined unless it is known to have handled its inputs. */
+  awaited: readonly string[] | undefined;
+  tools: StoredValue | undefined;
+  cancellation: SkeinError | undefined;
+  continued: Extract<WorkflowEvent, { readonly type: 'workflow.continued' }> | undefined;
+}
+
+const inputOf = (cause: InputRecord['cause']): InputRecord => ({
+  cause,
+  nowMs: 0,
+  commands: Number.POSITIVE_INFINITY,
+});
+
+export const newWorkflowRecord = (inherited?: InheritedIdentity): WorkflowRecord => ({
+  inherited,
+  commands: new Map(),
+  inputs: [inputOf({ type: 'run.started' })],
+  activated: 0,
+  signals: 0,
+  awaited: undefined,
+  tools: undefined,
+  cancellation: undefined,
+  continued: undefined,
+});
+
+/** Applies one event of any type. */
+export function applyToWorkflow(record: WorkflowRecord, event: RunEvent): void {
+  const { commands, inputs } = record;
+  switch (event.type) {
+    case 'step.started':
+      if (event.command) commands.set(event.step, { ...event.command, seq: commands.size + 1 });
+      return;
+    case 'run.cancelling':
+      if (!record.cancellation) inputs.push(inputOf(event));
+      record.cancellation ??= event.error;
+      return;
+    case 'run.signalled':
+      record.signals++;
+      return void inputs.push(inputOf(event));
+    case 'step.succeeded':
+    case 'step.failed':
+      return void inputs.push(inputOf(event));
+    case 'workflow.activated':
+      for (const input of inputs.slice(record.activated, event.inputs))
+        Object.assign(input, { nowMs: event.nowMs, commands: commands.size });
+      record.activated = event.inputs;
+      record.tools ??= event.tools;
+      record.awaited = undefined;
+      return;
+    case 'workflow.waiting':
+      record.awaited = event.signals;
+      return;
+    case 'workflow.continued':
+      record.continued = event;
+      return;
+    case 'run.upgraded':
+      record.awaited = undefined;
+      return;
+    default:
+  }
+}
+
+/** Returns the number of inputs after which the code issued no further command. */
+function settledLength({ inputs, commands }: WorkflowRecord): number {
+  return Math.max(1, inputs.findLastIndex((input) => input.commands < commands.size) + 1);
+}
+
+/** Returns whether the code has acted on the result of a step, which then cannot be replaced. */
+export const hasActedOn = (record: WorkflowRecord, step: string): boolean =>
+  record.inputs
+    .slice(0, settledLength(record))
+    .some(({ cause }) => 'step' in cause && cause.step === step);
+
+/**
+ * Prepares a retry. It takes back the inputs that ended the run and that the code has not acted on: the
+ * failure of `failedStep`, and cancellations. Returns the steps that are open again.
+ */
+export function rewind(record: WorkflowRecord, failedStep: string | undefined): Set<string> {
+  const reopened = new Set<string>();
+  const kept = settledLength(record);
+  const rest = record.inputs.splice(kept);
+  for (const { cause } of rest) {
+    if (cause.type === 'run.cancelling') record.cancellation = undefined;
+    else if (
+      cause.type === 'step.failed' &&
+      (cause.step === failedStep || cause.error.code === 'RUN_CANCELLED')
+    )
+      reopened.add(cause.step);
+    else record.inputs.push(inputOf(cause));
+  }
+  record.activated = Math.min(record.activated, kept);
+  record.awaited = undefined;
+  return reopened;
+}

@@ -1,0 +1,313 @@
+/** Decides what executes each command of a workflow, and with which side effects. */
+import {
+  ATTEMPT_MS,
+  contractOf,
+  type Execution,
+  hashOf,
+  type LocalCall,
+} from '../../actors/index.ts';
+import {
+  decodeValue,
+  failure,
+  type Json,
+  NO_USAGE,
+  nearest,
+  plainCopy,
+  type Result,
+  type SkillManifest,
+  type SkillPackage,
+  success,
+  VALUE_TAG,
+} from '../../contracts/index.ts';
+import { isHeldHere } from '../../contracts/schemas.ts';
+import type { Attempt } from '../engine/attempt.ts';
+import type { CallTarget } from '../engine/live-step.ts';
+import { termsNow } from '../engine/run-args.ts';
+import type { RunContext } from '../engine/run-context.ts';
+import { traceOfAttempt } from '../history/run-trace.ts';
+import type { CommandRoute } from '../history/workflow-record.ts';
+import { codeKeyOf, codeOf, skillKeyOf } from './definition.ts';
+import type { Command, CommandOptions } from './guest-output.ts';
+
+type Effects = NonNullable<SkillManifest['effects']>;
+
+/** The host calls of a workflow. A `secret.get` is missing, because its answer would be stored. */
+const HOST_EFFECTS: Readonly<Record<string, Effects | 'declared'>> = {
+  'http.request': 'declared',
+  'kv.get': 'read',
+  'kv.entry': 'read',
+  'kv.set': 'idempotent',
+  'kv.delete': 'idempotent',
+  'llm.complete': 'idempotent',
+  'llm.embed': 'idempotent',
+  'memory.recall': 'read',
+  'memory.remember': 'declared',
+  'memory.forget': 'idempotent',
+  'notify.send': 'declared',
+};
+/** These built-in skills stand for waits, which a workflow has its own functions for. */
+const WAITS: readonly string[] = ['sleep', 'signal'];
+const ACTOR_TIMEOUT_MS = 60_000;
+
+/** Returns a package that only describes a call to the engine. */
+const described = (name: string, effects: Effects, isSandboxed = false): SkillPackage => ({
+  manifest: {
+    name,
+    version: '1.0.0',
+    description: name,
+    input: true,
+    output: true,
+    effects,
+    ...(isSandboxed ? {} : { sandbox: false }),
+  },
+  source: '',
+  contentHash: '',
+});
+
+/** Returns the side effects of a workflow's host call, or undefined if there is no such call. */
+export function effectsOfHostCall(
+  name: string,
+  args: Json,
+  { effects = 'once' }: SkillManifest,
+): Effects | undefined {
+  const listed = Object.hasOwn(HOST_EFFECTS, name) ? HOST_EFFECTS[name] : undefined;
+  if (listed !== 'declared') return listed;
+  const { method } = Object(Object(args)[0]) as { readonly method?: string | null };
+  return name === 'http.request' && /^(GET|HEAD)$/i.test(method ?? 'GET') ? 'read' : effects;
+}
+
+export class CallTargets {
+  /** The tools that the node had when the run started. One that is gone now pauses the run. */
+  knownTools: ReadonlySet<string> = new Set();
+  readonly #run: RunContext;
+  readonly #code: SkillPackage;
+  readonly #skills: Map<string, SkillPackage>;
+  /** The attempts of tools and actors that are executing, by step. */
+  readonly #executing = new Map<string, AbortController>();
+
+  constructor(run: RunContext) {
+    this.#run = run;
+    this.#code = codeOf(run.args);
+    this.#skills = new Map(run.args.skills);
+  }
+
+  routeOf({ kind, target }: Command): CommandRoute {
+    if (kind === 'sleep') return 'timer';
+    if (kind !== 'call') return kind === 'sibling' ? 'workflow' : kind;
+    const { workflows, runId } = this.#run.args;
+    if (this.knownTools.has(target) || workflows.tools.find(target, runId)) return 'tool';
+    const found = this.#findLocally(target);
+    return found.ok && found.value.manifest.workflow ? 'workflow' : 'skill';
+  }
+
+  /**
+   * Returns the target of a command, at once unless other nodes must be asked. Fails with the error of
+   * the call, or with TOOL_MISSING.
+   */
+  of(
+    via: CommandRoute,
+    command: Command,
+    options: CommandOptions,
+  ): Result<CallTarget> | Promise<Result<SkillPackage>> {
+    const { target, input } = command;
+    const needsSkill = options.verify ?? options.place;
+    if ((options.detached && via !== 'workflow') || (needsSkill && via !== 'skill')) {
+      const [found, expected] = needsSkill
+        ? ['verify or place', 'skill']
+        : ['detached', 'workflow'];
+      const argument = `options of the call to ${target}`;
+      return failure('ARGUMENT_INVALID', {
+        argument,
+        found,
+        expected: `that only for a ${expected}`,
+      });
+    }
+    if (via === 'tool') return this.#tool(target, input);
+    if (via === 'gate') return this.#gate(target, input);
+    if (via === 'workflow') return this.#child(command, options);
+    const plain = plainInput(command);
+    if (!plain.ok) return plain;
+    if (via === 'actor') return this.#actor(target, plain.value);
+    if (via === 'host') return this.#host(target, plain.value);
+    const { findElsewhere } = this.#run.args.lookup;
+    const found = this.#findLocally(target);
+    if (!found.ok && findElsewhere && !target.includes('/'))
+      return findElsewhere(target).then((other) => (other.ok ? other : found));
+    return found.ok ? this.#skill(found.value, target, plain.value, options) : found;
+  }
+
+  /** Makes the run use this package for a name from now on. */
+  pin(wanted: string, skill: SkillPackage): void {
+    if (this.#skills.has(wanted)) return;
+    this.#skills.set(wanted, skill);
+    const stored = this.#run.log.store(skill as unknown as Json, true);
+    this.#run.emit({ type: 'workflow.pinned', skills: { [wanted]: stored } });
+  }
+
+  /** Aborts the attempt of one step, or of all. */
+  abort(step?: string): void {
+    if (step !== undefined) return this.#executing.get(step)?.abort();
+    for (const each of this.#executing.values()) each.abort();
+  }
+
+  #keyOf(target: string): string {
+    return skillKeyOf(this.#run.args, target);
+  }
+
+  /** Code must not read the node's files, so a path is found only if it was resolved at the start. */
+  #findLocally(target: string): Result<SkillPackage> {
+    const known = this.#skills.get(this.#keyOf(target));
+    if (known) return success(known);
+    const { lookup, workflows, runId } = this.#run.args;
+    if (target.includes('/')) {
+      const reason =
+        'a path must be a literal in a workflow that runs from its file; otherwise add the skill and call it by name';
+      return failure('SKILL_REFUSED', { skill: target, reason });
+    }
+    const found = lookup.registry.find(target);
+    const tool = found.ok ? undefined : nearest(target, workflows.tools.names(runId));
+    return tool ? failure('SKILL_NOT_FOUND', { skill: target, nearest: tool }) : found;
+  }
+
+  #skill(
+    skill: SkillPackage,
+    target: string,
+    input: Json,
+    { verify, place }: CommandOptions,
+  ): Result<CallTarget> {
+    const { name, actor, sandbox, workflow, input: schema } = skill.manifest;
+    const refuse = (reason: string) => failure('SKILL_REFUSED', { skill: name, reason });
+    if (WAITS.includes(name)) return refuse(`a workflow uses ctx.${name} instead`);
+    if (actor && schema === false) return refuse('it is an actor, which ctx.actor calls');
+    if (workflow) return refuse('a child workflow must be installed on this node');
+    if (verify && (sandbox === false || !isHeldHere(skill)))
+      return refuse('verification needs a sandboxed skill that this node has');
+    if (place && !this.#run.args.lookup.findElsewhere)
+      return refuse('the call sets `place`, but this node is not in a cluster');
+    const wanted = this.#keyOf(target);
+    this.pin(wanted, skill);
+    return success({ skill, input, wanted });
+  }
+
+  #child({ kind, target, input }: Command, { detached }: CommandOptions): Result<CallTarget> {
+    if (this.#code.manifest.workflow?.sealed)
+      return failure('CAPABILITY_DENIED', {
+        capability: 'child',
+        reason: 'this code cannot start workflows',
+      });
+    const isSibling = kind === 'sibling';
+    const found = isSibling ? success(this.#code) : this.#findLocally(target);
+    if (!found.ok) return found;
+    const wanted = isSibling ? codeKeyOf(this.#run.args) : this.#keyOf(target);
+    this.pin(wanted, found.value);
+    const child = { isDetached: detached === true, ...(isSibling && { name: target }) };
+    return success({ skill: found.value, input, wanted, child });
+  }
+
+  #tool(name: string, input: Json): Result<CallTarget> {
+    const { workflows, runId } = this.#run.args;
+    const tool = workflows.tools.find(name, runId);
+    if (!tool) return failure('TOOL_MISSING', { tool: name });
+    return success({
+      skill: described(name, tool.effects ?? 'once'),
+      input,
+      wanted: name,
+      isSingleEffect: true,
+      ...(tool.effects === undefined && { retriesThrown: true }),
+      perform: (attempt) =>
+        this.#perform(attempt, ATTEMPT_MS, (call) => workflows.calls.tool(name, tool, input, call)),
+    });
+  }
+
+  #actor(kind: string, input: Json): Result<CallTarget> {
+    const { calls } = this.#run.args.workflows;
+    const contract = contractOf(this.#code.manifest, termsNow(this.#run.args));
+    if (!contract.ok) return contract;
+    return success({
+      skill: described(kind, 'idempotent'),
+      contract: contract.value,
+      input,
+      wanted: kind,
+      isSingleEffect: true,
+      perform: (attempt) =>
+        this.#perform(attempt, ACTOR_TIMEOUT_MS, (call) => calls.actor(kind, input, call)),
+    });
+  }
+
+  #gate(kind: string, input: Json): Result<CallTarget> {
+    const { args, record } = this.#run;
+    const contract = contractOf(this.#code.manifest, termsNow(args));
+    if (!contract.ok) return contract;
+    const enter = async () => args.workflows.flow?.enter(record.started, input) ?? success(true);
+    return success({
+      skill: described(kind, 'idempotent'),
+      contract: contract.value,
+      input,
+      wanted: kind,
+      perform: (attempt) => this.#perform(attempt, ACTOR_TIMEOUT_MS, enter),
+    });
+  }
+
+  #host(name: string, args: Json): Result<CallTarget> {
+    const { manifest } = this.#code;
+    const effects = effectsOfHostCall(name, args, manifest);
+    if (!effects || !Array.isArray(args))
+      return failure('HOST_CALL_INVALID', {
+        capability: name,
+        reason: 'a workflow has no such call',
+      });
+    const contract = contractOf(manifest, termsNow(this.#run.args));
+    if (!contract.ok) return contract;
+    return success({
+      skill: described(name, effects, true),
+      executes: this.#code,
+      contract: contract.value,
+      input: { name, args },
+      wanted: name,
+      isSingleEffect: true,
+    });
+  }
+
+  async #perform(
+    { step, call, attempt, startWallMs, contract, trace }: Attempt,
+    defaultTimeoutMs: number,
+    execute: (call: LocalCall) => Promise<Result<Json>>,
+  ): Promise<Execution> {
+    const { args, system, budget } = this.#run;
+    const { runId, tenant, correlationId, callerTrace } = args;
+    const abort = new AbortController();
+    this.#executing.set(step.id, abort);
+    const startMs = system.clock.monotonicMs();
+    const result = await execute({
+      caller: this.#code,
+      grants: contract.grants,
+      runId,
+      tenant,
+      correlationId,
+      attempt,
+      abort,
+      trace: traceOfAttempt(trace, { step: step.id, call }, attempt),
+      callerTrace,
+      task: `${runId}/${step.id}/${call}`,
+      timeoutMs: Math.min(step.timeoutMs ?? defaultTimeoutMs, budget.callLeftMs),
+    });
+    this.#executing.delete(step.id);
+    return {
+      result,
+      ...(result.ok && { outputHash: hashOf(result.value) }),
+      usage: { ...NO_USAGE, wallMs: system.clock.monotonicMs() - startMs },
+      tape: { seed: '', startWallMs, effects: [] },
+      limitTouched: false,
+      thread: system.thread,
+    };
+  }
+}
+
+/** Skills, actors and host calls take only JSON. Fails with VALUE_UNSUPPORTED. */
+export function plainInput({ input, target }: Pick<Command, 'input' | 'target'>): Result<Json> {
+  if (!JSON.stringify(input).includes(`"${VALUE_TAG}"`)) return success(input);
+  const copied = plainCopy(decodeValue(input));
+  if (copied.ok) return success(copied.value as Json);
+  const { pointer, found } = copied.mismatch;
+  return failure('VALUE_UNSUPPORTED', { of: `the input of ${target}`, pointer, found });
+}

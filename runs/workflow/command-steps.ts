@@ -1,0 +1,189 @@
+/** Executes the commands of a workflow as steps of its run, from their start or their recorded state. */
+import {
+  failure,
+  type Json,
+  LIMITS,
+  type Result,
+  type SkeinError,
+  type SkillPackage,
+  skeinError,
+  success,
+} from '../../contracts/index.ts';
+import { suppliedOutput } from '../engine/attempt.ts';
+import { type CallTarget, LiveStep } from '../engine/live-step.ts';
+import type { RunContext } from '../engine/run-context.ts';
+import type { CommandRoute, WorkflowRecord } from '../history/workflow-record.ts';
+import type { CallTargets } from './call-targets.ts';
+import { type Command, type CommandOptions, optionsOf } from './guest-output.ts';
+
+interface OpenStep {
+  readonly seq: number;
+  readonly via: CommandRoute;
+  readonly command: Command;
+  readonly options: Result<CommandOptions>;
+  readonly live: LiveStep;
+}
+
+const DATE_MS_MAX = 8.64e15;
+const NO_SKILLS: ReadonlyMap<string, SkillPackage> = new Map();
+const CANCELLED = skeinError('RUN_CANCELLED', { reason: 'its workflow no longer needs it' });
+
+/** Returns a step ID such as `charge-3`. The sequence number makes it unique. */
+function stepIdOf(target: string, seq: number): string {
+  const name = target.replace(/@.*|\.m?[jt]s$/, '').replace(/[^\w-]+/g, '_');
+  return `${name.replace(/^[^A-Za-z]+/, '').slice(0, 50) || 'call'}-${seq}`;
+}
+
+export class CommandSteps {
+  /** The outputs of steps that the code has not been given yet. */
+  readonly outputs = new Map<string, Json>();
+  readonly #run: RunContext;
+  readonly #history: WorkflowRecord;
+  readonly #targets: CallTargets;
+  readonly #open = new Map<number, OpenStep>();
+  /** The steps that have not been started in this incarnation. */
+  readonly #queued = new Set<OpenStep>();
+  readonly #inFlight = new Set<OpenStep>();
+  /** The open timers by deadline, and then in the order of their commands. */
+  readonly #timers: { readonly untilMs: number; readonly step: OpenStep }[] = [];
+  readonly #cancelled = new Set<number>();
+
+  constructor(run: RunContext, targets: CallTargets) {
+    this.#run = run;
+    this.#history = run.record.workflow as WorkflowRecord;
+    this.#targets = targets;
+  }
+
+  get hasCallsInFlight(): boolean {
+    return this.#inFlight.size > 0;
+  }
+
+  /** The deadline of the next timer. */
+  get nextTimerMs(): number | undefined {
+    return this.#timers[0]?.untilMs;
+  }
+
+  /** Records a new command as a step. */
+  add(command: Command, digest: string): void {
+    const seq = this.#history.commands.size + 1;
+    const { target } = command;
+    const step = stepIdOf(target, seq);
+    const via = this.#targets.routeOf(command);
+    const stored = this.#run.log.store(command as unknown as Json);
+    this.#run.emit({
+      type: 'step.started',
+      step,
+      calls: 1,
+      command: { via, target, digest, stored },
+    });
+    this.open(step, command);
+  }
+
+  /** Queues a recorded step that has not ended. */
+  open(id: string, command: Command): void {
+    const { seq = 0, via = 'skill' } = this.#history.commands.get(id) ?? {};
+    const options = optionsOf(command);
+    const { detached: _, ...settings } = options.ok ? options.value : {};
+    const step = { id, skill: command.target, ...settings };
+    const live = new LiveStep(step, NO_SKILLS, { input: null, steps: {} }, this.#run.system.clock);
+    const open = { seq, via, command, options, live };
+    if (this.#cancelled.has(seq)) live.cancellation = CANCELLED;
+    this.#open.set(seq, open);
+    if (via === 'timer') this.#addTimer(open);
+    else this.#queued.add(open);
+  }
+
+  /** Ends the waits of steps whose results the code no longer wants. An attempt in flight finishes. */
+  cancel(seqs: readonly number[]): void {
+    for (const seq of seqs) {
+      if (this.#cancelled.has(seq)) continue;
+      this.#cancelled.add(seq);
+      const { live } = this.#open.get(seq) ?? {};
+      if (!live) continue;
+      live.cancellation = CANCELLED;
+      this.#targets.abort(live.step.id);
+      live.interruptWait?.();
+    }
+  }
+
+  /** Fires the timers that are due, and starts as many calls as may be in flight. */
+  advance(): void {
+    const run = this.#run;
+    while ((this.nextTimerMs ?? Infinity) <= run.nowMs) {
+      const { live } = (this.#timers[0] as { readonly step: OpenStep }).step;
+      run.emit(suppliedOutput({ step: live.step, call: 0, skill: 'sleep' }, 1, { value: null }));
+      this.complete(live, success(null));
+    }
+    for (const step of this.#queued) {
+      if (run.isResting || run.isOver || this.#inFlight.size >= LIMITS.workflowCallsInFlight)
+        return;
+      this.#queued.delete(step);
+      if (step.via !== 'workflow') this.#inFlight.add(step);
+      this.#start(step);
+    }
+  }
+
+  /** Records the end of a step, which makes its result the next input of the code. */
+  complete(live: LiveStep, result: Result<Json>): void {
+    const { id } = live.step;
+    const step = this.#open.get(this.#history.commands.get(id)?.seq ?? 0);
+    if (!step) return;
+    this.#open.delete(step.seq);
+    this.#inFlight.delete(step);
+    if (step.via === 'timer')
+      this.#timers.splice(
+        this.#timers.findIndex((timer) => timer.step === step),
+        1,
+      );
+    if (!result.ok) return this.#run.emit({ type: 'step.failed', step: id, error: result.error });
+    this.outputs.set(id, result.value);
+    this.#run.emit({ type: 'step.succeeded', step: id, elapsedMs: live.elapsedMs });
+  }
+
+  #addTimer(step: OpenStep): void {
+    const { live, command } = step;
+    const untilMs = Math.max(0, Math.min(Number(command.input) || 0, DATE_MS_MAX));
+    const at = this.#timers.findLastIndex((timer) => timer.untilMs <= untilMs) + 1;
+    this.#timers.splice(at, 0, { untilMs, step });
+    const wait = { kind: 'time', untilMs } as const;
+    if (!this.#run.recordOf(live.step.id, 0))
+      this.#run.emit({ type: 'step.paused', step: live.step.id, call: 0, wait });
+    live.interruptWait = () => this.complete(live, { ok: false, error: CANCELLED });
+    if (live.cancellation) live.interruptWait();
+  }
+
+  #start(step: OpenStep): void {
+    const run = this.#run;
+    const { live, options, via, command } = step;
+    const before = run.recordOf(live.step.id, 0);
+    if (before?.state === 'done')
+      return run.after(run.log.load(before.output ?? { value: null }), (output) =>
+        output.ok ? this.complete(live, output) : run.interrupt(output.error),
+      );
+    const error = before ? before.state === 'failed' && before.error : live.cancellation;
+    if (error) return this.complete(live, { ok: false, error });
+    if (!options.ok) return this.complete(live, options);
+    const target = this.#targets.of(via, command, options.value);
+    if (!(target instanceof Promise)) return this.#call(live, target);
+    run.after(target, (found) => {
+      if (!found.ok) return this.complete(live, found);
+      this.#targets.pin(command.target, found.value);
+      this.#start(step);
+    });
+  }
+
+  #call(live: LiveStep, target: Result<CallTarget>): void {
+    if (target.ok) return this.#run.startCall(live, 0, target.value);
+    const { error } = target;
+    // The code must not take a function that is missing after a restart for a failure of the call.
+    if (error.code !== 'TOOL_MISSING') this.complete(live, target);
+    else if (live.cancellation) this.complete(live, this.#cancelledWithoutTool(live, error));
+    else this.#run.pause('a missing tool', { spent: error });
+  }
+
+  #cancelledWithoutTool({ step }: LiveStep, missing: SkeinError): Result<never> {
+    return this.#run.recordOf(step.id, 0)?.state === 'running'
+      ? failure('EFFECT_UNKNOWN', { skill: step.skill, reason: missing.message })
+      : { ok: false, error: CANCELLED };
+  }
+}

@@ -1,0 +1,123 @@
+/** The definitions of runs that execute workflow code, and the labels that relate such runs. */
+import { posix } from 'node:path';
+import {
+  type Budget,
+  failure,
+  type Json,
+  LIMITS,
+  type Plan,
+  type Result,
+  type RunId,
+  type SkillPackage,
+  success,
+} from '../../contracts/index.ts';
+import type { RelatedDefinition, RunDefinition } from '../engine/run-args.ts';
+
+/** The run that started a child workflow, and the number of its ancestors. */
+export const PARENT_LABEL = 'skein/parent';
+const DEPTH_LABEL = 'skein/depth';
+/** The first run of a workflow that has continued as new. */
+export const FIRST_LABEL = 'skein/first';
+/** Marks the runs of a package that uses flow control. */
+export const FLOW_LABEL = 'skein/flow';
+/** Only the engine sets these labels, because signals and results follow them. */
+export const ENGINE_LABELS: readonly string[] = [
+  PARENT_LABEL,
+  DEPTH_LABEL,
+  FIRST_LABEL,
+  FLOW_LABEL,
+];
+
+/** Returns the plan that stands for a workflow. Its only step names the package. */
+export function workflowPlan(
+  name: string,
+  wanted: string,
+  { budget, labels: given, flow }: Pick<Plan, 'budget' | 'labels'> & { readonly flow?: true },
+): Plan {
+  const labels = { ...given, ...(flow && { [FLOW_LABEL]: 'true' }) };
+  return {
+    plan: name,
+    steps: [{ id: 'workflow', skill: wanted, input: '${input}' }],
+    ...(budget && { budget }),
+    ...(Object.keys(labels).length > 0 && { labels }),
+  };
+}
+
+/** Returns the name or path under which a run's `skills` has its own code. */
+export const codeKeyOf = ({ plan }: Pick<RunDefinition, 'plan'>): string =>
+  plan.steps[0]?.skill ?? '';
+
+/** Returns the package with a run's own code. */
+export const codeOf = (definition: Pick<RunDefinition, 'plan' | 'skills'>): SkillPackage =>
+  definition.skills.get(codeKeyOf(definition)) as SkillPackage;
+
+/** Returns the key in a run's `skills` of the skill or workflow that a command names. */
+export const skillKeyOf = (definition: Pick<RunDefinition, 'plan'>, target: string): string =>
+  target.includes('/') ? usedPath(codeKeyOf(definition), target) : target;
+
+/** Returns the key in a run's `skills` of a path that the workflow file `user` calls. */
+export function usedPath(user: string, path: string): string {
+  const joined = posix.join(posix.dirname(user), path);
+  return joined.startsWith('/') || joined.startsWith('../') ? joined : `./${joined}`;
+}
+
+export interface Child {
+  readonly runId: RunId;
+  readonly name: string;
+  readonly wanted: string;
+  readonly skill: SkillPackage;
+  readonly input: Json;
+}
+
+/**
+ * Returns the definition of a child. It has its parent's grants and limits, and a budget no larger
+ * than its parent's. Fails with WORKFLOW_LIMIT_EXCEEDED.
+ */
+export function childDefinition(
+  { runId: parent, plan, skills, terms, tenant, folder, callerTrace }: RunDefinition,
+  { runId, name, wanted, skill, input }: Child,
+): Result<RelatedDefinition> {
+  const depth = Number(plan.labels?.[DEPTH_LABEL] ?? 0) + 1;
+  if (depth > LIMITS.workflowDepth) {
+    const limit = { limit: LIMITS.workflowDepth, unit: 'levels of child workflows' };
+    return failure('WORKFLOW_LIMIT_EXCEEDED', { workflow: plan.plan, ...limit });
+  }
+  const labels = { [PARENT_LABEL]: parent, [DEPTH_LABEL]: String(depth) };
+  const budget = tighter(skill.manifest.workflow?.budget, plan.budget);
+  const paths = [...skills].filter(([key]) => key.includes('/'));
+  const { origin: _, ...inherited } = terms;
+  return success({
+    runId,
+    tenant,
+    folder,
+    input,
+    workflow: name,
+    terms: inherited,
+    callerTrace,
+    plan: workflowPlan(name, wanted, { ...skill.manifest.workflow, budget, labels }),
+    skills: new Map([...(skill.manifest.workflow?.uses ? paths : []), [wanted, skill]]),
+  });
+}
+
+function tighter(own: Budget | undefined, inherited: Budget | undefined): Budget | undefined {
+  if (!own || !inherited) return own ?? inherited;
+  const limits = Object.entries({ ...inherited, ...own }).map(([name, value]) => {
+    const most = inherited[name as keyof Budget];
+    return [name, typeof most === 'number' ? Math.min(most, value as number) : value];
+  });
+  return Object.fromEntries(limits);
+}
+
+/** Returns the definition with which a workflow continues. It resolves the names of skills afresh. */
+export function continuationOf(
+  before: RunDefinition,
+  runId: RunId,
+  input: Json,
+): RelatedDefinition {
+  const { plan, skills, terms, tenant, folder, workflow, callerTrace } = before;
+  const { 'skein/request': _, ...kept } = plan.labels ?? {};
+  const labels = { [FIRST_LABEL]: before.runId, ...kept };
+  const own = [...skills].filter(([key]) => key.includes('/') || key === codeKeyOf(before));
+  const same = { terms, tenant, folder, workflow, callerTrace };
+  return { ...same, runId, input, plan: { ...plan, labels }, skills: new Map(own) };
+}

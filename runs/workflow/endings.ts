@@ -1,0 +1,71 @@
+/** Turns the ending of a workflow's code or query into a result. */
+import {
+  failure,
+  type Json,
+  type Result,
+  type SkillPackage,
+  success,
+  type WorkflowEnding,
+} from '../../contracts/index.ts';
+import { thrownError } from '../../sandbox/index.ts';
+import type { WorkflowRecord } from '../history/workflow-record.ts';
+
+/** A thrown value is stored in several events, so a larger one keeps only its name and message. */
+const THROWN_LENGTH_MAX = 32 * 1024;
+const RUNTIME_FRAME = /\n\s+at [^\n]*skein:workflow\.js[^\n]*/g;
+const POSITION = /\n\s+at (?:[^\n]* \()?([^\s()]+:\d+:\d+)/;
+
+/** Returns the result of an ending, with the step whose failure it is, if any. */
+export function resultOfEnding(
+  ending: WorkflowEnding,
+  workflow: string,
+  { code, history }: { readonly code: SkillPackage; readonly history: WorkflowRecord },
+): Result<Json> & { readonly step?: string } {
+  const refused = (reason: string) => failure('SKILL_REFUSED', { skill: workflow, reason });
+  switch (ending.kind) {
+    case 'value':
+      return success(ending.value);
+    case 'threw': {
+      const { stack: all, at: _, ...described } = thrownError(ending, code);
+      const stack = all?.replace(RUNTIME_FRAME, '');
+      const at = stack && POSITION.exec(stack)?.[1];
+      const { thrown } = ending;
+      const isSmall = thrown !== undefined && JSON.stringify(thrown).length <= THROWN_LENGTH_MAX;
+      const details = { ...(at && { at }), ...(stack && { stack }), ...(isSmall && { thrown }) };
+      return failure('WORKFLOW_THREW', { workflow, ...described, ...details });
+    }
+    case 'failed':
+      for (const { cause } of history.inputs)
+        if (cause.type === 'step.failed' && history.commands.get(cause.step)?.seq === ending.seq)
+          return { ok: false, error: cause.error, step: cause.step };
+      return refused('it reported the failure of a call that has not failed');
+    case 'cancelled':
+      return history.cancellation
+        ? { ok: false, error: history.cancellation }
+        : failure('RUN_CANCELLED', { reason: 'its code cancelled it' });
+    case 'unsupported': {
+      const { pointer, found } = ending;
+      return failure('VALUE_UNSUPPORTED', {
+        of: `a value of workflow ${workflow}`,
+        pointer,
+        found,
+      });
+    }
+    case 'input-invalid': {
+      const { pointer, expected } = ending;
+      const of = `workflow ${workflow}`;
+      return failure('INPUT_INVALID', {
+        of,
+        pointer,
+        found: 'an invalid value',
+        expected: `one that the schema accepts (${expected})`,
+      });
+    }
+    case 'stuck':
+      return failure('SKILL_NEVER_SETTLED', { skill: workflow });
+    case 'unknown':
+      return refused(`its file defines only these workflows at the top level: ${ending.known}`);
+    default:
+      return refused(`it may not end as ${ending.kind}`);
+  }
+}

@@ -1,0 +1,170 @@
+/** Parses and validates what a workflow's code sends, none of which is trusted. */
+import Type from 'typebox';
+import {
+  type Checked,
+  type CommandKind,
+  canonicalJson,
+  checkedCanonicalJson,
+  checker,
+  closed,
+  failure,
+  type Json,
+  type Result,
+  type Step,
+  success,
+  type WorkflowStatus,
+} from '../../contracts/index.ts';
+import { StepSchema } from '../../contracts/schemas.ts';
+import { commandDigest } from '../../sandbox/index.ts';
+
+/** Something that a workflow's code asks for. */
+export interface Command {
+  readonly kind: CommandKind;
+  readonly target: string;
+  readonly input: Json;
+  readonly options: Json;
+}
+
+export type CommandOptions = Pick<Step, 'retry' | 'timeoutMs' | 'verify' | 'place'> & {
+  readonly detached?: boolean;
+};
+
+export interface LogLine {
+  readonly level: 'debug' | 'info' | 'warn' | 'error';
+  readonly message: string;
+  readonly fields?: Json;
+}
+
+const oneOf = (...values: readonly string[]) => Type.Unsafe<string>({ enum: [...values] });
+const text = Type.String({ maxLength: 4_000 });
+const count = Type.Integer({ minimum: 0 });
+const value = Type.Unknown();
+const ending = (kind: string, fields = {}) => Type.Object({ kind: Type.Literal(kind), ...fields });
+const EndingSchema = Type.Union([
+  ending('value', { value }),
+  ending('threw', {
+    name: text,
+    message: text,
+    stack: Type.Optional(text),
+    properties: Type.Optional(Type.String()),
+  }),
+  ending('failed', { seq: count }),
+  ending('cancelled'),
+  ending('continued', { input: value, signals: Type.Array(count) }),
+  ending('unsupported', { pointer: text, found: text }),
+  ending('input-invalid', { pointer: text, expected: text }),
+  ending('stuck'),
+  ending('diverged', { seq: count }),
+  ending('unknown', { known: Type.Array(text, { maxItems: 1_000 }) }),
+]);
+const checkStatus = checker(
+  Type.Object({
+    signals: Type.Array(Type.String({ maxLength: 200 })),
+    cancelling: Type.Array(count),
+    ending: Type.Optional(EndingSchema),
+    answer: Type.Optional(EndingSchema),
+  }),
+);
+const checkCommand = checker(
+  Type.Tuple([
+    Type.Tuple([
+      oneOf('call', 'sibling', 'actor', 'host', 'sleep', 'gate'),
+      Type.String({ minLength: 1, maxLength: 200 }),
+      value,
+    ]),
+    value,
+  ]),
+);
+const checkLine = checker(
+  Type.Tuple([
+    oneOf('debug', 'info', 'warn', 'error'),
+    Type.String(),
+    Type.Union([Type.String(), Type.Null()]),
+  ]),
+);
+const checkAny = checker(value);
+const { retry, timeoutMs, verify, place } = StepSchema.properties;
+const checkOptions = checker(
+  Type.Object({ retry, timeoutMs, verify, place, detached: Type.Optional(Type.Boolean()) }, closed),
+);
+
+function read<T>(json: string, check: (value: unknown) => Checked<T>, skill: string): Result<T> {
+  const refuse = (found: string) =>
+    failure('SKILL_OUTPUT_INVALID', { skill, pointer: '', found, expected: 'valid JSON' });
+  let parsed: unknown;
+  try {
+    parsed = JSON.parse(json);
+  } catch {
+    return refuse('a malformed message');
+  }
+  if (!checkedCanonicalJson(parsed, 'message').ok) return refuse('a value that cannot be stored');
+  const checked = check(parsed);
+  return checked.ok
+    ? success(checked.value)
+    : failure('SKILL_OUTPUT_INVALID', { skill, ...checked.mismatch });
+}
+
+/** Fails with SKILL_OUTPUT_INVALID. */
+export const readStatus = (json: string, workflow: string): Result<WorkflowStatus> =>
+  read(json, checkStatus, workflow) as Result<WorkflowStatus>;
+
+/** Fails with SKILL_OUTPUT_INVALID. */
+export function readCommand(
+  line: string,
+  workflow: string,
+): Result<{ readonly command: Command; readonly digest: string }> {
+  const parsed = read(`[${line.replace('\t', ',')}]`, checkCommand, workflow);
+  if (!parsed.ok) return parsed;
+  const [[kind, target, input], options] = parsed.value;
+  // The journal sorts keys, and a call that is repeated after a crash must get the very same input.
+  const sorted: Json = JSON.parse(canonicalJson(input as Json));
+  const command = { kind, target, input: sorted, options } as Command;
+  return success({ command, digest: commandDigest(line) });
+}
+
+/** Returns the options of a command, or ARGUMENT_INVALID, with which its call then fails. */
+export function optionsOf({ options, target }: Command): Result<CommandOptions> {
+  const checked = checkOptions(options);
+  const argument = `options of the call to ${target}`;
+  if (!checked.ok) {
+    const option = `${checked.mismatch.pointer.slice(1)} in the ${argument}`;
+    // The runtime sends `timeout` in milliseconds, and `detached` belongs to `ctx.child`.
+    const asWritten = (text: string) =>
+      text.replace('timeoutMs', 'timeout').replace(', detached', '');
+    const { found, expected } = checked.mismatch;
+    return failure('ARGUMENT_INVALID', {
+      argument: asWritten(option),
+      found,
+      expected: asWritten(expected),
+    });
+  }
+  const { replicas, quorum, confidence } = checked.value.verify ?? {};
+  const isPaired = replicas === undefined ? !quorum : (quorum ?? Infinity) <= replicas;
+  if (
+    checked.value.verify &&
+    !(isPaired && (replicas === undefined) !== (confidence === undefined))
+  ) {
+    const expected = 'replicas with a quorum of at most that many, or a confidence';
+    return failure('ARGUMENT_INVALID', {
+      argument,
+      pointer: '/verify',
+      found: 'other settings',
+      expected,
+    });
+  }
+  if (checked.value.place?.peer ?? checked.value.place?.plan) {
+    const problem = { found: 'a peer cluster', expected: 'labels or elsewhere' };
+    return failure('ARGUMENT_INVALID', { argument, pointer: '/place', ...problem });
+  }
+  return success(checked.value);
+}
+
+/** Returns undefined for a malformed line. */
+export function readLogLine(json: string): LogLine | undefined {
+  const line = read(json, checkLine, '');
+  if (!line.ok) return undefined;
+  const [level, message, fieldsText] = line.value;
+  const parsed = fieldsText === null ? undefined : read(fieldsText, checkAny, '');
+  const fields = parsed && { fields: (parsed.ok ? parsed.value : fieldsText) as Json };
+  return { level: level as LogLine['level'], message, ...fields };
+}

@@ -1,0 +1,142 @@
+/** The operations on runs of workflow code that replay their histories: queries and upgrades. */
+import {
+  checkedCanonicalJson,
+  type Failure,
+  failure,
+  type Journal,
+  type Json,
+  type Result,
+  type RunId,
+  type SkillPackage,
+  success,
+} from '../../contracts/index.ts';
+import type { ActorSystem } from '../../kernel/index.ts';
+import { type Contents, loadValue, type StoredValue } from '../../store/index.ts';
+import type { NodeRuns } from '../engine/node-runs.ts';
+import { findSkills, type PrepareParts } from '../engine/prepare-run.ts';
+import type { WorkflowParts } from '../engine/run-args.ts';
+import type { RunControl } from '../engine/run-control.ts';
+import { type LoadedRun, loadRun } from '../history/load-run.ts';
+import { codeOf } from './definition.ts';
+import { resultOfEnding } from './endings.ts';
+import { type Progress, WorkflowInstance } from './workflow-instance.ts';
+
+export interface WorkflowControlParts extends PrepareParts {
+  readonly system: ActorSystem;
+  readonly journal: Journal;
+  readonly contents: Contents;
+  readonly runs: NodeRuns;
+  readonly workflows: Pick<WorkflowParts, 'sandbox'>;
+}
+
+export class WorkflowControl {
+  readonly #parts: WorkflowControlParts;
+
+  constructor(parts: WorkflowControlParts) {
+    this.#parts = parts;
+  }
+
+  /** The query runs in an instance of its own, so it neither wakes nor changes the run. */
+  readonly query: RunControl['query'] = async (id, name, input = null) => {
+    const storable = checkedCanonicalJson(input, 'input');
+    const query = storable.ok ? checkedCanonicalJson([name, input], 'name') : storable;
+    if (!query.ok) return query;
+    const latest = await this.#parts.runs.related.latest(id);
+    const run = latest.ok ? await this.#load(latest.value.runId, 'query') : latest;
+    if (!run.ok) return run;
+    const { definition, past } = run.value;
+    const history = past.record.workflow as NonNullable<typeof past.record.workflow>;
+    // The answer reflects every acknowledged signal, even if the run itself has not handled it yet.
+    const nowMs = Math.floor(this.#parts.system.clock.wallMs());
+    for (const each of history.inputs.slice(history.activated)) each.nowMs = nowMs;
+    const length = past.record.outcome ? Math.max(1, history.activated) : history.inputs.length;
+    const replayed = await this.#replay(run.value, length, query.value);
+    if (!replayed.ok) return replayed;
+    const { answer, ending = { kind: 'stuck' } as const } = replayed.value.status;
+    if (answer?.kind === 'unknown')
+      return failure('QUERY_NOT_FOUND', {
+        runId: definition.runId,
+        query: name,
+        known: answer.known,
+      });
+    const code = codeOf(definition);
+    const result = resultOfEnding(answer ?? ending, definition.plan.plan, { code, history });
+    return result.ok ? success(result.value) : { ok: false, error: result.error };
+  };
+
+  readonly upgrade: RunControl['upgrade'] = (id, { by }) => {
+    const { runs } = this.#parts;
+    return runs.related.atLatest(id, async ({ runId, state }) => {
+      if (state === 'succeeded' || state === 'failed')
+        return failure('RUN_CONFLICT', { runId, state, wish: 'upgrade' });
+      const upgraded = await runs.events.appendAtRest(runId, async () => {
+        const run = await this.#load(runId, 'upgrade');
+        const skills = run.ok ? await this.currentSkills(run.value) : run;
+        return skills.ok ? success({ type: 'run.upgraded', by, skills: skills.value }) : skills;
+      });
+      runs.resume([runId]);
+      return upgraded;
+    });
+  };
+
+  /**
+   * Resolves and stores the current versions of a run's code and of the skills that it has called.
+   * Fails with WORKFLOW_DIVERGED unless that code replays the run's history without a difference.
+   */
+  async currentSkills(run: LoadedRun): Promise<Result<Readonly<Record<string, StoredValue>>>> {
+    const { definition } = run;
+    const found = await findSkills(definition.plan, definition.folder, this.#parts);
+    if (!found.ok) return found;
+    const skills = new Map<string, SkillPackage>(found.value);
+    for (const wanted of definition.skills.keys()) {
+      const newest = skills.has(wanted) ? undefined : this.#parts.registry.find(wanted);
+      if (newest?.ok) skills.set(wanted, newest.value);
+    }
+    const problem = await this.replayProblem({ ...run, definition: { ...definition, skills } });
+    if (problem) return problem;
+    const stored: Record<string, StoredValue> = {};
+    for (const [wanted, skill] of skills) {
+      const kept = this.#parts.contents.store(skill as unknown as Json);
+      const written = await kept.written;
+      if (written?.ok === false) return written;
+      stored[wanted] = kept.stored;
+    }
+    return success(stored);
+  }
+
+  /** Returns why the code of a run cannot follow its history, such as WORKFLOW_DIVERGED. */
+  async replayProblem(run: LoadedRun): Promise<Failure | undefined> {
+    const replayed = await this.#replay(run, Math.max(1, run.past.record.workflow?.activated ?? 0));
+    return replayed.ok ? notLoadable(run, replayed.value) : replayed;
+  }
+
+  async #load(runId: RunId, wish: string): Promise<Result<LoadedRun>> {
+    const loaded = await loadRun(runId, this.#parts.journal, true);
+    if (!loaded.ok) return loaded;
+    if (!loaded.value) return failure('RUN_NOT_FOUND', { runId });
+    if (loaded.value.past.record.workflow) return success(loaded.value);
+    return failure('RUN_CONFLICT', { runId, state: 'a plan', wish });
+  }
+
+  #replay({ definition, past }: LoadedRun, length: number, query?: string) {
+    const { workflows, journal } = this.#parts;
+    const instance = new WorkflowInstance({
+      sandbox: workflows.sandbox,
+      definition,
+      terms: definition.terms,
+      record: past.record,
+      load: async (stored, step = '') => {
+        const known = past.values.get(step)?.get(0);
+        return known === undefined ? loadValue(stored, journal) : success(known);
+      },
+    });
+    return instance.advance(length, query).finally(() => instance.close());
+  }
+}
+
+/** A history without commands cannot diverge, but the new file must still define the workflow. */
+function notLoadable({ definition }: LoadedRun, { status }: Progress): Failure | undefined {
+  if (status.ending?.kind !== 'unknown') return undefined;
+  const reason = 'the current file no longer defines the workflow';
+  return failure('SKILL_REFUSED', { skill: definition.plan.plan, reason });
+}

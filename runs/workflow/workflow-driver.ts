@@ -1,0 +1,297 @@
+/**
+ * Drives a run with workflow code. Results, timers, signals and cancellation become inputs in the
+ * order of the event history. The code gets them in activations, one at a time, and the commands that
+ * it issues become steps.
+ */
+import {
+  type Json,
+  LIMITS,
+  type Result,
+  type RunId,
+  type SkeinError,
+  skeinError,
+  sleep,
+  success,
+  type WorkflowEnding,
+} from '../../contracts/index.ts';
+import { printable } from '../../sandbox/index.ts';
+import type { StoredValue } from '../../store/index.ts';
+import { isOwnHalt } from '../engine/attempt.ts';
+import type { LiveStep } from '../engine/live-step.ts';
+import { termsNow } from '../engine/run-args.ts';
+import type { RunContext, RunDriver } from '../engine/run-context.ts';
+import { isTemporary } from '../engine/run-request.ts';
+import { CLOCK_CHECK_MS } from '../engine/waits.ts';
+import type { WorkflowRecord } from '../history/workflow-record.ts';
+import { CallTargets } from './call-targets.ts';
+import { CommandSteps } from './command-steps.ts';
+import { codeOf, continuationOf } from './definition.ts';
+import { resultOfEnding } from './endings.ts';
+import { type Command, readCommand, readLogLine } from './guest-output.ts';
+import { type Progress, WorkflowInstance } from './workflow-instance.ts';
+
+/** A run is not suspended for a timer that is due sooner than this. */
+const SUSPEND_MIN_MS = 2_000;
+/** A replay takes time, so a run with this many inputs stays in memory for a moment after each. */
+const LINGER_INPUTS = 32;
+const LINGER_MS_PER_INPUT = 2;
+/** How often an activation is tried while the sandbox is unavailable, before the run is paused. */
+const ACTIVATION_TRIES = 6;
+const ACTIVATION_RETRY_MS = 100;
+
+export class WorkflowDriver implements RunDriver {
+  readonly #run: RunContext;
+  readonly #name: string;
+  readonly #history: WorkflowRecord;
+  readonly #targets: CallTargets;
+  readonly #steps: CommandSteps;
+  readonly #instance: WorkflowInstance;
+  /** The steps that earlier incarnations left open. */
+  #inherited: readonly (readonly [id: string, command: Command])[] = [];
+  /** The signals that the code waits for. Undefined until it is known to have handled its inputs. */
+  #awaited: readonly string[] | undefined;
+  #isBusy = false;
+  #lingersUntilMs = 0;
+  /** The deadline that the run wakes for, and the monotonic time at which it does. */
+  #watched: { readonly untilMs: number; readonly checkAtMs: number } | undefined;
+  #output: ReturnType<RunDriver['output']> = success(null);
+
+  constructor(run: RunContext) {
+    const { args, record } = run;
+    this.#run = run;
+    this.#name = args.workflow ?? '';
+    this.#history = record.workflow as WorkflowRecord;
+    this.#awaited = this.#history.awaited;
+    this.#targets = new CallTargets(run);
+    this.#steps = new CommandSteps(run, this.#targets);
+    this.#instance = new WorkflowInstance({
+      sandbox: args.workflows.sandbox,
+      definition: args,
+      terms: termsNow(args),
+      record,
+      load: (stored, step) => this.#load(stored, step),
+    });
+  }
+
+  get hasOpenCalls(): boolean {
+    return this.#steps.hasCallsInFlight;
+  }
+
+  get keepsAwake(): boolean {
+    const { nowMs, system } = this.#run;
+    const isTimerNear = (this.#steps.nextTimerMs ?? Infinity) - nowMs < SUSPEND_MIN_MS;
+    return isTimerNear || system.clock.monotonicMs() < this.#lingersUntilMs;
+  }
+
+  begin(): void {
+    if (this.#history.activated === 0) return;
+    this.#work(this.#restore(), (restored) => {
+      if (!restored.ok) this.#fail(restored.error);
+    });
+  }
+
+  advance(): void {
+    const run = this.#run;
+    if (run.isOver || run.isResting) return;
+    if (this.#history.continued) return this.#isBusy ? undefined : this.#continue();
+    // Inherited steps resume once the code has seen its inputs, because it may cancel them.
+    if (this.#isBusy && this.#inherited.length > 0) return;
+    if (!this.#isBusy && !this.#hasWork) {
+      for (const [id, command] of this.#inherited) this.#steps.open(id, command);
+      this.#inherited = [];
+    }
+    this.#steps.advance();
+    if (run.isOver || run.isResting) return;
+    if (!this.#isBusy && this.#hasWork) this.#activate();
+    this.#watchNextTimer();
+    const lingerMs = this.#lingersUntilMs - run.system.clock.monotonicMs();
+    if (lingerMs > 0 && run.isWaiting) run.wakeIn('linger', lingerMs + 1);
+  }
+
+  completeCall(live: LiveStep, _index: number, result: Result<Json>): void {
+    this.#steps.complete(live, result);
+  }
+
+  suspend(): void {
+    if (this.#awaited && !this.#history.awaited)
+      this.#run.emit({ type: 'workflow.waiting', signals: this.#awaited });
+  }
+
+  output(): ReturnType<RunDriver['output']> {
+    return this.#output;
+  }
+
+  release(): void {
+    this.#instance.close();
+    this.#targets.abort();
+  }
+
+  #watchNextTimer(): void {
+    const run = this.#run;
+    const untilMs = this.#steps.nextTimerMs;
+    if (untilMs === undefined) return;
+    const nowMs = run.system.clock.monotonicMs();
+    const isWatched = untilMs === this.#watched?.untilMs && nowMs + 1 < this.#watched.checkAtMs;
+    if (isWatched && !run.isWaiting) return;
+    const delayMs = Math.min(Math.max(1, untilMs - run.nowMs), CLOCK_CHECK_MS);
+    this.#watched = { untilMs, checkAtMs: nowMs + delayMs };
+    run.wakeIn('timer', delayMs);
+  }
+
+  get #hasWork(): boolean {
+    return !this.#awaited || this.#history.activated < this.#history.inputs.length;
+  }
+
+  /** Awaits one piece of the driver's own work at a time. */
+  #work<T>(work: Promise<T>, act: (value: T) => void): void {
+    this.#isBusy = true;
+    this.#run.after(work, (value) => {
+      this.#isBusy = false;
+      act(value);
+    });
+  }
+
+  async #restore(): Promise<Result<void>> {
+    const { record, log } = this.#run;
+    const tools = await log.load(this.#history.tools ?? { value: [] });
+    if (!tools.ok) return tools;
+    this.#targets.knownTools = new Set(tools.value as readonly string[]);
+    const inherited: (readonly [string, Command])[] = [];
+    for (const [id, { stored }] of this.#history.commands) {
+      if (record.steps.get(id)?.state !== 'running') continue;
+      const command = await log.load(stored);
+      if (!command.ok) return command;
+      inherited.push([id, command.value as unknown as Command]);
+    }
+    this.#inherited = inherited;
+    return success(undefined);
+  }
+
+  async #load(stored: StoredValue, step = ''): Promise<Result<Json>> {
+    const { outputs } = this.#steps;
+    const known = outputs.get(step) ?? this.#run.args.past?.values.get(step)?.get(0);
+    outputs.delete(step);
+    if ('value' in stored) return success(stored.value);
+    if (known !== undefined) return success(known);
+    const error = await this.#run.durable();
+    return error ? { ok: false, error } : this.#run.log.load(stored);
+  }
+
+  #activate(): void {
+    const run = this.#run;
+    const { inputs, activated } = this.#history;
+    const { length } = inputs;
+    if (activated < length) {
+      const nowMs = Math.max(Math.floor(run.nowMs), inputs[activated - 1]?.nowMs ?? 0);
+      const names = activated === 0 ? run.args.workflows.tools.names(run.args.runId) : [];
+      const tools = names.length > 0 ? { tools: run.log.store(names) } : {};
+      if (activated === 0) this.#targets.knownTools = new Set(names);
+      run.emit({ type: 'workflow.activated', inputs: length, nowMs, ...tools });
+    }
+    this.#work(this.#advanceInstance(length), (progress) =>
+      progress.ok ? this.#apply(progress.value) : this.#fail(progress.error),
+    );
+  }
+
+  async #advanceInstance(length: number): Promise<Result<Progress>> {
+    for (let tries = 1; ; tries++) {
+      const progress = await this.#instance.advance(length);
+      const isFinal = progress.ok || !progress.error.retryable || progress.error.code === 'HALTED';
+      if (isFinal || tries === ACTIVATION_TRIES || this.#run.isResting) return progress;
+      await sleep(this.#run.system.timers, ACTIVATION_RETRY_MS * 2 ** tries);
+    }
+  }
+
+  /** Only a fault of the code fails the run. After any other, its history is still good. */
+  #fail(error: SkeinError): void {
+    const run = this.#run;
+    const needsOperator = error.code === 'WORKFLOW_DIVERGED' || error.retryable;
+    if (isOwnHalt(error) || isTemporary(error)) run.interrupt(error);
+    else if (!needsOperator || error.code === 'HALTED') run.end({ error });
+    else if (!run.isResting) run.pause('an error', { spent: error });
+  }
+
+  #apply({ commands, logs, status }: Progress): void {
+    const run = this.#run;
+    for (const line of logs) this.#log(line);
+    if (status.ending) return this.#end(status.ending);
+    if (this.#history.commands.size + commands.length > LIMITS.workflowEvents) {
+      const limit = { limit: LIMITS.workflowEvents, unit: 'calls and timers' };
+      return run.end({
+        error: skeinError('WORKFLOW_LIMIT_EXCEEDED', { workflow: this.#name, ...limit }),
+      });
+    }
+    for (const line of commands) {
+      const read = readCommand(line, this.#name);
+      if (!read.ok) return run.end({ error: read.error });
+      this.#steps.add(read.value.command, read.value.digest);
+    }
+    this.#steps.cancel(status.cancelling);
+    this.#awaited = status.signals;
+    // Operators see the awaited signals at once. A resumed run must replay to learn what is cancelled.
+    if (status.signals.length > 0 && status.cancelling.length === 0) this.suspend();
+    const { length } = this.#history.inputs;
+    const lingerMs = Math.min(SUSPEND_MIN_MS, length * LINGER_MS_PER_INPUT);
+    if (length >= LINGER_INPUTS) this.#lingersUntilMs = run.system.clock.monotonicMs() + lingerMs;
+  }
+
+  #log(json: string): void {
+    const line = readLogLine(json);
+    if (!line) return;
+    const { runId: run, correlationId, tenant, publish } = this.#run.args;
+    const { level, fields } = line;
+    const message = printable(line.message, LIMITS.skillLogBytes);
+    const own = fields === undefined ? {} : { fields };
+    this.#run.system.log[level](message, { run, correlationId, tenant, skill: this.#name, ...own });
+    publish({ type: 'skill.logged', step: 'workflow', call: 0, level, message, ...own });
+  }
+
+  #end(ending: WorkflowEnding): void {
+    const run = this.#run;
+    const history = this.#history;
+    const code = codeOf(run.args);
+    if (ending.kind === 'continued' && !code.manifest.workflow?.sealed) {
+      if (history.cancellation) return run.end({ error: history.cancellation });
+      const as = run.args.related.newRunId(run.args.runId);
+      const input = run.log.store(ending.input);
+      const { inputs, activated } = history;
+      const late = inputs.slice(activated).map((_, at) => activated + at);
+      return run.emit({
+        type: 'workflow.continued',
+        as,
+        input,
+        signals: [...ending.signals, ...late],
+      });
+    }
+    const { step, ...result } = resultOfEnding(ending, this.#name, { code, history });
+    if (!result.ok) return run.end({ error: result.error, ...(step && { step }) });
+    this.#output = result;
+    run.end(undefined);
+  }
+
+  #continue(): void {
+    this.#work(this.#startContinuation(), (started) => {
+      if (!started.ok) return this.#run.interrupt(started.error);
+      this.#output = { ...success(null), continuedAs: started.value };
+      this.#run.end(undefined);
+    });
+  }
+
+  async #startContinuation(): Promise<Result<RunId>> {
+    const { args } = this.#run;
+    const {
+      as,
+      input: stored,
+      signals,
+    } = this.#history.continued as NonNullable<WorkflowRecord['continued']>;
+    const error = await this.#run.durable();
+    const input = error ? ({ ok: false, error } as const) : await this.#load(stored);
+    if (!input.ok) return input;
+    const passedOn = [...new Set(signals)].flatMap((position) => {
+      const { cause } = this.#history.inputs[position] ?? {};
+      return cause?.type === 'run.signalled' ? [cause] : [];
+    });
+    const created = await args.related.create(continuationOf(args, as, input.value), passedOn);
+    return created.ok ? success(as) : created;
+  }
+}

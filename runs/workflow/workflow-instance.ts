@@ -1,0 +1,221 @@
+/**
+ * The node's side of one instance of a workflow's code. It gives the code the inputs of the run's
+ * history, starts over whenever the sandbox has lost the instance, and checks that a replay issues the
+ * recorded commands.
+ */
+import {
+  type ContractTerms,
+  contractOf,
+  type WorkflowSandbox,
+  type WorkflowSession,
+} from '../../actors/index.ts';
+import {
+  type Activation,
+  canonicalJson,
+  failure,
+  type Json,
+  LIMITS,
+  type Result,
+  success,
+  VALUE_TAG,
+  type WorkflowInput,
+  type WorkflowStatus,
+} from '../../contracts/index.ts';
+import { seedWords } from '../../sandbox/index.ts';
+import type { StoredValue } from '../../store/index.ts';
+import type { RunDefinition } from '../engine/run-args.ts';
+import type { RunRecord } from '../history/run-record.ts';
+import type { InputRecord, WorkflowRecord } from '../history/workflow-record.ts';
+import { codeOf, FIRST_LABEL } from './definition.ts';
+import { readStatus } from './guest-output.ts';
+
+export interface InstanceParts {
+  readonly sandbox: WorkflowSandbox;
+  readonly definition: Pick<
+    RunDefinition,
+    'runId' | 'tenant' | 'plan' | 'input' | 'skills' | 'workflow'
+  >;
+  readonly terms: ContractTerms;
+  readonly record: Pick<RunRecord, 'workflow' | 'steps'>;
+  /** Loads a value of the history. `step` is set if it is the output of one. */
+  readonly load: (stored: StoredValue, step?: string) => Promise<Result<Json>>;
+}
+
+/** What the code has done beyond its history. */
+export interface Progress {
+  readonly commands: readonly string[];
+  readonly logs: readonly string[];
+  readonly status: WorkflowStatus;
+}
+
+/** The most inputs in one activation. A replay is allowed CPU time for each, and new inputs share one limit. */
+const NEW_INPUTS_MAX = 500;
+const REPLAYED_INPUTS_MAX = 5_000;
+const ACTIVATION_BYTES = 4 * 1024 * 1024;
+const LOSSES_MAX = 8;
+
+export class WorkflowInstance {
+  readonly #parts: InstanceParts;
+  readonly #history: WorkflowRecord;
+  readonly #name: string;
+  readonly #seed: readonly number[];
+  readonly #inputs: Activation['inputs'][number][] = [];
+  #session: WorkflowSession | undefined;
+  #isClosed = false;
+  #bytes = 0;
+  /** The number of inputs that this or an earlier instance has handled. */
+  #handled: number;
+  /** The numbers of inputs and commands of the instance that the sandbox has. */
+  #delivered = 0;
+  #issued = 0;
+
+  constructor(parts: InstanceParts) {
+    const { definition, record } = parts;
+    this.#parts = parts;
+    this.#history = record.workflow as WorkflowRecord;
+    this.#name = definition.workflow ?? '';
+    this.#seed = seedWords(this.#history.inherited?.seed ?? definition.runId);
+    this.#handled = this.#history.activated;
+  }
+
+  /**
+   * Gives the code the first `length` inputs, and then a query if there is one. Fails with
+   * WORKFLOW_DIVERGED, WORKFLOW_LIMIT_EXCEEDED, an error of the sandbox or an error of the journal.
+   */
+  async advance(length: number, query?: string): Promise<Result<Progress>> {
+    const loaded = await this.#loadInputs(length);
+    if (!loaded.ok) return loaded;
+    for (let losses = 0; losses <= LOSSES_MAX; losses++) {
+      const progress = await this.#deliver(query);
+      if (progress?.ok) this.#handled = length;
+      else this.#delivered = this.#issued = 0;
+      if (progress) return progress;
+    }
+    const reason = `the sandbox lost the instance of workflow ${this.#name} ${LOSSES_MAX} times`;
+    return failure('SANDBOX_UNAVAILABLE', { reason });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#session?.close();
+    this.#session = undefined;
+  }
+
+  #open(): Result<WorkflowSession> {
+    if (this.#isClosed) return failure('RUN_CANCELLED', { reason: 'the run has stopped' });
+    if (this.#session) return success(this.#session);
+    const { sandbox, definition, terms } = this.#parts;
+    const skill = codeOf(definition);
+    const contract = contractOf(skill.manifest, terms);
+    if (!contract.ok) return contract;
+    this.#session = sandbox.open({ skill, tenant: definition.tenant, contract: contract.value });
+    return success(this.#session);
+  }
+
+  /** Returns undefined if the sandbox has lost the instance. */
+  async #deliver(query: string | undefined): Promise<Result<Progress> | undefined> {
+    const recorded = this.#history.commands.size;
+    const digests = this.#issued < recorded ? [...this.#history.commands.values()] : [];
+    const [commands, logs]: [string[], string[]] = [[], []];
+    for (;;) {
+      const session = this.#open();
+      if (!session.ok) return session;
+      const next = this.#nextActivation();
+      const isLast = next.from + next.inputs.length === this.#inputs.length;
+      const asked = isLast && query !== undefined ? { query } : {};
+      const report = await session.value.activate({ ...next, ...asked, recorded });
+      if (!report.ok || !report.value) return report.ok ? undefined : report;
+      this.#delivered += next.inputs.length;
+      for (const command of report.value.commands) {
+        if (++this.#issued > recorded) commands.push(command);
+        else if (command !== digests[this.#issued - 1]?.digest)
+          return this.#diverged(this.#issued, 'another call or another input');
+      }
+      for (const line of report.value.logs) logs.push(line);
+      const status = readStatus(report.value.status, this.#name);
+      if (!status.ok) return status;
+      const { ending } = status.value;
+      if (ending?.kind === 'diverged') return this.#diverged(ending.seq, 'nothing in time');
+      if (!isLast) continue;
+      if (this.#issued >= recorded) return success({ commands, logs, status: status.value });
+      const threw = ending?.kind === 'threw' && `nothing, because it throws ${ending.message}`;
+      return this.#diverged(this.#issued + 1, threw || 'nothing');
+    }
+  }
+
+  #nextActivation(): Pick<Activation, 'from' | 'inputs' | 'seed' | 'isReplay'> {
+    const from = this.#delivered;
+    const isReplay = from < this.#handled;
+    const last = isReplay
+      ? Math.min(this.#handled, from + REPLAYED_INPUTS_MAX)
+      : from + NEW_INPUTS_MAX;
+    const inputs: Activation['inputs'][number][] = [];
+    let bytes = 0;
+    for (const input of this.#inputs.slice(from, last)) {
+      bytes += input[1].length;
+      if (bytes > ACTIVATION_BYTES && inputs.length > 0) break;
+      inputs.push(input);
+    }
+    return { from, inputs, isReplay, seed: this.#seed };
+  }
+
+  #diverged(command: number, found: string): Result<never> {
+    const [step, recorded] = [...this.#history.commands][command - 1] ?? [];
+    const expected = recorded ? `${recorded.target} (step ${step})` : 'no such command';
+    return failure('WORKFLOW_DIVERGED', { workflow: this.#name, command, found, expected });
+  }
+
+  async #loadInputs(length: number): Promise<Result<void>> {
+    for (const { cause, nowMs } of this.#history.inputs.slice(this.#inputs.length, length)) {
+      const input = await this.#inputFor(cause);
+      if (!input.ok) return input;
+      // The journal does not keep the order of keys, so the code always gets them sorted.
+      const json = canonicalJson(input.value);
+      this.#bytes += json.length;
+      this.#inputs.push([nowMs, json]);
+    }
+    if (this.#bytes <= LIMITS.workflowHistoryBytes) return success(undefined);
+    const limit = { limit: LIMITS.workflowHistoryBytes, unit: 'bytes of results and signals' };
+    return failure('WORKFLOW_LIMIT_EXCEEDED', { workflow: this.#name, ...limit });
+  }
+
+  async #inputFor(cause: InputRecord['cause']): Promise<Result<WorkflowInput>> {
+    const { definition, record, load } = this.#parts;
+    const { input } = definition;
+    const { runId } = this.#history.inherited ?? definition;
+    if (cause.type === 'run.started') {
+      const isContinuation =
+        definition.plan.labels?.[FIRST_LABEL] ?? this.#history.inherited?.isContinuation;
+      const continued = isContinuation ? { isContinuation: true as const } : {};
+      return success({ kind: 'start', workflow: this.#name, runId, input, ...continued });
+    }
+    if (cause.type === 'run.cancelling')
+      return success({ kind: 'cancel', message: cause.error.message });
+    if (cause.type === 'run.signalled') {
+      const value = await load(cause.value);
+      return value.ok ? success({ kind: 'signal', name: cause.name, value: value.value }) : value;
+    }
+    const { seq = 0, via } = this.#history.commands.get(cause.step) ?? {};
+    if (cause.type === 'step.failed') return success({ kind: 'failure', seq, error: cause.error });
+    const { output = { value: null } } = record.steps.get(cause.step)?.called.get(0) ?? {};
+    const loaded = await load(output, cause.step);
+    if (!loaded.ok) return loaded;
+    const isEncoded = via === 'tool' || via === 'workflow';
+    return success({
+      kind: 'result',
+      seq,
+      value: isEncoded ? loaded.value : escaped(loaded.value),
+    });
+  }
+}
+
+/** Keeps plain JSON that resembles an encoded value from being decoded. */
+function escaped(json: Json): Json {
+  if (!JSON.stringify(json).includes(`"${VALUE_TAG}"`)) return json;
+  if (Array.isArray(json)) return json.map(escaped);
+  if (typeof json !== 'object' || json === null) return json;
+  const entries = Object.entries(json).map(([key, value]) => [key, escaped(value)]);
+  return VALUE_TAG in json
+    ? { [VALUE_TAG]: 'Object', value: entries }
+    : Object.fromEntries(entries);
+}

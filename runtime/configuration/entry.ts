@@ -1,0 +1,74 @@
+/**
+ * The cluster's configuration is a set of named items: `policy`, `tenants`, `approvers`, `signers`,
+ * `schedules/NAME`, `keys/ID`, `skills/NAME@VERSION` and `promotions/NAME`. An item's content is
+ * text, and an entry describes its latest version.
+ */
+import { hash } from 'node:crypto';
+import Type, { type Static } from 'typebox';
+import { canonicalJson } from '../../contracts/index.ts';
+
+/** The sections that consist of one file. */
+export const DOCUMENTS = ['policy', 'tenants', 'approvers', 'signers'] as const;
+export type DocumentName = (typeof DOCUMENTS)[number];
+export type Section = DocumentName | 'schedules' | 'keys' | 'skills' | 'promotions';
+
+export const NAME_MAX = 300;
+const PREVIOUS_MAX = 50;
+
+const Hash = Type.String({ pattern: '^[0-9a-f]{64}$' });
+export const EntrySchema = Type.Object({
+  name: Type.String({ minLength: 1, maxLength: NAME_MAX }),
+  /** Follows the clock, so that it keeps increasing after the shared state has lost writes. */
+  version: Type.Integer({ minimum: 0, maximum: 2 ** 52 }),
+  /** Null if the item was removed. */
+  hash: Type.Union([Hash, Type.Null()]),
+  /** The hashes of earlier versions, by which a node recognises an outdated copy. */
+  previous: Type.Array(Hash),
+  /** The data directory whose file this version came from. Null if a command set it. */
+  origin: Type.Union([Type.String(), Type.Null()]),
+  isFromGuest: Type.Boolean(),
+  by: Type.String(),
+  atMs: Type.Number(),
+});
+export type Entry = Static<typeof EntrySchema>;
+
+/** The content of an item, with its hash. */
+export interface Item {
+  readonly hash: string;
+  readonly text: string;
+}
+
+/** The last version at which a node's own copy of an item was equal to the cluster's. */
+export type Base = Pick<Entry, 'version' | 'hash'>;
+
+export const sectionOf = (name: string): Section => name.split('/', 1)[0] as Section;
+/** Returns the part of a name after its section. */
+export const idOf = (name: string): string => name.slice(name.indexOf('/') + 1);
+export const isDocument = (name: string): name is DocumentName =>
+  DOCUMENTS.includes(name as DocumentName);
+/** These items are installed in the node's registry, which also stores their content. */
+export const isInRegistry = (name: string): boolean =>
+  ['skills', 'promotions'].includes(sectionOf(name));
+
+/** Hashes valid content. The layout of JSON does not count. */
+export function itemOf(name: string, text: string): Item {
+  if (isDocument(name)) return { hash: hash('sha256', text), text };
+  const value = JSON.parse(text);
+  const formatted = JSON.stringify(value, null, 2);
+  // Machines keep the same plan in different folders.
+  if (sectionOf(name) === 'schedules') delete value.request.target.folder;
+  return { hash: hash('sha256', canonicalJson(value)), text: formatted };
+}
+
+/** Returns the entry that follows `before`. */
+export function nextEntry(
+  before: Entry | undefined,
+  change: Omit<Entry, 'version' | 'previous'>,
+): Entry {
+  const previous = [...(before?.previous ?? []), ...(before?.hash ? [before.hash] : [])];
+  return {
+    ...change,
+    version: Math.max((before?.version ?? 0) + 1, change.atMs),
+    previous: previous.slice(-PREVIOUS_MAX),
+  };
+}

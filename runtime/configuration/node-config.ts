@@ -1,0 +1,416 @@
+/**
+ * The configuration of a node. It reconciles whenever a file or the cluster's state changes, saves
+ * the result, and serves the commands that change the configuration.
+ */
+import { dirname } from 'node:path';
+import { isInCluster, readClusterJson } from '../../cluster/index.ts';
+import {
+  failure,
+  type Journal,
+  limitConcurrency,
+  type Result,
+  reasonOf,
+  sleep,
+  success,
+  type TimerHandle,
+  within,
+} from '../../contracts/index.ts';
+import { groupDirOf, nodeIdIn } from '../../data-directory/index.ts';
+import type { ActorSystem } from '../../kernel/index.ts';
+import type { Schedule, Schedules } from '../../runs/index.ts';
+import type { Cluster } from '../cluster/open-cluster.ts';
+import { KEYS_RECHECK_MS } from '../config/api-keys-file.ts';
+import type { NodeOptions } from '../node-options.ts';
+import { auditTo } from '../policy/audit-operator.ts';
+import { type ApplyReport, type ApplyRequest, planApply } from './apply.ts';
+import { auditEventOf } from './config-audit.ts';
+import { type CachedItem, type ConfigCache, writeCache } from './config-cache.ts';
+import type { ConfigControl, ConfigView } from './config-control.ts';
+import {
+  ConfigPeers,
+  type ConfigPeersParts,
+  type NodeReach,
+  type Versions,
+} from './config-peers.ts';
+import { type DocumentName, idOf, sectionOf } from './entry.ts';
+import { LocalInputs } from './local-inputs.ts';
+import { Reconciler } from './reconciler.ts';
+import type { RegistryItems } from './registry-items.ts';
+import type { ConfigRole } from './rules.ts';
+import { configUnavailable, SharedEntries } from './shared-entries.ts';
+
+export interface NodeConfigParts extends Pick<ConfigPeersParts, 'membership' | 'rateOf'> {
+  readonly system: ActorSystem;
+  readonly options: NodeOptions;
+  readonly cluster: Cluster | undefined;
+  readonly cache: ConfigCache | undefined;
+  readonly journal: Journal;
+  readonly registry: RegistryItems;
+  /** Puts the configuration into effect. It is called after every reconciliation. */
+  readonly install: () => Promise<void>;
+}
+
+const POLL_MS = 300;
+const RETRY_MS = 2_000;
+/** The longest that startup waits for the cluster's configuration. */
+const FIRST_READ_MS = 10_000;
+
+export class NodeConfig implements ConfigControl {
+  readonly #parts: NodeConfigParts;
+  /** A simulated cluster has no ID, and shares no configuration. */
+  readonly #cluster: Cluster | undefined;
+  readonly #role: ConfigRole;
+  /** A temporary node, or one that runs outside its cluster, obeys the saved copy and changes nothing. */
+  readonly #isPassive: boolean;
+  readonly #inputs: LocalInputs;
+  readonly #reconciler: Reconciler;
+  readonly #peers: ConfigPeers;
+  readonly #serially = limitConcurrency(1);
+  readonly #firstRead = Promise.withResolvers<void>();
+  #shared: SharedEntries | undefined;
+  #opening: Promise<void> = Promise.resolve();
+  #hasRead: boolean;
+  #saved: string;
+  #schedules: Schedules;
+  #isQueued = false;
+  #retryAtMs = Number.POSITIVE_INFINITY;
+  #timer: TimerHandle | undefined;
+  #isClosed = false;
+
+  constructor(parts: NodeConfigParts) {
+    const { system, options, cache } = parts;
+    const { dataDir } = options;
+    const cluster = parts.cluster?.id === undefined ? undefined : parts.cluster;
+    const group = dataDir === 'memory' ? undefined : groupDirOf(dataDir);
+    const isAway = dataDir !== 'memory' && isInCluster(group ?? dataDir) && Boolean(cache?.cluster);
+    this.#parts = parts;
+    this.#cluster = cluster;
+    this.#role = roleIn(cluster);
+    this.#isPassive = !cluster && (options.resumesRuns === false || isAway);
+    this.#inputs = new LocalInputs(options);
+    this.#schedules = options.schedules ?? new Map();
+    const isCurrent = this.#isPassive || cache?.cluster === (cluster?.id ?? null);
+    const cached = isCurrent ? (cache?.items ?? []) : inheritedItems(cache, this.#role);
+    this.#hasRead = !cluster || isCurrent;
+    this.#saved = isCurrent || (!cache && !cluster) ? JSON.stringify(cached) : '';
+    const audit = auditTo(parts.journal, system.log);
+    this.#reconciler = new Reconciler(
+      {
+        role: this.#role,
+        origin: group === undefined ? system.node : nodeIdIn(group),
+        inputs: this.#inputs,
+        registry: cluster && parts.registry,
+        shared: () => this.#shared,
+        clock: system.clock,
+        onWritten: async (item, before) => {
+          const event = auditEventOf(item, before);
+          // A standalone node records its own policy file as `policy.loaded`.
+          const isRecorded = !cluster && item.entry.origin !== null && item.entry.name === 'policy';
+          if (event && !(isRecorded && item.entry.hash !== null)) await audit(event);
+        },
+      },
+      cached,
+    );
+    this.#peers = new ConfigPeers({
+      system,
+      memberKeysFile: cluster?.options.memberKeysFile,
+      membership: parts.membership,
+      rateOf: parts.rateOf,
+      confirm: (versions) => this.#confirm(versions),
+    });
+  }
+
+  /** Reads the files, and then the cluster's configuration if that is reachable. */
+  async start(): Promise<void> {
+    const { system } = this.#parts;
+    if (this.#isPassive) return this.#startPassive();
+    if (this.#parts.membership()) this.#peers.listen();
+    if (this.#cluster) {
+      this.#opening = this.#open(this.#cluster);
+      await within(system.timers, FIRST_READ_MS, this.#firstRead.promise);
+    }
+    await within(system.timers, FIRST_READ_MS, this.#reconcileNow());
+    if (this.#cluster || Object.keys(this.#inputs.files).length > 0) this.#schedulePoll();
+  }
+
+  /** Whether the node is in a cluster whose policy it has never read, and so must run nothing. */
+  get isPolicyUnknown(): boolean {
+    return !this.#hasRead && !this.#reconciler.isOwn('policy');
+  }
+
+  /** Returns the content that replaces the node's own file: null for none, undefined if the file applies. */
+  document(name: DocumentName): string | null | undefined {
+    const item = this.#reconciler.items.get(name);
+    return item?.isFollowed ? item.text : undefined;
+  }
+
+  get schedules(): Schedules {
+    return this.#schedules;
+  }
+
+  /** A node that merely lacks a schedule may be behind the cluster. */
+  isScheduleRemoved(name: string): boolean {
+    return !this.#cluster || this.#reconciler.items.get(`schedules/${name}`)?.entry.hash === null;
+  }
+
+  /** Whether this node gives the changes of its registry to a cluster. */
+  sharesRegistry(): boolean {
+    return this.#role === 'member' && !this.#reconciler.isOwn('skills');
+  }
+
+  /** Returns the hash of the cluster's version of a skill or lineage, if it applies to this node. */
+  sharedHash(name: string): string | undefined {
+    const { entry, isFollowed } = this.#reconciler.items.get(name) ?? {};
+    return (this.#cluster && isFollowed && entry?.hash) || undefined;
+  }
+
+  /**
+   * Changes the registry between two reconciliations, and then tells the cluster. If that is
+   * unreachable, it gets the change later.
+   */
+  changeRegistry<T>(name: string, change: () => Promise<Result<T>>): Promise<Result<T>> {
+    if (!this.sharesRegistry()) return change();
+    return this.#serially(async () => {
+      const changed = await change();
+      if (!changed.ok) return changed;
+      this.#reconciler.requested.add(name);
+      await this.#reconcile();
+      return changed;
+    });
+  }
+
+  /** Tells the cluster, in the background, about a change that the registry already has. */
+  registryChanged(name: string): void {
+    if (!this.sharesRegistry()) return;
+    this.#reconciler.requested.add(name);
+    this.#enqueue();
+  }
+
+  /** Takes in a file that was edited a moment ago. */
+  async refresh(): Promise<void> {
+    await this.#reconcileNow();
+  }
+
+  view(): ConfigView {
+    const { items, drift, isConnected } = this.#reconciler;
+    const invalid = this.#inputs.problems().map(([name, reason]) => ({ name, reason }));
+    return {
+      role: this.#role,
+      isConnected,
+      files: this.#inputs.files,
+      items: [...items.values()]
+        .flatMap(({ entry: { name, hash, by, atMs }, text }) =>
+          hash === null ? [] : [{ name, hash, by, atMs, text }],
+        )
+        .sort((a, b) => a.name.localeCompare(b.name)),
+      // The policy and the tenants have an alert of their own for an invalid file.
+      drift: [...drift, ...invalid.filter(({ name }) => name !== 'policy' && name !== 'tenants')],
+    };
+  }
+
+  async sync(names: readonly string[], by: string): Promise<Result<readonly NodeReach[]>> {
+    const reconciled = await this.#reconcileNow(by);
+    const shared = names.filter((name) => !this.#reconciler.isOwn(name));
+    return reconciled.ok ? success(await this.#reach(shared)) : reconciled;
+  }
+
+  async apply(request: ApplyRequest): Promise<Result<ApplyReport>> {
+    const applied = await this.#serially(() => this.#apply(request));
+    if (!applied.ok) return applied;
+    const names = applied.value.changes.map(({ name }) => name);
+    const nodes = request.dryRun || names.length === 0 ? [] : await this.#reach(names);
+    return success({ ...applied.value, nodes });
+  }
+
+  acquire(tenant: string): Promise<boolean> {
+    return this.#peers.acquire(tenant);
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    await this.#opening;
+    await this.#shared?.close();
+    await this.#serially(async () => undefined);
+  }
+
+  async #apply(request: ApplyRequest): Promise<Result<Omit<ApplyReport, 'nodes'>>> {
+    const { by, dryRun = false, force = false } = request;
+    if (this.#isPassive || !this.#reconciler.isConnected)
+      return configUnavailable('configuration', 'the node is not connected to its cluster');
+    await this.#reconcile(by);
+    const plan = planApply(request, this.#reconciler.items);
+    if (!plan.ok) return plan;
+    const { revision, changes, writes } = plan.value;
+    if (dryRun) return success({ revision, changes });
+    if (this.#role === 'guest' && !force && writes.size > 0)
+      return failure('CONFIG_CONFLICT', {
+        reason:
+          "this node joined by invitation, and a guest changes the cluster's configuration only with `skein apply --force`",
+      });
+    const done: string[] = [];
+    for (const [name, item] of writes) {
+      const written = await this.#reconciler.set(name, item, by);
+      if (written.ok && written.value) {
+        done.push(name);
+        continue;
+      }
+      await this.#reconcile(by);
+      const progress = `applied so far: ${done.join(', ') || 'nothing'}`;
+      if (!written.ok) return configUnavailable(name, `${written.error.message}; ${progress}`);
+      return failure('CONFIG_CONFLICT', { reason: `another node changed ${name}; ${progress}` });
+    }
+    await this.#reconcile(by);
+    return success({ revision, changes });
+  }
+
+  async #reach(names: readonly string[]): Promise<readonly NodeReach[]> {
+    const { items } = this.#reconciler;
+    const versions = names.flatMap((name) => {
+      const { entry, isFollowed, local } = items.get(name) ?? {};
+      // A guest's own key, skill or promotion is not the cluster's.
+      const isShared = this.#role !== 'guest' || isFollowed || local === null;
+      return entry && isShared ? [{ name, version: entry.version }] : [];
+    });
+    if (versions.length === 0) return [];
+    const nodes = await this.#peers.reach(versions);
+    if (names.some((name) => sectionOf(name) === 'keys'))
+      await sleep(this.#parts.system.timers, KEYS_RECHECK_MS);
+    return nodes;
+  }
+
+  /** Returns why one of the versions is not in effect on this node, or null. */
+  async #confirm(versions: Versions): Promise<string | null> {
+    const { items, failures } = this.#reconciler;
+    const isBehind = ({ name, version }: Versions[number]): boolean =>
+      (items.get(name)?.entry.version ?? -1) < version;
+    for (const { name } of versions.filter(isBehind))
+      if ((await this.#shared?.refresh(name))?.ok !== true) break;
+    const reconciled = await this.#reconcileNow();
+    if (!reconciled.ok) return reconciled.error.message;
+    for (const wanted of versions) {
+      const { name } = wanted;
+      const { entry, isFollowed, local } = items.get(name) ?? {};
+      if (failures.has(name)) return `${name}: ${failures.get(name)}`;
+      if (isBehind(wanted)) return `the node cannot read ${name} from NATS`;
+      if (!isFollowed && local !== entry?.hash) return `the node keeps its own ${sectionOf(name)}`;
+    }
+    return null;
+  }
+
+  /** A file that was edited after the copy was saved is newer than the copy. */
+  async #startPassive(): Promise<void> {
+    const { items } = this.#reconciler;
+    if (items.size > 0) await this.#inputs.read();
+    for (const [name, item] of items) {
+      const isEdited = (this.#inputs.item(name)?.hash ?? null) !== item.local;
+      if (isEdited || this.#reconciler.isOwn(name)) items.set(name, { ...item, isFollowed: false });
+    }
+    await this.#parts.install();
+  }
+
+  async #open(cluster: Cluster): Promise<void> {
+    const { log } = this.#parts.system;
+    const state = await cluster.openState('skills', log);
+    if (state.ok) {
+      this.#shared = new SharedEntries(state.value, () => {
+        this.#firstRead.resolve();
+        this.#enqueue();
+      });
+      return;
+    }
+    log.warn('cluster configuration unreachable', { reason: state.error.message });
+    this.#firstRead.resolve();
+    this.#parts.system.timers.after(RETRY_MS, () => {
+      if (!this.#isClosed) this.#opening = this.#open(cluster);
+    });
+  }
+
+  #schedulePoll(): void {
+    if (this.#isClosed) return;
+    const { timers, clock } = this.#parts.system;
+    this.#timer = timers.after(POLL_MS, () => {
+      if (this.#inputs.haveChanged() || clock.monotonicMs() >= this.#retryAtMs) this.#enqueue();
+      this.#schedulePoll();
+    });
+  }
+
+  /** Many changes in a row cause one reconciliation. */
+  #enqueue(): void {
+    if (this.#isQueued) return;
+    this.#isQueued = true;
+    this.#serially(() => {
+      this.#isQueued = false;
+      return this.#reconcile();
+    }).catch((thrown: unknown) =>
+      this.#parts.system.log.error('configuration update failed', { reason: reasonOf(thrown) }),
+    );
+  }
+
+  #reconcileNow(by?: string): Promise<Result<void>> {
+    return this.#serially(() => this.#reconcile(by));
+  }
+
+  async #reconcile(by?: string): Promise<Result<void>> {
+    if (this.#isPassive || this.#isClosed) return success(undefined);
+    const { system, install } = this.#parts;
+    const reconciler = this.#reconciler;
+    const wasConnected = reconciler.isConnected;
+    const published = await reconciler.reconcile(by);
+    this.#hasRead ||= wasConnected && !reconciler.failures.has('policy');
+    this.#schedules = this.#schedulesInEffect();
+    await install();
+    const saved = this.#save();
+    const isDone = published.ok && saved.ok && reconciler.failures.size === 0;
+    this.#retryAtMs = isDone ? Number.POSITIVE_INFINITY : system.clock.monotonicMs() + RETRY_MS;
+    return published.ok ? saved : published;
+  }
+
+  #schedulesInEffect(): Schedules {
+    const { items } = this.#reconciler;
+    const schedules = new Map<string, Schedule>();
+    for (const name of new Set([...this.#inputs.names(), ...items.keys()])) {
+      if (sectionOf(name) !== 'schedules') continue;
+      const [own, known] = [this.#inputs.item(name), items.get(name)];
+      // An equal copy of the node's own has the folder of the plan on this machine.
+      const isOwn = own !== undefined && (!known?.isFollowed || own?.hash === known.entry.hash);
+      const text = isOwn ? own?.text : known?.text;
+      if (text) schedules.set(idOf(name), JSON.parse(text));
+    }
+    return schedules;
+  }
+
+  #save(): Result<void> {
+    const { options, system } = this.#parts;
+    const items = [...this.#reconciler.items.values()];
+    const text = JSON.stringify(items);
+    if (options.dataDir === 'memory' || !this.#hasRead || text === this.#saved)
+      return success(undefined);
+    const cache = { cluster: this.#cluster?.id ?? null, writtenAtMs: system.clock.wallMs(), items };
+    const written = writeCache(options.dataDir, cache);
+    if (written.ok) this.#saved = text;
+    return written;
+  }
+}
+
+function roleIn(cluster: Cluster | undefined): ConfigRole {
+  if (!cluster) return 'standalone';
+  const joined = readClusterJson(dirname(cluster.options.memberKeysFile));
+  return joined.ok && joined.value?.invitation === undefined ? 'member' : 'guest';
+}
+
+/**
+ * A standalone node that grows into a cluster brings along what commands have set. Version 0 loses
+ * to whatever the cluster already has.
+ */
+function inheritedItems(cache: ConfigCache | undefined, role: ConfigRole): readonly CachedItem[] {
+  if (role !== 'member' || cache?.cluster !== null) return [];
+  return cache.items
+    .filter(({ entry }) => entry.origin === null)
+    .map(({ entry, text, isFollowed, local }) => ({
+      entry: { ...entry, version: 0 },
+      text,
+      isFollowed,
+      local,
+    }));
+}

@@ -1,0 +1,79 @@
+/** Decides between a node's own copy of an item and the cluster's. These are pure functions. */
+import { type Base, type Entry, isDocument, sectionOf } from './entry.ts';
+
+/** A guest has joined by invitation. It reads the cluster's configuration and does not change it. */
+export type ConfigRole = 'standalone' | 'member' | 'guest';
+
+export interface ItemFacts {
+  readonly name: string;
+  readonly role: ConfigRole;
+  /** Identifies the node's data directory, or that of its group. */
+  readonly origin: string;
+  readonly entry: Entry | undefined;
+  readonly base: Base | undefined;
+  /** The hash of the node's own copy. Null if it has none, and undefined if its file is invalid. */
+  readonly local: string | null | undefined;
+  /** Whether the node has the file of the item's section. */
+  readonly hasFile: boolean;
+  /** Whether the node's files are still as it found them at startup. */
+  readonly isStarting: boolean;
+}
+
+/** Whether an item is a key that a command has revoked. Nothing brings such a key back. */
+export const isRevoked = (entry: Entry | undefined): boolean =>
+  entry?.hash === null && entry.origin === null && sectionOf(entry.name) === 'keys';
+
+/**
+ * Whether the node's own copy is a change that the cluster should take. It is if the cluster has no
+ * such item, or if the copy was equal to the cluster's current version before it was edited.
+ */
+export function isLocalEdit(facts: ItemFacts): boolean {
+  const { role, entry, base, local } = facts;
+  if (local === undefined || local === (entry?.hash ?? null)) return false;
+  if (!mayPublish(facts) || isRevoked(entry)) return false;
+  if (!entry) return true;
+  if (local === null) return base?.version === entry.version && mayRemove(facts);
+  if (role === 'standalone') return base?.hash !== local;
+  return base?.version === entry.version || (entry.isFromGuest && role === 'member');
+}
+
+/** A schedule fires on any node, so a guest must share its own. It cannot replace another's. */
+const mayPublish = ({ name, role, entry, origin }: ItemFacts): boolean =>
+  role !== 'guest' || (sectionOf(name) === 'schedules' && (!entry || entry.origin === origin));
+
+/** A missing file removes only what came from that file, because a node needs no files at all. */
+function mayRemove({ name, entry, origin, hasFile, isStarting }: ItemFacts): boolean {
+  if (hasFile) return true;
+  // An editor may be about to write the file again, and meanwhile its limits must hold.
+  const liftsLimits = name === 'policy' || name === 'tenants';
+  return entry?.origin === origin && (isStarting || !liftsLimits);
+}
+
+/** Whether the cluster's version is in effect on the node, instead of its own copy. */
+export function isFollowed(facts: ItemFacts, wasFollowed: boolean): boolean {
+  const { name, role, entry, local } = facts;
+  if (!entry || isLocalEdit(facts)) return false;
+  if (role === 'standalone') return entry.origin === null;
+  if (role === 'member' || !isDocument(name)) return true;
+  // A guest's operator protects its machine with files that the cluster has never had.
+  if (local === undefined) return wasFollowed;
+  return local === null || local === entry.hash || entry.previous.includes(local);
+}
+
+/** Describes how the node's own copy differs from the cluster's, if it does. */
+export function driftOf(facts: ItemFacts, followed: boolean): string | undefined {
+  const { name, role, entry, local, origin } = facts;
+  if (local === undefined || local === (entry?.hash ?? null) || isLocalEdit(facts))
+    return undefined;
+  if (role === 'standalone' && !followed) return undefined;
+  if (local === null) {
+    const isDeleted =
+      facts.base?.version === entry?.version && (facts.hasFile || entry?.origin === origin);
+    return isDeleted ? "it was deleted here, and the cluster's version stays in effect" : undefined;
+  }
+  // A guest may have keys of its own, and a revoked key in a file is harmless.
+  if (sectionOf(name) === 'keys' && !entry?.hash) return undefined;
+  return followed
+    ? 'the file differs from the applied configuration, and is ignored'
+    : "the file differs from the cluster's configuration, and is in effect on this guest only";
+}

@@ -1,0 +1,55 @@
+/** The typed client of a durable actor, for the program that embeds the node. */
+import type {
+  ActorCallOptions,
+  ActorClient,
+  ActorEventOptions,
+  AnyDurableActor,
+} from '../../actor.ts';
+import { type ActorMessage, moduleKey, readActorMessage } from '../../actors/index.ts';
+import type { ActorQueries } from '../../cluster/index.ts';
+import {
+  assertKnownOptions,
+  type Json,
+  knownOptions,
+  type Result,
+  success,
+  valueIn,
+} from '../../contracts/index.ts';
+
+const CALL_OPTIONS = knownOptions<ActorCallOptions>({ idempotencyKey: true, timeoutMs: true });
+const EVENT_OPTIONS = knownOptions<ActorEventOptions>({ after: true, signal: true });
+
+/** @throws SkeinException with ARGUMENT_INVALID for an invalid kind, key or tenant. */
+export function actorClient<Actor extends AnyDurableActor>(
+  target: Pick<ActorMessage, 'skill' | 'key' | 'tenant'>,
+  ask: (message: ActorMessage) => Promise<Result<Json>>,
+  queries: ActorQueries,
+): ActorClient<Actor> {
+  const { skill: kind, key, tenant } = valueIn(readActorMessage({ ...target, type: 'any' }));
+  const method =
+    (type: string) =>
+    async (payload?: Json, options: ActorCallOptions = {}): Promise<Json> => {
+      assertKnownOptions(type, CALL_OPTIONS, options);
+      return valueIn(await ask({ ...target, type, payload, ...options }));
+    };
+  // Without `then`, the methods can be returned from an async function.
+  const call = new Proxy(
+    {},
+    { get: (_, name) => (typeof name === 'string' && name !== 'then' ? method(name) : undefined) },
+  );
+  const events = (options: ActorEventOptions = {}) => {
+    assertKnownOptions('events', EVENT_OPTIONS, options);
+    const { after, signal } = options;
+    const stored = moduleKey(tenant, key);
+    // The position is read now, because a generator does not start before its first `next`.
+    const position =
+      after === undefined
+        ? queries.events(kind, stored)
+        : Promise.resolve(success({ last: after }));
+    return (async function* () {
+      const { last } = valueIn<{ readonly last: number }>(await position);
+      yield* queries.subscribe(kind, stored, { after: last, signal });
+    })();
+  };
+  return { kind, key, call, events } as ActorClient<Actor>;
+}

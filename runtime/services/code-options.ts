@@ -1,0 +1,61 @@
+/** The options and the outcome of `node.runCode`. */
+import { type Ceiling, knownOptions, type OutcomeFacts } from '../../contracts/index.ts';
+import type { CodeResult, TypeCheckMode } from '../../runs/code/index.ts';
+import type { ExecuteRequest, RunEvent } from '../../runs/index.ts';
+import type { Tools } from '../../workflow.ts';
+
+/** The tools of submitted code. It can call no others, not even those of `startNode`. */
+export interface CodeTools {
+  /** Functions of this program, by name. */
+  readonly tools?: Tools;
+  /** The names of registered skills, which the code calls as it calls functions. */
+  readonly skills?: readonly string[];
+}
+
+/** The options of `runCode`. */
+export interface RunCodeOptions
+  extends CodeTools,
+    Pick<ExecuteRequest, 'tenant' | 'labels' | 'profile'> {
+  /** The value of the variable `input`. It may contain whatever workflows exchange, such as a `Date`. */
+  readonly input?: unknown;
+  /**
+   * The capabilities of the code and of the skills that it calls, as in a plan. Without them the code
+   * has none, and a policy file decides what its skills may do.
+   */
+  readonly grants?: Ceiling['grants'];
+  /** Checks the code against the types of its tools before it runs. Default: false. */
+  readonly typeCheck?: TypeCheckMode;
+  /**
+   * Starts at most one run for this key and tenant. A repeat gets the outcome of that run, and gives it
+   * its `tools` again after a restart.
+   */
+  readonly idempotencyKey?: string;
+  /** Aborting it cancels the run. */
+  readonly signal?: AbortSignal | undefined;
+  /** Receives the events of the run. */
+  readonly onEvent?: (event: RunEvent) => void;
+}
+
+/**
+ * The outcome of `runCode`: `value` or `error`, and `logs`. The run's ID and usage are absent if the
+ * code was refused by a check.
+ */
+export type CodeOutcome = CodeResult &
+  Partial<OutcomeFacts> & {
+    /** Whether the code passed a type check. */
+    readonly isTypeChecked: boolean;
+  };
+
+export const RUN_CODE_OPTIONS = knownOptions<RunCodeOptions>({
+  tools: true,
+  skills: true,
+  input: true,
+  grants: true,
+  typeCheck: true,
+  tenant: true,
+  labels: true,
+  profile: true,
+  idempotencyKey: true,
+  signal: true,
+  onEvent: true,
+});

@@ -1,0 +1,122 @@
+/** What an HTTP gateway needs from a node to serve actor tokens and subscriptions. */
+import { hkdfSync } from 'node:crypto';
+import { NO_HOST, type VirtualActors } from '../../cluster/index.ts';
+import {
+  type ActorEvent,
+  type ActorEventPage,
+  errorOf,
+  failure,
+  type Ports,
+  type Result,
+  success,
+} from '../../contracts/index.ts';
+
+/** A long poll for the events of one actor. */
+export interface EventPoll {
+  readonly kind: string;
+  /** The key, with its tenant prefix. */
+  readonly key: string;
+  /** Without it, the page holds only the latest sequence. */
+  readonly after?: number | undefined;
+  /** How long to wait if there is no event yet. */
+  readonly waitMs: number;
+}
+
+/** A gateway's count of its subscriptions. It has no metrics endpoint, so a node exports them. */
+export interface SubscriptionReport {
+  readonly gateway: string;
+  readonly open: number;
+  /** Slow subscribers that were disconnected since the last report. */
+  readonly slow: number;
+  /** Subscriptions that were refused at the limit since the last report. */
+  readonly refused: number;
+}
+
+/** A gateway that has not reported for this long has stopped, or reports to another node. */
+const REPORT_VALID_MS = 30_000;
+/** A gateway holds one page for each subscriber that lags. A page has at least one event. */
+const PAGE_CHARACTERS = 256 * 1024;
+/** Shared, because `abort()` without a reason captures a stack trace each time. */
+const POLL_ENDED = new Error('the poll ended');
+
+/** Derives the key that signs actor tokens from the cluster secret, or from a single node's key. */
+export const tokenKeyFrom = (secret: Uint8Array): Uint8Array =>
+  new Uint8Array(hkdfSync('sha256', secret, '', 'skein actor tokens 1', 32));
+
+export class GatewaySupport {
+  readonly #tokenKey: Uint8Array;
+  readonly #virtual: () => Pick<VirtualActors, 'queries'>;
+  readonly #ports: Pick<Ports, 'clock' | 'timers'>;
+  readonly #gateways = new Map<string, { readonly open: number; readonly atMs: number }>();
+  #slow = 0;
+  #refused = 0;
+
+  constructor(
+    tokenKey: Uint8Array,
+    virtual: () => Pick<VirtualActors, 'queries'>,
+    ports: Pick<Ports, 'clock' | 'timers'>,
+  ) {
+    this.#tokenKey = tokenKey;
+    this.#virtual = virtual;
+    this.#ports = ports;
+  }
+
+  /** It is a method so that logging the node does not print the key. */
+  tokenKey(): string {
+    return Buffer.from(this.#tokenKey).toString('base64url');
+  }
+
+  /** Returns the next events, or none after `waitMs`. Fails with SKILL_NOT_FOUND, or as `ActorQueries` do. */
+  async poll(poll: EventPoll): Promise<Result<ActorEventPage>> {
+    const { kind, key, after, waitMs } = poll;
+    const { queries } = this.#virtual();
+    if (after === undefined || waitMs === 0) {
+      const page = await queries.events(kind, key, after);
+      if (page.ok) return success({ ...page.value, events: bounded(page.value.events) });
+      const { reason } = page.error.details as { readonly reason?: string };
+      return reason === NO_HOST ? failure('SKILL_NOT_FOUND', { skill: kind }) : page;
+    }
+    const waiting = new AbortController();
+    const timer = this.#ports.timers.after(waitMs, () => waiting.abort(POLL_ENDED));
+    try {
+      for await (const first of queries.subscribe(kind, key, { after, signal: waiting.signal })) {
+        // The generator cannot say whether it has more events at hand, so the rest is a query.
+        const rest = await queries.events(kind, key, first.sequence);
+        const { events, last } = rest.ok ? rest.value : { events: [], last: first.sequence };
+        return success({ events: bounded([first, ...events]), last });
+      }
+      return success({ events: [], last: after });
+    } catch (thrown) {
+      return { ok: false, error: errorOf(thrown) };
+    } finally {
+      timer.cancel();
+    }
+  }
+
+  report({ gateway, open, slow, refused }: SubscriptionReport): void {
+    if (open === 0) this.#gateways.delete(gateway);
+    else this.#gateways.set(gateway, { open, atMs: this.#ports.clock.monotonicMs() });
+    this.#slow += slow;
+    this.#refused += refused;
+  }
+
+  /** Returns the sums over the gateways that report to this node. */
+  subscriptions(): Omit<SubscriptionReport, 'gateway'> {
+    const oldestMs = this.#ports.clock.monotonicMs() - REPORT_VALID_MS;
+    let open = 0;
+    for (const [gateway, report] of this.#gateways) {
+      if (report.atMs < oldestMs) this.#gateways.delete(gateway);
+      else open += report.open;
+    }
+    return { open, slow: this.#slow, refused: this.#refused };
+  }
+}
+
+function bounded(events: readonly ActorEvent[]): readonly ActorEvent[] {
+  let size = 0;
+  const end = events.findIndex((event) => {
+    size += JSON.stringify(event).length;
+    return size > PAGE_CHARACTERS;
+  });
+  return end < 0 ? events : events.slice(0, Math.max(1, end));
+}

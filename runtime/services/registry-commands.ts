@@ -1,0 +1,100 @@
+/** The commands that change a node's registry. Each is audited and shared with the cluster. */
+import { failure, type Result, type SkillPackage } from '../../contracts/index.ts';
+import type { Generation, Promotion, PublishOptions } from '../../skills/index.ts';
+import { skillItemName } from '../configuration/registry-items.ts';
+import type { NodeParts } from '../node-parts.ts';
+import { countPromotions, type PromotionCounter } from '../observability/run-metrics.ts';
+import { type AuditEvent, auditTo } from '../policy/audit-operator.ts';
+import type { NodeSkills } from './node-skills.ts';
+import { promote } from './promotions.ts';
+
+export class RegistryCommands {
+  readonly #parts: NodeParts;
+  readonly #skills: NodeSkills;
+  readonly #audit: (event: AuditEvent) => Promise<void>;
+  readonly countPromotion: PromotionCounter;
+
+  constructor(parts: NodeParts) {
+    const { skills, stores, log, metrics } = parts.base.opened;
+    this.#parts = parts;
+    this.#skills = skills;
+    this.#audit = auditTo(stores.journal, log);
+    this.countPromotion = metrics ? countPromotions(metrics) : () => undefined;
+  }
+
+  async register(skill: SkillPackage): Promise<Result<SkillPackage>> {
+    const { registry } = this.#skills;
+    const registered = await this.#parts.config.changeRegistry(skillItemName(skill), async () => {
+      const isNew = !registry.added().some(({ contentHash }) => contentHash === skill.contentHash);
+      const stored = await registry.register(skill);
+      if (stored.ok && isNew) await this.#audit({ type: 'skill.added', body: factsOf(skill) });
+      return stored;
+    });
+    const hosted = registered.ok ? await this.#parts.actors?.host(skill.manifest.name) : undefined;
+    return hosted?.ok === false ? hosted : registered;
+  }
+
+  async remove(skill: string, version: string): Promise<Result<void>> {
+    const name = `skills/${skill}@${version}`;
+    const own = this.#skills.registry.added().find((each) => skillItemName(each) === name);
+    const { config } = this.#parts;
+    if (own && !config.sharesRegistry() && config.sharedHash(name) === own.contentHash) {
+      const reason = "the skill is the cluster's, and this node is a guest; remove it on a member";
+      return failure('VERSION_REFUSED', { skill, version, reason });
+    }
+    const remove = async (): Promise<Result<void>> => {
+      const removed = await this.#skills.registry.remove(skill, version);
+      if (removed.ok) await this.#audit({ type: 'skill.removed', body: { skill, version } });
+      return removed;
+    };
+    // Removing a copy that differs from the cluster's makes way for the cluster's.
+    const isDifferent = ![undefined, own?.contentHash].includes(config.sharedHash(name));
+    return isDifferent ? remove() : config.changeRegistry(name, remove);
+  }
+
+  async publish(text: string, options: PublishOptions | undefined): Promise<Result<SkillPackage>> {
+    // The publisher may have added its key to the trusted signers a moment ago.
+    await this.#parts.config.refresh();
+    const published = await this.#skills.publish(text, options);
+    if (published.ok)
+      await this.#audit({ type: 'skill.published', body: factsOf(published.value) });
+    return published;
+  }
+
+  async yank(skill: string, version: string, reason: string | undefined): Promise<Result<void>> {
+    const yanked = await this.#skills.yank(skill, version, reason);
+    const type = reason === undefined ? 'skill.restored' : 'skill.yanked';
+    if (yanked.ok) await this.#audit({ type, body: { skill, version, reason: reason ?? null } });
+    return yanked;
+  }
+
+  promote(promotion: Promotion): Result<Generation> {
+    const { base, features, config } = this.#parts;
+    const { registry } = this.#skills;
+    const { name: skill, version, contentHash, by, why } = promotion;
+    const before = registry.lineages?.of(skill);
+    const promoted = promote(promotion, {
+      registry,
+      key: base.opened.secret.key,
+      clock: base.main.system.clock,
+      receipts: features.load('receipts'),
+    });
+    if (!promoted.ok) {
+      this.countPromotion(promoted.error.code === 'VERSION_REFUSED' ? 'refused' : 'failed');
+      return promoted;
+    }
+    const isEarlier =
+      before?.ok && before.value.some(({ said }) => said.contentHash === contentHash);
+    this.countPromotion(isEarlier ? 'rolled_back' : 'promoted');
+    const body = { skill, version, contentHash, generation: promoted.value.hash, by, why };
+    void this.#audit({ type: isEarlier ? 'skill.rolled-back' : 'skill.promoted', body });
+    config.registryChanged(`promotions/${skill}`);
+    return promoted;
+  }
+}
+
+const factsOf = ({ manifest, contentHash }: SkillPackage) => ({
+  skill: manifest.name,
+  version: manifest.version,
+  contentHash,
+});

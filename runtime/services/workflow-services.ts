@@ -1,0 +1,24 @@
+/** Connects workflow code to the node's sandbox, tools and actors. */
+import { LocalCalls, readTools, ToolRegistry, WorkflowLanes } from '../../actors/index.ts';
+import { failure, valueIn } from '../../contracts/index.ts';
+import type { WorkflowParts } from '../../runs/index.ts';
+import type { NodeBase, NodeServices } from './node-services.ts';
+import type { NodeActors } from './package-actors.ts';
+
+/** `actors` returns undefined until the node is ready. */
+export function openWorkflows(
+  { options, main: { system } }: NodeBase,
+  { pool, rules, halts }: NodeServices,
+  actors: () => NodeActors | undefined,
+): WorkflowParts {
+  const calls = new LocalCalls({
+    system,
+    policy: rules.poolArgs.policy,
+    policyGeneration: rules.poolArgs.policyGeneration,
+    halted: halts.judge,
+    askActor: async (message, trace) =>
+      actors()?.ask(message, trace) ?? failure('OVERLOADED', { reason: 'the node is starting' }),
+  });
+  const tools = new ToolRegistry(valueIn(readTools(options.tools)));
+  return { sandbox: new WorkflowLanes(system, pool), tools, calls };
+}

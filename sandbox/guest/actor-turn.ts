@@ -1,0 +1,160 @@
+/**
+ * Guest source text: one turn of an actor, from `TurnInput` to `TurnOutput`. Trusted actors and the
+ * test kit run the same text, so an actor behaves alike in all three. The text is put on one line, so it
+ * must not contain line comments.
+ */
+import { ACTOR_STORAGE } from './actor-storage.ts';
+
+/**
+ * Defines `turnOf`, which returns the turn handler of a package's `actor` export or of a result of
+ * `defineDurableActor`, and undefined for any other value.
+ */
+export const ACTOR_TURN = `${ACTOR_STORAGE}
+const isObject = (value) => typeof value === 'object' && value !== null;
+const own = (object, name) => (Object.hasOwn(Object(object), name) ? object[name] : undefined);
+const isInvalidValue = (thrown) => Error.isError(thrown) && thrown instanceof InvalidValue;
+const stateVersionOf = ({ version, migrations }) => {
+  if (typeof version !== 'number' && !isObject(migrations)) return undefined;
+  if (version === undefined) return 1;
+  if (Number.isSafeInteger(version) && version >= 1) return version;
+  throw new RangeError('the version of the actor is ' + String(version) + ', but must be an integer of at least 1');
+};
+
+const stateOf = async (actor, { state, stateVersion, writtenBy, version, key }, declared) => {
+  if (state === null) return typeof actor.initial === 'function' ? actor.initial(key) : {};
+  const stored = stateVersion ?? 1;
+  const wanted = declared ?? 1;
+  if (stored > wanted) throw new RangeError('the stored state has version ' + stored + ', but the actor declares version ' + wanted);
+  const isUnversioned = stateVersion === null || declared === undefined;
+  let next = state;
+  if (isUnversioned && writtenBy !== version && typeof actor.migrate === 'function') next = await actor.migrate(next, writtenBy);
+  for (let to = stored + 1; to <= wanted; to++) {
+    const migration = own(actor.migrations, to);
+    if (typeof migration !== 'function') throw new Error('the actor has no migration to version ' + to + ' of its state');
+    next = await migration(next);
+    if (!isObject(next)) throw new TypeError('the migration to version ' + to + ' returned ' + String(next) + ', but must return the new state');
+  }
+  return next;
+};
+
+/* An omitted value arrives as null, so a schema that rejects null is also offered undefined. */
+const validated = async (schema, value, pointer) => {
+  let result = await schema['~standard'].validate(value);
+  if (result.issues && value === null) result = await schema['~standard'].validate(undefined);
+  if (!result.issues) return result.value;
+  const [{ message = '', path = [] } = {}] = result.issues;
+  const names = Array.from(path, (step) => String(isObject(step) ? step.key : step));
+  const found = names.reduce((whole, name) => own(whole, name), value);
+  const place = [pointer, ...names].join('/') || '/';
+  throw new InvalidValue(place, JSON.stringify(found) ?? 'nothing', 'a value that its schema accepts (' + message + ')');
+};
+
+const turnOf = (actor) => {
+  if (!isObject(actor)) return undefined;
+  if (isObject(actor.receive)) return (input, ctx, readStorage) => turn(actor, undefined, input, ctx, readStorage);
+  if (!isObject(actor.methods)) return undefined;
+  const { state: initial, methods: receive, reminders, version, migrations, input = {}, events = {} } = actor;
+  const handlers = { initial, receive, reminders, version, migrations };
+  return (given, ctx, readStorage) => turn(handlers, { input, events }, given, ctx, readStorage);
+};
+
+const stoppedBy = (stopped) => ({ reply: null, state: {}, reminders: [], passivate: false, erase: false, stopped });
+
+/* Without access to the storage, the turn stops at its first unanswered read, and the node executes it again. */
+const turn = (actor, schemas, input, ctx, readStorage) => new Promise((resolve, reject) => {
+  const stop = (reads) => new Promise(() => resolve(stoppedBy({ reads })));
+  const reader = readerOf(input.reads, input.canRead ? readStorage : stop);
+  execute(actor, schemas, input, ctx, reader).then(resolve, (thrown) => {
+    if (isInvalidValue(thrown)) resolve(stoppedBy({ output: thrown.mismatch }));
+    else reject(thrown);
+  });
+});
+
+/* An earlier execution has written the lines that come before its last read. */
+const withoutRepeats = (log, { isRepeating }) => Object.fromEntries(
+  Object.keys(log).map((level) => [level, (message, fields) => (isRepeating() ? undefined : log[level](message, fields))]),
+);
+
+const execute = async (actor, schemas, input, ctx, reader) => {
+  const { key, cause } = input;
+  let argument = cause.payload;
+  const schema = cause.kind === 'message' ? own(schemas?.input, cause.type) : undefined;
+  try {
+    if (schema) argument = await validated(schema, argument, '');
+  } catch (thrown) {
+    if (thrown instanceof InvalidValue) return stoppedBy({ input: thrown.mismatch });
+    throw thrown;
+  }
+  const stateVersion = stateVersionOf(actor);
+  const state = await stateOf(actor, input, stateVersion);
+  const wanted = { reminders: [], passivate: false, erase: false };
+  const writes = new Map();
+  let isOpen = true;
+  const checkOpen = () => {
+    if (!isOpen) throw new Error('the turn has ended: await the work that changes storage, publishes or sends');
+  };
+  /* A read that outlives its turn never settles, so that the code after it cannot fail unobserved. */
+  let reading = 0;
+  const track = (read) => new Promise((resolve, reject) => {
+    const settle = (act) => (value) => { reading--; if (isOpen) act(value); };
+    reading++;
+    read.then(settle(resolve), settle(reject));
+  });
+  const reminderOf = (name) => own(actor.reminders, name) ?? (schemas && own(actor.reminders, String(name).split('.')[0]));
+  const context = Object.freeze({
+    ...ctx,
+    ...(input.reads && { log: withoutRepeats(ctx.log, reader) }),
+    key,
+    remind: (name, time, payload = null) => {
+      if (schemas && !reminderOf(name)) throw new InvalidValue('/reminders', String(name), 'a name that has a handler in reminders');
+      wanted.reminders.push({ name, ...time, payload });
+    },
+    cancelReminder: (name) => { wanted.reminders.push({ name, cancel: true }); },
+    passivate: () => { wanted.passivate = true; },
+    erase: () => { wanted.erase = true; },
+    storage: storageOf(reader.read, writes, checkOpen, track),
+    publish: (type, payload) => {
+      checkOpen();
+      if (schemas && !own(schemas.events, type)) throw new InvalidValue('/events', String(type), 'a type that is declared in events');
+      (wanted.events ??= []).push({ type, payload: copyOf(payload, '/events/' + type) });
+    },
+    send: (to, key, type, payload) => {
+      checkOpen();
+      (wanted.messages ??= []).push({ kind: isObject(to) ? to.kind : to, key, type, payload: copyOf(payload, '/messages/' + type) });
+    },
+  });
+  let reply = null;
+  try {
+    if (cause.kind === 'message') {
+      const receive = own(actor.receive, cause.type);
+      if (typeof receive !== 'function') throw new Error('the actor has no handler for ' + cause.type);
+      /* A parameter with a default value is not counted in the length of its function. */
+      const isOmitted = schemas && !schema && argument === null && receive.length < 2;
+      reply = await receive(state, isOmitted ? undefined : argument, context);
+    } else {
+      const { name, sequence, dueAtMs, payload } = cause;
+      const fire = reminderOf(name);
+      if (typeof fire === 'function') await fire(state, { name, sequence, dueAtMs, payload }, context);
+      else if (typeof context.log === 'object') context.log.warn('a reminder has no handler', { name });
+    }
+  } finally {
+    isOpen = false;
+  }
+  if (reading > 0) throw new Error('the handler returned before a storage read had finished: await every read');
+  if (schemas && wanted.events) for (const event of wanted.events)
+    event.payload = (await validated(schemas.events[event.type], event.payload, '/events/' + event.type)) ?? null;
+  if (writes.size > 0) wanted.writes = Array.from(writes, ([key, value]) => ({ key, value }));
+  return { reply: reply === undefined ? null : reply, state, stateVersion, ...wanted };
+};
+`;
+
+/** Evaluates `ACTOR_TURN` in this process, and returns its `turnOf`. */
+export const compileActorTurn = (): ((actor: unknown) => ActorTurnHandler | undefined) =>
+  new Function(`'use strict';${ACTOR_TURN} return turnOf;`)();
+
+/** Executes one turn. `readStorage` answers at least the first of its requests. */
+export type ActorTurnHandler = (
+  input: unknown,
+  ctx: object,
+  readStorage: (requests: readonly string[]) => Promise<readonly string[]>,
+) => Promise<unknown>;

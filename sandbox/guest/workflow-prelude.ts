@@ -1,0 +1,65 @@
+/**
+ * Guest source text: the prelude of a workflow's context. It makes the globals deterministic, as for
+ * a skill, but offers no host calls. It evaluates to the one function through which the guest is
+ * entered. The only way out is `$0`, which takes a kind and a string.
+ *
+ * The runtime behind this prelude is part of the workflow's bundle, and is not trusted.
+ */
+
+import { GUEST_BUFFERS } from './buffers.ts';
+import { REALM_DIAGNOSTICS, spanning } from './diagnostics.ts';
+import { GUEST_ENCODE } from './encode.ts';
+import { GUEST_GLOBALS } from './globals.ts';
+
+const GUEST_WORKFLOW = `
+const promiseThen = Promise.prototype.then;
+let guest = null;
+let loadFailure = { __proto__: null, kind: 'stuck' };
+let caps = null;
+let logUnits = 0;
+
+const post = (kind, text) => {
+  if (typeof text !== 'string') throw new TypeError('the sandbox takes only strings');
+  if (text.length > caps.bytes) throw new RangeError('the value is larger than ' + caps.bytes + ' bytes');
+  $0(kind, text);
+};
+${spanning(9, REALM_DIAGNOSTICS)}/* A log line never fails the workflow. Lines over the limit are dropped. */
+const log = (level, message, fields) => {
+  if (logUnits > caps.logBytes) return;
+  const text = stringify([level, diagnostics.text(message, true), fields === undefined ? null : diagnostics.json(fields)]);
+  logUnits += text.length;
+  $0('log', logUnits > caps.logBytes ? '["warn","further log lines were dropped: the limit is ' + caps.logBytes + ' bytes between two waits",null]' : text);
+};
+const output = {};
+for (const name of ['debug', 'info', 'warn', 'error']) output[name] = (...values) => log(name, diagnostics.join(values, true));
+for (const name of ['log', 'dir', 'table', 'trace', 'group']) output[name] = output.info;
+for (const name of ['groupEnd', 'time', 'timeEnd', 'count', 'assert']) output[name] = () => undefined;
+hide(globalThis, 'console', output);
+
+const failLoad = (thrown) => {
+  loadFailure = diagnostics.describe(thrown);
+  loadFailure.kind = 'threw';
+};
+const instantiate = (make) => {
+  try { guest = make(freeze({ command: (text) => post('command', text), log, describe: diagnostics.describe })); }
+  catch (thrown) { failLoad(thrown); }
+};
+
+return (operation, first, second) => {
+  logUnits = 0;
+  if (operation === 'load') {
+    caps = parse(second);
+    nowMs = caps.atMs;
+    s0 = caps.seed[0]; s1 = caps.seed[1]; s2 = caps.seed[2]; s3 = caps.seed[3] | 1;
+    apply(promiseThen, first(), [instantiate, failLoad]);
+  } else if (operation === 'deliver') {
+    nowMs = first;
+    if (guest !== null) guest.deliver(second);
+  } else {
+    post('status', guest !== null ? guest.status(first) : '{"signals":[],"cancelling":[],"ending":' + stringify(loadFailure) + '}');
+  }
+};
+`;
+
+/** Evaluates to a function that takes `$0` and returns the entry function. */
+export const WORKFLOW_PRELUDE = `(function ($0) {'use strict';${GUEST_ENCODE}${GUEST_GLOBALS}${GUEST_BUFFERS}${GUEST_WORKFLOW}})`;

@@ -1,0 +1,123 @@
+/** Gives each column of a table one type, from all of its values. */
+
+export type Cell = string | number | boolean;
+export type DecimalMark = '.' | ',';
+
+export interface NumberRules {
+  /** Undefined for a spreadsheet, whose cells already have types. */
+  readonly delimiter?: string;
+  readonly decimal?: DecimalMark;
+}
+
+const numberPattern = (mark: string, group: string): RegExp =>
+  new RegExp(
+    `^(?:[-−]|\\+(?=.*[${mark}]))?` +
+      `(?:0|[1-9]\\d*|[1-9]\\d{0,2}(?:(?:[${group}]\\d\\d)*[${group}]\\d{3})+|(?=[${mark}]))` +
+      `(?:[${mark}]\\d+)?(?:[eE][-+]\\d+)?$`,
+  );
+const SPACES = " \u00a0\u202f\u2009'’";
+const PATTERNS = { '.': numberPattern('.', `,${SPACES}`), ',': numberPattern(',', `.${SPACES}`) };
+const SMALL_INTEGER = /^(?:0|-?[1-9]\d{0,14})$/;
+/** IP addresses, phone numbers and the like have the shape of grouped digits. */
+const IDENTIFIER = /^(?:\d{1,3}(?:\.\d{1,3}){3}|\d+(?:[ .]\d\d)+[ .]\d{3}|\d{3}(?:[ .]\d{3}){2,})$/;
+/** Amounts with a currency, a percent sign or accounting signs. */
+const DECORATED = /^[-(]?\p{Sc}\s?-?\d|^-?\d[\d.,\s]*[\p{Sc}%-]$|^\(\d[\d.,]*\)$/u;
+
+/** Returns undefined unless the text is a number that a double holds without losing a digit. */
+export function numberOf(text: string, mark: DecimalMark): number | undefined {
+  if (SMALL_INTEGER.test(text)) return Number(text);
+  if (text.length > 40 || !PATTERNS[mark].test(text) || IDENTIFIER.test(text)) return undefined;
+  const plain = text
+    .replace(mark === '.' ? /[,\s'’]/g : /[.\s'’]/g, '')
+    .replace(',', '.')
+    .replace('−', '-');
+  const value = Number(plain);
+  if (text === '' || !(Math.abs(value) < 1e15)) return undefined;
+  if (plain.length < 16 && !/e/i.test(plain)) return value || 0;
+  const digitsOf = (written: string): string =>
+    written.replace(/e.*|\D/gi, '').replace(/^0+|0+$/g, '');
+  return digitsOf(plain) === digitsOf(String(value)) ? value || 0 : undefined;
+}
+
+export interface ColumnType {
+  readonly convert: (cell: Cell) => Cell | null;
+  /** Why the column is text although it looks numeric. */
+  readonly doubt?: string;
+}
+
+export const TEXT: ColumnType = { convert: String };
+const AS_STORED: ColumnType = { convert: (cell) => (cell === '' ? null : cell) };
+
+/** What the values of one column have shown so far. */
+export class Column {
+  filled = 0;
+  numbers = 0;
+  #booleans = 0;
+  #firstOther: string | undefined;
+  #decorated: string | undefined;
+  /** A value that is a different number with each decimal mark, such as 1.250. */
+  #ambiguous: string | undefined;
+  /** The decimal marks that some value requires. */
+  readonly marks = new Set<DecimalMark>();
+  readonly #fractionLengths = new Set<number>();
+  #trailingZero: string | undefined;
+
+  add(cell: Cell, { delimiter }: NumberRules): void {
+    if (cell === '') return;
+    this.filled++;
+    if (typeof cell === 'boolean') this.#booleans++;
+    else if (typeof cell === 'number') this.numbers++;
+    else if (delimiter !== undefined && this.#addNumber(cell.trim())) this.numbers++;
+    else {
+      this.#firstOther ??= cell;
+      if (this.filled === 1 && DECORATED.test(cell)) this.#decorated = cell;
+    }
+  }
+
+  #addNumber(text: string): boolean {
+    if (SMALL_INTEGER.test(text)) return true;
+    const point = numberOf(text, '.');
+    const comma = numberOf(text, ',');
+    if (point === undefined && comma === undefined) return false;
+    if (comma === undefined) this.marks.add('.');
+    else if (point === undefined) this.marks.add(',');
+    else if (point !== comma) this.#ambiguous ??= text;
+    const fraction = /^\d+\.(\d+)$/.exec(text)?.[1];
+    if (fraction) this.#fractionLengths.add(fraction.length);
+    if (fraction?.endsWith('0') && /[1-9]/.test(fraction[0] ?? '')) this.#trailingZero ??= text;
+    return true;
+  }
+
+  /** `fileMark` is the decimal mark on which the numeric columns of the file agree. */
+  typeOf({ delimiter, decimal }: NumberRules, fileMark?: DecimalMark): ColumnType {
+    const text = (doubt: string): ColumnType => ({ ...TEXT, doubt });
+    if (this.filled === 0) return TEXT;
+    if (this.#booleans === this.filled) return AS_STORED;
+    if (this.numbers < this.filled) {
+      const other = this.#decorated ?? this.#firstOther ?? '';
+      const isNumeric = this.#decorated !== undefined || this.numbers * 2 >= this.filled;
+      return isNumeric && !/^\d*$/.test(other)
+        ? text(`${JSON.stringify(other.slice(0, 40))} is not a plain number`)
+        : TEXT;
+    }
+    if (delimiter === undefined) return AS_STORED;
+    const [ownMark] = this.marks;
+    if (this.marks.size > 1) return text('it mixes decimal points and decimal commas');
+    if (decimal && ownMark && decimal !== ownMark)
+      return text(`its numbers do not have the decimal mark "${decimal}"`);
+    let mark = decimal ?? ownMark ?? fileMark;
+    if (!decimal && this.#ambiguous?.includes('.')) {
+      // Semicolons are the delimiter of locales in which a point separates thousands.
+      if (delimiter === ';') mark = ownMark === ',' ? ',' : undefined;
+      else if (!ownMark && fileMark === ',') mark = undefined;
+      else if (delimiter === ',') mark ??= '.';
+    }
+    if (!mark && this.#ambiguous)
+      return text(
+        `${this.#ambiguous} may have a decimal mark or a thousands separator; pass "decimal": "." or ","`,
+      );
+    if (!decimal && mark === '.' && this.#trailingZero && this.#fractionLengths.size > 1)
+      return text(`${this.#trailingZero} may be a version; for numbers, pass "decimal": "."`);
+    return { convert: (cell) => numberOf(String(cell).trim(), mark ?? '.') ?? null };
+  }
+}

@@ -1,0 +1,91 @@
+/** Tells the total of a table from a last row that only has such a name, like the company Total. */
+import { type Cell, type DecimalMark, numberOf } from './columns.ts';
+import { hasTotalLabel, type TableRecord } from './layout.ts';
+
+const MARKS: readonly DecimalMark[] = ['.', ','];
+const INTEGER = /^-?\d{1,15}$/;
+/** Most amounts have this form, which is much faster to read than the general one. */
+const SHORT_DECIMAL = /^-?\d{1,13}[.,]\d\d?$/;
+const AMOUNT = /^[-−+\p{Sc}\s]*\d[\d.,'’\s]*[\p{Sc}%]?$/u;
+/** A total may be rounded to fewer digits than its rows have. */
+const RELATIVE_ERROR = 0.01;
+
+interface Amount {
+  readonly value: number;
+  /** The value of the last digit. */
+  readonly unit: number;
+}
+
+function amountOf(cell: Cell, mark: DecimalMark): Amount | undefined {
+  const text = String(cell);
+  if (INTEGER.test(text)) return { value: Number(text), unit: 1 };
+  if (SHORT_DECIMAL.test(text)) {
+    const point = text.indexOf(typeof cell === 'number' ? '.' : mark);
+    if (point < 0) return undefined;
+    return { value: Number(text.replace(',', '.')), unit: text.length - point > 2 ? 0.01 : 0.1 };
+  }
+  if (text.length > 40 || !AMOUNT.test(text)) return undefined;
+  const plain = text.replace(/[\p{Sc}%]/gu, '').trim();
+  const value = typeof cell === 'number' ? cell : numberOf(plain, mark);
+  const point = plain.lastIndexOf(typeof cell === 'number' ? '.' : mark);
+  const unit = point < 0 ? 1 : 10 ** (point + 1 - plain.length);
+  return value === undefined ? undefined : { value, unit };
+}
+
+/** The sum of one column, read with one decimal mark. */
+class Sum {
+  #count = 0;
+  #all = 0;
+  #subtotals = 0;
+  #unit = 1;
+
+  add({ value, unit }: Amount, isSubtotal: boolean): void {
+    this.#count++;
+    this.#all += value;
+    if (isSubtotal) this.#subtotals += value;
+    this.#unit = Math.min(this.#unit, unit);
+  }
+
+  /** Returns undefined for zeros, which prove nothing. */
+  matches({ value, unit }: Amount): boolean | undefined {
+    if (value === 0 && this.#all === 0) return undefined;
+    // The rounding errors of many rows mostly cancel out.
+    const ofRows = this.#unit * Math.min(this.#count / 2, Math.sqrt(this.#count));
+    const tolerance = Math.max(ofRows + unit / 2, Math.abs(value) * RELATIVE_ERROR);
+    return [this.#all, this.#all - this.#subtotals].some(
+      (sum) => Math.abs(sum - value) <= tolerance,
+    );
+  }
+}
+
+export class Totals {
+  readonly #sums: Record<DecimalMark, Sum[]> = { '.': [], ',': [] };
+
+  add(row: TableRecord): void {
+    const isSubtotal = hasTotalLabel(row);
+    for (const [at, cell] of row.cells.entries()) {
+      if (typeof cell === 'string' && !AMOUNT.test(cell)) continue;
+      for (const mark of MARKS) {
+        const amount = amountOf(cell, mark);
+        if (!amount) continue;
+        const sums = this.#sums[mark];
+        sums[at] ??= new Sum();
+        sums[at].add(amount, isSubtotal);
+      }
+    }
+  }
+
+  /**
+   * Returns whether the record has figures to compare, and none is the sum of its column. One match
+   * is enough for a total, because other columns may hold averages.
+   */
+  contradict({ cells }: TableRecord): boolean {
+    const matches = MARKS.flatMap((mark) =>
+      cells.map((cell, at) => {
+        const amount = amountOf(cell, mark);
+        return amount && this.#sums[mark][at]?.matches(amount);
+      }),
+    );
+    return matches.includes(false) && !matches.includes(true);
+  }
+}

@@ -1,0 +1,120 @@
+/**
+ * Builds a package from one file whose default export is a result of `defineDurableActor` or `workflow`.
+ * Only running the file yields its definition, so a second bundle reports it from a sandbox that grants nothing.
+ */
+import { existsSync, statSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { basename, dirname } from 'node:path';
+import type { AnyDurableActor } from '../../actor.ts';
+import {
+  failure,
+  type Json,
+  keepNewest,
+  LIMITS,
+  type Result,
+  type SkillManifest,
+  success,
+} from '../../contracts/index.ts';
+import { packageFile, readBounded } from '../../host/index.ts';
+import type { Workflow } from '../../workflow.ts';
+import { MANIFEST_FIELDS, manifestOfActor } from './actor-manifest.ts';
+import { type Bundle, bundleSkill } from './bundle.ts';
+import { packageOf } from './content-hash.ts';
+import { DefinitionSandbox } from './definition-sandbox.ts';
+import { ImportBoundary } from './import-boundary.ts';
+import { manifestOfWorkflow, workflowEntry } from './workflow-manifest.ts';
+
+/** Whether a path names the source file of an actor or a workflow instead of a skill folder. */
+export function isActorFile(path: string): boolean {
+  if (!/\.m?[jt]s$/.test(path)) return false;
+  try {
+    return !statSync(path).isDirectory();
+  } catch {
+    // Reading the file reports why it is missing.
+    return true;
+  }
+}
+
+/** The manifest of the bundle that reports a definition. */
+const REPORTER: SkillManifest = {
+  name: 'definition',
+  version: '1.0.0',
+  description: 'Reports the definition of an actor.',
+  input: true,
+  output: true,
+};
+/** For callers outside a node, which have no sandbox settings and no kill switch. */
+const DEFAULT_SANDBOX = new DefinitionSandbox();
+
+const reporterOf = (specifier: string): string => `
+import definition from ${specifier};
+import { defineDurableActor } from 'skein/actor';
+import { describeWorkflow } from 'skein/workflow';
+export default () => {
+  if (typeof definition !== 'object') throw new TypeError('the default export must be the result of defineDurableActor or workflow');
+  if (typeof definition?.run === 'function') return { workflow: describeWorkflow(definition) };
+  defineDurableActor(definition);
+  const fields = ${JSON.stringify(MANIFEST_FIELDS)}.map((name) => [name, definition[name]]);
+  const methods = Object.keys(definition.methods).map((name) => [name, true]);
+  return { ...Object.fromEntries(fields), methods: Object.fromEntries(methods) };
+};`;
+
+/**
+ * Bundles the file of an actor or a workflow, and derives its manifest. Fails with FILE_UNREADABLE, SKILL_BUILD_FAILED,
+ * MANIFEST_INVALID, HALTED, or an error from starting the sandbox.
+ */
+export async function bundleActorFile(
+  file: string,
+  sandbox: DefinitionSandbox = DEFAULT_SANDBOX,
+): Promise<Result<Bundle & { readonly manifest: SkillManifest }>> {
+  const folder = dirname(file);
+  const boundary = await ImportBoundary.of(folder);
+  const refused = await boundary.whyNotImportable(file);
+  if (refused !== undefined) return failure('FILE_UNREADABLE', { file, reason: refused });
+  const text = await readBounded(file, LIMITS.skillSourceBytes);
+  if (!text.ok) return text;
+  const specifier = JSON.stringify(`./${basename(file)}`);
+  const reporter = await bundleSkill(folder, file, REPORTER, boundary, {
+    entry: reporterOf(specifier),
+    actorModule: await actorModule(),
+  });
+  if (!reporter.ok) return reporter;
+  const reported = await report(reporter.value.source, basename(file), sandbox);
+  if (!reported.ok) return reported;
+  const { workflow } = Object(reported.value) as { readonly workflow?: Workflow };
+  const manifest = workflow
+    ? manifestOfWorkflow(workflow, reporter.value.source, file)
+    : manifestOfActor(Object(reported.value) as AnyDurableActor, file);
+  if (!manifest.ok) return manifest;
+  const bundle = await bundleSkill(folder, file, manifest.value, boundary, {
+    entry: workflow ? workflowEntry(specifier) : `export { default as actor } from ${specifier};`,
+  });
+  return bundle.ok ? success({ ...bundle.value, manifest: manifest.value }) : bundle;
+}
+
+/** Returns the text of `skein/actor`, which is TypeScript in a checkout. */
+function actorModule(): Promise<string> {
+  const source = packageFile('actor.ts');
+  return readFile(existsSync(source) ? source : packageFile('dist/actor.js'), 'utf8');
+}
+
+/** The reports of recent bundles, by content hash. One command loads a file several times. */
+const reports = new Map<string, Json>();
+const REPORTS_MAX = 50;
+
+async function report(
+  source: string,
+  file: string,
+  sandbox: DefinitionSandbox,
+): Promise<Result<Json>> {
+  const skill = packageOf(REPORTER, source);
+  const known = reports.get(skill.contentHash);
+  if (known !== undefined) return success(known);
+  const evaluated = await sandbox.evaluate(skill);
+  if (!evaluated.ok) return evaluated;
+  const result = evaluated.value;
+  if (result.ok) keepNewest(reports, skill.contentHash, result.value, REPORTS_MAX);
+  if (result.ok) return result;
+  const { message = result.error.message } = Object(result.error.details);
+  return failure('SKILL_BUILD_FAILED', { file, reason: String(message) });
+}

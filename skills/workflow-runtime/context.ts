@@ -1,0 +1,151 @@
+/** Builds the `ctx` of a workflow, and connects `fetch` and the timers to it. */
+import type { CommandKind, WorkflowHost } from '../../contracts/index.ts';
+import type { CallOptions, Duration, Workflow, WorkflowContext } from '../../workflow.ts';
+import { PLATFORM } from '../platform/context.ts';
+import type { Mailbox } from './mailbox.ts';
+
+/** The parts of an instance that its context uses. */
+export interface Operations {
+  readonly host: WorkflowHost;
+  readonly mailbox: Mailbox;
+  readonly queries: Map<string, (input: unknown) => unknown>;
+  readonly isCancelled: boolean;
+  shields: number;
+  /** Issues a command. `isChild` stays in the sandbox, and the other options go to the engine. */
+  readonly issue: (
+    kind: CommandKind,
+    target: string,
+    input: unknown,
+    options?: {
+      readonly isChild?: boolean;
+      readonly [option: string]: unknown;
+    },
+  ) => Promise<unknown>;
+  throwIfStopped(): void;
+  continueAsNew(input: unknown): void;
+}
+
+const UNITS_MS = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
+const HOST_CALLS = {
+  http: ['request'],
+  kv: ['get', 'entry', 'set', 'delete'],
+  llm: ['complete', 'embed'],
+  memory: ['remember', 'recall', 'forget'],
+  notify: ['send'],
+};
+
+/** @throws RangeError if the value is not a duration */
+export function millisecondsOf(duration: Duration): number {
+  const [, count, unit] = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/.exec(String(duration)) ?? [];
+  const ms =
+    typeof duration === 'number'
+      ? duration
+      : Number(count) * UNITS_MS[unit as keyof typeof UNITS_MS];
+  if (Number.isFinite(ms)) return Math.max(0, Math.ceil(ms));
+  throw new RangeError(
+    `${String(duration)} is not a duration: use milliseconds, or a text such as 30s, 5m, 1h or 3d`,
+  );
+}
+
+function nameOf(name: unknown, lengthMax = 200): string {
+  if (typeof name === 'string' && name !== '' && name.length <= lengthMax) return name;
+  const found = typeof name === 'string' ? `${name.length} characters` : typeof name;
+  throw new TypeError(`expected a name of 1 to ${lengthMax} characters, found ${found}`);
+}
+
+const optionsOf = ({ timeout, ...rest }: CallOptions = {}) =>
+  timeout === undefined ? rest : { ...rest, timeoutMs: millisecondsOf(timeout) };
+
+export function contextOf(run: Operations, runId: string): WorkflowContext {
+  const sleep = (until: Duration | Date): Promise<unknown> => {
+    const atMs = until instanceof Date ? until.getTime() : Date.now() + millisecondsOf(until);
+    if (Number.isNaN(new Date(atMs).getTime()))
+      throw new RangeError(`${until} is not a valid time`);
+    return run.issue('sleep', 'sleep', atMs);
+  };
+  const ctx = {
+    ...capabilitiesOf(run),
+    runId,
+    sleep,
+    call: (name: string, input: unknown, options?: CallOptions) =>
+      run.issue('call', nameOf(name), input, optionsOf(options)),
+    actor: (kind: string, key: string) => actorOf(run, nameOf(kind), nameOf(key, 256)),
+    child: (child: Workflow | string, input: unknown, options: { detached?: boolean } = {}) => {
+      const isNamed = typeof child === 'string';
+      const name = nameOf(isNamed ? child : child?.name);
+      const all = { ...options, isChild: options.detached !== true };
+      return run.issue(isNamed ? 'call' : 'sibling', name, input, all);
+    },
+    signal: (name: string, { timeout, ...others }: { readonly timeout?: Duration } = {}) => {
+      const [unknown] = Object.keys(others);
+      if (unknown) throw new TypeError(`ctx.signal has no option ${unknown}; it has only timeout`);
+      try {
+        run.throwIfStopped();
+      } catch (thrown) {
+        return Promise.reject(thrown);
+      }
+      const timer = timeout === undefined ? undefined : sleep(timeout);
+      const signal = run.mailbox.next(nameOf(name), run.shields > 0);
+      return timer ? Promise.race([signal, timer]) : signal;
+    },
+    query: (name: string, handler: (input: unknown) => unknown) =>
+      void run.queries.set(nameOf(name), handler),
+    get isCancelled() {
+      return run.isCancelled;
+    },
+    shield: async (work: () => unknown) => {
+      run.shields++;
+      try {
+        return await work();
+      } finally {
+        run.shields--;
+      }
+    },
+    continueAsNew: async (input: unknown) => {
+      run.continueAsNew(input);
+      await new Promise(() => undefined);
+    },
+  };
+  // `setTimeout` has no way to report a cancellation, so its timers are not interrupted.
+  const wait = (ms: number): Promise<unknown> => {
+    run.shields++;
+    const timer = run.issue('sleep', 'sleep', Date.now() + ms);
+    run.shields--;
+    return timer;
+  };
+  const platform = { ctx, wait, startMs: Date.now() };
+  Object.defineProperty(globalThis, PLATFORM, { value: platform, configurable: true });
+  return ctx as unknown as WorkflowContext;
+}
+
+function capabilitiesOf({ issue, host }: Operations): object {
+  const capabilities: Record<string, Record<string, unknown>> = {};
+  for (const [capability, names] of Object.entries(HOST_CALLS)) {
+    const methods: Record<string, unknown> = {};
+    for (const name of names)
+      methods[name] = (...args: unknown[]) => {
+        while (args.length > 0 && args.at(-1) === undefined) args.pop();
+        return issue('host', `${capability}.${name}`, args);
+      };
+    capabilities[capability] = methods;
+  }
+  const line = (level: string) => (message: unknown, fields?: unknown) =>
+    host.log(level, message, fields);
+  const log = {
+    debug: line('debug'),
+    info: line('info'),
+    warn: line('warn'),
+    error: line('error'),
+  };
+  return { ...capabilities, log };
+}
+
+/** The proxy has no `then`, so that it can be returned from an async function. */
+function actorOf({ issue }: Operations, kind: string, key: string): object {
+  const get = (_: object, method: string | symbol) =>
+    typeof method === 'symbol' || method === 'then'
+      ? undefined
+      : (input: unknown, options?: CallOptions) =>
+          issue('actor', kind, { key, method, input }, optionsOf(options));
+  return new Proxy({}, { get });
+}

@@ -1,0 +1,47 @@
+/**
+ * `skein/workflow` inside the sandbox. It is bundled into each workflow's package, so a run keeps the
+ * runtime that it started with. Any change to this folder changes the content hashes of those packages.
+ */
+import type { WorkflowGuest, WorkflowHost } from '../../contracts/index.ts';
+import { workflow as define, type Workflow } from '../../workflow.ts';
+import { hasGates } from './gates.ts';
+import { Instance } from './instance.ts';
+
+export {
+  CallError,
+  CancelledError,
+  decodeValue,
+  encodeValue,
+  UnsupportedValueError,
+} from '../../workflow.ts';
+export { millisecondsOf } from './context.ts';
+
+const defined = new Map<string, Workflow>();
+
+/** Defines a workflow, and registers it so that a child run can find it by name. */
+export const workflow: typeof define = (name, run, options) => {
+  const definition = define(name, run, options);
+  if (defined.has(name)) throw new TypeError(`two workflows are named ${name}`);
+  defined.set(name, definition);
+  return definition;
+};
+
+/** Returns the data of a definition from which the manifest of its package is derived. */
+export function describeWorkflow(definition: Workflow): object {
+  const { run, input, concurrency, rateLimit, debounce, priority, ...data } = definition;
+  return { ...data, hasGates: [...defined.values()].some(hasGates) };
+}
+
+/** The package's `workflow` export, through which the sandbox executes one run. */
+export const createInstance = (host: WorkflowHost): WorkflowGuest => new Instance(defined, host);
+
+type Capabilities = Record<string, Record<string, (...args: unknown[]) => unknown>>;
+
+/** The package's default export. Each host call of the workflow is executed as a skill call of it. */
+export function performHostCall(
+  { name, args }: { readonly name: string; readonly args: readonly unknown[] },
+  ctx: Capabilities,
+): unknown {
+  const [capability = '', method = ''] = name.split('.');
+  return ctx[capability]?.[method]?.(...args);
+}

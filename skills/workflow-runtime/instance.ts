@@ -1,0 +1,257 @@
+/**
+ * Executes one run of a workflow. Its state depends only on the order of its inputs, and not on how
+ * they are grouped into activations, so a replay reaches the same state.
+ */
+import type {
+  CommandKind,
+  Json,
+  SkeinError,
+  WorkflowEnding,
+  WorkflowGuest,
+  WorkflowHost,
+  WorkflowInput,
+  WorkflowStatus,
+} from '../../contracts/index.ts';
+import { encodeThrown } from '../../contracts/rich-values.ts';
+import {
+  CallError,
+  CancelledError,
+  decodeValue,
+  encodeValue,
+  UnsupportedValueError,
+  type Workflow,
+} from '../../workflow.ts';
+import { contextOf, type Operations } from './context.ts';
+import { hasGates, passGates } from './gates.ts';
+import { Mailbox } from './mailbox.ts';
+import { TrackedPromise, trackRaces } from './tracked-promise.ts';
+
+interface OpenCommand extends ReturnType<typeof TrackedPromise.pending<unknown>> {
+  readonly kind: CommandKind;
+  readonly isShielded: boolean;
+  /** A child that its parent takes with it. */
+  readonly isChild: boolean;
+  isCancelling: boolean;
+  /** A call that the code left to finish when it returned. */
+  isOwed?: boolean;
+}
+
+interface Issue {
+  readonly message: string;
+  readonly path?: readonly unknown[];
+}
+
+export class Instance implements WorkflowGuest, Operations {
+  readonly mailbox = new Mailbox();
+  readonly queries = new Map<string, (input: unknown) => unknown>();
+  readonly host: WorkflowHost;
+  /** The number of shielded blocks that have not settled. */
+  shields = 0;
+  isCancelled = false;
+  readonly #workflows: ReadonlyMap<string, Workflow>;
+  readonly #open = new Map<number, OpenCommand>();
+  /** The command whose failure each error reports. */
+  readonly #origins = new WeakMap<object, number>();
+  readonly #unobserved = new Map<number, OpenCommand>();
+  #issued = 0;
+  #inputs = 0;
+  /** The number of open commands other than timers. The run does not end before they have. */
+  #openCalls = 0;
+  /** Why the code may start nothing more outside a shielded block. */
+  #stopped: string | undefined;
+  #ending: WorkflowEnding | undefined;
+
+  constructor(workflows: ReadonlyMap<string, Workflow>, host: WorkflowHost) {
+    this.#workflows = workflows;
+    this.host = host;
+    trackRaces();
+  }
+
+  readonly deliver = (json: string): void => {
+    const input = JSON.parse(json) as WorkflowInput;
+    const position = this.#inputs++;
+    if (this.#isDone) {
+      // A continuation still gets the signal.
+      this.mailbox.close();
+      if (input.kind === 'signal') this.mailbox.add(input.name, null, position);
+      return;
+    }
+    if (input.kind === 'start') void this.#start(input);
+    else if (input.kind === 'signal')
+      this.mailbox.add(input.name, decodeValue(input.value), position);
+    else if (input.kind === 'cancel') this.#cancel(input.message);
+    else this.#settle(input);
+  };
+
+  readonly status = (query?: string): string => {
+    const signals = this.mailbox.awaited;
+    const cancelling: number[] = [];
+    if (this.#stopped !== undefined)
+      for (const [seq, { isCancelling }] of this.#open) if (isCancelling) cancelling.push(seq);
+    const isStuck = !this.#ending && this.#open.size === 0 && signals.length === 0;
+    const status: WorkflowStatus = {
+      signals,
+      cancelling,
+      ending: isStuck ? { kind: 'stuck' } : this.#isDone ? this.#finalEnding() : undefined,
+      answer: query === undefined ? undefined : this.#answer(query),
+    };
+    return JSON.stringify(status);
+  };
+
+  readonly issue: Operations['issue'] = (kind, target, input, options = {}) => {
+    const pending = TrackedPromise.pending<unknown>();
+    const { isChild = false, ...sent } = options;
+    try {
+      this.throwIfStopped();
+      const value = input === undefined ? null : encodeValue(input);
+      this.host.command(`${JSON.stringify([kind, target, value])}\t${JSON.stringify(sent)}`);
+    } catch (thrown) {
+      return Promise.reject(thrown);
+    }
+    const isShielded = this.shields > 0;
+    this.#open.set(++this.#issued, { ...pending, kind, isShielded, isChild, isCancelling: false });
+    if (kind !== 'sleep') this.#openCalls++;
+    return pending.promise;
+  };
+
+  throwIfStopped(): void {
+    if (this.#stopped !== undefined && this.shields === 0) throw new CancelledError(this.#stopped);
+  }
+
+  continueAsNew(input: unknown): void {
+    this.throwIfStopped();
+    this.#end({ kind: 'continued', input: encodeValue(input ?? null), signals: [] });
+  }
+
+  get #isDone(): boolean {
+    if (this.#ending?.kind === 'diverged') return true;
+    if (!this.#ending || this.#openCalls > 0) return false;
+    // Clean-up in another branch may still be waiting.
+    return this.shields === 0 || (this.#open.size === 0 && this.mailbox.awaited.length === 0);
+  }
+
+  async #start(start: Extract<WorkflowInput, { kind: 'start' }>): Promise<void> {
+    const { workflow, runId, input, isContinuation = false } = start;
+    const definition = this.#workflows.get(workflow);
+    if (!definition) return this.#end({ kind: 'unknown', known: [...this.#workflows.keys()] });
+    try {
+      const ctx = contextOf(this, runId);
+      const given = decodeValue(input);
+      const { value, issues } = (
+        definition.input ? await definition.input['~standard'].validate(given) : { value: given }
+      ) as { readonly value?: unknown; readonly issues?: readonly Issue[] };
+      if (issues?.[0]) return this.#end(invalidInput(issues[0]));
+      if (hasGates(definition)) await passGates(this, definition, { input: value, isContinuation });
+      const output: unknown = await definition.run(ctx, value);
+      this.#end({ kind: 'value', value: encodeValue(output ?? null) });
+    } catch (thrown) {
+      this.#end(this.#endingOf(thrown));
+    }
+  }
+
+  #settle(input: Extract<WorkflowInput, { seq: number }>): void {
+    const { seq } = input;
+    const command = this.#open.get(seq);
+    if (!command) {
+      this.#ending = { kind: 'diverged', seq };
+      return;
+    }
+    this.#open.delete(seq);
+    if (command.kind !== 'sleep') this.#openCalls--;
+    if (input.kind === 'result')
+      return command.resolve(command.kind === 'sleep' ? undefined : decodeValue(input.value));
+    if (command.isCancelling && input.error.code === 'RUN_CANCELLED') {
+      // The code has returned and cannot handle this, so the run must not report success.
+      if (command.isOwed) this.#ending = { kind: 'cancelled' };
+      return command.reject(new CancelledError(this.#stopped));
+    }
+    const error = errorOf(input.error);
+    this.#origins.set(error, seq);
+    if (!command.promise.hasSubscriber) this.#unobserved.set(seq, command);
+    command.reject(error);
+  }
+
+  #cancel(message: string): void {
+    this.isCancelled = true;
+    this.#stopped ??= message;
+    for (const command of this.#open.values()) command.isCancelling ||= !command.isShielded;
+    this.mailbox.cancel(new CancelledError(message));
+  }
+
+  /** After a return, calls that are under way finish. After a failure, they are cancelled. */
+  #end(ending: WorkflowEnding): void {
+    if (this.#ending) return;
+    this.#ending = ending;
+    this.#stopped ??= 'the workflow has ended';
+    const hasFailed = ending.kind !== 'value' && ending.kind !== 'continued';
+    for (const command of this.#open.values()) {
+      const { isShielded, isChild, promise, kind } = command;
+      const isUnwanted = hasFailed || isChild || !promise.isWanted;
+      command.isCancelling ||= isUnwanted && !isShielded && kind !== 'sleep';
+      command.isOwed = !hasFailed && !command.isCancelling && kind !== 'sleep';
+    }
+    if (this.shields === 0) this.mailbox.close();
+  }
+
+  /** The failure of a call that nothing awaited fails the run, as it would a Node.js process. */
+  #finalEnding(): WorkflowEnding | undefined {
+    const ending = this.#ending;
+    if (ending?.kind !== 'value' && ending?.kind !== 'continued') return ending;
+    for (const [seq, { promise }] of this.#unobserved)
+      if (!promise.hasSubscriber) return { kind: 'failed', seq };
+    if (ending.kind === 'value') return ending;
+    return { ...ending, signals: this.mailbox.unconsumed };
+  }
+
+  #answer(query: string): WorkflowEnding {
+    const [name, input] = JSON.parse(query) as [string, Json];
+    const handler = this.queries.get(name);
+    if (!handler) return { kind: 'unknown', known: [...this.queries.keys()] };
+    try {
+      return { kind: 'value', value: encodeValue(handler(decodeValue(input)) ?? null) };
+    } catch (thrown) {
+      return this.#endingOf(thrown);
+    }
+  }
+
+  #endingOf(thrown: unknown): WorkflowEnding {
+    const seq = this.#origins.get(thrown as object);
+    if (seq !== undefined) return { kind: 'failed', seq };
+    const own = this.#ownEndingOf(thrown);
+    if (own) return own;
+    const stored = encodeThrown(thrown);
+    const isSmall = JSON.stringify(stored).length <= STORED_LENGTH_MAX;
+    return { kind: 'threw', ...this.host.describe(thrown), ...(isSmall && { thrown: stored }) };
+  }
+
+  /** Returns the ending for an error of the runtime itself. */
+  #ownEndingOf(thrown: unknown): WorkflowEnding | undefined {
+    try {
+      const causes = thrown instanceof AggregateError ? thrown.errors : [thrown];
+      if (this.isCancelled && causes.some((each) => each instanceof CancelledError))
+        return { kind: 'cancelled' };
+      if (thrown instanceof UnsupportedValueError)
+        return { kind: 'unsupported', pointer: text(thrown.pointer), found: thrown.found };
+    } catch {
+      // The value is a proxy whose traps throw, so it is none of the runtime's errors.
+    }
+    return undefined;
+  }
+}
+
+/** A larger value could exceed the limit of the status that reports it. The engine keeps less. */
+const STORED_LENGTH_MAX = 64 * 1024;
+
+const text = (value: unknown): string => String(value).slice(0, 4_000).toWellFormed();
+
+function invalidInput({ message, path = [] }: Issue): WorkflowEnding {
+  const pointer = path.map((part) => `/${String(Object(part).key ?? part)}`).join('');
+  return { kind: 'input-invalid', pointer: text(pointer), expected: text(message) };
+}
+
+/** What a tool or a child workflow threw is thrown again here, with its causes and properties. */
+function errorOf(error: SkeinError): Error {
+  const isThrown = error.code === 'TOOL_THREW' || error.code === 'WORKFLOW_THREW';
+  const thrown = isThrown ? decodeValue(Object(error.details).thrown) : undefined;
+  return thrown instanceof Error ? thrown : new CallError(error);
+}

@@ -1,0 +1,45 @@
+/** Restores all streams of a cluster into a NATS that has none of them. */
+import { jetstreamManager } from '@nats-io/jetstream';
+import { BUCKETS } from '../../contracts/index.ts';
+import type { Nats } from '../../transport/index.ts';
+import { acceptLoss, changeStorageRecord } from '../loss/storage-record.ts';
+import { BULK_TIMEOUT_MS } from './copy-streams.ts';
+import { type RestoreTarget, restoreStream, type StreamSource } from './restore-stream.ts';
+import { discoverStreams, shortNameOf } from './stream-messages.ts';
+
+/** The streams to restore, and how. */
+export interface RestoreStreamsOptions extends Omit<RestoreTarget, 'connection' | 'jsm'> {
+  readonly nats: Nats;
+  readonly streams: readonly StreamSource[];
+  /** Deletes the streams of this cluster that NATS already has. */
+  readonly replaces: boolean;
+  readonly nowMs: number;
+}
+
+const UNFINISHED = 'a restore from a backup has not finished';
+
+/**
+ * Nodes refuse to serve the streams until all are restored and verified.
+ * @throws the error of the NATS client or of a source, or an Error that says why it cannot be done.
+ */
+export async function restoreStreams(options: RestoreStreamsOptions): Promise<void> {
+  const { nats, cluster, streams, replicas, replaces, nowMs, onProgress, onNotice } = options;
+  const { connection } = nats;
+  const jsm = await jetstreamManager(connection, { timeout: BULK_TIMEOUT_MS });
+  const existing = await discoverStreams(jsm, cluster);
+  if (existing.length > 0 && !replaces)
+    throw new Error(`NATS at ${nats.url} already has streams of it (${existing.join(', ')})`);
+  for (const stream of existing) await jsm.streams.delete(stream);
+
+  const target = { connection, jsm, cluster, replicas, onProgress, onNotice };
+  const { members = [], others = [] } = Object.groupBy(streams, ({ config }) =>
+    shortNameOf(config.name, cluster) === BUCKETS.members ? 'members' : 'others',
+  );
+  for (const stream of members) await restoreStream(stream, target);
+  const place = { jsm, cluster, replicas };
+  await changeStorageRecord(place, (record) => ({ ...record, loss: UNFINISHED }));
+  // The largest limit comes last, because it adapts to the storage that is left.
+  for (const stream of others.toSorted((a, b) => a.config.max_bytes - b.config.max_bytes))
+    await restoreStream(stream, target);
+  await acceptLoss(place, nowMs);
+}

@@ -1,0 +1,102 @@
+/**
+ * The entry through which the nodes of a cluster agree on whether its streams have lost data. It is
+ * not encrypted, because a restore writes it without the cluster secret. Anyone who could forge it
+ * could delete the data too. Functions throw the errors of the NATS client.
+ */
+import { JetStreamApiCodes, type JetStreamManager } from '@nats-io/jetstream';
+import { headers } from '@nats-io/transport-node';
+import Type, { type Static } from 'typebox';
+import { BUCKETS, checker, valueIn } from '../../contracts/index.ts';
+import type { Nats } from '../../transport/index.ts';
+import { openBucket } from '../jetstream/bucket.ts';
+import { managerOf } from '../jetstream/replication.ts';
+import { isApiError } from '../jetstream/streams.ts';
+
+const RecordSchema = Type.Object({
+  /** Increases when an operator restores a backup or accepts a loss, which voids all earlier marks. */
+  generation: Type.Integer({ minimum: 0 }),
+  /** The streams that have had data. This tells a node with an empty disk what to expect. */
+  used: Type.Array(Type.String()),
+  /** What a node has found missing. No node serves the streams while it is set. */
+  loss: Type.Optional(Type.String({ maxLength: 1_000 })),
+});
+/** What the cluster has recorded about its streams. */
+export type StorageRecord = Static<typeof RecordSchema>;
+const check = checker(RecordSchema);
+
+/** Names the cluster whose record is meant. */
+export interface RecordPlace {
+  readonly jsm: JetStreamManager;
+  readonly cluster: string;
+  readonly replicas: number | undefined;
+}
+
+const NO_RECORD: StorageRecord = { generation: 0, used: [] };
+
+const bucketOf = (cluster: string): string => `SKEIN_${cluster}_${BUCKETS.members}`;
+const subjectOf = (cluster: string): string => `$KV.${bucketOf(cluster)}.storage`;
+
+/** Returns the record and its revision. A cluster without a readable one is in generation 0. */
+export async function readStorageRecord({
+  jsm,
+  cluster,
+}: RecordPlace): Promise<{ readonly record: StorageRecord; readonly revision: number }> {
+  const stored = await jsm.streams
+    .getMessage(`KV_${bucketOf(cluster)}`, { last_by_subj: subjectOf(cluster) })
+    .catch((thrown: unknown) =>
+      isApiError(thrown, JetStreamApiCodes.StreamNotFound) ? null : Promise.reject(thrown),
+    );
+  if (!stored) return { record: NO_RECORD, revision: 0 };
+  try {
+    const checked = check(stored.json());
+    return { record: checked.ok ? checked.value : NO_RECORD, revision: stored.seq };
+  } catch {
+    return { record: NO_RECORD, revision: stored.seq };
+  }
+}
+
+/** Applies `change` by compare-and-set. Nothing is written if it returns undefined. */
+export async function changeStorageRecord(
+  place: RecordPlace,
+  change: (record: StorageRecord) => StorageRecord | undefined,
+): Promise<void> {
+  const { jsm, cluster, replicas } = place;
+  for (;;) {
+    const { record, revision } = await readStorageRecord(place);
+    const changed = change(record);
+    if (!changed) return;
+    if (revision === 0)
+      valueIn(await openBucket(jsm, { cluster, name: BUCKETS.members, replicas }));
+    const head = headers();
+    head.set('Nats-Expected-Last-Subject-Sequence', String(revision));
+    try {
+      await jsm.jetstream().publish(subjectOf(cluster), JSON.stringify(changed), { headers: head });
+      return;
+    } catch (thrown) {
+      const { StreamWrongLastSequence, StreamWrongLastSequenceUnknown } = JetStreamApiCodes;
+      if (!isApiError(thrown, StreamWrongLastSequence, StreamWrongLastSequenceUnknown))
+        throw thrown;
+    }
+  }
+}
+
+/**
+ * Declares the streams complete as they are. The time makes the generation higher than any that was
+ * lost together with the record.
+ */
+export const acceptLoss = (place: RecordPlace, nowMs: number): Promise<void> =>
+  changeStorageRecord(place, ({ generation }) => ({
+    generation: Math.max(generation + 1, Math.floor(nowMs)),
+    used: [],
+  }));
+
+/** Returns the loss that the nodes have recorded, if any. */
+export async function readLoss(nats: Nats, cluster: string): Promise<string | undefined> {
+  const jsm = await managerOf(nats);
+  return (await readStorageRecord({ jsm, cluster, replicas: undefined })).record.loss;
+}
+
+/** Lets all nodes use the streams as they are, including the nodes that start later. */
+export async function acceptStreams(nats: Nats, cluster: string, nowMs: number): Promise<void> {
+  await acceptLoss({ jsm: await managerOf(nats), cluster, replicas: undefined }, nowMs);
+}

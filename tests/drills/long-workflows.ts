@@ -1,0 +1,81 @@
+/**
+ * Measures workflows at scale on one node: the cost of a late call against an early one, the time to
+ * resume a long history, and what sleeping runs hold.
+ *
+ *     npm run drill -- long-workflows [CALLS] [SLEEPERS]
+ */
+import assert from 'node:assert/strict';
+import { setTimeout as delay } from 'node:timers/promises';
+import { percentile } from '../../bench/harness/statistics.ts';
+import { BENCH_TARGET, workflowBench } from '../../bench/runs/parts/workflows.ts';
+import { valueIn } from '../../contracts/index.ts';
+import { startSuspended } from '../support/nats-nodes.ts';
+import { until } from '../support/until.ts';
+
+const [calls = 10_000, sleepers = 100_000] = process.argv.slice(2).map(Number);
+const SAMPLE = 200;
+const IN_FLIGHT = 128;
+
+let times: number[] = [];
+const bench = workflowBench(
+  `if (input.sleep) return ctx.sleep('30d');
+  for (let i = 0; i < input.calls; i++) await ctx.call('tick', i);
+  if (input.waits) await ctx.signal('go');
+  return ctx.call('tick', -1);`,
+  { tick: () => void times.push(performance.now()) },
+);
+let node = await bench.start();
+const request = (input: object) => ({ target: BENCH_TARGET, input });
+const gapsAt = (from: number, count: number): number[] =>
+  times.slice(from, from + count).map((atMs, at) => atMs - (times[from + at - 1] ?? atMs));
+
+// The early calls are measured on a warm node, so that compilation does not flatter the ratio.
+await node.execute(request({ calls: 3_000 }));
+const early: number[] = [];
+for (let runs = 0; runs < SAMPLE / 10; runs++) {
+  times = [];
+  await node.execute(request({ calls: 15 }));
+  early.push(...gapsAt(5, 10));
+}
+times = [];
+const run = await startSuspended(node, request({ calls, waits: true }));
+const [earlyMs, lateMs] = [early, gapsAt(calls - SAMPLE, SAMPLE)].map(
+  (gaps) => percentile(gaps, 0.5).value,
+);
+console.log(
+  `call 10: ${earlyMs.toFixed(2)} ms, call ${calls}: ${lateMs.toFixed(2)} ms, ratio ${(lateMs / earlyMs).toFixed(2)}`,
+);
+
+await node.close();
+node = await bench.start();
+times = [];
+const signalledMs = performance.now();
+valueIn(await node.runs.signal(run, 'go', { by: 'drill' }));
+assert.equal(valueIn(await node.runs.follow(run)).ok, true);
+assert.equal(times.length, 1, 'no call is repeated');
+console.log(
+  `resuming after ${calls} calls on a restarted node: ${Math.round(times[0] - signalledMs)} ms`,
+);
+
+let started = 0;
+const lane = async (): Promise<void> => {
+  while (started < sleepers) {
+    if (++started % 10_000 === 0) console.log(`started ${started} sleeping workflows`);
+    await startSuspended(node, request({ sleep: true }));
+  }
+};
+await Promise.all(Array.from({ length: IN_FLIGHT }, lane));
+const leased = async (): Promise<number> =>
+  (await node.status()).sandboxes.reduce((sum, each) => sum + each.living - each.warm, 0);
+await until(
+  'the idle sandbox hosts have ended',
+  async () => delay(1_000, (await leased()) === 0),
+  120_000,
+);
+assert.equal((await node.status()).activeRuns, 0);
+const memoryMiB = Math.round(process.memoryUsage().rss / 2 ** 20);
+console.log(
+  `${sleepers} sleeping workflows: 0 sandbox processes in use, node memory ${memoryMiB} MiB`,
+);
+await node.close();
+bench.remove();

@@ -1,0 +1,174 @@
+/** The files in deploy/, checked by the tools that read them and against the CLI's settings. */
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
+import { buildProgram } from '../../../cli/commands.ts';
+import { TERM_DRAIN_MS } from '../../../cli/shared/local-node.ts';
+import {
+  DEPLOY,
+  environmentOf,
+  isInstalled,
+  lintChart,
+  podOf,
+  portOf,
+  renderChart,
+  renderCompose,
+  secretFilesOf,
+} from '../../support/deployments.ts';
+import { refusingHost } from '../../support/own-addresses.ts';
+import { root } from '../../support/skein-command.ts';
+
+const read = (file: string): string => readFileSync(join(DEPLOY, file), 'utf8');
+const manifest = JSON.parse(read('../package.json'));
+const DRAIN_SECONDS = TERM_DRAIN_MS / 1_000;
+
+const program = await buildProgram();
+const nodeOptions = program.commands.find((command) => command.name() === 'node')?.options ?? [];
+const VARIABLES = [...program.options, ...nodeOptions].map(({ envVar }) => envVar);
+/** A misspelt variable would be ignored without a word. */
+const unknownAmong = (names: readonly string[]): readonly string[] =>
+  names.filter((name) => !VARIABLES.includes(name));
+
+it('the image and the chart name the versions in package.json', () => {
+  expect(read('Containerfile')).toContain(`/node:${manifest.devDependencies.node}-`);
+  expect(parse(read('helm/skein/Chart.yaml')).appVersion).toBe(manifest.version);
+  expect(read('compose.yaml')).toContain(`image: skein:${manifest.version}\n`);
+});
+
+const REQUIRED = {
+  image: { repository: 'skein' },
+  nats: { urls: [`nats://${await refusingHost()}`] },
+  joinSecret: { secretName: 'skein-join' },
+};
+
+describe.skipIf(!(await isInstalled('helm')))('the Helm chart', () => {
+  it('passes helm lint', () => {
+    expect(lintChart(REQUIRED)).toContain('0 chart(s) failed');
+  });
+
+  it.each([
+    [{ image: { repository: '' } }, 'image.repository is empty'],
+    [{ nats: { urls: [] } }, 'nats.urls is empty'],
+    [{ joinSecret: { secretName: '' } }, 'joinSecret.secretName is empty'],
+    [{ replicaCount: 5 }, 'replicaCount'],
+    [{ termination: { shutdownSeconds: DRAIN_SECONDS } }, 'shutdownSeconds'],
+  ])('rejects the values %j', (values, message) => {
+    expect(() => renderChart({ ...REQUIRED, ...values })).toThrow(message);
+  });
+
+  it('selects its pods in the Services and the disruption budget', () => {
+    const manifests = renderChart(REQUIRED, 'orders');
+    const labels = { 'app.kubernetes.io/name': 'skein', 'app.kubernetes.io/instance': 'orders' };
+    const selector = { matchLabels: labels };
+    expect(manifests).toMatchObject([
+      { kind: 'PodDisruptionBudget', spec: { maxUnavailable: 1, selector } },
+      { metadata: { name: 'orders-skein' }, spec: { selector: labels } },
+      { metadata: { name: 'orders-skein-nodes' }, spec: { selector: labels } },
+      { spec: { serviceName: 'orders-skein-nodes', selector, template: { metadata: { labels } } } },
+    ]);
+    const [container] = podOf(manifests).containers;
+    expect(manifests[1]?.spec.ports).toEqual([
+      { name: 'http', port: portOf(container, 'http'), targetPort: 'http' },
+    ]);
+  });
+
+  it('leaves time for the drain after the preStop hook', () => {
+    const pod = podOf(renderChart({ ...REQUIRED, termination: { delaySeconds: 60 } }));
+    expect(pod.containers[0].lifecycle?.preStop.sleep.seconds).toBe(60);
+    expect(pod.terminationGracePeriodSeconds).toBeGreaterThan(60 + DRAIN_SECONDS);
+  });
+
+  it('sets only variables that skein node reads, and mounts each file that they name', () => {
+    const secrets = { credentials: { secretName: 'user' }, ca: { secretName: 'authority' } };
+    const pod = podOf(renderChart({ ...REQUIRED, nats: { ...REQUIRED.nats, ...secrets } }));
+    const env = environmentOf(pod.containers[0], '127.0.0.1');
+    expect(unknownAmong(Object.keys(env))).toEqual([]);
+    expect(secretFilesOf(pod)).toMatchObject([
+      { path: env.SKEIN_JOIN_SECRET_FILE, secret: 'skein-join', key: 'join-secret' },
+      { path: env.SKEIN_NATS_CA, secret: 'authority', key: 'ca.crt' },
+      { path: env.SKEIN_NATS_CREDS, secret: 'user', key: 'nats.creds' },
+    ]);
+  });
+
+  it('relaxes no default of Kubernetes without the sandbox’s namespaces', () => {
+    const pod = podOf(renderChart({ ...REQUIRED, sandbox: { namespaces: false } }));
+    expect(pod.containers[0].securityContext).toEqual({
+      allowPrivilegeEscalation: false,
+      readOnlyRootFilesystem: true,
+      capabilities: { drop: ['ALL'] },
+      seccompProfile: { type: 'RuntimeDefault' },
+    });
+  });
+
+  it('passes the optional values to the pod', () => {
+    const scheduling = {
+      nodeSelector: { pool: 'skein' },
+      tolerations: [{ key: 'dedicated', operator: 'Exists' }],
+      serviceAccountName: 'skein',
+      affinity: { nodeAffinity: {} },
+    };
+    const values = {
+      ...REQUIRED,
+      ...scheduling,
+      persistence: { enabled: false },
+      extraArgs: ['--threads', '4'],
+      extraEnv: [{ name: 'SKEIN_LOG', value: 'warn' }],
+      extraEnvFrom: [{ secretRef: { name: 'skill-secrets' } }],
+      extraVolumes: [{ name: 'policy', configMap: { name: 'policy' } }],
+      extraVolumeMounts: [{ name: 'policy', mountPath: '/etc/skein/policy' }],
+    };
+    const pod = podOf(renderChart(values));
+    const [container] = pod.containers;
+    expect(pod).toMatchObject(scheduling);
+    expect(container).toMatchObject({
+      args: ['node', '--threads', '4'],
+      envFrom: values.extraEnvFrom,
+    });
+    expect(container.env.at(-1)).toEqual(values.extraEnv[0]);
+    const names = (list: readonly { readonly name: string }[]) =>
+      list.map(({ name }) => name).sort();
+    expect(names(pod.volumes)).toEqual(['data', 'policy', 'secrets', 'tmp']);
+    expect(names(container.volumeMounts)).toEqual(names(pod.volumes));
+  });
+});
+
+describe.skipIf(!(await isInstalled('docker-compose')))('the Compose file', () => {
+  it('gives three nodes known settings, a volume each, time to drain and ports on loopback', () => {
+    const nodes = Object.values(renderCompose()).filter(({ image }) => image.startsWith('skein:'));
+    expect(new Set(nodes.map(({ volumes }) => volumes[0]?.source)).size).toBe(3);
+    for (const { environment = {}, secrets, ports, stop_grace_period: grace = '' } of nodes) {
+      expect(unknownAmong(Object.keys(environment))).toEqual([]);
+      expect(secrets).toMatchObject([{ target: environment.SKEIN_JOIN_SECRET_FILE }]);
+      expect(ports).toMatchObject([
+        { host_ip: '127.0.0.1', target: Number(environment.SKEIN_HTTP_PORT) },
+      ]);
+      expect(Number.parseInt(grace, 10)).toBeGreaterThan(DRAIN_SECONDS);
+    }
+  });
+});
+
+describe('the systemd units', async () => {
+  it
+    .skipIf(!(await isInstalled('systemd-analyze')))
+    .each(['deploy/systemd/skein-node.service', 'examples/systemd/skein.service'])(
+    '%s passes systemd-analyze verify',
+    (unit) => {
+      const { status, stderr } = spawnSync('systemd-analyze', ['verify', join(root, unit)]);
+      // A mistake in a setting is only a warning. Versions before 254 ignore DelegateSubgroup.
+      const warnings = String(stderr)
+        .split('\n')
+        .filter((line) => line.includes('skein') && !line.includes("'DelegateSubgroup'"));
+      expect({ status, warnings }).toEqual({ status: 0, warnings: [] });
+    },
+  );
+
+  it('the unit of a node sets known variables, and leaves time to drain', () => {
+    const unit = read('systemd/skein-node.service');
+    const names = unit.match(/(?<=^Environment=)SKEIN_\w+/gm) ?? [];
+    expect(names).toContain('SKEIN_JOIN_SECRET_FILE');
+    expect(unknownAmong(names)).toEqual([]);
+    expect(Number(/^TimeoutStopSec=(\d+)$/m.exec(unit)?.[1])).toBeGreaterThan(DRAIN_SECONDS);
+  });
+});

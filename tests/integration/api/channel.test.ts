@@ -1,0 +1,71 @@
+/** Frequent requests share one connection to the control socket. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import type { ChannelHandler } from '../../../api/control/channel.ts';
+import { listenForControl, sendResult } from '../../../api/control/socket.ts';
+import { ControlClient } from '../../../api/index.ts';
+import { failure, success, valueIn } from '../../../contracts/index.ts';
+import { codeIn } from '../../conformance/journal-suite.ts';
+
+function dataDirectory(): string {
+  const dataDir = mkdtempSync(join(tmpdir(), 'skein-ch-'));
+  onTestFinished(() => rmSync(dataDir, { recursive: true }));
+  return dataDir;
+}
+
+async function listen(dataDir: string, handle?: ChannelHandler) {
+  const listening = await listenForControl(
+    dataDir,
+    async (_, response) => sendResult(response, success('by HTTP')),
+    undefined,
+    handle,
+  );
+  const server = valueIn(listening);
+  onTestFinished(server.close);
+  return server;
+}
+
+it('answers each request when it is done, whatever its size or outcome', async () => {
+  const dataDir = dataDirectory();
+  const slow = Promise.withResolvers<void>();
+  await listen(dataDir, async (path, body) => {
+    if (path === '/slow') await slow.promise;
+    if (path === '/throws') throw new Error('no');
+    return path === '/fails' ? failure('OVERLOADED', { reason: 'full' }) : success(body);
+  });
+  const client = new ControlClient(dataDir);
+  const first = client.postFrequent('/slow', { n: 1 });
+  const large = { text: 'é\n€'.repeat(100_000) };
+  expect(await client.postFrequent('/echo', large)).toEqual(success(large));
+  expect(codeIn(await client.postFrequent('/fails', {}))).toBe('OVERLOADED');
+  expect(await client.postFrequent('/throws', {})).toMatchObject({ ok: false });
+  slow.resolve();
+  expect(await first).toEqual(success({ n: 1 }));
+});
+
+it('reports an unanswered actor message as lost, and reaches the next process', async () => {
+  const dataDir = dataDirectory();
+  const arrived = Promise.withResolvers<void>();
+  const server = await listen(dataDir, (path) => {
+    if (path === '/v1/queries') arrived.resolve();
+    return new Promise(() => undefined);
+  });
+  const client = new ControlClient(dataDir);
+  await client.isAnswering();
+  const open = ['/v1/actors', '/v1/queries'].map((path) => client.postFrequent(path, {}));
+  await arrived.promise;
+  await server.close();
+  expect((await Promise.all(open)).map(codeIn)).toEqual(['PEER_LOST', 'NODE_UNREACHABLE']);
+  await listen(dataDir, async () => success('by channel'));
+  expect(await client.postFrequent('/v1/actors', {})).toEqual(success('by HTTP'));
+  expect(await client.postFrequent('/v1/actors', {})).toEqual(success('by channel'));
+});
+
+it('uses HTTP with a process that serves no channel', async () => {
+  const dataDir = dataDirectory();
+  await listen(dataDir);
+  const client = new ControlClient(dataDir);
+  expect(await client.postFrequent('/v1/actors', {})).toEqual(success('by HTTP'));
+});

@@ -1,0 +1,256 @@
+/** The console's overview, run list and schedules in a real browser. Each test has its own tenant. */
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Browser, Page } from 'playwright-core';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { valueIn } from '../../../contracts/index.ts';
+import type { Schedule } from '../../../runs/index.ts';
+import type { SkeinNode } from '../../../runtime/index.ts';
+import { startNode } from '../../../start.ts';
+import { greet, serveNode, startWaiting } from '../../support/run-gateway.ts';
+import { until } from '../../support/until.ts';
+import { openBrowser, withChromium } from '../../support/with-chromium.ts';
+
+const leap: Schedule = {
+  cron: '0 0 29 2 *',
+  timeZone: 'UTC',
+  overlap: 'skip',
+  catchUpMs: 0,
+  request: {
+    target: { kind: 'skill', skill: 'hello' },
+    input: { name: 'Ada' },
+    labels: { schedule: 'leap' },
+    tenant: 'cron',
+  },
+};
+
+const button = (page: Page, name: string | RegExp) =>
+  page.getByRole('button', { name, exact: true });
+
+/** Waits until the list shows exactly these runs. */
+const listed = (page: Page, ids: readonly (string | undefined)[]) =>
+  until(`the list shows ${ids.length} runs in order`, async () => {
+    return (await page.locator('tbody .id').allTextContents()).join() === ids.join();
+  });
+
+withChromium('the console', () => {
+  let dataDir: string;
+  let node: SkeinNode;
+  let api: Awaited<ReturnType<typeof serveNode>>;
+  let browser: Browser;
+  beforeAll(async () => {
+    dataDir = mkdtempSync(join(tmpdir(), 'skein-console-'));
+    node = valueIn(await startNode({ dataDir, threads: 1, schedules: new Map([['leap', leap]]) }));
+    api = await serveNode(node, dataDir);
+    browser = await openBrowser();
+  });
+  afterAll(async () => {
+    await browser.close();
+    await api[Symbol.asyncDispose]();
+    await node.close();
+    rmSync(dataDir, { recursive: true, force: true });
+  });
+
+  /** Opens a logged-in page. The test fails if its script throws or violates the security policy. */
+  async function open(key: string, path = ''): Promise<Page> {
+    const page = await browser.newPage();
+    const errors: string[] = [];
+    page.on('pageerror', ({ message }) => errors.push(message));
+    page.on('console', (message) => {
+      if (message.type() === 'error' && !message.text().includes('status of 409'))
+        errors.push(message.text());
+    });
+    onTestFinished(async () => {
+      await page.close();
+      expect(errors).toEqual([]);
+    });
+    await page.goto(`${api.url}/#key=${key}`);
+    await button(page, 'Log out').waitFor();
+    if (path) await page.goto(`${api.url}/${path}`);
+    return page;
+  }
+
+  it('opens on the overview, whose charts can be read as text and lead to their runs', async () => {
+    const page = await open(api.keyOf('charts'));
+    await page.getByText('No runs yet.').waitFor();
+    const client = api.clientOf('charts');
+    for (const name of ['a', 'b', 'c']) await greet(client, name);
+    const failed = await greet(client, '');
+    await client.cancel(await startWaiting(client));
+    await page.getByLabel('Time range').selectOption('24h');
+    await page.getByRole('link', { name: 'Error rate 25% 1 of 4 failed' }).waitFor();
+    await page.getByRole('link', { name: /^Runs 5 / }).waitFor();
+    await page.getByRole('link', { name: 'INPUT_INVALID' }).waitFor();
+    const errors = page.getByRole('slider', { name: /^Errors runs per 30 min/ });
+    const hasBar = (color: readonly number[]) => () =>
+      errors.locator('canvas').evaluate((canvas: HTMLCanvasElement, wanted) => {
+        const pixels = canvas
+          .getContext('2d')
+          ?.getImageData(0, 0, canvas.width, canvas.height).data;
+        return pixels?.some((_, at) => wanted.every((part, next) => pixels[at + next] === part));
+      }, color);
+    await until('the bar is drawn', hasBar([0xcf, 0x43, 0x39]));
+    await page.emulateMedia({ colorScheme: 'dark' });
+    await until('the bar has the colour of the dark theme', hasBar([0xf2, 0x78, 0x6d]));
+
+    await page.getByText('Show the charts as a table').click();
+    const rows = page.getByRole('region', { name: 'Chart data' }).locator('tbody tr');
+    await rows.first().waitFor();
+    // The newest interval comes first. The run may have started just before it.
+    const failures = await rows.locator('td:nth-of-type(2)').allTextContents();
+    expect(failures.filter((count) => count !== '0')).toEqual(['1']);
+    await errors.press('Home');
+    await page.locator('[aria-valuenow="0"][aria-valuetext$="failed 0"]').waitFor();
+    await errors.press('End');
+    if (failures[0] === '0') await errors.press('ArrowLeft');
+    await page.locator('[aria-valuetext$="failed 1"]').waitFor();
+    await errors.press('Enter');
+    await listed(page, [failed.id]);
+    await page.goBack();
+    await errors.waitFor();
+  });
+
+  it('counts, filters and sorts all runs and not only the first page, and keeps that in the URL', async () => {
+    const client = api.clientOf('list');
+    const first = await greet(client, '', { team: 'a', env: 'prod' });
+    const second = await greet(client, 'x', { team: 'a' });
+    await Promise.all(Array.from({ length: 51 }, () => greet(client, 'x', { team: 'b' })));
+    const idsIn = async (order: 'oldest' | 'slowest') =>
+      (await client.list({ order, limit: 50 })).runs.map(({ id }) => id);
+    const page = await open(api.keyOf('list'), '#/runs');
+    await page.getByText('1–50 of 53 runs').waitFor();
+    await button(page, 'failed 1').waitFor();
+    await button(page, 'Next page').click();
+    await page.getByText('51–53 of 53 runs').waitFor();
+    await button(page, 'Started').click();
+    await listed(page, await idsIn('oldest'));
+    await button(page, 'Execution time').click();
+    await listed(page, await idsIn('slowest'));
+    await page
+      .getByRole('checkbox', { name: /^Select run-/ })
+      .first()
+      .check();
+    await button(page, 'Select all 53').click();
+    await page.getByText('53 runs selected').waitFor();
+    await button(page, 'Retry 1 …').waitFor();
+
+    await button(page, 'Execution time').click();
+    await page.getByLabel('Label', { exact: true }).fill('team');
+    await button(page, 'Add label').click();
+    await page.getByText('Write a label as name=value').waitFor();
+    await page.getByLabel('Label', { exact: true }).fill('team=a');
+    await page.keyboard.press('Enter');
+    await listed(page, [second.id, first.id]);
+    expect(await page.getByText('runs selected').count()).toBe(0);
+    await button(page, 'env=prod').click();
+    await page.reload();
+    await listed(page, [first.id]);
+    await button(page, 'all 1').waitFor();
+    await page.getByLabel('Time range').selectOption('custom');
+    await page.getByLabel('Until').fill('2020-01-01T00:00');
+    await page.getByRole('link', { name: 'Clear the filters' }).click();
+    await page.getByText('1–50 of 53 runs').waitFor();
+  });
+
+  it('cancels and retries a selection after a confirmation, and names each run that refused', async () => {
+    const client = api.clientOf('bulk');
+    await greet(client, 'x');
+    const waiting = [
+      await startWaiting(client),
+      await startWaiting(client),
+      await startWaiting(client),
+    ];
+    const page = await open(api.keyOf('bulk'), '#/runs');
+    await page.getByLabel('Select the runs on this page').check();
+    await button(page, 'Cancel 3 …').click();
+    await page.getByText('This skips 1 run that has already finished').waitFor();
+    await page.keyboard.press('Escape');
+    await page.getByRole('dialog').waitFor({ state: 'detached' });
+    expect((await client.statistics()).total.states.waiting).toBe(3);
+
+    await button(page, 'Cancel 3 …').click();
+    await page.getByRole('dialog').waitFor();
+    const [finished = ''] = waiting;
+    await client.signal(finished, 'go');
+    await client.output(finished);
+    await button(page, 'Cancel 3 runs').click();
+    const report = page.getByRole('region', { name: 'Bulk action' });
+    await report.getByText('Cancelled 2 of 3 runs. 1 could not be cancelled.').waitFor();
+    expect(await report.getByRole('listitem').allTextContents()).toEqual([
+      expect.stringMatching(`${finished} visits RUN_CONFLICT`),
+    ]);
+    await button(page, 'cancelled 2').click();
+    await listed(page, [waiting[2], waiting[1]]);
+    await page.getByLabel('Select the runs on this page').check();
+    await button(page, 'Retry 2 …').click();
+    await button(page, 'Retry 2 runs').click();
+    await report.getByText('Retried 2 of 2 runs.').waitFor();
+    await button(page, 'waiting 2').waitFor();
+
+    const readers = await open(api.keyOf('bulk', 'reader'), '#/runs');
+    await readers.getByRole('columnheader', { name: 'Plan' }).waitFor();
+    await readers.getByText('reader of bulk').waitFor();
+    expect(await readers.getByRole('table').getByRole('checkbox').count()).toBe(0);
+  });
+
+  it('shows the progress of a bulk action, and stops it', async () => {
+    const client = api.clientOf('stop');
+    await Promise.all(Array.from({ length: 6 }, () => startWaiting(client)));
+    const page = await open(api.keyOf('stop'), '#/runs');
+    const held = Promise.withResolvers<void>();
+    await page.route('**/cancel', (route) => held.promise.then(() => route.continue()));
+    await page.getByLabel('Select the runs on this page').check();
+    await button(page, 'Cancel 6 …').click();
+    await button(page, 'Cancel 6 runs').click();
+    await page.getByRole('progressbar').waitFor();
+    await button(page, 'Stop').click();
+    held.resolve();
+    await page.getByText('Cancelled 4 of 6 runs. Stopped with 2 remaining.').waitFor();
+    await page.getByText('2 runs selected').waitFor();
+    expect((await client.statistics()).total.states).toMatchObject({ cancelled: 4, waiting: 2 });
+  });
+
+  it('pauses, resumes and runs a schedule, and lists its runs', async () => {
+    const others = await open(api.keyOf('other'), '#/schedules');
+    await others.getByText('This tenant has no schedules').waitFor();
+    const page = await open(api.keyOf('cron'), '#/schedules');
+    await button(page, 'Pause leap').click();
+    await page.getByRole('cell', { name: 'paused' }).waitFor();
+    await button(page, 'Resume leap').click();
+    await page.getByRole('cell', { name: /^in / }).waitFor();
+    await button(page, 'Run now …').click();
+    await button(page, 'Start a run').click();
+    await page.getByRole('link', { name: 'succeeded' }).waitFor();
+    await page.getByRole('link', { name: 'leap' }).click();
+    await listed(page, [(await api.clientOf('cron').schedules())[0]?.last?.run]);
+  });
+
+  it('fits a phone and has no serious accessibility violation, in light and dark mode', async () => {
+    const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
+    await greet(api.clientOf('cron'), '', { team: 'a' });
+    const page = await open(api.keyOf('cron', 'operator'));
+    for (const [colorScheme, width] of [
+      ['light', 1_280],
+      ['dark', 360],
+    ] as const) {
+      await page.emulateMedia({ colorScheme });
+      await page.setViewportSize({ width, height: 800 });
+      for (const [path, text] of [
+        ['#/', 'Latest failures'],
+        ['#/runs?range=custom', 'Execution time'],
+        ['#/schedules', '0 0 29 2 *'],
+      ] as const) {
+        await page.goto(`${api.url}/${path}`);
+        await page.getByText(text).waitFor();
+        await page.evaluate(axe);
+        const serious = await page.evaluate(
+          'axe.run().then(({ violations }) => violations.filter(({ impact }) => /serious|critical/.test(impact)))',
+        );
+        expect(serious, `${colorScheme} ${path}`).toEqual([]);
+        expect(await page.evaluate('document.documentElement.scrollWidth'), path).toBe(width);
+      }
+    }
+  });
+});

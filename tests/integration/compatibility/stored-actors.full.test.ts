@@ -1,0 +1,120 @@
+/** Opens the actors that earlier releases stored. scripts/data-fixtures/actors.ts wrote the fixtures. */
+import fs from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { defineVirtualActor } from '../../../cluster/index.ts';
+import { valueIn } from '../../../contracts/index.ts';
+import type { SkeinNode } from '../../../runtime/index.ts';
+import { realNode } from '../../../runtime/node-ports.ts';
+import {
+  type Alarm,
+  alarmDefinition,
+  HOUR_MS,
+  STORED_ALARMS,
+} from '../../../scripts/data-fixtures/alarm-actors.ts';
+import { startNode } from '../../../start.ts';
+import { unzip } from '../../support/data-fixtures.ts';
+import { until } from '../../support/until.ts';
+import { withNats } from '../../support/with-nats.ts';
+
+const FIXTURES = join(import.meta.dirname, '../../fixtures/actors');
+const trusted = defineVirtualActor(alarmDefinition);
+const SLOW_MS = 240_000;
+type Mode = 'standalone' | 'cluster';
+
+/** Starts a node whose wall clock shows `wallMs`, so that the test does not depend on today's date. */
+async function startAt(wallMs: number, dataDir: string, mode: Mode): Promise<SkeinNode> {
+  const { clock } = realNode;
+  const offsetMs = wallMs - clock.wallMs();
+  const ports = { ...realNode, clock: { ...clock, wallMs: () => clock.wallMs() + offsetMs } };
+  const cluster = mode === 'cluster' ? { cluster: { name: 'shop' } } : {};
+  const node = valueIn(await startNode({ dataDir, threads: 1, ...cluster }, ports));
+  onTestFinished(() => node.close());
+  valueIn(await node.virtual.register(trusted));
+  return node;
+}
+
+/** Inspecting activates no actor, so it cannot hide a reminder that was lost. */
+const inspect = async (node: SkeinNode, { tenant, key }: (typeof STORED_ALARMS)[number]) =>
+  valueIn(
+    await node.actorBrowser.inspect(
+      { tenant: tenant ?? 'default', isOperator: true },
+      tenant === undefined ? trusted.kind : 'alarm',
+      key,
+    ),
+  );
+
+const delayOf = ({ when }: Alarm): number => ('everyMs' in when ? when.everyMs : when.afterMs);
+
+async function expectWhole(fixture: string, mode: Mode): Promise<void> {
+  const dataDir = join(unzip(join(FIXTURES, `${fixture}.zip`)), 'data');
+  const { startedAtMs, endedAtMs, hasReceipts } = JSON.parse(
+    fs.readFileSync(join(FIXTURES, `${fixture}.json`), 'utf8'),
+  );
+  const first = await startAt(endedAtMs, dataDir, mode);
+  for (const stored of STORED_ALARMS) {
+    const { state, reminders } = await inspect(first, stored);
+    expect(state).toEqual({ notes: [stored.note], fired: {} });
+    expect(reminders.map(({ name, payload, everyMs }) => ({ name, payload, everyMs }))).toEqual(
+      stored.reminders.map(({ name, payload, when }) => ({
+        name,
+        payload,
+        everyMs: 'everyMs' in when ? when.everyMs : undefined,
+      })),
+    );
+    for (const [at, alarm] of stored.reminders.entries()) {
+      const armedAtMs = (reminders[at]?.dueAtMs ?? 0) - delayOf(alarm);
+      expect(armedAtMs).toBeGreaterThanOrEqual(startedAtMs);
+      expect(armedAtMs).toBeLessThanOrEqual(endedAtMs);
+    }
+  }
+  await first.close();
+
+  const later = await startAt(endedAtMs + 1.5 * HOUR_MS, dataDir, mode);
+  for (const stored of STORED_ALARMS) {
+    const due = stored.reminders.filter(({ name }) => name !== 'later');
+    const fired = Object.fromEntries(due.map(({ name, payload }) => [name, payload]));
+    const { state, reminders } = await until(
+      `the due reminders of ${stored.key} have fired`,
+      async () => {
+        const actor = await inspect(later, stored);
+        return Object.keys(Object(actor.state).fired).length >= due.length && actor;
+      },
+      60_000,
+    );
+    expect(state).toEqual({ notes: [stored.note], fired });
+    expect(reminders.map(({ name }) => name)).toEqual(
+      stored.reminders.map(({ name }) => name).filter((name) => name !== 'ring'),
+    );
+  }
+  // A release without receipts rejected the idempotency key, and stored nothing for this actor.
+  expect(hasReceipts).toBe(fixture.startsWith('028dcbf6'));
+  if (!hasReceipts) return;
+  const once = { skill: 'alarm', key: 'once', type: 'note', timeoutMs: 60_000 };
+  const ask = (payload: string, idempotencyKey: string) =>
+    later.actors.ask({ ...once, payload, idempotencyKey });
+  expect(await ask('other', 'order-17')).toMatchObject({
+    error: { code: 'IDEMPOTENCY_KEY_REUSED' },
+  });
+  expect(valueIn(await ask('paid', 'order-17'))).toBe(1);
+  expect(valueIn(await ask('paid', 'order-18'))).toBe(2);
+}
+
+describe.each(['10e3ca14', '7ea7b46b', '028dcbf6'])('the actors that %s stored', (commit) => {
+  it(
+    'open whole on a single node, and their reminders fire',
+    () => expectWhole(`${commit}-standalone`, 'standalone'),
+    SLOW_MS,
+  );
+  withNats.it(
+    'open whole in a cluster, and their reminders fire',
+    () => expectWhole(`${commit}-cluster`, 'cluster'),
+    SLOW_MS,
+  );
+});
+
+withNats.it(
+  'the actors of an older single node open whole when its first start is in a cluster',
+  () => expectWhole('028dcbf6-standalone', 'cluster'),
+  SLOW_MS,
+);

@@ -1,0 +1,33 @@
+/** An operator who writes a node's policy and decides its approvals. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { valueIn } from '../../contracts/index.ts';
+import type { SkeinNode } from '../../runtime/index.ts';
+import { voteBytes } from '../../sandbox/index.ts';
+import { keyText } from '../../transport/index.ts';
+import { signerKey } from './packages.ts';
+import { until } from './until.ts';
+
+const key = signerKey(53);
+
+/** Writes a policy and its one approver into a folder, and returns the path of the policy. */
+export function writePolicy(folder: string, policy: string): string {
+  const approvers = `approvers:\n  - { name: ada, publicKey: ${keyText(key.publicKey)} }\n`;
+  writeFileSync(join(folder, 'approvers.yaml'), approvers);
+  writeFileSync(join(folder, 'policy.cedar'), policy);
+  return join(folder, 'policy.cedar');
+}
+
+/** Waits until this many approvals are pending, and returns them. */
+export const pendingApprovals = (node: SkeinNode, count = 1) =>
+  until(`${count} approvals are pending`, async () => {
+    const pending = valueIn(await node.approvals.list()).filter(({ state }) => state === 'waiting');
+    return pending.length === count && pending;
+  });
+
+export async function decide(node: SkeinNode, approval: string, verdict: 'approve' | 'deny') {
+  const ballot = { by: 'ada', verdict };
+  const signed = key.sign(voteBytes(valueIn(await node.approvals.show(approval)), ballot));
+  const signature = Buffer.from(signed).toString('base64');
+  valueIn(await node.approvals.vote({ approval, ...ballot, signature }));
+}

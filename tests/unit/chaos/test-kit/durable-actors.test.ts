@@ -1,0 +1,130 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { defineDurableActor, typed } from '../../../../actor.ts';
+import { answerReads, failureOfStopped } from '../../../../actors/index.ts';
+import { MemoryStorage } from '../../../../chaos/test-kit/memory-storage.ts';
+import { type Json, valueIn } from '../../../../contracts/index.ts';
+import { compileActorTurn } from '../../../../sandbox/index.ts';
+import { testActor } from '../../../../testing.ts';
+import notebook from '../../../fixtures/notebook-actor.ts';
+import shelf from '../../../fixtures/shelf-actor.ts';
+
+it('records the storage, events and messages of successful turns only', async () => {
+  const grants = { actor: { kinds: ['shelf'] } };
+  const actor = await testActor({ actor: notebook, storage: { old: 1 }, grants });
+  await actor.ask('note', { text: 'a' });
+  await actor.ask('forward', { kind: 'shelf', key: 'b', method: 'add' });
+  const failed = [
+    await actor.ask('note', { text: 1 }),
+    await actor.ask('fail', 'throw'),
+    await actor.ask('forward', { kind: 'vault', key: 'b', method: 'add' }),
+  ];
+  expect(failed.map(({ result }) => !result.ok && result.error.code)).toEqual([
+    'INPUT_INVALID',
+    'SKILL_THREW',
+    'CAPABILITY_DENIED',
+  ]);
+  expect(actor.storage).toEqual({ old: 1, 'n/1': { text: 'a', tags: [] } });
+  expect(actor.events).toEqual([
+    { sequence: 1, type: 'noted', payload: { text: 'a' }, atMs: actor.nowMs },
+  ]);
+  expect(actor.sent).toEqual([{ kind: 'shelf', key: 'b', type: 'add', payload: 5 }]);
+  expect((await actor.ask('list', { limit: 1, reverse: true })).result).toEqual({
+    ok: true,
+    value: [['old', 1]],
+  });
+});
+
+it.each([
+  [{ kind: 'Room' }, 'kind must be'],
+  [{ methods: {} }, 'methods must be'],
+  [{ receive: {} }, 'unknown option receive'],
+  [{ methods: { get: 1 } }, 'methods.get must be a function'],
+  [{ events: { said: {} } }, 'events.said must be a Standard Schema'],
+  [{ input: { put: typed() } }, 'input.put is the schema of no method'],
+  [{ migrations: { 2: () => ({}) } }, 'migrations.2 would never run'],
+  [{ version: 2 }, 'migrations.2 must convert the previous state'],
+])('refuses a definition with %j', (options, message) => {
+  const define = () =>
+    defineDurableActor({ kind: 'a', methods: { get: () => 1 }, ...options } as never);
+  expect(define).toThrow(message);
+  expect(define).toThrow(expect.objectContaining({ code: 'ARGUMENT_INVALID' }));
+});
+
+const turn = compileActorTurn()(shelf) as NonNullable<
+  ReturnType<ReturnType<typeof compileActorTurn>>
+>;
+const inputOf = (type: string, payload: unknown, more: object) => ({
+  key: 'a',
+  state: null,
+  cause: { kind: 'message', type, payload },
+  ...more,
+});
+
+it('gives a turn the range that its changes will produce', async () => {
+  const key = fc.string({
+    unit: fc.constantFrom('a', 'b', '\uffff', '😀'),
+    minLength: 1,
+    maxLength: 4,
+  });
+  const range = fc.record(
+    {
+      prefix: key,
+      start: key,
+      end: key,
+      limit: fc.integer({ min: 1, max: 50 }),
+      reverse: fc.boolean(),
+    },
+    { requiredKeys: [] },
+  );
+  const changes = fc.array(fc.tuple(key, fc.constantFrom(1, null)));
+  const keys = fc.uniqueArray(key, { maxLength: 100, size: 'max' });
+  const property = fc.asyncProperty(keys, changes, range, async (stored, changes, range) => {
+    const before = new MemoryStorage(stored.map((each): [string, Json] => [each, 0]));
+    const output = await turn(
+      inputOf('edit', { changes, range }, { canRead: true }),
+      {},
+      async (reads) => valueIn(answerReads(before, reads)),
+    );
+    const expected = valueIn(before.after(output as never)).range(range);
+    expect(output).toMatchObject({ reply: expected.map(([each]) => each) });
+  });
+  await fc.assert(property, { seed: 52, numRuns: 200 });
+});
+
+it('stops once for concurrent reads, and logs no line twice', async () => {
+  const lines: string[] = [];
+  const execute = (more: object) =>
+    turn(
+      inputOf('peek', ['a', 'b'], more),
+      { log: { info: (line: string) => lines.push(line) } },
+      undefined as never,
+    );
+  const requests = ['{"key":"a"}', '{"key":"b"}'];
+  expect(await execute({})).toMatchObject({ stopped: { reads: requests } });
+  expect(await execute({ reads: requests.map((each) => [each, '[]']) })).not.toHaveProperty(
+    'stopped',
+  );
+  expect(lines).toEqual(['before the read', 'after the read']);
+});
+
+it.each([[[]], [['{']], [['{"key":1}']], [['{"limit":0,"reverse":false}']], ['a']])(
+  'refuses the malformed reads %j',
+  (reads) => {
+    expect(answerReads(new MemoryStorage(), reads)).toMatchObject({
+      error: { code: 'ARGUMENT_INVALID' },
+    });
+  },
+);
+
+it('never accepts a stopped turn, whose state no schema has checked', () => {
+  const output = {
+    reply: 1,
+    state: {},
+    reminders: [],
+    passivate: false,
+    erase: false,
+    stopped: {},
+  };
+  expect(failureOfStopped('a', output)).toMatchObject({ error: { code: 'SKILL_OUTPUT_INVALID' } });
+});

@@ -1,0 +1,229 @@
+/**
+ * Fuzzes the small parsers with mutations of valid texts. A parser never throws, and it reads back
+ * what its writer wrote. Frames, gossip, packages, paths and journals have their own fuzz tests.
+ */
+import { hash } from 'node:crypto';
+import fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
+import { pageStartOf } from '../../../api/http/run-cursors.ts';
+import { readInvitation } from '../../../cluster/join/invitation.ts';
+import { decodeKey, encodeKey } from '../../../cluster/ownership/state-key.ts';
+import {
+  formatVirtualAddress,
+  parseVirtualAddress,
+} from '../../../cluster/virtual/virtual-address.ts';
+import { formatAddress, parseAddress } from '../../../contracts/address.ts';
+import { cursorAfter, parseCursor } from '../../../contracts/run-cursor.ts';
+import { settingNames, settingOf, timeSpan } from '../../../contracts/settings.ts';
+import { formatSize, parseSize } from '../../../contracts/size.ts';
+import { archiveAt } from '../../../ops/backup/archive.ts';
+import { conditionProblem, holds, referencesOf } from '../../../runs/plan/conditions.ts';
+import { referencesIn, resolveReferences } from '../../../runs/plan/references.ts';
+import { headRecord, parseHeadRecord } from '../../../store/journal/head-file.ts';
+import { parseMemberList } from '../../../transport/identity/member-keys.ts';
+import { keyText, parseKeyText } from '../../../transport/identity/node-key.ts';
+import { userInfoOf, withoutPassword } from '../../../transport/nats/server-urls.ts';
+
+const RUNS = { numRuns: 300 };
+const PIECES = [
+  ...'/\\.,:;@%=#?&-_~"\'`[]{}()<>!|*+ \t\n\0é😀',
+  ...[
+    '',
+    '0',
+    '9'.repeat(17),
+    '1e999',
+    '%zz',
+    '\ud800',
+    '\u2028',
+    '__proto__',
+    'constructor',
+    '://',
+    '${',
+  ],
+];
+
+/** Replaces up to three short ranges of one of the valid texts. */
+const mutationsOf = (...valid: readonly string[]): fc.Arbitrary<string> =>
+  fc
+    .tuple(
+      fc.constantFrom(...valid),
+      fc.array(fc.tuple(fc.nat(500), fc.nat(3), fc.constantFrom(...PIECES)), { maxLength: 3 }),
+    )
+    .map(([first, edits]) =>
+      edits.reduce((text, [place, length, piece]) => {
+        const at = place % (text.length + 1);
+        return text.slice(0, at) + piece + text.slice(at + length);
+      }, first),
+    );
+
+function forAll<T>(values: fc.Arbitrary<T>, check: (value: T) => unknown): void {
+  fc.assert(
+    fc.property(values, (value) => void check(value)),
+    RUNS,
+  );
+}
+
+const KEY = keyText(new Uint8Array(32).fill(7));
+const SCOPE = { input: { a: [1, { b: 'x' }], n: 2, s: 'text' }, steps: { one: null }, index: 0 };
+
+describe('what a parser accepts is written back to the same value', () => {
+  function roundTrip<T>(
+    valid: readonly string[],
+    read: (text: string) => T | undefined,
+    write: (value: T) => string,
+  ): void {
+    for (const text of valid) expect(read(text)).toBeDefined();
+    forAll(mutationsOf(...valid), (text) => {
+      const value = read(text);
+      if (value !== undefined) expect(read(write(value))).toEqual(value);
+    });
+  }
+  const accepted = <T>(result: { ok: true; value: T } | { ok: false }) =>
+    result.ok ? result.value : undefined;
+
+  test('sizes', () => {
+    roundTrip(
+      ['512MiB', '1.5 GB', '0.001kB', '9007.199254740991TB', '8000.000000000001TB'],
+      parseSize,
+      formatSize,
+    );
+  });
+  test('a size that a number cannot hold exactly is refused', () => {
+    expect(parseSize('9007.199254740993TB')).toBeUndefined();
+  });
+  test('durations', () => {
+    roundTrip(['500ms', '90s', '7d'], timeSpan.read, (value) => timeSpan.write(value).join(''));
+  });
+  test('actor addresses', () => {
+    roundTrip(
+      ['skein://n-1/main/root/a.b/42'],
+      (text) => accepted(parseAddress(text)),
+      formatAddress,
+    );
+  });
+  test('virtual actor addresses', () => {
+    const valid = ['skein://cart/a%2Fb%F0%9F%98%80', `skein://cart/${'é'.repeat(512)}`];
+    roundTrip(valid, (text) => accepted(parseVirtualAddress(text)), formatVirtualAddress);
+  });
+  test('run cursors', () => {
+    roundTrip(['1798400000000.25_run-00ff'], parseCursor, cursorAfter);
+  });
+  test('public keys', () => {
+    roundTrip([KEY], parseKeyText, keyText);
+  });
+  test('journal head files', () => {
+    roundTrip([headRecord({ count: 3, hash: 'ab'.repeat(32) })], parseHeadRecord, headRecord);
+  });
+  test('keys of the shared state', () => {
+    forAll(mutationsOf('a=3d.b'), (text) => {
+      const key = text.toWellFormed();
+      expect(decodeKey(encodeKey(key))).toBe(key);
+    });
+  });
+  test('the value of every setting', () => {
+    const kinds = new Set(
+      settingNames('rules', 'node', 'cluster', 'start').map((name) => settingOf(name).kind),
+    );
+    const texts = mutationsOf(
+      '8',
+      '12.5',
+      '2GiB',
+      '30s',
+      'a=b,c=d',
+      'true',
+      'nats://h:1',
+      'a/b',
+      KEY,
+    );
+    forAll(texts, (text) => {
+      for (const kind of kinds) {
+        const value = kind.read(text, '/');
+        const written = value === undefined ? [] : kind.write(value);
+        if (written.length === 1)
+          expect(kind.read(written.join(''), '/'), kind.takes).toEqual(value);
+      }
+    });
+  });
+});
+
+describe('a parser returns a value or a typed error', () => {
+  test('plan references', () => {
+    const templates = ['input.a[1].b', 'input["s"]', 'steps.one', 'index'].map(
+      (path) => `\${${path}}`,
+    );
+    forAll(mutationsOf(...templates, templates.join(' and ')), (text) => {
+      const references = Array.from(referencesIn(text, ''), ({ reference }) => reference);
+      const resolved = resolveReferences(text, SCOPE);
+      if (!resolved.ok) expect(references).toContain(resolved.reference);
+      else if (references.length === 0) expect(resolved.value).toBe(text);
+      else expect(resolved.value).not.toBeUndefined();
+    });
+  });
+
+  test('conditions', () => {
+    const valid = [
+      'input.n > 1 && size(input.a) == 2',
+      'input["s"].contains("x") || !has(input.b)',
+      'input.a[0] in [1, 2]',
+    ];
+    forAll(mutationsOf(...valid), (text) => {
+      const result = holds(text, SCOPE, 'step');
+      if (result.ok)
+        expect([typeof result.value, conditionProblem(text)]).toEqual(['boolean', undefined]);
+      else expect(result.error.code).toBe('CONDITION_FAILED');
+      for (const reference of referencesOf(text))
+        expect(text).toContain(reference.split(/[.[]/)[0]);
+    });
+  });
+
+  test('invitations, also with a correct checksum', () => {
+    const fields = { cluster: 'c', nats: 'nats://h:1', by: KEY, from: 'a', seed: KEY, name: 'b' };
+    const invitationOf = (json: string): string => {
+      const text = `skein-invitation-${Buffer.from(json).toString('base64url')}`;
+      return `${text}.${hash('sha256', text).slice(0, 8)}`;
+    };
+    const valid = invitationOf(JSON.stringify(fields));
+    expect(readInvitation(valid)).toEqual({ ok: true, value: fields });
+    forAll(mutationsOf(valid), (text) =>
+      expect(readInvitation(text).ok).toBe(text.trim() === valid),
+    );
+    forAll(mutationsOf(JSON.stringify(fields)), (json) => {
+      const read = readInvitation(invitationOf(json));
+      if (read.ok) expect(read.value).toEqual(JSON.parse(json.toWellFormed()));
+      else expect(read.error.code).toBe('INVITATION_REFUSED');
+    });
+  });
+
+  test('member lists account for every line', () => {
+    forAll(mutationsOf(`# members\n${KEY} alpha\n\n${KEY} beta`), (text) => {
+      const { lines, wrong } = parseMemberList(text);
+      const entries = text.split('\n').filter((line) => /^\s*[^\s#]/.test(line));
+      expect(lines.length + wrong.length).toBe(entries.length);
+    });
+  });
+
+  test('NATS URLs never show their password', () => {
+    forAll(mutationsOf('-'), (noise) => {
+      const urls = `nats://user:first${noise}second@host:4222,nats://other:4222`;
+      expect(withoutPassword(urls)).not.toMatch(/first|second/);
+      expect(userInfoOf(urls)?.user).toBe('user');
+    });
+  });
+
+  test('page cursors', () => {
+    forAll(mutationsOf('slowest~12.5~1798400000000_run-00ff', '1798400000000-3'), (text) => {
+      const start = pageStartOf(text, text.startsWith('slowest') ? 'slowest' : 'newest');
+      if (!start.ok) expect(start.error.code).toBe('ARGUMENT_INVALID');
+    });
+  });
+
+  test('backup addresses', () => {
+    forAll(
+      mutationsOf('s3+https://host/bucket/prefix', 'file:///backups/a', 'backups/a'),
+      (text) => {
+        const archive = archiveAt(text);
+        if (!archive.ok) expect(archive.error.code).toMatch(/_INVALID$/);
+      },
+    );
+  });
+});

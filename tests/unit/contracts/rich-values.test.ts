@@ -1,0 +1,62 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { canonicalJson, decodeValue, encodeThrown, encodeValue } from '../../../contracts/index.ts';
+
+const roundTrip = (value) => decodeValue(JSON.parse(canonicalJson(encodeValue(value))));
+
+it('every supported value survives its JSON form', () => {
+  const key = fc.oneof(fc.string(), fc.constantFrom('$skein', 'value', '__proto__'));
+  const { value } = fc.letrec((tie) => ({
+    value: fc.oneof(
+      { maxDepth: 2, depthSize: 'small' },
+      fc.constant(null),
+      fc.oneof(fc.double(), fc.bigInt(), fc.date(), fc.uint8Array(), fc.string({ unit: 'binary' })),
+      fc.constantFrom('Date', 'Map', 'undefined', 'Object'),
+      fc.array(fc.option(tie('value'), { nil: undefined })),
+      fc.array(fc.tuple(key, tie('value'))).map(Object.fromEntries),
+      fc.array(fc.tuple(tie('value'), tie('value'))).map((pairs) => new Map(pairs)),
+      fc.array(tie('value')).map((items) => new Set(items)),
+    ),
+  }));
+  fc.assert(fc.property(value, (given) => void expect(roundTrip(given)).toEqual(given)));
+});
+
+it('bytes are standard base64', () => {
+  fc.assert(
+    fc.property(fc.uint8Array(), (bytes) => {
+      expect(encodeValue(bytes).value).toBe(Buffer.from(bytes).toString('base64'));
+    }),
+  );
+});
+
+it('an error keeps its class, causes and properties, but not its stack', () => {
+  const cause = Object.assign(new RangeError('inner'), { at: new Date(0) });
+  const error = new AggregateError([cause], 'outer', { cause });
+  const copy = roundTrip(error);
+  expect(copy).toBeInstanceOf(AggregateError);
+  expect(copy.cause).toBeInstanceOf(RangeError);
+  expect(copy.errors[0]).toMatchObject({ message: 'inner', at: new Date(0) });
+  expect(JSON.stringify(encodeValue(error))).not.toContain('.test.ts');
+});
+
+it.each([
+  [{ a: [0, () => 1] }, '/a/1', 'a function'],
+  [{ 'a/b': new URL('http://localhost/') }, '/a~1b', 'an instance of URL'],
+  [new Map([['k', /x/]]), '/0/1', 'an instance of RegExp'],
+  [['\ud800'], '/0', 'a string with a lone surrogate'],
+  [{ floats: new Float32Array(1) }, '/floats', 'an instance of Float32Array'],
+])('%o is refused at %s', (value, pointer, found) => {
+  expect(() => encodeValue(value)).toThrow(expect.objectContaining({ pointer, found }));
+});
+
+it('a cycle is refused, except that a thrown error only loses that property', () => {
+  const error = Object.assign(new Error('failed'), { status: 503, request: {} });
+  error.request.error = error;
+  expect(() => encodeValue(error)).toThrow('a cycle at /request/error');
+  expect({ ...decodeValue(encodeThrown(error)) }).toEqual({ status: 503 });
+});
+
+it('JSON that only resembles an encoded value stays as it is', () => {
+  for (const json of [{ $skein: 'BigInt', value: 'x' }, { $skein: 'Other' }, { $skein: 1 }])
+    expect(decodeValue(json)).toEqual(json);
+});

@@ -1,0 +1,51 @@
+/**
+ * A streamed model response yields the same text however it is chunked, and a secret split across
+ * chunks is still redacted.
+ */
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { EventReader } from '../../../features/ai/models/event-reader.ts';
+import { WordStream } from '../../../features/ai/models/word-stream.ts';
+
+const SECRET = 'sk-1234567890abcdef';
+
+function streamThrough(
+  pieces: readonly string[],
+  cuts: readonly number[],
+  { secrets = [SECRET], separator = '\n\n' } = {},
+): string[] {
+  const told: string[] = [];
+  const words = new WordStream(secrets, (text, at) => {
+    expect(at).toBe(told.join('').length);
+    told.push(text);
+  });
+  const reader = new EventReader((event) => words.take(Object(event).text ?? ''));
+  const events = pieces.map((text) => `data: ${JSON.stringify({ text })}`);
+  const bytes = Buffer.from([': hello', 'data:', ...events, 'data: [DONE]'].join(separator));
+  const places = cuts.map((cut) => cut % bytes.length).toSorted((a, b) => a - b);
+  for (const [at, from] of [0, ...places].entries()) reader.take(bytes.subarray(from, places[at]));
+  reader.end();
+  words.end();
+  return told;
+}
+
+it('yields the same text for any chunking and any line ends', () => {
+  const piece = fc.oneof(
+    fc.string({ unit: 'grapheme' }),
+    fc.constantFrom('sk-123456', '7890abcdef', ' ', '\u2028', '\u2029', '\n'),
+  );
+  const separators = fc.constantFrom('\n\n', '\r\n\r\n', '\r\r', '\n');
+  fc.assert(
+    fc.property(fc.array(piece), fc.array(fc.nat()), separators, (pieces, cuts, separator) => {
+      const told = streamThrough(pieces, cuts, { separator });
+      expect(told.join('')).toBe(pieces.join('').replaceAll(SECRET, '[secret]'));
+    }),
+    { seed: 1 },
+  );
+});
+
+it('emits whole words and whole characters, and nothing if a secret has several words', () => {
+  expect(streamThrough(['Hel', 'lo ', 'Ada, how'], [])).toEqual(['Hello ', 'Ada, ', 'how']);
+  expect(streamThrough(['\ud83d', '\ude00'], [])).toEqual(['😀']);
+  expect(streamThrough(['open ', 'sesame ', 'now'], [], { secrets: ['open sesame'] })).toEqual([]);
+});

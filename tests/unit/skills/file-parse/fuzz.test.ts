@@ -1,0 +1,130 @@
+/** Seeded fuzzing of the parsers that file_parse does not take from a library. */
+import { parse as referenceParse } from 'csv-parse/sync';
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { numberOf } from '../../../../skills/file_parse/columns.ts';
+import { csvRecords } from '../../../../skills/file_parse/csv.ts';
+import { xlsxOf } from '../../../support/documents.ts';
+import { parse } from './parse.ts';
+
+const joined = (parts: readonly string[], maxLength = 40) =>
+  fc.array(fc.constantFrom(...parts), { maxLength, size: 'max' }).map((all) => all.join(''));
+const CSV_PARTS = [...'ab01.,,;\t"""\\ \r\n\né', '\r\n', 'Total', '1.250'];
+const noise = joined(CSV_PARTS);
+
+it('well-formed CSV gives the cells that csv-parse gives', () => {
+  const cell = fc.oneof(
+    joined([...'ab1.;é'], 4),
+    joined(CSV_PARTS, 6).map((text) => `"${text.replaceAll('"', '""')}"`),
+  );
+  const line = fc.array(cell, { minLength: 2, maxLength: 4 }).map((cells) => cells.join(','));
+  const property = fc.property(
+    fc.array(line),
+    fc.constantFrom('\n', '\r\n', '\r'),
+    (lines, end) => {
+      const text = lines.join(end);
+      const cells = [...csvRecords([text], ',')].map((record) => record.cells);
+      expect(cells).toEqual(referenceParse(text, { relax_column_count: true }));
+    },
+  );
+  fc.assert(property, { numRuns: 200 });
+});
+
+it('any text gives the same records wherever a chunk ends, and they add up to the text', () => {
+  const property = fc.property(noise, (text) => {
+    const records = [...csvRecords([text], ',')];
+    expect(records.map(({ raw }) => raw).join('')).toBe(text);
+    expect([...csvRecords([...text], ',')]).toEqual(records);
+  });
+  fc.assert(property, { numRuns: 1_000 });
+});
+
+it('any text gives columns of one type, and the same rows in pieces', async () => {
+  const property = fc.asyncProperty(noise, async (text) => {
+    const { rows = [] } = await parse('a.csv', text);
+    const values = rows.flatMap((row) => Object.entries(row)).filter(([, value]) => value !== null);
+    const types = new Map(values.map(([name, value]) => [name, typeof value]));
+    expect(values.filter(([name, value]) => types.get(name) !== typeof value)).toEqual([]);
+    const first = await parse('a.csv', text, { limit: 1 });
+    const rest = first.next && (await parse('a.csv', text, first.next));
+    expect([...(first.rows ?? []), ...(rest?.rows ?? [])]).toEqual(rows);
+    expect(first.text + (rest?.text ?? '')).toBe(text);
+  });
+  await fc.assert(property, { numRuns: 200 });
+});
+
+it('an amount survives the notation of its locale', () => {
+  const locales = { 'en-US': '.', 'en-IN': '.', 'de-CH': '.', 'de-DE': ',', 'sv-SE': ',' } as const;
+  for (const [locale, mark] of Object.entries(locales)) {
+    const { format } = new Intl.NumberFormat(locale, { minimumFractionDigits: 2 });
+    const amounts = fc.integer().map((cents) => cents / 100);
+    fc.assert(fc.property(amounts, (amount) => numberOf(format(amount), mark) === amount));
+  }
+});
+
+it('any bytes give well-formed text or an error that names the file', async () => {
+  const property = fc.asyncProperty(
+    fc.uint8Array({ maxLength: 60, size: 'max' }),
+    async (bytes) => {
+      await parse('a.csv', bytes).then(
+        ({ text }) => expect(text.isWellFormed()).toBe(true),
+        ({ message }) => expect(message).toMatch(/^a\.csv (has|is) /),
+      );
+    },
+  );
+  await fc.assert(property);
+});
+
+it('a damaged sheet gives JSON values or an error that names the damage', async () => {
+  const attributes = [
+    '',
+    ' t="s"',
+    ' t="b"',
+    ' t="e"',
+    ' s="1"',
+    ' s="9"',
+    ' r="C1"',
+    ' r="?"',
+    ' r=""',
+  ];
+  const values = [
+    '',
+    '0',
+    '-1',
+    '1e999',
+    '3e6',
+    'x',
+    '&#xD800;',
+    '&#99999999;',
+    '_xD800_',
+    '<',
+    '</row>',
+  ];
+  const cells = attributes.flatMap((each) =>
+    values.map((value) => `<c${each}><v>${value}</v></c>`),
+  );
+  const rows = fc.array(joined(cells, 2), { maxLength: 3 });
+  const property = fc.asyncProperty(rows, async (all) => {
+    const book = xlsxOf(
+      { a: `<row>${all.join('</row><row>')}</row>` },
+      { strings: ['<t>a</t>'], formats: [0, 22] },
+    );
+    await parse('a.xlsx', book).then(
+      (result) => expect(JSON.parse(JSON.stringify(result))).toEqual(result),
+      ({ message }) => expect(message).toMatch(/is damaged|is missing|cell reference/),
+    );
+  });
+  await fc.assert(property);
+});
+
+it('no arrangement of visible elements loses a word', async () => {
+  const names =
+    'p b a pre code ul ol li table tr td th caption thead h1 details button form svg x-y img br hr body';
+  const tags = names.split(' ').flatMap((name) => [`<${name}>`, `</${name}>`]);
+  const parts = fc.array(fc.constantFrom(...tags), { maxLength: 12, size: 'max' });
+  const property = fc.asyncProperty(parts, async (all) => {
+    const { text } = await parse('a.html', all.map((tag, at) => `${tag}w${at}w`).join(''));
+    expect(text.match(/w\d+w/g) ?? []).toHaveLength(all.length);
+  });
+  await fc.assert(property, { numRuns: 150 });
+});

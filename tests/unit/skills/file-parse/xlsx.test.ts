@@ -1,0 +1,75 @@
+import { expect, it } from 'vitest';
+import { xlsxOf } from '../../../support/documents.ts';
+import { parse } from './parse.ts';
+
+const text = (value: string): string => `<c t="inlineStr"><is><t>${value}</t></is></c>`;
+const number = (value: number | string): string => `<c><v>${value}</v></c>`;
+const row = (...cells: string[]): string => `<row>${cells.join('')}</row>`;
+const HEAD = row(text('v'));
+
+it('reads a sheet as rows and as CSV text', async () => {
+  const strings = ['<r><t>Tea, </t></r><r><t>milk &amp; 茶</t></r><rPh><t>チャ</t></rPh>'];
+  const rows = [
+    row(text('Orders')),
+    row(text('item'), text('n'), text('paid')),
+    row('<c t="s"><v>0</v></c>', '<c><f>1+1</f><v>2</v></c>', '<c t="b"><v>1</v></c>'),
+    row(text('007'), '<c r="C4" t="b"><v>0</v></c>'),
+  ];
+  expect(await parse('a.xlsx', xlsxOf({ May: rows.join('') }, { strings }))).toMatchObject({
+    kind: 'xlsx',
+    sheet: 'May',
+    text: 'Orders\nitem,n,paid\n"Tea, milk & 茶",2,true\n007,,false\n',
+    rows: [
+      { item: 'Tea, milk & 茶', n: 2, paid: true },
+      { item: '007', n: null, paid: false },
+    ],
+  });
+});
+
+it.each([
+  [14, 45_352, '2024-03-01'],
+  [22, 45_352.5, '2024-03-01T12:00:00'],
+  [20, 0.25, '06:00:00'],
+  ['[h]:mm', 1.5, '36:00:00'],
+  ['dd\\.mm\\.yyyy', 1, '1900-01-01'],
+  ['00000', 1234, '01234'],
+  ['[Red]0.00 &quot;days&quot;', 1.25, 1.25],
+  [0, '1234567890123456789', '1234567890123456789'],
+])('the format %s turns %s into %j', async (format, value, v) => {
+  const book = xlsxOf({ a: HEAD + row(number(value)) }, { formats: [format] });
+  expect((await parse('a.xlsx', book)).rows).toEqual([{ v }]);
+});
+
+it('counts dates from 1904 if the workbook does', async () => {
+  const book = xlsxOf({ a: HEAD + row(number(1)) }, { formats: [14], is1904: true });
+  expect((await parse('a.xlsx', book)).rows).toEqual([{ v: '1904-01-02' }]);
+});
+
+it('reads the first visible sheet with content, or the named one', async () => {
+  const sheets = { old: HEAD + row(number(1)), empty: '', current: HEAD + row(number(2)) };
+  const book = xlsxOf(sheets, { hidden: 'old' });
+  const lacks = expect.stringContaining('only "current" was read');
+  expect(await parse('a.xlsx', book)).toMatchObject({ rows: [{ v: 2 }], lacks });
+  expect((await parse('a.xlsx', book, { sheet: 'old' })).rows).toEqual([{ v: 1 }]);
+  await expect(parse('a.xlsx', book, { sheet: 'new' })).rejects.toThrow(
+    '["old","empty","current"]',
+  );
+});
+
+it('names a formula without a result, and a column with an error', async () => {
+  const cells = [number(1), '<c r="A3"><f>A2</f></c>', '<c t="e"><v>#N/A</v></c>'];
+  const book = xlsxOf({ a: HEAD + cells.map((cell) => row(cell)).join('') });
+  const { rows, lacks } = await parse('a.xlsx', book);
+  expect(rows).toEqual([{ v: '1' }, { v: '#N/A' }]);
+  expect(lacks).toMatch(/"#N\/A" is not a plain number.*no stored result, first in A3/s);
+});
+
+it('names a result of 0 only if the workbook has not been computed', async () => {
+  const lacksOf = async (result: number, fullCalcOnLoad: boolean) => {
+    const a = HEAD + row(number(0)) + row(`<c r="A3"><f>A2+5</f><v>${result}</v></c>`);
+    return (await parse('a.xlsx', xlsxOf({ a }, { fullCalcOnLoad }))).lacks;
+  };
+  expect(await lacksOf(0, true)).toContain('0 may be a placeholder, first in A3');
+  expect(await lacksOf(0, false)).toBeUndefined();
+  expect(await lacksOf(5, true)).toBeUndefined();
+});

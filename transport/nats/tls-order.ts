@@ -1,0 +1,55 @@
+/**
+ * Connects with TLS to either kind of server. Most send INFO in plain text and then expect the TLS
+ * handshake. One with `handshake_first` (nats-server 2.10.4 and later) is silent until the handshake.
+ */
+import {
+  connect,
+  delay,
+  errors,
+  type NatsConnection,
+  type NodeConnectionOptions,
+} from '@nats-io/transport-node';
+
+/** The server lists that expect the handshake first. Only their first connection waits to find out. */
+const handshakeFirstServers = new Set<string>();
+
+/** Like the client's `connect`, but detects the order of the handshake if `options.tls` is set. */
+export async function connectInEitherOrder(
+  options: NodeConnectionOptions,
+): Promise<NatsConnection> {
+  if (!options.tls) return connect(options);
+  // The client's own wait for the first connection would try only one order.
+  for (;;) {
+    try {
+      return await detectOrder({ ...options, waitOnFirstConnect: false });
+    } catch (thrown) {
+      if (!options.waitOnFirstConnect) throw thrown;
+    }
+    await delay(options.reconnectTimeWait);
+  }
+}
+
+async function detectOrder(options: NodeConnectionOptions): Promise<NatsConnection> {
+  const servers = String(options.servers);
+  const attempt = async (handshakeFirst: boolean): Promise<NatsConnection> => {
+    const connection = await connect({ ...options, tls: { ...options.tls, handshakeFirst } });
+    if (handshakeFirst) handshakeFirstServers.add(servers);
+    else handshakeFirstServers.delete(servers);
+    return connection;
+  };
+  const expected = handshakeFirstServers.has(servers);
+  try {
+    return await attempt(expected);
+  } catch (first) {
+    if (!suggestsOtherOrder(first, expected)) throw first;
+    return attempt(!expected).catch((second: unknown) => {
+      throw suggestsOtherOrder(second, !expected) ? first : second;
+    });
+  }
+}
+
+/** An early handshake reads INFO as a malformed TLS record. A late one waits for INFO in vain. */
+const suggestsOtherOrder = (thrown: unknown, handshakeFirst: boolean): boolean =>
+  handshakeFirst
+    ? /WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG/.test(String(Object(thrown).code))
+    : thrown instanceof errors.TimeoutError;

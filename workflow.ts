@@ -1,0 +1,259 @@
+/**
+ * `skein/workflow`: defines a workflow as an async function. This module is bundled into the
+ * sandbox, so it imports nothing that needs Node.js.
+ */
+import type { AnyDurableActor, InputOf, ReplyOf, StandardSchema } from './actor.ts';
+import type { SkillContext } from './skill.ts';
+
+export { decodeValue, encodeValue, UnsupportedValueError } from './contracts/rich-values.ts';
+
+/** A number of milliseconds, or a number with a unit, such as `'500ms'`, `'30s'` or `'3d'`. */
+export type Duration = number | `${number}${'ms' | 's' | 'm' | 'h' | 'd'}`;
+
+/** The side effects of a call, which decide whether it is repeated after a crash. */
+export type Effects = 'none' | 'read' | 'idempotent' | 'once';
+
+/** The options of one call. */
+export interface CallOptions {
+  /** Retries a failed call with exponential backoff. `attempts` includes the first and is at most 10. */
+  readonly retry?: {
+    readonly attempts: number;
+    readonly minMs?: number;
+    readonly maxMs?: number;
+    readonly jitterRatio?: number;
+  };
+  /** The timeout of one attempt. Default and maximum: 10 minutes. */
+  readonly timeout?: Duration;
+  /** Verifies the result of a sandboxed skill by re-execution, as in a plan. */
+  readonly verify?: {
+    readonly replicas?: number;
+    readonly quorum?: number;
+    readonly confidence?: number;
+  };
+  /** The nodes that may execute a skill, as in a plan. */
+  readonly place?: {
+    readonly labels?: Readonly<Record<string, string>>;
+    readonly elsewhere?: boolean;
+  };
+}
+
+/** The second argument of a tool's function. */
+export interface ToolContext {
+  /** The same for all attempts of this call, and for no other call. Pass it to external services. */
+  readonly idempotencyKey: string;
+  /** Counts from 1. */
+  readonly attempt: number;
+  readonly runId: string;
+  readonly tenant: string;
+  /** Aborts when the call times out or is cancelled, or its run stops on this node. */
+  readonly signal: AbortSignal;
+}
+
+/** A function of the program that starts a node, with facts about it. */
+export interface Tool<Input = never, Output = unknown> {
+  /** Executes one attempt, in the program's own process. */
+  readonly run: (input: Input, ctx: ToolContext) => Output | Promise<Output>;
+  /**
+   * A call that a crash cuts off is repeated only if this is `none`, `read` or `idempotent`, and
+   * otherwise fails with EFFECT_UNKNOWN. With `once`, an attempt that threw is not retried either.
+   */
+  readonly effects?: Effects;
+  /** Tells people and models what the tool does. */
+  readonly description?: string;
+  /** Validates the input before `run` is called. */
+  readonly input?: StandardSchema<unknown, unknown>;
+  /** Gives the result its type in the declarations for submitted code. The result is not validated. */
+  readonly output?: StandardSchema<unknown, unknown>;
+  /** Lets the code that any tenant submits by HTTP or MCP call this tool of `startNode`. Default: false. */
+  readonly isPublic?: boolean;
+}
+
+/** Tools by name. A function stands for `{ run }`. */
+export type Tools = Readonly<Record<string, Tool | Tool['run']>>;
+
+// biome-ignore lint/suspicious/noExplicitAny: A call without a definition has no known type.
+type Untyped = any;
+type UntypedCalls = Readonly<Record<string, (input?: Untyped) => Untyped>>;
+type FunctionOf<Callee> = Callee extends { readonly run: infer Run } ? Run : Callee;
+type CallInput<Callee> =
+  FunctionOf<Callee> extends (...all: infer All) => unknown
+    ? All extends []
+      ? undefined
+      : All[0]
+    : never;
+type CallOutput<Callee> =
+  FunctionOf<Callee> extends (...all: never[]) => infer Output ? Awaited<Output> : never;
+type Arguments<Input, Options> = [Input] extends [never]
+  ? [input?: undefined, options?: Options]
+  : undefined extends Input
+    ? [input?: Input, options?: Options]
+    : [input: Input, options?: Options];
+
+/** The methods of one actor, as a workflow calls them. */
+export type ActorCalls<Actor> = Actor extends { readonly methods: infer Methods }
+  ? {
+      readonly [Name in keyof Methods]: (
+        ...call: Arguments<InputOf<Actor, Name>, Pick<CallOptions, 'retry' | 'timeout'>>
+      ) => Promise<ReplyOf<Actor, Name>>;
+    }
+  : never;
+
+/**
+ * The first argument of a workflow. `Calls` maps names to tools or skill functions, and types `call`.
+ * The capabilities that it shares with a skill's `ctx` need the same grants, and are durable here.
+ */
+export interface WorkflowContext<Calls = UntypedCalls>
+  extends Pick<SkillContext, 'http' | 'kv' | 'llm' | 'memory' | 'notify' | 'log'> {
+  /** The ID of this run. */
+  readonly runId: string;
+  /**
+   * Calls a tool, a registered skill, or the skill in a folder beside the workflow's file, which must
+   * be written as a literal such as `'./total'`. Rejects with what a tool threw, or with a `CallError`.
+   * @example
+   * const payment = await ctx.call('charge', order, { retry: { attempts: 5 } });
+   */
+  readonly call: <Name extends keyof Calls & string>(
+    name: Name,
+    ...call: Arguments<CallInput<Calls[Name]>, CallOptions>
+  ) => Promise<CallOutput<Calls[Name]>>;
+  /**
+   * Returns the methods of a durable actor. Each call is processed exactly once. It needs the `actor`
+   * capability.
+   * @example
+   * await ctx.actor<typeof account>('account', 'ada').deposit({ amount: 5 });
+   */
+  readonly actor: <Actor extends AnyDurableActor = Untyped>(
+    kind: Actor['kind'],
+    key: string,
+  ) => 0 extends 1 & Actor ? Untyped : ActorCalls<Actor>;
+  /**
+   * Starts a child workflow, given its definition or its name, and resolves to its result. A detached
+   * child outlives its parent, and the promise resolves as soon as it has started.
+   */
+  readonly child: {
+    <Input>(
+      child: Workflow<Input, unknown> | string,
+      input: Input,
+      options: { readonly detached: true },
+    ): Promise<{ readonly runId: string }>;
+    <Input, Output = Untyped>(
+      child: Workflow<Input, Output> | string,
+      ...input: undefined extends Input ? [input?: Input] : [input: Input]
+    ): Promise<Output>;
+  };
+  /** Waits for a duration or until a date. A waiting run holds no process. */
+  readonly sleep: (until: Duration | Date) => Promise<void>;
+  /**
+   * Resolves to the next signal of this name, even if that arrived earlier. With `timeout`, it resolves
+   * to `undefined` if none arrives in time.
+   */
+  readonly signal: {
+    <Value = unknown>(name: string): Promise<Value>;
+    <Value = unknown>(
+      name: string,
+      options: { readonly timeout: Duration },
+    ): Promise<Value | undefined>;
+  };
+  /** Registers a function that reads the workflow's variables. It cannot change the run. */
+  readonly query: (name: string, handler: (input: Untyped) => unknown) => void;
+  /** Whether the run has been asked to cancel. */
+  readonly isCancelled: boolean;
+  /**
+   * Runs clean-up that cancellation does not interrupt. Whatever the run starts until `work` has
+   * settled is shielded.
+   * @example
+   * try { await ctx.sleep('3d'); } finally { await ctx.shield(() => ctx.call('release', seat)); }
+   */
+  readonly shield: <Result>(work: () => Result | Promise<Result>) => Promise<Result>;
+  /**
+   * Ends this run and starts the workflow again with an empty history. Signals that have not been
+   * consumed are passed on. The promise never settles.
+   */
+  readonly continueAsNew: (input?: unknown) => Promise<never>;
+}
+
+/** Selects the runs that share a limit. Default: all runs of the workflow and tenant. */
+type Keyed<Input> = { readonly key?: (input: Input) => string | number };
+
+/**
+ * The options of a workflow. Each workflow has its own `input` and flow control. The other options of
+ * a file's default export apply to all workflows in the file.
+ */
+export interface WorkflowOptions<Input = Untyped> {
+  /** At most `limit` runs with the same key are unfinished at once. Further runs wait. */
+  readonly concurrency?: Keyed<Input> & { readonly limit: number };
+  /** At most `limit` runs with the same key start in any period of `per`. Further runs wait. */
+  readonly rateLimit?: Keyed<Input> & { readonly limit: number; readonly per: Duration };
+  /** A run starts once no other with the same key has arrived `for` this long. Earlier ones are cancelled. */
+  readonly debounce?: Keyed<Input> & { readonly for: Duration };
+  /** Waiting runs with a higher integer start first. Default 0. */
+  readonly priority?: number | ((input: Input) => number);
+  /** Shown by `skein skills ls`. */
+  readonly description?: string;
+  /** The semantic version of the file as a package. Default 1.0.0. */
+  readonly version?: string;
+  /** Validates the run's input. */
+  readonly input?: StandardSchema<unknown, unknown>;
+  /** The capabilities that the workflow and its skills request, as in `skill.json`. */
+  readonly capabilities?: { readonly [Name in keyof SkillContext]?: boolean | string | object };
+  /** Whether a request other than GET or HEAD may be repeated after a crash. Default `once`: it may not. */
+  readonly effects?: 'idempotent' | 'once';
+  /** Limits on what the run's calls may spend, as in a plan. */
+  readonly budget?: {
+    readonly [Name in 'wallMs' | 'cpuMs' | 'attempts' | 'egressBytes' | 'tokens' | 'cost']?: number;
+  } & { readonly whenSpent?: 'fail' | 'pause' };
+  /** The CPU time between two waits (default 1,000), and the memory of the code (default 128). */
+  readonly limits?: { readonly cpuMs?: number; readonly memoryMiB?: number };
+}
+
+/** The definition of a workflow. */
+export interface Workflow<Input = Untyped, Output = Untyped> extends WorkflowOptions<Input> {
+  /** Up to 64 lowercase letters, digits, `-` and `_`, starting with a letter. */
+  readonly name: string;
+  /** The workflow's code. Only the engine calls it. */
+  readonly run: (ctx: WorkflowContext<Untyped>, input: Input) => Promise<Output>;
+}
+
+/**
+ * Defines a workflow. Export it as the default of a file, and run that file with `skein run`.
+ * @example
+ * export default workflow('greet', async (ctx, name: string) => {
+ *   await ctx.sleep('1h');
+ *   return ctx.call('hello', { name });
+ * });
+ */
+export function workflow<Input, Output, Calls = UntypedCalls>(
+  name: string,
+  run: (ctx: WorkflowContext<Calls>, input: Input) => Promise<Output>,
+  options: WorkflowOptions<NoInfer<Input>> = {},
+): Workflow<Input, Output> {
+  if (typeof name !== 'string' || typeof run !== 'function')
+    throw new TypeError('workflow takes a name and an async function');
+  return { ...options, name, run: run as Workflow<Input, Output>['run'] };
+}
+
+/** Thrown by a call or a wait because the run is being cancelled or has ended. */
+export class CancelledError extends Error {
+  override readonly name = 'CancelledError';
+  /** The code with which the run fails if the error is not caught. */
+  readonly code = 'RUN_CANCELLED';
+}
+
+/** Thrown by a call that failed with one of Skein's errors. */
+export class CallError extends Error {
+  override readonly name = 'CallError';
+  /** A stable code, such as `EFFECT_UNKNOWN` or `APPROVAL_DENIED`. */
+  readonly code: string;
+  /** The facts that belong to the code. */
+  readonly details: unknown;
+
+  constructor(error: {
+    readonly code: string;
+    readonly message: string;
+    readonly details: unknown;
+  }) {
+    super(error.message);
+    this.code = error.code;
+    this.details = error.details;
+  }
+}
