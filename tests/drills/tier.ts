@@ -12,7 +12,7 @@ const FAST = [
 const FULL = [npm('run', 'check'), npm('run', 'examples'), npm('test'), npm('run', 'test:full')];
 const TIERS = {
   fast: { limitMinutes: 3, steps: FAST },
-  // More than CI takes, because property tests and sweeps run all their rounds.
+  // The limit allows for property tests and sweeps that run all their rounds.
   full: { limitMinutes: 120, steps: FULL },
   nightly: {
     limitMinutes: 240,

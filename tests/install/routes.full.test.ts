@@ -11,7 +11,7 @@ const ROUTES = {
 };
 
 /**
- * An install takes up to three CPU minutes. CI tries the tarball on every version, and each other route
+ * An install takes up to three CPU minutes. By default, the tarball is tried on every version, and each other route
  * on Node 20, where it must also obtain a newer Node. The remaining pairs are listed as skipped.
  */
 const isSkipped = (major, route) => !IS_EXHAUSTIVE && major !== 20 && route !== 'tarball';
