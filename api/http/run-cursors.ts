@@ -4,16 +4,17 @@ import Type from 'typebox';
 import { cursorAfter, failure, parseCursor, type Result, success } from '../../contracts/index.ts';
 import type { RunFilter, RunOrder, RunSummary } from '../../runs/index.ts';
 
+const POSITION = '\\d{1,16}(\\.\\d{1,20})?_[\\w.-]{1,100}';
+const ORDER_PREFIX = '(oldest~|slowest~(\\d{1,16}(\\.\\d{1,24})?(e-\\d{1,3})?)?~)';
+
 /**
  * A start time, followed by a run ID or, in a cursor of an earlier release, by a count. The cursor
  * of another order than `newest` begins with that order, and for `slowest` with the execution time.
  */
 export const CursorSchema = Type.Union(
   [
-    Type.String({
-      pattern:
-        '^(oldest~|slowest~(\\d{1,16}(\\.\\d{1,24})?(e-\\d{1,3})?)?~)?\\d{1,16}(\\.\\d{1,20})?_[\\w.-]{1,100}$',
-    }),
+    Type.String({ pattern: `^${POSITION}$` }),
+    Type.String({ pattern: `^${ORDER_PREFIX}${POSITION}$` }),
     Type.String({ pattern: '^\\d{1,16}(\\.\\d{1,9})?-\\d{1,4}$' }),
   ],
   { description: 'The `next` value of the previous page.' },
