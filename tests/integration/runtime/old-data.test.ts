@@ -157,7 +157,7 @@ describe.each(FORMATS)('a stopped node of format %i', (format) => {
 });
 
 describe('a node of format 1', () => {
-  it('opens intact, and fails the run that cannot be resumed', FULL, async () => {
+  it('opens intact, and fails the run that cannot be resumed', async () => {
     const fixture = unpack(1, 'node');
     const { dataDir, folder } = fixture;
     const phases: string[] = [];
@@ -283,7 +283,7 @@ describe('a node of format 1', () => {
   });
 });
 
-it('a node of format 2 opens intact and resumes its runs', FULL, async () => {
+it('a node of format 2 opens intact and resumes its runs', async () => {
   const fixture = unpack(2, 'node');
   const { dataDir, expected } = fixture;
   const node = await start(dataDir);
@@ -309,8 +309,8 @@ it('a node of format 2 opens intact and resumes its runs', FULL, async () => {
   expect(caller).toMatchObject({ tenant: 'default', role: 'runner' });
 });
 
-it('a node of the current format opens intact', FULL, async () => {
-  const fixture = unpack(DATA_FORMAT, 'node');
+it.each(FORMATS.slice(2))('a node of format %i opens intact', async (format) => {
+  const fixture = unpack(format, 'node');
   await expectIntact(await start(fixture.dataDir), fixture);
 });
 

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { defineVirtualActor } from '../../../cluster/index.ts';
 import { valueIn } from '../../../contracts/index.ts';
+import { defineActor } from '../../../kernel/index.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
 import { realNode } from '../../../runtime/node-ports.ts';
 import {
@@ -12,14 +13,23 @@ import {
   HOUR_MS,
   STORED_ALARMS,
 } from '../../../scripts/data-fixtures/alarm-actors.ts';
+import {
+  cartDefinition,
+  cartPackage,
+  deskDefinition,
+  STORED_CART,
+  STORED_NAME,
+} from '../../../scripts/data-fixtures/versioned-actors.ts';
+import { packageOf } from '../../../skills/index.ts';
 import { startNode } from '../../../start.ts';
 import { unzip } from '../../support/data-fixtures.ts';
+import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
 const FIXTURES = join(import.meta.dirname, '../../fixtures/actors');
 const trusted = defineVirtualActor(alarmDefinition);
-const SLOW_MS = 240_000;
+const SLOW = { timeout: 240_000 };
 type Mode = 'standalone' | 'cluster';
 
 /** Starts a node whose wall clock shows `wallMs`, so that the test does not depend on today's date. */
@@ -46,11 +56,13 @@ const inspect = async (node: SkeinNode, { tenant, key }: (typeof STORED_ALARMS)[
 
 const delayOf = ({ when }: Alarm): number => ('everyMs' in when ? when.everyMs : when.afterMs);
 
+const unpackActors = (fixture: string) => ({
+  dataDir: join(unzip(join(FIXTURES, `${fixture}.zip`)), 'data'),
+  ...JSON.parse(fs.readFileSync(join(FIXTURES, `${fixture}.json`), 'utf8')),
+});
+
 async function expectWhole(fixture: string, mode: Mode): Promise<void> {
-  const dataDir = join(unzip(join(FIXTURES, `${fixture}.zip`)), 'data');
-  const { startedAtMs, endedAtMs, hasReceipts } = JSON.parse(
-    fs.readFileSync(join(FIXTURES, `${fixture}.json`), 'utf8'),
-  );
+  const { dataDir, startedAtMs, endedAtMs, hasReceipts } = unpackActors(fixture);
   const first = await startAt(endedAtMs, dataDir, mode);
   for (const stored of STORED_ALARMS) {
     const { state, reminders } = await inspect(first, stored);
@@ -100,21 +112,47 @@ async function expectWhole(fixture: string, mode: Mode): Promise<void> {
   expect(valueIn(await ask('paid', 'order-18'))).toBe(2);
 }
 
-describe.each(['10e3ca14', '7ea7b46b', '028dcbf6'])('the actors that %s stored', (commit) => {
-  it(
-    'open whole on a single node, and their reminders fire',
-    () => expectWhole(`${commit}-standalone`, 'standalone'),
-    SLOW_MS,
-  );
-  withNats.it(
-    'open whole in a cluster, and their reminders fire',
-    () => expectWhole(`${commit}-cluster`, 'cluster'),
-    SLOW_MS,
+describe.each(['10e3ca14', '7ea7b46b', '028dcbf6'])('the actors that %s stored', SLOW, (commit) => {
+  it('open whole on a single node, and their reminders fire', () =>
+    expectWhole(`${commit}-standalone`, 'standalone'));
+  withNats.it('open whole in a cluster, and their reminders fire', FULL, () =>
+    expectWhole(`${commit}-cluster`, 'cluster'),
   );
 });
 
 withNats.it(
   'the actors of an older single node open whole when its first start is in a cluster',
+  { ...FULL, ...SLOW },
   () => expectWhole('028dcbf6-standalone', 'cluster'),
-  SLOW_MS,
 );
+
+describe.each<Mode>(['standalone', 'cluster'])('a killed %s node of 028dcbf6', SLOW, (mode) => {
+  const fixture = `028dcbf6-${mode}-killed`;
+  const test = mode === 'cluster' ? withNats.it : it;
+
+  test('opens whole, and its reminders fire', FULL, () => expectWhole(fixture, mode));
+
+  test('migrates each state from its stored version, and has released its name', async () => {
+    const { dataDir, endedAtMs } = unpackActors(fixture);
+    const node = await startAt(endedAtMs, dataDir, mode);
+    const { key, item } = STORED_CART;
+    const migrated = { items: [item, 'milk'], migrated: [3] };
+    const options = { timeoutMs: 60_000 };
+
+    const cart = defineVirtualActor(cartDefinition(3));
+    valueIn(await node.virtual.register(cart));
+    const answer = await node.virtual.get(cart, key).ask('add', 'milk', options);
+    expect(answer).toMatchObject({ value: migrated });
+
+    const files = cartPackage(3);
+    valueIn(await node.register(packageOf(JSON.parse(files['skill.json']), files['index.js'])));
+    const request = { skill: 'cart', key, type: 'add', payload: 'milk', ...options };
+    expect(await node.actors.ask(request)).toMatchObject({ value: migrated });
+
+    const { names, system } = node;
+    expect(await names.lookup(STORED_NAME)).toMatchObject({ error: { code: 'NAME_NOT_FOUND' } });
+    const desk = system.spawn(defineActor(deskDefinition), undefined);
+    valueIn(await names.register(STORED_NAME, desk));
+    expect(valueIn(await names.lookup(STORED_NAME)).address).toBe(desk.address);
+  });
+});
