@@ -1,6 +1,6 @@
 /**
  * `npm run release -- --key FILE` builds the last commit in two separate clones, compares the
- * builds, runs the full test tier, and writes the signed release to `release/VERSION`.
+ * builds, runs all test tiers, and writes the signed release to `release/VERSION`.
  *
  *     --key FILE     a signing key from `skein skills keygen`
  *     --out FOLDER   the output folder
@@ -47,8 +47,9 @@ async function release(): Promise<void> {
   print('Building it again in a second clone, for comparison');
   const second = build(root, commit, (cwd) => {
     if (values.untested) return;
-    print('Running the full test tier in the second clone');
-    execFileSync('npm', ['run', 'drill', '--', 'tier', 'full'], { cwd, stdio: 'inherit' });
+    print('Running all test tiers in the second clone');
+    for (const script of ['check', 'examples', 'test', 'test:smoke', 'test:full', 'test:nightly'])
+      execFileSync('npm', ['run', script], { cwd, stdio: 'inherit' });
   });
   for (const [name, bytes] of first.files)
     check(second.files.get(name)?.equals(bytes), `${name} differs between the two builds`);

@@ -1,78 +1,74 @@
 /**
- * `npm test` runs the fast tier and `npm run test:full` the rest (see `test-tiers.ts`). Arguments that start with `tests/` select files
- * of either tier. `--bare` hides optional programs, as on a machine with only Node, npm and git. Other arguments go to Vitest.
+ * Runs one tier of the tests (see `test-runner/tiers.ts`): the fast tests by default, or `--smoke`, `--full` or `--nightly [PART…]`.
+ *
+ *     tests/…        runs the matching files instead, whatever their tier
+ *     --bare         hides optional programs, as on a machine with only Node, npm and git
+ *     --node=MAJOR   uses the newest Node of that major version
+ *     --all-rounds   runs every round of the randomized tests
+ *
+ * Other arguments go to Vitest.
  */
-import { spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { delimiter, dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { loadBuiltIns } from '../skills/index.ts';
 import { bundledSources } from './bundle.js';
 import { newestNode } from './newest-node.ts';
 import { root } from './run.ts';
-import { type FileResult, TestReport } from './test-report.ts';
-import { FULL_TAG, fastStages, fullStages, namedStages, type Stage } from './test-tiers.ts';
+import { parseTestArgs } from './test-runner/arguments.ts';
+import { TestReport } from './test-runner/report.ts';
+import { runVitest } from './test-runner/run-vitest.ts';
+import { type Stage, tagFilters } from './test-runner/tiers.ts';
 
 /** What `host/find-program.ts`, `sandbox/confinement/launch-tools.ts` and the tests look for. */
 const OPTIONAL_PROGRAMS =
   'apt-get,bwrap,chromium,ffmpeg,hledger,ipfs,nats-server,nice,prlimit,prometheus,promtool,setpriv,unshare,weed';
-const VITEST = join(root, 'node_modules/vitest/vitest.mjs');
 
-const args = process.argv.slice(2);
-const filters = args.filter((arg) => arg.startsWith('tests/'));
-const vitestArgs = args.filter((arg) => !['--bare', '--full', ...filters].includes(arg));
+const parsed = parseTestArgs(process.argv.slice(2));
+if ('error' in parsed) {
+  process.stderr.write(`${parsed.error}\n`);
+  process.exit(2);
+}
+const { stages, isBare, vitestArgs } = parsed;
+
 // Both are built once here, instead of by every worker at the same time.
 await loadBuiltIns();
 const bundle = await bundledSources();
-const env = {
-  ...process.env,
-  ...(args.includes('--bare') ? { SKEIN_HIDDEN_PROGRAMS: OPTIONAL_PROGRAMS } : {}),
-  SKEIN_TEST_BUNDLE: bundle,
-  // Workers, and the nodes and commands that they start, all compile the same sources.
-  NODE_COMPILE_CACHE: join(root, 'node_modules/.cache/compiled'),
-};
+
+const interrupt = new AbortController();
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => interrupt.abort());
 const report = new TestReport();
 
 /** @returns whether it passed */
-function runStage({ title, files, isTagged, nodeMajor }: Stage): boolean {
-  process.stdout.write(`\n== ${title}: ${files.length} files\n`);
-  if (files.length === 0) return false;
+async function runStage(stage: Stage): Promise<boolean> {
+  const { title, files, nodeMajor, allRounds } = stage;
   const node = nodeMajor === undefined ? undefined : newestNode(nodeMajor);
-  const binary = node?.file ?? process.execPath;
-  const folder = mkdtempSync(join(tmpdir(), 'skein-test-'));
-  const output = join(folder, 'report.json');
-  const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${output}`];
-  const tags = isTagged === undefined ? [] : [`--tags-filter=${isTagged ? '' : '!'}${FULL_TAG}`];
-  const { status } = spawnSync(
-    binary,
-    [VITEST, 'run', ...files, ...reporters, ...tags, ...vitestArgs],
-    {
-      cwd: root,
-      stdio: 'inherit',
-      env: { ...env, PATH: [dirname(binary), process.env.PATH].join(delimiter) },
+  const version = node?.version ?? process.versions.node;
+  process.stdout.write(`\n== ${title}: ${files.length} files, Node ${version}\n`);
+  const run = await runVitest({
+    node: node?.file ?? process.execPath,
+    args: [...files, ...tagFilters(stage), ...vitestArgs],
+    env: {
+      ...process.env,
+      ...(isBare && { SKEIN_HIDDEN_PROGRAMS: OPTIONAL_PROGRAMS }),
+      ...(allRounds && { SKEIN_ALL_ROUNDS: '1' }),
+      SKEIN_TEST_BUNDLE: bundle,
+      // Workers, and the nodes and commands that they start, all compile the same sources.
+      NODE_COMPILE_CACHE: join(root, 'node_modules/.cache/compiled'),
     },
-  );
-  const results: readonly FileResult[] = existsSync(output)
-    ? JSON.parse(readFileSync(output, 'utf8')).testResults
-    : [];
-  rmSync(folder, { recursive: true });
-  for (const result of results) {
-    // Vitest reports the tests of the other tier as skipped.
-    const assertionResults = result.assertionResults.filter(
-      ({ tags = [] }) => isTagged === undefined || tags.includes(FULL_TAG) === isTagged,
-    );
-    report.add({ ...result, assertionResults }, node && `Node ${node.version}`);
-  }
-  return status === 0;
+    stdio: 'inherit',
+    signal: interrupt.signal,
+  });
+  if (interrupt.signal.aborted) process.exit(130);
+  report.add(stage, run, [
+    ...(isBare ? ['--bare'] : []),
+    ...(node ? [`--node=${nodeMajor}`] : []),
+    ...(allRounds ? ['--all-rounds'] : []),
+  ]);
+  return run.ok;
 }
 
-function chosenStages(): readonly Stage[] {
-  if (filters.length > 0) return namedStages(filters);
-  return args.includes('--full') ? fullStages() : fastStages();
-}
-
-const failedStages = chosenStages().filter((stage) => !runStage(stage));
-const seconds = Math.round(performance.now() / 1_000);
-process.stdout.write(`\n${report}  in ${seconds} s\n`);
+const failedStages: Stage[] = [];
+for (const stage of stages) if (!(await runStage(stage))) failedStages.push(stage);
+process.stdout.write('\n');
 for (const { title } of failedStages) process.stdout.write(`failed stage: ${title}\n`);
-process.exit(failedStages.length === 0 ? 0 : 1);
+const summary = report.describe(Math.round(performance.now() / 1_000));
+process.stdout.write(`${summary}\n`, () => process.exit(failedStages.length === 0 ? 0 : 1));

@@ -1,4 +1,4 @@
-/** `skein drill` checks its arguments and runbooks before it starts a node. `tests/long/runbooks.full.test.ts` executes the runbooks. */
+/** `skein drill` checks its arguments and runbooks before it starts a node. `tests/long/runbooks.nightly.test.ts` executes the runbooks. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it, vi } from 'vitest';

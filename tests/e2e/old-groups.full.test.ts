@@ -22,6 +22,7 @@ import {
   unpack,
 } from '../support/data-fixtures.ts';
 import { finished, skein, startSkein } from '../support/skein-command.ts';
+import { NIGHTLY } from '../support/tiers.ts';
 import { until } from '../support/until.ts';
 import { withNats } from '../support/with-nats.ts';
 
@@ -122,6 +123,7 @@ async function expectIntact(fixture: Fixture, started: Started): Promise<void> {
 
 withNats.it(
   'a group of format 1 opens intact after a kill at every migration step and two concurrent starts',
+  { ...NIGHTLY, timeout: SLOW_MS },
   async () => {
     const fixture = unpack(1, 'group');
     const { dataDir } = fixture;
@@ -169,11 +171,11 @@ withNats.it(
     ]);
     expect((await stores()).advice).toContain('conflicts-values.json');
   },
-  SLOW_MS,
 );
 
 withNats.it(
   'a group of format 1 has the same files after a crash at any point of its migration',
+  { ...NIGHTLY, timeout: SLOW_MS },
   async () => {
     const { dataDir } = unpack(1, 'group');
     const migrate = async (dir: string, onProgress?: () => void) =>
@@ -192,7 +194,6 @@ withNats.it(
       );
     }
   },
-  SLOW_MS,
 );
 
 withNats.it(

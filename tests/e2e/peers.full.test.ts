@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { napping, startPeerGroups } from '../support/peer-groups.ts';
 import { dataDir, skein } from '../support/skein-command.ts';
+import { NIGHTLY } from '../support/tiers.ts';
 import { withNats } from '../support/with-nats.ts';
 
 const folder = dataDir();
@@ -24,6 +25,7 @@ it('keeps the key and the comments in peers.yaml, and writes no invalid entry', 
 
 withNats.it(
   'delivers each event to a client once while both groups are killed in turn',
+  { ...NIGHTLY, timeout: 300_000 },
   async () => {
     const { home, mill, run } = await startPeerGroups(folder.path);
     const [seen] = JSON.parse(await home.said('peers', '--json')).peers;
@@ -40,5 +42,4 @@ withNats.it(
     expect(JSON.parse(await mill.said('runs', '--json'))).toHaveLength(1);
     await Promise.all([home.close(), mill.close()]);
   },
-  300_000,
 );

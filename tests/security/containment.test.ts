@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { handlerOf, isRunning, runRequest, sandboxHarness } from '../support/sandbox.ts';
+import { FULL } from '../support/tiers.ts';
 import { until } from '../support/until.ts';
 
 const world = sandboxHarness();
@@ -67,7 +68,7 @@ describe('a host process', () => {
     expect(large.result).toEqual({ ok: true, value: 150 << 20 });
   });
 
-  test('handles the largest inputs and outputs that a contract allows', async () => {
+  test('handles the largest inputs and outputs that a contract allows', FULL, async () => {
     const bytes = 32 * 1024 * 1024;
     const resources = {
       inputBytes: bytes,

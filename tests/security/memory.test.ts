@@ -4,6 +4,7 @@
  */
 import { describe, expect, test } from 'vitest';
 import { type Attack, handlerOf, sandboxHarness, testAttacks } from '../support/sandbox.ts';
+import { FULL } from '../support/tiers.ts';
 
 /** Allows enough time for memory to be the first limit hit. */
 const generous = { resources: { cpuMs: 20_000, wallMs: 30_000 } };
@@ -19,7 +20,6 @@ describe('the memory limit ends', () => {
   const world = sandboxHarness();
 
   testAttacks(world, [
-    exhausts('a growing array', 'const a = []; for (;;) a.push({ n: a.length });'),
     {
       ...exhausts(
         'a growing map',
@@ -32,10 +32,6 @@ describe('the memory limit ends', () => {
     exhausts(
       'a chain of closures',
       'let f = () => 0; for (;;) { const g = f, p = Array(64).fill(1); f = () => g() + p.length; }',
-    ),
-    exhausts(
-      'accumulating pending promises',
-      'const a = []; for (;;) { const p = new Promise(() => {}); p.then(() => 0); a.push(p); }',
     ),
     exhausts('retained buffers', 'const a = []; for (;;) a.push(new Uint8Array(1 << 20).fill(1));'),
     exhausts(
@@ -50,7 +46,6 @@ describe('the memory limit ends', () => {
       'an exponentially growing string',
       "let s = 'a'.repeat(1e5); for (;;) s = s.replaceAll('a', 'a'.repeat(1000));",
     ),
-    exhausts('accumulating unhandled rejections', 'for (let i = 0; ; i++) Promise.reject(i);'),
     {
       name: 'Intl formatters, whose memory the engine does not count',
       source:
@@ -66,6 +61,17 @@ describe('the memory limit ends', () => {
       verdicts: ['denied'],
     },
   ]);
+
+  describe('after seconds of garbage collection', FULL, () => {
+    testAttacks(world, [
+      exhausts('a growing array', 'const a = []; for (;;) a.push({ n: a.length });'),
+      exhausts(
+        'accumulating pending promises',
+        'const a = []; for (;;) { const p = new Promise(() => {}); p.then(() => 0); a.push(p); }',
+      ),
+      exhausts('accumulating unhandled rejections', 'for (let i = 0; ; i++) Promise.reject(i);'),
+    ]);
+  });
 
   test('marks a run that caught a failed buffer allocation', async () => {
     for (const source of [

@@ -12,6 +12,7 @@ import {
   sandboxHarness,
   testAttacks,
 } from '../support/sandbox.ts';
+import { FULL } from '../support/tiers.ts';
 
 /** Whether allocating untouched memory can fail. Without `prlimit`, it costs only time. */
 const isRefused = findLaunchTools().prlimit !== undefined;
@@ -135,9 +136,12 @@ describe('WebAssembly', () => {
     expect(report.result).toEqual({ ok: true, value: [65_536, true] });
   });
 
-  test('retires a host before the types that V8 retains across isolates can fail a valid call', async () => {
-    const source =
-      handlerOf(`const leb = (n) => { const all = []; do { const byte = n & 127; n >>>= 7; all.push(n ? byte | 128 : byte); } while (n); return all; };
+  test(
+    'retires a host before the types that V8 retains across isolates can fail a valid call',
+    FULL,
+    async () => {
+      const source =
+        handlerOf(`const leb = (n) => { const all = []; do { const byte = n & 127; n >>>= 7; all.push(n ? byte | 128 : byte); } while (n); return all; };
       if (input.from === undefined) return new Uint8Array(3e7).fill(1).length;
       const count = 50_000, bytes = new Uint8Array(count * 44 + 20), length = leb(count);
       bytes.set([0, 0x61, 0x73, 0x6d, 1, 0, 0, 0, 1, ...leb(count * 44 + length.length), ...length]);
@@ -147,18 +151,19 @@ describe('WebAssembly', () => {
         for (let field = 0; field < 21; field++) { bytes[at++] = (type >> field) & 1 ? 0x7e : 0x7f; bytes[at++] = 0; }
       }
       return new WebAssembly.Module(bytes.subarray(0, at)) instanceof WebAssembly.Module;`);
-    const queue = world.sandbox().queue('mallory' as TenantId);
-    const call = (input: Json) =>
-      queue.run(runRequest(source, { manifest, resources: { cpuMs: 20_000 }, input }));
-    const pids = new Set<number | undefined>();
-    for (let at = 0; at < 12; at++) {
-      expect((await call({ from: at * 50_000 })).result).toEqual({ ok: true, value: true });
-      pids.add(queue.pid);
-    }
-    expect((await call({})).result).toEqual({ ok: true, value: 3e7 });
-    expect(pids.size).toBeGreaterThan(1);
-    queue.close();
-  });
+      const queue = world.sandbox().queue('mallory' as TenantId);
+      const call = (input: Json) =>
+        queue.run(runRequest(source, { manifest, resources: { cpuMs: 20_000 }, input }));
+      const pids = new Set<number | undefined>();
+      for (let at = 0; at < 12; at++) {
+        expect((await call({ from: at * 50_000 })).result).toEqual({ ok: true, value: true });
+        pids.add(queue.pid);
+      }
+      expect((await call({})).result).toEqual({ ok: true, value: 3e7 });
+      expect(pids.size).toBeGreaterThan(1);
+      queue.close();
+    },
+  );
 
   const ends = (name: string, source: string, code: string): Attack => ({
     name,

@@ -10,7 +10,7 @@ import {
 import { Gossip, isGone, type MemberReport } from '../../cluster/index.ts';
 import type { Log, NodeId } from '../../contracts/index.ts';
 import { rounds } from '../support/rounds.ts';
-import { FULL } from '../support/tiers.ts';
+import { FULL, NIGHTLY } from '../support/tiers.ts';
 
 const silent: Log = {
   debug: () => undefined,
@@ -118,23 +118,32 @@ describe('membership', () => {
     },
   );
 
-  it('declares no live node dead with 10% packet loss and half-second pauses', FULL, async () => {
-    // Seeds 13, 68 and 94 declare a live node dead unless all members keep probing a suspect.
-    for (const seed of [13, 68, 94, ...Array.from({ length: rounds(27) }, (_, at) => 1_000 + at)]) {
-      const { time, bus, gone, alive, random, views, truth: expectedView } = cluster(10, seed);
-      bus.add({ loss: 0.1, jitterMs: 20 });
-      for (let round = 0; round < 60; round++) {
-        const { life } = alive()[Math.floor(random.next() * 10)] as Node;
-        life.hang();
-        time.timers.after(500, () => life.wake());
-        await time.advance(1_000);
+  it(
+    'declares no live node dead with 10% packet loss and half-second pauses',
+    NIGHTLY,
+    async () => {
+      // Seeds 13, 68 and 94 declare a live node dead unless all members keep probing a suspect.
+      for (const seed of [
+        13,
+        68,
+        94,
+        ...Array.from({ length: rounds(27) }, (_, at) => 1_000 + at),
+      ]) {
+        const { time, bus, gone, alive, random, views, truth: expectedView } = cluster(10, seed);
+        bus.add({ loss: 0.1, jitterMs: 20 });
+        for (let round = 0; round < 60; round++) {
+          const { life } = alive()[Math.floor(random.next() * 10)] as Node;
+          life.hang();
+          time.timers.after(500, () => life.wake());
+          await time.advance(1_000);
+        }
+        expect([seed, gone]).toEqual([seed, []]);
+        bus.heal();
+        await time.advance(10_000);
+        expect([...views()]).toEqual([expectedView()]);
       }
-      expect([seed, gone]).toEqual([seed, []]);
-      bus.heal();
-      await time.advance(10_000);
-      expect([...views()]).toEqual([expectedView()]);
-    }
-  });
+    },
+  );
 
   it('propagates a graceful leave immediately, without suspecting the node', async () => {
     const { time, nodes, gone } = cluster(5, 'leave');

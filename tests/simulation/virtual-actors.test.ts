@@ -4,7 +4,7 @@
  */
 import { describe, expect, it } from 'vitest';
 import { type LogStore, type SharedState, success } from '../../contracts/index.ts';
-import { FULL } from '../support/tiers.ts';
+import { FULL, NIGHTLY } from '../support/tiers.ts';
 import {
   healAndVerify,
   injectVirtualActorFaults,
@@ -75,7 +75,7 @@ describe('virtual actors', () => {
     },
   );
 
-  it('are deterministic for a seed', async () => {
+  it('are deterministic for a seed', FULL, async () => {
     const options = { seed: 'twice', nodes: 4 };
     expect(await runScenario(options)).toEqual(await runScenario(options));
   });
@@ -118,14 +118,18 @@ describe('an actor under continuous load', FULL, () => {
     },
   );
 
-  it('keeps responding, and backs off its hand-over, when the preferred node does not take it', async () => {
-    for (let seed = 1; seed <= 6; seed++) {
-      const { activations, outcomes } = await handOver(seed, { isRefused: true, forMs: 40_000 });
-      expect(outcomes).toEqual(['answered']);
-      // Attempts come after 1, 2, 4, 8 and 16 s, plus one more if the actor moves to n-3 first.
-      expect(activations).toBeLessThanOrEqual(7);
-    }
-  });
+  it(
+    'keeps responding, and backs off its hand-over, when the preferred node does not take it',
+    NIGHTLY,
+    async () => {
+      for (let seed = 1; seed <= 6; seed++) {
+        const { activations, outcomes } = await handOver(seed, { isRefused: true, forMs: 40_000 });
+        expect(outcomes).toEqual(['answered']);
+        // Attempts come after 1, 2, 4, 8 and 16 s, plus one more if the actor moves to n-3 first.
+        expect(activations).toBeLessThanOrEqual(7);
+      }
+    },
+  );
 });
 
 it('a node that starts draining while it loads a partition releases it without activating', async () => {
@@ -154,7 +158,7 @@ async function isDetected(options: Omit<VirtualActorHarnessOptions, 'seed'>): Pr
   return false;
 }
 
-describe('the checkers detect', () => {
+describe('the checkers detect', FULL, () => {
   it.each<readonly [string, Omit<VirtualActorHarnessOptions, 'seed'>]>([
     ['writes that skip compare-and-set', { planted: { wrapLog: overwriting } }],
     ['nodes that take over before a lease has expired', { planted: { wrap: impatient } }],

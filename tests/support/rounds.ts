@@ -1,5 +1,4 @@
-/** `npm run drill -- tier full`, which every release runs, runs every round of the randomized tests. */
-export const IS_EXHAUSTIVE = process.env.SKEIN_ALL_ROUNDS !== undefined;
+const IS_EXHAUSTIVE = process.env.SKEIN_ALL_ROUNDS !== undefined;
 
-/** Scales the rounds of a randomized test: a fifth by default, and all in an exhaustive run. */
+/** Scales the rounds of a randomized test: a fifth by default, and all in `npm run test:nightly -- rounds`. */
 export const rounds = (all: number): number => (IS_EXHAUSTIVE ? all : Math.ceil(all / 5));

@@ -20,6 +20,7 @@ import { makeSignerKey } from '../../../skills/index.ts';
 import { startNode } from '../../../start.ts';
 import { keyText } from '../../../transport/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
+import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 
 const dataDir = mkdtempSync(join(tmpdir(), 'skein-models-'));
@@ -394,7 +395,7 @@ it("passes on the provider's delay and error code", async () => {
   });
 });
 
-it('embeds more texts than fit into one call', async () => {
+it('embeds more texts than fit into one call', FULL, async () => {
   const input = Array.from({ length: 101 }, (_, at) => `long${at}`);
   const { data } = await client.embeddings.create({ model: 'near', input });
   expect(data.map(({ embedding }) => `long${embedding[0]}`)).toEqual(input);

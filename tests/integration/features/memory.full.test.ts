@@ -5,16 +5,20 @@ import work from '../../../features/ai/memory/text-thread.ts';
 import dialogues from '../../fixtures/memory/dialogues.json' with { type: 'json' };
 import memory from '../../fixtures/memory/questions.json' with { type: 'json' };
 import { expectDialoguesToReplace, memoryHarness } from '../../support/agent-memory-harness.ts';
+import { NIGHTLY } from '../../support/tiers.ts';
 
 const NO_FACT = { id: '', text: '' };
 
-it('shows the model every outdated fact when 60 users update one agent', async () => {
+it('shows the model every outdated fact when 60 users update one agent', {
+  ...NIGHTLY,
+  timeout: 480_000,
+}, async () => {
   const world = memoryHarness();
   onTestFinished(world.end);
   await world.start();
   const outdated = await expectDialoguesToReplace(world, dialogues);
   process.stdout.write(`${outdated} outdated facts, each among the 20 shown to the model\n`);
-}, 480_000);
+});
 
 it('finds most relevant facts in the top ten for paraphrased questions, and hybrid search beats either part', async () => {
   const vectorsOf = async (texts: readonly string[]) =>

@@ -11,6 +11,7 @@ import {
   readLibrary,
 } from '../../../scripts/reference/library.ts';
 import { root } from '../../../scripts/run.ts';
+import { FULL } from '../../support/tiers.ts';
 
 const library = readLibrary();
 const declarations = [...library.values()].flat();
@@ -125,7 +126,7 @@ function moduleOf(specifier: string, example: string): string {
   return `import { ${names.join(', ')} } from '${specifier}';\n${CONTEXT[specifier]}\n{\n${statements}\n}\n`;
 }
 
-it('has only examples that compile', () => {
+it('has only examples that compile', FULL, () => {
   const examples = [...library].flatMap(([specifier, all]) =>
     all.flatMap((declaration) =>
       [declaration, ...declaration.members].flatMap(({ name, doc }) =>

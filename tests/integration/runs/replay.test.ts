@@ -217,7 +217,7 @@ it('shows where two runs diverge, in their input or in a response', async () => 
   ]);
 });
 
-it('reports a call that cannot be replayed because its input file was deleted', async () => {
+it('reports a call that cannot be replayed because its input file was deleted', FULL, async () => {
   const { runId } = await run([1]);
   rmSync(join(folder, 'notes.txt'));
   const recording = await recordingOf(runId);
@@ -250,7 +250,7 @@ it('recognises a recorded secret, and rejects a recording with a path as an ID',
   expect(codeIn(await readRecording(file))).toBe('RECORDING_INVALID');
 });
 
-it('replays compensation steps', async () => {
+it('replays compensation steps', FULL, async () => {
   write('breaks', "export default () => { throw new Error('no seat is left'); }");
   const undo = { skill: join(folder, 'count'), input: { text: 'back', chunk: '${item}' } };
   const retry = { attempts: 3, minMs: 1, maxMs: 1 };

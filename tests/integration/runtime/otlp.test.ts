@@ -108,21 +108,13 @@ it('drops a batch on which the collector keeps failing, and sends the next', FUL
   await until('the next trace has arrived', () => received(correlationId));
 });
 
-it(
-  'exports traces from the bundled command',
-  FULL,
-  async () => {
-    const data = commandData();
-    const { up, ended } = await startSkeinUp(data.path, ['--threads', '1']);
-    const { stdout } = await skein(
-      ['run', 'hello', '--json', '--input', '{"name":"me"}'],
-      data.path,
-    );
-    const { correlationId } = JSON.parse(stdout);
-    await until('the trace has arrived', () => received(correlationId));
-    up.kill('SIGINT');
-    await ended;
-    data.remove();
-  },
-  120_000,
-);
+it('exports traces from the bundled command', { ...FULL, timeout: 120_000 }, async () => {
+  const data = commandData();
+  const { up, ended } = await startSkeinUp(data.path, ['--threads', '1']);
+  const { stdout } = await skein(['run', 'hello', '--json', '--input', '{"name":"me"}'], data.path);
+  const { correlationId } = JSON.parse(stdout);
+  await until('the trace has arrived', () => received(correlationId));
+  up.kill('SIGINT');
+  await ended;
+  data.remove();
+});

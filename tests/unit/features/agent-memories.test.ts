@@ -115,31 +115,29 @@ it('exactly one of two concurrent facts that replace each other survives', async
   }
 });
 
-it(
-  'a full memory rejects a new fact but accepts a replacement',
-  FULL,
-  async () => {
-    const state = memoryState();
-    const memories = open(state);
-    const { id } = valueIn(await memories.remember(owner, { text: 'a', about: 'the first' }));
-    const [key = ''] = valueIn(await state.keys(''));
-    const record = valueIn(await state.get(key))?.value as object;
-    const prefix = key.slice(0, -id.length);
-    await Promise.all(
-      Array.from({ length: LIMITS.memoryFacts - 1 }, (_, at) =>
-        state.put(`${prefix}f${at}`, { ...record, id: `f${at}`, text: `b ${at}` }),
-      ),
-    );
-    const full = open(state);
-    expect(await full.remember(owner, { text: 'one more' })).toMatchObject({
-      error: { code: 'ARGUMENT_INVALID', message: expect.stringContaining('forget some') },
-    });
-    expect(await full.remember(owner, { text: 'b', about: 'the first' })).toMatchObject({
-      ok: true,
-    });
-  },
-  60_000,
-);
+it('a full memory rejects a new fact but accepts a replacement', {
+  ...FULL,
+  timeout: 60_000,
+}, async () => {
+  const state = memoryState();
+  const memories = open(state);
+  const { id } = valueIn(await memories.remember(owner, { text: 'a', about: 'the first' }));
+  const [key = ''] = valueIn(await state.keys(''));
+  const record = valueIn(await state.get(key))?.value as object;
+  const prefix = key.slice(0, -id.length);
+  await Promise.all(
+    Array.from({ length: LIMITS.memoryFacts - 1 }, (_, at) =>
+      state.put(`${prefix}f${at}`, { ...record, id: `f${at}`, text: `b ${at}` }),
+    ),
+  );
+  const full = open(state);
+  expect(await full.remember(owner, { text: 'one more' })).toMatchObject({
+    error: { code: 'ARGUMENT_INVALID', message: expect.stringContaining('forget some') },
+  });
+  expect(await full.remember(owner, { text: 'b', about: 'the first' })).toMatchObject({
+    ok: true,
+  });
+});
 
 it('rejects invalid arguments, and returns a failure after close', async () => {
   const memories = open(memoryState());

@@ -8,6 +8,7 @@ import type { Plan } from '../../../contracts/index.ts';
 import { settled } from '../../../testing.ts';
 import { delegationHarness, only } from '../../support/delegation-harness.ts';
 import { runSimulatedPlan } from '../../support/run-simulated-plan.ts';
+import { FULL } from '../../support/tiers.ts';
 
 const posts: SimulatedSkill = async (_input, { call, work }) => {
   for (;;) {
@@ -77,7 +78,7 @@ describe('200 concurrent calls on one budget', () => {
     expect(enough).toMatchObject({ ok: true });
   });
 
-  it('are charged for their verification too', async () => {
+  it('are charged for their verification too', FULL, async () => {
     const verify = { replicas: 3, quorum: 2 };
     const short = await spent(many({ cpuMs: 1_000 }, { verify }), works);
     expect(short).toMatchObject({ ok: false, error: { code: 'BUDGET_EXCEEDED' } });

@@ -1,5 +1,6 @@
-name: ci
+name: gate
 on: [push, pull_request]
+permissions: { contents: read }
 jobs:
   test:
     runs-on: ubuntu-latest

@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { finished } from '../support/skein-command.ts';
 import { until } from '../support/until.ts';
-import { artifacts, userMachine } from './user-machine.ts';
+import { artifacts, machineWithNode } from './machines.ts';
 
-const machine = userMachine(20);
+const machine = machineWithNode(20);
 const { run, attempt, write } = machine;
 const skein = join(machine.project, 'node_modules/.bin/skein');
 const emptyCache = (name) => ({ XDG_CACHE_HOME: join(machine.home, name) });

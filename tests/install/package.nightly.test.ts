@@ -3,9 +3,9 @@ import fs from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { root } from '../support/skein-command.ts';
-import { userMachine } from './user-machine.ts';
+import { machineWithNode } from './machines.ts';
 
-const machine = userMachine(26);
+const machine = machineWithNode(26);
 const { run, attempt, write } = machine;
 const installed = join(machine.project, 'node_modules/skein');
 beforeAll(() => machine.create());

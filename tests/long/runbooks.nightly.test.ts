@@ -1,6 +1,6 @@
 /**
  * Every shipped runbook is executed by `skein drill NAME` on three real nodes, and a wrong runbook fails its drill. Nodes that get no
- * CPU time raise alerts of their own, so this file runs last (see `vitest.config.ts`).
+ * CPU time raise alerts of their own, so this file is a part of the nightly tier by itself.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -6,13 +6,11 @@ import { spawn } from 'node:child_process';
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
-import { afterAll, expect, inject } from 'vitest';
-import { finished } from '../support/skein-command.ts';
+import { afterAll, expect } from 'vitest';
+import { finished } from './skein-command.ts';
 
-export const artifacts = inject('artifacts');
-
-export function userMachine(major: number) {
-  const node = artifacts.nodes[major];
+/** @param node the path of the machine's Node binary */
+export function userMachine(node: string) {
   const home = join(tmpdir(), `skein install ${crypto.randomUUID()}`);
   const project = join(home, 'my app');
   afterAll(() => fs.rmSync(home, { recursive: true, force: true }));
@@ -22,7 +20,7 @@ export function userMachine(major: number) {
   const path = process.env.PATH.split(delimiter).filter((each) => !each.includes('.bin'));
   const env = {
     ...Object.fromEntries(inherited),
-    PATH: [dirname(node.file), ...path].join(delimiter),
+    PATH: [dirname(node), ...path].join(delimiter),
     XDG_CACHE_HOME: join(home, 'cache'),
     npm_config_audit: 'false',
     npm_config_fund: 'false',
@@ -43,9 +41,5 @@ export function userMachine(major: number) {
     await run(['npm', 'init', '--yes']);
     await run(['npm', 'install', spec]);
   };
-  const create = async () => {
-    const command = ['npx', '--yes', `--package=${artifacts.createSkein}`, 'create-skein'];
-    return run([...command, 'my app', '--skein', artifacts.tarball], { cwd: home });
-  };
-  return { node, home, project, start, attempt, run, write, install, create };
+  return { home, project, start, attempt, run, write, install };
 }

@@ -11,6 +11,7 @@ import { dialTest, openTestState } from '../support/jetstream.ts';
 import { startNatsCluster } from '../support/nats-cluster.ts';
 import { dataDir, skein, startSkeinUp } from '../support/skein-command.ts';
 import { recordingLog } from '../support/systems.ts';
+import { NIGHTLY } from '../support/tiers.ts';
 import { until } from '../support/until.ts';
 import { withNats } from '../support/with-nats.ts';
 
@@ -69,7 +70,7 @@ withNats.it(
 
 withNats.it(
   'a group applies its setting, survives the loss of each server, and reports the copies',
-  { timeout: 300_000 },
+  { ...NIGHTLY, timeout: 300_000 },
   async () => {
     const servers = await startNatsCluster();
     open.push(servers.close);

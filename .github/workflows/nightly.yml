@@ -1,0 +1,21 @@
+name: nightly
+on:
+  schedule: [{ cron: "17 2 * * *" }]
+  workflow_dispatch:
+permissions: { contents: read }
+jobs:
+  test:
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [install, newest-node, long, rounds, sweeps, runbooks, drills]
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with: { node-version: 26 }
+      - run: |
+          npm ci --no-audit --no-fund
+          source .ci/install-programs
+          npm run test:nightly -- ${{ matrix.part }}

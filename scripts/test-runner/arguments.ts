@@ -1,0 +1,66 @@
+/** Turns the arguments of `scripts/test.ts` into the stages to run. */
+import {
+  fastStages,
+  fullStages,
+  namedStages,
+  nightlyParts,
+  type Stage,
+  smokeStages,
+  testFiles,
+} from './tiers.ts';
+
+export interface TestArgs {
+  readonly stages: readonly Stage[];
+  readonly isBare: boolean;
+  readonly vitestArgs: readonly string[];
+}
+
+const OWN_OPTION = /^--(smoke|full|nightly|bare|all-rounds|node=.*)$/;
+
+export function parseTestArgs(args: readonly string[]): TestArgs | { readonly error: string } {
+  const filters = args
+    .map((arg) => arg.replace(/^\.\//, ''))
+    .filter((arg) => arg.startsWith('tests/'));
+  const files = testFiles();
+  const unmatched = filters.find((filter) => !files.some((file) => file.includes(filter)));
+  if (unmatched) return { error: `No test file matches ${unmatched}.` };
+
+  const node = args.find((arg) => arg.startsWith('--node='))?.slice('--node='.length);
+  if (node !== undefined && !/^\d+$/.test(node))
+    return { error: `--node takes a major version, such as --node=24, but got "${node}".` };
+
+  const rest = args.filter((arg) => !OWN_OPTION.test(arg) && !/^(\.\/)?tests\//.test(arg));
+  // Words before Vitest's first option are parts. Later ones may be the values of its options.
+  const firstOption = rest.findIndex((arg) => arg.startsWith('-'));
+  const parts = firstOption < 0 ? rest : rest.slice(0, firstOption);
+  const stages = args.includes('--nightly') ? nightlyStages(parts) : otherStages(args, parts);
+  if ('error' in stages) return stages;
+
+  return {
+    stages: (filters.length > 0 ? namedStages(filters) : stages).map((stage) => ({
+      ...stage,
+      ...(node !== undefined && { nodeMajor: Number(node) }),
+      ...(args.includes('--all-rounds') && { allRounds: true }),
+    })),
+    isBare: args.includes('--bare'),
+    vitestArgs: rest.slice(parts.length),
+  };
+}
+
+type Stages = readonly Stage[] | { readonly error: string };
+
+function otherStages(args: readonly string[], [word]: readonly string[]): Stages {
+  if (word !== undefined)
+    return { error: `"${word}" is not an option. A file filter starts with tests/.` };
+  if (args.includes('--smoke')) return smokeStages();
+  return args.includes('--full') ? fullStages() : fastStages();
+}
+
+function nightlyStages(names: readonly string[]): Stages {
+  const parts = nightlyParts();
+  const known = Object.keys(parts);
+  const unknown = names.find((name) => !known.includes(name));
+  if (unknown !== undefined)
+    return { error: `The nightly tier has no part "${unknown}". Choose from ${known.join(', ')}.` };
+  return (names.length > 0 ? names : known).flatMap((name) => parts[name] ?? []);
+}

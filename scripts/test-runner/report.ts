@@ -1,0 +1,106 @@
+/** Summarises the stages of a test run. The failures come last, so that the end of a long log says what went wrong. */
+import { type FailedTest, rerunCommands } from './rerun.ts';
+import type { FileResult } from './results-reporter.ts';
+import type { LostWorker, VitestRun } from './run-vitest.ts';
+import { type Stage, tierOf } from './tiers.ts';
+
+const OUTCOMES = ['passed', 'failed', 'skipped'] as const;
+const ERROR_LINES_MAX = 20;
+const SLOWEST_FILES = 10;
+
+interface Verdict {
+  readonly file: string;
+  /** Absent for a failure outside the file's tests. */
+  readonly test?: string | undefined;
+  readonly outcome: (typeof OUTCOMES)[number];
+  readonly errors: readonly string[];
+}
+
+interface Entry extends Verdict, FailedTest {
+  /** The row of the counts. */
+  readonly group: string;
+}
+
+/** The test during which a worker was lost is left out. The tests that the worker did not report count as skipped. */
+function verdictsOf(result: FileResult, { tier }: Stage, lost?: LostWorker): readonly Verdict[] {
+  const { file, errors, tests } = result;
+  const verdicts = tests
+    // Vitest reports the tests of the other tiers as skipped.
+    .filter(({ tags }) => tier === undefined || tierOf(file, tags) === tier)
+    .filter(({ test }) => test !== lost?.test)
+    .map(({ test, state, errors }): Verdict => {
+      return { file, test, outcome: state === 'pending' ? 'skipped' : state, errors };
+    });
+  return errors.length === 0 ? verdicts : [...verdicts, { file, outcome: 'failed', errors }];
+}
+
+const section = (title: string, lines: readonly string[]): readonly string[] =>
+  lines.length === 0 ? [] : [title, ...lines.map((line) => `  ${line}`)];
+
+const nameOf = ({ file, flags, test = 'outside its tests' }: Entry): string =>
+  `${[file, ...flags].join(' ')}: ${test}`;
+
+const shortened = (errors: readonly string[]): readonly string[] =>
+  errors
+    .flatMap((error) => error.split('\n').filter((line) => !line.includes('/node_modules/')))
+    .slice(0, ERROR_LINES_MAX)
+    .map((line) => line.slice(0, 200));
+
+function describeCounts(group: string, entries: readonly Entry[]): string {
+  const counts = OUTCOMES.map((outcome) => {
+    const { length } = entries.filter((entry) => entry.outcome === outcome);
+    return `${String(length).padStart(5)} ${outcome}`;
+  });
+  return [group.padEnd(13), ...counts].join(' ');
+}
+
+export class TestReport {
+  readonly #entries: Entry[] = [];
+  readonly #runs: VitestRun[] = [];
+
+  /** @param flags the runner's options that recreate the conditions of the stage */
+  add(stage: Stage, run: VitestRun, flags: readonly string[]): void {
+    const lostIn = ({ file }: FileResult) => run.lostWorkers.find((each) => each.file === file);
+    const verdicts = [
+      ...run.files.flatMap((result) => verdictsOf(result, stage, lostIn(result))),
+      ...run.lostWorkers.map(
+        ({ file, test, reason }): Verdict => ({ file, test, outcome: 'failed', errors: [reason] }),
+      ),
+    ];
+    for (const verdict of verdicts) {
+      const folder = verdict.file.split('/')[1] ?? verdict.file;
+      const group = stage.nodeMajor === undefined ? folder : `Node ${stage.nodeMajor}`;
+      this.#entries.push({ ...verdict, group, flags });
+    }
+    this.#runs.push(run);
+  }
+
+  /** Returns the summary, which ends with the commands that repeat the failed tests. */
+  describe(seconds: number): string {
+    const { failed = [], skipped = [] } = Object.groupBy(this.#entries, ({ outcome }) => outcome);
+    const leftovers = this.#runs.flatMap((run) => run.leftovers);
+    const unhandled = this.#runs.flatMap((run) => run.unhandledErrors);
+    const slowest = this.#runs
+      .flatMap((run) => run.files)
+      .toSorted((one, other) => other.ms - one.ms)
+      .slice(0, SLOWEST_FILES)
+      .map(({ file, ms }) => `${(ms / 1_000).toFixed(1).padStart(6)} s  ${file}`);
+    const groups = [...Map.groupBy(this.#entries, ({ group }) => group)]
+      .sort(([one], [other]) => one.localeCompare(other))
+      .map(([group, entries]) => describeCounts(group, entries));
+    const failures = failed.flatMap((entry) => [
+      nameOf(entry),
+      ...shortened(entry.errors).map((line) => `    ${line}`),
+    ]);
+    return [
+      ...section('skipped:', skipped.map(nameOf)),
+      ...section('killed processes that the tests left running:', shortened(leftovers)),
+      ...section('slowest files:', slowest),
+      ...groups,
+      `${describeCounts('all', this.#entries)}  in ${seconds} s`,
+      ...section('unhandled errors:', shortened(unhandled)),
+      ...section('failed:', failures),
+      ...section('To repeat the failed tests:', rerunCommands(failed)),
+    ].join('\n');
+  }
+}

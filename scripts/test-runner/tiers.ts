@@ -1,0 +1,114 @@
+/**
+ * Divides the tests into tiers. A test is in the latest tier that its file name (`*.full.test.ts`, `*.nightly.test.ts`) or one of its
+ * tags names, and otherwise in the gate. The gate consists of the fast tests and those of `tests/smoke`.
+ */
+import { globSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { root } from '../run.ts';
+
+export const TIERS = ['gate', 'full', 'nightly'] as const;
+export type Tier = (typeof TIERS)[number];
+
+/** One run of Vitest. */
+export interface Stage {
+  readonly title: string;
+  readonly files: readonly string[];
+  /** Runs only the tests of this tier. Default: all tests of the files. */
+  readonly tier?: Tier;
+  /** Runs on the newest Node of this major version instead of the pinned one. */
+  readonly nodeMajor?: number;
+  /** Runs every round of the randomized tests. See `tests/support/rounds.ts`. */
+  readonly allRounds?: boolean;
+}
+
+const SUPPORTED_MAJORS = [24, 26];
+
+export const testFiles = (): readonly string[] =>
+  globSync('tests/**/*.test.ts', { cwd: root, exclude: ['tests/fixtures'] }).sort();
+const contains = (file: string, pattern: RegExp): boolean =>
+  pattern.test(readFileSync(join(root, file), 'utf8'));
+const isSmoke = (file: string): boolean => file.startsWith('tests/smoke/');
+
+export const tierOf = (file: string, tags: readonly string[] = []): Tier =>
+  TIERS.findLast((tier) => file.endsWith(`.${tier}.test.ts`) || tags.includes(tier)) ?? 'gate';
+
+/** Returns the options that make Vitest select the tests of the stage's tier. */
+export function tagFilters({ files, tier }: Stage): readonly string[] {
+  if (tier === undefined) return [];
+  const later = TIERS.slice(TIERS.indexOf(tier) + 1).map((each) => `!${each}`);
+  const isByTag = files.some((file) => tierOf(file) !== tier);
+  return [...(isByTag ? [tier] : []), ...later].map((filter) => `--tags-filter=${filter}`);
+}
+
+const filesOf = (tier: Tier): readonly string[] =>
+  testFiles().filter((file) => tierOf(file) === tier);
+
+/** The files of earlier tiers in which some tests have this tier's tag. */
+const filesTagged = (tier: Tier): readonly string[] =>
+  testFiles().filter(
+    (file) =>
+      TIERS.indexOf(tierOf(file)) < TIERS.indexOf(tier) &&
+      contains(file, new RegExp(`\\b${tier.toUpperCase()}\\b.*support/tiers\\.ts`)),
+  );
+
+export const fastStages = (): readonly Stage[] => [
+  { title: 'fast tests', files: filesOf('gate').filter((file) => !isSmoke(file)), tier: 'gate' },
+];
+
+export const smokeStages = (): readonly Stage[] => [
+  { title: 'smoke tests', files: testFiles().filter(isSmoke), tier: 'gate' },
+];
+
+export const fullStages = (): readonly Stage[] => [
+  { title: 'full tests in shared files', files: filesTagged('full'), tier: 'full' },
+  { title: 'full tests', files: filesOf('full'), tier: 'full' },
+];
+
+/** Returns the stages of each part of the nightly tier. */
+export function nightlyParts(): Readonly<Record<string, readonly Stage[]>> {
+  const stage = (title: string, files: readonly string[]): Stage => ({
+    title,
+    files,
+    tier: 'nightly',
+    allRounds: true,
+  });
+  const {
+    install = [],
+    sweeps = [],
+    runbooks = [],
+    drills = [],
+    long = [],
+  } = Object.groupBy(
+    filesOf('nightly'),
+    (file) => /\/(install|sweeps|runbooks|drills)\b/.exec(file)?.[1] ?? 'long',
+  );
+  const sandbox = filesOf('gate').filter(
+    (file) =>
+      file.startsWith('tests/security/') &&
+      contains(file, /\b(sandboxHarness|launchSpec|wrapperArgs)\(/),
+  );
+  const randomized = testFiles().filter(
+    (file) => tierOf(file) !== 'nightly' && contains(file, /support\/rounds\.ts/),
+  );
+  return {
+    install: [stage('installs', install)],
+    'newest-node': SUPPORTED_MAJORS.map((nodeMajor) => ({
+      title: `sandbox tests on the newest Node ${nodeMajor}`,
+      files: sandbox,
+      nodeMajor,
+    })),
+    long: [stage('long tests in shared files', filesTagged('nightly')), stage('long tests', long)],
+    rounds: [{ title: 'randomized tests with all rounds', files: randomized, allRounds: true }],
+    sweeps: [stage('simulator sweeps', sweeps)],
+    runbooks: [stage('runbooks', runbooks)],
+    drills: [stage('drills', drills)],
+  };
+}
+
+/** Files that the caller names run whole, whatever their tier. */
+export const namedStages = (filters: readonly string[]): readonly Stage[] => [
+  {
+    title: 'named tests',
+    files: testFiles().filter((file) => filters.some((filter) => file.includes(filter))),
+  },
+];
