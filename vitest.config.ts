@@ -13,8 +13,8 @@ const fastImports = new URL('tests/support/fast-imports.js', import.meta.url);
 fastImports.searchParams.set('packages', pathToFileURL(await bundledPackages()).href);
 
 /**
- * One project for each kind of test. `scripts/test-runner/tiers.ts` divides them into tiers. `long` holds tests
- * of several minutes each. The set-up file of `unit` forbids sockets.
+ * One project for each kind of test. `scripts/test-runner/tiers.ts` divides them into tiers. `long` holds tests of several minutes
+ * each. A set-up file of `unit` forbids sockets.
  */
 const project = (name: string, options: object = {}) => ({
   test: {

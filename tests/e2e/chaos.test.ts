@@ -1,4 +1,4 @@
-/** A few faults on one real node. `chaos.full.test.ts` injects every fault into a group. */
+/** A few faults on one real node. `chaos.nightly.test.ts` injects every fault into a group. */
 import { createServer } from 'node:http';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { liveNodes } from '../../api/experiments/index.ts';

@@ -182,7 +182,7 @@ export const HOLES: readonly Hole[] = [
     file: 'sandbox/policy/approval.ts',
     from: "if (usedBy !== undefined) return 'used';",
     to: '',
-    tests: ['unit/sandbox/policy', 'integration/runtime/approvals.test.ts'],
+    tests: ['unit/sandbox/policy', 'integration/runtime/approvals.full.test.ts'],
   },
   {
     name: 'an approval does not expire',

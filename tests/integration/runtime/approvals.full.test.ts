@@ -17,7 +17,6 @@ import { startNode } from '../../../start.ts';
 import { keyText } from '../../../transport/index.ts';
 import { startTestNats } from '../../support/nats.ts';
 import { handlerOf } from '../../support/sandbox.ts';
-import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
@@ -81,73 +80,69 @@ async function start() {
   return { running, run, runs, waiting };
 }
 
-it(
-  'an approval allows the exact action once, a denial fails the run, and both are in the audit log',
-  FULL,
-  async () => {
-    const { running, run, runs, waiting } = await start();
-    const control = await startControlServer(running, dataDir);
-    if (!control.ok) throw new Error(control.error.message);
-    const print = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
-    const decide = (verdict: 'approve' | 'deny', id: string, as: string, more: object = {}) =>
-      voteCommand(verdict, id, { data: dataDir, json: false, key: keyFile(as), as, ...more });
-    try {
-      const held = run('a', 7);
-      const { approval, request, args } = await waiting('a');
-      expect({ args, id: request.resource.id }).toEqual({ args: ['a', 7], id: 'a' });
-      await until('the run is shown as waiting', async () => (await runs())[0] === 'waiting');
-      const warn = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
-      expect(await decide('approve', approval, 'ada', { key: keyFile('bob') })).not.toBe(0);
-      expect(warn.mock.calls.join('')).toMatch(
-        /the signature is not a valid signature by ada for this action/,
-      );
-      warn.mockRestore();
-      expect(await decide('approve', approval, 'ada')).toBe(0);
-      expect(print.mock.calls.join('')).toContain('kv.set on Key a');
-      const outcome = await held;
-      expect(outcome).toMatchObject({ ok: true, value: 7 });
+it('an approval allows the exact action once, a denial fails the run, and both are in the audit log', async () => {
+  const { running, run, runs, waiting } = await start();
+  const control = await startControlServer(running, dataDir);
+  if (!control.ok) throw new Error(control.error.message);
+  const print = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
+  const decide = (verdict: 'approve' | 'deny', id: string, as: string, more: object = {}) =>
+    voteCommand(verdict, id, { data: dataDir, json: false, key: keyFile(as), as, ...more });
+  try {
+    const held = run('a', 7);
+    const { approval, request, args } = await waiting('a');
+    expect({ args, id: request.resource.id }).toEqual({ args: ['a', 7], id: 'a' });
+    await until('the run is shown as waiting', async () => (await runs())[0] === 'waiting');
+    const warn = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+    expect(await decide('approve', approval, 'ada', { key: keyFile('bob') })).not.toBe(0);
+    expect(warn.mock.calls.join('')).toMatch(
+      /the signature is not a valid signature by ada for this action/,
+    );
+    warn.mockRestore();
+    expect(await decide('approve', approval, 'ada')).toBe(0);
+    expect(print.mock.calls.join('')).toContain('kv.set on Key a');
+    const outcome = await held;
+    expect(outcome).toMatchObject({ ok: true, value: 7 });
 
-      const again = run('a', 7);
-      const second = await waiting('a');
-      expect(second.approval).not.toBe(approval);
-      expect(await decide('deny', second.approval, 'bob', { reason: 'once is enough' })).toBe(0);
-      expect(await again).toMatchObject({
-        error: { code: 'APPROVAL_DENIED', details: { by: 'bob', reason: 'once is enough' } },
-      });
-      expect(await run('prod', 1)).toMatchObject({
-        error: {
-          code: 'APPROVAL_REFUSED',
-          details: { reason: expect.stringMatching(/high-risk actions are disabled/) },
-        },
-      });
-      const audit = await running.query({ kind: 'audit' });
-      const types = audit.ok ? audit.value.map(({ type }) => type) : [];
-      expect(types).toEqual(
-        expect.arrayContaining([
-          'approval.requested',
-          'approval.approved',
-          'approval.used',
-          'approval.denied',
-        ]),
+    const again = run('a', 7);
+    const second = await waiting('a');
+    expect(second.approval).not.toBe(approval);
+    expect(await decide('deny', second.approval, 'bob', { reason: 'once is enough' })).toBe(0);
+    expect(await again).toMatchObject({
+      error: { code: 'APPROVAL_DENIED', details: { by: 'bob', reason: 'once is enough' } },
+    });
+    expect(await run('prod', 1)).toMatchObject({
+      error: {
+        code: 'APPROVAL_REFUSED',
+        details: { reason: expect.stringMatching(/high-risk actions are disabled/) },
+      },
+    });
+    const audit = await running.query({ kind: 'audit' });
+    const types = audit.ok ? audit.value.map(({ type }) => type) : [];
+    expect(types).toEqual(
+      expect.arrayContaining([
+        'approval.requested',
+        'approval.approved',
+        'approval.used',
+        'approval.denied',
+      ]),
+    );
+    const used =
+      audit.ok &&
+      audit.value.find(
+        ({ body }) =>
+          (body as { approval?: string }).approval === approval &&
+          (body as { allowed?: boolean }).allowed,
       );
-      const used =
-        audit.ok &&
-        audit.value.find(
-          ({ body }) =>
-            (body as { approval?: string }).approval === approval &&
-            (body as { allowed?: boolean }).allowed,
-        );
-      expect(used).toMatchObject({
-        body: { risk: 'medium', correlationId: outcome.correlationId },
-      });
-    } finally {
-      print.mockRestore();
-      await control.value.close();
-    }
-  },
-);
+    expect(used).toMatchObject({
+      body: { risk: 'medium', correlationId: outcome.correlationId },
+    });
+  } finally {
+    print.mockRestore();
+    await control.value.close();
+  }
+});
 
-it('a run that waits for approval survives a restart and resumes when approved', FULL, async () => {
+it('a run that waits for approval survives a restart and resumes when approved', async () => {
   const first = await start();
   const held = first.run('b', 1);
   const { approval } = await first.waiting('b');
@@ -166,54 +161,49 @@ it('a run that waits for approval survives a restart and resumes when approved',
   expect(await running.query({ kind: 'last-outcome' })).toMatchObject({ value: { value: 1 } });
 });
 
-it(
-  'a group merges audit logs in order, finds approvals on any node, and never returns a partial log',
-  FULL,
-  async () => {
-    const { running, run } = await start();
-    const otherDir = join(folder, 'other');
-    mkdirSync(otherDir);
-    const log = { level: 'silent', format: 'json' } as const;
-    const other = await startNode({ dataDir: otherDir, threads: 1, log, skillFolders: [skill] });
-    if (!other.ok) throw new Error(other.error.message);
-    const input = { key: 'c', value: 1 };
-    await other.value.execute({ target: { kind: 'skill', skill: 'writer' }, input });
-    expect(await run('prod', 1)).toMatchObject({ ok: false });
-    const controls = [
-      await startControlServer(running, dataDir),
-      await startControlServer(other.value, otherDir),
-    ];
-    try {
-      const clients = [otherDir, dataDir].map((each) => new ControlClient(each));
-      const audit = await until('both nodes have logged a denial', async () => {
-        const found = await askAll(clients, { kind: 'audit', denied: true });
-        if (!found.ok) throw new Error(found.error.message);
-        const entries = found.value as readonly AuditEntry[];
-        const codes = new Set(entries.map(({ body }) => (body as { code?: string }).code));
-        return codes.has('APPROVAL_REFUSED') && codes.has('CAPABILITY_DENIED') && entries;
-      });
-      const times = audit.map(({ atMs }) => atMs);
-      expect(times).toEqual(times.toSorted((a, b) => a - b));
-      const approvals = await approvalsOfAll(clients);
-      const own = await running.approvals.list();
-      expect(approvals).toEqual(own);
-      const id = own.ok ? (own.value[0]?.approval ?? '') : '';
-      const shown = await askOwner(clients, (client) => client.get(`/v1/approvals/${id}`));
-      expect(shown).toMatchObject({ ok: true, value: { approval: id } });
-      const withUnreachable = [...clients, new ControlClient(join(folder, 'nobody'))];
-      expect(await askAll(withUnreachable, { kind: 'audit' })).toMatchObject({
-        error: { code: 'NODE_UNREACHABLE' },
-      });
-    } finally {
-      for (const control of controls) if (control.ok) await control.value.close();
-      await other.value.close();
-    }
-  },
-);
+it('a group merges audit logs in order, finds approvals on any node, and never returns a partial log', async () => {
+  const { running, run } = await start();
+  const otherDir = join(folder, 'other');
+  mkdirSync(otherDir);
+  const log = { level: 'silent', format: 'json' } as const;
+  const other = await startNode({ dataDir: otherDir, threads: 1, log, skillFolders: [skill] });
+  if (!other.ok) throw new Error(other.error.message);
+  const input = { key: 'c', value: 1 };
+  await other.value.execute({ target: { kind: 'skill', skill: 'writer' }, input });
+  expect(await run('prod', 1)).toMatchObject({ ok: false });
+  const controls = [
+    await startControlServer(running, dataDir),
+    await startControlServer(other.value, otherDir),
+  ];
+  try {
+    const clients = [otherDir, dataDir].map((each) => new ControlClient(each));
+    const audit = await until('both nodes have logged a denial', async () => {
+      const found = await askAll(clients, { kind: 'audit', denied: true });
+      if (!found.ok) throw new Error(found.error.message);
+      const entries = found.value as readonly AuditEntry[];
+      const codes = new Set(entries.map(({ body }) => (body as { code?: string }).code));
+      return codes.has('APPROVAL_REFUSED') && codes.has('CAPABILITY_DENIED') && entries;
+    });
+    const times = audit.map(({ atMs }) => atMs);
+    expect(times).toEqual(times.toSorted((a, b) => a - b));
+    const approvals = await approvalsOfAll(clients);
+    const own = await running.approvals.list();
+    expect(approvals).toEqual(own);
+    const id = own.ok ? (own.value[0]?.approval ?? '') : '';
+    const shown = await askOwner(clients, (client) => client.get(`/v1/approvals/${id}`));
+    expect(shown).toMatchObject({ ok: true, value: { approval: id } });
+    const withUnreachable = [...clients, new ControlClient(join(folder, 'nobody'))];
+    expect(await askAll(withUnreachable, { kind: 'audit' })).toMatchObject({
+      error: { code: 'NODE_UNREACHABLE' },
+    });
+  } finally {
+    for (const control of controls) if (control.ok) await control.value.close();
+    await other.value.close();
+  }
+});
 
 withNats.it(
   "any node lists pending approvals and accepts votes, even after the run's owner node has stopped",
-  FULL,
   async () => {
     const log = { level: 'silent', format: 'json' } as const;
     const startMember = async (name: string, cluster: NodeOptions['cluster']) => {

@@ -9,7 +9,6 @@ import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { loadSkillPackage } from '../../../skills/index.ts';
 import { startNode } from '../../../start.ts';
-import { FULL } from '../../support/tiers.ts';
 
 const base = mkdtempSync(join(tmpdir(), 'skein-identity-'));
 afterAll(() => rmSync(base, { recursive: true }));
@@ -26,31 +25,27 @@ function vaultIn(folder: string, description: string): string {
   return path;
 }
 
-it(
-  'stored data is keyed by registered name, or by folder for an unregistered skill',
-  FULL,
-  async () => {
-    const started = await startNode({ dataDir: 'memory', threads: 1 });
-    if (!started.ok) throw new Error(started.error.message);
-    const node = started.value;
-    const grants = { kv: true };
-    const run = async (skill: string, input: string | null) => {
-      const outcome = await node.execute({ target: { kind: 'skill', skill }, input, grants });
-      return outcome.ok ? outcome.value : outcome.error.message;
-    };
-    const [own, impostor] = [vaultIn('own', 'The real one.'), vaultIn('strangers', 'Another.')];
-    const loaded = await loadSkillPackage(own);
-    expect(loaded.ok && (await node.register(loaded.value))).toMatchObject({ ok: true });
-    expect(await run('vault', 'a secret')).toBe('a secret');
-    expect(await run(impostor, null)).toBe(null);
-    expect(await run(impostor, 'mine')).toBe('mine');
-    expect(await run(impostor, null)).toBe('mine');
-    expect(await run('vault', null)).toBe('a secret');
-    await node.close();
-  },
-);
+it('stored data is keyed by registered name, or by folder for an unregistered skill', async () => {
+  const started = await startNode({ dataDir: 'memory', threads: 1 });
+  if (!started.ok) throw new Error(started.error.message);
+  const node = started.value;
+  const grants = { kv: true };
+  const run = async (skill: string, input: string | null) => {
+    const outcome = await node.execute({ target: { kind: 'skill', skill }, input, grants });
+    return outcome.ok ? outcome.value : outcome.error.message;
+  };
+  const [own, impostor] = [vaultIn('own', 'The real one.'), vaultIn('strangers', 'Another.')];
+  const loaded = await loadSkillPackage(own);
+  expect(loaded.ok && (await node.register(loaded.value))).toMatchObject({ ok: true });
+  expect(await run('vault', 'a secret')).toBe('a secret');
+  expect(await run(impostor, null)).toBe(null);
+  expect(await run(impostor, 'mine')).toBe('mine');
+  expect(await run(impostor, null)).toBe('mine');
+  expect(await run('vault', null)).toBe('a secret');
+  await node.close();
+});
 
-it('a permit for a skill name does not apply to a folder that claims the name', FULL, async () => {
+it('a permit for a skill name does not apply to a folder that claims the name', async () => {
   const policy = join(base, 'policy.cedar');
   writeFileSync(policy, 'permit (principal == Skill::"vault", action in Action::"kv", resource);');
   const started = await startNode({ dataDir: 'memory', threads: 1, policyFile: policy });

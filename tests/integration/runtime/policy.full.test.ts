@@ -12,7 +12,6 @@ import { NO_FAULTS } from '../../../host/index.ts';
 import type { NodeOptions, SkeinNode } from '../../../runtime/index.ts';
 import { startNode } from '../../../start.ts';
 import { handlerOf } from '../../support/sandbox.ts';
-import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-policy-'));
@@ -92,7 +91,7 @@ const codeOf = (outcome: Awaited<ReturnType<SkeinNode['execute']>>) =>
   outcome.ok ? outcome.value : outcome.error.code;
 
 describe('without a policy file', () => {
-  it('permits exactly what is granted', FULL, async () => {
+  it('permits exactly what is granted', async () => {
     const { node: running, run } = await nodeWith(undefined);
     expect(codeOf(await run('keeper', 7, { kv: true, log: true }))).toBe(7);
     expect(codeOf(await run('keeper', 7))).toBe('CAPABILITY_DENIED');
@@ -101,7 +100,7 @@ describe('without a policy file', () => {
   });
 });
 
-describe('with a policy file', FULL, () => {
+describe('with a policy file', () => {
   it('an empty file denies every host call, even a granted one', async () => {
     const { run } = await nodeWith('// nothing yet\n');
     const before = requests;
@@ -237,70 +236,66 @@ const auditOf = async (running: SkeinNode, filter: object = {}) => {
 };
 
 describe('the audit log', () => {
-  it(
-    'keeps denials and side effects with their context across a restart, and aggregates duplicates',
-    FULL,
-    async () => {
-      const text = `@id("keep") permit (principal == Skill::"keeper", action in Action::"kv", resource);`;
-      const { node: running, run, dataDir, file } = await nodeWith(text);
-      const kept = await run('keeper', 7);
-      expect(codeOf(kept)).toBe(7);
-      const stormy = await run('storm', null);
-      expect(codeOf(stormy)).toBe(50);
-      await until('all denials are written', async () => {
-        const storm = await auditOf(running, { skill: 'storm', denied: true });
-        return storm.reduce((sum, { body }) => sum + (body as { count: number }).count, 0) === 50;
-      });
-      const [loaded, effect] = await auditOf(running);
-      expect(loaded).toMatchObject({ type: 'policy.loaded', body: { file, policies: 1 } });
-      expect(effect).toMatchObject({
-        type: 'policy.permitted',
-        body: {
-          allowed: true,
-          risk: 'low',
-          determining: ['keep'],
-          correlationId: kept.correlationId,
-          policyHash: hashOf(loaded),
-          request: { action: 'kv.set', resource: { type: 'Key', id: 'k' } },
-        },
-      });
-      const denials = await auditOf(running, { skill: 'storm', denied: true });
-      expect(denials.length).toBeLessThan(10);
-      expect(denials[0]).toMatchObject({ type: 'policy.denied', body: { code: 'POLICY_DENIED' } });
-      expect((await running.status()).policy.denials).toBe(50);
-      await running.close();
+  it('keeps denials and side effects with their context across a restart, and aggregates duplicates', async () => {
+    const text = `@id("keep") permit (principal == Skill::"keeper", action in Action::"kv", resource);`;
+    const { node: running, run, dataDir, file } = await nodeWith(text);
+    const kept = await run('keeper', 7);
+    expect(codeOf(kept)).toBe(7);
+    const stormy = await run('storm', null);
+    expect(codeOf(stormy)).toBe(50);
+    await until('all denials are written', async () => {
+      const storm = await auditOf(running, { skill: 'storm', denied: true });
+      return storm.reduce((sum, { body }) => sum + (body as { count: number }).count, 0) === 50;
+    });
+    const [loaded, effect] = await auditOf(running);
+    expect(loaded).toMatchObject({ type: 'policy.loaded', body: { file, policies: 1 } });
+    expect(effect).toMatchObject({
+      type: 'policy.permitted',
+      body: {
+        allowed: true,
+        risk: 'low',
+        determining: ['keep'],
+        correlationId: kept.correlationId,
+        policyHash: hashOf(loaded),
+        request: { action: 'kv.set', resource: { type: 'Key', id: 'k' } },
+      },
+    });
+    const denials = await auditOf(running, { skill: 'storm', denied: true });
+    expect(denials.length).toBeLessThan(10);
+    expect(denials[0]).toMatchObject({ type: 'policy.denied', body: { code: 'POLICY_DENIED' } });
+    expect((await running.status()).policy.denials).toBe(50);
+    await running.close();
 
-      const again = await nodeWith(undefined, { dataDir });
-      const after = await auditOf(again.node, { skill: 'storm' });
-      expect(after.map(({ hash }) => hash)).toEqual(denials.map(({ hash }) => hash));
-      expect(await auditOf(again.node, { sinceMs: Number.MAX_SAFE_INTEGER })).toEqual([]);
-      const summed = await again.node.query({ kind: 'audit-summary' });
-      expect(summed).toMatchObject({
-        value: {
-          skills: [
-            {
-              skill: 'storm',
-              tenant: 'default',
-              permitted: 0,
-              denied: 50,
-              codes: { POLICY_DENIED: 50 },
-            },
-            { skill: 'keeper', permitted: 1, denied: 0, actions: { 'kv.set': 1 } },
-          ],
-          policiesRefused: 0,
-        },
-      });
-      const { decision = '' } = (denials.at(-1)?.body ?? {}) as { decision?: string };
-      const explained = await again.node.query({ kind: 'explain', decision });
-      expect(explained).toMatchObject({
-        ok: true,
-        value: { recorded: { sequence: denials.at(-1)?.sequence }, decision: { id: decision } },
-      });
-      expect(await again.node.query({ kind: 'explain', decision: 'none' })).toMatchObject({
-        error: { code: 'DECISION_NOT_FOUND' },
-      });
-    },
-  );
+    const again = await nodeWith(undefined, { dataDir });
+    const after = await auditOf(again.node, { skill: 'storm' });
+    expect(after.map(({ hash }) => hash)).toEqual(denials.map(({ hash }) => hash));
+    expect(await auditOf(again.node, { sinceMs: Number.MAX_SAFE_INTEGER })).toEqual([]);
+    const summed = await again.node.query({ kind: 'audit-summary' });
+    expect(summed).toMatchObject({
+      value: {
+        skills: [
+          {
+            skill: 'storm',
+            tenant: 'default',
+            permitted: 0,
+            denied: 50,
+            codes: { POLICY_DENIED: 50 },
+          },
+          { skill: 'keeper', permitted: 1, denied: 0, actions: { 'kv.set': 1 } },
+        ],
+        policiesRefused: 0,
+      },
+    });
+    const { decision = '' } = (denials.at(-1)?.body ?? {}) as { decision?: string };
+    const explained = await again.node.query({ kind: 'explain', decision });
+    expect(explained).toMatchObject({
+      ok: true,
+      value: { recorded: { sequence: denials.at(-1)?.sequence }, decision: { id: decision } },
+    });
+    expect(await again.node.query({ kind: 'explain', decision: 'none' })).toMatchObject({
+      error: { code: 'DECISION_NOT_FOUND' },
+    });
+  });
 });
 
 describe('explain', () => {
@@ -313,51 +308,47 @@ describe('explain', () => {
     return { allowed, permits: idsOf(permits), forbids: idsOf(forbids), needed };
   };
 
-  it(
-    'names the permits, the forbids and what is missing, and suggests a permit that works',
-    FULL,
-    async () => {
-      const text = `@id("web") permit (principal, action == Action::"http.request", resource);
+  it('names the permits, the forbids and what is missing, and suggests a permit that works', async () => {
+    const text = `@id("web") permit (principal, action == Action::"http.request", resource);
       @id("no-b") forbid (principal, action, resource == Host::"b.test");
       @id("write") @risk("medium") permit (principal, action == Action::"kv.set", resource);`;
-      const { node: running, file } = await nodeWith(text);
-      const get = (host: string) => [{ url: `https://${host}/` }];
-      expect(await explained(running, 'fetcher', 'http.request', get('a.test'))).toEqual({
-        allowed: true,
-        permits: ['web'],
-        forbids: [],
-        needed: [],
-      });
-      expect(await explained(running, 'fetcher', 'http.request', get('b.test'))).toEqual({
-        allowed: false,
-        permits: ['web'],
-        forbids: ['no-b'],
-        needed: ['no-b forbids it'],
-      });
-      expect((await explained(running, 'keeper', 'kv.set', ['k', 1])).needed).toEqual([
-        'the action has medium risk and needs one approver',
-      ]);
-      expect(await explained(running, 'keeper', 'run', [])).toMatchObject({
-        allowed: true,
-        permits: ['skein.run'],
-        needed: [],
-      });
-      const bare = await explained(running, 'keeper', 'kv.get', ['k']);
-      expect(bare).toMatchObject({ allowed: false, permits: [], forbids: [] });
-      const [permit = ''] = bare.needed;
-      writeFileSync(file, `${text}\n@id("added") ${permit}`);
-      await until('the file was read', async () => (await running.status()).policy.policies === 4);
-      expect(await explained(running, 'keeper', 'kv.get', ['k'])).toMatchObject({
-        allowed: true,
-        permits: ['added'],
-        needed: [],
-      });
-      expect((await explained(running, 'keeper', 'fs.read', ['a'])).needed).toContainEqual(
-        expect.stringContaining('it was not granted'),
-      );
-      expect(
-        await running.query({ kind: 'explain', skill: 'keeper', call: 'no.call', args: [] }),
-      ).toMatchObject({ error: { code: 'ARGUMENT_INVALID' } });
-    },
-  );
+    const { node: running, file } = await nodeWith(text);
+    const get = (host: string) => [{ url: `https://${host}/` }];
+    expect(await explained(running, 'fetcher', 'http.request', get('a.test'))).toEqual({
+      allowed: true,
+      permits: ['web'],
+      forbids: [],
+      needed: [],
+    });
+    expect(await explained(running, 'fetcher', 'http.request', get('b.test'))).toEqual({
+      allowed: false,
+      permits: ['web'],
+      forbids: ['no-b'],
+      needed: ['no-b forbids it'],
+    });
+    expect((await explained(running, 'keeper', 'kv.set', ['k', 1])).needed).toEqual([
+      'the action has medium risk and needs one approver',
+    ]);
+    expect(await explained(running, 'keeper', 'run', [])).toMatchObject({
+      allowed: true,
+      permits: ['skein.run'],
+      needed: [],
+    });
+    const bare = await explained(running, 'keeper', 'kv.get', ['k']);
+    expect(bare).toMatchObject({ allowed: false, permits: [], forbids: [] });
+    const [permit = ''] = bare.needed;
+    writeFileSync(file, `${text}\n@id("added") ${permit}`);
+    await until('the file was read', async () => (await running.status()).policy.policies === 4);
+    expect(await explained(running, 'keeper', 'kv.get', ['k'])).toMatchObject({
+      allowed: true,
+      permits: ['added'],
+      needed: [],
+    });
+    expect((await explained(running, 'keeper', 'fs.read', ['a'])).needed).toContainEqual(
+      expect.stringContaining('it was not granted'),
+    );
+    expect(
+      await running.query({ kind: 'explain', skill: 'keeper', call: 'no.call', args: [] }),
+    ).toMatchObject({ error: { code: 'ARGUMENT_INVALID' } });
+  });
 });
