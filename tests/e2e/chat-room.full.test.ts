@@ -3,7 +3,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { expect, it } from 'vitest';
+import { moduleKey } from '../../actors/module/module-kind.ts';
 import { ControlClient } from '../../api/control/client.ts';
+import { place } from '../../cluster/ownership/placement.ts';
+import { partitionOf } from '../../cluster/partitions/partition-keys.ts';
 import type { ActiveActor, NodeStatus } from '../../runtime/index.ts';
 import { valueIn } from '../conformance/journal-suite.ts';
 import { root } from '../support/skein-command.ts';
@@ -14,6 +17,7 @@ import { withNats } from '../support/with-nats.ts';
 
 const NODES = ['n1', 'n2', 'n3'];
 const HTTP_PORTS = ['7421', '7422', '7423'];
+const ACTOR_PARTITIONS = 32;
 const ROUNDS = 7;
 const KILL_ROUND = 3;
 
@@ -45,25 +49,25 @@ async function write({ page, name }: ChatWindow, text: string): Promise<string> 
   return `${name}: ${text}`;
 }
 
+function assignedNodeOfRoom(nodes: readonly string[]): number {
+  const partition = partitionOf(moduleKey('default', 'lobby'), ACTOR_PARTITIONS);
+  const candidates = nodes.map((node) => ({ node, weight: 1, labels: {} }));
+  return nodes.indexOf(place(`room/${partition}`, candidates)[0].node);
+}
+
 async function chat(browser: Browser, { directory, ports }: Running): Promise<void> {
   const controls = NODES.map((name) => new ControlClient(join(directory, name)));
   const statuses = () =>
     Promise.all(controls.map(async (each) => valueIn(await each.get<NodeStatus>('/v1/status'))));
-  await until('each node owns partitions, and all agree', async () => {
-    const shares = (await statuses()).map(({ partitions }) => partitions);
-    const owners = shares.map((each) => Object.entries(each?.owners ?? {}).sort());
-    return (
-      shares.every((each) => each?.unowned.length === 0) &&
-      owners.every((each) => each.length === NODES.length && `${each}` === `${owners[0]}`)
-    );
-  });
   const message = { skill: 'room', key: 'lobby', type: 'recent', timeoutMs: 30_000 };
   const ownerOfRoom = async (): Promise<number> => {
     valueIn(await (controls[0] as ControlClient).post('/v1/actors', message));
     const active = await Promise.all(controls.map((each) => each.get<ActiveActor[]>('/v1/actors')));
     return active.findIndex((each) => valueIn(each).length > 0);
   };
-  const owner = await ownerOfRoom();
+  // The room may start on an earlier node, and moves some seconds after its assigned node has joined.
+  const owner = assignedNodeOfRoom((await statuses()).map(({ node }) => node));
+  await until('the room is on its node', async () => (await ownerOfRoom()) === owner, 60_000);
   // Ada's node dies with the room. She moves to the next, so the two never share a node.
   const [next, third] = [(owner + 1) % 3, (owner + 2) % 3];
   const [ada, grace] = await Promise.all([

@@ -62,14 +62,16 @@ async function startNode(dataDir, natsUrl) {
   return { dataDir, id: ready.node, kill };
 }
 
-/** Waits until all partitions are served, by exactly these nodes. */
+/** Waits until these nodes serve all partitions, and none is about to move. */
 function untilServedBy(nodes) {
-  const ids = `${nodes.map(({ id }) => id).sort()}`;
   const isServed = async () => {
-    const { owners, unowned } = (await skein(nodes[0].dataDir, 'status')).partitions;
-    return unowned.length === 0 && `${Object.keys(owners).sort()}` === ids;
+    const statuses = await Promise.all(nodes.map(({ dataDir }) => skein(dataDir, 'status')));
+    const kept = statuses.map(({ partitions }) => partitions.owned);
+    return (
+      kept.every(({ length }) => length > 0) && kept.flat().length === statuses[0].partitions.count
+    );
   };
-  return until(`${ids} serve the partitions`, isServed, WAIT_MS);
+  return until(`${nodes.length} nodes serve the partitions`, isServed, WAIT_MS);
 }
 
 withNats.it(
