@@ -13,9 +13,9 @@ import Type from 'typebox';
 import type { Operation } from '../../api/http/operation.ts';
 import { operationsWith } from '../../api/http/operations.ts';
 import { seededRandom } from '../../chaos/environment/index.ts';
-import { freePort } from '../../cli/gateway/gateway-process.ts';
 import { checker } from '../../contracts/index.ts';
 import { loadHttpExtensions } from '../../features.ts';
+import { freePort } from '../support/ports.ts';
 import { dataDir, root, skein, startSkeinUp } from '../support/skein-command.ts';
 import { until } from '../support/until.ts';
 
@@ -33,7 +33,7 @@ const below = (most: number): number => Math.floor(random.next() * most);
 const oneOf = <T>(all: readonly T[]): T => all[below(all.length)] as T;
 
 const data = dataDir();
-const port = await freePort(0);
+const port = await freePort();
 const keyOf = async (tenant: string, role = 'runner'): Promise<string> =>
   (
     await skein(

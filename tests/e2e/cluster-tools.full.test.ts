@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { jetStreamIn, startExternalNats } from '../support/external-nats.ts';
-import { freePort } from '../support/nats-cluster.ts';
+import { freePort } from '../support/ports.ts';
 import { dataDir, skein, startSkeinUp, type Up } from '../support/skein-command.ts';
 import { until } from '../support/until.ts';
 import { withNats } from '../support/with-nats.ts';

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { fileURLToPath } from 'node:url';
 import { afterAll, expect, it } from 'vitest';
-import { freePort } from '../../cli/gateway/gateway-process.ts';
+import { freePort } from '../support/ports.ts';
 import { dataDir, skein, startSkein, startSkeinUp } from '../support/skein-command.ts';
 import { until } from '../support/until.ts';
 
@@ -48,7 +48,7 @@ it('serves a renewed certificate without a restart', async () => {
 });
 
 it('resumes a run after the node is killed, and honours idempotency keys across two servers', async () => {
-  const port = await freePort(0);
+  const port = await freePort();
   const { stdout } = await skein(['keys', 'create', 'shop'], data.path);
   const headers = { authorization: `Bearer ${stdout.trim()}`, 'idempotency-key': 'order-1' };
   const ask = async (path: string, more: RequestInit = {}) => {

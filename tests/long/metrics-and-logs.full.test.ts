@@ -1,10 +1,10 @@
 import type { ChildProcess } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { checker } from '../../contracts/index.ts';
 import { LogLineSchema } from '../../telemetry/index.ts';
-import { freePort } from '../support/nats-cluster.ts';
+import { freePortRange } from '../support/ports.ts';
 import {
   type Prometheus,
   promtool,
@@ -142,10 +142,12 @@ withNats.it(
   'metrics are scraped from every node of a group',
   async () => {
     const own = dataDir();
-    const port = await freePort();
+    onTestFinished(own.remove);
+    const port = await freePortRange(3);
     const { up, ended } = await startSkeinGroup(own.path, ['--metrics-port', String(port)]);
     const urls = [0, 1, 2].map((at) => `http://127.0.0.1:${port + at}/metrics`);
     const scraper = await startPrometheus(urls, join(own.path, 'prometheus'));
+    onTestFinished(scraper.stop);
     const sumOf = async (query: string) => (await scraper.query(`sum(${query})`))[0]?.value;
     await until('three nodes are ready', async () => (await sumOf('skein_ready')) === 3);
     for (const name of ['a', 'b', 'c', 'd'])
@@ -154,10 +156,8 @@ withNats.it(
       'the runs of all nodes are counted',
       async () => (await sumOf('skein_runs_total')) === 4,
     );
-    await scraper.stop();
     up.kill('SIGINT');
     await ended;
-    own.remove();
   },
   300_000,
 );

@@ -3,13 +3,13 @@
  * restarted.
  */
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import type { ProcessHandle } from '../../contracts/index.ts';
 import { findProgram, realProcesses } from '../../host/index.ts';
+import { freePort } from './ports.ts';
 import { until } from './until.ts';
 
 export interface NatsCluster {
@@ -24,14 +24,6 @@ export interface NatsCluster {
 }
 
 const SERVERS = 3;
-
-export async function freePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const { port } = server.address() as AddressInfo;
-  await new Promise((resolve) => server.close(resolve));
-  return port;
-}
 
 /**
  * Resolves when the servers listen, which is before they have elected a leader. `jetstream` is

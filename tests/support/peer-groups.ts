@@ -4,15 +4,15 @@
  */
 import { join } from 'node:path';
 import { ControlClient } from '../../api/index.ts';
-import { freePort } from '../../cli/gateway/gateway-process.ts';
 import { type RunEventView, type RunWish, SkeinClient } from '../../client.ts';
 import { valueIn } from '../../contracts/index.ts';
 import type { GroupStatus } from '../../ops/groups/group-operator.ts';
+import { freePort } from './ports.ts';
 import { skein, startSkeinUp } from './skein-command.ts';
 import { until } from './until.ts';
 
 async function side(folder: string, name: string) {
-  const [data, port] = [join(folder, name), await freePort(0)];
+  const [data, port] = [join(folder, name), await freePort()];
   const said = async (...args: string[]): Promise<string> => {
     const { code, stdout, stderr } = await skein(args, data);
     if (code !== 0) throw new Error(`skein ${args.join(' ')}: ${stdout}${stderr}`);

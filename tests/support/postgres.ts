@@ -1,9 +1,9 @@
 /** A real PostgreSQL server in a temporary folder, on a free port. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
+import { freePort } from './ports.ts';
 import { until } from './until.ts';
 
 export interface Postgres {
@@ -68,12 +68,3 @@ const idsOf = (user: string): { readonly uid: number; readonly gid: number } => 
   const id = (kind: string): number => Number(execFileSync('id', [kind, user]).toString());
   return { uid: id('-u'), gid: id('-g') };
 };
-
-const freePort = (): Promise<number> =>
-  new Promise((resolve) => {
-    const server = createServer();
-    server.listen(0, '127.0.0.1', () => {
-      const address = server.address();
-      server.close(() => resolve(typeof address === 'object' && address ? address.port : 0));
-    });
-  });

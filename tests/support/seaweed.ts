@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { AwsClient } from 'aws4fetch';
 import { findProgram, S3Client } from '../../host/index.ts';
-import { freePort } from './nats-cluster.ts';
+import { freePort } from './ports.ts';
 import { until } from './until.ts';
 
 const weed = await findProgram({ program: 'weed', debianPackage: 'seaweedfs', isFetched: false });

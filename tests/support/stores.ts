@@ -4,8 +4,8 @@ import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePort } from '../../cli/gateway/gateway-process.ts';
 import { findProgram } from '../../host/index.ts';
+import { freePort } from './ports.ts';
 import { hasSeaweed, seaweedIn } from './seaweed.ts';
 import { until } from './until.ts';
 
@@ -60,7 +60,7 @@ export const STORES = [
     kind: 'an object store of JetStream',
     isThere: nats.ok,
     make: async (folder: string): Promise<TestStore> => {
-      const port = await freePort(0);
+      const port = await freePort();
       const args = `-js -a 127.0.0.1 -p ${port} --user ada --pass hunter2 -sd`.split(' ');
       const address = `nats://ada:hunter2@127.0.0.1:${port}/large`;
       return served(address, [nats.ok ? nats.value : '', ...args, folder]);
@@ -71,7 +71,7 @@ export const STORES = [
     kind: 'IPFS',
     isThere: ipfs.ok,
     make: async (folder: string): Promise<TestStore> => {
-      const [program, port] = [ipfs.ok ? ipfs.value : '', await freePort(0)];
+      const [program, port] = [ipfs.ok ? ipfs.value : '', await freePort()];
       const env = { IPFS_PATH: folder, IPFS_TELEMETRY: 'off' };
       const run = (...args: string[]) => execFileSync(program, args, { env });
       run('init', '--profile', 'test');

@@ -9,10 +9,9 @@
  */
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
 import { dirname, join } from 'node:path';
+import { freePortRange } from './ports.ts';
 import { dataDir, root } from './skein-command.ts';
 import { until } from './until.ts';
 
@@ -199,9 +198,6 @@ async function stopShell(shell: Shell): Promise<void> {
 
 /** Returns a different free port for each name. */
 async function freePorts(names: readonly string[]): Promise<Record<string, string>> {
-  const servers = names.map(() => createServer().listen(0, 'localhost'));
-  await Promise.all(servers.map((server) => once(server, 'listening')));
-  const ports = servers.map((server) => String((server.address() as AddressInfo).port));
-  await Promise.all(servers.map((server) => once(server.close(), 'close')));
-  return Object.fromEntries(names.map((name, at) => [name, ports[at] ?? '']));
+  const first = await freePortRange(names.length);
+  return Object.fromEntries(names.map((name, at) => [name, String(first + at)]));
 }

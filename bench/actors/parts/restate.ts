@@ -3,7 +3,7 @@
  * must reach two nodes, as it must in Skein's.
  */
 import { spawn } from 'node:child_process';
-import { freePort } from '../../../tests/support/nats-cluster.ts';
+import { freePort } from '../../../tests/support/ports.ts';
 import { until } from '../../../tests/support/until.ts';
 import { serverEnvironment, serverFile } from '../../runs/parts/restate.ts';
 import { Connection, type Post } from './connection.ts';

@@ -9,7 +9,7 @@ import { createServer } from 'node:http2';
 import { createRequire } from 'node:module';
 import type { AddressInfo } from 'node:net';
 import { dirname, join } from 'node:path';
-import { freePort } from '../../../tests/support/nats-cluster.ts';
+import { freePort } from '../../../tests/support/ports.ts';
 import { until } from '../../../tests/support/until.ts';
 import { Processes } from '../../actors/parts/processes.ts';
 import { importBaseline } from '../../harness/missing.ts';

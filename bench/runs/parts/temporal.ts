@@ -6,7 +6,7 @@ import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { freePort } from '../../../tests/support/nats-cluster.ts';
+import { freePort } from '../../../tests/support/ports.ts';
 import { until } from '../../../tests/support/until.ts';
 import { Processes } from '../../actors/parts/processes.ts';
 import { importBaseline, NotInstalled } from '../../harness/missing.ts';

@@ -26,7 +26,7 @@ import {
 } from '../../support/deployments.ts';
 import { jetStreamIn, startExternalNats } from '../../support/external-nats.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
-import { freePort } from '../../support/nats-cluster.ts';
+import { freePort } from '../../support/ports.ts';
 import { dataDir, type Finished, finished, root } from '../../support/skein-command.ts';
 import { until } from '../../support/until.ts';
 

@@ -6,13 +6,13 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { exampleOf } from '../../../api/http/examples.ts';
 import { RUN_SEARCH_OPERATIONS } from '../../../api/http/run-search.ts';
 import { SCHEDULE_OPERATIONS } from '../../../api/http/schedules.ts';
-import { freePort } from '../../../cli/gateway/gateway-process.ts';
 import { type ListedRunView, SkeinClient } from '../../../client.ts';
 import { checker, valueIn } from '../../../contracts/index.ts';
 import type { Schedule, Schedules } from '../../../runs/index.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
 import { startNode } from '../../../start.ts';
 import { NatsNodes } from '../../support/nats-nodes.ts';
+import { freePort } from '../../support/ports.ts';
 import { greet, serveNode, startWaiting } from '../../support/run-gateway.ts';
 import { dataDir as commandDataDir, skein, startSkeinUp } from '../../support/skein-command.ts';
 import { until } from '../../support/until.ts';
@@ -226,7 +226,7 @@ withNats.describe('a cluster', () => {
     const key = (await skein(['keys', 'create', 'shop'], data.path)).stdout.trim();
     const file = join(data.path, 'schedules.yaml');
     writeFileSync(file, 'leap: { cron: "0 0 29 2 *", skill: hello, input: { name: Ada } }\n');
-    const port = await freePort(0);
+    const port = await freePort();
     const flags = ['--nodes', '2', '--threads', '1', '--http-port', `${port}`, '--schedules', file];
     const { up, ended } = await startSkeinUp(data.path, flags);
     onTestFinished(async () => {

@@ -25,7 +25,7 @@ import { MemberKeys, nodeKeyOf, OWN_OPERATOR } from '../../../transport/index.ts
 import { jetStreamIn, startExternalNats } from '../../support/external-nats.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
 import { startTestNats, type TestNats } from '../../support/nats.ts';
-import { freePort } from '../../support/nats-cluster.ts';
+import { freePort } from '../../support/ports.ts';
 import { recordingLog } from '../../support/systems.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
