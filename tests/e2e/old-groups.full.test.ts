@@ -198,6 +198,7 @@ withNats.it(
 
 withNats.it(
   'a group of format 1 on an external NATS opens intact once its old nodes have stopped',
+  NIGHTLY,
   async () => {
     const fixture = unpack(1, 'group');
     const external = join(fixture.folder, 'external-nats');

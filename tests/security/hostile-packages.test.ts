@@ -30,7 +30,7 @@ import {
   signersFile,
   unsignedPackage,
 } from '../support/packages.ts';
-import { FULL } from '../support/tiers.ts';
+import { NIGHTLY } from '../support/tiers.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-hostile-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -173,7 +173,7 @@ it.each([
   ['nested brackets', `x=${'('.repeat(5_000)}a${')'.repeat(5_000)}`],
   ['nested functions', `x=${'(a='.repeat(5_000)}b${')=>1'.repeat(5_000)}`],
   ['nested types', `type A=${'('.repeat(5_000)}a${')'.repeat(5_000)}`],
-])('TypeScript with %s does not break the parser for other skills', FULL, async (_, source) => {
+])('TypeScript with %s does not break the parser for other skills', NIGHTLY, async (_, source) => {
   const folderOf = (text: string): string => {
     const place = mkdtempSync(join(folder, 'typed-'));
     writeFileSync(join(place, 'skill.json'), JSON.stringify(manifestOf('typed', '1.0.0')));

@@ -29,7 +29,7 @@ describe('a simulated cluster', () => {
     },
   );
 
-  it('replays a seed identically on the same thread, event by event', async () => {
+  it('replays a seed identically on the same thread, event by event', NIGHTLY, async () => {
     const report = await sweep({ first: 1_001, last: 1_003, isTwice: true });
     expect(report).toMatchObject({ failed: [], equalHashes: 3 });
   });

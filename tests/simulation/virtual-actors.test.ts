@@ -35,7 +35,7 @@ async function runScenario(
 describe('virtual actors', () => {
   it(
     'have one activation, lose no acknowledged work, apply nothing twice and respond after healing',
-    FULL,
+    NIGHTLY,
     async () => {
       const total = {
         asked: 0,

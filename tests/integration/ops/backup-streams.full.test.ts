@@ -13,6 +13,7 @@ import { startNatsCluster } from '../../support/nats-cluster.ts';
 import { hasSeaweed, seaweedIn } from '../../support/seaweed.ts';
 import { dataDir } from '../../support/skein-command.ts';
 import { recordingLog } from '../../support/systems.ts';
+import { NIGHTLY } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
@@ -219,6 +220,7 @@ withNats.describe('a backup of quiet streams', () => {
 
   it.skipIf(!hasSeaweed)(
     'goes to S3 and comes back, together with a data directory',
+    NIGHTLY,
     async () => {
       for (const name of ['s3', 'data', 'data/workspaces']) mkdirSync(at(name));
       const files = {

@@ -1,4 +1,4 @@
-/** Which copy of a run the migration from format 2 leaves for the cluster. tests/e2e/old-clusters.full.test.ts uses real data. */
+/** Which copy of a run the migration from format 2 leaves for the cluster. tests/e2e/old-clusters.nightly.test.ts uses real data. */
 import { describe, expect, it } from 'vitest';
 import {
   portsOf,

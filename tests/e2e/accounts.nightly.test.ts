@@ -14,7 +14,6 @@ import { startNode } from '../../start.ts';
 import { dataDir, skein, startSkeinUp } from '../support/skein-command.ts';
 import { skillFolders } from '../support/skill-folder.ts';
 import { FALSE_HELLO, tamperedNode } from '../support/tampered-node.ts';
-import { NIGHTLY } from '../support/tiers.ts';
 import { until } from '../support/until.ts';
 import { withNats } from '../support/with-nats.ts';
 
@@ -43,7 +42,7 @@ const hledger = await findProgram({
 
 withNats.it(
   'a false result that is detected late is compensated, fined once, and verifiable by a third party',
-  { ...NIGHTLY, timeout: 400_000 },
+  { timeout: 400_000 },
   async () => {
     const [ask, thirdParty] = [commandsOn('keeper'), commandsOn('empty')];
     const terms = write('terms.json', {
