@@ -1,19 +1,10 @@
-/**
- * Runs one tier of the tests (see `test-runner/tiers.ts`): the fast tests by default, or `--smoke`, `--full` or `--nightly [PART…]`.
- *
- *     tests/…        runs the matching files instead, whatever their tier
- *     --bare         hides optional programs, as on a machine with only Node, npm and git
- *     --node=MAJOR   uses the newest Node of that major version
- *     --all-rounds   runs every round of the randomized tests
- *
- * Other arguments go to Vitest.
- */
+/** Runs one tier of the tests, or some files. `test-runner/arguments.ts` describes the arguments. */
 import { join } from 'node:path';
 import { loadBuiltIns } from '../skills/index.ts';
 import { bundledSources } from './bundle.js';
 import { newestNode } from './newest-node.ts';
 import { root } from './run.ts';
-import { parseTestArgs } from './test-runner/arguments.ts';
+import { parseTestArgs, USAGE } from './test-runner/arguments.ts';
 import { TestReport } from './test-runner/report.ts';
 import { runVitest } from './test-runner/run-vitest.ts';
 import { type Stage, tagFilters } from './test-runner/tiers.ts';
@@ -22,6 +13,10 @@ import { type Stage, tagFilters } from './test-runner/tiers.ts';
 const OPTIONAL_PROGRAMS =
   'apt-get,bwrap,chromium,ffmpeg,hledger,ipfs,nats-server,nice,prlimit,prometheus,promtool,setpriv,unshare,weed';
 
+if (process.argv.includes('--help') || process.argv.includes('-h')) {
+  process.stdout.write(USAGE);
+  process.exit(0);
+}
 const parsed = parseTestArgs(process.argv.slice(2));
 if ('error' in parsed) {
   process.stderr.write(`${parsed.error}\n`);
@@ -57,7 +52,10 @@ async function runStage(stage: Stage): Promise<boolean> {
     stdio: 'inherit',
     signal: interrupt.signal,
   });
-  if (interrupt.signal.aborted) process.exit(130);
+  if (interrupt.signal.aborted) {
+    process.stdout.write('\nInterrupted. The processes of the tests have been killed.\n');
+    process.exit(130);
+  }
   report.add(stage, run, [
     ...(isBare ? ['--bare'] : []),
     ...(node ? [`--node=${nodeMajor}`] : []),
@@ -71,4 +69,5 @@ for (const stage of stages) if (!(await runStage(stage))) failedStages.push(stag
 process.stdout.write('\n');
 for (const { title } of failedStages) process.stdout.write(`failed stage: ${title}\n`);
 const summary = report.describe(Math.round(performance.now() / 1_000));
-process.stdout.write(`${summary}\n`, () => process.exit(failedStages.length === 0 ? 0 : 1));
+const exitCode = failedStages.length > 0 || report.isEmpty ? 1 : 0;
+process.stdout.write(`${summary}\n`, () => process.exit(exitCode));

@@ -2,7 +2,6 @@
 import {
   fastStages,
   fullStages,
-  namedStages,
   nightlyParts,
   type Stage,
   smokeStages,
@@ -15,16 +14,27 @@ export interface TestArgs {
   readonly vitestArgs: readonly string[];
 }
 
+export const USAGE = `Usage: npm test -- [OPTIONS]                     the fast tests
+       npm run test:smoke -- [OPTIONS]           the packed package
+       npm run test:full -- [OPTIONS]
+       npm run test:nightly -- [PART…] [OPTIONS]
+
+  tests/…        only the matching files; with npm test, their tests of all tiers
+  -t PATTERN     only the tests whose names match
+  --bare         hides optional programs, as on a machine with only Node, npm and git
+  --node=MAJOR   uses the newest Node of that major version
+  --all-rounds   runs every round of the randomized tests
+
+Other options go to Vitest. CONTRIBUTING.md describes the tiers and the parts.
+`;
+
+const TIER_OPTION = /^--(smoke|full|nightly)$/;
 const OWN_OPTION = /^--(smoke|full|nightly|bare|all-rounds|node=.*)$/;
 
 export function parseTestArgs(args: readonly string[]): TestArgs | { readonly error: string } {
   const filters = args
     .map((arg) => arg.replace(/^\.\//, ''))
     .filter((arg) => arg.startsWith('tests/'));
-  const files = testFiles();
-  const unmatched = filters.find((filter) => !files.some((file) => file.includes(filter)));
-  if (unmatched) return { error: `No test file matches ${unmatched}.` };
-
   const node = args.find((arg) => arg.startsWith('--node='))?.slice('--node='.length);
   if (node !== undefined && !/^\d+$/.test(node))
     return { error: `--node takes a major version, such as --node=24, but got "${node}".` };
@@ -33,11 +43,17 @@ export function parseTestArgs(args: readonly string[]): TestArgs | { readonly er
   // Words before Vitest's first option are parts. Later ones may be the values of its options.
   const firstOption = rest.findIndex((arg) => arg.startsWith('-'));
   const parts = firstOption < 0 ? rest : rest.slice(0, firstOption);
-  const stages = args.includes('--nightly') ? nightlyStages(parts) : otherStages(args, parts);
+  const tier = args.includes('--nightly') ? nightlyStages(parts) : otherStages(args, parts);
+  if ('error' in tier) return tier;
+  const isAnyTier = filters.length > 0 && !args.some((arg) => TIER_OPTION.test(arg));
+  const stages = narrowed(
+    isAnyTier ? [{ title: 'named tests', files: testFiles() }] : tier,
+    filters,
+  );
   if ('error' in stages) return stages;
 
   return {
-    stages: (filters.length > 0 ? namedStages(filters) : stages).map((stage) => ({
+    stages: stages.map((stage) => ({
       ...stage,
       ...(node !== undefined && { nodeMajor: Number(node) }),
       ...(args.includes('--all-rounds') && { allRounds: true }),
@@ -48,6 +64,17 @@ export function parseTestArgs(args: readonly string[]): TestArgs | { readonly er
 }
 
 type Stages = readonly Stage[] | { readonly error: string };
+
+function narrowed(stages: readonly Stage[], filters: readonly string[]): Stages {
+  if (filters.length === 0) return stages;
+  const all = stages.flatMap(({ files }) => files);
+  const unmatched = filters.find((filter) => !all.some((file) => file.includes(filter)));
+  if (unmatched) return { error: `No test file of this run matches ${unmatched}.` };
+  const isWanted = (file: string): boolean => filters.some((filter) => file.includes(filter));
+  return stages
+    .map((stage) => ({ ...stage, files: stage.files.filter(isWanted) }))
+    .filter(({ files }) => files.length > 0);
+}
 
 function otherStages(args: readonly string[], [word]: readonly string[]): Stages {
   if (word !== undefined)

@@ -6,6 +6,7 @@ import { type Stage, tierOf } from './tiers.ts';
 
 const OUTCOMES = ['passed', 'failed', 'skipped'] as const;
 const ERROR_LINES_MAX = 20;
+const FOREIGN_FRAME = /^\s+at .*(\/node_modules\/|node:|<anonymous>\))/;
 const SLOWEST_FILES = 10;
 
 interface Verdict {
@@ -21,7 +22,7 @@ interface Entry extends Verdict, FailedTest {
   readonly group: string;
 }
 
-/** The test during which a worker was lost is left out. The tests that the worker did not report count as skipped. */
+/** The test during which a worker was lost is left out. */
 function verdictsOf(result: FileResult, { tier }: Stage, lost?: LostWorker): readonly Verdict[] {
   const { file, errors, tests } = result;
   const verdicts = tests
@@ -29,7 +30,13 @@ function verdictsOf(result: FileResult, { tier }: Stage, lost?: LostWorker): rea
     .filter(({ tags }) => tier === undefined || tierOf(file, tags) === tier)
     .filter(({ test }) => test !== lost?.test)
     .map(({ test, state, errors }): Verdict => {
-      return { file, test, outcome: state === 'pending' ? 'skipped' : state, errors };
+      if (state !== 'pending') return { file, test, outcome: state, errors };
+      return {
+        file,
+        test: `${test} (no result, because the worker exited)`,
+        outcome: 'skipped',
+        errors,
+      };
     });
   return errors.length === 0 ? verdicts : [...verdicts, { file, outcome: 'failed', errors }];
 }
@@ -37,14 +44,14 @@ function verdictsOf(result: FileResult, { tier }: Stage, lost?: LostWorker): rea
 const section = (title: string, lines: readonly string[]): readonly string[] =>
   lines.length === 0 ? [] : [title, ...lines.map((line) => `  ${line}`)];
 
-const nameOf = ({ file, flags, test = 'outside its tests' }: Entry): string =>
+const nameOf = ({ file, flags, test = 'while loading, or in a hook' }: Entry): string =>
   `${[file, ...flags].join(' ')}: ${test}`;
 
 const shortened = (errors: readonly string[]): readonly string[] =>
   errors
-    .flatMap((error) => error.split('\n').filter((line) => !line.includes('/node_modules/')))
+    .flatMap((error) => error.split('\n').filter((line) => !FOREIGN_FRAME.test(line)))
     .slice(0, ERROR_LINES_MAX)
-    .map((line) => line.slice(0, 200));
+    .map((line) => line.replace(/\?vitest=\d+/, '').slice(0, 200));
 
 function describeCounts(group: string, entries: readonly Entry[]): string {
   const counts = OUTCOMES.map((outcome) => {
@@ -75,6 +82,10 @@ export class TestReport {
     this.#runs.push(run);
   }
 
+  get isEmpty(): boolean {
+    return this.#entries.length === 0;
+  }
+
   /** Returns the summary, which ends with the commands that repeat the failed tests. */
   describe(seconds: number): string {
     const { failed = [], skipped = [] } = Object.groupBy(this.#entries, ({ outcome }) => outcome);
@@ -98,6 +109,7 @@ export class TestReport {
       ...section('slowest files:', slowest),
       ...groups,
       `${describeCounts('all', this.#entries)}  in ${seconds} s`,
+      ...(this.isEmpty ? ['No test was selected.'] : []),
       ...section('unhandled errors:', shortened(unhandled)),
       ...section('failed:', failures),
       ...section('To repeat the failed tests:', rerunCommands(failed)),

@@ -1,7 +1,14 @@
 /** A Vitest reporter that writes the results for the runner. Unlike Vitest's JSON report, a file's time includes loading and hooks. */
 import { writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import type { Reporter, SerializedError, TestCase, TestModule, TestSuite } from 'vitest/node';
+import type {
+  Reporter,
+  SerializedError,
+  TestCase,
+  TestModule,
+  TestSuite,
+  Vitest,
+} from 'vitest/node';
 import { root } from '../run.ts';
 import { STATUS_FOLDER } from './worker-status.ts';
 
@@ -22,6 +29,7 @@ export interface FileResult {
   readonly ms: number;
   /** The errors of loading the file, and of the hooks of its suites. */
   readonly errors: readonly string[];
+  /** Without the tests that `-t` excludes. */
   readonly tests: readonly TestResult[];
 }
 
@@ -39,21 +47,29 @@ function testResult(test: TestCase): TestResult {
   return { test: test.fullName, tags: test.tags, state, errors: errors.map(textOf) };
 }
 
-function fileResult(module: TestModule): FileResult {
+function fileResult(module: TestModule, pattern: RegExp | undefined): FileResult {
   const { collectDuration, duration } = module.diagnostic();
   const suites: readonly (TestModule | TestSuite)[] = [module, ...module.children.allSuites()];
   return {
     file: relative(root, module.moduleId),
     ms: collectDuration + duration,
     errors: suites.flatMap((suite) => suite.errors().map(textOf)),
-    tests: [...module.children.allTests()].map(testResult),
+    tests: [...module.children.allTests()]
+      .filter(({ fullName }) => pattern?.test(fullName) ?? true)
+      .map(testResult),
   };
 }
 
 export default class ResultsReporter implements Reporter {
+  #pattern: RegExp | undefined;
+
+  onInit({ config }: Vitest): void {
+    this.#pattern = config.testNamePattern;
+  }
+
   onTestRunEnd(modules: readonly TestModule[], unhandled: readonly SerializedError[]): void {
     const results: Results = {
-      files: modules.map(fileResult),
+      files: modules.map((module) => fileResult(module, this.#pattern)),
       unhandledErrors: unhandled.map(textOf),
     };
     writeFileSync(join(process.env[STATUS_FOLDER] ?? '', RESULTS_FILE), JSON.stringify(results));

@@ -104,11 +104,3 @@ export function nightlyParts(): Readonly<Record<string, readonly Stage[]>> {
     drills: [stage('drills', drills)],
   };
 }
-
-/** Files that the caller names run whole, whatever their tier. */
-export const namedStages = (filters: readonly string[]): readonly Stage[] => [
-  {
-    title: 'named tests',
-    files: testFiles().filter((file) => filters.some((filter) => file.includes(filter))),
-  },
-];

@@ -44,7 +44,9 @@ describe('a run with misbehaving tests', () => {
   });
 
   it('shows why a hook failed', () => {
-    expect(summary).toMatch(/setup-fails\.test\.ts: outside its tests\n.*the server did not start/);
+    expect(summary).toMatch(
+      /setup-fails\.test\.ts: while loading, or in a hook\n.*the server did not start/,
+    );
   });
 
   it('kills and lists the processes that are left', async () => {
@@ -72,7 +74,7 @@ it('prints a command that repeats only the failed test', FULL, async () => {
   const second = await run(args.trimEnd().split('\n'));
   expect([first.ok, second.ok]).toEqual([false, false]);
   expect(first.summary).toMatch(/^all +1 passed +1 failed/m);
-  expect(second.summary).toMatch(/^all +0 passed +1 failed/m);
+  expect(second.summary).toMatch(/^all +0 passed +1 failed +0 skipped/m);
 });
 
 it('leaves no process when it is interrupted', FULL, async () => {

@@ -86,6 +86,11 @@ describe("the runner's arguments", () => {
     });
   });
 
+  it('narrow a tier to the matching files', () => {
+    const file = 'tests/security/memory.test.ts';
+    expect(parseTestArgs(['--full', file]).stages).toMatchObject([{ files: [file], tier: 'full' }]);
+  });
+
   it('recreate the conditions of a failure', () => {
     const file = 'tests/security/cpu.test.ts';
     const [command] = rerunCommands([{ file, flags: ['--bare', '--node=24', '--all-rounds'] }]);
@@ -98,7 +103,8 @@ describe("the runner's arguments", () => {
 
   it.each([
     ['--nightly sweep', 'no part "sweep". Choose from install,'],
-    ['tests/security/cpu tests/nothing', 'No test file matches tests/nothing.'],
+    ['tests/security/cpu tests/nothing', 'matches tests/nothing.'],
+    ['--full tests/security/cpu', 'matches tests/security/cpu.'],
     ['cpu', 'A file filter starts with tests/.'],
     ['--node=latest', 'takes a major version'],
   ])('are refused in `%s`', (args, error) => {
