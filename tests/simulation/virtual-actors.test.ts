@@ -104,7 +104,7 @@ async function handOver(seed: number, { slowMs = 0, isRefused = false, forMs = 6
   return { seed, holders, activations: harness.counts.activations, outcomes: [...outcomes] };
 }
 
-describe('an actor under continuous load', FULL, () => {
+describe('an actor under continuous load', NIGHTLY, () => {
   it.each([0, 700])(
     'moves to the preferred node on the first attempt, with turns of %i ms',
     async (slowMs) => {
@@ -118,18 +118,14 @@ describe('an actor under continuous load', FULL, () => {
     },
   );
 
-  it(
-    'keeps responding, and backs off its hand-over, when the preferred node does not take it',
-    NIGHTLY,
-    async () => {
-      for (let seed = 1; seed <= 6; seed++) {
-        const { activations, outcomes } = await handOver(seed, { isRefused: true, forMs: 40_000 });
-        expect(outcomes).toEqual(['answered']);
-        // Attempts come after 1, 2, 4, 8 and 16 s, plus one more if the actor moves to n-3 first.
-        expect(activations).toBeLessThanOrEqual(7);
-      }
-    },
-  );
+  it('keeps responding, and backs off its hand-over, when the preferred node does not take it', async () => {
+    for (let seed = 1; seed <= 6; seed++) {
+      const { activations, outcomes } = await handOver(seed, { isRefused: true, forMs: 40_000 });
+      expect(outcomes).toEqual(['answered']);
+      // Attempts come after 1, 2, 4, 8 and 16 s, plus one more if the actor moves to n-3 first.
+      expect(activations).toBeLessThanOrEqual(7);
+    }
+  });
 });
 
 it('a node that starts draining while it loads a partition releases it without activating', async () => {

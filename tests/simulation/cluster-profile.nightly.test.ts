@@ -7,14 +7,13 @@ import { seededRandom } from '../../chaos/environment/index.ts';
 import { type FaultPlan, loadProfile, simulate, sweep } from '../../chaos/index.ts';
 import { resolveOptions } from '../../chaos/simulator/simulation-options.ts';
 import { valueIn } from '../conformance/journal-suite.ts';
-import { NIGHTLY } from '../support/tiers.ts';
 
 /** tests/long/sweeps.nightly.test.ts runs more seeds, from 1 upwards, and checks the coverage marks. */
 const RANGE = { first: 501, last: 502 };
 const plan: FaultPlan = valueIn(await loadProfile('cluster'));
 
 describe('the `cluster` profile', () => {
-  it('violates no invariant, and replays a seed identically, event by event', NIGHTLY, async () => {
+  it('violates no invariant, and replays a seed identically, event by event', async () => {
     const report = await sweep({ ...RANGE, isTwice: true, plan });
     expect(report).toMatchObject({ failed: [], equalHashes: 2 });
   });

@@ -8,28 +8,20 @@ import {
   sweep,
   sweepPool,
 } from '../../chaos/index.ts';
-import { NIGHTLY } from '../support/tiers.ts';
 
 /** tests/long/sweeps.nightly.test.ts runs many more seeds, from 1 upwards. */
 const RANGE = { first: 1_001, last: 1_004 };
 
 describe('a simulated cluster', () => {
-  it(
-    'violates no invariant, and replays every event identically on other threads',
-    NIGHTLY,
-    async () => {
-      const pool = sweepPool(2);
-      const [one, several] = [
-        await sweep(RANGE),
-        await sweep({ ...RANGE, jobs: 2, run: pool.run }),
-      ];
-      await pool.close();
-      expect(one).toMatchObject({ failed: [], seeds: 4 });
-      expect(several).toEqual(one);
-    },
-  );
+  it('violates no invariant, and replays every event identically on other threads', async () => {
+    const pool = sweepPool(2);
+    const [one, several] = [await sweep(RANGE), await sweep({ ...RANGE, jobs: 2, run: pool.run })];
+    await pool.close();
+    expect(one).toMatchObject({ failed: [], seeds: 4 });
+    expect(several).toEqual(one);
+  });
 
-  it('replays a seed identically on the same thread, event by event', NIGHTLY, async () => {
+  it('replays a seed identically on the same thread, event by event', async () => {
     const report = await sweep({ first: 1_001, last: 1_003, isTwice: true });
     expect(report).toMatchObject({ failed: [], equalHashes: 3 });
   });
@@ -77,7 +69,7 @@ faults:
     expect(again.hash).toBe(result.hash);
   });
 
-  it('shrinks to the faults that cause its violation', NIGHTLY, async () => {
+  it('shrinks to the faults that cause its violation', async () => {
     const text = `
 version: 1
 title: two crashes among much else
