@@ -1,4 +1,4 @@
-/** One short simulation. `sweep.full.test.ts` covers more seeds and every fault. */
+/** One short simulation. `sweep.nightly.test.ts` covers more seeds and every fault. */
 import { tmpdir } from 'node:os';
 import { expect, it, onTestFinished } from 'vitest';
 import { sweep } from '../../chaos/index.ts';
