@@ -1,7 +1,8 @@
 /** Runs one tier of the tests, or some files. `test-runner/arguments.ts` describes the arguments. */
-import { join } from 'node:path';
+import { delimiter, dirname, join } from 'node:path';
 import { loadBuiltIns } from '../skills/index.ts';
 import { bundledSources } from './bundle.js';
+import { natsServer } from './nats-server.ts';
 import { newestNode } from './newest-node.ts';
 import { root } from './run.ts';
 import { parseTestArgs, USAGE } from './test-runner/arguments.ts';
@@ -37,13 +38,16 @@ async function runStage(stage: Stage): Promise<boolean> {
   const { title, files, nodeMajor, allRounds } = stage;
   const node = nodeMajor === undefined ? undefined : newestNode(nodeMajor);
   const version = node?.version ?? process.versions.node;
-  process.stdout.write(`\n== ${title}: ${files.length} files, Node ${version}\n`);
+  const nats = stage.nats === undefined || isBare ? undefined : await natsServer(stage.nats);
+  const programs = `Node ${version}${nats ? `, nats-server ${nats.version}` : ''}`;
+  process.stdout.write(`\n== ${title}: ${files.length} files, ${programs}\n`);
   const run = await runVitest({
     node: node?.file ?? process.execPath,
     args: [...files, ...tagFilters(stage), ...vitestArgs],
     env: {
       ...process.env,
       ...(isBare && { SKEIN_HIDDEN_PROGRAMS: OPTIONAL_PROGRAMS }),
+      ...(nats && { PATH: [dirname(nats.file), process.env.PATH].join(delimiter) }),
       ...(allRounds && { SKEIN_ALL_ROUNDS: '1' }),
       SKEIN_TEST_BUNDLE: bundle,
       // Workers, and the nodes and commands that they start, all compile the same sources.
@@ -59,6 +63,7 @@ async function runStage(stage: Stage): Promise<boolean> {
   report.add(stage, run, [
     ...(isBare ? ['--bare'] : []),
     ...(node ? [`--node=${nodeMajor}`] : []),
+    ...(nats ? [`--nats=${stage.nats}`] : []),
     ...(allRounds ? ['--all-rounds'] : []),
   ]);
   return run.ok;

@@ -58,7 +58,7 @@ const database = (name: string): ManifestFile =>
     'stores',
   );
 
-/** The file store of JetStream 2.9 to 2.12. The server chooses these names. */
+/** The file store of JetStream 2.9 to 2.15. The server chooses these names. */
 const CONSUMER: readonly ManifestEntry[] = [
   file(/^(meta\.inf|meta\.sum|meta\.key|o\.dat|o\.key)(\.tmp)?$/, 'nats-server'),
 ];
@@ -72,6 +72,7 @@ const STREAM: readonly ManifestEntry[] = [
   folder(/^__msgs__$/, 'nats-server', () => [file(/^\d+\.(blk|idx|fss|key)$/, 'nats-server')]),
 ];
 const JETSTREAM: readonly ManifestEntry[] = [
+  folder(/^ocsp$/, 'nats-server', () => [file(/^cache\.json$/, 'nats-server')]),
   folder(/^jetstream$/, 'nats-server', () => [
     folder(/^\$G$|^[A-Za-z0-9_-]{1,64}$/, 'nats-server', () => [
       folder(/^(streams|templates)$/, 'nats-server', () => [

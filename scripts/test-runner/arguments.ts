@@ -1,4 +1,5 @@
 /** Turns the arguments of `scripts/test.ts` into the stages to run. */
+import { NATS_CHOICES } from '../nats-server.ts';
 import {
   fastStages,
   fullStages,
@@ -23,21 +24,29 @@ export const USAGE = `Usage: npm test -- [OPTIONS]                     the fast 
   -t PATTERN     only the tests whose names match
   --bare         hides optional programs, as on a machine with only Node, npm and git
   --node=MAJOR   uses the newest Node of that major version
+  --nats=CHOICE  uses that nats-server: ${NATS_CHOICES.join(', ')}
   --all-rounds   runs every round of the randomized tests
 
 Other options go to Vitest. CONTRIBUTING.md describes the tiers and the parts.
 `;
 
 const TIER_OPTION = /^--(smoke|full|nightly)$/;
-const OWN_OPTION = /^--(smoke|full|nightly|bare|all-rounds|node=.*)$/;
+const OWN_OPTION = /^--(smoke|full|nightly|bare|all-rounds|node=.*|nats=.*)$/;
 
 export function parseTestArgs(args: readonly string[]): TestArgs | { readonly error: string } {
   const filters = args
     .map((arg) => arg.replace(/^\.\//, ''))
     .filter((arg) => arg.startsWith('tests/'));
-  const node = args.find((arg) => arg.startsWith('--node='))?.slice('--node='.length);
+  const given = (option: string): string | undefined =>
+    args.find((arg) => arg.startsWith(`${option}=`))?.slice(option.length + 1);
+  const node = given('--node');
   if (node !== undefined && !/^\d+$/.test(node))
     return { error: `--node takes a major version, such as --node=24, but got "${node}".` };
+  const nats = NATS_CHOICES.find((choice) => choice === given('--nats'));
+  if (nats !== given('--nats'))
+    return {
+      error: `--nats takes one of ${NATS_CHOICES.join(', ')}, but got "${given('--nats')}".`,
+    };
 
   const rest = args.filter((arg) => !OWN_OPTION.test(arg) && !/^(\.\/)?tests\//.test(arg));
   // Words before Vitest's first option are parts. Later ones may be the values of its options.
@@ -56,6 +65,7 @@ export function parseTestArgs(args: readonly string[]): TestArgs | { readonly er
     stages: stages.map((stage) => ({
       ...stage,
       ...(node !== undefined && { nodeMajor: Number(node) }),
+      ...(nats !== undefined && { nats }),
       ...(args.includes('--all-rounds') && { allRounds: true }),
     })),
     isBare: args.includes('--bare'),

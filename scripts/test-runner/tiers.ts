@@ -4,6 +4,7 @@
  */
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { NATS_RELEASES, type NatsChoice } from '../nats-server.ts';
 import { root } from '../run.ts';
 
 export const TIERS = ['gate', 'full', 'nightly'] as const;
@@ -17,11 +18,16 @@ export interface Stage {
   readonly tier?: Tier;
   /** Runs on the newest Node of this major version instead of the pinned one. */
   readonly nodeMajor?: number;
+  /** Runs on this nats-server instead of the machine's. */
+  readonly nats?: NatsChoice;
   /** Runs every round of the randomized tests. See `tests/support/rounds.ts`. */
   readonly allRounds?: boolean;
 }
 
 const SUPPORTED_MAJORS = [24, 26];
+/** The tests whose results depend on the behaviour of nats-server. */
+const STORAGE_TESTS =
+  /\/(shared-state|log-store|jetstream-[\w-]+|nats-[\w-]+|loss-monitor|backup-streams|replicas-setting|doctor|nuke|durability)\.(full\.)?test\.ts$/;
 
 export const testFiles = (): readonly string[] =>
   globSync('tests/**/*.test.ts', { cwd: root, exclude: ['tests/fixtures'] }).sort();
@@ -60,8 +66,13 @@ export const smokeStages = (): readonly Stage[] => [
 ];
 
 export const fullStages = (): readonly Stage[] => [
-  { title: 'full tests in shared files', files: filesTagged('full'), tier: 'full' },
-  { title: 'full tests', files: filesOf('full'), tier: 'full' },
+  {
+    title: 'full tests in shared files',
+    files: filesTagged('full'),
+    tier: 'full',
+    nats: 'supported',
+  },
+  { title: 'full tests', files: filesOf('full'), tier: 'full', nats: 'supported' },
 ];
 
 /** Returns the stages of each part of the nightly tier. */
@@ -71,6 +82,7 @@ export function nightlyParts(): Readonly<Record<string, readonly Stage[]>> {
     files,
     tier: 'nightly',
     allRounds: true,
+    nats: 'supported',
   });
   const {
     install = [],
@@ -96,6 +108,11 @@ export function nightlyParts(): Readonly<Record<string, readonly Stage[]>> {
       title: `sandbox tests on the newest Node ${nodeMajor}`,
       files: sandbox,
       nodeMajor,
+    })),
+    'nats-versions': NATS_RELEASES.map((nats) => ({
+      title: `storage tests and the durability drill on NATS ${nats}`,
+      files: testFiles().filter((file) => STORAGE_TESTS.test(file)),
+      nats,
     })),
     long: [stage('long tests in shared files', filesTagged('nightly')), stage('long tests', long)],
     rounds: [{ title: 'randomized tests with all rounds', files: randomized, allRounds: true }],

@@ -71,6 +71,18 @@ describe('the tiers', () => {
     for (const { files } of parts['newest-node']) expect(files.length).toBeGreaterThanOrEqual(20);
   });
 
+  it('run the storage tests and the durability drill on three versions of NATS', () => {
+    expect(parts['nats-versions'].map(({ nats }) => nats)).toEqual(['2.9', '2.10', 'newest']);
+    for (const { files } of parts['nats-versions'])
+      expect(files).toEqual(
+        expect.arrayContaining([
+          'tests/conformance/shared-state.test.ts',
+          'tests/e2e/durability.full.test.ts',
+          'tests/long/nats-replicas.full.test.ts',
+        ]),
+      );
+  });
+
   it('have a scheduled job for each nightly part', () => {
     const { jobs } = parse(read('.github/workflows/nightly.yml'));
     expect(jobs.test.strategy.matrix.part).toEqual(Object.keys(parts));
@@ -93,9 +105,13 @@ describe("the runner's arguments", () => {
 
   it('recreate the conditions of a failure', () => {
     const file = 'tests/security/cpu.test.ts';
-    const [command] = rerunCommands([{ file, flags: ['--bare', '--node=24', '--all-rounds'] }]);
+    const [command] = rerunCommands([
+      { file, flags: ['--bare', '--node=24', '--nats=2.9', '--all-rounds'] },
+    ]);
     expect(parseTestArgs(command.split(' ').slice(3))).toEqual({
-      stages: [{ title: 'named tests', files: [file], nodeMajor: 24, allRounds: true }],
+      stages: [
+        { title: 'named tests', files: [file], nodeMajor: 24, nats: '2.9', allRounds: true },
+      ],
       isBare: true,
       vitestArgs: [],
     });
@@ -106,6 +122,7 @@ describe("the runner's arguments", () => {
     ['tests/security/cpu tests/nothing', 'matches tests/nothing.'],
     ['--full tests/security/cpu', 'matches tests/security/cpu.'],
     ['cpu', 'A file filter starts with tests/.'],
+    ['--nats=2.8', 'takes one of 2.9, 2.10, newest, supported, but got "2.8"'],
     ['--node=latest', 'takes a major version'],
   ])('are refused in `%s`', (args, error) => {
     expect(parseTestArgs(args.split(' '))).toEqual({ error: expect.stringContaining(error) });
