@@ -92,7 +92,7 @@ export { partitionOf, runIdInPartition } from './partitions/partition-keys.ts';
 export { Partitions, type PartitionWork } from './partitions/partitions.ts';
 export type { NodeLease } from './partitions/run-lease.ts';
 export type { IndexRow } from './partitions/segments.ts';
-export { ITEM_BYTES_MAX, type KeyWrite } from './partitions/tail.ts';
+export type { KeyWrite } from './partitions/tail.ts';
 export { isTransfer, receiveText, sendText, type Transfer } from './transfers.ts';
 export type { ActorListOptions, ActorQueries } from './virtual/actor-queries.ts';
 export { snapshotActorState } from './virtual/actor-record.ts';

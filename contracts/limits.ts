@@ -214,7 +214,7 @@ export const LIMITS = {
   /** The size of the large buckets: skills' key-value data and agents' memories. */
   largeStateBytes: 1_024 * MIB,
   stateTimeoutMs: 2_000,
-  /** One record of a replicated log. This is below the default payload limit of NATS. */
+  /** One record of a replicated log. It is smaller on a NATS server with a lower `max_payload`. */
   logRecordBytes: 512 * KIB,
   /** The default size of the stream that holds the retained runs of a cluster. */
   clusterStorageBytes: 10_240 * MIB,

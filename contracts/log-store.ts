@@ -35,10 +35,12 @@ export interface LogUsage {
  * consists of letters, digits, `-`, `_` and `.`.
  */
 export interface LogStore {
+  /** Returns the size limit of a record: LIMITS.logRecordBytes, or less if the server accepts less. */
+  readonly recordBytes: () => number;
   /**
-   * Appends a record of up to LIMITS.logRecordBytes and returns its sequence. Fails with
-   * JOURNAL_CONFLICT unless the log's last record has the sequence `expected` (0 for an empty log).
-   * After STATE_UNAVAILABLE the record may still be appended.
+   * Appends a record and returns its sequence. Fails with JOURNAL_CONFLICT unless the log's last
+   * committed record has the sequence `expected` (0 for an empty log). After STATE_UNAVAILABLE, this
+   * record or another that was in flight may still be appended.
    */
   readonly append: (log: string, bytes: Uint8Array, expected: number) => Promise<Result<number>>;
   /** Returns the last record, or undefined if the log is empty. */

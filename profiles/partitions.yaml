@@ -16,6 +16,7 @@ draw:
     - pause-node
     - pause-at-write
     - lose-writes
+    - lose-quorum
     - server-down
     - cut-state
     - slow-state

@@ -7,6 +7,7 @@ import type { Random } from '../../contracts/index.ts';
 import { LogStream, StateBucket } from '../../store/index.ts';
 import type { SimulatedTime } from './simulated-clock.ts';
 import type { SimulatedLife } from './simulated-life.ts';
+import { type ProposalsEnd, SimulatedQuorum } from './simulated-quorum.ts';
 
 export interface StateFaults {
   /** Loss rates from 0 to 1. A request whose reply is lost has still been applied. */
@@ -62,6 +63,12 @@ export interface LogRequest {
 export class SimulatedStateServer {
   readonly bucket = new StateBucket();
   readonly logs = { partitions: new LogStream(), data: new LogStream(), nodes: new LogStream() };
+  readonly quorums = {
+    state: new SimulatedQuorum(),
+    partitions: new SimulatedQuorum(),
+    data: new SimulatedQuorum(),
+    nodes: new SimulatedQuorum(),
+  };
   readonly listeners = new Set<ConnectionListener>();
   readonly logListeners: ((request: LogRequest) => void)[] = [];
   readonly crashListeners: (() => () => void)[] = [];
@@ -89,6 +96,7 @@ export class SimulatedStateServer {
     this.#isDown = isDown;
     this.#starts++;
     if (!isDown) return;
+    this.#resetQuorums();
     for (const listener of [...this.listeners]) listener.broken('server');
   }
 
@@ -125,7 +133,20 @@ export class SimulatedStateServer {
     };
   }
 
+  loseQuorum(streams: 'all' | 'data'): (end: ProposalsEnd) => void {
+    const quorums = streams === 'all' ? Object.values(this.quorums) : [this.quorums.data];
+    const ends = quorums.map((quorum) => quorum.lose());
+    return (end) => {
+      for (const each of ends) each(end);
+    };
+  }
+
+  #resetQuorums(): void {
+    for (const quorum of Object.values(this.quorums)) quorum.reset();
+  }
+
   heal(): void {
+    this.#resetQuorums();
     this.#cuts.clear();
     this.setDown(false);
   }

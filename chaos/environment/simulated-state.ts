@@ -1,7 +1,7 @@
 /**
  * The shared state on virtual time, with one server for all members. It models the failures of
  * JetStream: replies lost after the write was applied, requests that arrive after the caller timed
- * out, watches that restart, and acknowledged writes lost in a crash, whose revisions are then
+ * out, writes that stay in flight, watches that restart, and acknowledged writes lost in a crash, whose revisions are then
  * reused.
  */
 
@@ -16,9 +16,10 @@ import {
   success,
 } from '../../contracts/index.ts';
 import type { BucketWrite } from '../../store/index.ts';
-import { type LogTransport, memoryLogStore } from '../../store/index.ts';
+import { type LogTransport, memoryLogStore, WRITE_IN_FLIGHT } from '../../store/index.ts';
 import type { SimulatedTime } from './simulated-clock.ts';
 import type { SimulatedLife } from './simulated-life.ts';
+import type { SimulatedQuorum } from './simulated-quorum.ts';
 import {
   emptyLane,
   type LogRequest,
@@ -43,6 +44,8 @@ export interface SimulatedState {
   readonly cut: (member: string) => () => void;
   /** Holds back the member's requests. Returns a function that delivers them, however late. */
   readonly stall: (member: string) => () => void;
+  /** Keeps writes in flight. Returns a function that commits or discards them. */
+  readonly loseQuorum: SimulatedStateServer['loseQuorum'];
   /** Makes the server unavailable, or available again. All members notice immediately. */
   readonly setDown: (isDown: boolean) => void;
   /**
@@ -87,6 +90,7 @@ export function simulatedState(time: SimulatedTime, random: Random): SimulatedSt
     counts: server.counts,
     cut: (member) => server.cut(member),
     stall: (member) => server.stall(member),
+    loseQuorum: (streams) => server.loseQuorum(streams),
     setDown: (isDown) => server.setDown(isDown),
     crash: (lostWrites) => server.crash(lostWrites),
     heal: () => server.heal(),
@@ -103,7 +107,12 @@ export function simulatedState(time: SimulatedTime, random: Random): SimulatedSt
 }
 
 /** Returns a function that carries one request of a member to the server, and the reply back. */
-function requester(server: SimulatedStateServer, member: Member, isClosed: () => boolean) {
+function requester(
+  server: SimulatedStateServer,
+  member: Member,
+  quorum: SimulatedQuorum,
+  isClosed: () => boolean,
+) {
   const { time, faults } = server;
   return <T>(
     operation: string,
@@ -129,7 +138,16 @@ function requester(server: SimulatedStateServer, member: Member, isClosed: () =>
       failed(`no answer in ${timeoutMs} ms`, isWrite),
     );
     server.toServer(member, (start) => {
-      const result = serve();
+      const isProposal = isWrite && quorum.isLost;
+      if (isProposal && quorum.propose(key, serve)) return;
+      const result = isProposal
+        ? failure('STATE_UNAVAILABLE', {
+            operation,
+            key,
+            reason: WRITE_IN_FLIGHT,
+            mayHaveHappened: false,
+          })
+        : serve();
       server.toMember(member, { start, lane: member.answers }, () => {
         timer.cancel();
         settle(result);
@@ -141,11 +159,13 @@ function requester(server: SimulatedStateServer, member: Member, isClosed: () =>
 
 function logConnection(server: SimulatedStateServer, member: Member): ClusterLogs {
   let isClosed = false;
-  const call = requester(server, member, () => isClosed);
-  const send: LogTransport = (operation, log, serve) =>
-    call(operation, log, operation === 'append', serve);
+  const sendTo = (stream: keyof typeof server.logs): LogTransport => {
+    const call = requester(server, member, server.quorums[stream], () => isClosed);
+    return (operation, log, serve) => call(operation, log, operation === 'append', serve);
+  };
+  const toPartitions = sendTo('partitions');
   const observed: LogTransport = (operation, log, serve) =>
-    send(operation, log, () => {
+    toPartitions(operation, log, () => {
       const result = serve();
       const code = result.ok ? undefined : result.error.code;
       for (const listener of server.logListeners)
@@ -154,8 +174,8 @@ function logConnection(server: SimulatedStateServer, member: Member): ClusterLog
     });
   return {
     partitions: memoryLogStore(server.logs.partitions, observed),
-    data: memoryLogStore(server.logs.data, send),
-    nodes: memoryLogStore(server.logs.nodes, send),
+    data: memoryLogStore(server.logs.data, sendTo('data')),
+    nodes: memoryLogStore(server.logs.nodes, sendTo('nodes')),
     isConnected: () => !server.isDown,
     close: async () => {
       isClosed = true;
@@ -168,7 +188,7 @@ function connection(server: SimulatedStateServer, member: Member): SharedState {
   const watches = new Set<() => void>();
   let isClosed = false;
 
-  const call = requester(server, member, () => isClosed);
+  const call = requester(server, member, server.quorums.state, () => isClosed);
 
   return sharedStateOver({
     get: (key) => call('get', key, false, () => success(bucket.get(key))),

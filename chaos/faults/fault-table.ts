@@ -24,6 +24,7 @@ import { killThread } from './kill-thread.ts';
 import { latency } from './latency.ts';
 import { longPartition } from './long-partition.ts';
 import { losePower } from './lose-power.ts';
+import { loseQuorum } from './lose-quorum.ts';
 import { loseWrites } from './lose-writes.ts';
 import { loss } from './loss.ts';
 import { lyingServices } from './lying-services.ts';
@@ -82,6 +83,7 @@ const ALL: readonly Fault[] = [
   killActor,
   wipeNode,
   stallState,
+  loseQuorum,
 ];
 
 /** All faults by name. */

@@ -75,7 +75,10 @@ export interface FaultEnvironment {
 }
 
 export interface SimulatedControls {
-  readonly state: Pick<SimulatedState, 'faults' | 'cut' | 'stall' | 'crash' | 'onWrite'>;
+  readonly state: Pick<
+    SimulatedState,
+    'faults' | 'cut' | 'stall' | 'loseQuorum' | 'crash' | 'onWrite'
+  >;
   /** Whether the shared state is unreplicated and can therefore lose acknowledged writes. */
   readonly isStateForgetful: boolean;
   readonly disk: (id: NodeId) => SimulatedDisk;

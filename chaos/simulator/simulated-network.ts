@@ -11,7 +11,10 @@ export interface SimulatedNetwork {
   readonly add: (toxic: Toxic) => () => void;
   readonly setServerDown: (isDown: boolean) => void;
   /** The fault controls of the shared state. */
-  readonly state: Pick<SimulatedState, 'faults' | 'cut' | 'stall' | 'crash' | 'onWrite'>;
+  readonly state: Pick<
+    SimulatedState,
+    'faults' | 'cut' | 'stall' | 'loseQuorum' | 'crash' | 'onWrite'
+  >;
   /** Whether the shared state is unreplicated and can therefore lose acknowledged writes. */
   readonly isStateForgetful: boolean;
   readonly heal: () => void;

@@ -6,7 +6,6 @@
 import {
   type ClusterLogs,
   failure,
-  LIMITS,
   type Log,
   type Ports,
   type Result,
@@ -69,8 +68,8 @@ const LOAD_AT_ONCE = 32;
 /** A stream leader that has just been elected can miss an object for a moment. */
 const MISSING_TRIES = 3;
 const MISSING_RETRY_MS = 500;
-/** Keeps a manifest within the size of a record. Objects beyond this number are deleted from memory alone. */
-const GARBAGE_LISTED_MAX = 2_000;
+/** A manifest lists one unused object per this many bytes of a record. The others are deleted from memory alone. */
+const BYTES_PER_LISTED_OBJECT = 256;
 const SUSPECTS_MAX = 4_000;
 
 /** A partition that this node owns. */
@@ -109,6 +108,15 @@ export class Partition {
   /** False once the partition has been given up or taken over. */
   get isOpen(): boolean {
     return this.#isOpen;
+  }
+
+  /** The size limit of one item. Larger data belongs in an object. */
+  get itemBytes(): number {
+    return this.#recordBytes / 2;
+  }
+
+  get #recordBytes(): number {
+    return this.#parts.logs.partitions.recordBytes();
   }
 
   /** Why writes are waiting, if the log does not accept them at the moment. */
@@ -306,10 +314,11 @@ export class Partition {
   }
 
   #nextBatch(): { readonly batch: readonly Queued[]; readonly bytes: number } {
+    const limit = this.#recordBytes - ENVELOPE_BYTES;
     let [count, bytes] = [0, 0];
     for (const { text } of this.#queue) {
       const size = Buffer.byteLength(text) + 1;
-      if (count > 0 && bytes + size > LIMITS.logRecordBytes - ENVELOPE_BYTES) break;
+      if (count > 0 && bytes + size > limit) break;
       bytes += size;
       count++;
     }
@@ -413,7 +422,8 @@ export class Partition {
   }
 
   #commit(manifest: Manifest): Promise<Result<number>> {
-    const listed = { ...manifest, garbage: manifest.garbage.slice(0, GARBAGE_LISTED_MAX) };
+    const garbage = manifest.garbage.slice(0, this.#recordBytes / BYTES_PER_LISTED_OBJECT);
+    const listed = { ...manifest, garbage };
     return this.#log.append(`"snapshot":${JSON.stringify(listed)}`);
   }
 

@@ -7,14 +7,11 @@ export interface KeyWrite {
   readonly key: string;
   /** The key's new summary. Null deletes the key with all its items and objects. */
   readonly summary: Json;
-  /** JSON text to append to the key's items, of at most ITEM_BYTES_MAX. */
+  /** JSON text to append to the key's items, of at most the partition's `itemBytes`. */
   readonly item?: string | undefined;
   /** Objects that the item refers to, which are deleted together with the key. */
   readonly objects?: readonly string[] | undefined;
 }
-
-/** The size limit of one item. Larger data belongs in an object. */
-export const ITEM_BYTES_MAX = 256 * 1024;
 
 /** A key's writes since the last snapshot, and the segment that has its earlier data. */
 export interface TailEntry {

@@ -45,6 +45,7 @@ export function breakableLogs(
 ): LogStore {
   const reaching = unlessCut(options);
   return {
+    recordBytes: logs.recordBytes,
     append: (log, bytes, expected) =>
       reaching('append', log, () => logs.append(log, bytes, expected)),
     last: (log) => reaching('read', log, () => logs.last(log)),

@@ -3,7 +3,7 @@
  * that they refer to, or the spans of the run's trace. Large values are separate objects.
  */
 import { zstdCompressSync, zstdDecompressSync } from 'node:zlib';
-import { ITEM_BYTES_MAX, type Partition } from '../../cluster/index.ts';
+import type { Partition } from '../../cluster/index.ts';
 import {
   type JournalEvent,
   type Json,
@@ -123,7 +123,7 @@ export class HistoryItems {
   }
 
   async #fitted(item: string, objects: readonly string[]): Promise<Result<EncodedItem>> {
-    if (Buffer.byteLength(item) <= ITEM_BYTES_MAX) return success({ item, objects });
+    if (Buffer.byteLength(item) <= this.#partition.itemBytes) return success({ item, objects });
     const name = await this.#upload('item', item);
     return name.ok
       ? success({

@@ -1,12 +1,14 @@
 /**
  * Recreates one stream from a copy, and verifies it. Messages keep their sequences, because log
  * records and the revisions in run histories refer to them. JetStream cannot skip a sequence, so each
- * gap is filled with empty messages, which are then purged.
+ * gap is filled with empty messages, which are then deleted.
  */
 import { createHash, type Hash } from 'node:crypto';
 import type { JetStreamManager, StreamConfig } from '@nats-io/jetstream';
 import { headers, type NatsConnection } from '@nats-io/transport-node';
 import { BUCKETS, formatSize } from '../../contracts/index.ts';
+import { payloadBytesOf } from '../../transport/index.ts';
+import { deleteMessages, isPurgeSafe } from '../jetstream/purge.ts';
 import { ensureStream, isApiError, NO_STORAGE } from '../jetstream/streams.ts';
 import type { CopiedStream } from './stream-copy.ts';
 import { readMessages, type StreamMessage, shortNameOf } from './stream-messages.ts';
@@ -31,6 +33,7 @@ export interface RestoreTarget {
 
 /** Leases use up a sequence every second, and nothing stores their revisions, so their gaps are closed. */
 const LEASE_BUCKETS: ReadonlySet<string | undefined> = new Set([BUCKETS.runs, BUCKETS.actors]);
+const WHILE_RESTORING = { deny_delete: false, deny_purge: false, max_age: 0 };
 const IN_FLIGHT_MESSAGES = 1_000;
 const IN_FLIGHT_BYTES = 4 * 1024 * 1024;
 const FILLERS_PER_PURGE = 20_000;
@@ -40,7 +43,7 @@ const FILLER_BYTES = FILLERS_PER_PURGE * 256;
 /** @throws the error of the NATS client or of the source, or an Error if the result differs from the copy. */
 export async function restoreStream(source: StreamSource, target: RestoreTarget): Promise<void> {
   const { jsm, cluster, onProgress } = target;
-  const { name, deny_purge, max_age } = source.config;
+  const { name, deny_delete, deny_purge, max_age } = source.config;
   const max_bytes = await createStream(source, target);
   const keepsSequences = !LEASE_BUCKETS.has(shortNameOf(name, cluster));
   const obsolete = new Set(source.obsolete);
@@ -54,7 +57,8 @@ export async function restoreStream(source: StreamSource, target: RestoreTarget)
   }
   if (keepsSequences) await writer.skipTo(source.lastSequence);
   await writer.finish();
-  await jsm.streams.update(name, { deny_purge, max_bytes, max_age } as Partial<StreamConfig>);
+  const limits = { deny_delete, deny_purge, max_bytes, max_age };
+  await jsm.streams.update(name, limits as Partial<StreamConfig>);
 
   const { state } = await jsm.streams.info(name);
   if (state.last_seq !== writer.sequence)
@@ -87,7 +91,7 @@ async function createStream(
   for (let limit = config.max_bytes; ; limit = Math.floor(limit / 4)) {
     const max_bytes = limit < 0 ? limit : Math.max(limit, bytes + FILLER_BYTES);
     try {
-      await ensureStream(jsm, { ...portable, max_bytes, deny_purge: false, max_age: 0 }, replicas);
+      await ensureStream(jsm, { ...portable, ...WHILE_RESTORING, max_bytes }, replicas);
     } catch (thrown) {
       if (isApiError(thrown, ...NO_STORAGE) && limit / 4 > bytes + FILLER_BYTES) continue;
       throw thrown;
@@ -108,7 +112,8 @@ class StreamWriter {
   readonly #target: RestoreTarget;
   #held: Pick<StreamMessage, 'subject' | 'headers' | 'data'> | undefined;
   #inFlight = { messages: 0, bytes: 0 };
-  #fillers = 0;
+  /** The sequences of the fillers that are not deleted yet. */
+  readonly #fillers: number[] = [];
 
   constructor(source: StreamSource, target: RestoreTarget) {
     this.#source = source;
@@ -125,12 +130,17 @@ class StreamWriter {
     const filler = { subject: this.#fillerSubject, headers: [], data: new Uint8Array() };
     while (this.sequence < sequence) {
       await this.write(filler);
-      if (++this.#fillers >= FILLERS_PER_PURGE) await this.finish();
+      if (this.#fillers.push(this.sequence) >= FILLERS_PER_PURGE) await this.finish();
     }
   }
 
   /** The latest message is held back, so that there always is one to request an acknowledgement for. */
   async write(message: Pick<StreamMessage, 'subject' | 'headers' | 'data'>): Promise<void> {
+    const limit = payloadBytesOf(this.#target);
+    if (message.data.byteLength > limit)
+      throw new Error(
+        `stream ${this.#source.config.name} has a message of ${message.data.byteLength} bytes, but the server's max_payload is ${limit}. Raise it to 1MB`,
+      );
     const { messages, bytes } = this.#inFlight;
     if (messages >= IN_FLIGHT_MESSAGES || bytes >= IN_FLIGHT_BYTES) await this.#confirm();
     if (this.#held) {
@@ -143,12 +153,17 @@ class StreamWriter {
     this.#inFlight.bytes += message.data.byteLength;
   }
 
-  /** Waits until everything is stored, and purges the fillers. */
+  /** Waits until everything is stored, and deletes the fillers. */
   async finish(): Promise<void> {
     await this.#confirm();
-    if (this.#fillers === 0) return;
-    await this.#target.jsm.streams.purge(this.#source.config.name, { filter: this.#fillerSubject });
-    this.#fillers = 0;
+    const fillers = this.#fillers.splice(0);
+    if (fillers.length === 0) return;
+    const { jsm, connection } = this.#target;
+    const { name, max_msgs_per_subject: kept } = this.#source.config;
+    if (await isPurgeSafe(connection))
+      await jsm.streams.purge(name, { filter: this.#fillerSubject });
+    // In a bucket, each filler has replaced the one before it.
+    else await deleteMessages(jsm, name, kept === 1 ? fillers.slice(-1) : fillers);
   }
 
   async #confirm(): Promise<void> {

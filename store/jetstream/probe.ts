@@ -3,7 +3,6 @@
  * reads it, and checks that a stale write is rejected.
  */
 import { DiscardPolicy, jetstream, jetstreamManager, StorageType } from '@nats-io/jetstream';
-import { headers } from '@nats-io/transport-node';
 import {
   BUCKETS,
   type Clock,
@@ -13,6 +12,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import type { Nats } from '../../transport/index.ts';
+import { writeIfLast } from './conditional-write.ts';
 import { ensureStream, findStream } from './streams.ts';
 
 export interface JetStreamProbe {
@@ -61,27 +61,21 @@ export async function probeJetStream(probe: JetStreamProbe): Promise<Result<JetS
     };
     await ensureStream(jsm, bounds, undefined);
     step = 'compare-and-set';
-    const put = async (expected: number): Promise<number> => {
-      const head = headers();
-      head.set('Nats-Expected-Last-Subject-Sequence', String(expected));
-      return (await js.publish(subject, 'probe', { headers: head })).seq;
-    };
+    const put = (expected: number) => writeIfLast(js, { subject, body: 'probe', expected });
     let best: JetStreamProbeResult | undefined;
     let last = 0;
     for (let each = 0; each < TRIES; each++) {
       const sentAtMs = clock.wallMs();
-      last = await put(last);
+      const written = await put(last);
+      if (!written.isStored) return refuse('the server rejected a write with the latest revision');
+      last = written.sequence;
       const answeredAtMs = clock.wallMs();
       const stored = await jsm.streams.getMessage(stream, { last_by_subj: subject });
       if (stored?.seq !== last) return refuse('a read did not return the latest write');
       const measured = measure(sentAtMs, answeredAtMs, stored.time.getTime());
       if (!best || measured.roundTripMs < best.roundTripMs) best = measured;
     }
-    const isStaleAccepted = await put(last - 1).then(
-      () => true,
-      () => false,
-    );
-    if (isStaleAccepted || !best)
+    if ((await put(last - 1)).isStored || !best)
       return refuse('the server accepted a write with a stale revision');
     return success(best);
   } catch (thrown) {

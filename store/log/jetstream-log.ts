@@ -4,7 +4,6 @@
  */
 import {
   DiscardPolicy,
-  JetStreamApiCodes,
   type JetStreamManager,
   jetstream,
   jetstreamManager,
@@ -12,7 +11,6 @@ import {
   RetentionPolicy,
   StorageType,
 } from '@nats-io/jetstream';
-import { headers } from '@nats-io/transport-node';
 import {
   failure,
   LIMITS,
@@ -22,7 +20,9 @@ import {
   reasonOf,
   success,
 } from '../../contracts/index.ts';
-import { logStreamOf, type Nats } from '../../transport/index.ts';
+import { logStreamOf, type Nats, payloadBytesOf } from '../../transport/index.ts';
+import { writeIfLast } from '../jetstream/conditional-write.ts';
+import { deleteMessages, isPurgeSafe } from '../jetstream/purge.ts';
 import { ensureStream, findStream, isApiError, NO_STORAGE } from '../jetstream/streams.ts';
 import { isWriteRefused, streamReasonOf } from '../jetstream/write-errors.ts';
 import type { SealedValues } from '../state/sealed-values.ts';
@@ -116,21 +116,25 @@ function logStoreOver(jsm: JetStreamManager, options: JetStreamLogOptions): LogS
     const bytes = values ? values.openBytes(subject, stored.data) : stored.data;
     return success({ sequence: stored.seq, bytes });
   };
+  const sequencesBefore = async (subject: string, before: number): Promise<readonly number[]> => {
+    const sequences: number[] = [];
+    for (;;) {
+      const query = { seq: (sequences.at(-1) ?? 0) + 1, next_by_subj: subject };
+      const stored = await jsm.streams.getMessage(stream, query as MsgRequest);
+      if (stored === null || stored.seq >= before) return sequences;
+      sequences.push(stored.seq);
+    }
+  };
 
   return {
+    recordBytes: () => Math.min(LIMITS.logRecordBytes, payloadBytesOf(nats) - OVERHEAD_BYTES),
     append: (log, bytes, expected) =>
       call('append', log, async (subject) => {
-        const head = headers();
-        head.set('Nats-Expected-Last-Subject-Sequence', String(expected));
-        try {
-          const body = values ? values.seal(subject, bytes) : bytes;
-          return success((await js.publish(subject, body, { headers: head })).seq);
-        } catch (thrown) {
-          const { StreamWrongLastSequence, StreamWrongLastSequenceUnknown } = JetStreamApiCodes;
-          if (!isApiError(thrown, StreamWrongLastSequence, StreamWrongLastSequenceUnknown))
-            throw thrown;
-          return failure('JOURNAL_CONFLICT', { stream: log, expected, current: -1 });
-        }
+        const body = values ? values.seal(subject, bytes) : bytes;
+        const written = await writeIfLast(js, { subject, body, expected });
+        return written.isStored
+          ? success(written.sequence)
+          : failure('JOURNAL_CONFLICT', { stream: log, expected, current: written.current });
       }),
     last: (log) => call('read', log, (subject) => read(subject, { last_by_subj: subject })),
     next: (log, after) =>
@@ -138,7 +142,10 @@ function logStoreOver(jsm: JetStreamManager, options: JetStreamLogOptions): LogS
     trim: (log, before) =>
       call('trim', log, async (filter) => {
         // The server reads a sequence of 0 or 1 as "all records".
-        if (before > 1) await jsm.streams.purge(stream, { filter, seq: before });
+        if (before <= 1) return success(undefined);
+        if (await isPurgeSafe(nats.connection))
+          await jsm.streams.purge(stream, { filter, seq: before });
+        else await deleteMessages(jsm, stream, await sequencesBefore(filter, before));
         return success(undefined);
       }),
     remove: (log, sequence) =>

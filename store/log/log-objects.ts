@@ -2,12 +2,19 @@
  * Immutable objects of any size in a log store. Each chunk is a log with one record. Chunk 0 starts
  * with the number of chunks, and is written last and deleted last.
  */
-import { LIMITS, type LogStore, type Result, success } from '../../contracts/index.ts';
+import { failure, type LogStore, type Result, success } from '../../contracts/index.ts';
 
 const COUNT_BYTES = 4;
-const CHUNK_BYTES = LIMITS.logRecordBytes - COUNT_BYTES;
 
 const countIn = (first: Uint8Array): number => Buffer.from(first).readUInt32BE(0);
+
+const unconfirmed = (log: string): Result<never> =>
+  failure('STATE_UNAVAILABLE', {
+    operation: 'append',
+    key: log,
+    reason: 'a conflicting write could not be confirmed',
+    mayHaveHappened: true,
+  });
 
 /** Stores immutable objects. No method rejects; each can fail with STATE_UNAVAILABLE. */
 export class LogObjects {
@@ -19,16 +26,42 @@ export class LogObjects {
 
   /** Stores an object. A name must always be given the same bytes, so a retry is safe. */
   async put(name: string, bytes: Uint8Array): Promise<Result<void>> {
-    const count = Math.max(1, Math.ceil(bytes.byteLength / CHUNK_BYTES));
+    const chunkBytes = this.#store.recordBytes() - COUNT_BYTES;
+    const count = Math.max(1, Math.ceil(bytes.byteLength / chunkBytes));
     const head = Buffer.alloc(COUNT_BYTES);
     head.writeUInt32BE(count);
     for (let at = count - 1; at >= 0; at--) {
-      const part = bytes.subarray(at * CHUNK_BYTES, (at + 1) * CHUNK_BYTES);
+      const log = `${name}.${at}`;
+      const part = bytes.subarray(at * chunkBytes, (at + 1) * chunkBytes);
       const chunk = at === 0 ? Buffer.concat([head, part]) : part;
-      const written = await this.#store.append(`${name}.${at}`, chunk, 0);
-      if (!written.ok && written.error.code !== 'JOURNAL_CONFLICT') return written;
+      const other = await this.#putChunk(log, chunk, 0);
+      if (!other.ok) return other;
+      if (other.value === undefined) continue;
+      // A writer with another chunk size has stored the object, or has left a part of it.
+      const stored = await this.get(name);
+      if (!stored.ok) return stored;
+      if (stored.value?.equals(bytes)) break;
+      const replaced = await this.#putChunk(log, chunk, other.value);
+      if (!replaced.ok) return replaced;
+      if (replaced.value !== undefined) return unconfirmed(log);
     }
     return success(undefined);
+  }
+
+  /** Returns undefined once the chunk is stored, or the sequence of a different chunk in its place. */
+  async #putChunk(
+    log: string,
+    chunk: Uint8Array,
+    expected: number,
+  ): Promise<Result<number | undefined>> {
+    const written = await this.#store.append(log, chunk, expected);
+    if (written.ok) return success(undefined);
+    if (written.error.code !== 'JOURNAL_CONFLICT') return written;
+    const found = await this.#store.last(log);
+    if (!found.ok) return found;
+    if (!found.value) return unconfirmed(log);
+    const { bytes, sequence } = found.value;
+    return success(bytes && Buffer.compare(bytes, chunk) === 0 ? undefined : sequence);
   }
 
   /** Returns whether an object is stored. */

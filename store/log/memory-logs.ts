@@ -21,6 +21,8 @@ export class LogStream {
   #bytes = 0;
   /** Appends that would exceed this size are rejected. */
   maxBytes: number;
+  /** Larger records are rejected. */
+  recordBytes: number = LIMITS.logRecordBytes;
 
   constructor(maxBytes: number = LIMITS.clusterStorageBytes) {
     this.maxBytes = maxBytes;
@@ -31,10 +33,7 @@ export class LogStream {
     const current = records.at(-1)?.sequence ?? 0;
     if (current !== expected)
       return failure('JOURNAL_CONFLICT', { stream: log, expected, current });
-    if (
-      bytes.byteLength > LIMITS.logRecordBytes ||
-      this.#bytes + bytes.byteLength > this.maxBytes
-    ) {
+    if (bytes.byteLength > this.recordBytes || this.#bytes + bytes.byteLength > this.maxBytes) {
       const details = { operation: 'append', key: log, mayHaveHappened: false };
       return failure('STATE_UNAVAILABLE', { ...details, reason: 'maximum bytes exceeded' });
     }
@@ -93,6 +92,7 @@ export function memoryLogStore(
   send: LogTransport = async (_operation, _log, serve) => serve(),
 ): LogStore {
   return {
+    recordBytes: () => stream.recordBytes,
     append: (log, bytes, expected) =>
       send('append', log, () => stream.append(log, bytes, expected)),
     last: (log) => send('read', log, () => success(stream.last(log))),

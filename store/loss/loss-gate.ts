@@ -52,6 +52,7 @@ async function pass<T>(
 /** Returns a log store whose requests fail with STATE_UNAVAILABLE unless its stream is intact. */
 export function gatedLogs(logs: LogStore, gate: LossGate): LogStore {
   return {
+    recordBytes: logs.recordBytes,
     append: async (log, bytes, expected) => {
       const appended = await pass(gate, 'append', log, () => logs.append(log, bytes, expected));
       if (appended.ok) gate.monitor.wrote(gate.stream, appended.value);

@@ -4,11 +4,11 @@
  * could delete the data too. Functions throw the errors of the NATS client.
  */
 import { JetStreamApiCodes, type JetStreamManager } from '@nats-io/jetstream';
-import { headers } from '@nats-io/transport-node';
 import Type, { type Static } from 'typebox';
 import { BUCKETS, checker, valueIn } from '../../contracts/index.ts';
 import type { Nats } from '../../transport/index.ts';
 import { openBucket } from '../jetstream/bucket.ts';
+import { writeIfLast } from '../jetstream/conditional-write.ts';
 import { managerOf } from '../jetstream/replication.ts';
 import { isApiError } from '../jetstream/streams.ts';
 
@@ -67,16 +67,12 @@ export async function changeStorageRecord(
     if (!changed) return;
     if (revision === 0)
       valueIn(await openBucket(jsm, { cluster, name: BUCKETS.members, replicas }));
-    const head = headers();
-    head.set('Nats-Expected-Last-Subject-Sequence', String(revision));
-    try {
-      await jsm.jetstream().publish(subjectOf(cluster), JSON.stringify(changed), { headers: head });
-      return;
-    } catch (thrown) {
-      const { StreamWrongLastSequence, StreamWrongLastSequenceUnknown } = JetStreamApiCodes;
-      if (!isApiError(thrown, StreamWrongLastSequence, StreamWrongLastSequenceUnknown))
-        throw thrown;
-    }
+    const write = {
+      subject: subjectOf(cluster),
+      body: JSON.stringify(changed),
+      expected: revision,
+    };
+    if ((await writeIfLast(jsm.jetstream(), write)).isStored) return;
   }
 }
 

@@ -6,7 +6,6 @@ import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import {
   canonicalJson,
   type Json,
-  LIMITS,
   type LogRecord,
   type LogStore,
   type RecordedEvent,
@@ -74,7 +73,7 @@ export async function appendBatch(
   const signed = Buffer.concat([key.publicKey, key.sign(signedBytes(payload)), payload]);
   const append = (form: number, bytes: Uint8Array) =>
     store.append(logOf(key.id), Buffer.concat([Buffer.of(form), bytes]), expected);
-  if (signed.byteLength < LIMITS.logRecordBytes) return append(INLINE, signed);
+  if (signed.byteLength < store.recordBytes()) return append(INLINE, signed);
   const digest = sha256(signed);
   const stored = await new LogObjects(store).put(objectOf(digest), signed);
   return stored.ok ? append(OBJECT, digest) : stored;

@@ -4,7 +4,7 @@
  */
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { failure, LIMITS, type Result, reasonOf, success } from '../../contracts/index.ts';
-import type { Nats } from '../../transport/index.ts';
+import { type Nats, payloadBytesOf } from '../../transport/index.ts';
 import { type BucketOptions, openBucket } from '../jetstream/bucket.ts';
 import { type Objects, objectsUnavailable } from './objects.ts';
 
@@ -16,9 +16,9 @@ export interface JetStreamObjectsOptions extends BucketOptions {
 }
 
 const TIMEOUT_MS = 5_000;
-/** This is below the default payload limit of NATS. */
+/** Chunks have half this size if the server's `max_payload` requires it. */
 const CHUNK_BYTES = 512 * 1024;
-const CHUNKS_MAX = Math.ceil(LIMITS.packageBytes / CHUNK_BYTES);
+const CHUNKS_MAX = Math.ceil(LIMITS.packageBytes / (CHUNK_BYTES / 2));
 /** A name must be valid as part of a subject. */
 const NAME = /^[^\s*>.][^\s*>]{0,199}$/;
 
@@ -57,9 +57,10 @@ export async function openJetStreamObjects(
     return success({
       put: (name, bytes) =>
         call('put', name, async (subject) => {
-          const count = Math.ceil(bytes.byteLength / CHUNK_BYTES);
+          const chunkBytes = payloadBytesOf(nats) > CHUNK_BYTES ? CHUNK_BYTES : CHUNK_BYTES / 2;
+          const count = Math.ceil(bytes.byteLength / chunkBytes);
           for (let at = 0; at < count; at++) {
-            const chunk = bytes.subarray(at * CHUNK_BYTES, (at + 1) * CHUNK_BYTES);
+            const chunk = bytes.subarray(at * chunkBytes, (at + 1) * chunkBytes);
             await js.publish(`${subject}.${at}`, chunk);
           }
           await js.publish(subject, String(count));
@@ -72,8 +73,11 @@ export async function openJetStreamObjects(
           if (head === undefined) return undefined;
           const count = Math.min(Number(Buffer.from(head).toString()) || 0, CHUNKS_MAX);
           const chunks: Uint8Array[] = [];
-          for (let at = 0; at < count; at++)
-            chunks.push((await read(`${subject}.${at}`)) ?? new Uint8Array());
+          for (let bytes = 0; chunks.length < count && bytes < LIMITS.packageBytes; ) {
+            const chunk = (await read(`${subject}.${chunks.length}`)) ?? new Uint8Array();
+            chunks.push(chunk);
+            bytes += chunk.byteLength;
+          }
           return Buffer.concat(chunks);
         }),
     });

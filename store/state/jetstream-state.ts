@@ -7,12 +7,7 @@
  * replica, a power failure loses the latest writes. With three replicas on separate machines, a
  * majority still has them.
  */
-import {
-  JetStreamApiCodes,
-  JetStreamApiError,
-  jetstream,
-  jetstreamManager,
-} from '@nats-io/jetstream';
+import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { headers } from '@nats-io/transport-node';
 import {
   type ErrorDetails,
@@ -32,6 +27,7 @@ import {
 import type { Nats } from '../../transport/index.ts';
 import { type BucketOptions, isDelete, openBucket } from '../jetstream/bucket.ts';
 import { BucketFeed } from '../jetstream/bucket-feed.ts';
+import { writeIfLast } from '../jetstream/conditional-write.ts';
 import { isWriteRefused, streamReasonOf } from '../jetstream/write-errors.ts';
 import { decodeValue, listKeys, type WatchedBucket, watchBucket } from './jetstream-watch.ts';
 import type { SealedValues } from './sealed-values.ts';
@@ -151,21 +147,19 @@ async function write(
 ): Promise<Result<StateWrite>> {
   const head = headers();
   if (operation === 'delete') head.set('KV-Operation', 'DEL');
-  if (typeof expected === 'number')
-    head.set('Nats-Expected-Last-Subject-Sequence', String(expected));
-  try {
-    const subject = `${bucket.subjectPrefix}${key}`;
-    const body = values && operation !== 'delete' ? values.seal(subject, text) : text;
-    const { seq } = await js.publish(subject, body, { headers: head });
-    // If this fails, the delete marker only wastes a little space.
-    if (operation === 'delete' && bucket.removesDeleteMarkers)
-      await jsm.streams.deleteMessage(bucket.stream, seq, false).catch(() => undefined);
-    return success({ revision: seq });
-  } catch (thrown) {
-    const current = conflictingRevision(thrown);
-    if (current === undefined || typeof expected !== 'number') throw thrown;
-    return failure('JOURNAL_CONFLICT', { stream: key, expected, current });
-  }
+  const subject = `${bucket.subjectPrefix}${key}`;
+  const body = values && operation !== 'delete' ? values.seal(subject, text) : text;
+  let revision: number;
+  if (typeof expected === 'number') {
+    const written = await writeIfLast(js, { subject, body, expected, headers: head });
+    if (!written.isStored)
+      return failure('JOURNAL_CONFLICT', { stream: key, expected, current: written.current });
+    revision = written.sequence;
+  } else revision = (await js.publish(subject, body, { headers: head })).seq;
+  // If this fails, the delete marker only wastes a little space.
+  if (operation === 'delete' && bucket.removesDeleteMarkers)
+    await jsm.streams.deleteMessage(bucket.stream, revision, false).catch(() => undefined);
+  return success({ revision });
 }
 
 /**
@@ -195,15 +189,4 @@ async function readBetween(watched: WatchedBucket, key: string): Promise<LastWri
   } catch (thrown) {
     throw new NothingWritten(reasonOf(thrown));
   }
-}
-
-/**
- * Extracts the key's current revision from a conflict error, or returns -1 if the server omits it.
- */
-function conflictingRevision(thrown: unknown): number | undefined {
-  if (!(thrown instanceof JetStreamApiError)) return undefined;
-  const { StreamWrongLastSequence, StreamWrongLastSequenceUnknown } = JetStreamApiCodes;
-  if (thrown.code === StreamWrongLastSequenceUnknown) return -1;
-  if (thrown.code !== StreamWrongLastSequence) return undefined;
-  return Number(/(\d+)$/.exec(thrown.message)?.[1] ?? -1);
 }

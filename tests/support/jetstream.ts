@@ -1,7 +1,11 @@
-/** Connects to a test's nats-server and opens shared state buckets on it. */
-import type { SharedState } from '../../contracts/index.ts';
+/** Connects to a test's nats-server and opens buckets and logs on it. */
+import type { LogStore, SharedState } from '../../contracts/index.ts';
 import { realTimers } from '../../host/index.ts';
-import { type JetStreamStateOptions, openJetStreamState } from '../../store/index.ts';
+import {
+  type JetStreamStateOptions,
+  openJetStreamLog,
+  openJetStreamState,
+} from '../../store/index.ts';
 import { dialNats, type Nats } from '../../transport/index.ts';
 import { valueIn } from '../conformance/journal-suite.ts';
 import { recordingLog } from './systems.ts';
@@ -24,3 +28,6 @@ export const openTestState = async (
       ...options,
     }),
   );
+
+export const openTestLog = async (nats: Nats, name: string, cluster = 'test'): Promise<LogStore> =>
+  valueIn(await openJetStreamLog({ nats, cluster, name, defaultBytes: 2 ** 26 }));

@@ -10,6 +10,7 @@ import { connect } from '@nats-io/transport-node';
 import type { ProcessHandle } from '../../contracts/index.ts';
 import { findProgram, realProcesses } from '../../host/index.ts';
 import { freePort } from './ports.ts';
+import { startRouteProxies } from './route-proxies.ts';
 import { until } from './until.ts';
 
 export interface NatsCluster {
@@ -18,6 +19,12 @@ export interface NatsCluster {
   readonly kill: (at: number) => Promise<void>;
   /** Starts a server again on its ports and data, killing it first if it is running. */
   readonly restart: (at: number) => Promise<void>;
+  /** Partitions a server from the others, but not from its clients. Returns a function that heals it. */
+  readonly isolate: (at: number) => () => void;
+  /** Returns the server that leads a stream, waiting for an election. */
+  readonly leaderOf: (stream: string) => Promise<number>;
+  /** Returns how many messages each server's own replica of a stream holds. */
+  readonly messagesIn: (stream: string) => Promise<readonly (number | undefined)[]>;
   /** Waits until JetStream can place a stream on every running server. */
   readonly ready: () => Promise<void>;
   readonly close: () => Promise<void>;
@@ -25,18 +32,31 @@ export interface NatsCluster {
 
 const SERVERS = 3;
 
-/**
- * Resolves when the servers listen, which is before they have elected a leader. `jetstream` is
- * added to each server's `jetstream` block.
- */
-export async function startNatsCluster(servers = SERVERS, jetstream = ''): Promise<NatsCluster> {
+export interface NatsClusterOptions {
+  /** Added to each server's configuration. */
+  readonly config?: string;
+  /** Sends the routes through this process, which `isolate` needs. */
+  readonly isPartitionable?: boolean;
+}
+
+/** Resolves when the servers listen, which is before they have elected a leader. */
+export async function startNatsCluster(
+  servers = SERVERS,
+  { config: added = '', isPartitionable = false }: NatsClusterOptions = {},
+): Promise<NatsCluster> {
   const found = await findProgram({ program: 'nats-server', debianPackage: 'nats-server' });
   if (!found.ok) throw new Error(found.error.message);
   const program = found.value;
   const folder = await mkdtemp(join(tmpdir(), 'skein-nats-cluster-'));
   const ports = await Promise.all(Array.from({ length: servers }, freePort));
   const routePorts = await Promise.all(Array.from({ length: servers }, freePort));
-  const routes = routePorts.map((port) => `nats://127.0.0.1:${port}`).join(', ');
+  const monitorPorts = await Promise.all(Array.from({ length: servers }, freePort));
+  const proxies = isPartitionable ? await startRouteProxies(routePorts) : undefined;
+  const clusterBlock = (at: number): string => {
+    const routes = (proxies?.portsFrom(at) ?? routePorts).map((port) => `nats://127.0.0.1:${port}`);
+    const advertise = proxies ? `, advertise: "127.0.0.1:${proxies.deadEnd}"` : '';
+    return `cluster { name: test, listen: "127.0.0.1:${routePorts[at]}", routes: [${routes}]${advertise} }`;
+  };
   const running: (ProcessHandle | undefined)[] = [];
   const exits: Promise<void>[] = [];
 
@@ -46,10 +66,10 @@ export async function startNatsCluster(servers = SERVERS, jetstream = ''): Promi
       `server_name: s${at}`,
       `host: "127.0.0.1"`,
       `port: ${ports[at]}`,
-      `jetstream { store_dir: ${JSON.stringify(join(folder, `s${at}`))}\n${jetstream} }`,
-      ...(servers > 1
-        ? [`cluster { name: test, listen: "127.0.0.1:${routePorts[at]}", routes: [${routes}] }`]
-        : []),
+      `jetstream { store_dir: ${JSON.stringify(join(folder, `s${at}`))} }`,
+      `http: "127.0.0.1:${monitorPorts[at]}"`,
+      servers > 1 ? clusterBlock(at) : '',
+      added,
     ];
     await writeFile(file, `${config.join('\n')}\n`);
     const handle = realProcesses.start({ file: program, args: ['-c', file], env: {} });
@@ -68,6 +88,8 @@ export async function startNatsCluster(servers = SERVERS, jetstream = ''): Promi
   };
   for (let at = 0; at < servers; at++) await start(at);
   const urls = ports.map((port) => `nats://127.0.0.1:${port}`);
+  const replicasOf = (stream: string) =>
+    Promise.all(monitorPorts.map((port) => replicaAt(port, stream).catch(() => undefined)));
   return {
     urls,
     kill,
@@ -75,12 +97,43 @@ export async function startNatsCluster(servers = SERVERS, jetstream = ''): Promi
       await kill(at);
       await start(at);
     },
+    isolate: (at) => {
+      if (!proxies) throw new Error('isolate needs the option isPartitionable');
+      return proxies.isolate(at);
+    },
+    leaderOf: async (stream) => {
+      let leader = -1;
+      const isElected = async (): Promise<boolean> => {
+        const replicas = await replicasOf(stream);
+        leader = replicas.findIndex((replica, at) => replica?.cluster?.leader === `s${at}`);
+        return leader >= 0;
+      };
+      await until(`${stream} has a leader`, isElected, 60_000);
+      return leader;
+    },
+    messagesIn: async (stream) => (await replicasOf(stream)).map((each) => each?.state.messages),
     ready: () => untilPlaceable(urls.filter((_, at) => running[at])),
     close: async () => {
       for (let at = 0; at < servers; at++) await kill(at);
+      proxies?.close();
       await rm(folder, { recursive: true, force: true });
     },
   };
+}
+
+interface Replica {
+  readonly name: string;
+  readonly cluster?: { readonly leader?: string };
+  readonly state: { readonly messages: number };
+}
+
+/** Reads a stream from a server's monitoring port. The JetStream API would answer for the leader. */
+async function replicaAt(port: number, stream: string): Promise<Replica | undefined> {
+  const response = await fetch(`http://127.0.0.1:${port}/jsz?streams=true`);
+  const { account_details: accounts = [] } = (await response.json()) as {
+    readonly account_details?: readonly { readonly stream_detail?: readonly Replica[] }[];
+  };
+  return accounts.flatMap((each) => each.stream_detail ?? []).find(({ name }) => name === stream);
 }
 
 async function untilPlaceable(urls: string[]): Promise<void> {

@@ -18,6 +18,7 @@ import {
 } from '../../contracts/index.ts';
 import { nodeKeyOf } from '../identity/node-key.ts';
 import { credentialsOf } from './credentials.ts';
+import { PAYLOAD_BYTES_MIN } from './server-info.ts';
 import { serverUrlsOf, withoutPassword, withoutUserInfo } from './server-urls.ts';
 import { connectInEitherOrder } from './tls-order.ts';
 import { inboxOf } from './users.ts';
@@ -150,6 +151,10 @@ async function connectWithRetries(
   await delay(AUTH_RETRY_MS);
   return connectWithRetries(attempts - 1, options, timeouts);
 }
+
+/** Returns the size limit of a message with its headers. Without a connection, it is the least that Skein accepts. */
+export const payloadBytesOf = ({ connection }: Pick<Nats, 'connection'>): number =>
+  connection.info?.max_payload ?? PAYLOAD_BYTES_MIN;
 
 /** Returns whether the connection must use TLS. */
 export const isTlsWanted = ({ url, caFile }: NatsAccess): boolean =>

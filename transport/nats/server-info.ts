@@ -6,7 +6,7 @@ import Type from 'typebox';
 import { checker, LIMITS } from '../../contracts/index.ts';
 import { PACKET_HEAD_BYTES } from '../sessions/packet.ts';
 
-/** The smallest `max_payload` that fits a packet between nodes. */
+/** The smallest `max_payload` that fits a packet between nodes. Stored data is split to fit the server's. */
 export const PAYLOAD_BYTES_MIN = LIMITS.packetBytes + PACKET_HEAD_BYTES;
 
 /** The properties that a NATS server announces before authentication. */

@@ -123,7 +123,8 @@ export class ReplicatedStorage implements PartitionStorage {
   async commit(rows: readonly Row[]): Promise<Result<void>> {
     const limit = this.#parts.snapshotBytes();
     const json = JSON.stringify(rows);
-    const isInline = json.length <= limit * INLINE_SHARE && this.#cost < limit * OVERLONG_RATIO;
+    const inlineBytes = Math.min(limit, this.#parts.store.recordBytes()) * INLINE_SHARE;
+    const isInline = json.length <= inlineBytes && this.#cost < limit * OVERLONG_RATIO;
     const object = isInline ? undefined : await this.#putBatch(json);
     if (object?.ok === false) return object;
     const content = object ? { object: object.value } : {};

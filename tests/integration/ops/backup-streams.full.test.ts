@@ -5,9 +5,10 @@ import { jetstreamManager } from '@nats-io/jetstream';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { valueIn } from '../../../contracts/index.ts';
 import { realTimers, S3Client } from '../../../host/index.ts';
-import { openJetStreamLog, openJetStreamState, readLoss } from '../../../store/index.ts';
+import { openJetStreamState, readLoss } from '../../../store/index.ts';
 import { dialNats } from '../../../transport/index.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
+import { openTestLog } from '../../support/jetstream.ts';
 import { startTestNats } from '../../support/nats.ts';
 import { startNatsCluster } from '../../support/nats-cluster.ts';
 import { hasSeaweed, seaweedIn } from '../../support/seaweed.ts';
@@ -31,8 +32,7 @@ async function connect(url: string) {
     jsm: await jetstreamManager(nats.connection),
     bucket: async (name: string, cluster = 'shop') =>
       valueIn(await openJetStreamState({ nats, cluster, name, timers: realTimers, log })),
-    logs: async (name: string) =>
-      valueIn(await openJetStreamLog({ nats, cluster: 'shop', name, defaultBytes: 2 ** 26 })),
+    logs: (name: string) => openTestLog(nats, name, 'shop'),
   };
 }
 

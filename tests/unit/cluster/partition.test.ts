@@ -1,16 +1,16 @@
 /** One partition over in-memory log streams: fencing, snapshots, deletion and lost replies. */
 
 import { describe, expect, it } from 'vitest';
-import type { Catalog } from '../../../cluster/index.ts';
 import { assignPartitions } from '../../../cluster/partitions/assignment.ts';
 import { reachOf, type Standing } from '../../../cluster/partitions/isolation.ts';
 import { Partition } from '../../../cluster/partitions/partition.ts';
 import { partitionOf, runIdInPartition } from '../../../cluster/partitions/partition-keys.ts';
 import { Preloader } from '../../../cluster/partitions/preloader.ts';
 import type { KeyWrite } from '../../../cluster/partitions/tail.ts';
-import { failure, type Json, type NodeId, type Result, valueIn } from '../../../contracts/index.ts';
+import { failure, type NodeId, type Result, valueIn } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
 import { LogStream, type LogTransport, memoryLogStore } from '../../../store/index.ts';
+import { memoryCatalog } from '../../support/memory-catalog.ts';
 import { recordingLog } from '../../support/systems.ts';
 
 /** Retries come at once, so that no test waits. */
@@ -21,39 +21,6 @@ const ports = {
     after: (_ms: number, act: () => void) => realPorts.timers.after(0, act),
   },
 };
-
-function memoryCatalog() {
-  const rows = new Map<string, { summary: Json; segment: string | undefined }>();
-  const intact = new Set<string>();
-  const catalog: Catalog = {
-    retain: (_partition, segments) => {
-      for (const segment of intact) if (!segments.includes(segment)) intact.delete(segment);
-      for (const [key, { segment = '' }] of rows) if (!intact.has(segment)) rows.delete(key);
-      return new Set(intact);
-    },
-    addSegments: (_partition, segments) => {
-      for (const [segment, index] of segments) {
-        for (const [key, summary] of index) rows.set(key, { summary, segment });
-        intact.add(segment);
-      }
-    },
-    put: (_partition, key, summary, segment = undefined) => {
-      intact.delete(segment ?? '');
-      if (summary === null) rows.delete(key);
-      else rows.set(key, { summary, segment });
-    },
-    hasKeys: () => rows.size > 0,
-    segmentOf: (key) => rows.get(key)?.segment,
-    replaceSegments: (_partition, _removed, added) => {
-      for (const { segment, keys } of added)
-        for (const key of keys) Object.assign(rows.get(key) ?? {}, { segment });
-    },
-  };
-  return {
-    catalog,
-    summaries: () => Object.fromEntries([...rows].map(([key, { summary }]) => [key, summary])),
-  };
-}
 
 function storage() {
   const [log, data] = [new LogStream(), new LogStream()];

@@ -37,7 +37,7 @@ function cluster() {
     return isLost ? failure('STATE_UNAVAILABLE', away) : answer;
   };
   const current = new Proxy({} as LogStream, {
-    get: (_, name: 'last') => server.stream[name].bind(server.stream),
+    get: (_, name) => server.stream[name].bind?.(server.stream) ?? server.stream[name],
   });
   const nodes = memoryLogStore(current, send);
   const start = async (name: string, journal: Journal = memoryJournal(time)) => {

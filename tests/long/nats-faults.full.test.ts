@@ -1,0 +1,108 @@
+/**
+ * Replicated streams on three real nats-servers that crash and are partitioned. The versions differ in
+ * how they replay a purge and how they answer without a quorum, so the nightly tier runs several.
+ */
+import { randomBytes } from 'node:crypto';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { valueIn } from '../../contracts/index.ts';
+import { LogObjects } from '../../store/index.ts';
+import { skeinInProcess } from '../support/in-process-command.ts';
+import { dialTest, openTestLog } from '../support/jetstream.ts';
+import { type NatsCluster, startNatsCluster } from '../support/nats-cluster.ts';
+import { dataDir } from '../support/skein-command.ts';
+import { until } from '../support/until.ts';
+import { withNats } from '../support/with-nats.ts';
+
+const WAIT = { timeout: 60_000 };
+const data = dataDir();
+const connections = [];
+let servers: NatsCluster;
+
+async function dial(url: string) {
+  connections.push(await dialTest(url));
+  return connections.at(-1);
+}
+
+/** Leaves 5 records of one log and 20 of another, and gaps between them. */
+async function writeAndTrim(log): Promise<void> {
+  const last = { trimmed: 0, kept: 0 };
+  for (let at = 0; at < 20; at++) {
+    for (const name of ['trimmed', 'kept'])
+      last[name] = valueIn(await log.append(name, Buffer.of(at), last[name]));
+    // A server replays only what later writes have marked as committed.
+    if (at === 15) valueIn(await log.trim('trimmed', last.trimmed));
+  }
+}
+
+/** A follower that restarts replays its log. A later write shows when it has done so. */
+async function expectReplicasSurviveCrashes(log, stream: string): Promise<void> {
+  await expect.poll(() => servers.messagesIn(stream), WAIT).toEqual([25, 25, 25]);
+  const leader = await servers.leaderOf(stream);
+  for (const at of [0, 1, 2]) if (at !== leader) await servers.restart(at);
+  const objects = new LogObjects(log);
+  await until(
+    'a write succeeds',
+    async () => (await objects.put('later', Buffer.of(1))).ok,
+    60_000,
+  );
+  await expect.poll(() => servers.messagesIn(stream), WAIT).toEqual([26, 26, 26]);
+}
+
+withNats.describe('three nats-servers', { timeout: 180_000 }, () => {
+  beforeAll(async () => {
+    servers = await startNatsCluster(3, { isPartitionable: true });
+    await servers.ready();
+  }, 120_000);
+  afterAll(async () => {
+    for (const nats of connections) await nats.close();
+    await servers?.close();
+    data.remove();
+  });
+
+  it('keep their replicas when they crash after a trim', async () => {
+    const log = await openTestLog(await dial(servers.urls.join()), 'LOG');
+    await writeAndTrim(log);
+    await expectReplicasSurviveCrashes(log, 'SKEIN_test_LOG');
+  });
+
+  it('keep their replicas when they crash after a restore', async () => {
+    const source = await startNatsCluster(1);
+    const skein = (...args) => skeinInProcess(args, join(data.path, 'none'));
+    const [backup, url] = [join(data.path, 'backup'), servers.urls.join()];
+    try {
+      await writeAndTrim(await openTestLog(await dial(source.urls[0]), 'LOG', 'restored'));
+      const copied = await skein(
+        'backup',
+        backup,
+        '--nats',
+        source.urls[0],
+        '--cluster',
+        'restored',
+      );
+      expect(copied).toMatchObject({ code: 0 });
+    } finally {
+      await source.close();
+    }
+    await servers.ready();
+    expect(await skein('restore', backup, '--nats', url)).toMatchObject({ code: 0 });
+    const log = await openTestLog(await dial(url), 'LOG', 'restored');
+    await expectReplicasSurviveCrashes(log, 'SKEIN_restored_LOG');
+  });
+
+  it('do not confirm an object that only a partitioned leader has', async () => {
+    await servers.ready();
+    await openTestLog(await dial(servers.urls.join()), 'DATA');
+    const leader = await servers.leaderOf('SKEIN_test_DATA');
+    const objects = new LogObjects(await openTestLog(await dial(servers.urls[leader]), 'DATA'));
+    const bytes = randomBytes(100_000);
+    const heal = servers.isolate(leader);
+    const tries = [await objects.put('value', bytes), await objects.put('value', bytes)];
+    heal();
+    for (const put of tries) expect(put).toMatchObject({ error: { code: 'STATE_UNAVAILABLE' } });
+    await until('the retry succeeds', async () => (await objects.put('value', bytes)).ok, 60_000);
+    await expect
+      .poll(async () => (await objects.get('value')).value?.equals(bytes), WAIT)
+      .toBe(true);
+  });
+});
