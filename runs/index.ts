@@ -1,5 +1,13 @@
 /** Workflow runs: plans, the engine that executes them, their event histories, and their place in a cluster. */
 
+export {
+  type AccessRules,
+  DIFFERENCE_ADVICE,
+  describeDifference,
+  describeDifferences,
+  type RuleDifference,
+  secretRule,
+} from './cluster/access-rules.ts';
 export type { ClusterRuns } from './cluster/cluster-runs.ts';
 export type { RunQuery } from './cluster/merge-results.ts';
 export {

@@ -13,6 +13,8 @@ import type { NodeStatus } from './skein-node.ts';
 
 /** While actors are down, the status waits only this long for the others: it is needed most then. */
 const DOWN_ANSWER_MS = 250;
+/** A hung member delays the status by this long. */
+const PEER_ANSWER_MS = 1_000;
 
 export function readinessOf({
   base,
@@ -79,11 +81,12 @@ export async function statusOf(parts: NodeParts): Promise<NodeStatus> {
   const { system, tree, group, names, supervisor } = base.main;
   const isAnyDown = actorsDown(tree.report(), names, system.remote.threads).length > 0;
   const timeoutMs = isAnyDown ? DOWN_ANSWER_MS : undefined;
-  const [sandboxes, pool, supervision, cluster] = await Promise.all([
+  const [sandboxes, pool, supervision, cluster, differences] = await Promise.all([
     sandboxStatuses(parts, timeoutMs),
     poolCounts(system, services.pool, timeoutMs),
     supervisorReportOf(system, supervisor),
     parts.membership?.status(),
+    parts.partitioned?.differences(timeoutMs ?? PEER_ANSWER_MS),
   ]);
   return {
     node: system.node,
@@ -107,6 +110,7 @@ export async function statusOf(parts: NodeParts): Promise<NodeStatus> {
     cluster: cluster ?? null,
     partitions: parts.partitioned?.status() ?? null,
     policy: services.rules.status,
+    differences: differences ?? [],
   };
 }
 

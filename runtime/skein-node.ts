@@ -16,6 +16,7 @@ import type {
   ExecuteRequest,
   NodeApprovals,
   PartitionStatus,
+  RuleDifference,
   RunControl,
   RunEvent,
   ScheduledRuns,
@@ -78,6 +79,8 @@ export interface NodeStatus {
   /** The node's share of its cluster's partitions. Null for a node that is in no cluster. */
   readonly partitions?: PartitionStatus | null;
   readonly policy: PolicyStatus;
+  /** The policies, approvers and secret names in which the members that answer differ. */
+  readonly differences?: readonly RuleDifference[];
 }
 
 /** A running node, as `startNode` returns it. */

@@ -2,6 +2,7 @@
 
 import type { ControlClient } from '../../api/control/client.ts';
 import { counted, printable, skeinError } from '../../contracts/index.ts';
+import { DIFFERENCE_ADVICE, describeDifference } from '../../runs/cluster/access-rules.ts';
 import { describeUsage, STORAGE_ADVICE, storageLevelOf } from '../../runs/history/storage-usage.ts';
 import type { HaltStatus, NodeStatus } from '../../runtime/index.ts';
 import type { HaltOrder, SandboxLevel } from '../../sandbox/index.ts';
@@ -63,6 +64,7 @@ export function nodeLines(
     if (cluster.natsCredsFile) addLine(`    credentials in ${cluster.natsCredsFile}`);
     for (const line of replicationLines(cluster.replication, 4)) addLine(line);
     for (const line of partitionLines(status.partitions, 4, names)) addLine(line);
+    for (const line of differenceLines(status.differences, 4)) addLine(line);
     const slow = cluster.slowConsumers;
     if (slow?.lastAtMs) {
       const last = new Date(slow.lastAtMs).toISOString();
@@ -103,6 +105,18 @@ function unreachableLines(nodes: readonly string[] = [], indent = 2): readonly s
   const advice = 'Remove a member that is gone for good with `skein members remove`.';
   const text = wrap(`unreachable: ${printable(nodes.join(', '))}. ${advice}`, indent + 2);
   return nodes.length > 0 ? [`${' '.repeat(indent)}${red(text)}`] : [];
+}
+
+/** Formats the access rules in which the nodes differ. A node of an earlier release reports none. */
+export function differenceLines(
+  differences: NodeStatus['differences'],
+  indent: number,
+): readonly string[] {
+  if (!differences?.length) return [];
+  return [
+    red(wrap(`warning: the nodes differ. ${DIFFERENCE_ADVICE}.`, indent + 2)),
+    ...differences.map((each) => `  ${wrap(describeDifference(each), indent + 4)}`),
+  ].map((line) => `${' '.repeat(indent)}${line}`);
 }
 
 /** Formats the copies of the cluster's data. A node of an earlier release reports none. */

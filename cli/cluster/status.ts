@@ -31,6 +31,7 @@ import {
   tint,
 } from './member-table.ts';
 import {
+  differenceLines,
   groupOrderLines,
   nodeLines,
   orderLine,
@@ -130,18 +131,19 @@ async function linesOf(client: ControlClient, status: Status): Promise<readonly 
   const [members, names] = await Promise.all([clusterNodesOf(client), nodeNames(client)]);
   if (!('nodes' in status))
     return members.length > 1 ? clusterLines(status, members, names) : nodeLines(status, names);
-  const { cluster, partitions } = (await clusterSeenBy(client, status.nodes)) ?? {};
+  const { cluster, partitions, differences } = (await clusterSeenBy(client, status.nodes)) ?? {};
   return [
     ...groupLines(status, members),
     ...partitionLines(partitions, 2, names),
     ...replicationLines(cluster?.replication, 2),
+    ...differenceLines(differences, 2),
     ...(await groupOrderLines(client)).map((line) => `  ${line}`),
   ];
 }
 
 /** Formats a cluster of several data directories, as the answering node sees it. */
 function clusterLines(
-  { node, cluster, partitions, halts }: NodeStatus,
+  { node, cluster, partitions, halts, differences }: NodeStatus,
   members: readonly ClusterNode[],
   names: ReadonlyMap<string, string>,
 ): readonly string[] {
@@ -157,6 +159,7 @@ function clusterLines(
     ...memberLines(members),
     ...partitionLines(partitions, 2, names),
     ...replicationLines(cluster?.replication, 2),
+    ...differenceLines(differences, 2),
     ...halts.standing.map((order) => `  ${orderLine(order)}`),
     dim(`  For the details of one node: skein status ${name}`),
   ];
@@ -171,8 +174,9 @@ async function jsonOf(client: ControlClient, status: Status): Promise<object> {
     return { name, node, status: seen, state, problems, labels, activeRuns, version };
   });
   if (!('nodes' in status)) return { ...status, members };
-  const { cluster, partitions = null } = (await clusterSeenBy(client, status.nodes)) ?? {};
-  return { ...status, replication: cluster?.replication ?? null, partitions, members };
+  const seen = await clusterSeenBy(client, status.nodes);
+  const { cluster, partitions = null, differences = [] } = seen ?? {};
+  return { ...status, replication: cluster?.replication ?? null, partitions, differences, members };
 }
 
 /** The supervisor does not know the replicas or the storage, so a node is asked. */

@@ -47,8 +47,8 @@ export function alertObserver(parts: ObserverParts): AlertsParts['observe'] {
   const { id } = node;
   const forgedIn = lastMinute(clock);
   return async ({ lastMs, shortMs, longMs }) => {
-    const [{ threads, waitingCalls }, { cluster, quarantined, policy, readiness, partitions }] =
-      await Promise.all([node.activity(), node.status()]);
+    const [{ threads, waitingCalls }, status] = await Promise.all([node.activity(), node.status()]);
+    const { cluster, quarantined, policy, readiness, partitions, differences } = status;
     const refused = Object.entries(cluster?.refused ?? {});
     const forged = refused.reduce(
       (sum, [why, of]) => sum + (BENIGN_REJECTIONS.has(why) ? 0 : of),
@@ -110,6 +110,7 @@ export function alertObserver(parts: ObserverParts): AlertsParts['observe'] {
     return {
       ...own,
       brokenRules,
+      differences,
       cluster: { ...members, ends, awaitedMs, changedMsAgo, storage, unowned, replicaWarnings },
     };
   };

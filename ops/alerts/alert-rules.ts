@@ -4,7 +4,10 @@ import type { Distrust } from '../../actors/index.ts';
 import { counted, type NodeId } from '../../contracts/index.ts';
 import type { BusyActor } from '../../kernel/index.ts';
 import {
+  DIFFERENCE_ADVICE,
+  describeDifferences,
   describeUsage,
+  type RuleDifference,
   STORAGE_ADVICE,
   STORAGE_RATIOS,
   type StorageUsage,
@@ -46,6 +49,8 @@ export interface AlertFacts {
   readonly brokenRules?: string | undefined;
   /** The items in which this node or its files differ from the cluster's configuration. */
   readonly drift?: ConfigView['drift'];
+  /** The access rules in which the members differ. Undefined if another node evaluates them. */
+  readonly differences?: readonly RuleDifference[] | undefined;
   /** The nodes of the group that should be running but are not, according to the supervisor. */
   readonly down: readonly DownNode[];
   /** Cluster-wide observations. Undefined if another node evaluates them. */
@@ -153,6 +158,7 @@ function ownAlerts(facts: AlertFacts): readonly Alert[] {
     ...(facts.brokenRules === undefined ? [] : [broken]),
     ...(facts.degraded === undefined ? [] : [degradedAlert]),
     ...driftAlert(facts),
+    ...differenceAlert(facts),
     ...downAlerts,
     ...unready,
     ...busy.flatMap(stuckAlert),
@@ -173,6 +179,17 @@ function driftAlert({ node, drift = [] }: AlertFacts): readonly Alert[] {
       name: `${node}: configuration drift`,
       summary: `${node} has drifted in ${first.name} (${first.reason.slice(0, 300)})${more}`,
       advice: "skein config and skein apply --dry-run on the node's machine",
+    },
+  ];
+}
+
+function differenceAlert({ differences = [] }: AlertFacts): readonly Alert[] {
+  if (differences.length === 0) return [];
+  return [
+    {
+      name: 'nodes differ in policy or secrets',
+      summary: `the nodes differ in ${describeDifferences(differences)}`,
+      advice: DIFFERENCE_ADVICE,
     },
   ];
 }

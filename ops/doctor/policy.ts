@@ -1,10 +1,11 @@
-/** Checks that the policy file on disk is the policy in force. */
+/** Checks that the policy file on disk is the policy in force, and that the nodes agree on policy and secrets. */
 
 import { join } from 'node:path';
 import { fileStamp } from '../../host/index.ts';
-import type { PolicyStatus } from '../../runtime/index.ts';
+import { DIFFERENCE_ADVICE, describeDifferences } from '../../runs/index.ts';
+import type { NodeStatus, PolicyStatus } from '../../runtime/index.ts';
 import { POLICY_FILE, readPolicyFile } from '../../sandbox/index.ts';
-import { type Check, type Finding, fail, ok } from './check.ts';
+import { type Check, type Finding, fail, ok, warn } from './check.ts';
 
 const ADVICE = '`skein policy check FILE` lists every problem with its line number.';
 
@@ -16,7 +17,9 @@ export const policyCheck: Check = {
       ? [inForce(status.policy)]
       : asked.map((node) => inForce(node.status.policy, `${node.name}: `));
     const [first] = findings;
-    if (first) return findings.find(({ verdict }) => verdict === 'fail') ?? first;
+    const statuses = status ? [status] : asked.map((node) => node.status);
+    if (first)
+      return findings.find(({ verdict }) => verdict === 'fail') ?? differing(statuses) ?? first;
     const file = join(dataDir, POLICY_FILE);
     if (fileStamp(file) === undefined) return ok(WITHOUT_FILE);
     const read = await readPolicyFile(file);
@@ -25,6 +28,15 @@ export const policyCheck: Check = {
       : fail(`a node would deny everything: ${read.error.message}`, ADVICE);
   },
 };
+
+/** A difference may be intended, as between independent operators, so it is only a warning. */
+function differing(statuses: readonly NodeStatus[]): Finding | undefined {
+  const differences = statuses.find((each) => each.differences?.length)?.differences;
+  return (
+    differences &&
+    warn(`the nodes differ in ${describeDifferences(differences)}`, `${DIFFERENCE_ADVICE}.`)
+  );
+}
 
 function inForce(
   { decidedBy, problem, file, policies }: PolicyStatus,

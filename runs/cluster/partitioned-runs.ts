@@ -35,7 +35,9 @@ import { type KeepSettings, periodsOf } from '../history/retention.ts';
 import type { RunIndex } from '../history/run-index.ts';
 import { describeUsage, type StorageUsage, storageLevelOf } from '../history/storage-usage.ts';
 import type { StoredTraces } from '../history/stored-traces.ts';
+import type { RuleDifference } from './access-rules.ts';
 import { clusterApprovals } from './cluster-approvals.ts';
+import { ClusterRules, type RuleSources } from './cluster-rules.ts';
 import { ClusterRuns } from './cluster-runs.ts';
 import { ClusterStorage, type StorageAccess } from './cluster-storage.ts';
 import { ForwardedRuns } from './forwarded-run.ts';
@@ -68,6 +70,7 @@ export interface PartitionedRunsParts {
   readonly standingOf: (node: NodeId) => Standing;
   /** Returns whether a node belongs to the same operator. */
   readonly isOwn: (node: NodeId) => boolean;
+  readonly rules: RuleSources;
   /** Called about once a second while `isIsolated` is true. */
   readonly onIsolated: () => void;
 }
@@ -110,6 +113,7 @@ interface Attached {
   readonly engine: LocalEngine;
   readonly calls: PeerCalls;
   readonly cluster: ClusterRuns;
+  readonly rules: ClusterRules;
 }
 
 const CONNECT_RETRY_MS = 1_000;
@@ -194,7 +198,7 @@ export class PartitionedRuns {
 
   /** Serves the other nodes' requests with this node's engine, and returns access to the runs and approvals of the whole cluster. */
   attach(engine: LocalEngine): { readonly runs: ClusterRuns; readonly approvals: NodeApprovals } {
-    const { system, ports, others, isOwn } = this.#parts;
+    const { system, ports, others, isOwn, rules: sources } = this.#parts;
     const { catalog, history } = this;
     const { runs, control, approvals, query } = engine;
     const router = this.#router;
@@ -211,8 +215,9 @@ export class PartitionedRuns {
     const subscriptions = new Subscriptions(ports);
     const calls = new PeerCalls(
       system,
-      peerMethods({ owned, subscriptions, forwarded, approvals, query, isOwn }),
+      peerMethods({ owned, subscriptions, forwarded, approvals, query, isOwn, rules: sources.own }),
     );
+    const rules = new ClusterRules({ node: system.node, calls, sources, others });
     const cluster = new ClusterRuns({
       system,
       router,
@@ -222,7 +227,7 @@ export class PartitionedRuns {
       others,
       fullStorage: () => this.fullStorage(),
     });
-    this.#attached = { engine, calls, cluster };
+    this.#attached = { engine, calls, cluster, rules };
     return {
       runs: cluster,
       approvals: clusterApprovals({ own: approvals, router, calls, others }),
@@ -270,6 +275,12 @@ export class PartitionedRuns {
       isFull: this.isFull,
       outage: this.outage() ?? null,
     };
+  }
+
+  /** Returns the access rules in which the nodes that answer within `timeoutMs` differ. */
+  async differences(timeoutMs: number): Promise<readonly RuleDifference[]> {
+    const isReachable = this.outage() === undefined;
+    return (isReachable && (await this.#attached?.rules.differences(timeoutMs))) || [];
   }
 
   /** Returns the error for new work if the cluster's storage is too full for it. */

@@ -1,6 +1,13 @@
 /** The schemas of the requests and replies about runs that nodes exchange. Both are validated before use. */
 import Type, { type TSchema } from 'typebox';
-import { type Checked, checker, failure, type NodeId, type Result } from '../../contracts/index.ts';
+import {
+  type Checked,
+  checker,
+  closed,
+  failure,
+  type NodeId,
+  type Result,
+} from '../../contracts/index.ts';
 import { PlanSchema, TraceHeadersSchema } from '../../contracts/schemas.ts';
 import { LogLineSchema } from '../../telemetry/index.ts';
 import type { ControlOperation } from './owned-runs.ts';
@@ -160,6 +167,7 @@ export const REQUESTS = {
   locate: checker(text),
   logs: checker(QuerySchema),
   approvals: checker(Type.Null()),
+  rules: checker(Type.Null()),
   vote: checker(
     Type.Object({
       run: Type.Optional(run),
@@ -228,6 +236,13 @@ export const isApproval = checker(
     }),
     approvedBy: Type.Array(text),
     askedBy: Type.Optional(text),
+  }),
+);
+
+export const isAccessRules = checker(
+  Type.Record(Type.String({ pattern: '^(policy|approvers|secret [a-z0-9_-]{1,64})$' }), text, {
+    ...closed,
+    maxProperties: 1_000,
   }),
 );
 

@@ -106,6 +106,8 @@ const SETTLE_MS = 200;
 export class NodePolicy {
   readonly refs: PolicyRefs;
   readonly approvals: NodeApprovals;
+  /** Returns the approvers that are in effect. */
+  readonly approvalTerms: ReturnType<typeof approvalTerms>;
   readonly #system: ActorSystem;
   readonly #options: NodePolicyOptions;
   readonly #file: string | undefined;
@@ -142,14 +144,15 @@ export class NodePolicy {
       onWritten,
     });
     const ownTerms = approvalTerms(this.#file === undefined ? undefined : dirname(this.#file));
+    this.approvalTerms = async () => {
+      const text = options.config?.document('approvers');
+      return text === undefined ? ownTerms() : approversIn(text ?? 'approvers: []', 'approvers');
+    };
     const parts = {
       node: system.node,
       journal,
       replication,
-      terms: async () => {
-        const text = options.config?.document('approvers');
-        return text === undefined ? ownTerms() : approversIn(text ?? 'approvers: []', 'approvers');
-      },
+      terms: this.approvalTerms,
       nowMs: () => Math.floor(system.clock.wallMs()),
       onEvent: (event: ApprovalEvent) => {
         this.#record(event.type, auditedOf(event));

@@ -132,6 +132,13 @@ export class SecretStore implements Secrets {
     return [...this.#values];
   }
 
+  /** Returns where each secret may be used, by name and without its value. */
+  restrictions(): ReadonlyMap<string, Omit<Secret, 'value'>> {
+    const read = this.#current();
+    const secrets = read.ok ? [...read.value] : [];
+    return new Map(secrets.map(([name, { value: _, ...rest }]) => [name, rest]));
+  }
+
   #current(): Result<ReadonlyMap<string, Secret>> {
     const { file, env = {} } = this.#sources;
     const version = versionOf(file);

@@ -1,0 +1,31 @@
+/** Summarises a node's policy, approvers and secrets, so that other nodes can compare them with their own. */
+import { hash } from 'node:crypto';
+import { type AccessRules, secretRule } from '../../runs/index.ts';
+import type { SecretStore } from '../../sandbox/index.ts';
+import type { NodePolicy } from './node-policy.ts';
+
+const digestOf = (value: unknown): string => hash('sha256', JSON.stringify(value)).slice(0, 16);
+
+/** Returns the rules that are in effect on a node now. */
+export async function accessRulesOf(
+  policy: Pick<NodePolicy, 'inForce' | 'approvalTerms'>,
+  secrets: Pick<SecretStore, 'restrictions'>,
+): Promise<AccessRules> {
+  const rules: Record<string, string> = {};
+  for (const [name, { hosts, skills, plain = false }] of secrets.restrictions())
+    rules[secretRule(name)] = digestOf([hosts.toSorted(), skills?.toSorted(), plain]);
+  const { inForce } = policy;
+  if (inForce.kind === 'grants') return rules;
+  if (inForce.kind === 'denied') return { ...rules, policy: 'denies everything' };
+  // The policy's own hash also covers the name of its file and the built-in permits of the release.
+  const written = inForce.set.policies.filter(({ line }) => line !== undefined);
+  rules.policy = digestOf(written.map(({ text, risk = 'low' }) => `${risk} ${text}`).sort());
+  const needsApprovers = written.some(({ risk = 'low' }) => risk !== 'low');
+  const terms = needsApprovers ? await policy.approvalTerms() : undefined;
+  if (terms?.ok && terms.value.approvers.length > 0) {
+    const { approvers, allowsHigh, expiresAfterMs } = terms.value;
+    const keys = approvers.map(({ name, keyText }) => `${name} ${keyText}`).sort();
+    rules.approvers = digestOf([keys, allowsHigh, expiresAfterMs]);
+  }
+  return rules;
+}
