@@ -156,6 +156,9 @@ export const METRICS = {
   skein_nats_connected: gauge(
     'Whether the node is connected to NATS (1) or not (0). Reported only in a cluster.',
   ),
+  skein_nats_unsafe: gauge(
+    'Whether streams are replicated on a nats-server that is too old for it (1) or not (0). Reported only in a cluster.',
+  ),
   skein_stream_replicas: gauge(
     'Copies of the least replicated JetStream stream of the cluster, by state: configured, or current (in sync).',
     'state',

@@ -7,6 +7,7 @@ import { describeUsage, STORAGE_ADVICE, storageLevelOf } from '../../runs/histor
 import type { HaltStatus, NodeStatus } from '../../runtime/index.ts';
 import type { HaltOrder, SandboxLevel } from '../../sandbox/index.ts';
 import { describeScope } from '../../sandbox/kill-switch/describe-scope.ts';
+import { NATS_UPGRADE_ADVICE } from '../../store/jetstream/unsafe-servers.ts';
 import { bold, formatDuration, red, shortTime, wrap } from '../shared/output.ts';
 import { treeLines } from './supervision-tree.ts';
 
@@ -125,10 +126,13 @@ export function replicationLines(
   indent: number,
 ): readonly string[] {
   if (!replication) return [];
-  const { configured, current, warnings, powerLoss } = replication;
+  const { configured, current, warnings, powerLoss, unsafe } = replication;
   const detail = (text: string): string => `  ${wrap(printable(text), indent + 2)}`;
   return [
     `replicas: ${current} of ${configured ?? 'unknown'} in sync`,
+    ...(unsafe === undefined
+      ? []
+      : [red(detail(`warning: ${printable(unsafe)}. ${NATS_UPGRADE_ADVICE}.`))]),
     ...warnings.map((warning) => red(detail(`warning: ${warning}`))),
     detail(powerLoss),
   ].map((line) => `${' '.repeat(indent)}${line}`);

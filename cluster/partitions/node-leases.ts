@@ -5,7 +5,8 @@
  *
  * Clocks are never compared. A node declares another's lease expired only at a moment when it sees
  * its own renewal, and only if it has seen those without a gap. An outage or a pause of the observer
- * therefore expires nothing.
+ * therefore expires nothing. The exception is a node that gossip has lost while the observer reached
+ * a majority: its lease also runs out during the outage, such as the election that its death caused.
  */
 import {
   DATA_FORMAT,
@@ -37,6 +38,8 @@ export interface NodeLeasesParts<Lease> {
   readonly state: SharedState;
   readonly ports: Ports;
   readonly log: Log;
+  /** Returns whether gossip considers a node alive. Without it, no outage counts towards an expiry. */
+  readonly isAlive?: (node: NodeId) => boolean;
   /** Returns what this node announces now. */
   readonly own: () => Lease;
   /** Called after each renewal, and when another node's lease has changed. */
@@ -72,6 +75,9 @@ export class NodeLeases<Lease extends object> {
   #validUntilMs = Number.NEGATIVE_INFINITY;
   #sawOwnAtMs = Number.NEGATIVE_INFINITY;
   #observingSinceMs = 0;
+  /** When this node last tried to renew, and since when each try has found most lease holders alive. */
+  #triedAtMs = Number.NEGATIVE_INFINITY;
+  #inMajoritySinceMs = 0;
   #isClosed = false;
   /** What this node's last successful renewal announced. */
   written: Lease | undefined;
@@ -146,6 +152,7 @@ export class NodeLeases<Lease extends object> {
   async #put(): Promise<boolean> {
     const { state, node, ports, own, onInterrupted } = this.#parts;
     const sentAtMs = ports.clock.monotonicMs();
+    this.#noteMajority(sentAtMs);
     const lease = own();
     this.#announced = JSON.stringify(lease);
     // The format lets a node that joins or migrates tell which release this node runs.
@@ -165,6 +172,15 @@ export class NodeLeases<Lease extends object> {
     this.outage = undefined;
     if (hadLapsed && !this.#isClosed) onInterrupted();
     return true;
+  }
+
+  #noteMajority(nowMs: number): void {
+    const { isAlive, timing } = this.#parts;
+    if (!isAlive) return;
+    const reached = 1 + [...this.#others.keys()].filter(isAlive).length;
+    const wasPaused = nowMs - this.#triedAtMs > GAP_RENEWALS * timing.renewMs;
+    if (wasPaused || reached <= (1 + this.#others.size) / 2) this.#inMajoritySinceMs = nowMs;
+    this.#triedAtMs = nowMs;
   }
 
   #take(change: StateChange): void {
@@ -190,12 +206,11 @@ export class NodeLeases<Lease extends object> {
     const lease = change.kind === 'entry' ? this.#parts.parse(change.value) : undefined;
     if (lease) {
       const renewals = this.#incoming ? 0 : (before?.renewals ?? 0) + 1;
-      leases.set(holder, {
-        lease,
-        revision: change.revision,
-        atMs: ports.clock.monotonicMs(),
-        renewals,
-      });
+      const { revision } = change;
+      // A watch that begins again repeats the renewals that were seen before.
+      const seen = this.#others.get(holder);
+      const atMs = seen?.revision === revision ? seen.atMs : ports.clock.monotonicMs();
+      leases.set(holder, { lease, revision, atMs, renewals });
     } else leases.delete(holder);
     if (this.#incoming) return;
     // A node that has just started waits for one renewal of each of the others.
@@ -211,12 +226,22 @@ export class NodeLeases<Lease extends object> {
     this.#sawOwnAtMs = nowMs;
     if (!this.#isWatching) return;
     for (const [node, { atMs, revision }] of this.#others) {
-      const silentMs = nowMs - Math.max(atMs, this.#observingSinceMs);
+      const silentMs = nowMs - Math.max(atMs, this.#countsFromMs(node, nowMs));
       if (silentMs < timing.expireMs(node)) continue;
       // Deleting the entry makes the expiry one decision for all nodes. It fails if a renewal came first.
       void state.delete(this.#parts.prefix + node, revision).then((deleted) => {
         if (deleted.ok) log.warn('lease of a node expired; its partitions move', { member: node });
       });
     }
+  }
+
+  /** Returns the earliest time from which a node's silence counts. */
+  #countsFromMs(node: NodeId, nowMs: number): number {
+    const { isAlive, timing } = this.#parts;
+    // A live node retries its renewal twice within this time, even if gossip is wrong about it.
+    const hadChance = nowMs - this.#observingSinceMs >= (2 * timing.renewMs) / RETRIES_PER_RENEWAL;
+    return hadChance && isAlive?.(node) === false
+      ? Math.min(this.#observingSinceMs, this.#inMajoritySinceMs)
+      : this.#observingSinceMs;
   }
 }

@@ -25,8 +25,9 @@ const EXPIRE_ALIVE_MS = 8_000;
 /** `isAlive` returns whether gossip considers a node alive. */
 export const runLeases = (
   isAlive: (node: NodeId) => boolean,
-): Pick<NodeLeasesParts<NodeLease>, 'prefix' | 'timing' | 'parse'> => ({
+): Pick<NodeLeasesParts<NodeLease>, 'prefix' | 'timing' | 'parse' | 'isAlive'> => ({
   prefix: 'lease.',
+  isAlive,
   timing: {
     renewMs: 1_000,
     validMs: 3_500,

@@ -104,14 +104,23 @@ export function alertObserver(parts: ObserverParts): AlertsParts['observe'] {
     const storage = partitions?.storage;
     // An outage has an alert of its own.
     const unowned = partitions?.outage === null ? partitions.unowned.length : 0;
-    const { current = 0, configured, warnings } = cluster?.replication ?? {};
+    const { current = 0, configured, warnings, unsafe: unsafeNats } = cluster?.replication ?? {};
     const replicaWarnings =
       partitions?.outage === null && current < (configured ?? 0) ? warnings : [];
     return {
       ...own,
       brokenRules,
       differences,
-      cluster: { ...members, ends, awaitedMs, changedMsAgo, storage, unowned, replicaWarnings },
+      cluster: {
+        ...members,
+        ends,
+        awaitedMs,
+        changedMsAgo,
+        storage,
+        unowned,
+        replicaWarnings,
+        unsafeNats,
+      },
     };
   };
 }

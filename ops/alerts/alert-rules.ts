@@ -15,6 +15,7 @@ import {
 } from '../../runs/index.ts';
 import type { Alert, ConfigView } from '../../runtime/index.ts';
 import { JOURNAL_UNWRITABLE, NATS_UNREACHABLE } from '../../runtime/index.ts';
+import { NATS_UPGRADE_ADVICE } from '../../store/index.ts';
 import type { DownNode } from '../../supervisor/index.ts';
 import {
   FAILURES_MIN,
@@ -76,6 +77,8 @@ export interface AlertFacts {
         readonly unowned?: number | undefined;
         /** The faults that cost the cluster's data a copy. */
         readonly replicaWarnings?: readonly string[] | undefined;
+        /** Names the NATS servers that are too old for replicated streams. */
+        readonly unsafeNats?: string | undefined;
       }
     | undefined;
 }
@@ -245,7 +248,7 @@ export function clusterAlerts({ node, down, cluster }: AlertFacts): readonly Ale
     summary: `${counted(cluster.unowned ?? 0, 'partition has', 'partitions have')} no owner: some runs cannot be read or continued`,
     advice: 'skein status, and skein doctor',
   };
-  const { replicaWarnings = [] } = cluster;
+  const { replicaWarnings = [], unsafeNats } = cluster;
   const replicas = {
     name: 'replicas are out of sync',
     summary: `the cluster's data has fewer copies than configured: ${replicaWarnings[0]}`,
@@ -253,6 +256,9 @@ export function clusterAlerts({ node, down, cluster }: AlertFacts): readonly Ale
   };
   return [
     ...unreachable,
+    ...(unsafeNats === undefined
+      ? []
+      : [{ name: 'NATS version is unsafe', summary: unsafeNats, advice: NATS_UPGRADE_ADVICE }]),
     ...(replicaWarnings.length > 0 ? [replicas] : []),
     ...(cluster.unowned ? [unowned] : []),
     ...storageAlerts(cluster.storage),

@@ -1,5 +1,7 @@
 /** The Prometheus alerts that do not depend on an objective. */
+
 import { STORAGE_ADVICE, STORAGE_RATIOS } from '../../runs/index.ts';
+import { NATS_UPGRADE_ADVICE } from '../../store/index.ts';
 
 export interface Rule {
   readonly alert: string;
@@ -155,6 +157,15 @@ export const ALERTS: readonly Rule[] = [
     [
       '{{ $labels.instance }} is disconnected from NATS',
       'The nodes cannot communicate. Check nats-server.',
+    ],
+  ),
+  alert(
+    'SkeinNatsUnsafe',
+    'ticket',
+    ['max(skein_nats_unsafe) == 1'],
+    [
+      'Streams are replicated on a nats-server that can accept two competing writes',
+      `${NATS_UPGRADE_ADVICE}. skein status names the servers.`,
     ],
   ),
   alert(

@@ -1,5 +1,6 @@
 /** Checks the programs that a node needs: an unrestricted Node.js, and nats-server. */
 import { findProgram } from '../../host/index.ts';
+import { NATS_VERSIONS } from '../../transport/index.ts';
 import { type Check, fail, ok, skipped, warn } from './check.ts';
 
 const NODE_MAJOR_MIN = 24;
@@ -38,7 +39,7 @@ export const programCheck: Check = {
     if (access) return skipped('not installed; the cluster already has a server');
     return warn(
       'nats-server is not installed; starting a cluster without --nats would download it first',
-      'Install it (apt-get install nats-server), or use a running server with --nats.',
+      `Install it (apt-get install nats-server), or use a running server with --nats. A cluster of NATS servers needs version ${NATS_VERSIONS.supported} or newer.`,
     );
   },
 };

@@ -1,5 +1,6 @@
-/** Checks the copies of the cluster's streams, and states what a power loss could cost. */
-import { readReplication } from '../../store/index.ts';
+/** Checks the copies of the cluster's streams and the servers that hold them, and states what a power loss could cost. */
+import { describeUnsafeServers, NATS_UPGRADE_ADVICE, readReplication } from '../../store/index.ts';
+import { NATS_VERSIONS, serversOlderThan } from '../../transport/index.ts';
 import { type Check, fail, ok, skipped, warn } from './check.ts';
 
 export const replicasCheck: Check = {
@@ -8,6 +9,9 @@ export const replicasCheck: Check = {
   run: async ({ nats, cluster }) => {
     if (!nats) return skipped('nothing to check');
     const replication = await readReplication(nats, cluster);
+    // A cluster without streams is about to replicate them.
+    const unsafe = replication ? replication.unsafe : await describeUnsafeServers(nats);
+    if (unsafe !== undefined) return fail(unsafe, `${NATS_UPGRADE_ADVICE}.`);
     if (!replication) return ok(`cluster ${cluster} has no streams yet`);
     const { configured, current, warnings, powerLoss } = replication;
     const copies = `${current} of ${configured ?? 'unknown'} in sync`;
@@ -26,6 +30,13 @@ export const replicasCheck: Check = {
       return warn(
         found,
         'Losing one NATS server loses data. Run three JetStream servers, and remove --replicas 1.',
+      );
+    const [old] =
+      configured === 1 ? [] : await serversOlderThan(nats.connection, NATS_VERSIONS.supported);
+    if (old)
+      return warn(
+        `${found}; nats-server ${old.version} at ${old.address} is not supported for replicated streams`,
+        `${NATS_UPGRADE_ADVICE}.`,
       );
     return ok(found);
   },

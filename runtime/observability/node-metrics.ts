@@ -101,6 +101,7 @@ async function clusterReadings({ place, isStateLost }: ObservedParts): Promise<r
   return [
     ['skein_shared_state_lost', isStateLost() ? 1 : 0],
     ['skein_nats_connected', place.isConnected() ? 1 : 0],
+    ['skein_nats_unsafe', replication?.unsafe === undefined ? 0 : 1],
     ...(['configured', 'current'] as const).flatMap((state): readonly Reading[] => {
       const copies = replication?.[state] ?? null;
       return copies === null ? [] : [['skein_stream_replicas', copies, { state }]];

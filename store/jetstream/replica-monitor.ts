@@ -13,6 +13,7 @@ import {
 import type { Nats } from '../../transport/index.ts';
 import { managerOf, type Replication, readReplication, streamNamesOf } from './replication.ts';
 import { DEFAULT_REPLICAS, findStream, scaleStream } from './streams.ts';
+import { describeUnsafeServers, NATS_UPGRADE_ADVICE } from './unsafe-servers.ts';
 
 export interface ReplicaMonitorOptions {
   /** Opens the monitor's own connection. */
@@ -43,6 +44,7 @@ export class ReplicaMonitor {
   #latest: Replication | null = null;
   #timer: TimerHandle | undefined;
   #hasWarned = false;
+  #hasLoggedUnsafe = false;
   #isClosed = false;
 
   constructor(options: ReplicaMonitorOptions) {
@@ -92,8 +94,18 @@ export class ReplicaMonitor {
         await this.#scale(nats, stream).catch((thrown: unknown) =>
           log.debug('stream replicas were not adjusted', { stream, reason: reasonOf(thrown) }),
         );
+    if (nats) await this.#logUnsafeServers(nats);
     if (nats) await this.#warnOfTooFewCopies(nats);
     if (!this.#isClosed) this.#timer = timers.after(SCALE_INTERVAL_MS, () => void this.#scaleAll());
+  }
+
+  async #logUnsafeServers(nats: Nats): Promise<void> {
+    const { cluster, log } = this.#options;
+    if (this.#hasLoggedUnsafe || !(await describeUnsafeServers(nats))) return;
+    const unsafe = (await readReplication(nats, cluster))?.unsafe;
+    if (unsafe === undefined) return;
+    this.#hasLoggedUnsafe = true;
+    log.error(`${unsafe}. ${NATS_UPGRADE_ADVICE}`);
   }
 
   async #warnOfTooFewCopies(nats: Nats): Promise<void> {

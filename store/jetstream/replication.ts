@@ -2,8 +2,9 @@
 import type { JetStreamManager, PeerInfo, StreamInfo } from '@nats-io/jetstream';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { BUCKETS, LIMITS, LOG_STREAMS, PACKAGES_BUCKET } from '../../contracts/index.ts';
-import type { Nats } from '../../transport/index.ts';
+import { isNatsOlder, NATS_VERSIONS, type Nats } from '../../transport/index.ts';
 import { findStream } from './streams.ts';
+import { describeUnsafeServers } from './unsafe-servers.ts';
 
 /** The copies of one JetStream stream. */
 export interface StreamCopies {
@@ -30,6 +31,8 @@ export interface Replication {
   readonly warnings: readonly string[];
   /** What a power loss could cost, in words. */
   readonly powerLoss: string;
+  /** Set if streams are replicated on servers that are too old for it. It names them. */
+  readonly unsafe?: string;
   readonly streams: readonly StreamCopies[];
 }
 
@@ -61,7 +64,10 @@ export async function readReplication(nats: Nats, cluster: string): Promise<Repl
   );
   const streams = (await Promise.all(asked)).flat();
   if (streams.length === 0) return null;
-  return replicationOf(streams, nats.connection.info?.version ?? 'unknown');
+  const replication = replicationOf(streams, nats.connection.info?.version ?? 'unknown');
+  const isReplicated = streams.some(({ configured }) => configured !== 1);
+  const unsafe = isReplicated ? await describeUnsafeServers(nats) : undefined;
+  return unsafe === undefined ? replication : { ...replication, unsafe };
 }
 
 /** Counts the copies of a stream as its leader reports them. */
@@ -127,12 +133,10 @@ function warningsOf(streams: readonly StreamCopies[]): readonly string[] {
  * server's `sync_interval`, so the version is all that a node can go by.
  */
 function powerLossOf(version: string, copies: number): string {
-  const [major = 0, minor = 0] = version.split('.').map(Number);
   const event =
     copies > 1 ? 'a power loss on several NATS servers at once' : 'a power loss on one NATS server';
-  const remedy =
-    major > 2 || (major === 2 && minor >= 10)
-      ? `, unless sync_interval is set; nats-server ${version} does not show that setting to clients`
-      : `; nats-server ${version} cannot sync more often, but 2.10 has sync_interval`;
+  const remedy = isNatsOlder(version, NATS_VERSIONS.syncInterval)
+    ? `; nats-server ${version} cannot sync more often, but 2.10 has sync_interval`
+    : `, unless sync_interval is set; nats-server ${version} does not show that setting to clients`;
   return `${event} can lose up to 2 minutes of acknowledged writes${remedy}`;
 }

@@ -169,6 +169,7 @@ it('the members that a node without NATS cannot reach do not count as dead', () 
   ));
 
 it.each<[string, Series, Expected]>([
+  ['SkeinNatsUnsafe', { skein_nats_unsafe: '0x5 1x5' }, { 4: [], 8: ['SkeinNatsUnsafe'] }],
   ['SkeinNoNodeReports', { skein_ready: '1x5 stale' }, { 8: [], 12: ['SkeinNoNodeReports'] }],
   [
     'SkeinStartFailed',

@@ -191,6 +191,12 @@ it('names --alerts-to when a test notification has no channel', async () => {
   });
 });
 
+it('alerts about an unsafe NATS version', () => {
+  expect(names(ofCluster({ unsafeNats: 'nats-server 2.9.10' }))).toEqual([
+    'NATS version is unsafe',
+  ]);
+});
+
 it('alerts about partitions without an owner', () => {
   expect(names(ofCluster({ unowned: 0, replicaWarnings: [] }))).toEqual([]);
   expect(names(ofCluster({ replicaWarnings: ['n2 is offline'] }))).toEqual([
