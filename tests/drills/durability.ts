@@ -1,13 +1,14 @@
 /**
  * `npm run drill -- durability`: Checks that a cluster loses no acknowledged run and repeats no
  * effect. Clients send keyed payments with duplicates to three nodes on three nats-servers, while
- * nodes are killed, wiped and paused and one nats-server at a time is killed. Only the logs of the
- * clients and of the payment service are checked.
+ * nodes are killed, wiped and paused, and one nats-server at a time is killed or partitioned. Only
+ * the logs of the clients and of the payment service are checked.
  *
  *     --for=10m       the duration of the load
  *     --seed=1        decides the faults and the requests, but not their interleaving
  *     --rate=5        new keys per second
- *     --faults=LIST   some of kill,wipe,pause,kill-nats, or none (default: all)
+ *     --faults=LIST   some of kill,wipe,pause,kill-nats,lose-machine,crash-after-trim,
+ *                     partition-nats, or none (default: all)
  *     --settle=60s    how long runs have to finish after the load
  *     --bug=WORD      runs a copy of the sources with a bug of durability/bugs.ts
  *     --json          prints the report as JSON
@@ -69,9 +70,9 @@ function printReport({ summary, violations, crashes, kept }: DrillReport): void 
     const counts = Object.entries(value).map(([what, count]) => `${what}: ${count}`);
     write(`${name.padEnd(18)} ${typeof value === 'number' ? value : counts.join(', ') || 'none'}`);
   }
-  write('\n      at  fault         longest wait for an acknowledgement, and for a payment');
+  write('\n      at  fault                longest wait for an acknowledgement, and for a payment');
   for (const { atMs, kind, target, acknowledgementMs, progressMs } of stalls) {
-    const fault = `${kind} ${target}`.padEnd(12);
+    const fault = `${kind} ${target}`.padEnd(19);
     write(`${seconds(atMs)}  ${fault}  ${seconds(acknowledgementMs)}  ${seconds(progressMs)}`);
   }
   write('');

@@ -5,7 +5,7 @@
  *
  *     --accounts=100000   each makes at least one transfer
  *     --seconds=240       the period over which the faults are spread, one every 15 s
- *     --faults=LIST       some of kill,wipe,pause,kill-nats (default: all)
+ *     --faults=LIST       some faults of the durability drill (default: kill,wipe,pause,kill-nats)
  *     --seed=1            decides the faults and the transfers, but not their interleaving
  *
  * Exits with 1 and keeps the nodes' logs if a balance is wrong.
@@ -18,7 +18,8 @@ import { parseArgs } from 'node:util';
 import { root } from '../../scripts/run.ts';
 import { startNatsCluster } from '../support/nats-cluster.ts';
 import { freePort } from '../support/ports.ts';
-import { CLUSTER_SIZE, FAULT_KINDS, injectFaults, scheduleFaults } from './durability/faults.ts';
+import { CLUSTER_SIZE, FAULT_KINDS, PROCESS_FAULTS, scheduleFaults } from './durability/faults.ts';
+import { injectFaults } from './durability/injector.ts';
 import { DrillNode } from './durability/nodes.ts';
 import { formCluster } from './durability/scenario.ts';
 import { Bank } from './transfers/bank.ts';
@@ -27,7 +28,7 @@ const { values } = parseArgs({
   options: {
     accounts: { type: 'string', default: '100000' },
     seconds: { type: 'string', default: '240' },
-    faults: { type: 'string', default: FAULT_KINDS.join() },
+    faults: { type: 'string', default: PROCESS_FAULTS.join() },
     seed: { type: 'string', default: '1' },
   },
 });
@@ -42,7 +43,7 @@ const folder = mkdtempSync(join(tmpdir(), 'skein-transfers-'));
 const skill = join(import.meta.dirname, 'transfers/account.ts');
 const crashes: string[] = [];
 const onCrash = (what: string): void => void crashes.push(what);
-const nats = await startNatsCluster(CLUSTER_SIZE);
+const nats = await startNatsCluster(CLUSTER_SIZE, { isPartitionable: true });
 const nodes: DrillNode[] = [];
 for (let at = 1; at <= CLUSTER_SIZE; at++) {
   const port = await freePort();

@@ -14,4 +14,16 @@ export const DURABILITY_BUGS: readonly Mutant[] = [
     from: 'return this.#failed(call, interruptedExecution(call), before.hasReached !== false);',
     to: 'return this.#attempt(call);',
   },
+  {
+    name: 'a trim purges on every server (needs nats-server 2.9.17 or older)',
+    file: 'store/jetstream/purge.ts',
+    from: 'if (!connection.info?.cluster) return true;',
+    to: 'if (connection) return true;',
+  },
+  {
+    name: 'an uncommitted chunk counts as stored (needs nats-server 2.11 or newer)',
+    file: 'store/log/log-objects.ts',
+    from: 'if (written.ok) return success(undefined);',
+    to: 'if (written.ok || /in flight/.test(written.error.message)) return success(undefined);',
+  },
 ];

@@ -1,6 +1,9 @@
 /** The clients of the drill. They use only the HTTP API, and record every answer. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { seededRandom } from '../../../chaos/environment/index.ts';
+import { partitionOf } from '../../../cluster/partitions/partition-keys.ts';
+import { LIMITS } from '../../../contracts/index.ts';
+import { runIdForKey } from '../../../runs/index.ts';
 import {
   type Answer,
   DETAILS,
@@ -12,7 +15,7 @@ import {
   type Recorder,
   type RunView,
 } from './history.ts';
-import type { DrillNode } from './nodes.ts';
+import { type DrillNode, TENANT } from './nodes.ts';
 import { planFor } from './payments.ts';
 
 export interface ClientOptions {
@@ -29,7 +32,10 @@ const RETRY_MS = 250;
 const LEAST_READS = 3;
 const READERS = 4;
 const LATE_DUPLICATE_MS = 15_000;
-const SHARE = { multiStep: 0.4, concurrentDuplicates: 0.3, lateDuplicate: 0.4 };
+const SHARE = { multiStep: 0.4, concurrentDuplicates: 0.3, lateDuplicate: 0.4, large: 0.3 };
+/** A value of the first size is an object in the data stream. One of the second stays in the log. */
+const LARGE_BYTES = 100_000;
+const INLINE_BYTES = 30_000;
 
 interface DetailBody {
   readonly calls?: readonly unknown[];
@@ -62,11 +68,27 @@ export class Clients {
 
   /** Submits a new key in the background. The seed and the key's number decide how. */
   order(): void {
-    const key = `order-${this.#pending.length + 1}`;
+    this.#order(`order-${this.#pending.length + 1}`, (roll) =>
+      roll < SHARE.large ? LARGE_BYTES : 0,
+    );
+  }
+
+  /** Submits a key of the first partition, with statements that are stored in its log. */
+  orderInOnePartition(): void {
+    for (let suffix = 0; ; suffix++) {
+      const key = `bulky-${this.#pending.length + 1}-${suffix}`;
+      if (partitionOf(runIdForKey(TENANT, key), LIMITS.partitions) > 0) continue;
+      this.#order(key, () => INLINE_BYTES);
+      return;
+    }
+  }
+
+  #order(key: string, statementBytesOf: (roll: number) => number): void {
     const { next } = seededRandom(`durability/${this.#options.seed}/${key}`);
     const steps = next() < SHARE.multiStep ? ['deposit', 'balance', 'tip'] : ['total'];
     const sleepMs = 200 + Math.floor(next() * 1_300);
-    const order: Order = { type: 'order', atMs: nowMs(), key, steps, sleepMs };
+    const statementBytes = statementBytesOf(next());
+    const order: Order = { type: 'order', atMs: nowMs(), key, steps, sleepMs, statementBytes };
     this.#options.record(order);
 
     const { length } = this.#options.nodes;

@@ -1,16 +1,16 @@
-/** The seeded fault schedule, and its execution against nodes and nats-servers. */
-import { setTimeout as delay } from 'node:timers/promises';
+/** The seeded schedule of faults. */
 import { seededRandom } from '../../../chaos/environment/index.ts';
-import type { NatsCluster } from '../../support/nats-cluster.ts';
-import { nowMs, type Recorder } from './history.ts';
-import type { DrillNode } from './nodes.ts';
 
-export const FAULT_KINDS = ['kill', 'wipe', 'pause', 'kill-nats'] as const;
+/** Faults of one process. */
+export const PROCESS_FAULTS = ['kill', 'wipe', 'pause', 'kill-nats'] as const;
+/** Faults of the server that leads a stream. Each also costs the node on that server its disk. */
+export const STORAGE_FAULTS = ['lose-machine', 'crash-after-trim', 'partition-nats'] as const;
+export const FAULT_KINDS = [...PROCESS_FAULTS, ...STORAGE_FAULTS] as const;
 export type FaultKind = (typeof FAULT_KINDS)[number];
 
 export interface Fault {
   readonly kind: FaultKind;
-  /** The index of the node or the nats-server. */
+  /** The index of the node or the nats-server. A storage fault ignores it. */
   readonly target: number;
   /** The earliest start, from the start of the load. */
   readonly atMs: number;
@@ -21,9 +21,12 @@ export interface Fault {
 }
 
 export const CLUSTER_SIZE = 3;
+/** The time between the starts of two faults, unless the first takes longer. */
 const PERIOD_MS = 15_000;
 /** A pause of this length outlasts a lease, so the node wakes up as a former owner. */
 const LONG_PAUSE_MS = 8_000;
+/** A storage fault outlasts an election, and the failover after it. */
+const STORAGE_FAULT_MS = 15_000;
 
 /**
  * Returns rounds that each contain every kind once, in random order. The outages of the first round
@@ -45,74 +48,13 @@ export function scheduleFaults(
     const briefMs = kind === 'pause' ? LONG_PAUSE_MS : 1_000 + next() * 2_000;
     const mayOverlap = !isFirstRound && kind === 'kill-nats' && next() < 0.5;
     const variedMs = (mayOverlap ? PERIOD_MS : 500) + next() * 12_000;
+    const downMs = Math.round(isFirstRound ? briefMs : variedMs);
     return {
       kind,
       target: Math.floor(next() * CLUSTER_SIZE),
       atMs: Math.round(((at + 0.4) * forMs) / count),
-      downMs: Math.round(isFirstRound ? briefMs : variedMs),
+      downMs: STORAGE_FAULTS.some((each) => each === kind) ? STORAGE_FAULT_MS : downMs,
       mayOverlap,
     };
   });
-}
-
-export interface Targets {
-  readonly nodes: readonly DrillNode[];
-  readonly nats: NatsCluster;
-  readonly record: Recorder;
-  readonly print: (line: string) => void;
-  readonly signal: AbortSignal;
-}
-
-/** Injects the faults and repairs each. At most one node and one nats-server are down at a time. */
-export async function injectFaults(schedule: readonly Fault[], targets: Targets): Promise<void> {
-  const { nodes, nats, record, print, signal } = targets;
-  const wait = (ms: number): Promise<void> => delay(ms, undefined, { signal });
-  const startMs = nowMs();
-  let downServer: number | undefined;
-  let replacements = 0;
-  /** Each node has its own nats-server, and needs a live one to start. */
-  const urlFor = (at: number): string =>
-    nats.urls[at === downServer ? (at + 1) % CLUSTER_SIZE : at] as string;
-
-  const inject = async ({ kind, target, downMs }: Fault): Promise<void> => {
-    const node = nodes[target] as DrillNode;
-    const name = kind === 'kill-nats' ? `s${target + 1}` : node.name;
-    record({ type: 'fault', atMs: nowMs(), kind, target: name });
-    print(`${kind} ${name} for ${downMs} ms`);
-    if (kind === 'kill-nats') {
-      downServer = target;
-      await nats.kill(target);
-      await wait(downMs);
-      await nats.restart(target);
-      downServer = undefined;
-    } else if (kind === 'pause') {
-      node.signal('SIGSTOP');
-      await wait(downMs);
-      node.signal('SIGCONT');
-    } else if (kind === 'kill') {
-      await node.kill();
-      await wait(downMs);
-      await node.start(urlFor(target));
-    } else {
-      await node.wipe();
-      const survivor = nodes[(target + 1) % CLUSTER_SIZE] as DrillNode;
-      const inviting = survivor.invite(`${name}-replacement-${++replacements}`);
-      const [invitation] = await Promise.all([inviting, node.provision(), wait(downMs)]);
-      await node.start(urlFor(target), invitation);
-    }
-    print(`${name} is back`);
-  };
-
-  let overlapping: Promise<void> | undefined;
-  for (const fault of schedule) {
-    await wait(Math.max(0, startMs + fault.atMs - nowMs()));
-    if (fault.kind === 'kill-nats') await overlapping;
-    const injected = inject(fault);
-    if (fault.mayOverlap) {
-      overlapping = injected;
-      // A failure is thrown where the promise is awaited.
-      injected.catch(() => undefined);
-    } else await injected;
-  }
-  await overlapping;
 }

@@ -12,6 +12,8 @@ export interface Order {
   readonly steps: readonly string[];
   /** How long the workflow sleeps between two payments. */
   readonly sleepMs: number;
+  /** The length of the statement that each payment returns. */
+  readonly statementBytes?: number;
 }
 
 export interface RunView {

@@ -24,7 +24,7 @@ export interface NodeOptions {
   readonly onCrash: (what: string) => void;
 }
 
-const TENANT = 'shop';
+export const TENANT = 'shop';
 const READY_WITHIN_MS = 120_000;
 
 export class DrillNode {
