@@ -381,6 +381,7 @@ export class SimulatedNode {
         ports: portsFor('runs'),
         isQuiet,
         maySleep,
+        hasLargeValues: !terms.lease.isStateForgetful,
       });
     if (!hasCluster) return;
     const { isTroubled } = terms;

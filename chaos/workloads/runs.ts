@@ -24,6 +24,8 @@ export interface RunWorkloadOptions {
   readonly emit: (fact: Fact) => void;
   readonly isQuiet: () => boolean;
   readonly maySleep: boolean;
+  /** Whether runs with a key have a large output. Nodes do not restore one that the server has lost. */
+  readonly hasLargeValues: boolean;
 }
 
 const EVERY_MS = 1_200;
@@ -38,12 +40,16 @@ export const BATCH_EVENTS = 3;
 /** The label that names the request of a run: its idempotency key, if it has one. */
 export const CLIENT_LABEL = 'client';
 const SIGNAL = 'go';
+/** This output is too large for a partition's log, and is stored as an object. */
+const LARGE_OUTPUT = '.'.repeat(33 * 1024);
 
 /** Returns the client that a payment was made for. */
 export const clientOfPayment = (payment: string): string => payment.split(' step ')[0] as string;
 
-const describeOutcome = (outcome: StructuredOutcome): string =>
-  outcome.ok ? canonicalJson(outcome.value) : outcome.error.code;
+function describeOutcome(outcome: StructuredOutcome): string {
+  if (!outcome.ok) return outcome.error.code;
+  return outcome.value === LARGE_OUTPUT ? 'the large output' : canonicalJson(outcome.value);
+}
 
 export class RunWorkload {
   readonly #options: RunWorkloadOptions;
@@ -64,7 +70,16 @@ export class RunWorkload {
   /** Executes the run of an idempotency key, which pays twice. It may wait for a signal in between. */
   async submit(key: string, waits: boolean): Promise<void> {
     const pause = waits ? { pause: 'signal' as const } : {};
-    await this.#execute({ skill: 'pay', input: null, wanted: 200, times: 2, key, ...pause });
+    const large = this.#options.hasLargeValues && { wanted: LARGE_OUTPUT, output: LARGE_OUTPUT };
+    await this.#execute({
+      skill: 'pay',
+      input: null,
+      wanted: 200,
+      times: 2,
+      key,
+      ...pause,
+      ...large,
+    });
   }
 
   /** Signals the run of an idempotency key. Every signal for one run has the same key. */
@@ -133,7 +148,7 @@ export class RunWorkload {
         needs: ['s0'],
         retry: NO_RETRY,
       });
-    const output = `\${steps.s${times - 1}}`;
+    const output = spec.output ?? `\${steps.s${times - 1}}`;
     const plan = { plan: skill, steps, output, grants: GRANTS, budget: { wallMs: RUN_WALL_MS } };
     this.#active++;
     emit({ kind: 'run began', run });
@@ -187,6 +202,8 @@ interface RunSpec {
   readonly skill: SimulatedSkillName;
   readonly input: Json;
   readonly wanted?: Json;
+  /** Replaces the result of the last step as the run's output. */
+  readonly output?: string;
   readonly times?: number;
   readonly verify?: boolean;
   /** The skill with which the run waits after its first step. */

@@ -8,7 +8,7 @@
  *     --seed=1        decides the faults and the requests, but not their interleaving
  *     --rate=5        new keys per second
  *     --faults=LIST   some of kill,wipe,pause,kill-nats,lose-machine,crash-after-trim,
- *                     partition-nats, or none (default: all)
+ *                     partition-nats,partition-crash, or none (default: all)
  *     --settle=60s    how long runs have to finish after the load
  *     --bug=WORD      runs a copy of the sources with a bug of durability/bugs.ts
  *     --json          prints the report as JSON

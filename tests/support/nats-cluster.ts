@@ -23,6 +23,8 @@ export interface NatsCluster {
   readonly isolate: (at: number) => () => void;
   /** Returns the server that leads a stream, waiting for an election. */
   readonly leaderOf: (stream: string) => Promise<number>;
+  /** Makes the leaders of a stream step down until a given server leads it. */
+  readonly moveLeader: (stream: string, to: number) => Promise<void>;
   /** Returns how many messages each server's own replica of a stream holds. */
   readonly messagesIn: (stream: string) => Promise<readonly (number | undefined)[]>;
   /** Waits until JetStream can place a stream on every running server. */
@@ -90,6 +92,16 @@ export async function startNatsCluster(
   const urls = ports.map((port) => `nats://127.0.0.1:${port}`);
   const replicasOf = (stream: string) =>
     Promise.all(monitorPorts.map((port) => replicaAt(port, stream).catch(() => undefined)));
+  const leaderOf = async (stream: string): Promise<number> => {
+    let leader = -1;
+    const isElected = async (): Promise<boolean> => {
+      const replicas = await replicasOf(stream);
+      leader = replicas.findIndex((each, at) => each?.cluster?.leader === `s${at}`);
+      return leader >= 0;
+    };
+    await until(`${stream} has a leader`, isElected, 60_000);
+    return leader;
+  };
   return {
     urls,
     kill,
@@ -101,15 +113,11 @@ export async function startNatsCluster(
       if (!proxies) throw new Error('isolate needs the option isPartitionable');
       return proxies.isolate(at);
     },
-    leaderOf: async (stream) => {
-      let leader = -1;
-      const isElected = async (): Promise<boolean> => {
-        const replicas = await replicasOf(stream);
-        leader = replicas.findIndex((replica, at) => replica?.cluster?.leader === `s${at}`);
-        return leader >= 0;
-      };
-      await until(`${stream} has a leader`, isElected, 60_000);
-      return leader;
+    leaderOf,
+    moveLeader: async (stream, to) => {
+      await using connection = await connect({ servers: urls });
+      while ((await leaderOf(stream)) !== to)
+        await connection.request(`$JS.API.STREAM.LEADER.STEPDOWN.${stream}`).catch(() => undefined);
     },
     messagesIn: async (stream) => (await replicasOf(stream)).map((each) => each?.state.messages),
     ready: () => untilPlaceable(urls.filter((_, at) => running[at])),

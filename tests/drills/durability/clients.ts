@@ -34,7 +34,7 @@ const READERS = 4;
 const LATE_DUPLICATE_MS = 15_000;
 const SHARE = { multiStep: 0.4, concurrentDuplicates: 0.3, lateDuplicate: 0.4, large: 0.3 };
 /** A value of the first size is an object in the data stream. One of the second stays in the log. */
-const LARGE_BYTES = 100_000;
+const LARGE_BYTES = 70_000;
 const INLINE_BYTES = 30_000;
 
 interface DetailBody {

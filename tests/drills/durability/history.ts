@@ -12,7 +12,7 @@ export interface Order {
   readonly steps: readonly string[];
   /** How long the workflow sleeps between two payments. */
   readonly sleepMs: number;
-  /** The length of the statement that each payment returns. */
+  /** The length of the statement in the input and in the output of each payment. */
   readonly statementBytes?: number;
 }
 

@@ -17,15 +17,20 @@ export interface Targets {
   readonly signal: AbortSignal;
 }
 
+const LEASE_STREAM = 'KV_SKEIN_default_RUNS';
+const LOG_STREAM = 'SKEIN_default_LOG';
+const DATA_STREAM = 'SKEIN_default_DATA';
 /** These faults choose the leader of a stream as their target. */
 const LED_STREAMS: Partial<Record<FaultKind, string>> = {
-  'lose-machine': 'KV_SKEIN_default_RUNS',
-  'crash-after-trim': 'SKEIN_default_LOG',
-  'partition-nats': 'SKEIN_default_DATA',
+  'lose-machine': LEASE_STREAM,
+  'crash-after-trim': LOG_STREAM,
+  'partition-nats': DATA_STREAM,
+  'partition-crash': DATA_STREAM,
 };
-const LOG_STREAM = LED_STREAMS['crash-after-trim'] as string;
 const TRIM_WITHIN_MS = 120_000;
 const LENGTHEN_EVERY_MS = 200;
+/** This outlasts a write's timeout and its retry, but not an election. */
+const BRIEF_PARTITION_MS = 4_000;
 /** The node gets this long to finish the runs that the partition held up, before it loses its copy. */
 const AFTER_PARTITION_MS = 5_000;
 
@@ -66,6 +71,8 @@ class Injector {
     if (stream) await nats.ready();
     if (kind === 'crash-after-trim') await this.#untilTrimmed();
     const at = stream ? await nats.leaderOf(stream) : target;
+    // Its node then keeps its partitions for as long as the leases have no leader.
+    if (stream === DATA_STREAM) await nats.moveLeader(LEASE_STREAM, at);
     const node = nodes[at] as DrillNode;
     const name = kind === 'kill-nats' || stream ? `s${at + 1}` : node.name;
     record({ type: 'fault', atMs: nowMs(), kind, target: name });
@@ -96,14 +103,13 @@ class Injector {
         await this.#loseMachine(at, downMs);
       },
       // The server still accepts its own node's writes, which the next leader never gets.
-      'partition-nats': async () => {
-        const heal = nats.isolate(at);
-        await this.wait(downMs).finally(heal);
-        await nats.ready();
-        await this.wait(AFTER_PARTITION_MS);
-        await node.wipe();
-        await this.#replace(at, 0);
-      },
+      'partition-nats': () => this.#partition(at, () => this.wait(downMs)),
+      // The node moves to another server before its lease expires, and relies on what it was told.
+      'partition-crash': () =>
+        this.#partition(at, async () => {
+          await this.wait(BRIEF_PARTITION_MS);
+          await this.#killServer(at, downMs);
+        }),
     };
     await faults[kind]();
     print(`${name} is back`);
@@ -127,6 +133,16 @@ class Injector {
   async #loseMachine(at: number, downMs: number): Promise<void> {
     await Promise.all([this.#targets.nodes[at]?.wipe(), this.#killServer(at, downMs)]);
     await this.#targets.nats.ready();
+    await this.#replace(at, 0);
+  }
+
+  async #partition(at: number, during: () => Promise<void>): Promise<void> {
+    const { nats, nodes } = this.#targets;
+    const heal = nats.isolate(at);
+    await during().finally(heal);
+    await nats.ready();
+    await this.wait(AFTER_PARTITION_MS);
+    await nodes[at]?.wipe();
     await this.#replace(at, 0);
   }
 

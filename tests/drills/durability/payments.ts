@@ -39,17 +39,17 @@ export function writePaySkill(folder: string, host: string): void {
   const manifest = {
     name: 'pay',
     version: '1.0.0',
-    description: 'Makes a payment, and returns its ID with a statement of the given length.',
+    description: 'Makes a payment, and returns its ID with the given statement.',
     input: { type: 'object' },
     output: { type: 'object' },
     capabilities: { http: { hosts: [host], methods: ['POST'] } },
     resources: { cpuMs: 5_000 },
     effects: 'once',
   };
-  const source = `export default async ({ key, step, statementBytes }, ctx) => {
+  const source = `export default async ({ key, step, statement }, ctx) => {
   const url = 'http://${host}/' + key + '/' + step;
   const { body: id } = await ctx.http.request({ url, method: 'POST', timeoutMs: 25000 });
-  return { id, statement: id.padEnd(statementBytes, '.') };
+  return { id, statement };
 };
 `;
   mkdirSync(folder, { recursive: true });
@@ -59,11 +59,12 @@ export function writePaySkill(folder: string, host: string): void {
 
 /** Returns a plan that makes the order's payments in sequence, with a sleep between them. */
 export function planFor({ key, steps, sleepMs, statementBytes = 0 }: Order, host: string): object {
+  const statement = key.padEnd(statementBytes, '.');
   return {
     plan: 'payments',
     grants: grantsFor(host),
     steps: steps.flatMap((step, at) => {
-      const pay = { id: step, skill: 'pay', input: { key, step, statementBytes } };
+      const pay = { id: step, skill: 'pay', input: { key, step, statement } };
       if (at === 0) return [pay];
       const id = `before_${step}`;
       const sleep = { id, skill: 'sleep', input: { for: `${sleepMs}ms` }, needs: [steps[at - 1]] };

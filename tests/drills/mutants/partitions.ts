@@ -10,6 +10,13 @@ const BUGS: readonly Mutant[] = [
     profile: 'late-writes',
   },
   {
+    name: 'a chunk that is still in flight counts as stored',
+    file: 'store/log/log-objects.ts',
+    from: 'if (written.ok) return success(undefined);',
+    to: 'if (written.ok || /in flight/.test(written.error.message)) return success(undefined);',
+    profile: 'lost-quorum',
+  },
+  {
     name: 'a write is acknowledged before the log confirms it',
     file: 'cluster/partitions/partition.ts',
     from: 'this.#queue.push({ write, text: encodeWrite(write), done });',
