@@ -38,6 +38,10 @@ export const NODE_ERRORS = {
       `the cluster's storage is full (${d.usage}), and the rest is reserved for runs that have started. Raise --cluster-storage, or shorten --keep-runs and --keep-failed-runs`,
     "The cluster's storage in NATS is full. Once the operator has made room, retry with the same idempotency key.",
   ),
+  POLICY_MISMATCH: nodeUnavailable<{ node: string; owner: string; reason: string }>(
+    (d) => `${d.node} did not pass the request to ${d.owner}, which owns its run: ${d.reason}`,
+    'Give the nodes the same policy, approvers and secrets, or finish their upgrade; `skein status` lists the differences. Then retry with the same idempotency key. A new run without a key starts on the node that is asked.',
+  ),
   PARTITION_MOVED: nodeUnavailable<{ partition: number }>(
     (d) => `partition ${d.partition} is moving to another node`,
     'Retry in a moment. Nodes normally retry by themselves; if this persists, check `skein status` for a node that keeps restarting.',

@@ -5,9 +5,11 @@ export {
   DIFFERENCE_ADVICE,
   describeDifference,
   describeDifferences,
+  LIMITS_RULE,
   type RuleDifference,
   secretRule,
 } from './cluster/access-rules.ts';
+export type { RuleSources } from './cluster/cluster-rules.ts';
 export type { ClusterRuns } from './cluster/cluster-runs.ts';
 export type { RunQuery } from './cluster/merge-results.ts';
 export {

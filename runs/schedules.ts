@@ -381,21 +381,22 @@ function scheduleActor({ schedules, node, isRemoved = () => true }: ScheduledPar
   };
   /**
    * Starts the run of one occurrence exactly once. Its ID is derived from the time, so a run that
-   * has already started is found.
+   * has already started is found. Returns why the run did not start.
    */
   const begin = async (
     stored: ScheduleState,
     { request }: Schedule,
     atMs: number,
     key: string,
-  ): Promise<void> => {
+  ): Promise<SkeinError | undefined> => {
     const runId = `run-${hash('sha256', `${key} ${atMs}`).slice(0, 16)}` as RunId;
     const isBegun = (await stateOf({ runId, atMs }, node)) !== undefined;
     const error = isBegun ? undefined : await beginRun({ ...request, runId }, node);
-    // Throwing makes the reminder fire again.
-    if (error?.retryable) throw new SkeinException(error);
+    // Throwing makes the reminder fire again. A mismatch can last, so the operator must see it.
+    if (error?.retryable && error.code !== 'POLICY_MISMATCH') throw new SkeinException(error);
     stored.error = error?.message ?? null;
     if (!error) stored.last = { runId, atMs };
+    return error;
   };
   const isBusy = async ({ last }: ScheduleState): Promise<boolean> => {
     const state = last && (await stateOf(last, node));
@@ -452,7 +453,10 @@ function scheduleActor({ schedules, node, isRemoved = () => true }: ScheduledPar
           overlap !== 'allow' && !stored.isPaused && !isMissed && (await isBusy(stored));
         if (mustWait && overlap === 'wait') return ctx.remind('due', { afterMs: WAIT_MS });
         if (isMissed || mustWait) stored.skipped++;
-        else if (!stored.isPaused) await begin(stored, schedule, atMs, ctx.key);
+        else if (!stored.isPaused) {
+          const error = await begin(stored, schedule, atMs, ctx.key);
+          if (error?.retryable) return ctx.remind('due', { afterMs: WAIT_MS });
+        }
         setNext(stored, schedule, ctx);
       },
     },

@@ -43,7 +43,7 @@ import { FeatureHost } from './features/feature-host.ts';
 import type { NodeEndpoints } from './node-endpoints.ts';
 import { deduplicateSpans, startTraces, type Trace } from './observability/node-traces.ts';
 import { countRuns } from './observability/run-metrics.ts';
-import { accessRulesOf } from './policy/access-rules.ts';
+import { ruleSourcesOf } from './policy/access-rules.ts';
 import type { ActorBrowser } from './queries/actor-browser.ts';
 import { answerQuery } from './queries/answer-query.ts';
 import type { Query, QueryAnswers } from './queries/query.ts';
@@ -452,10 +452,7 @@ export class NodeParts {
         ),
       standingOf: (node) => this.membership?.standingOf(node) ?? 'unreachable',
       isOwn: (node) => operatorOf(node) === OWN_OPERATOR,
-      rules: {
-        own: () => accessRulesOf(this.services.rules, this.services.effects.secrets),
-        nameOf: (id) => this.#node.members.names().find(({ node }) => node === id)?.name ?? id,
-      },
+      rules: ruleSourcesOf(this.services, options.policy, () => this.#node.members),
       onIsolated: () => void this.virtual?.actors.halt(ISOLATED_ERROR),
     });
     this.admission.onDrain(() => partitioned.handedOver());

@@ -19,6 +19,11 @@ export interface RuleDifference {
 export const DIFFERENCE_ADVICE =
   'Give these nodes the same policy, approvers and secrets; `skein config` on a node shows which files it keeps';
 
+/** The rules that decide on each action. */
+export const POLICY_RULES: readonly string[] = ['policy', 'approvers'];
+/** The rule for the grants in a node's resource limits and in those of one tenant. It is compared only for a run. */
+export const LIMITS_RULE = 'grants in limits';
+
 const SECRET = 'secret ';
 
 /** Returns the name of the rule for a secret. */

@@ -20,6 +20,7 @@ import { isTransient, type RunEvent } from '../history/events.ts';
 import { type RunTotals, sumBuckets } from '../history/run-statistics.ts';
 import type { RunSummary } from '../history/run-summary.ts';
 import { runIdOf } from '../history/run-table.ts';
+import type { ClusterRules, RuleScope } from './cluster-rules.ts';
 import type { ForwardedRuns } from './forwarded-run.ts';
 import { newestLines, newestRuns, type RunQuery, sumCounts } from './merge-results.ts';
 import {
@@ -52,6 +53,7 @@ export interface ClusterRunsParts {
   readonly calls: PeerCalls;
   readonly owned: OwnedRuns;
   readonly forwarded: ForwardedRuns;
+  readonly rules: ClusterRules;
   /** Returns the other nodes that may be running. */
   readonly others: () => readonly NodeId[];
   readonly fullStorage: () => SkeinError | undefined;
@@ -89,7 +91,7 @@ export class ClusterRuns implements RunControl {
     onEvent: OnEvent,
     left: AbortSignal | undefined,
   ): Promise<Result<StructuredOutcome>> {
-    const { owned, forwarded, system } = this.#parts;
+    const { owned, forwarded, rules, system } = this.#parts;
     const { promise: starting, resolve } = Promise.withResolvers<void>();
     const acknowledge = (): void => {
       if (this.#starting.delete(starting)) resolve();
@@ -106,6 +108,8 @@ export class ClusterRuns implements RunControl {
         const wasSent = isRepeat;
         isRepeat = true;
         if (owner === system.node) return owned.start(run, wasSent, deliver, detach);
+        const refused = await rules.refusal(owner, rules.scopeOf(run.definition));
+        if (refused) return refused;
         const packed = await forwarded.pack(run);
         if (!packed.ok) return packed;
         return this.#subscribe(
@@ -135,8 +139,9 @@ export class ClusterRuns implements RunControl {
   readonly cancel: RunControl['cancel'] = (id, by) => this.#steer('cancel', id, [by]);
   readonly pause: RunControl['pause'] = (id, by) => this.#steer('pause', id, [by]);
   readonly goOn: RunControl['goOn'] = (id) => this.#steer('goOn', id, []);
-  readonly retry: RunControl['retry'] = (id, how) => this.#steer('retry', id, [how]);
-  readonly fork: RunControl['fork'] = (id, how) => this.#steer('fork', id, [how]);
+  readonly retry: RunControl['retry'] = (id, how) => this.#steer('retry', id, [how], { rules: [] });
+  readonly fork: RunControl['fork'] = (id, how) =>
+    this.#steer('fork', id, [how], { rules: how.target ? 'all' : [] });
   readonly upgrade: RunControl['upgrade'] = (id, how) => this.#steer('upgrade', id, [how]);
   readonly query: RunControl['query'] = (id, name, input = null) =>
     this.#steer('query', id, [name, input]);
@@ -254,17 +259,22 @@ export class ClusterRuns implements RunControl {
     return run ? success(run) : failure('RUN_NOT_FOUND', { runId: id });
   }
 
+  /** `scope` is set for an operation that starts work, which the owner's rules then decide on. */
   async #steer<T>(
     operation: ControlOperation,
     id: string,
     args: readonly unknown[],
+    scope?: RuleScope,
   ): Promise<Result<T>> {
-    const { router, calls, fullStorage } = this.#parts;
+    const { router, calls, rules, fullStorage } = this.#parts;
     const run = await this.#locate(id);
     if (!run.ok) return run;
+    const request = { operation, run: run.value, args };
     const result = await router.atOwner({
       key: run.value,
-      send: (owner) => calls.call<T>(owner, 'steer', { operation, run: run.value, args }, OWNER_MS),
+      send: async (owner) =>
+        (scope && (await rules.refusal(owner, scope))) ??
+        calls.call<T>(owner, 'steer', request, OWNER_MS),
       isRepeatable: operation === 'signal' || isReadOnly(operation),
       isWriting: () => !isReadOnly(operation),
     });

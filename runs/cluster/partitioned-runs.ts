@@ -217,13 +217,20 @@ export class PartitionedRuns {
       system,
       peerMethods({ owned, subscriptions, forwarded, approvals, query, isOwn, rules: sources.own }),
     );
-    const rules = new ClusterRules({ node: system.node, calls, sources, others });
+    const rules = new ClusterRules({
+      node: system.node,
+      calls,
+      timers: ports.timers,
+      sources,
+      others,
+    });
     const cluster = new ClusterRuns({
       system,
       router,
       calls,
       owned,
       forwarded,
+      rules,
       others,
       fullStorage: () => this.fullStorage(),
     });

@@ -6,12 +6,13 @@ import {
   type RunId,
   type StructuredOutcome,
   success,
+  type TenantId,
 } from '../../contracts/index.ts';
 import type { Vote } from '../../sandbox/index.ts';
 import type { NodeApprovals } from '../engine/approvals.ts';
 import type { RevokedAnswer } from '../engine/run-controller.ts';
 import type { ForkRun } from '../history/fork-run.ts';
-import type { AccessRules } from './access-rules.ts';
+import type { RuleSources } from './cluster-rules.ts';
 import type { ForwardedRun, ForwardedRuns } from './forwarded-run.ts';
 import type { RunQuery } from './merge-results.ts';
 import type { ControlOperation, CopyExtent, OwnedRuns, RunCopy } from './owned-runs.ts';
@@ -24,7 +25,7 @@ export interface PeerMethodParts {
   readonly subscriptions: Subscriptions;
   readonly forwarded: ForwardedRuns;
   readonly approvals: NodeApprovals;
-  readonly rules: () => Promise<AccessRules>;
+  readonly rules: RuleSources['own'];
   /** Answers a query from this node's own data. */
   readonly query: (query: RunQuery) => Promise<Result<unknown>>;
   /** Returns whether a node belongs to the same operator. */
@@ -65,7 +66,7 @@ export function peerMethods(parts: PeerMethodParts): Readonly<Record<string, Pee
     locate: (correlationId: string) => owned.locate(correlationId),
     logs: (query: RunQuery) => parts.query(query),
     approvals: () => approvals.list(APPROVALS_MAX),
-    rules: async () => success(await parts.rules()),
+    rules: async (tenant: TenantId | null) => success(await parts.rules(tenant)),
     vote: ({ run, vote }: { readonly run?: RunId; readonly vote: Vote }) =>
       run ? owned.vote(run, vote) : approvals.vote(vote),
     lacking: (copies: readonly CopyExtent[]) => owned.lacking(copies),

@@ -20,6 +20,7 @@ export const OWNER_MS = 10_000;
 const text = Type.String({ maxLength: 1_000 });
 const some = Type.Optional(text);
 const run = Type.String({ pattern: '^run-[0-9a-f]{16}$' });
+const tenant = Type.String({ pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$' });
 const count = Type.Integer({ minimum: 0 });
 const range = { sinceMs: Type.Optional(Type.Number()), untilMs: Type.Optional(Type.Number()) };
 const events = Type.Array(Type.Object({ type: text, body: Type.Unknown() }));
@@ -97,7 +98,7 @@ const ForwardedRunSchema = Type.Object({
   definition: Type.Object({
     runId: run,
     correlationId: Type.String({ pattern: '^[0-9a-f]{32}$' }),
-    tenant: Type.String({ pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$' }),
+    tenant,
     plan: Type.Object({
       plan: text,
       steps: Type.Array(PreparedStepSchema, { minItems: 1 }),
@@ -167,7 +168,7 @@ export const REQUESTS = {
   locate: checker(text),
   logs: checker(QuerySchema),
   approvals: checker(Type.Null()),
-  rules: checker(Type.Null()),
+  rules: checker(Type.Union([tenant, Type.Null()])),
   vote: checker(
     Type.Object({
       run: Type.Optional(run),
@@ -240,7 +241,7 @@ export const isApproval = checker(
 );
 
 export const isAccessRules = checker(
-  Type.Record(Type.String({ pattern: '^(policy|approvers|secret [a-z0-9_-]{1,64})$' }), text, {
+  Type.Record(Type.String({ pattern: '^[a-z][a-z0-9_ -]{0,99}$' }), text, {
     ...closed,
     maxProperties: 1_000,
   }),

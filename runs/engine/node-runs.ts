@@ -68,6 +68,7 @@ const NOT_FINAL: ReadonlySet<string> = new Set([
   'OVERLOADED',
   'CLUSTER_UNAVAILABLE',
   'CLUSTER_STORAGE_FULL',
+  'POLICY_MISMATCH',
   'RUN_CONFLICT',
 ]);
 const MOVED = 'the run is moving to another node';

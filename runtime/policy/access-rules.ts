@@ -1,19 +1,25 @@
 /** Summarises a node's policy, approvers and secrets, so that other nodes can compare them with their own. */
 import { hash } from 'node:crypto';
-import { type AccessRules, secretRule } from '../../runs/index.ts';
+import type { Ceiling } from '../../contracts/index.ts';
+import { type AccessRules, LIMITS_RULE, type RuleSources, secretRule } from '../../runs/index.ts';
 import type { SecretStore } from '../../sandbox/index.ts';
+import type { ClusterNodes } from '../members/cluster-nodes.ts';
+import type { NodeServices } from '../services/node-services.ts';
 import type { NodePolicy } from './node-policy.ts';
 
 const digestOf = (value: unknown): string => hash('sha256', JSON.stringify(value)).slice(0, 16);
 
-/** Returns the rules that are in effect on a node now. */
+/** Returns the rules that are in effect on a node now. `ceilings` are the limits that it applies to a run. */
 export async function accessRulesOf(
   policy: Pick<NodePolicy, 'inForce' | 'approvalTerms'>,
   secrets: Pick<SecretStore, 'restrictions'>,
+  ceilings: readonly (Ceiling | undefined)[] = [],
 ): Promise<AccessRules> {
   const rules: Record<string, string> = {};
   for (const [name, { hosts, skills, plain = false }] of secrets.restrictions())
     rules[secretRule(name)] = digestOf([hosts.toSorted(), skills?.toSorted(), plain]);
+  const grants = ceilings.flatMap((ceiling) => ceiling?.grants ?? []);
+  if (grants.length > 0) rules[LIMITS_RULE] = digestOf(grants);
   const { inForce } = policy;
   if (inForce.kind === 'grants') return rules;
   if (inForce.kind === 'denied') return { ...rules, policy: 'denies everything' };
@@ -29,3 +35,24 @@ export async function accessRulesOf(
   }
   return rules;
 }
+
+/** Connects the comparison of rules to a node. `limits` are the operator's resource limits. */
+export const ruleSourcesOf = (
+  { rules: policy, effects: { secrets, tenants } }: NodeServices,
+  limits: Ceiling | undefined,
+  members: () => Pick<ClusterNodes, 'names' | 'ask'>,
+): RuleSources => ({
+  own: (tenant) =>
+    accessRulesOf(policy, secrets, tenant === null ? [] : [limits, tenants.ceilingOf(tenant)]),
+  ceilingOf: (tenant) => tenants.ceilingOf(tenant),
+  nameOf: (id) =>
+    members()
+      .names()
+      .find(({ node }) => node === id)?.name ?? id,
+  hasSamePolicy: async (node) => {
+    const status = await members().ask(node, { kind: 'status' });
+    const theirs = status.ok ? Object(status.value).policy : undefined;
+    const { decidedBy, hash: own } = policy.status;
+    return theirs?.decidedBy === decidedBy && theirs.hash === own;
+  },
+});

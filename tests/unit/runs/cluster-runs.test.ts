@@ -51,7 +51,9 @@ function setUp(
       peerMethods({ owned, approvals: own, isOwn: (from: NodeId) => from === 'n-1' } as never),
     );
     const fullStorage = () => Object(view).fullStorage;
-    const runs = new ClusterRuns({ system, router, calls, owned, others, fullStorage } as never);
+    const rules = { refusal: async () => undefined };
+    const parts = { system, router, calls, owned, rules, others, fullStorage };
+    const runs = new ClusterRuns(parts as never);
     return { runs, approvals: clusterApprovals({ own, router, calls, others } as never) };
   });
   type Node = (typeof nodes)[number];

@@ -13,7 +13,13 @@ import {
   simulatedTime,
 } from '../../../chaos/environment/index.ts';
 import { VirtualActors } from '../../../cluster/index.ts';
-import { failure, type NodeId, type RunId, success } from '../../../contracts/index.ts';
+import {
+  failure,
+  type NodeId,
+  type Result,
+  type RunId,
+  success,
+} from '../../../contracts/index.ts';
 import { DriftingClock } from '../../../host/index.ts';
 import { ActorSystem } from '../../../kernel/index.ts';
 import { readSchedules, ScheduledRuns } from '../../../runs/schedules.ts';
@@ -37,8 +43,10 @@ function setUp(start = '2026-01-01T00:00Z') {
   const clock = new DriftingClock(time.clock);
   const dataDir = mkdtempSync(join(folder, 'node-'));
   const runs = new Map<string, { state: string; atMs: number }>();
+  const faults: { refusal?: Result<never> } = {};
   const node: Pick<SkeinNode, 'execute' | 'query'> = {
     execute: (request, onEvent) => {
+      if (faults.refusal) return Promise.resolve(faults.refusal as never);
       const { runId = '' as RunId } = request;
       runs.set(runId, { state: 'running', atMs: clock.wallMs() });
       onEvent?.({ type: 'run.started' } as never);
@@ -93,12 +101,27 @@ function setUp(start = '2026-01-01T00:00Z') {
       await time.advance(Math.min(60_000, Date.parse(date) - time.clock.wallMs()));
     }
   };
-  return { time, clock, runs, begin, times, finish, until };
+  return { time, clock, faults, runs, begin, times, finish, until };
 }
 
 const SKILL = 'skill: hello';
 
 describe('a schedule', () => {
+  it('shows why nodes that differ refuse its run, and starts the run once they agree', async () => {
+    const { faults, begin, times, until } = setUp();
+    faults.refusal = failure('POLICY_MISMATCH', { node: 'a', owner: 'b', reason: 'they differ' });
+    const { scheduled, on, end } = await begin(`a: { cron: 5 * * * *, ${SKILL} }`);
+    await until('2026-01-01T00:05:10Z');
+    expect(valueIn(await on(scheduled.list()))).toMatchObject([
+      { last: null, error: expect.stringContaining('they differ') },
+    ]);
+    delete faults.refusal;
+    await until('2026-01-01T00:06Z');
+    expect(times()).toEqual(['2026-01-01T00:05']);
+    expect(valueIn(await on(scheduled.list()))).toMatchObject([{ error: null, skipped: 0 }]);
+    await end();
+  });
+
   it('starts a run at each occurrence in its time zone, also across a daylight saving change', async () => {
     const { begin, times, finish, until } = setUp('2026-03-27T12:00Z');
     const { end } = await begin(`a: { cron: 0 8 * * *, timeZone: Europe/Vienna, ${SKILL} }`);
