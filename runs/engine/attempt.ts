@@ -225,9 +225,15 @@ export const executionDetails = ({
 /** The effect log of a successful call is not stored if it is longer than this. */
 const EFFECT_LOG_LENGTH_MAX = 1_048_576;
 
+/** What is stored for the verification of a call, besides its output. */
+export interface VerificationFacts extends Pick<Execution, 'tape' | 'limitTouched' | 'thread'> {
+  /** The call read a secret, so `tape` lacks its host calls. */
+  readonly isWithheld?: true;
+}
+
 /**
  * Stores what is needed, besides the output, to re-execute a call and compare the results, for
- * verification now or for a replay later.
+ * verification now or for a replay later. The effect log of a call that read a secret is left out.
  */
 export function storeReplayData(
   { result, tape, limitTouched, thread }: Execution,
@@ -235,9 +241,13 @@ export function storeReplayData(
   log: RunLog,
 ): { readonly facts?: StoredValue; readonly tape?: StoredValue } {
   const store = (value: unknown): StoredValue => log.store(value as Json);
-  if (verify?.replicas && result.ok) return { facts: store({ tape, limitTouched, thread }) };
-  const { effects } = tape;
-  if (effects.length === 0 || effects.some(revealsSecret)) return {};
+  const isWithheld = tape.effects.some(revealsSecret);
+  const effects = isWithheld ? [] : tape.effects;
+  if (verify?.replicas && result.ok) {
+    const facts = { tape: { ...tape, effects }, limitTouched, thread };
+    return { facts: store({ ...facts, ...(isWithheld && { isWithheld }) }) };
+  }
+  if (effects.length === 0) return {};
   const isShort = !result.ok || JSON.stringify(effects).length <= EFFECT_LOG_LENGTH_MAX;
   return isShort ? { tape: store(effects) } : {};
 }

@@ -65,7 +65,7 @@ import { RunBudget } from './run-budget.ts';
 import type { RunContext, RunDriver } from './run-context.ts';
 import { continuingError } from './run-request.ts';
 import { answerToRepeat, refusalOfSignal, type Signal } from './signals.ts';
-import { verifyCall } from './verify-call.ts';
+import { resumeVerification, verifyCall } from './verify-call.ts';
 import { CLOCK_CHECK_MS, earliest, type Wait, waitOf } from './waits.ts';
 
 /** The polling interval for a call that awaits approval while the run is otherwise active. */
@@ -254,7 +254,9 @@ export class Run implements RunContext {
       case 'waiting':
         return this.checkApproval(call);
       case 'checking':
-        return verifyCall(this, call);
+        return resumeVerification(this, call, () => {
+          if (!this.#endIfCancelled(call)) this.#attempt(call);
+        });
       case 'running':
         return this.#failed(call, interruptedExecution(call), before.hasReached !== false);
       default:

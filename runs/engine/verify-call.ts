@@ -4,30 +4,32 @@
  */
 
 import type { Execution, Granted, verifierActor } from '../../actors/index.ts';
-import { ATTEMPT_MS, replicasOf, type Verdict, verificationMs } from '../../actors/index.ts';
+import {
+  ATTEMPT_MS,
+  isOnce,
+  replicasOf,
+  type Verdict,
+  verificationMs,
+} from '../../actors/index.ts';
 import type { Result } from '../../contracts/index.ts';
 import { failure, NO_USAGE, success, type Verify } from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
 import type { RunLog } from '../history/run-log.ts';
 import type { CallRecord } from '../history/run-record.ts';
 import { traceOfCheck } from '../history/run-trace.ts';
-import { type Attempt, invocationOf, nameOf } from './attempt.ts';
+import { type Attempt, invocationOf, nameOf, type VerificationFacts } from './attempt.ts';
 
 import type { LiveCall } from './live-step.ts';
 import type { RunContext } from './run-context.ts';
 
-/**
- * Starts the verification of a call. Without `execution`, the one recorded by an earlier
- * incarnation is used.
- */
-export function verifyCall(run: RunContext, call: LiveCall, execution?: Execution): void {
-  const { log, verifier } = run.args;
+/** Starts the verification of a call. */
+export function verifyCall(run: RunContext, call: LiveCall, execution: Execution): void {
+  const { verifier } = run.args;
   const name = `${nameOf(call, call.attempt)}/verify`;
-  const made = execution ?? pastExecution(run.recordOf(call.step.id, call.call), log);
   const go = (granted: Result<Granted>): void => {
     if (!granted.ok) return run.cannotStart(call, granted.error);
     const parts = { verifier, system: run.system, cpuMs: granted.value.cpuMs ?? 0 };
-    run.after(verdictOn(call, made, parts), (verdict) => {
+    run.after(verdictOn(call, execution, parts), (verdict) => {
       verified(run, call, verdict);
       run.budget.settle(name);
     });
@@ -35,6 +37,22 @@ export function verifyCall(run: RunContext, call: LiveCall, execution?: Executio
   const verify = replicasOf(call.step) ?? { replicas: 1, quorum: 1 };
   const wanted = { cpuMs: verificationMs(verify, call.contract.resources.cpuMs) };
   run.budget.reserve({ call: name, wanted, go });
+}
+
+/**
+ * Verifies the execution that an earlier incarnation recorded. One that read a secret cannot be
+ * re-executed, so `repeat` makes the call again, unless it must happen at most once.
+ */
+export function resumeVerification(run: RunContext, call: LiveCall, repeat: () => void): void {
+  const { step, live, call: index } = call;
+  run.after(pastExecution(run.recordOf(step.id, index), run.log), (past) => {
+    if (!past.ok) return run.completeCall(live, index, past);
+    if (past.value) return verifyCall(run, call, past.value);
+    if (!isOnce(call.skill)) return repeat();
+    const reason =
+      'the call succeeded, but it read a secret, so its effect log was not stored; `skein runs retry --output` accepts an output without verification';
+    run.completeCall(live, index, failure('VERIFICATION_UNAVAILABLE', { step: step.id, reason }));
+  });
 }
 
 function verified(run: RunContext, call: LiveCall, verdict: Result<Verdict>): void {
@@ -57,13 +75,10 @@ function verified(run: RunContext, call: LiveCall, verdict: Result<Verdict>): vo
   run.completeCall(live, index, result);
 }
 
-/**
- * Asks the verifier for a verdict. `cpuMs` covers all re-executions. Fails with
- * VERIFICATION_UNAVAILABLE, or with the error of loading the execution.
- */
-export async function verdictOn(
+/** Asks the verifier for a verdict. `cpuMs` covers all re-executions. Fails with VERIFICATION_UNAVAILABLE. */
+async function verdictOn(
   attempt: Attempt,
-  made: Execution | Promise<Result<Execution>>,
+  execution: Execution,
   {
     verifier,
     system,
@@ -72,11 +87,9 @@ export async function verdictOn(
 ): Promise<Result<Verdict>> {
   const { step, call } = attempt;
   const trace = traceOfCheck(attempt.trace, { step: step.id, call });
-  const execution = made instanceof Promise ? await made : success(made);
-  if (!execution.ok) return execution;
   const verify = replicasOf(step) as Verify;
   const invocation = invocationOf(attempt);
-  const request = { step: step.id, verify, invocation, execution: execution.value, cpuMs };
+  const request = { step: step.id, verify, invocation, execution, cpuMs };
   const options = { timeoutMs: ATTEMPT_MS, ...(trace ? { trace } : {}) };
   const ref = verifier as RefOf<typeof verifierActor>;
   const answer = await system.ask(ref, 'verify', request, options);
@@ -84,13 +97,13 @@ export async function verdictOn(
   return failure('VERIFICATION_UNAVAILABLE', { step: step.id, reason: answer.error.message });
 }
 
-/** Loads an execution that an earlier incarnation recorded. Returns the journal's errors. */
-export async function pastExecution(
+/** Loads a recorded execution, or undefined if its effect log was withheld. Fails as the journal does. */
+async function pastExecution(
   { output = { value: null }, outputHash = '', facts = { value: null } }: Partial<CallRecord> = {},
   log: RunLog,
-): Promise<Result<Execution>> {
+): Promise<Result<Execution | undefined>> {
   const [result, rest] = [await log.load(output), await log.load(facts)];
   if (!result.ok || !rest.ok) return result.ok ? (rest as Result<never>) : result;
-  const known = rest.value as unknown as Pick<Execution, 'tape' | 'limitTouched' | 'thread'>;
-  return success({ ...known, result, usage: NO_USAGE, outputHash });
+  const known = rest.value as unknown as VerificationFacts;
+  return success(known.isWithheld ? undefined : { ...known, result, usage: NO_USAGE, outputHash });
 }

@@ -31,6 +31,7 @@ import {
 import { readTextFile } from '../../host/index.ts';
 import type { TapedEffect } from '../../sandbox/index.ts';
 import { type JournalReader, loadValue, type StoredValue } from '../../store/index.ts';
+import type { VerificationFacts } from '../engine/attempt.ts';
 import { compensationOf, isUndo, outputsOf, undoName } from '../engine/compensation.ts';
 import { chunksOf, type Item, itemsOf, readItem, readsFiles } from '../engine/step-items.ts';
 import { targetOfCall } from '../engine/tool-calls.ts';
@@ -323,8 +324,9 @@ class CallReader {
     const loaded = await loadValue(stored, this.#journal);
     if (!loaded.ok) return loaded;
     const value = loaded.value as unknown;
-    const effects = tape ? (value as TapedEffect[]) : (value as Facts).tape.effects;
-    return success(effects.some(revealsSecret) ? null : effects);
+    if (tape) return success(withoutSecrets(value as TapedEffect[]));
+    const { isWithheld, tape: verified } = value as VerificationFacts;
+    return success(isWithheld ? null : withoutSecrets(verified.effects));
   }
 }
 
@@ -332,9 +334,10 @@ type Attempted = Extract<
   RunEvent,
   { readonly type: 'attempt.succeeded' } | { readonly type: 'attempt.failed' }
 >;
-interface Facts {
-  readonly tape: { readonly effects: readonly TapedEffect[] };
-}
+
+/** Earlier releases stored the effect logs of calls that read a secret. */
+const withoutSecrets = (effects: readonly TapedEffect[]): readonly TapedEffect[] | null =>
+  effects.some(revealsSecret) ? null : effects;
 
 /** Returns the compensation steps of a run and their input. */
 function compensationStepsOf({ definition, past }: LoadedRun): {

@@ -2,7 +2,7 @@
  * The `secret` capability refers to the operator's secrets by name. With a grant, a skill can have
  * the node insert a secret into an `http` header, as `{ secret: 'name' }`, for the hosts that the
  * secret is bound to. `ctx.secret.get(name)` returns the value only if the grant sets `reveal`; the
- * value is then known to the skill and stored in the run's effect log.
+ * value is then known to the skill, and the call's effect log is not stored.
  */
 import { success } from '../../contracts/index.ts';
 import { type Capability, denied, grantedOf, resourceId } from './capability.ts';

@@ -86,6 +86,22 @@ const SKILLS: Readonly<Record<string, { effects: SkillManifest['effects']; body:
   },
 };
 
+/** The value of the secret that the skills of `SECRET_SKILLS` read. */
+export const SECRET_VALUE = 'canary-0123456789';
+
+/** Skills that read a secret before they act. */
+const SECRET_SKILLS: typeof SKILLS = {
+  paysSecretly: SKILLS.pays,
+  mailsSecretly: SKILLS.mails,
+};
+const SECRET_READ = {
+  seq: 1,
+  name: 'secret.get',
+  args: ['bank'],
+  answer: success(SECRET_VALUE),
+  atMs: 0,
+};
+
 /** The skills of plans that fail and compensate their payments. */
 const COMPENSATION_SKILLS: typeof SKILLS = {
   breaks: { effects: 'none', body: () => failure('SKILL_NEVER_SETTLED', { skill: 'breaks' }) },
@@ -121,10 +137,10 @@ const USED = ['pays', 'mails', 'breaks', 'signal'];
 /** Steps that only wait. */
 const WAITS: Readonly<Record<string, Json>> = { sleep: { for: '4s' }, signal: { name: 'go' } };
 
+const ALL_SKILLS = { ...SKILLS, ...COMPENSATION_SKILLS, ...SECRET_SKILLS };
+
 const bodyOf = (name: string): Body =>
-  name === 'decides'
-    ? decides
-    : (SKILLS[name] ?? (COMPENSATION_SKILLS[name] as { readonly body: Body })).body;
+  name === 'decides' ? decides : (ALL_SKILLS[name] as { readonly body: Body }).body;
 
 const sumOf = (input: Json): number =>
   Array.isArray(input) ? input.reduce((sum: number, each) => sum + sumOf(each), 0) : Number(input);
@@ -185,7 +201,8 @@ function poolOf(outside: ExternalSystems, isAlive: () => boolean, random: Random
               ? bodyOf(skill.manifest.name)(input, invocation, outside)
               : unavailable;
           await later();
-          const tape = { seed, startWallMs, effects: [] };
+          const effects = skill.manifest.name in SECRET_SKILLS ? [SECRET_READ] : [];
+          const tape = { seed, startWallMs, effects };
           return {
             result,
             usage: { ...NO_USAGE, hostCalls: 1 },
@@ -195,6 +212,11 @@ function poolOf(outside: ExternalSystems, isAlive: () => boolean, random: Random
           };
         };
         return ctx.replyLater(work());
+      },
+      /** A skill that reads a secret can be re-executed only from an effect log that has it. */
+      verify: (_none, { execution: { result, tape } }: { readonly execution: Execution }) => {
+        assert.deepEqual(tape.effects, [SECRET_READ]);
+        return { result, agreeing: 2, executions: [], usage: NO_USAGE };
       },
       show: (_none, approval: string) => {
         const isApproved = (outside.approvedAtMs.get(approval) ?? 0) <= time.clock.monotonicMs();
@@ -234,8 +256,7 @@ export function startIncarnation(
   );
   const registry = {
     find: (name: string) => {
-      const effects =
-        name === 'decides' ? 'none' : (SKILLS[name] ?? COMPENSATION_SKILLS[name])?.effects;
+      const effects = name === 'decides' ? 'none' : ALL_SKILLS[name]?.effects;
       const manifest = { name, version: '1.0.0', input: true, effects };
       return success({ manifest, source: name, contentHash: name });
     },
@@ -262,6 +283,7 @@ export interface Crashed {
   readonly outside: ExternalSystems;
   /** The number of incarnations that it took to finish the run. */
   readonly lives: number;
+  readonly journal: Journal;
 }
 
 /** Executes a plan. Each successive incarnation crashes after the number of writes in `crashes`. */
@@ -300,7 +322,7 @@ export async function runCrashing(
       }
     }
     const outcome = await outcomeIn(journal);
-    if (outcome) return { outcome, outside, lives: life + 1 };
+    if (outcome) return { outcome, outside, lives: life + 1, journal };
   }
 }
 
