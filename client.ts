@@ -316,19 +316,25 @@ export class SkeinClient {
   resume(id: string): Promise<RunView> {
     return this.#runAction(id, 'resume');
   }
-  /** Retries a failed run from the point of failure, keeping the results of its finished steps. */
-  retry(id: string): Promise<RunView> {
-    return this.#runAction(id, 'retry');
+  /**
+   * Retries a failed run from the point of failure, keeping the results of its finished steps.
+   * Requests with the same `idempotencyKey` retry the run once.
+   */
+  async retry(id: string, options: { readonly idempotencyKey?: string } = {}): Promise<RunView> {
+    refuseUnknown('retry', options, ['idempotencyKey']);
+    return this.#runAction(id, 'retry', {}, options.idempotencyKey);
   }
   /**
    * Starts a new run that reuses the results of a finished run up to the step `from`, by default
    * the one that failed. Fields of `input` override the original input. Rejects with
    * EFFECT_REPEATED if the fork could repeat an external side effect, unless `mayRepeat` is set.
+   * Requests with the same `idempotencyKey` create one fork of the run; reusing a key for a
+   * different fork rejects with IDEMPOTENCY_KEY_REUSED.
    *
    * @example
    * const fork = await skein.fork(run.id, { from: 'charge', input: { amount: 20 } });
    */
-  fork(
+  async fork(
     id: string,
     how: {
       readonly from?: string;
@@ -337,8 +343,10 @@ export class SkeinClient {
       /** Uses the current versions of the skills instead of the original ones. */
       readonly skills?: boolean;
     } = {},
+    options: { readonly idempotencyKey?: string } = {},
   ): Promise<RunView> {
-    return this.#runAction(id, 'fork', how);
+    refuseUnknown('fork', options, ['idempotencyKey']);
+    return this.#runAction(id, 'fork', how, options.idempotencyKey);
   }
   /**
    * Sends a signal to a run. The step that waits for `name` receives `value`.
@@ -356,8 +364,7 @@ export class SkeinClient {
     options: { readonly idempotencyKey?: string } = {},
   ): Promise<RunView> {
     refuseUnknown('signal', options, ['idempotencyKey']);
-    const path = `/v1/runs/${encodeURIComponent(id)}/signal`;
-    return this.#request(path, { name, value }, keyHeader(options.idempotencyKey));
+    return this.#runAction(id, 'signal', { name, value }, options.idempotencyKey);
   }
 
   /**
@@ -500,12 +507,20 @@ export class SkeinClient {
   }
   /**
    * Halts all work on all nodes until the order is released, and returns which nodes acknowledged
-   * it. Requires the operator role.
+   * it. Requires the operator role. Requests with the same `idempotencyKey` issue one order.
    */
-  haltAll(
+  async haltAll(
     reason: string,
-  ): Promise<{ readonly confirmed: readonly string[]; readonly failed: readonly string[] }> {
-    return this.#request('/v1/halts', { scope: 'all', reason });
+    options: { readonly idempotencyKey?: string } = {},
+  ): Promise<{
+    readonly id: string;
+    readonly confirmed: readonly string[];
+    readonly failed: readonly string[];
+    /** The key's order has been released, so this request halted nothing. */
+    readonly isReleased?: true;
+  }> {
+    refuseUnknown('haltAll', options, ['idempotencyKey']);
+    return this.#request('/v1/halts', { scope: 'all', reason }, keyHeader(options.idempotencyKey));
   }
   /** Releases a halt order by its ID, or `all`. Requires the operator role. */
   release(id: string, reason: string): Promise<unknown> {
@@ -581,13 +596,19 @@ export class SkeinClient {
 
   /**
    * Approves or denies a request from `approvals`. The signature covers exactly the action in
-   * `shown`, so it is invalid for any other.
+   * `shown`, so it is invalid for any other. With an `idempotencyKey`, a repeat of the vote succeeds
+   * without being counted again.
    *
    * @example
    * const [request] = await skein.approvals();
    * if (request) await skein.vote(request, { verdict: 'approve', by: 'ada', key: keyFile });
    */
-  async vote(shown: ApprovalOfCaller, given: Verdict): Promise<ApprovalOfCaller> {
+  async vote(
+    shown: ApprovalOfCaller,
+    given: Verdict,
+    options: { readonly idempotencyKey?: string } = {},
+  ): Promise<ApprovalOfCaller> {
+    refuseUnknown('vote', options, ['idempotencyKey']);
     refuseUnknown('vote', given, ['verdict', 'by', 'reason', 'key']);
     const { key, by, verdict, reason } = given;
     const { id: approval, arguments: args, call, contentHash, tenant } = shown;
@@ -602,7 +623,8 @@ export class SkeinClient {
     const text = `skein-approval-1\n${canonicalJson(statement)}`;
     const vote = { verdict, by, signature: await signed(encoder.encode(text), key) };
     const body = reason === undefined ? vote : { ...vote, reason };
-    return this.#request(`/v1/approvals/${encodeURIComponent(approval)}/vote`, body);
+    const path = `/v1/approvals/${encodeURIComponent(approval)}/vote`;
+    return this.#request(path, body, keyHeader(options.idempotencyKey));
   }
 
   /** Lists the actor types and their activity. The counts omit the `unavailable` nodes. */
@@ -665,8 +687,8 @@ export class SkeinClient {
     return (await this.#request<{ reply: unknown }>(path, { key, type, payload }, headers)).reply;
   }
 
-  #runAction(id: string, request: string, body: object = {}): Promise<RunView> {
-    return this.#request(`/v1/runs/${encodeURIComponent(id)}/${request}`, body);
+  #runAction(id: string, request: string, body: object = {}, key?: string): Promise<RunView> {
+    return this.#request(`/v1/runs/${encodeURIComponent(id)}/${request}`, body, keyHeader(key));
   }
 
   async #request<T>(path: string, body?: object, headers: Record<string, string> = {}): Promise<T> {

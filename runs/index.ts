@@ -34,6 +34,7 @@ export {
   rulesInForce,
 } from './engine/failure-rules-file.ts';
 export { IdempotentStarts, runIdForKey, withIdempotencyKeys } from './engine/idempotent-start.ts';
+export { forkIdForKey } from './engine/keyed-actions.ts';
 export { NodeRuns } from './engine/node-runs.ts';
 export type { ExecuteRequest, PrepareParts } from './engine/prepare-run.ts';
 export { checkTarget, prepare } from './engine/prepare-run.ts';

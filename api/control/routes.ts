@@ -106,6 +106,7 @@ const closed = <P extends Type.TProperties>(properties: P) =>
   Type.Object(properties, { additionalProperties: false });
 const text = (maxLength?: number) =>
   Type.String({ minLength: 1, ...(maxLength === undefined ? {} : { maxLength }) });
+const idempotencyKey = Type.Optional(Type.String());
 const DAY_MS = 86_400_000;
 
 const viewer = {
@@ -132,7 +133,7 @@ const Target = Type.Union([
 ]);
 const Run = closed({
   runId: Type.Optional(Type.String({ pattern: '^run-[0-9a-f]{16}$' })),
-  idempotencyKey: Type.Optional(Type.String()),
+  idempotencyKey,
   target: Target,
   input: Type.Optional(Type.Unknown()),
   labels: Type.Optional(PlanSchema.properties.labels),
@@ -147,7 +148,7 @@ const Signal = closed({
   name: text(200),
   by: text(HALT_TEXT_MAX),
   value: Type.Optional(Type.Unknown()),
-  idempotencyKey: Type.Optional(Type.String()),
+  idempotencyKey,
 });
 const WorkflowQuery = closed({ name: text(200), input: Type.Optional(Type.Unknown()) });
 const Retry = closed({
@@ -155,6 +156,7 @@ const Retry = closed({
   by: text(HALT_TEXT_MAX),
   output: Type.Optional(Type.Unknown()),
   skills: Type.Optional(Type.Boolean()),
+  idempotencyKey,
 });
 const Fork = closed({
   by: text(HALT_TEXT_MAX),
@@ -163,6 +165,7 @@ const Fork = closed({
   skills: Type.Optional(Type.Boolean()),
   target: Type.Optional(Type.Object({ kind: Type.String() })),
   mayRepeat: Type.Optional(Type.Boolean()),
+  idempotencyKey,
 });
 const ScheduleAction = Type.Union([
   ...(['run', 'pause', 'resume'] as const).map((options) => Type.Literal(options)),
@@ -204,6 +207,7 @@ const Vote = closed({
   by: text(64),
   reason: Type.Optional(text(500)),
   signature: text(100),
+  idempotencyKey,
 });
 const haltFields = {
   reason: text(HALT_TEXT_MAX),
@@ -216,6 +220,7 @@ const Halt = closed({
   /** In a group, a node scope may use the node's name instead of its ID. */
   scope: HaltScopeSchema,
   reach: Type.Union([Type.Literal('cluster'), Type.Literal('local')]),
+  idempotencyKey,
   ...haltFields,
 });
 

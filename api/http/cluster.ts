@@ -136,6 +136,18 @@ const OrderedSchema = Type.Object(
   },
   closed,
 );
+const HaltedSchema = Type.Object(
+  {
+    ...OrderedSchema.properties,
+    isReleased: Type.Optional(
+      Type.Literal(true, {
+        description:
+          'The order of this idempotency key has been released, so the request halted nothing.',
+      }),
+    ),
+  },
+  closed,
+);
 const orderedOf = ({ record, confirmations }: HaltAnswer): Static<typeof OrderedSchema> => {
   const nodesWith = (isThere: boolean) =>
     confirmations.filter(({ receipt }) => (receipt !== null) === isThere).map(({ node }) => node);
@@ -243,8 +255,10 @@ export const CLUSTER_OPERATIONS: readonly Operation[] = [
     status: 200,
     summary: 'Halts everything, one skill or one tenant on all nodes until the order is released.',
     body: Type.Object({ scope: SCOPE, name: Type.Optional(text), reason }, closed),
-    answer: OrderedSchema,
-    handle: async ({ node, caller, permit, body: { scope: kind, name, reason: why } }) => {
+    takesIdempotencyKey: true,
+    answer: HaltedSchema,
+    handle: async ({ node, caller, permit, idempotencyKey, body }) => {
+      const { scope: kind, name, reason: why } = body;
       if ((kind === 'all') !== (name === undefined)) {
         const found = name === undefined ? 'no name' : 'a name';
         const expected = 'a name for scope skill or tenant, and no name for scope all';
@@ -258,9 +272,12 @@ export const CLUSTER_OPERATIONS: readonly Operation[] = [
         reach: 'cluster',
         reason: why,
         by: nameOf(caller),
+        idempotencyKey,
         timeoutMs: ACK_TIMEOUT_MS,
       });
-      return halted.ok ? success(orderedOf(halted.value)) : halted;
+      if (!halted.ok) return halted;
+      const { release } = halted.value.record;
+      return success({ ...orderedOf(halted.value), ...(release && { isReleased: true }) });
     },
   }),
   operation('release', {

@@ -217,11 +217,13 @@ export const GOVERNANCE_OPERATIONS: readonly Operation[] = [
     status: 200,
     summary: "Approves or denies exactly this action, with an approver's signature.",
     body: VoteSchema,
+    takesIdempotencyKey: true,
     answer: ApprovalSchema,
     handle: async (request) => {
       const found = await ownApproval(request);
       if (!found.ok) return found;
-      const vote = { approval: found.value.approval, ...request.body };
+      const { body, idempotencyKey } = request;
+      const vote = { approval: found.value.approval, ...body, idempotencyKey };
       const permitted = await request.permit(vote.approval);
       if (!permitted.ok) return permitted;
       const voted = await request.node.post<ApprovalView>('/v1/approvals', vote);

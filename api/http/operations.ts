@@ -14,7 +14,7 @@ import {
 } from '../../contracts/index.ts';
 import { PlanSchema } from '../../contracts/schemas.ts';
 import { realPorts } from '../../host/index.ts';
-import { type Forked, type RunReport, readPlan } from '../../runs/index.ts';
+import { type Forked, forkIdForKey, type RunReport, readPlan } from '../../runs/index.ts';
 import type { Forecast, RegistryReport } from '../../runtime/index.ts';
 import { ACTOR_ACCESS_OPERATIONS } from './actor-access.ts';
 import { ACTOR_INSPECTION_OPERATIONS } from './actor-inspection.ts';
@@ -143,6 +143,14 @@ function refuseSkills(
   return refuseUnlisted(names, allowed, run.tenant);
 }
 
+/** Calls `start` if the tenant's quotas allow it to execute a run's skills again. */
+const withinQuotas = <T>(
+  { caller: { tenant }, node, quotas }: ApiRequest,
+  run: RunReport,
+  start: () => Promise<Result<T>>,
+): Promise<Result<T>> =>
+  quotas.admit({ tenant, node }, async ({ skills }) => refuseSkills(run, skills) ?? start());
+
 /** The states that a run is in until an action takes effect. */
 const STATES_BEFORE: Readonly<Record<string, readonly string[]>> = {
   resume: ['paused'],
@@ -189,12 +197,11 @@ const runAction = <B extends TSchema>(
       if (!permitted.ok) return permitted;
       const order = action === 'resume' ? {} : { by: nameOf(caller), ...orderOf(request) };
       const post = () => node.post<unknown>(`/v1/runs/${runId}/${action}`, order);
-      // A retry starts work again, so the tenant's current quotas apply.
-      const done = await (action === 'retry'
-        ? request.quotas.admit(
-            { tenant: caller.tenant, node },
-            async ({ skills }) => refuseSkills(found.value, skills) ?? post(),
-          )
+      // A retry starts work again, so the tenant's current quotas apply. They must not refuse a repeat because of its own run.
+      const mayBeRepeat =
+        request.idempotencyKey !== undefined && found.value.run.state !== 'failed';
+      const done = await (action === 'retry' && !mayBeRepeat
+        ? withinQuotas(request, found.value, post)
         : post());
       return done.ok ? afterAction(request, runId, action) : done;
     },
@@ -287,26 +294,38 @@ const OPERATIONS: readonly Operation[] = [
     status: 201,
     summary: 'Starts a new run that reuses the results of a finished run up to a step.',
     body: Fork,
+    takesIdempotencyKey: true,
     answer: RunSchema,
     maxBodyBytes: INPUT_BYTES,
     handle: async (request) => {
-      const { caller, node, name, body, quotas } = request;
+      const { caller, node, name, body, idempotencyKey } = request;
       const found = await tenantRun(request, name);
       if (!found.ok) return found;
-      const permitted = await request.permit(found.value.run.runId);
+      const { runId } = found.value.run;
+      const permitted = await request.permit(runId);
       if (!permitted.ok) return permitted;
-      const forked = await quotas.admit({ tenant: caller.tenant, node }, async ({ skills }) => {
-        const refused = refuseSkills(found.value, skills);
-        const order = { by: nameOf(caller), ...body };
-        return refused ?? node.post<Forked>(`/v1/runs/${found.value.run.runId}/fork`, order);
-      });
+      const order = { by: nameOf(caller), ...body, idempotencyKey };
+      const post = () => node.post<Forked>(`/v1/runs/${runId}/fork`, order);
+      // A repeat starts nothing, so the tenant's quotas do not apply.
+      const isRepeat =
+        idempotencyKey !== undefined &&
+        (await tenantRun(request, forkIdForKey(runId, idempotencyKey))).ok;
+      const forked = await (isRepeat ? post() : withinQuotas(request, found.value, post));
       return forked.ok ? runView(request, forked.value.runId) : forked;
     },
   }),
   runAction('cancel', 'Cancels a run and its running steps.', nothing),
   runAction('pause', 'Pauses a run: no further steps start until it is resumed.', nothing),
   runAction('resume', 'Resumes a paused run.', nothing),
-  runAction('retry', 'Retries a failed run from the point of failure.', nothing),
+  {
+    ...runAction(
+      'retry',
+      'Retries a failed run from the point of failure.',
+      nothing,
+      ({ idempotencyKey }) => ({ idempotencyKey }),
+    ),
+    takesIdempotencyKey: true,
+  },
   runAction(
     'upgrade',
     'Moves an unfinished workflow to its current code, if that replays its history.',

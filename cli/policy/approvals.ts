@@ -44,6 +44,7 @@ export interface VoteOptions extends GlobalOptions {
   readonly key: string;
   readonly as: string;
   readonly reason?: string;
+  readonly idempotencyKey?: string;
 }
 
 export async function voteCommand(
@@ -51,7 +52,7 @@ export async function voteCommand(
   id: string,
   options: VoteOptions,
 ): Promise<number> {
-  const { json, as: by, reason } = options;
+  const { json, as: by, reason, idempotencyKey } = options;
   const { readSignerKey } = await import('../../skills/index.ts');
   const { actionHash, voteBytes } = await import('../../sandbox/index.ts');
   const key = await readSignerKey(resolve(options.key));
@@ -66,7 +67,7 @@ export async function voteCommand(
   if (!json) showApproval(found.value);
   const ballot = { by, verdict, reason };
   const signature = Buffer.from(key.value.sign(voteBytes(found.value, ballot))).toString('base64');
-  const vote: Vote = { approval: id, ...ballot, signature };
+  const vote: Vote = { approval: id, ...ballot, signature, idempotencyKey };
   const cast: Result<ApprovalView> = await askNode(options.data, {
     path: '/v1/approvals',
     body: vote,

@@ -96,7 +96,8 @@ function addApprovals(program: CliCommand): void {
         new Option('--as <name>', 'your name in approvers.yaml')
           .env('SKEIN_APPROVER')
           .makeOptionMandatory(),
-      );
+      )
+      .option('--idempotency-key <key>', 'vote once, however often this key is repeated');
     if (verdict === 'deny')
       vote.requiredOption('--reason <text>', 'reason to record in the audit log');
     vote.handle(async (options: VoteOptions, id: string) =>
@@ -123,6 +124,12 @@ function addHalt(program: CliCommand): void {
         '--timeout <time>',
         'how long each node has to acknowledge (default: 2s, or 10s with --release)',
       ).argParser(timeSpan),
+    )
+    .addOption(
+      new Option(
+        '--idempotency-key <key>',
+        'issue one order for this key; a repeat does not halt again after its release',
+      ).conflicts(['local', 'release', 'list']),
     )
     .option('--release <order>', 'release a halt order by ID, or all')
     .option('--list', 'list active halt orders')

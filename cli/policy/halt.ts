@@ -49,6 +49,7 @@ export interface HaltOptions extends GlobalOptions {
   readonly list?: boolean;
   /** Halts a skill even if no node has it registered. */
   readonly force?: boolean;
+  readonly idempotencyKey?: string;
 }
 
 export type HaltFlags = Omit<HaltOptions, 'timeout'> & Partial<Pick<HaltOptions, 'timeout'>>;
@@ -157,6 +158,7 @@ async function order(given: HaltScope, options: HaltOptions): Promise<number> {
   }
   const asked = clientOf(data).post<HaltAnswer>('/v1/halts', {
     ...request,
+    idempotencyKey: options.idempotencyKey,
     timeoutMs: timeout,
   });
   const answer = await withTimeout(asked, timeout + GRACE_MS);

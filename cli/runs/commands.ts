@@ -149,6 +149,7 @@ function addRuns(program: CliCommand): void {
     .option('--plan <name>', 'with --since: only runs of this plan')
     .option('--output <json>', 'treat the failed call as done, with this output (JSON, @file or -)')
     .option('--new-skills', 'use the current versions of the skills')
+    .option('--idempotency-key <key>', 'retry each run once, however often this key is repeated')
     .handle(apply('retry'));
 }
 
@@ -228,6 +229,7 @@ function addReplays(program: CliCommand): void {
     .option('--new-skills', 'use the current versions of the skills and of the workflow')
     .option('--plan <file>', 'use this plan; changed steps and their dependents are re-executed')
     .option('--yes', 'allow side effects to be repeated')
+    .option('--idempotency-key <key>', 'create one fork for this key; a repeat attaches to it')
     .handle(async (options: ForkOptions, run: string) =>
       (await commands()).forkCommand(run, options),
     );

@@ -171,11 +171,12 @@ export interface ForkOptions extends GlobalOptions {
   /** The path of a replacement plan. */
   readonly plan?: string;
   readonly yes?: boolean;
+  readonly idempotencyKey?: string;
 }
 
 /** Starts a new run from an earlier one, and follows it. */
 export async function forkCommand(id: string, options: ForkOptions): Promise<number> {
-  const { data, json, from, newSkills, yes } = options;
+  const { data, json, from, newSkills, yes, idempotencyKey } = options;
   const input = await readInput(options.input);
   if (!input.ok) return reportError(input.error, json);
   const given = input.value === undefined ? {} : { input: input.value as Json };
@@ -185,7 +186,7 @@ export async function forkCommand(id: string, options: ForkOptions): Promise<num
   const target = other ? { target: other.value.target } : {};
   const request = { by: userName(), ...(from === undefined ? {} : { from }), ...given, ...target };
   const ask = (mayRepeat: boolean): Promise<Result<Forked>> => {
-    const body = { ...request, mayRepeat, skills: newSkills === true };
+    const body = { ...request, mayRepeat, skills: newSkills === true, idempotencyKey };
     const path = `/v1/runs/${encodeURIComponent(id)}/fork`;
     return askNode<Forked>(data, { path, body });
   };

@@ -485,6 +485,7 @@ async function warnIfNotReplicated(data: string): Promise<void> {
 export interface RunActionOptions extends GlobalOptions {
   readonly output?: string;
   readonly newSkills?: boolean;
+  readonly idempotencyKey?: string;
   /** Unix time in milliseconds. */
   readonly since?: number;
   readonly until?: number;
@@ -571,11 +572,11 @@ async function failedRuns({
 async function applyAction(
   action: RunAction,
   id: string,
-  { data, newSkills = false }: RunActionOptions,
+  { data, newSkills = false, idempotencyKey }: RunActionOptions,
   given: { readonly output?: Json },
 ): Promise<Result<unknown>> {
   const by = userName();
-  const how = { by, skills: newSkills, ...given };
+  const how = { by, skills: newSkills, idempotencyKey, ...given };
   const body = action === 'retry' ? how : action === 'resume' ? {} : { by };
   const path = `/v1/runs/${encodeURIComponent(id)}/${action}`;
   return askNode<unknown>(data, { path, body });

@@ -60,7 +60,7 @@ export function clusterApprovals({
         const voted = await router.atOwner({
           key: run,
           send: (owner) => ask(owner, { run, vote }),
-          isRepeatable: false,
+          isRepeatable: vote.idempotencyKey !== undefined,
           isWriting: () => true,
         });
         if (voted.ok || voted.error.code !== 'APPROVAL_NOT_FOUND') return voted;

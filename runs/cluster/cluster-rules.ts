@@ -23,7 +23,7 @@ import {
   type RuleDifference,
   secretRule,
 } from './access-rules.ts';
-import type { PeerCalls } from './peer-calls.ts';
+import { isUnknownMethod, type PeerCalls } from './peer-calls.ts';
 import { ASK_MS, checkedReply, isAccessRules } from './peer-schemas.ts';
 
 /** What the comparison needs from the node. */
@@ -113,7 +113,7 @@ export class ClusterRules {
     if (compared.length === 0) return success(undefined);
     const theirs = await this.#rulesOf(owner, tenant, ASK_MS);
     if (!theirs.ok)
-      return theirs.error.code === 'ARGUMENT_INVALID'
+      return isUnknownMethod(theirs)
         ? success(await this.#mismatchOfEarlierRelease(owner, own, scope))
         : failure('PEER_AWAY', { peer: owner });
     const both = new Map([
@@ -140,7 +140,7 @@ export class ClusterRules {
     return unknown && `the owner runs an earlier release, and may differ in ${unknown}`;
   }
 
-  /** Fails with ARGUMENT_INVALID if the node's release does not know the request, or as `PeerCalls.call` does. */
+  /** Fails as `PeerCalls.call` does. */
   async #rulesOf(
     node: NodeId,
     tenant: TenantId | null,

@@ -29,7 +29,7 @@ import {
   type OwnedRuns,
   type PartialAnswer,
 } from './owned-runs.ts';
-import { isResult, type PeerCalls } from './peer-calls.ts';
+import { isResult, isUnknownMethod, type PeerCalls } from './peer-calls.ts';
 import type { MethodName } from './peer-methods.ts';
 import {
   ASK_MS,
@@ -44,7 +44,7 @@ import {
   isStatistics,
   OWNER_MS,
 } from './peer-schemas.ts';
-import type { RunRouter } from './run-router.ts';
+import { clusterUnavailable, type RunRouter } from './run-router.ts';
 import { type EventBatch, LONG_POLL_MS } from './subscriptions.ts';
 
 export interface ClusterRunsParts {
@@ -270,12 +270,20 @@ export class ClusterRuns implements RunControl {
     const run = await this.#locate(id);
     if (!run.ok) return run;
     const request = { operation, run: run.value, args };
+    const isKeyed = Object(args[0]).idempotencyKey !== undefined;
+    const send = async (owner: NodeId): Promise<Result<T>> => {
+      const reply =
+        (scope && (await rules.refusal(owner, scope))) ??
+        (await calls.call<T>(owner, isKeyed ? 'steerOnce' : 'steer', request, OWNER_MS));
+      if (!isUnknownMethod(reply)) return reply;
+      return clusterUnavailable(
+        `${owner}, the owner of the run, has an earlier release that would ignore the idempotency key. Finish the upgrade`,
+      );
+    };
     const result = await router.atOwner({
       key: run.value,
-      send: async (owner) =>
-        (scope && (await rules.refusal(owner, scope))) ??
-        calls.call<T>(owner, 'steer', request, OWNER_MS),
-      isRepeatable: operation === 'signal' || isReadOnly(operation),
+      send,
+      isRepeatable: isKeyed || operation === 'signal' || isReadOnly(operation),
       isWriting: () => !isReadOnly(operation),
     });
     // A run that waits for space records nothing else, so the request times out.

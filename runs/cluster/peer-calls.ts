@@ -148,6 +148,12 @@ export class PeerCalls {
   }
 }
 
+/** Returns whether a call failed because the other node's release lacks the method. */
+export const isUnknownMethod = (reply: Result<unknown>): boolean =>
+  !reply.ok &&
+  reply.error.code === 'ARGUMENT_INVALID' &&
+  Object(reply.error.details).pointer === '/method';
+
 /** Returns whether a value from another node has the shape of a `Result`. */
 export function isResult(value: unknown): boolean {
   const { ok, error } = Object(value) as { readonly ok?: unknown; readonly error?: unknown };

@@ -43,6 +43,11 @@ interface Steering {
 export function peerMethods(parts: PeerMethodParts): Readonly<Record<string, PeerMethod>> {
   const { owned, subscriptions, forwarded, approvals, isOwn } = parts;
   const isForeign = (from: NodeId | undefined): boolean => from !== undefined && !isOwn(from);
+  const steer: PeerMethod<Steering>['serve'] = async ({ operation, run, args }, from) => {
+    const { target, skills } = Object(args[0]) as ForkRun;
+    const readsFiles = operation === 'fork' && (target !== undefined || skills === true);
+    return readsFiles && isForeign(from) ? refuseFork(run) : owned.steer(operation, run, args);
+  };
   const served: Record<MethodName, PeerMethod['serve']> = {
     start: ({ run, isRepeat }: { readonly run: ForwardedRun; readonly isRepeat: boolean }, from) =>
       subscriptions.open(async (onEvent, left): Promise<Result<StructuredOutcome>> => {
@@ -53,11 +58,8 @@ export function peerMethods(parts: PeerMethodParts): Readonly<Record<string, Pee
       subscriptions.open((onEvent, left) => owned.follow(run, delivered, onEvent, left)),
     poll: (subscription: string) => subscriptions.poll(subscription),
     detach: async (subscription: string) => success(subscriptions.close(subscription)),
-    steer: async ({ operation, run, args }: Steering, from) => {
-      const { target, skills } = Object(args[0]) as ForkRun;
-      const readsFiles = operation === 'fork' && (target !== undefined || skills === true);
-      return readsFiles && isForeign(from) ? refuseFork(run) : owned.steer(operation, run, args);
-    },
+    steer,
+    steerOnce: steer,
     revoke: ({ run, answer }: { readonly run: RunId; readonly answer: RevokedAnswer }) =>
       owned.revoke(run, answer),
     query: ({ run, query }: { readonly run: RunId; readonly query: RunQuery }) =>

@@ -133,7 +133,7 @@ const SteeringSchema = Type.Union([
   steering('query', text, Type.Unknown()),
   steering('upgrade', Type.Object({ by: text })),
   steering('signal', text, Type.Object({ by: text, idempotencyKey: some })),
-  steering('retry', Type.Object({ by: text, skills: flag, budget })),
+  steering('retry', Type.Object({ by: text, skills: flag, budget, idempotencyKey: some })),
   steering(
     'fork',
     Type.Object({
@@ -141,6 +141,7 @@ const SteeringSchema = Type.Union([
       from: some,
       skills: flag,
       mayRepeat: flag,
+      idempotencyKey: some,
       target: Type.Optional(Type.Object({ kind: text })),
     }),
   ),
@@ -153,6 +154,8 @@ export const REQUESTS = {
   poll: checker(text),
   detach: checker(text),
   steer: checker(SteeringSchema),
+  /** A keyed fork or retry has its own method, so that an earlier release refuses it instead of ignoring the key. */
+  steerOnce: checker(SteeringSchema),
   revoke: checker(
     Type.Object({
       run,
@@ -177,6 +180,7 @@ export const REQUESTS = {
         by: text,
         reason: some,
         signature: text,
+        idempotencyKey: some,
         verdict: Type.Union([Type.Literal('approve'), Type.Literal('deny')]),
       }),
     }),

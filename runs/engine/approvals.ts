@@ -64,8 +64,8 @@ export interface NodeApprovals {
   /** Returns one approval. Fails with APPROVAL_NOT_FOUND. */
   readonly show: (approval: string) => Promise<Result<ApprovalView>>;
   /**
-   * Approves or denies. Fails with APPROVAL_NOT_FOUND, APPROVAL_REFUSED, APPROVAL_EXPIRED or
-   * APPROVAL_DENIED.
+   * Approves or denies. Fails with APPROVAL_NOT_FOUND, APPROVAL_REFUSED, APPROVAL_EXPIRED,
+   * APPROVAL_DENIED or IDEMPOTENCY_KEY_REUSED.
    */
   readonly vote: (vote: Vote) => Promise<Result<ApprovalView>>;
 }

@@ -125,4 +125,9 @@ export interface RetryRun {
   readonly skills?: boolean;
   /** The budget from now on. Default: the original budget, in full. */
   readonly budget?: Budget;
+  /**
+   * Retries this run at most once for the key. A repeat succeeds in any state of the run. With
+   * another `output`, `skills` or `budget`, it fails with IDEMPOTENCY_KEY_REUSED.
+   */
+  readonly idempotencyKey?: string;
 }

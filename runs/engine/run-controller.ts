@@ -24,7 +24,7 @@ import {
 import type { ActorSystem } from '../../kernel/index.ts';
 import type { HaltCheck } from '../../sandbox/index.ts';
 import type { Contents, StoredValue } from '../../store/index.ts';
-import type { RunEvent } from '../history/events.ts';
+import type { Idempotency, RunEvent } from '../history/events.ts';
 import { type Forked, type ForkParts, type ForkRun, forkRun } from '../history/fork-run.ts';
 import { forkWorkflow } from '../history/fork-workflow.ts';
 import { type LoadedRun, loadRun, outcomeIn, readRun } from '../history/load-run.ts';
@@ -38,10 +38,17 @@ import { nameIn } from '../plan/remote-steps.ts';
 import { skillKeyOf } from '../workflow/definition.ts';
 import { WorkflowControl } from '../workflow/workflow-control.ts';
 import { pendingCompensation } from './compensation.ts';
+import {
+  earlierFork,
+  forkIdForKey,
+  idempotencyOfFork,
+  idempotencyOfRetry,
+  isRetried,
+} from './keyed-actions.ts';
 import type { NodeRuns } from './node-runs.ts';
 import { findSkills, type PrepareParts, planOf, prepare } from './prepare-run.ts';
 import type { WorkflowParts } from './run-args.ts';
-import type { RunControl } from './run-control.ts';
+import type { RetryRun, RunControl } from './run-control.ts';
 import { isTemporary } from './run-request.ts';
 import { answerToRepeat, refusalOfSignal, type Signal, signalOf } from './signals.ts';
 import { toolsOf } from './tool-calls.ts';
@@ -76,6 +83,8 @@ export class RunController implements RunControl {
   readonly #parts: RunControlParts;
   /** Delivers one signal at a time to each run, so that each sees the ones before it. */
   readonly #signalling = new KeyedMutex();
+  /** Makes a repeat of a keyed fork or retry wait for the first request. */
+  readonly #repeats = new KeyedMutex();
   readonly #workflows: WorkflowControl;
   readonly query: RunControl['query'];
   readonly upgrade: RunControl['upgrade'];
@@ -244,7 +253,32 @@ export class RunController implements RunControl {
     return recorded;
   };
 
-  readonly retry: RunControl['retry'] = async (id, { output, skills: wantsNew, ...rest }) => {
+  readonly retry: RunControl['retry'] = async (id, { idempotencyKey: key, ...how }) => {
+    if (key === undefined) return this.#retry(id, how);
+    return this.#once(id, idempotencyOfRetry(key, how), async (runId, idempotency) => {
+      const isRepeat = await isRetried(runId, idempotency, this.#parts.journal);
+      if (!isRepeat.ok) return isRepeat;
+      return isRepeat.value ? success(undefined) : this.#retry(runId, { ...how, idempotency });
+    });
+  };
+
+  /** Performs the keyed actions on a run one at a time. */
+  async #once<T>(
+    id: string,
+    idempotency: Result<Idempotency>,
+    act: (runId: RunId, idempotency: Idempotency) => Promise<Result<T>>,
+  ): Promise<Result<T>> {
+    if (!idempotency.ok) return idempotency;
+    const found = await this.#find(id);
+    if (!found.ok) return found;
+    const { runId } = found.value;
+    return this.#repeats.take(runId, () => act(runId, idempotency.value));
+  }
+
+  async #retry(
+    id: string,
+    { output, skills: wantsNew, ...rest }: RetryRun & { readonly idempotency?: Idempotency },
+  ): Promise<Result<void>> {
     const found = await this.#find(id, ['failed'], 'retry');
     if (!found.ok) return found;
     const { runId, tenant } = found.value;
@@ -284,7 +318,7 @@ export class RunController implements RunControl {
     const noted = await this.#parts.runs.events.append(runId, event);
     if (noted.ok) this.#parts.runs.resume([runId]);
     return noted;
-  };
+  }
 
   /** Retries the failed children of a retried run, which would otherwise only read their failures again. */
   async #retryChildrenOf(record: RunRecord, by: string, skills = false): Promise<Result<void>> {
@@ -297,7 +331,23 @@ export class RunController implements RunControl {
     return success(undefined);
   }
 
-  readonly fork: RunControl['fork'] = async (id, how) => {
+  readonly fork: RunControl['fork'] = async (id, { idempotencyKey: key, ...how }) => {
+    if (key === undefined) return this.#startFork(id, how);
+    return this.#once(id, idempotencyOfFork(key, how), async (original, idempotency) => {
+      const runId = forkIdForKey(original, key);
+      const earlier = await this.#parts.index.find(runId);
+      if (!earlier.ok) return earlier;
+      return earlier.value
+        ? earlierFork(runId, idempotency, this.#parts.journal)
+        : this.#startFork(original, how, { runId, idempotency });
+    });
+  };
+
+  async #startFork(
+    id: string,
+    how: ForkRun,
+    keyed?: Pick<ForkParts, 'runId' | 'idempotency'>,
+  ): Promise<Result<Forked>> {
     const { journal, halted, runs } = this.#parts;
     // Both runs would execute the remaining steps of an unfinished run.
     const found = await this.#find(id, ['succeeded', 'failed'], 'fork');
@@ -317,12 +367,12 @@ export class RunController implements RunControl {
       contents: this.#parts.contents,
       system: this.#parts.system,
       wrongSteps: wrong.value,
-      runId: runs.newRunId(runId),
+      ...(keyed ?? { runId: runs.newRunId(runId) }),
     };
     const forked = await this.#fork(recalled.value, how, parts);
     if (forked.ok) runs.resume([forked.value.runId]);
     return forked;
-  };
+  }
 
   async #fork(
     run: LoadedRun,

@@ -50,7 +50,12 @@ export interface RunStarted {
   /** The W3C `traceparent` of the request that started the run. */
   readonly traceparent?: string;
   /** Set on a fork: the run whose results before step `from` were reused. */
-  readonly forkOf?: { readonly run: RunId; readonly from: string; readonly by: string };
+  readonly forkOf?: {
+    readonly run: RunId;
+    readonly from: string;
+    readonly by: string;
+    readonly idempotency?: Idempotency;
+  };
   /** Set on the fork of a workflow. */
   readonly inherited?: InheritedIdentity;
   /**
@@ -58,6 +63,12 @@ export interface RunStarted {
    * `definition` then has just the outline of its steps. Its retention period starts at `atMs`, the time of the migration.
    */
   readonly imported?: { readonly format: number; readonly atMs: number };
+}
+
+/** An idempotency key, and the hash of the request that first used it. */
+export interface Idempotency {
+  readonly key: string;
+  readonly hash: string;
 }
 
 /** An event of a remote run, as the peer cluster reports it. */
@@ -110,6 +121,7 @@ export type RunEvent =
   | {
       readonly type: 'run.retried';
       readonly by: string;
+      readonly idempotency?: Idempotency;
       /** The output supplied for the failed call, which then counts as successful. */
       readonly output?: StoredValue;
       /** A budget that replaces the plan's, such as what a requesting peer cluster has left. */
@@ -215,7 +227,7 @@ export type RunEvent =
       readonly by: string;
       readonly value: StoredValue;
       /** The sender's idempotency key, and the hash of the signal's name and value. */
-      readonly idempotency?: { readonly key: string; readonly hash: string };
+      readonly idempotency?: Idempotency;
     }
   /**
    * An `ApprovalEvent` of an approval that the run requested. It is recorded so that any node can

@@ -24,7 +24,7 @@ import { beginTrace } from '../engine/run-request.ts';
 import { skillsOf } from '../engine/tool-calls.ts';
 import { inputProblem, mergeInput } from '../plan/plan-file.ts';
 import { dependenciesOf } from '../plan/plan-graph.ts';
-import type { RunEvent, RunStarted } from './events.ts';
+import type { Idempotency, RunEvent, RunStarted } from './events.ts';
 import type { LoadedRun, StoredDefinition } from './load-run.ts';
 import { CallInputs } from './recording.ts';
 import { runStream } from './run-log.ts';
@@ -46,6 +46,11 @@ export interface ForkRun {
   readonly target?: ExecuteRequest['target'];
   /** Allows the fork to repeat side effects of the original run. */
   readonly mayRepeat?: boolean;
+  /**
+   * Creates at most one fork of this run for the key, and answers a repeat with that fork. With
+   * another `from`, `input`, `skills` or `target`, it fails with IDEMPOTENCY_KEY_REUSED.
+   */
+  readonly idempotencyKey?: string;
 }
 
 /** The run that a fork created. */
@@ -60,6 +65,7 @@ export interface Forked {
 export interface ForkParts {
   /** The ID of the new run. */
   readonly runId: RunId;
+  readonly idempotency?: Idempotency | undefined;
   readonly system: ActorSystem;
   readonly journal: Journal;
   readonly contents: Contents;
@@ -146,7 +152,7 @@ export async function forkStarted(
   record: RunRecord,
   { plan, terms, folder, input, skills: used }: RunDefinition,
   forkOf: NonNullable<RunStarted['forkOf']>,
-  { system, journal, contents, skills: replacements, runId }: ForkParts,
+  { system, journal, contents, skills: replacements, runId, idempotency }: ForkParts,
 ): Promise<Result<RunStarted>> {
   const stored = await loadValue(record.started.definition, journal);
   if (!stored.ok) return stored;
@@ -176,7 +182,7 @@ export async function forkStarted(
     budget: plan.budget ?? {},
     skills: [...new Set([...used.values()].map(({ manifest }) => manifest.name))],
     definition: kept.stored,
-    forkOf,
+    forkOf: { ...forkOf, ...(idempotency && { idempotency }) },
     ...(context ? { context } : {}),
   });
 }

@@ -75,7 +75,7 @@ export interface HaltControl {
   readonly status: () => HaltStatus;
   /**
    * Sends a halt order to the cluster or to this node only, and waits for acknowledgements. Fails
-   * with OVERLOADED.
+   * with OVERLOADED or IDEMPOTENCY_KEY_REUSED.
    */
   readonly order: (request: HaltRequest, timeoutMs: number) => Promise<Result<HaltAnswer>>;
   /** Releases one order, or all active ones. Fails with ARGUMENT_INVALID. */

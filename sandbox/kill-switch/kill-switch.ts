@@ -3,10 +3,14 @@
  * and everything it covers has stopped. Repeating an order returns the same acknowledgement.
  */
 
+import { hash } from 'node:crypto';
 import {
   type Clock,
+  canonicalJson,
+  checkIdempotencyKey,
   failure,
   type Json,
+  keyReused,
   type Log,
   type Random,
   type Result,
@@ -48,6 +52,12 @@ export interface KillSwitchOptions {
 export interface HaltRequest extends Pick<HaltOrder, 'scope' | 'reach' | 'reason' | 'by'> {
   /** Defaults to a new ID. Supplying one lets the same order be sent to several nodes. */
   readonly id?: string;
+  /**
+   * Issues at most one order for this key, which replaces `id`. A repeat returns that order, and does
+   * not halt again if it has been released. Another scope, reach or reason fails with
+   * IDEMPOTENCY_KEY_REUSED.
+   */
+  readonly idempotencyKey?: string;
 }
 
 /**
@@ -59,6 +69,9 @@ const RELEASED_KEPT = 200;
 const ACTIVE_MAX = 200;
 const POLL_MS = 250;
 const RETRY_MS = 100;
+
+const effectOf = ({ scope, reach, reason }: HaltRequest): string =>
+  canonicalJson({ scope, reach, reason });
 
 /** Holds a node's halt orders and enforces them. */
 export class KillSwitch {
@@ -151,8 +164,22 @@ export class KillSwitch {
     void this.#options.stop();
   }
 
-  /** Creates an order signed by this node. Fails with OVERLOADED. */
-  order(request: HaltRequest): Result<HaltRecord> {
+  /**
+   * Creates an order signed by this node, or returns the record of a repeated key. Fails with
+   * OVERLOADED, ARGUMENT_INVALID or IDEMPOTENCY_KEY_REUSED.
+   */
+  order({ idempotencyKey: key, ...request }: HaltRequest): Result<HaltRecord> {
+    if (key === undefined) return this.#newOrder(request);
+    const invalid = checkIdempotencyKey(key);
+    if (invalid) return invalid;
+    // Every node derives the same ID, so orders that race on several nodes merge into one.
+    const id = `h-${hash('sha256', `halt ${key}`).slice(0, 16)}`;
+    const known = this.#records.get(id);
+    if (!known?.order) return this.#newOrder({ ...request, id });
+    return effectOf(known.order) === effectOf(request) ? success(known) : keyReused(key);
+  }
+
+  #newOrder(request: HaltRequest): Result<HaltRecord> {
     if (activeOrders(this.#records).length >= ACTIVE_MAX)
       return failure('OVERLOADED', { reason: `${ACTIVE_MAX} halt orders are already active` });
     const order = signOrder({ ...this.#head(), ...request }, this.#options.key);

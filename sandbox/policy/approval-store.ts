@@ -25,6 +25,7 @@ import {
   checkApprovable,
   countedVotes,
   evaluateClaim,
+  isRepeatedVote,
   requesterOf,
   requiredFor,
   stateOf,
@@ -104,13 +105,16 @@ export class ApprovalStore {
   }
 
   /**
-   * Fails with APPROVAL_NOT_FOUND, APPROVAL_REFUSED, APPROVAL_EXPIRED, APPROVAL_DENIED or a journal
-   * error. After CLUSTER_UNAVAILABLE the vote counts, but is on this node's disk only.
+   * Fails with APPROVAL_NOT_FOUND, APPROVAL_REFUSED, APPROVAL_EXPIRED, APPROVAL_DENIED,
+   * IDEMPOTENCY_KEY_REUSED or a journal error. After CLUSTER_UNAVAILABLE the vote counts, but is on this node's disk only.
    */
   async vote(vote: Vote): Promise<Result<ApprovalView>> {
     const voted = await this.#enqueue<ApprovalView>(async (terms) => {
       const approval = this.#approvals.get(vote.approval);
       if (!approval) return failure('APPROVAL_NOT_FOUND', { approval: vote.approval });
+      const isRepeat = isRepeatedVote(approval, vote);
+      if (!isRepeat.ok) return isRepeat;
+      if (isRepeat.value) return this.#view(vote.approval, terms);
       const event = validateVote(approval, vote, terms, this.#parts.nowMs());
       if (!event.ok) return event;
       const written = await this.#write(event.value);

@@ -7,9 +7,11 @@
  */
 import {
   canonicalJson,
+  checkIdempotencyKey,
   failure,
   isRunId,
   type Json,
+  keyReused,
   type Result,
   success,
 } from '../../contracts/index.ts';
@@ -51,6 +53,11 @@ export interface Vote {
   readonly reason?: string;
   /** An Ed25519 signature over `voteBytes`, in base64. */
   readonly signature: string;
+  /**
+   * A repeat of the vote with this key succeeds in any state of the approval, and is not counted
+   * again. Another vote on the approval with this key fails with IDEMPOTENCY_KEY_REUSED.
+   */
+  readonly idempotencyKey?: string;
 }
 
 export interface CastVote extends Vote {
@@ -168,6 +175,16 @@ export const voteBytes = (
     `skein-approval-1\n${canonicalJson({ actionHash, approval, by, expiresAtMs, reason, verdict })}`,
   );
 
+/** Returns whether an approval already has this vote under its key. Fails with ARGUMENT_INVALID or IDEMPOTENCY_KEY_REUSED. */
+export function isRepeatedVote({ votes, denied }: Approval, vote: Vote): Result<boolean> {
+  const { idempotencyKey: key } = vote;
+  if (key === undefined) return success(false);
+  const first = [...votes, denied].find((each) => each?.idempotencyKey === key);
+  if (!first) return checkIdempotencyKey(key) ?? success(false);
+  const fields = ['by', 'verdict', 'reason', 'signature'] as const;
+  return fields.every((field) => first[field] === vote[field]) ? success(true) : keyReused(key);
+}
+
 /**
  * Validates a vote and returns its event. Fails with APPROVAL_REFUSED, APPROVAL_EXPIRED or
  * APPROVAL_DENIED.
@@ -194,7 +211,7 @@ export function validateVote(
   const signer = own.find(({ publicKey }) => isSignedBy(publicKey, bytes, signature));
   if (!signer)
     return refused(`the signature is not a valid signature by ${vote.by} for this action`);
-  const { approval: _, verdict, by, reason, signature: signed } = vote;
+  const { approval: _, verdict, by, reason, signature: signed, idempotencyKey } = vote;
   const cast: CastVote = {
     approval: id,
     verdict,
@@ -203,6 +220,7 @@ export function validateVote(
     atMs: nowMs,
     publicKey: signer.keyText,
     ...(reason === undefined ? {} : { reason }),
+    ...(idempotencyKey === undefined ? {} : { idempotencyKey }),
   };
   if (verdict === 'deny') return success({ type: 'approval.denied', body: cast });
   if (facts.risk === 'high' && !terms.allowsHigh) return refused(HIGH_RISK_DISABLED);

@@ -1,14 +1,19 @@
 /** An operator who writes a node's policy and decides its approvals. */
+import { hash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { seededRandom } from '../../chaos/environment/index.ts';
 import { valueIn } from '../../contracts/index.ts';
 import type { SkeinNode } from '../../runtime/index.ts';
 import { voteBytes } from '../../sandbox/index.ts';
-import { keyText } from '../../transport/index.ts';
+import { keyText, newSeed } from '../../transport/index.ts';
 import { signerKey } from './packages.ts';
 import { until } from './until.ts';
 
 const key = signerKey(53);
+const fields = `1 ${Buffer.from(newSeed(seededRandom(53))).toString('hex')}`;
+/** The approver's private key, as `skein skills keygen` writes it. */
+export const APPROVER_KEY_FILE = `skein-signer-key ${fields} ${hash('sha256', fields).slice(0, 16)}\n`;
 
 /** Writes a policy and its one approver into a folder, and returns the path of the policy. */
 export function writePolicy(folder: string, policy: string): string {

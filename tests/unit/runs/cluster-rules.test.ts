@@ -42,6 +42,7 @@ function setUp(asked: AccessRules, owner: AccessRules | 'earlier', samePolicy = 
     calls,
     rules: new ClusterRules({ node: ASKED, calls, timers, sources, others: () => [OWNER] }),
     router: { atOwner: ({ send }) => send(OWNER, new AbortController().signal) },
+    fullStorage: () => undefined,
     forwarded: { pack: async () => success({}) },
   } as never);
   const start = (grants: unknown = {}, ceilings: readonly object[] = []) => {
@@ -114,4 +115,11 @@ it('an owner of an earlier release gets only the runs that it cannot allow more'
   expect(codeOf(await setUp({ policy: 'a' }, 'earlier').start())).toBe(MISMATCH);
   expect(codeOf(await setUp(BANK, 'earlier').start(WITH_BANK))).toBe('sent');
   expect(codeOf(await setUp({}, 'earlier').start(WITH_BANK))).toBe(MISMATCH);
+});
+
+it('an owner of an earlier release gets no fork or retry whose key it would ignore', async () => {
+  const { runs, on } = setUp({}, 'earlier');
+  const how = { by: 'ada', idempotencyKey: 'once' };
+  for (const action of [runs.fork, runs.retry])
+    expect(codeOf(await on<{ ok: boolean }>(action(runId, how)))).toBe('CLUSTER_UNAVAILABLE');
 });

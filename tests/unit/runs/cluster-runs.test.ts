@@ -98,6 +98,13 @@ it('after an unknown outcome a signal is sent again under the same key, and a fo
   ]);
 });
 
+it('a fork with a key is sent again after an unknown outcome', async () => {
+  const replies = [failure('NODE_AWAY', { reason: 'no reply' }), success({ runId })];
+  const { nodes, on } = setUp(() => ({ steer: async () => replies.shift() }));
+  const how = { by: 'ada', idempotencyKey: 'once' };
+  expect(await on(nodes[0].runs.fork(runId, how))).toEqual(success({ runId }));
+});
+
 it('a request for a partition without an owner fails with a retryable error', async () => {
   const { nodes, view, on } = setUp(() => ({}));
   Object.assign(view, { owner: undefined, outage: 'NATS is unreachable' });

@@ -1,0 +1,98 @@
+/** Recognises a fork or a retry that repeats an idempotency key. The key belongs to the run that is forked or retried. */
+import { hash } from 'node:crypto';
+import { partitionOf } from '../../cluster/index.ts';
+import {
+  checkedCanonicalJson,
+  checkIdempotencyKey,
+  failure,
+  type Journal,
+  keyReused,
+  type Result,
+  type RunId,
+  success,
+} from '../../contracts/index.ts';
+import type { Idempotency, RunEvent } from '../history/events.ts';
+import type { Forked, ForkRun } from '../history/fork-run.ts';
+import { loadRun, readRun } from '../history/load-run.ts';
+import type { RetryRun } from './run-control.ts';
+
+/** A multiple of the number of partitions. */
+const PLACES = 256;
+
+/**
+ * Derives the ID of a fork from its original and an idempotency key. It lies in the original's
+ * partition, because that partition's owner writes the fork. Stored runs depend on this formula.
+ */
+export function forkIdForKey(original: RunId, key: string): RunId {
+  const place = partitionOf(original, PLACES);
+  for (let tries = 0; ; tries++) {
+    const id = `run-${hash('sha256', `fork ${original} ${key} ${tries}`).slice(0, 16)}`;
+    if (partitionOf(id, PLACES) === place) return id as RunId;
+  }
+}
+
+/** Fails with ARGUMENT_INVALID. */
+function idempotencyOf(key: string, request: object): Result<Idempotency> {
+  const given = Object.entries(request).filter(([, value]) => value !== undefined);
+  const text =
+    checkIdempotencyKey(key) ?? checkedCanonicalJson(Object.fromEntries(given), 'request');
+  return text.ok ? success({ key, hash: hash('sha256', text.value) }) : text;
+}
+
+/** `mayRepeat` does not change the fork, and a plan's location differs between machines, so both are left out. */
+export function idempotencyOfFork(key: string, { from, input, skills, target }: ForkRun) {
+  const { folder: _, file: __, ...plan } = Object(target);
+  return idempotencyOf(key, { from, input, skills: skills === true, plan });
+}
+
+export const idempotencyOfRetry = (key: string, { output, skills, budget }: RetryRun) =>
+  idempotencyOf(key, { output, skills: skills === true, budget });
+
+/** Fails as the journal does. */
+async function eventsOf(runId: RunId, journal: Journal): Promise<Result<readonly RunEvent[]>> {
+  const read = await readRun(journal, runId);
+  return read.ok
+    ? success(read.value.map(({ type, body }) => ({ type, ...(body as object) }) as RunEvent))
+    : read;
+}
+
+/** Returns whether a run has already had this retry. Fails with IDEMPOTENCY_KEY_REUSED, or as the journal does. */
+export async function isRetried(
+  runId: RunId,
+  { key, hash: request }: Idempotency,
+  journal: Journal,
+): Promise<Result<boolean>> {
+  const events = await eventsOf(runId, journal);
+  if (!events.ok) return events;
+  for (const event of events.value)
+    if (event.type === 'run.retried' && event.idempotency?.key === key)
+      return event.idempotency.hash === request ? success(true) : keyReused(key);
+  return success(false);
+}
+
+/** Rebuilds the answer to the request that created a fork. Fails with IDEMPOTENCY_KEY_REUSED, or as the journal does. */
+export async function earlierFork(
+  runId: RunId,
+  { key, hash: request }: Idempotency,
+  journal: Journal,
+): Promise<Result<Forked>> {
+  const events = await eventsOf(runId, journal);
+  if (!events.ok) return events;
+  const [started] = events.value;
+  if (started?.type !== 'run.started' || started.forkOf?.idempotency?.hash !== request)
+    return keyReused(key);
+  const kept: string[] = [];
+  // The reused steps are written before the fork first executes.
+  for (const event of events.value) {
+    if (event.type === 'run.resumed') break;
+    if (event.type === 'step.succeeded' || event.type === 'step.failed') kept.push(event.step);
+  }
+  const source = started.isWorkflow ? started.forkOf.run : runId;
+  const loaded = await loadRun(source, journal, true);
+  if (!loaded.ok) return loaded;
+  if (!loaded.value) return failure('RUN_NOT_FOUND', { runId: source });
+  const { definition, past } = loaded.value;
+  const all = past.record.workflow?.commands.keys() ?? definition.plan.steps.map(({ id }) => id);
+  const reused = new Set(kept);
+  return success({ runId, kept, steps: [...all].filter((id) => !reused.has(id)) });
+}
