@@ -51,6 +51,11 @@ export interface FramePort {
    */
   readonly isAway?: () => boolean;
   /**
+   * Calls `connected` when the handshake completes, or at once if it has. No frame leaves before
+   * then. A port without this method is connected from the start.
+   */
+  readonly onConnect?: (connected: () => void) => void;
+  /**
    * `ageMs` is how long the frame was queued at its sender, or 0 if the port does not know. A receiver
    * that `borrows` keeps no reference to a frame, so the port may reuse its memory.
    */

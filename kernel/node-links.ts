@@ -9,6 +9,7 @@ import {
   isSafeName,
   type NodeId,
   parseAddress,
+  skeinError,
   type ThreadName,
   type WhileAway,
 } from '../contracts/index.ts';
@@ -24,6 +25,7 @@ import {
 import { ActorRef } from './actor-ref.ts';
 import type { ActorSystem } from './actor-system.ts';
 import { checkAnswer, readForeignSignal } from './cross-node-signals.ts';
+import type { Envelope } from './envelope.ts';
 
 /**
  * Returns a port to a remote thread immediately. The port closes with a reason if the thread does
@@ -80,6 +82,8 @@ export class NodeLinks {
   readonly #system: ActorSystem;
   readonly #receive: Receive;
   readonly #links = new Map<NodeId, Map<ThreadName, Link>>();
+  /** The tells that wait on each link that has not connected yet. */
+  readonly #unsent = new Map<Link, Envelope[]>();
   #open: OpenPeer | undefined;
   #whileAway: WhileAway = 'park';
   #private: readonly string[] = [];
@@ -130,8 +134,17 @@ export class NodeLinks {
     );
     const threads = this.#links.get(peer.node) ?? new Map<ThreadName, Link>();
     this.#links.set(peer.node, threads.set(peer.thread, link));
+    if (port.onConnect) {
+      this.#unsent.set(link, []);
+      port.onConnect(() => this.#unsent.delete(link));
+    }
     link.listen();
     return link;
+  }
+
+  /** Keeps a tell until its link has connected, so that it becomes a dead letter if the link never does. */
+  keepUntilConnected(link: Link, tell: Envelope): void {
+    this.#unsent.get(link)?.push(tell);
   }
 
   linkTo({ node, thread }: Peer): Link | undefined {
@@ -167,6 +180,9 @@ export class NodeLinks {
     const { node, thread } = peer;
     const logAt = ORDERLY.has(reason) ? this.#system.log.info : this.#system.log.warn;
     logAt('a link to another node closed', { peer: `${node}/${thread}`, reason });
+    for (const tell of this.#unsent.get(link) ?? [])
+      this.#system.undelivered(tell, skeinError('LINK_CLOSED', { thread: `${node}/${thread}` }));
+    this.#unsent.delete(link);
     this.#system.peerLost(peer, reason);
   }
 

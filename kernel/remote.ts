@@ -104,7 +104,10 @@ export class Remote {
     }
     if (!link.admits(envelope.sender)) return this.#refuse(envelope, notKeepingUp(envelope.target));
     const encoded = link.user(this.#toWire(envelope));
-    if (encoded.ok) return this.#sent();
+    if (encoded.ok) {
+      if (!envelope.asker) this.#nodes.keepUntilConnected(link, envelope);
+      return this.#sent();
+    }
     const { type, target } = envelope;
     const facts = { actor: target.address, type, reason: encoded.reason };
     return this.#refuse(envelope, skeinError('MESSAGE_INVALID', facts));

@@ -1,21 +1,14 @@
 /**
  * Checks that no message is lost silently: unless something was killed, each one arrives or becomes
- * a dead letter. The exception is a message on a link that never connected, whose loss is logged.
+ * a dead letter.
  */
 import type { Checker, Report } from './checker.ts';
 
 /** The types of the workload's numbered messages. */
 const TYPES: ReadonlySet<string> = new Set(['item', 'note']);
 
-const isOnLink = (
-  stream: string,
-  { from, to }: { readonly from: string; readonly to: string },
-): boolean => stream.startsWith(`skein://${from}/`) && stream.includes(` > skein://${to}/`);
-
 export function noLossChecker(report: Report): Checker {
   const missing = new Map<string, Set<number>>();
-  /** The messages that were outstanding on a link when it failed to connect. */
-  const unconnected = new Map<string, ReadonlySet<number>>();
   let deadLetters = 0;
   let isExcused = false;
   return {
@@ -23,9 +16,6 @@ export function noLossChecker(report: Report): Checker {
       if (fact.kind === 'loss') isExcused = true;
       if (fact.kind === 'dead letter' && TYPES.has(fact.type)) deadLetters++;
       if (fact.kind === 'received') missing.get(fact.stream)?.delete(fact.id);
-      if (fact.kind === 'connection failed')
-        for (const [stream, ids] of missing)
-          if (isOnLink(stream, fact)) unconnected.set(stream, new Set(ids));
       if (fact.kind !== 'sent') return;
       missing.set(fact.stream, (missing.get(fact.stream) ?? new Set()).add(fact.id));
     },
@@ -33,11 +23,7 @@ export function noLossChecker(report: Report): Checker {
       if (isExcused) return;
       const lost = [...missing].filter(([, ids]) => ids.size > 0);
       const count = lost.reduce((sum, [, ids]) => sum + ids.size, 0);
-      const logged = lost.reduce(
-        (sum, [stream, ids]) => sum + ids.intersection(unconnected.get(stream) ?? new Set()).size,
-        0,
-      );
-      if (count >= deadLetters && count <= deadLetters + logged) return;
+      if (count === deadLetters) return;
       const [stream, ids] = lost[0] ?? ['none', new Set()];
       const first = `the first is ${[...ids][0]} of ${stream}`;
       report(

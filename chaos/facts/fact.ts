@@ -117,8 +117,6 @@ export type Fact =
   | { readonly kind: 'transit'; readonly ms: number }
   /** From now on a machine's clocks run at this rate. */
   | { readonly kind: 'clock drift'; readonly rate: number }
-  /** A thread gave up connecting to another. Both are named as `n-1/t1`. */
-  | { readonly kind: 'connection failed'; readonly from: string; readonly to: string }
   /** Something was killed or permanently disconnected, so messages may be lost from now on. */
   | { readonly kind: 'loss'; readonly what: string };
 

@@ -114,11 +114,7 @@ export interface Fault {
    * other hides.
    */
   readonly follows?: string;
-  /**
-   * The fault disconnects nodes. A sweep delays it until all nodes have connected: a node gives up
-   * on a peer it has never reached after `LIMITS.peerConnectMs`, and drops the queued messages
-   * without dead letters.
-   */
+  /** The fault disconnects nodes, so messages may be lost if it outlasts `LIMITS.peerSilentMs`. */
   readonly cutsOff?: boolean;
   /**
    * Injects the fault for `forMs`. Returns a function that reverts it, or undefined if there is

@@ -37,8 +37,6 @@ export interface Layout {
 const MEAN_MS = 2_500;
 const SWARM_SHARE = 0.35;
 const EVENTS_MAX = 10_000;
-/** All nodes of a small cluster have connected by this time. */
-const CONNECTED_MS = 1_000;
 
 /** Describes a scheduled fault in one line. */
 export const describeEvent = (event: FaultEvent): string => {
@@ -74,11 +72,8 @@ export function drawSchedule(
     const [min, max] = fault.lastsMs ?? [0, 0];
     const forMs = Math.round(min + random.next() * (max - min));
     const attributes = fault.draw(random);
-    if (target !== undefined) {
-      const earliestMs = fault.cutsOff ? CONNECTED_MS : 0;
-      const at = Math.round(Math.max(atMs, earliestMs));
-      events.push({ atMs: at, fault: fault.name, target, attributes, forMs });
-    }
+    if (target !== undefined)
+      events.push({ atMs: Math.round(atMs), fault: fault.name, target, attributes, forMs });
     atMs -= Math.log(1 - random.next()) * meanMs;
   }
   return events;

@@ -299,15 +299,7 @@ class Simulation {
       if (message === 'dead letter')
         this.#emit({ kind: 'dead letter', type: String(fields?.type) });
     };
-    const warn: Log['warn'] = (message, fields) => {
-      add('warn')(message, fields);
-      if (
-        message === 'a link to another node closed' &&
-        `${fields?.reason}`.includes('did not respond within')
-      )
-        this.#emit({ kind: 'connection failed', from: place, to: String(fields?.peer) });
-    };
-    return { debug, info: add('info'), warn, error: add('error') };
+    return { debug, info: add('info'), warn: add('warn'), error: add('error') };
   }
 
   #emit(fact: Fact): void {

@@ -1,7 +1,7 @@
 /** One short simulation. `sweep.nightly.test.ts` covers more seeds and every fault. */
 import { tmpdir } from 'node:os';
 import { expect, it, onTestFinished } from 'vitest';
-import { sweep } from '../../chaos/index.ts';
+import { simulate, sweep } from '../../chaos/index.ts';
 
 it('a simulated cluster violates no invariant and replays identically in any directory', async () => {
   const range = { first: 2_001, last: 2_001, forMs: 5_000 };
@@ -11,4 +11,17 @@ it('a simulated cluster violates no invariant and replays identically in any dir
   onTestFinished(() => process.chdir(before));
   process.chdir(tmpdir());
   expect(await sweep(range)).toEqual(report);
+});
+
+it('a node that is cut off before its links have connected loses no message silently', async () => {
+  const isolation = { atMs: 0, fault: 'isolate', target: 'n-2', attributes: {}, forMs: 7_000 };
+  const { violations, lines } = await simulate({
+    seed: 1,
+    nodes: 2,
+    threads: 1,
+    forMs: 8_000,
+    schedule: [isolation],
+  });
+  expect(lines.some((line) => line.includes('did not respond within'))).toBe(true);
+  expect(violations).toEqual([]);
 });

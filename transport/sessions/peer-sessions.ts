@@ -45,6 +45,8 @@ interface Entry {
    * yet.
    */
   isCurrent: boolean;
+  /** How long the handshake may take. */
+  connectMs: number;
   direct: DirectPath | undefined;
   directSinceMs: number;
   peerOffer: unknown;
@@ -55,6 +57,11 @@ const HELLO_BACKOFF = { minMs: 50, maxMs: 1_000, jitterRatio: 0.2 };
 const DIRECT_TIMEOUTS_MAX = 3;
 /** This long after a switch to a direct path, packets sent earlier over the bus have arrived. */
 const DIRECT_SETTLED_MS = 1_000;
+/**
+ * How long an unconfirmed session is kept if the peer has requested it. The peer may have opened its
+ * side and sent frames, which would be lost if this side gave up first.
+ */
+const HALF_OPEN_MS = LIMITS.peerConnectMs + LIMITS.peerSilentMs;
 const SESSION_IDS = 2 ** 48;
 const SEALED_BYTES_MAX = PACKET_BYTES_MAX + SEAL_BYTES;
 /** The hello fields for packets outside any session. */
@@ -267,6 +274,7 @@ export class PeerSessions {
       peer,
       key,
       isCurrent: false,
+      connectMs: LIMITS.peerConnectMs,
       direct: undefined,
       directSinceMs: 0,
       peerOffer: undefined,
@@ -285,7 +293,7 @@ export class PeerSessions {
     if (session.isOpen || session.isOver) return;
     const { clock, timers } = this.#options;
     const waitedMs = clock.monotonicMs() - startedMs;
-    if (waitedMs >= LIMITS.peerConnectMs) {
+    if (waitedMs >= entry.connectMs) {
       return session.end(`${entry.key} did not respond within ${Math.round(waitedMs)} ms`);
     }
     this.#hello(entry);
@@ -344,8 +352,7 @@ export class PeerSessions {
     const key = keyOf(peer);
     const current = this.#byPeer.get(key);
     if (current && (current.session.remoteId === from || !current.session.isOpen)) {
-      if (this.#agreeKeys(current, from, hello)) this.#hello(current);
-      return;
+      return this.#answerRequest(current, from, hello);
     }
     let candidate = this.#candidates.get(key);
     if (candidate?.session.remoteId !== from) {
@@ -357,11 +364,17 @@ export class PeerSessions {
       this.#candidates.set(key, candidate);
       this.#dropLater(candidate);
     }
-    if (this.#agreeKeys(candidate, from, hello)) this.#hello(candidate);
+    this.#answerRequest(candidate, from, hello);
+  }
+
+  #answerRequest(entry: Entry, from: number, hello: Hello): void {
+    if (!this.#agreeKeys(entry, from, hello)) return;
+    entry.connectMs = HALF_OPEN_MS;
+    this.#hello(entry);
   }
 
   #dropLater(candidate: Entry): void {
-    this.#options.timers.after(LIMITS.peerConnectMs, () => {
+    this.#options.timers.after(HALF_OPEN_MS, () => {
       if (!candidate.isCurrent) candidate.session.end('the handshake was not completed');
     });
   }

@@ -75,6 +75,7 @@ export class Session implements FramePort {
   #isOpen = false;
   #isOver = false;
   #receive: ((frame: Uint8Array, ageMs: number) => void) | undefined;
+  #connected: (() => void) | undefined;
   #closed: ((reason: string) => void) | undefined;
 
   /** Packets wait in `#queue` for space in the window, then stay in `#unacked` while in flight. */
@@ -149,6 +150,11 @@ export class Session implements FramePort {
     return this.#ports.isAway();
   }
 
+  onConnect(connected: () => void): void {
+    if (this.#isOpen) connected();
+    else this.#connected = connected;
+  }
+
   onFrame(receive: (frame: Uint8Array, ageMs: number) => void): void {
     this.#receive = receive;
     this.#planTurn();
@@ -171,6 +177,7 @@ export class Session implements FramePort {
     if (this.#isOpen || this.#isOver) return;
     this.remoteId = remoteId;
     this.#isOpen = true;
+    this.#connected?.();
     this.#markReceived();
     this.#sendQueued();
     this.#armLivenessTimer();

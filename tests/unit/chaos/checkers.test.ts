@@ -372,25 +372,6 @@ const CASES: readonly (readonly [
     ],
     undefined,
   ],
-  ...(
-    [
-      ['on a link that failed to connect', 1, 'n-2/t1', undefined],
-      ['on another link than the one that failed', 1, 'n-3/t1', '1 messages never arrived'],
-      ['after its link had failed to connect', 3, 'n-2/t1', '1 messages never arrived'],
-    ] as const
-  ).map(([what, atMs, to, verdict]) => {
-    const stream = 'skein://n-1/main/root/a > skein://n-2/t1/root/b';
-    const history: At[] = [
-      [atMs, { ...sent(0), stream } as Fact],
-      [2, { kind: 'connection failed', from: 'n-1/main', to }],
-    ];
-    return [
-      `a message lost ${what}`,
-      noLossChecker,
-      history.toSorted(([a], [b]) => a - b),
-      verdict,
-    ] as const;
-  }),
   [
     'an extra dead letter',
     noLossChecker,

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import {
   seededRandom,
   simulatedIdentity,
@@ -246,6 +246,56 @@ describe('actors on different nodes', () => {
       kind: 'answered',
     });
   });
+
+  it('turn the tells that waited on a link that never connected into dead letters, which can be resent', async () => {
+    const { time, alpha, beta } = twoNodes();
+    const target = remoteRef(alpha.system, beta.system.spawn(echo, undefined, { name: 'echo' }));
+    beta.bus.cut();
+    alpha.system.tell(target, 'say', 1);
+    await time.advance(LIMITS.peerConnectMs / 2);
+    alpha.system.tell(target, 'say', 2);
+    const asked = alpha.system.ask(target, 'say', 3, { timeoutMs: LIMITS.peerSilentMs });
+    await time.advance(LIMITS.peerConnectMs);
+    expect(await asked).toMatchObject({ error: { code: 'PEER_LOST' } });
+    const letters = alpha.system.deadLetters.list();
+    const letter = { to: target.address, type: 'say', reason: { code: 'LINK_CLOSED' } };
+    expect(letters).toMatchObject([letter, letter]);
+    beta.bus.mend();
+    for (const { id } of letters) alpha.system.resend(id);
+    expect(await settled(time, alpha.system.ask(target, 'seen'))).toMatchObject({ value: [1, 2] });
+  });
+
+  it('make no dead letter of a tell that may have arrived before its link ended', async () => {
+    const { time, alpha, beta } = twoNodes();
+    const target = remoteRef(alpha.system, beta.system.spawn(echo, undefined, { name: 'echo' }));
+    alpha.system.tell(target, 'say', 1);
+    await time.advance(SOME_MS);
+    beta.bus.cut();
+    alpha.system.tell(target, 'say', 2);
+    await time.advance(LIMITS.peerSilentMs * 2);
+    expect([alpha.sessions.status(), alpha.system.deadLetters.list()]).toEqual([[], []]);
+  });
+
+  it.each(['is silent', 'sends too'])(
+    'deliver a tell whose handshake was interrupted in its last step, if the receiver %s',
+    async (receiver) => {
+      const { time, alpha, beta } = twoNodes();
+      const target = remoteRef(alpha.system, beta.system.spawn(echo, undefined, { name: 'echo' }));
+      const { publish } = beta.bus;
+      vi.spyOn(beta.bus, 'publish').mockImplementationOnce((subject, hello) => {
+        publish(subject, hello);
+        beta.bus.cut();
+      });
+      alpha.system.tell(target, 'say', 1);
+      await time.advance(SOME_MS);
+      if (receiver === 'sends too') beta.system.tell(alpha.system.spawn(echo, undefined), 'say', 2);
+      await time.advance(LIMITS.peerSilentMs - 3_000);
+      expect(alpha.sessions.status()).toMatchObject([{ path: 'nats' }]);
+      beta.bus.mend();
+      await time.advance(3_000);
+      expect(await settled(time, alpha.system.ask(target, 'seen'))).toMatchObject({ value: [1] });
+    },
+  );
 
   it('get OVERLOADED when the backlog to a slow node is full', async () => {
     const { time, alpha, beta } = twoNodes();
