@@ -213,7 +213,7 @@ export class LiveActor {
     const { definition, activations } = this.#type;
     const { address, view, nowMs } = this.#causes;
     const state = turn.wantsErasure ? definition.initial(key) : this.#state;
-    const { text } = valueIn(snapshotActorState(address, state));
+    const { text, state: copy } = valueIn(snapshotActorState(address, state));
     if (!this.isHeld())
       valueIn(failure('LEASE_LOST', { key: address, reason: 'the lease ended during a turn' }));
     if (turn.wantsErasure) data.erase();
@@ -228,7 +228,8 @@ export class LiveActor {
     // `initial` may be nondeterministic, so its result is stored with the actor's first change.
     const isChanged = text !== activation.text || (!activation.isStored && rows.length > 0);
     if (isChanged && !turn.wantsErasure) rows.push(stateRow(key, text, definition.version));
-    if (turn.wantsErasure) this.#state = JSON.parse(text);
+    // The handler may have put shared objects into the state, so the next turn gets copies of them.
+    this.#state = turn.wantsErasure ? copy : Object.assign(this.#state as object, copy);
     activation.isStored = !turn.wantsErasure && (activation.isStored || isChanged);
     activations.setState(activation, text);
     this.#wantsPassivation ||= turn.wantsPassivation || turn.wantsErasure;

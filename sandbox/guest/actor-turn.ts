@@ -3,7 +3,7 @@
  * test kit run the same text, so an actor behaves alike in all three. The text is put on one line, so it
  * must not contain line comments.
  */
-import { ACTOR_STORAGE } from './actor-storage.ts';
+import { ACTOR_STORAGE, GUEST_LIMITS } from './actor-storage.ts';
 
 /**
  * Defines `turnOf`, which returns the turn handler of a package's `actor` export or of a result of
@@ -20,18 +20,28 @@ const stateVersionOf = ({ version, migrations }) => {
   throw new RangeError('the version of the actor is ' + String(version) + ', but must be an integer of at least 1');
 };
 
+/* Copies the arrays and plain objects of a value, which the module may share between keys. Anything else is left for the check of the turn's output. */
+const unshared = (value, parents = []) => {
+  if (!isObject(value) || parents.length >= ${GUEST_LIMITS.skillOutputDepth} || parents.includes(value)) return value;
+  const path = [...parents, value];
+  if (Array.isArray(value)) return Array.from(value, (item) => unshared(item, path));
+  const prototype = Object.getPrototypeOf(value);
+  if (prototype !== null && prototype !== Object.prototype) return value;
+  return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, unshared(field, path)]));
+};
+
 const stateOf = async (actor, { state, stateVersion, writtenBy, version, key }, declared) => {
-  if (state === null) return typeof actor.initial === 'function' ? actor.initial(key) : {};
+  if (state === null) return typeof actor.initial === 'function' ? unshared(await actor.initial(key)) : {};
   const stored = stateVersion ?? 1;
   const wanted = declared ?? 1;
   if (stored > wanted) throw new RangeError('the stored state has version ' + stored + ', but the actor declares version ' + wanted);
   const isUnversioned = stateVersion === null || declared === undefined;
   let next = state;
-  if (isUnversioned && writtenBy !== version && typeof actor.migrate === 'function') next = await actor.migrate(next, writtenBy);
+  if (isUnversioned && writtenBy !== version && typeof actor.migrate === 'function') next = unshared(await actor.migrate(next, writtenBy));
   for (let to = stored + 1; to <= wanted; to++) {
     const migration = own(actor.migrations, to);
     if (typeof migration !== 'function') throw new Error('the actor has no migration to version ' + to + ' of its state');
-    next = await migration(next);
+    next = unshared(await migration(next));
     if (!isObject(next)) throw new TypeError('the migration to version ' + to + ' returned ' + String(next) + ', but must return the new state');
   }
   return next;
@@ -107,7 +117,7 @@ const execute = async (actor, schemas, input, ctx, reader) => {
     key,
     remind: (name, time, payload = null) => {
       if (schemas && !reminderOf(name)) throw new InvalidValue('/reminders', String(name), 'a name that has a handler in reminders');
-      wanted.reminders.push({ name, ...time, payload });
+      wanted.reminders.push({ name, ...time, payload: unshared(payload) });
     },
     cancelReminder: (name) => { wanted.reminders.push({ name, cancel: true }); },
     passivate: () => { wanted.passivate = true; },

@@ -6,6 +6,7 @@ import { MemoryStorage } from '../../../../chaos/test-kit/memory-storage.ts';
 import { type Json, valueIn } from '../../../../contracts/index.ts';
 import { compileActorTurn } from '../../../../sandbox/index.ts';
 import { testActor } from '../../../../testing.ts';
+import cart from '../../../fixtures/cart-actor.ts';
 import notebook from '../../../fixtures/notebook-actor.ts';
 import shelf from '../../../fixtures/shelf-actor.ts';
 
@@ -127,4 +128,48 @@ it('never accepts a stopped turn, whose state no schema has checked', () => {
     stopped: {},
   };
   expect(failureOfStopped('a', output)).toMatchObject({ error: { code: 'SKILL_OUTPUT_INVALID' } });
+});
+
+it.each([
+  ['initial', {}],
+  ['migrated', { kept: { state: {}, version: '1.0.0', stateVersion: 1 } }],
+])('shares no part of the %s state between actors', async (_origin, options) => {
+  for (const item of ['tea', 'milk']) {
+    const actor = await testActor({ actor: cart, ...options });
+    await actor.ask('add', item);
+    expect(actor.state).toEqual({ items: [item], saved: [] });
+  }
+});
+
+it('copies the results of an asynchronous `initial` and of `migrate`', async () => {
+  const shared = { items: [] };
+  const handle = compileActorTurn()({
+    initial: async () => shared,
+    migrate: async () => shared,
+    receive: { add: (state: { items: Json[] }, item: Json) => state.items.push(item) },
+  });
+  for (const stored of [{}, { state: {}, stateVersion: null, writtenBy: '0.9.0' }]) {
+    const output = await handle?.(inputOf('add', 1, stored), {}, async () => []);
+    expect([output, shared]).toMatchObject([{ state: { items: [1] } }, { items: [] }]);
+  }
+});
+
+it('reports where an initial state is not JSON', async () => {
+  const cycle: Record<string, unknown> = {};
+  Object.assign(cycle, { left: cycle, right: cycle });
+  for (const [value, found] of [
+    [new Date(0), 'Date'],
+    [cycle, 'cycle'],
+  ] as const) {
+    const actor = await testActor({ actor: { ...cart, state: () => ({ value }) } });
+    const { result } = await actor.ask('clear');
+    expect(result).toMatchObject({ error: { code: 'SKILL_OUTPUT_INVALID' } });
+    expect(JSON.stringify(result)).toMatch(new RegExp(`/state/value.*${found}`));
+  }
+});
+
+it('gives a reminder the payload as it was when the reminder was set', async () => {
+  const actor = await testActor({ actor: cart });
+  await actor.ask('remind', ['a', 'b']);
+  expect(actor.reminders.map(({ payload }) => payload)).toEqual([{ text: 'a' }, { text: 'b' }]);
 });
