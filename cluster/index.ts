@@ -97,6 +97,7 @@ export { isTransfer, receiveText, sendText, type Transfer } from './transfers.ts
 export type { ActorListOptions, ActorQueries } from './virtual/actor-queries.ts';
 export { snapshotActorState } from './virtual/actor-record.ts';
 export type { TurnObserver, VirtualActorStatistics } from './virtual/actor-statistics.ts';
+export type { LocalMailbox } from './virtual/live-actor.ts';
 export { moveActors } from './virtual/move-actors.ts';
 export { ACTORS_FILE } from './virtual/placement/open-placement.ts';
 export { earliest, type Reminder, withoutFired, withReminder } from './virtual/reminders.ts';

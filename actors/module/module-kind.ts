@@ -37,6 +37,8 @@ export interface ModuleMessage {
   readonly payload: Json;
   readonly idempotencyKey?: string;
   readonly callerTrace?: TraceHeaders;
+  /** The address of the actor whose turn waits for the reply. Earlier releases do not send it. */
+  readonly from?: string;
 }
 
 type ModuleHandlers = {

@@ -18,7 +18,7 @@ import {
 } from './actor-statistics.ts';
 import type { LocalMessage } from './deliver-message.ts';
 import { HostedPartition, type SharedByPartitions } from './hosted-partition.ts';
-import { liveDefinition } from './live-actor.ts';
+import { type LocalMailbox, liveDefinition } from './live-actor.ts';
 import type { SendDurable } from './outbox.ts';
 import { isRequest } from './partition-requests.ts';
 import { PendingMessages } from './pending-messages.ts';
@@ -131,6 +131,10 @@ export class ActorTypeHost {
     return isRequest(type)
       ? hosted.requests.serve(type, key, payload)
       : hosted.deliver(key, message);
+  }
+
+  mailboxOf(partition: number, key: string): LocalMailbox | undefined {
+    return this.#partitions.get(partition)?.mailboxOf(key);
   }
 
   statistics(): VirtualActorStatistics {

@@ -2,7 +2,7 @@
  * The messages that wait for one actor. A message is refused as soon as those before it must outlast
  * its timeout, so that its sender learns of the overload early, and knows that it was not processed.
  */
-import type { Clock } from '../../contracts/index.ts';
+import type { Clock, SkeinError } from '../../contracts/index.ts';
 import type { MessageNumber } from './outbox.ts';
 
 /** A waiting message. The kernel's mailbox carries it by reference. */
@@ -13,7 +13,8 @@ export interface Ticket {
   readonly deadlineMs: number;
   /** Set for a durable message. */
   readonly once?: MessageNumber | undefined;
-  readonly refuse: (ahead: number, waitMs: number) => void;
+  /** Answers the sender that the message will not be processed. */
+  readonly refuse: (error: SkeinError) => void;
 }
 
 interface TypeLoad {
@@ -30,12 +31,15 @@ const SHED_EVERY_MS = 50;
 
 export class Backlog {
   readonly #clock: Clock;
+  readonly #overloaded: (ahead: number, waitMs: number) => SkeinError;
   readonly #tickets = new Set<Ticket>();
   readonly #types = new Map<string, TypeLoad>();
   #shedAtMs = 0;
 
-  constructor(clock: Clock) {
+  /** `overloaded` returns the error for a message that cannot be reached in time. */
+  constructor(clock: Clock, overloaded: (ahead: number, waitMs: number) => SkeinError) {
     this.#clock = clock;
+    this.#overloaded = overloaded;
   }
 
   get size(): number {
@@ -53,7 +57,7 @@ export class Backlog {
     let waitMs = 0;
     for (const { waiting, leastMs } of this.#types.values()) waitMs += waiting * leastMs;
     if (waitMs > 0 && this.#clock.monotonicMs() + waitMs >= ticket.deadlineMs) {
-      ticket.refuse(this.size, waitMs);
+      ticket.refuse(this.#overloaded(this.size, waitMs));
       return false;
     }
     this.#tickets.add(ticket);
@@ -66,6 +70,16 @@ export class Backlog {
     if (!this.#tickets.delete(ticket)) return false;
     this.#loadOf(ticket.type).waiting--;
     return true;
+  }
+
+  /** Refuses the messages whose payload matches, and returns whether there were any. */
+  refuse(matches: (payload: unknown) => boolean, error: SkeinError): boolean {
+    const refused = [...this.#tickets].filter(({ payload }) => matches(payload));
+    for (const ticket of refused) {
+      this.take(ticket);
+      ticket.refuse(error);
+    }
+    return refused.length > 0;
   }
 
   /** Records the duration of a turn, and refuses the messages that now cannot be reached in time. */
@@ -81,7 +95,7 @@ export class Backlog {
       const endMs = waitMs + this.#loadOf(ticket.type).leastMs;
       if (ahead > 0 && endMs > 0 && nowMs + endMs >= ticket.deadlineMs) {
         this.take(ticket);
-        ticket.refuse(ahead, endMs);
+        ticket.refuse(this.#overloaded(ahead, endMs));
       } else [ahead, waitMs] = [ahead + 1, endMs];
     }
   }

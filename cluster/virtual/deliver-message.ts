@@ -1,8 +1,7 @@
 /** Passes a message to an actor that is active on this node. */
 
-import { skeinError } from '../../contracts/index.ts';
+import type { SkeinError } from '../../contracts/index.ts';
 import type { ActorRef, AskResult } from '../../kernel/index.ts';
-import type { ActorCounters } from './actor-statistics.ts';
 import type { Ticket } from './backlog.ts';
 import type { LiveActor } from './live-actor.ts';
 import { notHere, type VirtualAnswer } from './virtual-actor.ts';
@@ -19,16 +18,11 @@ const NON_RETRYABLE_CODES: ReadonlySet<string> = new Set(['MESSAGE_INVALID', 'DE
 /** Returns the actor's answer, or ACTOR_OVERLOADED as soon as its backlog outlasts the message's timeout. */
 export function deliverMessage(
   live: LiveActor,
-  counters: ActorCounters,
   { type, payload, deadlineMs, once, send }: LocalMessage,
 ): Promise<VirtualAnswer> {
-  const { ref, backlog, address } = live;
+  const { ref, backlog } = live;
   const { promise, resolve } = Promise.withResolvers<VirtualAnswer>();
-  const refuse = (ahead: number, waitMs: number): void => {
-    counters.refused(address);
-    const facts = { actor: address, ahead, waitMs: Math.round(waitMs) };
-    resolve({ kind: 'refused', error: skeinError('ACTOR_OVERLOADED', facts) });
-  };
+  const refuse = (error: SkeinError): void => resolve({ kind: 'refused', error });
   const ticket: Ticket = { type, payload, deadlineMs, once, refuse };
   if (!backlog.add(ticket)) return promise;
   live.workBegan();

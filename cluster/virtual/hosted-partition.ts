@@ -86,10 +86,14 @@ export class HostedPartition {
     return this.#activations.get(key);
   }
 
+  mailboxOf(key: string): LiveActor | undefined {
+    const activation = this.#activations.get(key);
+    return activation && this.#type.live.get(activation);
+  }
+
   /** Returns the number of messages that wait for an actor. */
   queuedFor(key: string): number {
-    const activation = this.#activations.get(key);
-    return (activation && this.#type.live.get(activation)?.backlog.size) ?? 0;
+    return this.mailboxOf(key)?.backlog.size ?? 0;
   }
 
   /** Runs a message, first activating its actor if necessary. Never rejects. */
@@ -103,7 +107,7 @@ export class HostedPartition {
       const live =
         type.live.get(activation) ?? new LiveActor(activation, type, type.kernelDefinition);
       type.live.set(activation, live);
-      return deliverMessage(live, type.counters, message);
+      return deliverMessage(live, message);
     } catch (thrown) {
       const error = errorOf(thrown);
       return error.code === 'SYSTEM_STOPPING' ? notHere(error.message) : { kind: 'refused', error };

@@ -63,13 +63,21 @@ export function liveDefinition(definition: AnyVirtualDefinition): LiveDefinition
   });
 }
 
-export class LiveActor {
+/** What deadlock detection needs of an actor that is in use on this node. */
+export interface LocalMailbox {
+  /** Identifies the turn whose handler is running, if one is. */
+  readonly turn: object | undefined;
+  readonly backlog: Pick<Backlog, 'refuse'>;
+}
+
+export class LiveActor implements LocalMailbox {
   readonly ref: ActorRef;
   readonly backlog: Backlog;
   readonly address: string;
   readonly activation: Activation;
   /** Set when the activation has given up this mailbox. */
   isClosed = false;
+  turn: Turn | undefined;
   /** Set once a turn has asked for it. The actor is deactivated as soon as it is idle. */
   #wantsPassivation = false;
   readonly #type: HostedType;
@@ -81,12 +89,15 @@ export class LiveActor {
 
   /** @throws SkeinException if the actor system is stopping */
   constructor(activation: Activation, type: HostedType, kernelDefinition: LiveDefinition) {
-    const { system, ports, definition, log } = type;
+    const { system, ports, definition, log, counters } = type;
     const { key, revision, home } = activation;
     const address = formatVirtualAddress({ kind: definition.kind, key });
     this.activation = activation;
     this.address = address;
-    this.backlog = new Backlog(ports.clock);
+    this.backlog = new Backlog(ports.clock, (ahead, waitMs) => {
+      counters.refused(address);
+      return skeinError('ACTOR_OVERLOADED', { actor: address, ahead, waitMs: Math.round(waitMs) });
+    });
     this.#type = type;
     this.#partition = home.partition;
     this.#token = { revision, nonce: `${system.node}.${home.partition.number}.${revision}` };
@@ -178,6 +189,7 @@ export class LiveActor {
       fired: cause.fired,
       messageId: cause.messageId,
     });
+    this.turn = turn;
     const startMs = clock.monotonicMs();
     let committed: Promise<Result<void>>;
     let value: unknown;
@@ -197,6 +209,7 @@ export class LiveActor {
       if (thrown instanceof TurnTimeout)
         this.activation.home.deactivate(this.activation, 'a turn timed out');
     }
+    this.turn = undefined;
     const answer = committed.then((result): VirtualAnswer => {
       counters.turnEnded(result.ok && !error, clock.monotonicMs() - startMs);
       if (result.ok && !error) for (const tell of turn.tells) tell();

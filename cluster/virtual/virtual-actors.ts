@@ -35,6 +35,7 @@ import { type ActorQueries, actorQueries } from './actor-queries.ts';
 import type { TurnObserver, VirtualActorStatistics } from './actor-statistics.ts';
 import { ActorTypeHost } from './actor-type-host.ts';
 import { AGENT_NAME, virtualAgent } from './agent.ts';
+import type { LocalMailbox } from './live-actor.ts';
 import { checkMigrations } from './migrations.ts';
 import type { SendDurable } from './outbox.ts';
 import { type ActorStorageOptions, openPlacement } from './placement/open-placement.ts';
@@ -282,6 +283,17 @@ export class VirtualActors {
   /** Returns the keys that are active on this node, by actor type. */
   live(): ReadonlyMap<string, readonly string[]> {
     return new Map([...this.#kinds].map(([kind, host]) => [kind, host?.liveKeys ?? []]));
+  }
+
+  /**
+   * Returns the mailbox of the actor at an address, if it is in use on this node.
+   * @internal
+   */
+  mailboxOf(address: string): LocalMailbox | undefined {
+    const parsed = parseVirtualAddress(address);
+    if (!parsed.ok || !this.#router) return undefined;
+    const { kind, key } = parsed.value;
+    return this.#kinds.get(kind)?.mailboxOf(this.#router.partitionOf(key), key);
   }
 
   /** Returns what the actors of each hosted type have done on this node. */

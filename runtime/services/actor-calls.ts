@@ -16,13 +16,13 @@ export function actorCalls(actors: () => NodeActors | undefined, waits: ActorWai
   const ask = (call: ActorCall): Promise<Result<Json>> => {
     const { kind, tenant, from } = call;
     const to = formatVirtualAddress({ kind, key: moduleKey(tenant, call.key) });
-    return from === undefined ? deliver(call) : waits.during(from, to, deliver(call));
+    return from === undefined ? deliver(call) : waits.during(from, to, deliver(call, from));
   };
-  const deliver = async (call: ActorCall): Promise<Result<Json>> => {
+  const deliver = async (call: ActorCall, from?: string): Promise<Result<Json>> => {
     const packages = actors();
     if (!packages) return failure('OVERLOADED', { reason: 'the node is starting' });
     const { kind: skill, key, message: type, body: payload, tenant, timeoutMs } = call;
-    const asked = await packages.ask({ skill, key, type, payload, tenant, timeoutMs });
+    const asked = await packages.askFrom(from, { skill, key, type, payload, tenant, timeoutMs });
     // The name belongs to an actor type of the embedding program, not to a package.
     if (asked.ok || asked.error.code !== 'NAME_TAKEN') return asked;
     const handle = packages.virtual.at(formatVirtualAddress({ kind: skill, key }));

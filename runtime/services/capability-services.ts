@@ -127,6 +127,11 @@ export function openNodeEffects(parts: NodeEffectsParts): OpenedEffects {
       features.load('models').complete(request, signal, onText),
     embed: (request, signal) => features.load('models').embed(request, signal),
   };
+  const waits = new ActorWaits({
+    system,
+    members: parts.members,
+    mailboxOf: (address) => parts.actors()?.virtual.mailboxOf(address),
+  });
   const effects = {
     workspaces,
     notify: notifier,
@@ -135,7 +140,7 @@ export function openNodeEffects(parts: NodeEffectsParts): OpenedEffects {
       serve: ({ call, owner, asked }: MemoryCall): Promise<Result<Json>> =>
         features.load('memories')[call](owner, asked as never),
     },
-    actors: actorCalls(parts.actors, new ActorWaits({ system, members: parts.members })),
+    actors: actorCalls(parts.actors, waits),
     hear: parts.hear,
     calls: new HaltableCalls(parts.halted),
   };

@@ -206,7 +206,16 @@ export class NodeActors {
    * not handled; or with ASK_TIMEOUT or another error when it may have been. With an
    * `idempotencyKey`, a retry is safe in every case.
    */
-  async ask(message: ActorMessage, trace?: TraceContext): Promise<Result<Json>> {
+  ask(message: ActorMessage, trace?: TraceContext): Promise<Result<Json>> {
+    return this.askFrom(undefined, message, trace);
+  }
+
+  /** Like `ask`. `from` is the address of the actor that waits for the reply, if one does. */
+  async askFrom(
+    from: string | undefined,
+    message: ActorMessage,
+    trace?: TraceContext,
+  ): Promise<Result<Json>> {
     const read = readActorMessage(message);
     if (!read.ok) return read;
     const { skill, key, type, payload, tenant, timeoutMs, idempotencyKey, callerTrace } =
@@ -225,7 +234,7 @@ export class NodeActors {
       const keyed = idempotencyKey === undefined ? {} : { idempotencyKey };
       const answer = await actor.ask(
         'message',
-        { type, payload, ...keyed, ...(callerTrace && { callerTrace }) },
+        { type, payload, ...keyed, ...(callerTrace && { callerTrace }), ...(from && { from }) },
         { timeoutMs, ...traced },
       );
       if (answer.kind === 'answered') return answer.value;

@@ -1,12 +1,15 @@
 /**
- * Packaged actors on real nodes with a real nats-server: calls from a node without the package, and
- * failover.
+ * Packaged actors on real nodes with a real nats-server: calls from a node without the package,
+ * failover and deadlocks.
  */
+import { join } from 'node:path';
 import { afterAll, expect } from 'vitest';
 import type { Json } from '../../../contracts/index.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
+import { loadSkillPackage } from '../../../skills/index.ts';
 import { startNode } from '../../../start.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
+import { relayOf } from '../../fixtures/relay-actor.ts';
 import { counterModule } from '../../support/counter-module.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
@@ -18,10 +21,11 @@ afterAll(async () => {
 
 const TERMS = { ttlMs: 2_000, stopMs: 200, isStateForgetful: false };
 
-async function startMember(first?: SkeinNode): Promise<SkeinNode> {
-  const cluster = first ? { join: valueIn(first.invite('next')) } : { name: 'modules' };
+async function startMember(first?: SkeinNode, name = 'modules'): Promise<SkeinNode> {
+  const cluster = first ? { join: valueIn(first.invite('next')) } : { name };
   const options = { dataDir: 'memory', threads: 1, warmHosts: 1, cluster } as const;
-  const node = valueIn(await startNode({ ...options, virtual: { terms: TERMS } }));
+  const actorGrants = { actor: { kinds: ['relay', 'trusted-relay'] } };
+  const node = valueIn(await startNode({ ...options, actorGrants, virtual: { terms: TERMS } }));
   nodes.push(node);
   return node;
 }
@@ -57,3 +61,29 @@ withNats.it(
     expect(second.actors.active()).toEqual([activation]);
   },
 );
+
+withNats.it('ends a call cycle across nodes with DEADLOCK, with the default timeouts', async () => {
+  const first = await startMember(undefined, 'cycles');
+  const hosts = [first, await startMember(first)];
+  const caller = await startMember(first);
+  const file = join(import.meta.dirname, '../../fixtures/relay-actor.ts');
+  const relay = valueIn(await loadSkillPackage(file));
+  for (const host of hosts) {
+    valueIn(await host.register(relay));
+    valueIn(await host.actors.register(relayOf('trusted-relay')));
+  }
+  for (const skill of ['relay', 'trusted-relay']) {
+    const pass = (key: string, payload: readonly string[]) =>
+      caller.actors.ask({ skill, key, type: 'pass', payload });
+    let tried = 0;
+    const [here, there] = await until('each host has an actor', async () => {
+      await pass(`k${tried++}`, []);
+      const keys = hosts.map(
+        ({ actors }) => actors.active().find((each) => each.skill === skill)?.key,
+      );
+      return keys.every((key) => key !== undefined) && (keys as [string, string]);
+    });
+    for (const path of [[here], [there, here], [there, 'third', here]])
+      expect(codeIn(await pass(here, path))).toBe('DEADLOCK');
+  }
+});
