@@ -20,14 +20,19 @@ const stateVersionOf = ({ version, migrations }) => {
   throw new RangeError('the version of the actor is ' + String(version) + ', but must be an integer of at least 1');
 };
 
-/* Copies the arrays and plain objects of a value, which the module may share between keys. Anything else is left for the check of the turn's output. */
+/* Copies the arrays and plain objects of a value, which the module may share between keys. Anything else, such as a getter, is left for the check of the turn's output. */
 const unshared = (value, parents = []) => {
   if (!isObject(value) || parents.length >= ${GUEST_LIMITS.skillOutputDepth} || parents.includes(value)) return value;
-  const path = [...parents, value];
-  if (Array.isArray(value)) return Array.from(value, (item) => unshared(item, path));
   const prototype = Object.getPrototypeOf(value);
-  if (prototype !== null && prototype !== Object.prototype) return value;
-  return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, unshared(field, path)]));
+  if (!Array.isArray(value) && prototype !== null && prototype !== Object.prototype) return value;
+  const copy = Array.isArray(value) ? new Array(value.length) : Object.create(prototype);
+  const path = [...parents, value];
+  for (const name of Object.keys(value)) {
+    const field = Object.getOwnPropertyDescriptor(value, name);
+    const isData = Object.hasOwn(field, 'value');
+    Object.defineProperty(copy, name, isData ? { value: unshared(field.value, path), writable: true, enumerable: true, configurable: true } : field);
+  }
+  return copy;
 };
 
 const stateOf = async (actor, { state, stateVersion, writtenBy, version, key }, declared) => {
