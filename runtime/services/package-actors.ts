@@ -210,7 +210,10 @@ export class NodeActors {
     return this.askFrom(undefined, message, trace);
   }
 
-  /** Like `ask`. `from` is the address of the actor that waits for the reply, if one does. */
+  /**
+   * Like `ask`. `from` is the address of the actor that waits for the reply, if one does.
+   * @internal
+   */
   async askFrom(
     from: string | undefined,
     message: ActorMessage,
