@@ -142,7 +142,7 @@ export class NodeLeases<Lease extends object> {
       this.#renewing = undefined;
       if (this.#isClosed) return;
       const { renewMs } = this.#parts.timing;
-      const delayMs = isRenewed ? renewMs : renewMs / RETRIES_PER_RENEWAL;
+      const delayMs = isRenewed && !this.#isExpiryNear() ? renewMs : renewMs / RETRIES_PER_RENEWAL;
       this.#timer = this.#parts.ports.timers.after(delayMs, () => this.#renew());
       this.#parts.onChange();
       if (isRenewed) this.announce();
@@ -233,6 +233,15 @@ export class NodeLeases<Lease extends object> {
         if (deleted.ok) log.warn('lease of a node expired; its partitions move', { member: node });
       });
     }
+  }
+
+  /** Expiry is noticed at a renewal, so those are frequent while a node that gossip has lost is overdue. */
+  #isExpiryNear(): boolean {
+    const { isAlive, timing, ports } = this.#parts;
+    const nowMs = ports.clock.monotonicMs();
+    return [...this.#others].some(
+      ([node, { atMs }]) => nowMs - atMs >= timing.expireMs(node) && isAlive?.(node) === false,
+    );
   }
 
   /** Returns the earliest time from which a node's silence counts. */

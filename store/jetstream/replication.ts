@@ -3,6 +3,7 @@ import type { JetStreamManager, PeerInfo, StreamInfo } from '@nats-io/jetstream'
 import { jetstreamManager } from '@nats-io/jetstream';
 import { BUCKETS, LIMITS, LOG_STREAMS, PACKAGES_BUCKET } from '../../contracts/index.ts';
 import { isNatsOlder, NATS_VERSIONS, type Nats } from '../../transport/index.ts';
+import { watchingElections } from './elections.ts';
 import { findStream } from './streams.ts';
 import { describeUnsafeServers } from './unsafe-servers.ts';
 
@@ -51,7 +52,10 @@ export const streamNamesOf = (cluster: string): readonly string[] => [
 
 /** Returns a JetStream manager with the timeout of shared state. It sends no request. */
 export const managerOf = ({ connection }: Nats): Promise<JetStreamManager> =>
-  jetstreamManager(connection, { timeout: LIMITS.stateTimeoutMs, checkAPI: false });
+  jetstreamManager(watchingElections(connection), {
+    timeout: LIMITS.stateTimeoutMs,
+    checkAPI: false,
+  });
 
 /** Asks every stream of a cluster for its copies. Returns null if the cluster has no stream yet. */
 export async function readReplication(nats: Nats, cluster: string): Promise<Replication | null> {

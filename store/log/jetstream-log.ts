@@ -5,8 +5,6 @@
 import {
   DiscardPolicy,
   type JetStreamManager,
-  jetstream,
-  jetstreamManager,
   type MsgRequest,
   RetentionPolicy,
   StorageType,
@@ -23,6 +21,7 @@ import {
 import { logStreamOf, type Nats, payloadBytesOf } from '../../transport/index.ts';
 import { writeIfLast } from '../jetstream/conditional-write.ts';
 import { deleteMessages, isPurgeSafe } from '../jetstream/purge.ts';
+import { managerOf } from '../jetstream/replication.ts';
 import { ensureStream, findStream, isApiError, NO_STORAGE } from '../jetstream/streams.ts';
 import { isWriteRefused, streamReasonOf } from '../jetstream/write-errors.ts';
 import type { SealedValues } from '../state/sealed-values.ts';
@@ -50,8 +49,7 @@ const STREAM_BYTES_MIN = 16 * 1024 * 1024;
 export async function openJetStreamLog(options: JetStreamLogOptions): Promise<Result<LogStore>> {
   const { stream } = logStreamOf(options.cluster, options.name);
   try {
-    const timeout = LIMITS.stateTimeoutMs;
-    const jsm = await jetstreamManager(options.nats.connection, { timeout, checkAPI: false });
+    const jsm = await managerOf(options.nats);
     await ensureLogStream(jsm, options);
     return success(logStoreOver(jsm, options));
   } catch (thrown) {
@@ -94,7 +92,7 @@ async function ensureLogStream(jsm: JetStreamManager, options: JetStreamLogOptio
 function logStoreOver(jsm: JetStreamManager, options: JetStreamLogOptions): LogStore {
   const { nats, values } = options;
   const { stream, subjectPrefix } = logStreamOf(options.cluster, options.name);
-  const js = jetstream(nats.connection, { timeout: LIMITS.stateTimeoutMs });
+  const js = jsm.jetstream();
 
   const call = async <T>(
     operation: string,

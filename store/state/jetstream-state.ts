@@ -28,6 +28,7 @@ import type { Nats } from '../../transport/index.ts';
 import { type BucketOptions, isDelete, openBucket } from '../jetstream/bucket.ts';
 import { BucketFeed } from '../jetstream/bucket-feed.ts';
 import { writeIfLast } from '../jetstream/conditional-write.ts';
+import { watchingElections } from '../jetstream/elections.ts';
 import { isWriteRefused, streamReasonOf } from '../jetstream/write-errors.ts';
 import { decodeValue, listKeys, type WatchedBucket, watchBucket } from './jetstream-watch.ts';
 import type { SealedValues } from './sealed-values.ts';
@@ -55,8 +56,9 @@ export async function openJetStreamState(
 ): Promise<Result<SharedState>> {
   const { nats, timers, log, values, timeoutMs = LIMITS.stateTimeoutMs } = options;
   try {
-    const js = jetstream(nats.connection, { timeout: timeoutMs });
-    const jsm = await jetstreamManager(nats.connection, { timeout: timeoutMs, checkAPI: false });
+    const connection = watchingElections(nats.connection);
+    const js = jetstream(connection, { timeout: timeoutMs });
+    const jsm = await jetstreamManager(connection, { timeout: timeoutMs, checkAPI: false });
     const bucket = await openBucket(jsm, options);
     if (!bucket.ok) return bucket;
     const reopen = () => openBucket(jsm, options);

@@ -44,7 +44,7 @@ async function expiryAfterOutage(lostByGossip: readonly string[]): Promise<numbe
 it('the lease of a node that gossip has lost runs out during an election', async () => {
   const elapsedMs = await expiryAfterOutage(['c']);
   expect(elapsedMs).toBeGreaterThanOrEqual(500);
-  expect(elapsedMs).toBeLessThan(2_000);
+  expect(elapsedMs).toBeLessThan(1_250);
 });
 
 it('an outage does not count if the observer has lost the majority too', async () => {
