@@ -108,8 +108,10 @@ export {
   type LogStore,
   type LogUsage,
   type Replication,
+  recordBytesOf,
 } from './log-store.ts';
 export { markdownText, xmlText } from './markup.ts';
+export { NATS_UPGRADE_ADVICE, NATS_VERSIONS } from './nats-versions.ts';
 export { nearest } from './nearest.ts';
 export {
   addUsage,

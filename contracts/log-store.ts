@@ -2,6 +2,7 @@
  * The interface of the cluster's replicated logs. One store holds many named, append-only logs. A
  * writer fences off other writers by naming the record that it expects to be the last.
  */
+import { LIMITS } from './limits.ts';
 import type { Result } from './outcome.ts';
 
 /** The JetStream streams that hold a cluster's logs, each named `SKEIN_<cluster>_<name>`. */
@@ -35,8 +36,8 @@ export interface LogUsage {
  * consists of letters, digits, `-`, `_` and `.`.
  */
 export interface LogStore {
-  /** Returns the size limit of a record: LIMITS.logRecordBytes, or less if the server accepts less. */
-  readonly recordBytes: () => number;
+  /** Returns the size limit of a record, if it can be lower than LIMITS.logRecordBytes. */
+  readonly recordBytes?: (() => number) | undefined;
   /**
    * Appends a record and returns its sequence. Fails with JOURNAL_CONFLICT unless the log's last
    * committed record has the sequence `expected` (0 for an empty log). After STATE_UNAVAILABLE, this
@@ -53,6 +54,10 @@ export interface LogStore {
   readonly remove: (log: string, sequence: number) => Promise<Result<void>>;
   readonly usage: () => Promise<Result<LogUsage>>;
 }
+
+/** Returns the size limit of a store's records. */
+export const recordBytesOf = (store: LogStore): number =>
+  store.recordBytes?.() ?? LIMITS.logRecordBytes;
 
 /** The replication of the journal streams that belong to a node, such as its audit log. */
 export interface Replication {

@@ -7,8 +7,8 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { gte } from 'semver';
+import { NATS_VERSIONS } from '../contracts/index.ts';
 import { findProgram } from '../host/index.ts';
-import { NATS_VERSIONS } from '../transport/index.ts';
 import { root } from './run.ts';
 
 /** The Debian suite of each choice. */

@@ -41,7 +41,7 @@ export {
   streamExports,
 } from './jetstream/stream-export.ts';
 export { DEFAULT_REPLICAS } from './jetstream/streams.ts';
-export { describeUnsafeServers, NATS_UPGRADE_ADVICE } from './jetstream/unsafe-servers.ts';
+export { describeUnsafeServers } from './jetstream/unsafe-servers.ts';
 export { WRITE_IN_FLIGHT } from './jetstream/write-errors.ts';
 export type { Damage } from './journal/chain-verifier.ts';
 export type { JournalReader } from './journal/durable-journal.ts';

@@ -63,7 +63,7 @@ export {
   type ServerAccess,
   welcomeSubject,
 } from './nats/users.ts';
-export { isNatsOlder, NATS_VERSIONS } from './nats/versions.ts';
+export { isNatsOlder } from './nats/versions.ts';
 export { DatagramRequests, type RequestServer } from './sessions/datagram-requests.ts';
 export { type Peer, subjectOf } from './sessions/hello.ts';
 export { PeerSessions } from './sessions/peer-sessions.ts';

@@ -1,13 +1,12 @@
 /** Formats a node's status and its active halt orders. */
 
 import type { ControlClient } from '../../api/control/client.ts';
-import { counted, printable, skeinError } from '../../contracts/index.ts';
+import { counted, NATS_UPGRADE_ADVICE, printable, skeinError } from '../../contracts/index.ts';
 import { DIFFERENCE_ADVICE, describeDifference } from '../../runs/cluster/access-rules.ts';
 import { describeUsage, STORAGE_ADVICE, storageLevelOf } from '../../runs/history/storage-usage.ts';
 import type { HaltStatus, NodeStatus } from '../../runtime/index.ts';
 import type { HaltOrder, SandboxLevel } from '../../sandbox/index.ts';
 import { describeScope } from '../../sandbox/kill-switch/describe-scope.ts';
-import { NATS_UPGRADE_ADVICE } from '../../store/jetstream/unsafe-servers.ts';
 import { bold, formatDuration, red, shortTime, wrap } from '../shared/output.ts';
 import { treeLines } from './supervision-tree.ts';
 

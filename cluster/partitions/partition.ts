@@ -9,6 +9,7 @@ import {
   type Log,
   type Ports,
   type Result,
+  recordBytesOf,
   sleep,
   success,
 } from '../../contracts/index.ts';
@@ -116,7 +117,7 @@ export class Partition {
   }
 
   get #recordBytes(): number {
-    return this.#parts.logs.partitions.recordBytes();
+    return recordBytesOf(this.#parts.logs.partitions);
   }
 
   /** Why writes are waiting, if the log does not accept them at the moment. */

@@ -1,7 +1,7 @@
 /** The conditions of the built-in alerts. Pure functions of a node's observations. */
 
 import type { Distrust } from '../../actors/index.ts';
-import { counted, type NodeId } from '../../contracts/index.ts';
+import { counted, NATS_UPGRADE_ADVICE, type NodeId } from '../../contracts/index.ts';
 import type { BusyActor } from '../../kernel/index.ts';
 import {
   DIFFERENCE_ADVICE,
@@ -15,7 +15,6 @@ import {
 } from '../../runs/index.ts';
 import type { Alert, ConfigView } from '../../runtime/index.ts';
 import { JOURNAL_UNWRITABLE, NATS_UNREACHABLE } from '../../runtime/index.ts';
-import { NATS_UPGRADE_ADVICE } from '../../store/index.ts';
 import type { DownNode } from '../../supervisor/index.ts';
 import {
   FAILURES_MIN,

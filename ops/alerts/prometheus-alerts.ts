@@ -1,7 +1,7 @@
 /** The Prometheus alerts that do not depend on an objective. */
 
+import { NATS_UPGRADE_ADVICE } from '../../contracts/index.ts';
 import { STORAGE_ADVICE, STORAGE_RATIOS } from '../../runs/index.ts';
-import { NATS_UPGRADE_ADVICE } from '../../store/index.ts';
 
 export interface Rule {
   readonly alert: string;

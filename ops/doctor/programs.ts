@@ -1,6 +1,7 @@
 /** Checks the programs that a node needs: an unrestricted Node.js, and nats-server. */
+
+import { NATS_VERSIONS } from '../../contracts/index.ts';
 import { findProgram } from '../../host/index.ts';
-import { NATS_VERSIONS } from '../../transport/index.ts';
 import { type Check, fail, ok, skipped, warn } from './check.ts';
 
 const NODE_MAJOR_MIN = 24;

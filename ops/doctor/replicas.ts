@@ -1,7 +1,11 @@
 /** Checks the copies of the cluster's streams and the servers that hold them, and states what a power loss could cost. */
-import { describeUnsafeServers, NATS_UPGRADE_ADVICE, readReplication } from '../../store/index.ts';
-import { NATS_VERSIONS, serversOlderThan } from '../../transport/index.ts';
+
+import { NATS_UPGRADE_ADVICE, NATS_VERSIONS } from '../../contracts/index.ts';
+import { describeUnsafeServers, readReplication } from '../../store/index.ts';
+import { serversOlderThan } from '../../transport/index.ts';
 import { type Check, fail, ok, skipped, warn } from './check.ts';
+
+const UPGRADE = `${NATS_UPGRADE_ADVICE}.`;
 
 export const replicasCheck: Check = {
   layer: 'replicas',
@@ -9,13 +13,15 @@ export const replicasCheck: Check = {
   run: async ({ nats, cluster }) => {
     if (!nats) return skipped('nothing to check');
     const replication = await readReplication(nats, cluster);
-    // A cluster without streams is about to replicate them.
-    const unsafe = replication ? replication.unsafe : await describeUnsafeServers(nats);
-    if (unsafe !== undefined) return fail(unsafe, `${NATS_UPGRADE_ADVICE}.`);
-    if (!replication) return ok(`cluster ${cluster} has no streams yet`);
-    const { configured, current, warnings, powerLoss } = replication;
+    if (!replication) {
+      // The streams will be replicated when they are created.
+      const unsafe = await describeUnsafeServers(nats);
+      return unsafe ? fail(unsafe, UPGRADE) : ok(`cluster ${cluster} has no streams yet`);
+    }
+    const { configured, current, warnings, powerLoss, unsafe } = replication;
     const copies = `${current} of ${configured ?? 'unknown'} in sync`;
-    const found = [copies, ...warnings, powerLoss].join('; ');
+    const found = [copies, ...warnings, unsafe ?? powerLoss].join('; ');
+    if (unsafe) return fail(found, UPGRADE);
     if (current === 0)
       return fail(
         found,
@@ -36,7 +42,7 @@ export const replicasCheck: Check = {
     if (old)
       return warn(
         `${found}; nats-server ${old.version} at ${old.address} is not supported for replicated streams`,
-        `${NATS_UPGRADE_ADVICE}.`,
+        UPGRADE,
       );
     return ok(found);
   },

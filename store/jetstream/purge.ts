@@ -1,7 +1,8 @@
 /** Deletes many messages of one subject, in a way that the servers at hand can replay after a crash. */
 import type { JetStreamManager } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
-import { NATS_VERSIONS, serversOlderThan } from '../../transport/index.ts';
+import { NATS_VERSIONS } from '../../contracts/index.ts';
+import { serversOlderThan } from '../../transport/index.ts';
 import { isApiError } from './streams.ts';
 
 const SEQUENCE_NOT_FOUND = 10_043;

@@ -4,6 +4,7 @@
  */
 import {
   type Log,
+  NATS_UPGRADE_ADVICE,
   type Result,
   reasonOf,
   type TimerHandle,
@@ -13,7 +14,7 @@ import {
 import type { Nats } from '../../transport/index.ts';
 import { managerOf, type Replication, readReplication, streamNamesOf } from './replication.ts';
 import { DEFAULT_REPLICAS, findStream, scaleStream } from './streams.ts';
-import { describeUnsafeServers, NATS_UPGRADE_ADVICE } from './unsafe-servers.ts';
+import { describeUnsafeServers } from './unsafe-servers.ts';
 
 export interface ReplicaMonitorOptions {
   /** Opens the monitor's own connection. */

@@ -1,8 +1,14 @@
 /** Reports how many copies of a cluster's streams exist, and what a power loss could cost. */
 import type { JetStreamManager, PeerInfo, StreamInfo } from '@nats-io/jetstream';
 import { jetstreamManager } from '@nats-io/jetstream';
-import { BUCKETS, LIMITS, LOG_STREAMS, PACKAGES_BUCKET } from '../../contracts/index.ts';
-import { isNatsOlder, NATS_VERSIONS, type Nats } from '../../transport/index.ts';
+import {
+  BUCKETS,
+  LIMITS,
+  LOG_STREAMS,
+  NATS_VERSIONS,
+  PACKAGES_BUCKET,
+} from '../../contracts/index.ts';
+import { isNatsOlder, type Nats } from '../../transport/index.ts';
 import { watchingElections } from './elections.ts';
 import { findStream } from './streams.ts';
 import { describeUnsafeServers } from './unsafe-servers.ts';

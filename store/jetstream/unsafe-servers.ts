@@ -1,9 +1,7 @@
 /** Tells the operator about NATS servers whose replicated streams cannot fence a former owner. */
-import type { Nats } from '../../transport/index.ts';
-import { NATS_VERSIONS, serversOlderThan } from '../../transport/index.ts';
 
-/** What to do about servers that are too old for replicated streams. */
-export const NATS_UPGRADE_ADVICE = `Install nats-server ${NATS_VERSIONS.supported} or newer on every server, and restart them one at a time`;
+import { NATS_VERSIONS } from '../../contracts/index.ts';
+import { type Nats, serversOlderThan } from '../../transport/index.ts';
 
 /** Says which servers make replicated streams unsafe, if any. A single server replicates nothing. */
 export async function describeUnsafeServers({ connection }: Nats): Promise<string | undefined> {

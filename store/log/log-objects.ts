@@ -2,7 +2,13 @@
  * Immutable objects of any size in a log store. Each chunk is a log with one record. Chunk 0 starts
  * with the number of chunks, and is written last and deleted last.
  */
-import { failure, type LogStore, type Result, success } from '../../contracts/index.ts';
+import {
+  failure,
+  type LogStore,
+  type Result,
+  recordBytesOf,
+  success,
+} from '../../contracts/index.ts';
 
 const COUNT_BYTES = 4;
 
@@ -26,7 +32,7 @@ export class LogObjects {
 
   /** Stores an object. A name must always be given the same bytes, so a retry is safe. */
   async put(name: string, bytes: Uint8Array): Promise<Result<void>> {
-    const chunkBytes = this.#store.recordBytes() - COUNT_BYTES;
+    const chunkBytes = recordBytesOf(this.#store) - COUNT_BYTES;
     const count = Math.max(1, Math.ceil(bytes.byteLength / chunkBytes));
     const head = Buffer.alloc(COUNT_BYTES);
     head.writeUInt32BE(count);

@@ -85,7 +85,6 @@ export function stateLogStore(state: SharedState, prefix: string, random: Random
   };
 
   return {
-    recordBytes: () => LIMITS.logRecordBytes,
     append: (log, bytes, expected) => resultOf(() => append(log, bytes, expected)),
     last: (log) => resultOf(async () => read(log, await pointerAt(keyOf(log, 'head')))),
     next: (log, after) => resultOf(() => next(log, after)),

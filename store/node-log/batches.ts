@@ -10,6 +10,7 @@ import {
   type LogStore,
   type RecordedEvent,
   type Result,
+  recordBytesOf,
   success,
 } from '../../contracts/index.ts';
 import { isSignedBy, type NodeKey, nodeIdOf } from '../../transport/index.ts';
@@ -73,7 +74,7 @@ export async function appendBatch(
   const signed = Buffer.concat([key.publicKey, key.sign(signedBytes(payload)), payload]);
   const append = (form: number, bytes: Uint8Array) =>
     store.append(logOf(key.id), Buffer.concat([Buffer.of(form), bytes]), expected);
-  if (signed.byteLength < store.recordBytes()) return append(INLINE, signed);
+  if (signed.byteLength < recordBytesOf(store)) return append(INLINE, signed);
   const digest = sha256(signed);
   const stored = await new LogObjects(store).put(objectOf(digest), signed);
   return stored.ok ? append(OBJECT, digest) : stored;

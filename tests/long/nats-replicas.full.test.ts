@@ -1,6 +1,7 @@
 /** The number of copies of a cluster's streams on three nats-servers, and failover between them. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { lt } from 'semver';
 import { afterEach, expect } from 'vitest';
 import type { Timers } from '../../contracts/index.ts';
 import { realTimers } from '../../host/index.ts';
@@ -106,7 +107,15 @@ withNats.it(
     const second = await startSkeinUp(data.path, ['-f', file, '--replicas', '3']);
     open.push(() => second.up.kill('SIGTERM') && second.ended);
     await untilCopies('all copies are in sync', ({ current }) => current === 3);
-    expect(await doctor()).toMatchObject({ verdict: 'ok' });
+    const { replication } = JSON.parse((await run('status', '--json')).stdout);
+    const isUnsafe = lt(replication.serverVersion, '2.9.21');
+    expect(await doctor()).toMatchObject({ verdict: isUnsafe ? 'fail' : 'ok' });
+    for (const command of ['status', 'logs']) {
+      const text = (await run(command)).stdout.replace(/\s+/g, ' ');
+      expect(/are unsafe on nats-server.*Install nats-server 2\.10\.27/.test(text), text).toBe(
+        isUnsafe,
+      );
+    }
 
     // Each connection picks a server at random, so only killing all three in turn moves them all.
     for (const at of [0, 1, 2]) {
@@ -121,7 +130,7 @@ withNats.it(
         expect(stdout).toContain('the replica on s0 is offline');
         expect(stdout).toContain('power loss');
         const found = expect.stringContaining('the replica on s0 is offline');
-        expect(await doctor()).toMatchObject({ verdict: 'warn', found });
+        expect(await doctor()).toMatchObject({ verdict: isUnsafe ? 'fail' : 'warn', found });
       }
       await servers.restart(at);
       await untilCopies(`s${at} has caught up`, ({ current }) => current === 3);

@@ -3,9 +3,10 @@
  * server, so the others that it knows of are asked for their greeting.
  */
 import type { NatsConnection, Server } from '@nats-io/transport-node';
+import { NATS_VERSIONS } from '../../contracts/index.ts';
 import { readGreeting, realClock } from '../../host/index.ts';
 import { natsInfoIn } from './server-info.ts';
-import { isNatsOlder, NATS_VERSIONS } from './versions.ts';
+import { isNatsOlder } from './versions.ts';
 
 /** A server of a NATS cluster. */
 export interface NatsServerVersion {

@@ -8,6 +8,7 @@ import {
   type LogStore,
   type Ports,
   type Result,
+  recordBytesOf,
   resultOf,
   type SkeinError,
   SkeinException,
@@ -123,7 +124,7 @@ export class ReplicatedStorage implements PartitionStorage {
   async commit(rows: readonly Row[]): Promise<Result<void>> {
     const limit = this.#parts.snapshotBytes();
     const json = JSON.stringify(rows);
-    const inlineBytes = Math.min(limit, this.#parts.store.recordBytes()) * INLINE_SHARE;
+    const inlineBytes = Math.min(limit, recordBytesOf(this.#parts.store)) * INLINE_SHARE;
     const isInline = json.length <= inlineBytes && this.#cost < limit * OVERLONG_RATIO;
     const object = isInline ? undefined : await this.#putBatch(json);
     if (object?.ok === false) return object;
