@@ -8,6 +8,7 @@ import {
   type CorrelationId,
   checkedCanonicalJson,
   DEFAULT_TENANT,
+  failure,
   KeyedMutex,
   keyReused,
   NO_USAGE,
@@ -71,7 +72,8 @@ export class IdempotentStarts {
 
   /**
    * Returns the ID of the new or existing run. Fails with IDEMPOTENCY_KEY_REUSED if the body
-   * differs, or with the error of `find` or `start`.
+   * differs, with JOURNAL_UNAVAILABLE while an earlier start is not stored yet, or with the error
+   * of `find` or `start`.
    */
   async startOnce({ tenant, key, body, find, start, signal }: KeyedStart): Promise<Result<RunId>> {
     const runId = runIdForKey(tenant, key);
@@ -96,7 +98,10 @@ export class IdempotentStarts {
         if (other) return other;
         await sleep(this.#timers, POLL_MS);
       }
-      return started;
+      return failure('JOURNAL_UNAVAILABLE', {
+        reason:
+          'an earlier request with this idempotency key is still waiting to be stored; retry with the same key',
+      });
     });
   }
 }
