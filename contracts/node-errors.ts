@@ -40,7 +40,7 @@ export const NODE_ERRORS = {
   ),
   POLICY_MISMATCH: nodeUnavailable<{ node: string; owner: string; reason: string }>(
     (d) => `${d.node} did not pass the request to ${d.owner}, which owns its run: ${d.reason}`,
-    'Give the nodes the same policy, approvers and secrets, or finish their upgrade; `skein status` lists the differences. Then retry with the same idempotency key. A new run without a key starts on the node that is asked.',
+    'Give the nodes the same policy, approvers and secrets, or finish their upgrade; `skein status` lists the differences. Then retry with the same idempotency key.',
   ),
   PARTITION_MOVED: nodeUnavailable<{ partition: number }>(
     (d) => `partition ${d.partition} is moving to another node`,

@@ -157,6 +157,7 @@ const Retry = closed({
   output: Type.Optional(Type.Unknown()),
   skills: Type.Optional(Type.Boolean()),
   idempotencyKey,
+  isRepeatOnly: Type.Optional(Type.Boolean()),
 });
 const Fork = closed({
   by: text(HALT_TEXT_MAX),

@@ -172,6 +172,17 @@ async function afterAction(
   }
 }
 
+/** A retry starts work again, so the tenant's current quotas apply. They do not apply to a repeat, which starts nothing. */
+async function retryWithinQuotas(
+  request: ApiRequest,
+  run: RunReport,
+  post: (more?: object) => Promise<Result<unknown>>,
+): Promise<Result<unknown>> {
+  const repeated = request.idempotencyKey !== undefined && (await post({ isRepeatOnly: true }));
+  if (repeated && (repeated.ok || repeated.error.code !== 'RUN_CONFLICT')) return repeated;
+  return withinQuotas(request, run, () => post());
+}
+
 /** Defines an action on a run, or on its latest continuation. The response is the state afterwards. */
 const runAction = <B extends TSchema>(
   action: string,
@@ -196,12 +207,10 @@ const runAction = <B extends TSchema>(
       const permitted = await request.permit(runId);
       if (!permitted.ok) return permitted;
       const order = action === 'resume' ? {} : { by: nameOf(caller), ...orderOf(request) };
-      const post = () => node.post<unknown>(`/v1/runs/${runId}/${action}`, order);
-      // A retry starts work again, so the tenant's current quotas apply. They must not refuse a repeat because of its own run.
-      const mayBeRepeat =
-        request.idempotencyKey !== undefined && found.value.run.state !== 'failed';
-      const done = await (action === 'retry' && !mayBeRepeat
-        ? withinQuotas(request, found.value, post)
+      const post = (more = {}) =>
+        node.post<unknown>(`/v1/runs/${runId}/${action}`, { ...order, ...more });
+      const done = await (action === 'retry'
+        ? retryWithinQuotas(request, found.value, post)
         : post());
       return done.ok ? afterAction(request, runId, action) : done;
     },

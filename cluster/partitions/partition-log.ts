@@ -190,7 +190,7 @@ export class PartitionLog {
     if (!last.ok) return last;
     const found = last.value && parse(last.value)?.id;
     if (last.value && found === id) return success(last.value.sequence);
-    // The conflicting record has been proposed but is not readable yet.
+    // A leader that has just been elected may not serve the conflicting record yet.
     return (last.value?.sequence ?? 0) === this.#sequence ? conflict : this.#moved();
   }
 

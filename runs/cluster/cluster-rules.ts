@@ -2,6 +2,7 @@
  * Compares this node's access rules with those of the others. A request executes under the rules of
  * its run's owner, so it is forwarded only if they cannot allow more than this node's would.
  */
+import { isDeepStrictEqual } from 'node:util';
 import {
   type Ceiling,
   type Failure,
@@ -75,13 +76,20 @@ export class ClusterRules {
     return differencesIn(new Map(answers.flat().sort(([one], [other]) => (one < other ? -1 : 1))));
   }
 
+  /** Returns a run with its tenant's limits on this node, which the owner may not have. */
+  withOwnLimits(definition: RunDefinition): RunDefinition {
+    const { terms, tenant } = definition;
+    const own = this.#parts.sources.ceilingOf(tenant);
+    const isLimit = own.skills ?? own.resources ?? own.grants;
+    if (!isLimit || terms.ceilings.some((each) => isDeepStrictEqual(each, own))) return definition;
+    return { ...definition, terms: { ...terms, ceilings: [...terms.ceilings, own] } };
+  }
+
   /** Returns the rules on which a new run depends. */
   scopeOf({ terms: { grants, ceilings }, tenant }: RunDefinition): RuleScope {
     if (grants !== 'to-policy') return { rules: (grants.secret?.names ?? []).map(secretRule) };
     // A run without grants has those of its limits, and the owner adds limits of its own.
-    const secrets = [...ceilings, this.#parts.sources.ceilingOf(tenant)].flatMap(
-      (ceiling) => ceiling.grants?.secret?.names ?? [],
-    );
+    const secrets = ceilings.flatMap((ceiling) => ceiling.grants?.secret?.names ?? []);
     const isBounded = ceilings.some((ceiling) => ceiling.grants);
     return { rules: [...secrets.map(secretRule), ...(isBounded ? [] : [LIMITS_RULE])], tenant };
   }

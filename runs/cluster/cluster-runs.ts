@@ -108,9 +108,10 @@ export class ClusterRuns implements RunControl {
         const wasSent = isRepeat;
         isRepeat = true;
         if (owner === system.node) return owned.start(run, wasSent, deliver, detach);
-        const refused = await rules.refusal(owner, rules.scopeOf(run.definition));
+        const definition = rules.withOwnLimits(run.definition);
+        const refused = await rules.refusal(owner, rules.scopeOf(definition));
         if (refused) return refused;
-        const packed = await forwarded.pack(run);
+        const packed = await forwarded.pack({ ...run, definition });
         if (!packed.ok) return packed;
         return this.#subscribe(
           owner,

@@ -133,7 +133,10 @@ const SteeringSchema = Type.Union([
   steering('query', text, Type.Unknown()),
   steering('upgrade', Type.Object({ by: text })),
   steering('signal', text, Type.Object({ by: text, idempotencyKey: some })),
-  steering('retry', Type.Object({ by: text, skills: flag, budget, idempotencyKey: some })),
+  steering(
+    'retry',
+    Type.Object({ by: text, skills: flag, budget, idempotencyKey: some, isRepeatOnly: flag }),
+  ),
   steering(
     'fork',
     Type.Object({

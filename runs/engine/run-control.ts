@@ -130,4 +130,9 @@ export interface RetryRun {
    * another `output`, `skills` or `budget`, it fails with IDEMPOTENCY_KEY_REUSED.
    */
   readonly idempotencyKey?: string;
+  /**
+   * Fails with RUN_CONFLICT instead of retrying, unless the key has been used.
+   * @internal
+   */
+  readonly isRepeatOnly?: boolean;
 }

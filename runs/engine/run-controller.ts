@@ -253,12 +253,18 @@ export class RunController implements RunControl {
     return recorded;
   };
 
-  readonly retry: RunControl['retry'] = async (id, { idempotencyKey: key, ...how }) => {
+  readonly retry: RunControl['retry'] = async (
+    id,
+    { idempotencyKey: key, isRepeatOnly, ...how },
+  ) => {
     if (key === undefined) return this.#retry(id, how);
     return this.#once(id, idempotencyOfRetry(key, how), async (runId, idempotency) => {
       const isRepeat = await isRetried(runId, idempotency, this.#parts.journal);
       if (!isRepeat.ok) return isRepeat;
-      return isRepeat.value ? success(undefined) : this.#retry(runId, { ...how, idempotency });
+      if (isRepeat.value) return success(undefined);
+      return isRepeatOnly
+        ? failure('RUN_CONFLICT', { runId, state: 'not retried with this key', wish: 'retry' })
+        : this.#retry(runId, { ...how, idempotency });
     });
   };
 

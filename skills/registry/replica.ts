@@ -5,6 +5,7 @@
  * signers change. Packages that the index has lost are restored from the local copy.
  */
 import {
+  type Failure,
   failure,
   type Json,
   type Log,
@@ -337,9 +338,11 @@ export class RegistryReplica {
   ): Promise<Result<IndexEntry>> {
     const { state } = this.#options;
     const key = indexKey(name);
+    /** The failure of an earlier write that may yet be applied. */
+    let unknown: Failure | undefined;
     for (let tries = 0; tries < WRITES_MAX; tries++) {
       const read = await this.#read(name);
-      if (!read.ok) return read;
+      if (!read.ok) return unknown ?? read;
       const { entry, revision } = read.value;
       const changed = change(entry);
       if (!changed.ok) return changed;
@@ -352,9 +355,9 @@ export class RegistryReplica {
         return changed;
       }
       const { code, details } = written.error;
-      const isUnknown = code === 'STATE_UNAVAILABLE' && 'mayHaveHappened' in (details as object);
-      if (code !== 'JOURNAL_CONFLICT' && !isUnknown) return written;
-      if (isUnknown && tries > 0) return written;
+      if (code === 'JOURNAL_CONFLICT') continue;
+      if (Object(details).mayHaveHappened) unknown = written;
+      if (code !== 'STATE_UNAVAILABLE' || tries > 0) return unknown ?? written;
     }
     const reason = `the update conflicted with other writers ${WRITES_MAX} times`;
     return failure('STATE_UNAVAILABLE', {

@@ -14,40 +14,47 @@ export interface NatsServerVersion {
   readonly version: string;
 }
 
-interface Answer {
+interface Known {
+  readonly server: Server;
   /** Undefined while the server has never been reached, and empty if it greets only over TLS. */
-  readonly version: Promise<string | undefined>;
-  /** When the server is asked again. */
-  expiresAtMs: number;
+  version: Promise<string | undefined>;
+  askAgainAtMs: number;
+  /** When the connection last had it in its list of servers. */
+  listedAtMs: number;
 }
 
 const GREETING_TIMEOUT_MS = 1_000;
 /** A server that is outdated or unreachable is asked again, to notice its upgrade. */
 const ASK_AGAIN_MS = 30_000;
+/** A discovered server leaves the list while it is down. It counts for this long, after which it has probably moved. */
+const UNLISTED_MS = 3_600_000;
 
-const answersByConnection = new WeakMap<NatsConnection, Map<string, Answer>>();
+const knownByConnection = new WeakMap<NatsConnection, Map<string, Known>>();
 
 /** Returns the servers that are known to be older than a version. An unreachable one counts as it was last seen. */
 export async function serversOlderThan(
   connection: NatsConnection,
   first: string,
 ): Promise<readonly NatsServerVersion[]> {
-  const answers = answersByConnection.get(connection) ?? new Map<string, Answer>();
-  answersByConnection.set(connection, answers);
-  const versionOf = (server: Server): Promise<string | undefined> => {
-    const address = server.listen;
+  const nowMs = realClock.monotonicMs();
+  const known = knownByConnection.get(connection) ?? new Map<string, Known>();
+  knownByConnection.set(connection, known);
+  for (const server of connection.getServers()) {
+    const unasked = { server, version: Promise.resolve(undefined), askAgainAtMs: nowMs };
+    const entry = known.get(server.listen) ?? { ...unasked, listedAtMs: nowMs };
+    entry.listedAtMs = nowMs;
+    known.set(server.listen, entry);
+  }
+  for (const [address, entry] of known) {
     const own = address === connection.getServer() ? connection.info?.version : undefined;
-    const known = answers.get(address);
-    if (own === undefined && known && known.expiresAtMs > realClock.monotonicMs())
-      return known.version;
-    const answer = answerOf(own === undefined ? ask(server, known) : Promise.resolve(own));
-    answers.set(address, answer);
-    return answer.version;
-  };
+    if (nowMs - entry.listedAtMs > UNLISTED_MS) known.delete(address);
+    else if (own !== undefined) learn(entry, Promise.resolve(own), nowMs);
+    else if (nowMs >= entry.askAgainAtMs) learn(entry, ask(entry.server, entry.version), nowMs);
+  }
   const servers = await Promise.all(
-    connection.getServers().map(async (server) => ({
-      address: server.listen,
-      version: (await versionOf(server)) ?? '',
+    Array.from(known, async ([address, { version }]) => ({
+      address,
+      version: (await version) ?? '',
     })),
   );
   return servers
@@ -55,19 +62,19 @@ export async function serversOlderThan(
     .toSorted((a, b) => a.address.localeCompare(b.address));
 }
 
-function answerOf(version: Promise<string | undefined>): Answer {
-  const answer = { version, expiresAtMs: realClock.monotonicMs() + ASK_AGAIN_MS };
+function learn(entry: Known, version: Known['version'], nowMs: number): void {
+  entry.version = version;
+  entry.askAgainAtMs = nowMs + ASK_AGAIN_MS;
   // A server that requires TLS logs an error for each greeting, so a safe one is asked only once.
   void version.then((found) => {
     if (found !== undefined && !isNatsOlder(found, NATS_VERSIONS.atomicWrites))
-      answer.expiresAtMs = Number.POSITIVE_INFINITY;
+      entry.askAgainAtMs = Number.POSITIVE_INFINITY;
   });
-  return answer;
 }
 
-async function ask(server: Server, known: Answer | undefined): Promise<string | undefined> {
+async function ask(server: Server, before: Known['version']): Promise<string | undefined> {
   const host = server.hostname.replace(/^\[(.*)\]$/, '$1');
   const greeting = await readGreeting({ host, port: server.port, timeoutMs: GREETING_TIMEOUT_MS });
-  if (!greeting.ok) return known?.version;
-  return natsInfoIn(greeting.value.line ?? '')?.version ?? (await known?.version) ?? '';
+  if (!greeting.ok) return before;
+  return natsInfoIn(greeting.value.line ?? '')?.version ?? (await before) ?? '';
 }

@@ -139,6 +139,13 @@ it('a repeated fork or retry is answered although its run fills the quota', asyn
   await finished(client, fork.id);
   await client.retry(id, key);
   expect(await client.retry(id, key)).toMatchObject({ id });
+  await expect(client.retry(id, { idempotencyKey: 'new' })).rejects.toMatchObject({ status: 429 });
+
+  await client.cancel(id);
+  await finished(client, id);
+  await client.run({ plan });
+  expect(await client.retry(id, key)).toMatchObject({ id, state: 'failed' });
+  await expect(client.retry(id, { idempotencyKey: 'new' })).rejects.toMatchObject({ status: 429 });
 });
 
 it('the commands take a key, and the library gets the first answer to it', async () => {

@@ -52,3 +52,14 @@ it('one old server is found through a connection to a new one, although a third 
     `nats-server 2.9.10 at ${old.listen}:`,
   );
 });
+
+it('an old server still counts after it has left the list of servers, as it does when it crashes', async () => {
+  const connection = await connectionTo(
+    { version: '2.10.27', cluster: 'c' },
+    await greeting('2.9.10'),
+  );
+  expect(await isPurgeSafe(connection)).toBe(false);
+  const [own] = connection.getServers();
+  connection.getServers = () => [own];
+  expect(await isPurgeSafe(connection)).toBe(false);
+});

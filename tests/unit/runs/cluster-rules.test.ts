@@ -12,6 +12,7 @@ const [ASKED, OWNER] = ['n-1', 'n-2'] as [NodeId, NodeId];
 const runId = 'run-0123456789abcdef';
 const BANK = { 'secret bank': 'hosts' };
 const WITH_BANK = { secret: { names: ['bank'] } };
+const LIMITED = { name: 'tenant limited', skills: ['hello'] };
 const MISMATCH = 'POLICY_MISMATCH';
 
 /** `earlier` stands for an owner whose release lacks the method, and whose status shows `samePolicy`. */
@@ -32,27 +33,28 @@ function setUp(asked: AccessRules, owner: AccessRules | 'earlier', samePolicy = 
   const calls = new PeerCalls(system, {});
   const sources = {
     own: async () => asked,
-    ceilingOf: (name: string) => ({ name }),
+    ceilingOf: (name: string) => (name === 'limited' ? LIMITED : { name }),
     nameOf: (node: NodeId) => (node === ASKED ? 'asked' : 'owner'),
     hasSamePolicy: async () => samePolicy,
   };
   const { timers } = system;
+  const sent = [];
   const runs = new ClusterRuns({
     system,
     calls,
     rules: new ClusterRules({ node: ASKED, calls, timers, sources, others: () => [OWNER] }),
     router: { atOwner: ({ send }) => send(OWNER, new AbortController().signal) },
     fullStorage: () => undefined,
-    forwarded: { pack: async () => success({}) },
+    forwarded: { pack: async ({ definition }) => success({ count: sent.push(definition.terms) }) },
   } as never);
-  const start = (grants: unknown = {}, ceilings: readonly object[] = []) => {
-    const definition = { runId, tenant: 'default', terms: { grants, ceilings } };
+  const start = (grants: unknown = {}, ceilings: readonly object[] = [], tenant = 'default') => {
+    const definition = { runId, tenant, terms: { grants, ceilings } };
     return settled(
       cluster,
       runs.start({ definition } as never, () => undefined, undefined),
     );
   };
-  return { runs, timers, start, on: <T>(work: Promise<T>) => settled(cluster, work) };
+  return { runs, timers, start, sent, on: <T>(work: Promise<T>) => settled(cluster, work) };
 }
 
 const codeOf = (result: { ok: boolean; error?: { code: string } }) => result.error?.code ?? 'sent';
@@ -76,6 +78,14 @@ it("a run without grants does not gain those of the owner's limits", async () =>
   expect(codeOf(await start('to-policy'))).toBe(MISMATCH);
   expect(codeOf(await start('to-policy', [{ grants: WITH_BANK }]))).toBe(MISMATCH);
   expect(codeOf(await start('to-policy', [{ grants: { kv: true } }]))).toBe('sent');
+});
+
+it("a run takes its tenant's limits on the asked node to the owner, once", async () => {
+  const { start, sent } = setUp({}, {});
+  await start({}, [], 'limited');
+  await start({}, [{ ...LIMITED }], 'limited');
+  await start({}, [], 'default');
+  expect(sent.map(({ ceilings }) => ceilings)).toEqual([[LIMITED], [LIMITED], []]);
 });
 
 it('the refusal is retryable, and names both nodes and the difference', async () => {
