@@ -5,7 +5,7 @@
 
 export { type DelegateArgs, delegateActor } from './delegation/delegate-actor.ts';
 export { delegateOf } from './delegation/delegate-ref.ts';
-export type { DelegationCounts } from './delegation/delegation.ts';
+export type { DelegationCounts, WhyNotAllowed } from './delegation/delegation.ts';
 export { delegatorActor } from './delegation/delegator-actor.ts';
 export type {
   DelegationGuard,

@@ -44,6 +44,7 @@ import type { NodeEndpoints } from './node-endpoints.ts';
 import { deduplicateSpans, startTraces, type Trace } from './observability/node-traces.ts';
 import { countRuns } from './observability/run-metrics.ts';
 import { ruleSourcesOf } from './policy/access-rules.ts';
+import { delegationPolicy } from './policy/delegation-policy.ts';
 import type { ActorBrowser } from './queries/actor-browser.ts';
 import { answerQuery } from './queries/answer-query.ts';
 import type { Query, QueryAnswers } from './queries/query.ts';
@@ -297,6 +298,9 @@ export class NodeParts {
         active: () => this.features.active('delegationGuard'),
         load: () => this.features.load('delegationGuard'),
       },
+      whyNotAllowed: delegationPolicy(this.services.rules, (node) =>
+        this.partitioned?.policyMismatch(node),
+      ),
       key: opened.secret.key,
       operatorOf: cluster.operatorOf,
       activeRuns: () => this.admission.active,

@@ -68,7 +68,11 @@ export interface DelegationContext {
   /** Executes the call on this node. */
   readonly here: () => Promise<Execution>;
   readonly guards: DelegationGuards;
+  readonly whyNotAllowed?: WhyNotAllowed | undefined;
 }
+
+/** Returns why this node's policy does not let another node execute a call, if it does not. */
+export type WhyNotAllowed = (node: NodeId, invocation: Invocation) => Promise<string | undefined>;
 
 const OFFER_MS = 2_000;
 /**
@@ -128,6 +132,11 @@ async function tryNodes(
     const skill = await peers.heldAs(node, task.skill);
     if (!skill) {
       why.push(peers.whyNotHeld(node, task.skill));
+      continue;
+    }
+    const forbidden = await context.whyNotAllowed?.(node, invocation);
+    if (forbidden !== undefined) {
+      why.push(`${node} was skipped: ${forbidden}`);
       continue;
     }
     // A call that has already drawn one wrong result may draw another, so the next is always

@@ -19,7 +19,7 @@ import { treeOf } from '../../supervisor/index.ts';
 import type { NodeKey } from '../../transport/index.ts';
 import { type Execution, executionOf, type Invocation } from '../execution.ts';
 import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
-import { type DelegationCounts, delegate } from './delegation.ts';
+import { type DelegationCounts, delegate, type WhyNotAllowed } from './delegation.ts';
 import type { DelegationGuards, Distrust } from './guard.ts';
 import { kvProxy } from './kv-proxy.ts';
 import { NodeLossWatcher } from './node-loss-watcher.ts';
@@ -34,6 +34,7 @@ export interface DelegatorArgs {
   /** The number of calls that this node executes concurrently. */
   readonly capacity: number;
   readonly guards: DelegationGuards;
+  readonly whyNotAllowed?: WhyNotAllowed | undefined;
   /**
    * Signs the seed that chooses the nodes for replicas, so that no other node can predict the
    * choice.
@@ -89,7 +90,7 @@ export const delegatorActor = defineActor({
       const { system, self, trace } = ctx;
       const { ask } = ctx.detached();
       state.firstCallMs ??= system.clock.monotonicMs();
-      const { peers, losses, counts, guards } = state;
+      const { peers, losses, counts, guards, whyNotAllowed } = state;
       const here = async (): Promise<Execution> => {
         const active = {};
         state.activeHere.add(active);
@@ -106,7 +107,7 @@ export const delegatorActor = defineActor({
         ctx,
       );
       const noKv = () => kvProxyFor(state, NO_SPACE, ctx);
-      const context = { system, kv, noKv, peers, losses, counts, here, guards };
+      const context = { system, kv, noKv, peers, losses, counts, here, guards, whyNotAllowed };
       const give = (to: readonly NodeId[]) => delegate(invocation, to, trace, context);
       return ctx.replyLater(
         nodes.length > 0 ? give(nodes) : awaitEligibleNodes(state, invocation, system).then(give),

@@ -207,7 +207,8 @@ export function detailOf({ code, message }: Pick<SkeinError, 'code' | 'message'>
   // The advice is for a command on the node's machine.
   if (code === 'NODE_UNREACHABLE')
     return 'The node behind this address did not answer. Retry, or use another node.';
-  const isOfCaller = httpStatus < 500 || category === 'capability' || category === 'sandbox';
+  const isOfCaller =
+    httpStatus < 500 || code === 'DEADLOCK' || category === 'capability' || category === 'sandbox';
   return isOfCaller ? message : advice;
 }
 

@@ -111,6 +111,12 @@ export class ClusterRules {
     }
   }
 
+  /** Describes how a node's policy or approvers differ from this one's, unless they are known to be equal. */
+  async policyMismatch(node: NodeId): Promise<string | undefined> {
+    const reason = await this.#mismatch(node, { rules: [] });
+    return reason.ok ? reason.value : 'it did not report its policy';
+  }
+
   /** Describes how an owner differs in the rules that matter, if it does. Fails with PEER_AWAY. */
   async #mismatch(owner: NodeId, scope: RuleScope): Promise<Result<string | undefined>> {
     const { node, sources } = this.#parts;

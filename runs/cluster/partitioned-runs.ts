@@ -284,6 +284,11 @@ export class PartitionedRuns {
     };
   }
 
+  /** Describes how a node's policy differs from this one's, unless they are known to be equal. */
+  async policyMismatch(node: NodeId): Promise<string | undefined> {
+    return this.#attached ? this.#attached.rules.policyMismatch(node) : 'this node is starting';
+  }
+
   /** Returns the access rules in which the nodes that answer within `timeoutMs` differ. */
   async differences(timeoutMs: number): Promise<readonly RuleDifference[]> {
     const isReachable = this.outage() === undefined;

@@ -1,6 +1,6 @@
 /** Starts the actors that delegate skill calls to other nodes and execute calls for them. */
 
-import type { DelegationGuards, Distrust } from '../../actors/index.ts';
+import type { DelegationGuards, Distrust, WhyNotAllowed } from '../../actors/index.ts';
 import { type DelegationCounts, delegateActor, delegatorActor } from '../../actors/index.ts';
 import type { MemberReport } from '../../cluster/index.ts';
 import {
@@ -29,6 +29,7 @@ export interface DelegationParts {
   /** The number of concurrent tasks for other nodes. Default LIMITS.delegatedTasks. */
   readonly tasksMax?: number;
   readonly guards: DelegationGuards;
+  readonly whyNotAllowed: WhyNotAllowed;
   readonly key: NodeKey;
   readonly operatorOf: (node: NodeId) => string | undefined;
 }
@@ -93,6 +94,7 @@ export function startDelegation(parts: DelegationParts): NodeDelegation {
     members,
     capacity,
     guards: parts.guards,
+    whyNotAllowed: parts.whyNotAllowed,
     key: parts.key,
     operatorOf: parts.operatorOf,
   });

@@ -189,7 +189,10 @@ export class NodeHalts implements HaltControl {
   async order(request: HaltRequest, timeoutMs: number): Promise<Result<HaltAnswer>> {
     const record = this.#killSwitch.order(request);
     if (!record.ok) return record;
-    return success(await this.#distribute(record.value, timeoutMs));
+    const answer = await this.#distribute(record.value, timeoutMs);
+    // A different order with the same key may have been given on another node first.
+    const merged = request.idempotencyKey === undefined ? record : this.#killSwitch.order(request);
+    return merged.ok ? success(answer) : merged;
   }
 
   async release(

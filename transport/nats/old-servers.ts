@@ -25,7 +25,7 @@ interface Known {
 
 const GREETING_TIMEOUT_MS = 1_000;
 /** A server that is outdated or unreachable is asked again, to notice its upgrade. */
-const ASK_AGAIN_MS = 30_000;
+const ASK_AGAIN_MS = 5_000;
 /** A discovered server leaves the list while it is down. It counts for this long, after which it has probably moved. */
 const UNLISTED_MS = 3_600_000;
 

@@ -216,6 +216,20 @@ withNats.it('another node knows the keys, also once the first has stopped', FULL
       checks.set(name, await send(first.clientOf('acme', 'operator')));
   }
   for (const repeat of checks.values()) await repeat(other);
+  const halt = (on: SkeinNode, name: string) =>
+    on.halts.order(
+      {
+        scope: { kind: 'skill', name },
+        reach: 'cluster',
+        reason: 'race',
+        by: 'ada',
+        idempotencyKey: 'race',
+      },
+      10_000,
+    );
+  const raced = await Promise.all([halt(a, 'first'), halt(b, 'second')]);
+  expect(raced.map((each) => each.error?.code).sort()).toEqual([REUSED.code, undefined]);
+  valueIn(await a.halts.release('all', { by: 'ada', reason: 'over' }, 10_000));
   await cluster.stop('a');
   await cluster.balanced();
   // Only the node that requested a used approval lists it.

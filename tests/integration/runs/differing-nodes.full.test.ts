@@ -129,6 +129,29 @@ withNats.describe('nodes that differ', { timeout: 120_000 }, () => {
     expect(reports.join() + (await skein('status', '--json')).stdout).not.toContain(VALUE);
   });
 
+  it('delegate a call only if the policy of the run would allow it too', async () => {
+    const elsewhere = (plan) => {
+      const steps = plan.steps.map((step) => ({ ...step, place: { elsewhere: true } }));
+      return nodes.asked.execute({ target: { kind: 'plan', plan: { ...plan, steps } } });
+    };
+    const greeting = {
+      plan: 'greet',
+      steps: [{ id: 'greet', skill: 'hello', input: { name: 'Ada' } }],
+    };
+    const refused = {
+      error: { code: 'DELEGATION_FAILED', message: expect.stringContaining('differ in (policy') },
+    };
+    posted.length = 0;
+    await Promise.all([configure('asked', FORBID_RUN), configure('other', PERMIT)]);
+    expect(await elsewhere(greeting)).toMatchObject(refused);
+    await configure('asked', PERMIT);
+    expect(await elsewhere(payment())).toMatchObject({ ok: true });
+    await configure('asked', RISKY);
+    expect(await elsewhere(payment())).toMatchObject(refused);
+    expect(await elsewhere(greeting)).toMatchObject({ ok: true });
+    expect(posted).toHaveLength(1);
+  });
+
   it.each([
     ['forbids every run', FORBID_RUN],
     ['requires approval', RISKY],
