@@ -70,14 +70,13 @@ withNats.it(
     });
 
     await servers.restart(1);
-    const found = await until('the shared state is available again', async () => {
-      const entry = await two.get('lease');
-      return entry.ok && entry;
-    });
-    const second = await until('another node holds the lease', async () => {
-      const taken = await take(two, 'two', found.value?.revision);
+    // A renewal that was in flight may be committed after the first read, so each try reads again.
+    const takeOver = async () => {
+      const found = await two.get('lease');
+      const taken = found.ok ? await take(two, 'two', found.value?.revision) : found;
       return taken.ok && taken.value;
-    });
+    };
+    const second = await until('another node holds the lease', takeOver, 60_000);
     expect(second.token.revision).toBeGreaterThan(first.token.revision);
     expect(first.isHeld()).toBe(false);
     await second.release();

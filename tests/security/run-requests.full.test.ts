@@ -122,6 +122,11 @@ withNats.describe('a request of another member', () => {
         ['retry', failed, { by: 'eve', budget: 'all' }],
         ['fork', failed, { by: 'eve', from: 7 }],
       ].map(([operation, run, ...args]) => ({ operation, run, args })),
+    steerOnce: () => [
+      ...MALFORMED.steer(),
+      { operation: 'retry', run: failed, args: [{ by: 'eve', idempotencyKey: 7 }] },
+    ],
+    rules: () => [{}, '', '../tenant'],
     revoke: () => [
       { run: suspended, answer: { id: 'd', task: `${suspended}/call/0`, claim: null } },
     ],
