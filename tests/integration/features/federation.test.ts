@@ -341,13 +341,15 @@ describe('a forwarded run', FULL, () => {
   it("fails after the peer's timeout, and reattaches to the same run on a retry", async () => {
     const release = hold();
     const run = slow();
-    await Promise.all([runThere(run.events), isAsked()]);
+    const [remote] = await Promise.all([runThere(run.events), isAsked()]);
     const runId = await runIdIn(run.events);
     atHome({ url: REFUSING_URL, patience: '1ms' });
     valueIn(await home.node.runs.pause(runId, 'ada'));
     await until('the resume is accepted', async () => (await home.node.runs.goOn(runId)).ok);
     expect((await followed(runId)).outcome).toMatchObject({ error: { code: 'FORWARD_UNKNOWN' } });
     release();
+    // Once the peer is reachable, the failed run cancels whatever is unfinished there.
+    expect(valueIn(await mill.node.runs.follow(remote))).toMatchObject({ ok: true });
     atHome();
     valueIn(await home.node.runs.retry(runId, { by: 'ada' }));
     expect((await followed(runId)).outcome).toMatchObject({ ok: true });
