@@ -26,12 +26,14 @@ export interface Fault {
 }
 
 export const CLUSTER_SIZE = 3;
-/** The time between the starts of two faults, unless the first takes longer. */
+/** The time that a schedule allows for a fault. A storage fault gets twice as much. */
 const PERIOD_MS = 15_000;
 /** A pause of this length outlasts a lease, so the node wakes up as a former owner. */
 const LONG_PAUSE_MS = 8_000;
 /** A storage fault outlasts an election, and the failover after it. */
 const STORAGE_FAULT_MS = 15_000;
+
+const isStorageFault = (kind: FaultKind): boolean => STORAGE_FAULTS.some((each) => each === kind);
 
 /**
  * Returns rounds that each contain every kind once, in random order. The outages of the first round
@@ -44,7 +46,8 @@ export function scheduleFaults(
   kinds: readonly FaultKind[],
 ): readonly Fault[] {
   const { next } = seededRandom(`durability/${seed}/faults`);
-  const count = kinds.length === 0 ? 0 : Math.max(kinds.length, Math.floor(forMs / PERIOD_MS));
+  const roundMs = kinds.reduce((sum, kind) => sum + PERIOD_MS * (isStorageFault(kind) ? 2 : 1), 0);
+  const count = kinds.length === 0 ? 0 : Math.floor(kinds.length * Math.max(1, forMs / roundMs));
   let round: FaultKind[] = [];
   return Array.from({ length: count }, (_, at) => {
     if (round.length === 0) round = [...kinds];
@@ -58,7 +61,7 @@ export function scheduleFaults(
       kind,
       target: Math.floor(next() * CLUSTER_SIZE),
       atMs: Math.round(((at + 0.4) * forMs) / count),
-      downMs: STORAGE_FAULTS.some((each) => each === kind) ? STORAGE_FAULT_MS : downMs,
+      downMs: isStorageFault(kind) ? STORAGE_FAULT_MS : downMs,
       mayOverlap,
     };
   });

@@ -1,7 +1,7 @@
 /** Tests the checker, the figures and the fault schedule of `npm run drill -- durability`. */
 import { describe, expect, it } from 'vitest';
 import { check } from '../../drills/durability/checker.ts';
-import { FAULT_KINDS, scheduleFaults } from '../../drills/durability/faults.ts';
+import { FAULT_KINDS, PROCESS_FAULTS, scheduleFaults } from '../../drills/durability/faults.ts';
 import type { Answer, Entry, FinalRead, RunView } from '../../drills/durability/history.ts';
 import { summarise } from '../../drills/durability/summary.ts';
 
@@ -162,7 +162,8 @@ it('the summary counts errors and violated keys, and attributes stalls to faults
 
 it('a fault schedule follows from its seed, and a short one has each kind once', () => {
   const long = scheduleFaults('1', 600_000, FAULT_KINDS);
-  expect(long).toHaveLength(40);
+  expect(long).toHaveLength(26);
+  expect(scheduleFaults('1', 600_000, PROCESS_FAULTS)).toHaveLength(40);
   expect(long).toEqual(scheduleFaults('1', 600_000, FAULT_KINDS));
   expect(long).not.toEqual(scheduleFaults('2', 600_000, FAULT_KINDS));
   const kinds = scheduleFaults('1', 20_000, FAULT_KINDS).map(({ kind }) => kind);
