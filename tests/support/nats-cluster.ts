@@ -2,6 +2,7 @@
  * A JetStream cluster, or a single nats-server. Each server is a process that can be killed and
  * restarted.
  */
+import { randomUUID } from 'node:crypto';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -148,13 +149,17 @@ async function untilPlaceable(urls: string[]): Promise<void> {
   const connection = await connect({ servers: urls });
   try {
     const { streams } = await jetstreamManager(connection, { timeout: 1_000, checkAPI: false });
-    let attempt = 0;
-    const isPlaceable = async (): Promise<boolean> => {
-      const name = `READY_${process.pid}_${attempt++}`;
-      await streams.add({ name, num_replicas: urls.length });
-      return streams.delete(name);
-    };
-    await until('JetStream is ready', () => isPlaceable().catch(() => false), 60_000);
+    // One name serves all tries, so that a try which was merely slow completes the next.
+    const name = `READY_${randomUUID()}`;
+    let failure: unknown;
+    const isPlaced = (): Promise<unknown> =>
+      streams.add({ name, num_replicas: urls.length }).catch((thrown: unknown) => {
+        failure = thrown;
+      });
+    await until('JetStream is ready', isPlaced, 60_000).catch((cause: Error) => {
+      throw new Error(`${cause.message}: ${failure}`, { cause });
+    });
+    await streams.delete(name).catch(() => undefined);
   } finally {
     await connection.close();
   }
