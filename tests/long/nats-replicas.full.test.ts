@@ -35,8 +35,6 @@ withNats.it(
   async () => {
     const servers = await startNatsCluster();
     open.push(servers.close);
-    // From 2.12, servers that have never had a leader elect none until all of them are running.
-    await servers.ready();
     // The restarts make the servers forget the third, and leave them in an election.
     await servers.kill(2);
     for (const at of [0, 1]) await servers.restart(at);

@@ -34,6 +34,9 @@ export interface NatsCluster {
 }
 
 const SERVERS = 3;
+/** A new leader has heard from every follower after a few heartbeats. */
+const SETTLE_MS = 4_000;
+const FORM_TRIES = 5;
 
 export interface NatsClusterOptions {
   /** Added to each server's configuration. */
@@ -42,7 +45,7 @@ export interface NatsClusterOptions {
   readonly isPartitionable?: boolean;
 }
 
-/** Resolves when the servers listen, which is before they have elected a leader. */
+/** Resolves when the servers have elected a leader. */
 export async function startNatsCluster(
   servers = SERVERS,
   { config: added = '', isPartitionable = false }: NatsClusterOptions = {},
@@ -89,7 +92,13 @@ export async function startNatsCluster(
     running[at] = undefined;
     await exits[at];
   };
-  for (let at = 0; at < servers; at++) await start(at);
+  for (let tries = 1; ; tries++) {
+    for (let at = 0; at < servers; at++) await start(at);
+    if (servers === 1 || (await hasFormed(monitorPorts))) break;
+    for (let at = 0; at < servers; at++) await kill(at);
+    for (let at = 0; at < servers; at++) await rm(join(folder, `s${at}`), { recursive: true });
+    if (tries === FORM_TRIES) throw new Error('the nats-servers did not form one cluster');
+  }
   const urls = ports.map((port) => `nats://127.0.0.1:${port}`);
   const replicasOf = (stream: string) =>
     Promise.all(monitorPorts.map((port) => replicaAt(port, stream).catch(() => undefined)));
@@ -136,12 +145,28 @@ interface Replica {
   readonly state: { readonly messages: number };
 }
 
-/** Reads a stream from a server's monitoring port. The JetStream API would answer for the leader. */
-async function replicaAt(port: number, stream: string): Promise<Replica | undefined> {
-  const response = await fetch(`http://127.0.0.1:${port}/jsz?streams=true`);
-  const { account_details: accounts = [] } = (await response.json()) as {
-    readonly account_details?: readonly { readonly stream_detail?: readonly Replica[] }[];
+interface Jsz {
+  readonly meta_cluster?: { readonly leader?: string; readonly replicas?: readonly unknown[] };
+  readonly account_details?: readonly { readonly stream_detail?: readonly Replica[] }[];
+}
+
+/** Reads one server's own view from its monitoring port. The JetStream API would answer for the leader. */
+const jszAt = async (port: number): Promise<Jsz> =>
+  (await (await fetch(`http://127.0.0.1:${port}/jsz?streams=true`)).json()) as Jsz;
+
+/** About one in fifteen new clusters of 2.10.27 elects a leader that never counts the last server. */
+async function hasFormed(monitorPorts: readonly number[]): Promise<boolean> {
+  const followers = async (): Promise<number> => {
+    const all = await Promise.all(monitorPorts.map(jszAt));
+    return Math.max(...all.map(({ meta_cluster }) => meta_cluster?.replicas?.length ?? 0));
   };
+  await until('the servers have a leader', followers, 60_000);
+  const hasAll = async (): Promise<boolean> => (await followers()) === monitorPorts.length - 1;
+  return until('it counts every server', hasAll, SETTLE_MS).catch(() => false);
+}
+
+async function replicaAt(port: number, stream: string): Promise<Replica | undefined> {
+  const { account_details: accounts = [] } = await jszAt(port);
   return accounts.flatMap((each) => each.stream_detail ?? []).find(({ name }) => name === stream);
 }
 
