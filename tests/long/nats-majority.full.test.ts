@@ -64,9 +64,11 @@ withNats.it(
     await until('the owner has stopped', () => !first.isHeld());
     expect(realPorts.clock.monotonicMs() - killedMs).toBeLessThan(TERMS.ttlMs * 1.5);
     expect(lostReason).not.toBe('');
-    expect(await take(two, 'two')).toMatchObject({
-      ok: false,
-      error: { code: 'STATE_UNAVAILABLE' },
+    // Until the last server notices that it is alone, it may still report the lease that it has stored.
+    await until('the shared state is unavailable', async () => {
+      const { error } = await take(two, 'two');
+      expect(['LEASE_HELD', 'STATE_UNAVAILABLE']).toContain(error?.code);
+      return error.code === 'STATE_UNAVAILABLE';
     });
 
     await servers.restart(1);

@@ -93,7 +93,7 @@ export async function startNatsCluster(
     await exits[at];
   };
   for (let tries = 1; ; tries++) {
-    for (let at = 0; at < servers; at++) await start(at);
+    await Promise.all(ports.map((_, at) => start(at)));
     if (servers === 1 || (await hasFormed(monitorPorts))) break;
     for (let at = 0; at < servers; at++) await kill(at);
     for (let at = 0; at < servers; at++) await rm(join(folder, `s${at}`), { recursive: true });
@@ -154,11 +154,12 @@ interface Jsz {
 const jszAt = async (port: number): Promise<Jsz> =>
   (await (await fetch(`http://127.0.0.1:${port}/jsz?streams=true`)).json()) as Jsz;
 
-/** About one in fifteen new clusters of 2.10.27 elects a leader that never counts the last server. */
+/** A new cluster sometimes elects a leader that does not count the server which started last. */
 async function hasFormed(monitorPorts: readonly number[]): Promise<boolean> {
   const followers = async (): Promise<number> => {
     const all = await Promise.all(monitorPorts.map(jszAt));
-    return Math.max(...all.map(({ meta_cluster }) => meta_cluster?.replicas?.length ?? 0));
+    const leader = all.find(({ meta_cluster }, at) => meta_cluster?.leader === `s${at}`);
+    return leader?.meta_cluster?.replicas?.length ?? 0;
   };
   await until('the servers have a leader', followers, 60_000);
   const hasAll = async (): Promise<boolean> => (await followers()) === monitorPorts.length - 1;
