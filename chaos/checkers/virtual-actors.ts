@@ -4,11 +4,13 @@
  * - Later reads see every acknowledged increment, unless the shared state lost writes.
  * - No increment is applied twice, after being reported as undelivered, or by a failed turn.
  * - Storage and events are committed with the state, and durable messages arrive once and in order.
+ *   Once a node has reported lost rows, this holds for the increments after the loss.
+ * - No node reports lost rows unless the shared state lost writes.
  * - Reminders fire in sequence.
  * - After healing, every ask is answered and reminders keep firing.
  */
 
-import type { CounterAsk } from '../facts/virtual-actor-facts.ts';
+import type { CounterAsk, VirtualFact } from '../facts/virtual-actor-facts.ts';
 import { FAILED_ID } from '../workloads/virtual-counter.ts';
 import type { Checker, Report } from './checker.ts';
 
@@ -45,6 +47,7 @@ export function virtualActorsChecker(report: Report): Checker {
   const fired = new Map<string, Fired | undefined>();
   const drained = new Set<string>();
   let hasLostWrites = false;
+  let hasLostRows = false;
   let isCalm = false;
   let lastStartMs = Number.NEGATIVE_INFINITY;
   let lastId = 0;
@@ -71,6 +74,17 @@ export function virtualActorsChecker(report: Report): Checker {
       if (id > excusedId && !times.has(id))
         report('acknowledged work', `increment ${id} of ${key} was lost`);
   };
+  const checkCommittedTogether = (found: Extract<VirtualFact, { kind: 'counter found' }>): void => {
+    const { key, published = found.done.length } = found;
+    const kept = (ids: readonly number[]) => ids.filter((id) => !hasLostRows || id > excusedId);
+    const done = kept(found.done);
+    const echoed = kept(found.echoed ?? []);
+    const isStored = kept(found.stored ?? done).join() === done.join();
+    if (!isStored || (!hasLostRows && published !== done.length))
+      report('acknowledged work', `the storage or the events of ${key} differ from its state`);
+    if (echoed.some((each, place) => each !== done[place]))
+      report('effects', `${key} got the durable messages ${echoed.join()} for ${done.join()}`);
+  };
   return {
     observe: (fact, nowMs) => {
       switch (fact.kind) {
@@ -83,6 +97,10 @@ export function virtualActorsChecker(report: Report): Checker {
         case 'state lost writes':
           hasLostWrites = true;
           excusedId = lastId;
+          return;
+        case 'actor data lost':
+          hasLostRows = true;
+          if (!hasLostWrites) report('acknowledged work', `${fact.by} lost rows of a partition`);
           return;
         case 'stale route':
           if (isCalm && fact.reason.includes(LEFT_IN_MAILBOX))
@@ -120,17 +138,7 @@ export function virtualActorsChecker(report: Report): Checker {
         case 'counter found': {
           const { id, key, done, fired: times } = fact;
           checkIncrements(key, done, open.get(id)?.acknowledged ?? []);
-          const { stored = done, published = done.length, echoed = [] } = fact;
-          if (stored.join() !== done.join() || published !== done.length)
-            report(
-              'acknowledged work',
-              `the storage or the events of ${key} differ from its state`,
-            );
-          if (echoed.some((each, place) => each !== done[place]))
-            report(
-              'effects',
-              `${key} got the durable messages ${echoed.join()} for ${done.join()}`,
-            );
+          checkCommittedTogether(fact);
           const at = times.findIndex((sequence, place) => sequence !== place + 1);
           if (at >= 0)
             report('reminders', `reminder ${times[at]} of ${key} fired at position ${at + 1}`);

@@ -24,6 +24,8 @@ export type VirtualFact =
       readonly key: string;
       readonly reason: string;
     }
+  /** A node reported that it took over a partition without some of its rows. */
+  | { readonly kind: 'actor data lost'; readonly by: string }
   /** IDs increase over time, across all clients. */
   | {
       readonly kind: 'counter asked';

@@ -609,8 +609,16 @@ export class SimulatedNode {
       const step = STEP_MESSAGES[message];
       if (step) this.#options.emit({ kind: 'partition step', step, node: this.id });
     };
+    const noteActors = (message: string, fields: Readonly<Record<string, unknown>>): void => {
+      const fact = virtualFactOf(this.name, message, fields);
+      if (fact) this.#options.emit(fact);
+    };
     return {
       ...log,
+      error: (message, fields = {}) => {
+        noteActors(message, fields);
+        log.error(message, fields);
+      },
       warn: (message, fields) => {
         noteStep(message);
         log.warn(message, fields);
@@ -622,8 +630,7 @@ export class SimulatedNode {
       },
       debug: (message, fields = {}) => {
         noteStep(message);
-        const fact = virtualFactOf(this.name, message, fields);
-        if (fact) this.#options.emit(fact);
+        noteActors(message, fields);
         log.debug(message, fields);
       },
     };

@@ -155,6 +155,8 @@ export function virtualFactOf(
     const key = decodeURIComponent(String(actor).slice('skein://counter/'.length));
     return { kind: 'actor given up', by, key, reason: String(reason) };
   }
+  if (message === 'NATS has lost actor data that this node cannot restore')
+    return { kind: 'actor data lost', by };
   if (message === 'virtual actor not found on the expected node')
     return {
       kind: 'stale route',

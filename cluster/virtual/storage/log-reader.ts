@@ -122,15 +122,17 @@ export class LogReader {
     return found.every(valueIn);
   }
 
-  /** Continues from the previous snapshot, or else from the cache, or else from the remaining segments. */
+  /**
+   * Continues from the previous snapshot, or else from the cache, or else from the remaining
+   * segments. Those of the previous snapshot are preferred, because the log reaches back to it.
+   */
   async #salvage(manifest: Manifest, last: ReadEntry): Promise<void> {
-    const { rows } = this.#parts;
+    const { position } = this.#parts.rows.cursor;
     const record = await this.#entryAt(manifest.previous);
     const previous = manifest.previous === 0 ? NO_MANIFEST : record?.manifest;
     const isUsable = previous !== undefined && (await this.hasObjects(previous));
-    if (isUsable && rows.cursor.position < previous.upTo)
-      await this.#loadSnapshot(previous, record?.position ?? 0, true);
-    else if (!isUsable && rows.cursor.position === 0) await this.#loadSnapshot(manifest, 0, true);
+    if (isUsable ? position < previous.upTo : position === 0)
+      await this.#loadSnapshot(previous ?? manifest, record?.position ?? 0, true);
     await this.#replay(await this.#entries(0, last.sequence), last, true);
   }
 

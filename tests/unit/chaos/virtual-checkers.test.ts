@@ -44,6 +44,10 @@ const read = (id: number, ...of: readonly (readonly number[])[]): readonly Fact[
 ];
 const CALM: Fact = { kind: 'phase', phase: 'calm' };
 const LOST_WRITES: Fact = { kind: 'state lost writes', writes: 1 };
+const LOST_ROWS: Fact = { kind: 'actor data lost', by: 'n-1#1' };
+const AFTER_LOSS: readonly Fact[] = [...did(1), LOST_WRITES, ...did(2)];
+const foundWith = (rows: { stored?: number[]; echoed?: number[]; published?: number }) =>
+  ({ ...found(3, [1, 2]), ...rows }) as Fact;
 const LEFT: Fact = {
   kind: 'stale route',
   actor: 'k',
@@ -78,6 +82,24 @@ const CASES: readonly (readonly [string, readonly Fact[], string | undefined])[]
     'a missing increment that was acknowledged after the lost writes',
     [LOST_WRITES, ...did(1), ...read(2, [])],
     '1 of k was lost',
+  ],
+  ['rows that are lost without lost writes', [LOST_ROWS], 'n-1#1 lost rows'],
+  ['an unreported loss of storage', [...AFTER_LOSS, foundWith({ stored: [2] })], 'differ'],
+  ['an unreported loss of events', [...AFTER_LOSS, foundWith({ published: 1 })], 'differ'],
+  [
+    'a reported loss of earlier rows',
+    [...AFTER_LOSS, LOST_ROWS, foundWith({ stored: [2], echoed: [2], published: 1 })],
+    undefined,
+  ],
+  [
+    'missing storage that was written after the reported loss',
+    [...AFTER_LOSS, LOST_ROWS, foundWith({ stored: [1] })],
+    'differ',
+  ],
+  [
+    'a repeated durable message that was sent after the reported loss',
+    [...AFTER_LOSS, LOST_ROWS, foundWith({ echoed: [2, 2] })],
+    'got the durable messages',
   ],
   ['an increment applied twice', [...did(1), ...read(2, [1, 1])], '1 of k was applied twice'],
   [

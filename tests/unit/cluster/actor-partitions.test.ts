@@ -171,6 +171,22 @@ describe('a partition in a cluster', () => {
     ).toEqual(['NATS has lost actor data that this node cannot restore']);
   });
 
+  it('keeps the changes that are still in the log when both snapshots are lost', async () => {
+    const made = await boxes();
+    const { set, read, join, kill, server } = made;
+    for (let at = 0; at < 30; at++) await set(made, [[`k${at}`, `v${at}`]]);
+    kill(made);
+    server.logs.data.rollBack(1e6);
+    const logged = [];
+    for (let next = server.logs.partitions.next(LOG, 0); next; ) {
+      logged.push(...(Buffer.from(next.bytes).toString().match(/v\d+/g) ?? []));
+      next = server.logs.partitions.next(LOG, next.sequence);
+    }
+    const found = [...(await read(await join('n-2', [box]))).values()];
+    expect(logged.length).toBeGreaterThan(0);
+    expect(found.filter((value) => value !== null)).toEqual(logged);
+  });
+
   it('discards a cache with changes that the log has lost and another owner has continued without', async () => {
     const dataDir = newDirectory();
     const made = await boxes({ snapshotBytes: 1e6 });
