@@ -2,7 +2,7 @@
 import type { JetStreamManager } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
 import { NATS_VERSIONS } from '../../contracts/index.ts';
-import { serversOlderThan } from '../../transport/index.ts';
+import { mayHaveServerOlderThan } from '../../transport/index.ts';
 import { isApiError } from './streams.ts';
 
 const SEQUENCE_NOT_FOUND = 10_043;
@@ -15,7 +15,7 @@ const DELETES_AT_ONCE = 64;
  */
 export async function isPurgeSafe(connection: NatsConnection): Promise<boolean> {
   if (!connection.info?.cluster) return true;
-  return (await serversOlderThan(connection, NATS_VERSIONS.safePurge)).length === 0;
+  return !(await mayHaveServerOlderThan(connection, NATS_VERSIONS.safePurge));
 }
 
 /**

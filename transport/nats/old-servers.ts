@@ -19,6 +19,7 @@ interface Known {
   /** Undefined while the server has never been reached, and empty if it greets only over TLS. */
   version: Promise<string | undefined>;
   askAgainAtMs: number;
+  readonly firstListedAtMs: number;
   /** When the connection last had it in its list of servers. */
   listedAtMs: number;
 }
@@ -28,6 +29,8 @@ const GREETING_TIMEOUT_MS = 1_000;
 const ASK_AGAIN_MS = 5_000;
 /** A discovered server leaves the list while it is down. It counts for this long, after which it has probably moved. */
 const UNLISTED_MS = 3_600_000;
+/** A server that was never reached may be down. After this long, its address is probably not routed from here. */
+const UNREACHED_MS = 3_600_000;
 
 const knownByConnection = new WeakMap<NatsConnection, Map<string, Known>>();
 
@@ -36,12 +39,42 @@ export async function serversOlderThan(
   connection: NatsConnection,
   first: string,
 ): Promise<readonly NatsServerVersion[]> {
+  const servers = await Promise.all(
+    Array.from(knownServers(connection), async ([address, { version }]) => ({
+      address,
+      version: (await version) ?? '',
+    })),
+  );
+  return servers
+    .filter(({ version }) => isNatsOlder(version, first))
+    .toSorted((a, b) => a.address.localeCompare(b.address));
+}
+
+/** Returns whether a server is older than a version, or may be because it has not been reached yet. */
+export async function mayHaveServerOlderThan(
+  connection: NatsConnection,
+  first: string,
+): Promise<boolean> {
+  for (const { version, firstListedAtMs } of knownServers(connection).values()) {
+    const found = await version;
+    const isAwaited = realClock.monotonicMs() - firstListedAtMs < UNREACHED_MS;
+    if (found === undefined ? isAwaited : isNatsOlder(found, first)) return true;
+  }
+  return false;
+}
+
+/** Returns the servers by address, and asks those whose version is due. */
+function knownServers(connection: NatsConnection): ReadonlyMap<string, Known> {
   const nowMs = realClock.monotonicMs();
   const known = knownByConnection.get(connection) ?? new Map<string, Known>();
   knownByConnection.set(connection, known);
   for (const server of connection.getServers()) {
     const unasked = { server, version: Promise.resolve(undefined), askAgainAtMs: nowMs };
-    const entry = known.get(server.listen) ?? { ...unasked, listedAtMs: nowMs };
+    const entry = known.get(server.listen) ?? {
+      ...unasked,
+      firstListedAtMs: nowMs,
+      listedAtMs: nowMs,
+    };
     entry.listedAtMs = nowMs;
     known.set(server.listen, entry);
   }
@@ -51,15 +84,7 @@ export async function serversOlderThan(
     else if (own !== undefined) learn(entry, Promise.resolve(own), nowMs);
     else if (nowMs >= entry.askAgainAtMs) learn(entry, ask(entry.server, entry.version), nowMs);
   }
-  const servers = await Promise.all(
-    Array.from(known, async ([address, { version }]) => ({
-      address,
-      version: (await version) ?? '',
-    })),
-  );
-  return servers
-    .filter(({ version }) => isNatsOlder(version, first))
-    .toSorted((a, b) => a.address.localeCompare(b.address));
+  return known;
 }
 
 function learn(entry: Known, version: Known['version'], nowMs: number): void {

@@ -1,6 +1,6 @@
 /** Which NATS versions count as unsafe. The other servers of a cluster are stand-ins that only greet. */
 import { createServer } from 'node:net';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { describeUnsafeServers } from '../../../store/index.ts';
 import { isPurgeSafe } from '../../../store/jetstream/purge.ts';
 import { freePort } from '../../support/ports.ts';
@@ -62,4 +62,14 @@ it('an old server still counts after it has left the list of servers, as it does
   const [own] = connection.getServers();
   connection.getServers = () => [own];
   expect(await isPurgeSafe(connection)).toBe(false);
+});
+
+it('a server that was never reached prevents purges for an hour, but is not reported as unsafe', async () => {
+  const down = serverAt(await freePort());
+  const connection = await connectionTo({ version: '2.10.27', cluster: 'c' }, down);
+  expect(await isPurgeSafe(connection)).toBe(false);
+  expect(await describeUnsafeServers({ connection })).toBeUndefined();
+  const later = vi.spyOn(performance, 'now').mockReturnValue(performance.now() + 3_600_000);
+  onTestFinished(() => later.mockRestore());
+  expect(await isPurgeSafe(connection)).toBe(true);
 });
