@@ -5,6 +5,7 @@
  *
  *     --accounts=100000   each makes at least one transfer
  *     --seconds=240       the period over which the faults are spread, one every 15 s
+ *     --rate=N            transfers per second (default: as many as 256 clients can make)
  *     --faults=LIST       some faults of the durability drill (default: kill,wipe,pause,kill-nats)
  *     --seed=1            decides the faults and the transfers, but not their interleaving
  *
@@ -28,6 +29,7 @@ const { values } = parseArgs({
   options: {
     accounts: { type: 'string', default: '100000' },
     seconds: { type: 'string', default: '240' },
+    rate: { type: 'string', default: 'Infinity' },
     faults: { type: 'string', default: PROCESS_FAULTS.join() },
     seed: { type: 'string', default: '1' },
   },
@@ -36,6 +38,7 @@ const accounts = Number(values.accounts);
 const kinds = FAULT_KINDS.filter((kind) => values.faults.split(',').includes(kind));
 /** How long the credits that are still on their way have to arrive. */
 const SETTLE_MS = 90_000;
+const LEASE_STREAM = 'KV_SKEIN_default_ACTORS';
 const print = (line: string): boolean =>
   process.stderr.write(`${(performance.now() / 1_000).toFixed(1).padStart(6)} s  ${line}\n`);
 
@@ -65,11 +68,18 @@ try {
   print(`${nodes.length} nodes are ready; logs in ${folder}`);
   let isInjecting = true;
   const { signal } = new AbortController();
-  const faults = injectFaults(schedule, { nodes, nats, print, signal, record: () => undefined });
+  const faults = injectFaults(schedule, {
+    nodes,
+    nats,
+    print,
+    signal,
+    leaseStream: LEASE_STREAM,
+    record: () => void bank.longestCallsMs.push(0),
+  });
   const injected = faults.then(() => {
     isInjecting = false;
   });
-  await Promise.all([injected, bank.transfer(() => isInjecting)]);
+  await Promise.all([injected, bank.transfer(Number(values.rate), () => isInjecting)]);
   print(`reading ${accounts} balances`);
   wrong = await bank.read(wrong, found);
   for (
@@ -94,6 +104,7 @@ const report = {
   ...bank.counts,
   retriedAfter: [...bank.retried].map(([code, count]) => `${code}: ${count}`).join(', '),
   faults: faults.map(([kind, all]) => `${kind}: ${all.length}`).join(', '),
+  longestCallsMs: bank.longestCallsMs.slice(1).join(', '),
   totalBefore: bank.openingTotal,
   totalAfter: total,
   wrongBalances: wrong.length,

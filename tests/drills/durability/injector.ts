@@ -12,6 +12,8 @@ export interface Targets {
   readonly nats: NatsCluster;
   /** Adds work that makes one log longer. Without it, the load has to cause trims by itself. */
   readonly lengthenLog?: () => void;
+  /** The stream of the leases that the load depends on. Defaults to that of the runs. */
+  readonly leaseStream?: string;
   readonly record: Recorder;
   readonly print: (line: string) => void;
   readonly signal: AbortSignal;
@@ -66,13 +68,13 @@ class Injector {
   }
 
   async inject({ kind, target, downMs }: Fault): Promise<void> {
-    const { nodes, nats, record, print } = this.#targets;
-    const stream = LED_STREAMS[kind];
+    const { nodes, nats, record, print, leaseStream = LEASE_STREAM } = this.#targets;
+    const stream = kind === 'lose-machine' ? leaseStream : LED_STREAMS[kind];
     if (stream) await nats.ready();
     if (kind === 'crash-after-trim') await this.#untilTrimmed();
     const at = stream ? await nats.leaderOf(stream) : target;
     // Its node then keeps its partitions for as long as the leases have no leader.
-    if (stream === DATA_STREAM) await nats.moveLeader(LEASE_STREAM, at);
+    if (stream === DATA_STREAM) await nats.moveLeader(leaseStream, at);
     const node = nodes[at] as DrillNode;
     const name = kind === 'kill-nats' || stream ? `s${at + 1}` : node.name;
     record({ type: 'fault', atMs: nowMs(), kind, target: name });

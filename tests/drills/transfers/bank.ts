@@ -14,7 +14,9 @@ const GIVE_UP_MS = 120_000;
 export class Bank {
   /** The balance that each account must have, given the replies. */
   readonly expected: Int32Array;
-  readonly counts = { transfers: 0, declined: 0, retries: 0, longestCallMs: 0 };
+  readonly counts = { transfers: 0, declined: 0, retries: 0 };
+  /** The longest call that ended in each period. A fault begins a period by adding an element. */
+  readonly longestCallsMs = [0];
   readonly retried = new Map<string, number>();
   readonly #nodes: readonly DrillNode[];
   readonly #agent = new Agent({ keepAlive: true });
@@ -30,13 +32,16 @@ export class Bank {
     return this.expected.length * OPENING_BALANCE;
   }
 
-  /** Makes one transfer from each account in turn, and continues while `goesOn`. */
-  transfer(goesOn: () => boolean): Promise<void> {
+  /** Makes one transfer from each account in turn, at most `rate` per second, and continues while `goesOn`. */
+  transfer(rate: number, goesOn: () => boolean): Promise<void> {
     const { expected, counts } = this;
     let next = 0;
+    let nextAtMs = 0;
     return inLanes(async () => {
       while (next < expected.length || goesOn()) {
         const id = next++;
+        nextAtMs = Math.max(nextAtMs + 1_000 / rate, performance.now());
+        if (Number.isFinite(rate)) await delay(Math.max(0, nextAtMs - performance.now()));
         const from = id % expected.length;
         const to = Math.floor(this.#random() * expected.length);
         const amount = Math.ceil(this.#random() * AMOUNT_MAX);
@@ -71,7 +76,7 @@ export class Bank {
       const node = this.#nodes[Math.floor(this.#random() * this.#nodes.length)] as DrillNode;
       const answer = await this.#post(node, body, key).catch(({ code }) => ({ code }));
       const elapsedMs = performance.now() - startMs;
-      this.counts.longestCallMs = Math.max(this.counts.longestCallMs, Math.round(elapsedMs));
+      this.longestCallsMs.push(Math.max(this.longestCallsMs.pop() ?? 0, Math.round(elapsedMs)));
       if ('reply' in answer) return answer.reply;
       if (elapsedMs > GIVE_UP_MS) throw new Error(`${body} still fails with ${answer.code}`);
       this.counts.retries++;
