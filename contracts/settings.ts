@@ -436,6 +436,12 @@ const SETTINGS = {
     wholeNumber(1, 5),
     'number of copies of the cluster’s data in JetStream, also applied to existing streams; default 3 if NATS has three servers, otherwise 1',
   ),
+  separateReplicas: setting(
+    'cluster',
+    '--separate-replicas',
+    booleanFlag,
+    'declare that the three JetStream replicas are on machines that do not lose power together, which shortens the failover of actors',
+  ),
   clusterStorageMiB: setting(
     'cluster',
     '--cluster-storage <size>',

@@ -268,6 +268,7 @@ function starterOf({
     natsCreds: access.credsFile,
     natsCa: access.caFile,
     replicas: settings.replicas,
+    separateReplicas: settings.separateReplicas,
     clusterStorageMiB: settings.clusterStorageMiB,
   };
   const recovers = recoversOnce(settings.recoverJournal === true);

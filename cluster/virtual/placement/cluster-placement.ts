@@ -45,7 +45,8 @@ export class ClusterPlacement implements Placement, ClusterNode {
   #isClosed = false;
 
   constructor(parts: ClusterPlacementParts) {
-    const { node, epoch, state, ports, log, terms } = parts;
+    const { node, epoch, state, ports, log, terms, candidates } = parts;
+    const isAlive = (other: NodeId): boolean => candidates().some((each) => each.node === other);
     this.count = parts.count;
     this.parts = parts;
     this.leases = new NodeLeases({
@@ -56,6 +57,8 @@ export class ClusterPlacement implements Placement, ClusterNode {
       prefix: ACTOR_LEASE_PREFIX,
       timing: timingOf(terms),
       parse: parseActorLease,
+      // An outage may hide a renewal that the state has lost, so it counts only if none can be lost.
+      ...(!terms.isStateForgetful && { isAlive }),
       own: () => ({
         epoch,
         serial: this.serial,

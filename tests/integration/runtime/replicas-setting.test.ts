@@ -2,8 +2,9 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { startNode } from '../../../index.ts';
+import { nodeOptionsOf } from '../../../runtime/index.ts';
 import { LOG_FOLDER, readLogs } from '../../../telemetry/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import { startNatsCluster } from '../../support/nats-cluster.ts';
@@ -40,6 +41,13 @@ withNats.it(
       .toMatchObject({ configured: 1, current: 1, warnings: [] });
   },
 );
+
+it('`--separate-replicas` declares that the state cannot lose writes', async () => {
+  expect(valueIn(await nodeOptionsOf({})).virtual).toBeUndefined();
+  expect(valueIn(await nodeOptionsOf({ separateReplicas: true })).virtual).toEqual({
+    terms: { isStateForgetful: false },
+  });
+});
 
 withNats.it('warns if `isStateForgetful: false` rests on one copy', FULL, async () => {
   const dataDir = mkdtempSync(join(tmpdir(), 'skein-replicas-'));

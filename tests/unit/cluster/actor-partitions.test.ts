@@ -187,6 +187,29 @@ describe('a partition in a cluster', () => {
     expect(found.filter((value) => value !== null)).toEqual(logged);
   });
 
+  it.each([
+    ['during an election if the state cannot lose writes', false, 0, 2_000],
+    ['only after an election if the state can lose writes', true, 5_500, 8_000],
+  ])('of a dead node becomes free %s', async (_, isStateForgetful, leastMs, mostMs) => {
+    const made = await boxes({ terms: { isStateForgetful }, handOverAfterMs: 1e9 });
+    const { set, read, model, join, kill, server, time } = made;
+    await set(made, [['k', 'v']]);
+    const second = await join('n-2', [box]);
+    await join('n-3', [box]);
+    await time.advance(10_000);
+    kill(made);
+    // Silence counts from when the others see the last renewal.
+    await time.advance(100);
+    server.setDown(true);
+    await time.advance(6_000);
+    server.setDown(false);
+    const electedAtMs = time.clock.monotonicMs();
+    expect(await read(second)).toEqual(model);
+    const waitedMs = time.clock.monotonicMs() - electedAtMs;
+    expect(waitedMs).toBeGreaterThanOrEqual(leastMs);
+    expect(waitedMs).toBeLessThan(mostMs);
+  });
+
   it('discards a cache with changes that the log has lost and another owner has continued without', async () => {
     const dataDir = newDirectory();
     const made = await boxes({ snapshotBytes: 1e6 });

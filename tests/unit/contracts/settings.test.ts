@@ -43,6 +43,7 @@ const ALL: Required<Settings> = {
   natsCreds: '/c.creds',
   natsCa: '/ca.pem',
   replicas: 3,
+  separateReplicas: true,
   join: 'skein-invitation',
   joinSecretFile: '/join-secret',
   joinSecret: 'a hidden join secret',
