@@ -1,10 +1,15 @@
 /** The short forms of `npm run drill -- durability`, with each kind of fault once. */
 import { expect } from 'vitest';
-import { type FaultKind, PROCESS_FAULTS, STORAGE_FAULTS } from '../drills/durability/faults.ts';
+import {
+  type FaultKind,
+  LEADER_CRASHES,
+  LEADER_PARTITIONS,
+  PROCESS_FAULTS,
+} from '../drills/durability/faults.ts';
 import { runDrill } from '../drills/durability/scenario.ts';
 import { root } from '../support/skein-command.ts';
 import { NIGHTLY } from '../support/tiers.ts';
-import { withNats } from '../support/with-nats.ts';
+import { isNatsUnsafe, withNats } from '../support/with-nats.ts';
 
 async function expectNoViolation(faults: readonly FaultKind[], signal: AbortSignal): Promise<void> {
   const { summary, violations, crashes, kept } = await runDrill({
@@ -30,7 +35,16 @@ withNats.it(
 );
 
 withNats.it(
-  'three nodes lose nothing to a lost machine, to crashes after a trim, or to a partition of NATS',
+  'three nodes lose nothing to a lost machine or to crashes after a trim',
   { ...NIGHTLY, timeout: 600_000 },
-  ({ signal }) => expectNoViolation(STORAGE_FAULTS, signal),
+  ({ signal }) => expectNoViolation(LEADER_CRASHES, signal),
+);
+
+withNats.it(
+  'three nodes lose nothing to a partition of NATS',
+  { ...NIGHTLY, timeout: 600_000 },
+  ({ signal, skip }) => {
+    skip(isNatsUnsafe(), 'this nats-server loses acknowledged writes in a partition');
+    return expectNoViolation(LEADER_PARTITIONS, signal);
+  },
 );

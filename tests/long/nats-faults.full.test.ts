@@ -12,7 +12,7 @@ import { dialTest, openTestLog } from '../support/jetstream.ts';
 import { type NatsCluster, startNatsCluster } from '../support/nats-cluster.ts';
 import { dataDir } from '../support/skein-command.ts';
 import { until } from '../support/until.ts';
-import { withNats } from '../support/with-nats.ts';
+import { isNatsUnsafe, withNats } from '../support/with-nats.ts';
 
 const WAIT = { timeout: 60_000 };
 const data = dataDir();
@@ -24,12 +24,21 @@ async function dial(url: string) {
   return connections.at(-1);
 }
 
+/** The leader of a new stream may not be subscribed yet, in which case nothing is written. */
+async function appendOnce(log, name: string, byte: number, after: number): Promise<number> {
+  const attempt = async () => {
+    const appended = await log.append(name, Buffer.of(byte), after);
+    return appended.error?.details.mayHaveHappened !== false && appended;
+  };
+  return valueIn(await until('the stream accepts a write', attempt));
+}
+
 /** Leaves 5 records of one log and 20 of another, and gaps between them. */
 async function writeAndTrim(log): Promise<void> {
   const last = { trimmed: 0, kept: 0 };
   for (let at = 0; at < 20; at++) {
     for (const name of ['trimmed', 'kept'])
-      last[name] = valueIn(await log.append(name, Buffer.of(at), last[name]));
+      last[name] = await appendOnce(log, name, at, last[name]);
     // A server replays only what later writes have marked as committed.
     if (at === 15) valueIn(await log.trim('trimmed', last.trimmed));
   }
@@ -104,5 +113,27 @@ withNats.describe('three nats-servers', { timeout: 180_000 }, () => {
     await expect
       .poll(async () => (await objects.get('value')).value?.equals(bytes), WAIT)
       .toBe(true);
+  });
+
+  it.skipIf(isNatsUnsafe())('discard what a partitioned leader could not commit', async () => {
+    const stream = 'SKEIN_split_LOG';
+    await servers.ready();
+    const logs = [];
+    for (const url of servers.urls) logs.push(await openTestLog(await dial(url), 'LOG', 'split'));
+    const first = await appendOnce(logs[0], 'log', 1, 0);
+    const leader = await servers.leaderOf(stream);
+    const other = logs[(leader + 1) % 3];
+    const heal = servers.isolate(leader);
+    expect(await logs[leader].append('log', Buffer.of(2), first)).toMatchObject({ ok: false });
+    const hasCommitted = async () => {
+      await other.append('log', Buffer.of(3), first);
+      return (await other.last('log')).value?.bytes[0] === 3;
+    };
+    await until('the majority commits a write', hasCommitted, 60_000).finally(heal);
+    await appendOnce(other, 'later', 4, 0);
+    await expect.poll(() => servers.messagesIn(stream), WAIT).toEqual([3, 3, 3]);
+    await servers.moveLeader(stream, leader);
+    const read = () => logs[leader].last('log').then(({ value }) => value?.bytes[0]);
+    expect(await until('the former leader answers', read)).toBe(3);
   });
 });

@@ -3,13 +3,10 @@ import { seededRandom } from '../../../chaos/environment/index.ts';
 
 /** Faults of one process. */
 export const PROCESS_FAULTS = ['kill', 'wipe', 'pause', 'kill-nats'] as const;
+export const LEADER_CRASHES = ['lose-machine', 'crash-after-trim'] as const;
+export const LEADER_PARTITIONS = ['partition-nats', 'partition-crash'] as const;
 /** Faults of the server that leads a stream. Each also costs the node on that server its disk. */
-export const STORAGE_FAULTS = [
-  'lose-machine',
-  'crash-after-trim',
-  'partition-nats',
-  'partition-crash',
-] as const;
+const STORAGE_FAULTS = [...LEADER_CRASHES, ...LEADER_PARTITIONS] as const;
 export const FAULT_KINDS = [...PROCESS_FAULTS, ...STORAGE_FAULTS] as const;
 export type FaultKind = (typeof FAULT_KINDS)[number];
 
