@@ -45,12 +45,17 @@ export type WorkflowEnding =
       readonly properties?: string;
       readonly thrown?: Json;
     }
-  /** The code did not handle the failure of a command. */
-  | { readonly kind: 'failed'; readonly seq: number }
+  /** The code did not handle the failure of a command. `stack` is from where it issued that. */
+  | { readonly kind: 'failed'; readonly seq: number; readonly stack?: string }
   | { readonly kind: 'cancelled' }
   /** `signals` are the positions, among all inputs, of the signals that the code has not consumed. */
   | { readonly kind: 'continued'; readonly input: Json; readonly signals: readonly number[] }
-  | { readonly kind: 'unsupported'; readonly pointer: string; readonly found: string }
+  | {
+      readonly kind: 'unsupported';
+      readonly pointer: string;
+      readonly found: string;
+      readonly stack?: string;
+    }
   | { readonly kind: 'input-invalid'; readonly pointer: string; readonly expected: string }
   /** The code waits, but for nothing that can happen. */
   | { readonly kind: 'stuck' }

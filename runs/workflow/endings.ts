@@ -3,6 +3,7 @@ import {
   failure,
   type Json,
   type Result,
+  type SkeinError,
   type SkillPackage,
   success,
   type WorkflowEnding,
@@ -12,7 +13,8 @@ import type { WorkflowRecord } from '../history/workflow-record.ts';
 
 /** A thrown value is stored in several events, so a larger one keeps only its name and message. */
 const THROWN_LENGTH_MAX = 32 * 1024;
-const RUNTIME_FRAME = /\n\s+at [^\n]*skein:workflow\.js[^\n]*/g;
+/** A frame of the bundled runtime or, in a test, of the process that executes the code. */
+const RUNTIME_FRAME = /\n\s+at [^\n]*(?:skein:[\w-]+\.js|file:\/\/|\bnode:)[^\n]*/g;
 const POSITION = /\n\s+at (?:[^\n]* \()?([^\s()]+:\d+:\d+)/;
 
 /** Returns the result of an ending, with the step whose failure it is, if any. */
@@ -26,30 +28,24 @@ export function resultOfEnding(
     case 'value':
       return success(ending.value);
     case 'threw': {
-      const { stack: all, at: _, ...described } = thrownError(ending, code);
-      const stack = all?.replace(RUNTIME_FRAME, '');
-      const at = stack && POSITION.exec(stack)?.[1];
       const { thrown } = ending;
       const isSmall = thrown !== undefined && JSON.stringify(thrown).length <= THROWN_LENGTH_MAX;
-      const details = { ...(at && { at }), ...(stack && { stack }), ...(isSmall && { thrown }) };
-      return failure('WORKFLOW_THREW', { workflow, ...described, ...details });
+      const details = { workflow, ...described(ending, code), ...(isSmall && { thrown }) };
+      return failure('WORKFLOW_THREW', details);
     }
     case 'failed':
       for (const { cause } of history.inputs)
         if (cause.type === 'step.failed' && history.commands.get(cause.step)?.seq === ending.seq)
-          return { ok: false, error: cause.error, step: cause.step };
+          return { ...failedAt(cause.error, ending.stack, code), step: cause.step };
       return refused('it reported the failure of a call that has not failed');
     case 'cancelled':
       return history.cancellation
         ? { ok: false, error: history.cancellation }
         : failure('RUN_CANCELLED', { reason: 'its code cancelled it' });
     case 'unsupported': {
-      const { pointer, found } = ending;
-      return failure('VALUE_UNSUPPORTED', {
-        of: `a value of workflow ${workflow}`,
-        pointer,
-        found,
-      });
+      const { pointer, found, stack } = ending;
+      const of = `a value of workflow ${workflow}`;
+      return failedAt(failure('VALUE_UNSUPPORTED', { of, pointer, found }).error, stack, code);
     }
     case 'input-invalid': {
       const { pointer, expected } = ending;
@@ -68,4 +64,22 @@ export function resultOfEnding(
     default:
       return refused(`it may not end as ${ending.kind}`);
   }
+}
+
+/** Describes a thrown value with the positions in the workflow's own files. */
+function described(
+  thrown: Parameters<typeof thrownError>[0],
+  code: SkillPackage,
+): ReturnType<typeof thrownError> {
+  const { stack: all, at: _, ...rest } = thrownError(thrown, code);
+  const stack = all?.replace(RUNTIME_FRAME, '');
+  const at = stack && POSITION.exec(stack)?.[1];
+  return { ...rest, ...(at && { at }), ...(stack && { stack }) };
+}
+
+/** Adds the position of a call to its error. */
+function failedAt(error: SkeinError, stack: string | undefined, code: SkillPackage): Result<Json> {
+  const { at } = described({ name: '', message: '', stack }, code);
+  const message = at === undefined ? error.message : `${error.message} (called at ${at})`;
+  return { ok: false, error: { ...error, message } };
 }

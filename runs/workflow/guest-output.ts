@@ -37,6 +37,7 @@ export interface LogLine {
 
 const oneOf = (...values: readonly string[]) => Type.Unsafe<string>({ enum: [...values] });
 const text = Type.String({ maxLength: 4_000 });
+const stack = Type.Optional(text);
 const count = Type.Integer({ minimum: 0 });
 const value = Type.Unknown();
 const ending = (kind: string, fields = {}) => Type.Object({ kind: Type.Literal(kind), ...fields });
@@ -45,13 +46,13 @@ const EndingSchema = Type.Union([
   ending('threw', {
     name: text,
     message: text,
-    stack: Type.Optional(text),
+    stack,
     properties: Type.Optional(Type.String()),
   }),
-  ending('failed', { seq: count }),
+  ending('failed', { seq: count, stack }),
   ending('cancelled'),
   ending('continued', { input: value, signals: Type.Array(count) }),
-  ending('unsupported', { pointer: text, found: text }),
+  ending('unsupported', { pointer: text, found: text, stack }),
   ending('input-invalid', { pointer: text, expected: text }),
   ending('stuck'),
   ending('diverged', { seq: count }),

@@ -6,7 +6,7 @@
  *
  * A folder may be untrusted, so `import-boundary.ts` limits the files that it can import.
  */
-import { isBuiltin, SourceMap, type SourceMapping } from 'node:module';
+import { isBuiltin, SourceMap, type SourceMapPayload, type SourceMapping } from 'node:module';
 import { relative } from 'node:path';
 import type { BuildFailure, BuildOptions, BuildResult, Message, Metafile, Plugin } from 'esbuild';
 import {
@@ -22,6 +22,7 @@ import { realTimers } from '../../host/index.ts';
 import { isPlatform, PLATFORM, platform, WORKFLOW_RUNTIME } from '../platform.ts';
 import { confinedFiles, confinedMessages } from './confined-files.ts';
 import type { ImportBoundary } from './import-boundary.ts';
+import { trackAsyncFunctions } from './track-async.ts';
 
 export interface Bundle {
   readonly source: string;
@@ -95,7 +96,7 @@ export async function bundleSkill(
             }),
       }),
     );
-    const source = moduleIn(built);
+    const source = await moduleIn(built, manifest);
     const sizeBytes = Buffer.byteLength(source);
     if (sizeBytes > LIMITS.skillSourceBytes)
       return buildFailure(
@@ -175,16 +176,21 @@ const ABOVE = /^\/\/ (\.\.\/.+)$/gm;
  * Returns the module with an inline source map, which gives errors their file and line. Leading
  * `../` is removed from paths, so the output does not reveal where packages are installed.
  */
-function moduleIn({ outputFiles, metafile }: Built): string {
+async function moduleIn(
+  { outputFiles, metafile }: Built,
+  manifest: SkillManifest,
+): Promise<string> {
   const textWith = (ending: string): string =>
     outputFiles.find(({ path }) => path.endsWith(ending))?.text ?? '';
-  const text = textWith('skill.js').replace(ABOVE, (line, path) =>
+  const bundled = textWith('skill.js').replace(ABOVE, (line, path) =>
     Object.hasOwn(metafile.inputs, path) ? `// ${withoutParents(path)}` : line,
   );
-  const { version, sources, names, mappings } = JSON.parse(textWith('.map')) as {
-    readonly [field: string]: unknown;
-    readonly sources: readonly string[];
-  };
+  const { version, sources, names, ...rest } = JSON.parse(textWith('.map')) as SourceMapPayload;
+  const plain = { text: bundled, mappings: rest.mappings };
+  const skipped = sources.flatMap((source, index) => (isPlatform(source) ? [index] : []));
+  const { text, mappings } = manifest.workflow
+    ? await trackAsyncFunctions({ ...plain, skipped }, BUILD_MS_MAX)
+    : plain;
   const map = JSON.stringify({ version, sources: sources.map(withoutParents), names, mappings });
   const data = Buffer.from(map).toString('base64');
   return `${text}//# sourceMappingURL=data:application/json;base64,${data}\n`;

@@ -25,8 +25,12 @@ export const WORKFLOW_RESOURCES = {
   outputBytes: LIMITS.skillIoBytesMax,
 } as const;
 
-/** Returns the entry module of a package, given the quoted specifier of the workflow's file. */
+/**
+ * Returns the entry module of a package, given the quoted specifier of the workflow's file. The runtime
+ * comes first, because the top level of any other module may call an async function.
+ */
 export const workflowEntry = (specifier: string): string => `
+import 'skein/workflow';
 import definition from ${specifier};
 export { definition };
 export { performHostCall as default, createInstance as workflow } from 'skein/workflow';`;

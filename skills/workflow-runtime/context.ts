@@ -3,6 +3,7 @@ import type { CommandKind, WorkflowHost } from '../../contracts/index.ts';
 import type { CallOptions, Duration, Workflow, WorkflowContext } from '../../workflow.ts';
 import { PLATFORM } from '../platform/context.ts';
 import type { Mailbox } from './mailbox.ts';
+import { TrackedPromise } from './tracked-promise.ts';
 
 /** The parts of an instance that its context uses. */
 export interface Operations {
@@ -93,14 +94,15 @@ export function contextOf(run: Operations, runId: string): WorkflowContext {
     get isCancelled() {
       return run.isCancelled;
     },
-    shield: async (work: () => unknown) => {
-      run.shields++;
-      try {
-        return await work();
-      } finally {
-        run.shields--;
-      }
-    },
+    shield: (work: () => unknown) =>
+      TrackedPromise.of(async (awaiting) => {
+        run.shields++;
+        try {
+          return await awaiting(work());
+        } finally {
+          run.shields--;
+        }
+      }),
     continueAsNew: async (input: unknown) => {
       run.continueAsNew(input);
       await new Promise(() => undefined);

@@ -4,6 +4,7 @@
  */
 import type { WorkflowGuest, WorkflowHost } from '../../contracts/index.ts';
 import { workflow as define, type Workflow } from '../../workflow.ts';
+import { defineTrackAsync } from './async-functions.ts';
 import { hasGates } from './gates.ts';
 import { Instance } from './instance.ts';
 
@@ -15,6 +16,8 @@ export {
   UnsupportedValueError,
 } from '../../workflow.ts';
 export { millisecondsOf } from './context.ts';
+
+defineTrackAsync();
 
 const defined = new Map<string, Workflow>();
 

@@ -24,13 +24,15 @@ import {
 import { contextOf, type Operations } from './context.ts';
 import { hasGates, passGates } from './gates.ts';
 import { Mailbox } from './mailbox.ts';
-import { TrackedPromise, trackRaces } from './tracked-promise.ts';
+import { TrackedPromise, tracking, trackPromises } from './tracked-promise.ts';
 
 interface OpenCommand extends ReturnType<typeof TrackedPromise.pending<unknown>> {
   readonly kind: CommandKind;
   readonly isShielded: boolean;
   /** A child that its parent takes with it. */
   readonly isChild: boolean;
+  /** Its stack has the position of the call in the code. */
+  readonly site: Error;
   isCancelling: boolean;
   /** A call that the code left to finish when it returned. */
   isOwed?: boolean;
@@ -51,8 +53,7 @@ export class Instance implements WorkflowGuest, Operations {
   readonly #workflows: ReadonlyMap<string, Workflow>;
   readonly #open = new Map<number, OpenCommand>();
   /** The command whose failure each error reports. */
-  readonly #origins = new WeakMap<object, number>();
-  readonly #unobserved = new Map<number, OpenCommand>();
+  readonly #origins = new WeakMap<object, { readonly seq: number; readonly site: Error }>();
   #issued = 0;
   #inputs = 0;
   /** The number of open commands other than timers. The run does not end before they have. */
@@ -64,7 +65,7 @@ export class Instance implements WorkflowGuest, Operations {
   constructor(workflows: ReadonlyMap<string, Workflow>, host: WorkflowHost) {
     this.#workflows = workflows;
     this.host = host;
-    trackRaces();
+    trackPromises(() => void this.mailbox.dispatch());
   }
 
   readonly deliver = (json: string): void => {
@@ -106,10 +107,11 @@ export class Instance implements WorkflowGuest, Operations {
       const value = input === undefined ? null : encodeValue(input);
       this.host.command(`${JSON.stringify([kind, target, value])}\t${JSON.stringify(sent)}`);
     } catch (thrown) {
-      return Promise.reject(thrown);
+      return TrackedPromise.reject(thrown);
     }
     const isShielded = this.shields > 0;
-    this.#open.set(++this.#issued, { ...pending, kind, isShielded, isChild, isCancelling: false });
+    const command = { ...pending, kind, isShielded, isChild, site: new Error() };
+    this.#open.set(++this.#issued, { ...command, isCancelling: false });
     if (kind !== 'sleep') this.#openCalls++;
     return pending.promise;
   };
@@ -166,8 +168,7 @@ export class Instance implements WorkflowGuest, Operations {
       return command.reject(new CancelledError(this.#stopped));
     }
     const error = errorOf(input.error);
-    this.#origins.set(error, seq);
-    if (!command.promise.hasSubscriber) this.#unobserved.set(seq, command);
+    this.#origins.set(error, { seq, site: command.site });
     command.reject(error);
   }
 
@@ -193,12 +194,12 @@ export class Instance implements WorkflowGuest, Operations {
     if (this.shields === 0) this.mailbox.close();
   }
 
-  /** The failure of a call that nothing awaited fails the run, as it would a Node.js process. */
+  /** A failure that nothing awaited fails the run, as it would a Node.js process. */
   #finalEnding(): WorkflowEnding | undefined {
     const ending = this.#ending;
     if (ending?.kind !== 'value' && ending?.kind !== 'continued') return ending;
-    for (const [seq, { promise }] of this.#unobserved)
-      if (!promise.hasSubscriber) return { kind: 'failed', seq };
+    for (const reason of tracking.unobserved.values())
+      if (!(reason instanceof CancelledError)) return this.#endingOf(reason);
     if (ending.kind === 'value') return ending;
     return { ...ending, signals: this.mailbox.unconsumed };
   }
@@ -215,8 +216,8 @@ export class Instance implements WorkflowGuest, Operations {
   }
 
   #endingOf(thrown: unknown): WorkflowEnding {
-    const seq = this.#origins.get(thrown as object);
-    if (seq !== undefined) return { kind: 'failed', seq };
+    const origin = this.#origins.get(thrown as object);
+    if (origin) return { kind: 'failed', seq: origin.seq, stack: text(origin.site.stack) };
     const own = this.#ownEndingOf(thrown);
     if (own) return own;
     const stored = encodeThrown(thrown);
@@ -230,8 +231,10 @@ export class Instance implements WorkflowGuest, Operations {
       const causes = thrown instanceof AggregateError ? thrown.errors : [thrown];
       if (this.isCancelled && causes.some((each) => each instanceof CancelledError))
         return { kind: 'cancelled' };
-      if (thrown instanceof UnsupportedValueError)
-        return { kind: 'unsupported', pointer: text(thrown.pointer), found: thrown.found };
+      if (thrown instanceof UnsupportedValueError) {
+        const { pointer, found, stack } = thrown;
+        return { kind: 'unsupported', pointer: text(pointer), found, stack: text(stack) };
+      }
     } catch {
       // The value is a proxy whose traps throw, so it is none of the runtime's errors.
     }

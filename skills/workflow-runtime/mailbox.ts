@@ -1,12 +1,12 @@
 /** Keeps the signals of a run until its code consumes them. */
-import { TrackedPromise } from './tracked-promise.ts';
+import { TrackedPromise, tracking } from './tracked-promise.ts';
 
 interface Waiter extends ReturnType<typeof TrackedPromise.pending<unknown>> {
   readonly name: string;
   readonly isShielded: boolean;
 }
 
-/** The microtasks between two signals, in which a race that the first one wins is decided. */
+/** A race that one signal wins is decided before the next is handed over: no promise has settled for this many microtasks. */
 const SETTLING_TICKS = 32;
 
 export class Mailbox {
@@ -27,14 +27,13 @@ export class Mailbox {
 
   add(name: string, value: unknown, position: number): void {
     this.#signals.push({ name, value, position });
-    void this.#dispatch();
+    void this.dispatch();
   }
 
   next(name: string, isShielded: boolean): Promise<unknown> {
     const waiter = { ...TrackedPromise.pending<unknown>(), name, isShielded };
-    waiter.promise.onSubscribe = () => void this.#dispatch();
     this.#waiters.push(waiter);
-    void this.#dispatch();
+    void this.dispatch();
     return waiter.promise;
   }
 
@@ -49,11 +48,15 @@ export class Mailbox {
     this.#waiters = [];
   }
 
-  async #dispatch(): Promise<void> {
+  /** Hands the kept signals to the waits that are wanted. */
+  async dispatch(): Promise<void> {
     if (this.#isDispatching || this.#signals.length === 0) return;
     this.#isDispatching = true;
-    do for (let tick = 0; tick < SETTLING_TICKS; tick++) await undefined;
-    while (this.#handOver());
+    let seen: number;
+    do {
+      seen = tracking.progress;
+      for (let tick = 0; tick < SETTLING_TICKS; tick++) await undefined;
+    } while (tracking.progress !== seen || this.#handOver());
     this.#isDispatching = false;
   }
 

@@ -4,7 +4,15 @@ import { expect } from 'vitest';
 import { finished, root } from '../support/skein-command.ts';
 import { withNats } from '../support/with-nats.ts';
 
-const DRILLS = ['ten-nodes', 'durability', 'crashes', 'replays', 'egress', 'path-jail'];
+const DRILLS = [
+  'ten-nodes',
+  'durability',
+  'crashes',
+  'replays',
+  'egress',
+  'path-jail',
+  'workflows',
+];
 
 withNats.it.for(DRILLS)('the drill %s passes', { timeout: 1_800_000 }, async (name, { signal }) => {
   const drill = spawn(process.execPath, ['scripts/drill.ts', name], { cwd: root, signal });

@@ -50,7 +50,7 @@ function withHandledRejections<T>(act: () => T): T {
 
 /** A context that executes one instance at a time. An activation from 0 starts an instance. */
 export class VmContext {
-  protected readonly context: Context = createContext(constants.DONT_CONTEXTIFY, {
+  readonly #context: Context = createContext(constants.DONT_CONTEXTIFY, {
     microtaskMode: 'afterEvaluate',
   });
   /** Runs the top level of the module. */
@@ -60,9 +60,9 @@ export class VmContext {
   #commands = 0;
 
   constructor(script: Script) {
-    const enclose = PRELUDE.runInContext(this.context);
+    const enclose = PRELUDE.runInContext(this.#context);
     this.#entry = enclose((kind: string, text: string) => this.#post(kind, text));
-    this.load = script.runInContext(this.context);
+    this.load = script.runInContext(this.#context);
   }
 
   activate(
@@ -87,7 +87,7 @@ export class VmContext {
 
   #enter(...args: unknown[]): void {
     this.#entry(...args);
-    DRAIN.runInContext(this.context);
+    DRAIN.runInContext(this.#context);
   }
 }
 

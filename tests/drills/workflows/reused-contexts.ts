@@ -2,24 +2,17 @@
  * A sandbox for the interpreter alone. Creating a context and hashing a bundle would take most of the
  * drill's time. The interpreter keeps no state in its module, so its instances can share contexts in turn.
  */
-import { runInContext, type Script } from 'node:vm';
+import type { Script } from 'node:vm';
 import type { WorkflowSandbox } from '../../../actors/index.ts';
 import { compile, VmContext } from '../../../chaos/test-kit/workflows/vm-sandbox.ts';
 import { type SkillPackage, success } from '../../../contracts/index.ts';
 import { packageOf } from '../../../skills/index.ts';
 
-/** Every instance wraps these two functions, so the next one must get the originals. */
-const RESTORE = '(({ race, any }) => () => Object.assign(Promise, { race, any }))(Promise)';
-
 class ReusableContext extends VmContext {
   constructor(script: Script) {
     super(script);
-    const restore = runInContext(RESTORE, this.context);
     const loaded = this.load();
-    this.load = () => {
-      restore();
-      return loaded;
-    };
+    this.load = () => loaded;
   }
 }
 

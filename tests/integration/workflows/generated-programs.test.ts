@@ -1,4 +1,4 @@
-/** A sample of `npm run drill -- workflows`, and the proof that its checker can fail. */
+/** A sample of `npm run drill -- workflows`, which the nightly tier runs whole, and the proof that its checker can fail. */
 import { beforeAll, expect, it } from 'vitest';
 import { checkProgram, loadInterpreter } from '../../drills/workflows/checker.ts';
 import { PLANTED_BUGS } from '../../drills/workflows/planted-bugs.ts';
@@ -9,7 +9,7 @@ beforeAll(async () => {
   code = await loadInterpreter();
 });
 
-it.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12])(
+it.each([1, 2, 3, 4, 5, 6])(
   'program %i has one result and repeats no effect, wherever its node crashes',
   async (seed) => {
     const { executions, crashes } = await checkProgram(code, seed);

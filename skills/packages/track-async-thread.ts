@@ -1,0 +1,139 @@
+/**
+ * The worker thread of `trackAsyncFunctions`. It rewrites `async function f(a) { await x; }` to
+ * `function f($0, ...$rest) { return $async(($await) => async (a) => { await $await(x); }, [$0, ...$rest]); }`.
+ * The function stays a native async function with its name, so its semantics and stack traces remain.
+ */
+import { decode, encode, type SourceMapMappings } from '@jridgewell/sourcemap-codec';
+import { type AnyNode, type Function as FunctionNode, parse } from 'acorn';
+import { TRACK_ASYNC } from '../workflow-runtime/async-functions.ts';
+
+export interface MappedModule {
+  readonly text: string;
+  /** The `mappings` of the module's source map. */
+  readonly mappings: string;
+}
+
+export interface TrackingTask extends MappedModule {
+  /** The indexes of the sources whose functions stay as they are. */
+  readonly skipped: readonly number[];
+}
+
+/** Inserts text at an offset, in the place of `removed` characters. */
+interface Edit {
+  readonly at: number;
+  readonly text: string;
+  readonly removed?: number;
+}
+
+const AWAIT = '__skein_await';
+const ARGUMENT = '__skein_';
+
+export default function track({ text, mappings, skipped }: TrackingTask): MappedModule {
+  const segments = decode(mappings);
+  const edits: Edit[] = [];
+
+  function visit(node: AnyNode, parent: AnyNode, isInTracked: boolean): void {
+    const isFunction = 'params' in node;
+    const source = isFunction ? segments[(node.body.loc?.start.line ?? 1) - 1]?.at(-1)?.[1] : -1;
+    const isTracked =
+      isFunction && node.async && !node.generator && !skipped.includes(source ?? -1);
+    const isAwaited = isInTracked && isWaitedFor(node, parent);
+    const wrapper = isTracked ? wrapperOf(node, parent, text) : undefined;
+    if (isAwaited) edits.push({ at: node.start, text: ` ${AWAIT}((` });
+    if (wrapper) edits.push(...wrapper.before);
+    for (const child of childrenOf(node)) visit(child, node, isFunction ? isTracked : isInTracked);
+    if (wrapper) edits.push(wrapper.after);
+    if (isAwaited) edits.push({ at: node.end, text: '))' });
+  }
+
+  const program = parse(text, { ecmaVersion: 'latest', sourceType: 'module', locations: true });
+  visit(program, program, false);
+  // The sort is stable, so edits at one offset stay nested as they were made.
+  edits.sort((a, b) => a.at - b.at);
+  return { text: edited(text, edits), mappings: encode(shifted(segments, text, edits)) };
+}
+
+const childrenOf = (node: AnyNode): AnyNode[] =>
+  Object.values(node)
+    .flat()
+    .filter((value): value is AnyNode => typeof value?.type === 'string');
+
+/** Whether the function's result depends on this expression if it is a promise. */
+const isWaitedFor = (node: AnyNode, parent: AnyNode): boolean =>
+  parent.type === 'AwaitExpression' ||
+  parent.type === 'ReturnStatement' ||
+  (parent.type === 'ArrowFunctionExpression' && parent.expression && parent.body === node);
+
+/**
+ * The parameters move to the inner function, so that an error in them still rejects its promise.
+ * The outer function gets placeholders, which keep its `length`.
+ */
+function wrapperOf(
+  node: FunctionNode,
+  parent: AnyNode,
+  text: string,
+): { readonly before: readonly Edit[]; readonly after: Edit } {
+  const firstOptional = node.params.findIndex(({ type }) => /^(Assignment|Rest)/.test(type));
+  const length = firstOptional < 0 ? node.params.length : firstOptional;
+  const required = Array.from({ length }, (_, index) => `${ARGUMENT}${index}`);
+  const all = [...required, `...${ARGUMENT}rest`].join(', ');
+  const name = JSON.stringify(nameOf(node, parent));
+  // A property gives the inner function its name.
+  const open = `${TRACK_ASYNC}((${AWAIT}) => ({ ${name}: `;
+  const close = ` })[${name}], [${all}])`;
+  if (node.type === 'ArrowFunctionExpression')
+    return {
+      before: [{ at: node.start, text: `(${all}) => ${open}` }],
+      after: { at: node.end, text: close },
+    };
+  // A method's function starts at its parameters, after the keyword and the key.
+  const isMethod = text[node.start] === '(';
+  const keyword = text.indexOf('async', isMethod ? parent.start : node.start);
+  return {
+    before: [
+      { at: keyword, text: '', removed: 'async'.length },
+      { at: text.indexOf('(', node.start), text: `(${all}) { return ${open}async ` },
+      { at: node.body.start, text: '=> ' },
+    ],
+    after: { at: node.end, text: `${close}; }` },
+  };
+}
+
+function nameOf(node: FunctionNode, parent: AnyNode): string {
+  const id = node.id ?? (parent.type === 'VariableDeclarator' ? parent.id : Object(parent).key);
+  return id?.name ?? '';
+}
+
+function edited(text: string, edits: readonly Edit[]): string {
+  let result = '';
+  let copied = 0;
+  for (const { at, text: inserted, removed = 0 } of edits) {
+    result += text.slice(copied, at) + inserted;
+    copied = at + removed;
+  }
+  return result + text.slice(copied);
+}
+
+/** No edit adds a line, so only the columns of the source map move. */
+function shifted(
+  segments: SourceMapMappings,
+  text: string,
+  edits: readonly Edit[],
+): SourceMapMappings {
+  let lineStart = 0;
+  let next = 0;
+  for (const [index, line] of text.split('\n').entries()) {
+    let shift = 0;
+    const passEditsBefore = (offset: number): void => {
+      for (let edit = edits[next]; edit && edit.at < offset; edit = edits[++next])
+        shift += edit.text.length - (edit.removed ?? 0);
+    };
+    for (const segment of segments[index] ?? []) {
+      passEditsBefore(lineStart + segment[0]);
+      segment[0] += shift;
+    }
+    lineStart += line.length + 1;
+    passEditsBefore(lineStart);
+  }
+  return segments;
+}
