@@ -3,7 +3,7 @@
  * network of the `network` drill execute runs, exchange messages and write shared state. Needs
  * root.
  *
- *     --seconds=N     the length of the outage (default 30)
+ *     --seconds=N     the length of the outage (default 30, at least 10)
  *     --json          prints JSON lines instead of a table
  */
 import { parseArgs } from 'node:util';

@@ -15,6 +15,8 @@ export type MachineRequest =
    * acknowledged.
    */
   | { readonly do: 'load'; readonly isOn: boolean }
+  /** Starts a run that sleeps for `forMs`, and answers once the run is acknowledged. */
+  | { readonly do: 'start-sleeper'; readonly forMs: number }
   | { readonly do: 'load-report' }
   | { readonly do: 'audit' }
   | { readonly do: 'ask'; readonly peer: string; readonly n: number };
@@ -49,11 +51,18 @@ export interface MachineReport {
   readonly received: Readonly<Record<string, Received>>;
 }
 
+export interface EndedRun {
+  readonly startedMs: number;
+  readonly endedMs: number;
+  /** The error code, or null if the run succeeded. */
+  readonly code: string | null;
+}
+
 export interface LoadReport {
-  /** The number of acknowledged runs, and the duration of each. */
-  readonly runs: number;
-  readonly runTimesMs: readonly number[];
-  readonly failedRuns: Readonly<Record<string, number>>;
+  /** The short runs whose callers have received an outcome. */
+  readonly runs: readonly EndedRun[];
+  /** The run of `start-sleeper`, once it has finished. */
+  readonly sleeper: EndedRun | undefined;
   /** The numbers of writes that were acknowledged, definitely rejected, and of unknown outcome. */
   readonly written: number;
   readonly refusedWrites: number;

@@ -2,26 +2,33 @@
  * Generates durable load on one machine: journaled runs and writes to the cluster's shared state.
  */
 
-import type { RunId, SharedState } from '../../../contracts/index.ts';
+import type { RunId, SharedState, StructuredOutcome } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
 import { openJetStreamState } from '../../../store/index.ts';
 import { createLog } from '../../../telemetry/index.ts';
 import { dialNats } from '../../../transport/index.ts';
-import type { Audit, LoadReport } from './commands.ts';
-import { nowMs } from './now.ts';
+import type { Audit, EndedRun, LoadReport } from './commands.ts';
+import { nowMs, sleep } from './now.ts';
 
 const RUN_EVERY_MS = 500;
 const WRITE_EVERY_MS = 50;
 const IN_FLIGHT_MAX = 64;
 
+const endedRun = (startedMs: number, outcome: StructuredOutcome): EndedRun => ({
+  startedMs,
+  endedMs: nowMs(),
+  code: outcome.ok ? null : outcome.error.code,
+});
+
 export class Load {
   readonly #node: SkeinNode;
   readonly #state: SharedState;
-  readonly #runs = new Map<RunId, number>();
-  readonly #failedRuns: Record<string, number> = {};
+  readonly #runs: EndedRun[] = [];
+  readonly #succeeded: RunId[] = [];
   readonly #written: string[] = [];
   readonly #refused: string[] = [];
+  #sleeper: EndedRun | undefined;
   #unknown = 0;
   #wrote = 0;
   #inFlight = 0;
@@ -62,11 +69,15 @@ export class Load {
     this.#isOn = isOn;
   }
 
+  /** Starts a run that sleeps, and resolves once it is acknowledged. */
+  startSleeper(forMs: number): Promise<void> {
+    return new Promise((acknowledged) => void this.#sleep(forMs, () => acknowledged()));
+  }
+
   report(): LoadReport {
     return {
-      runs: this.#runs.size,
-      failedRuns: this.#failedRuns,
-      runTimesMs: [...this.#runs.values()],
+      runs: this.#runs,
+      sleeper: this.#sleeper,
       written: this.#written.length,
       refusedWrites: this.#refused.length,
       unknownWrites: this.#unknown,
@@ -79,7 +90,7 @@ export class Load {
   async audit(): Promise<Audit> {
     let lostRuns = 0;
     let repeatedRuns = 0;
-    for (const runId of this.#runs.keys()) {
+    for (const runId of this.#succeeded) {
       const found = await this.#node.query({ kind: 'budget', runId });
       if (!found.ok) lostRuns++;
       else if (found.value.attempts !== 1) repeatedRuns++;
@@ -102,8 +113,22 @@ export class Load {
     const target = { kind: 'skill', skill: 'json_transform' } as const;
     const outcome = await this.#node.execute({ target, input });
     this.#inFlight--;
-    if (outcome.ok) this.#runs.set(outcome.runId, nowMs() - startedMs);
-    else this.#failedRuns[outcome.error.code] = (this.#failedRuns[outcome.error.code] ?? 0) + 1;
+    this.#runs.push(endedRun(startedMs, outcome));
+    if (outcome.ok) this.#succeeded.push(outcome.runId);
+  }
+
+  async #sleep(forMs: number, onEvent: () => void): Promise<void> {
+    const startedMs = nowMs();
+    const steps = [{ id: 'wait', skill: 'sleep', input: { for: `${forMs}ms` } }];
+    const target = { kind: 'plan', plan: { plan: 'sleeper', steps } } as const;
+    let outcome = await this.#node.execute({ target }, onEvent);
+    // The outage detaches the caller from the run, so the caller follows it again.
+    while (!outcome.ok && outcome.error.code === 'RUN_INTERRUPTED') {
+      await sleep(RUN_EVERY_MS);
+      const followed = await this.#node.runs.follow(outcome.runId);
+      if (followed.ok) outcome = followed.value;
+    }
+    this.#sleeper = endedRun(startedMs, outcome);
   }
 
   /** Each write creates a new key, so applying it twice would cause a conflict. */

@@ -140,6 +140,9 @@ async function execute(command: Command): Promise<unknown> {
       load ??= await Load.start(node, natsUrl);
       load.isOn = command.isOn;
       return {};
+    case 'start-sleeper':
+      await load?.startSleeper(command.forMs);
+      return {};
     case 'load-report':
       return load?.report();
     case 'audit':
