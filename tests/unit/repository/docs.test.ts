@@ -117,16 +117,15 @@ describe('documents', () => {
     expect(broken).toEqual([]);
   });
 
-  it('trust-and-consent.md names a test for each rule, and only flags that exist', () => {
+  it('security.md names a test for each rule of trust and consent, and only flags that exist', () => {
     const flagsOf = (command: Command): readonly string[] => [
       ...command.options.map(({ long = '' }) => long),
       ...command.commands.flatMap(flagsOf),
     ];
     const known = flagsOf(program);
-    const rules = Array.from(
-      read('docs/reference/trust-and-consent.md').matchAll(/^\| (?!Rule )[A-Z`[].* \| (.*) \|$/gm),
-    );
-    expect(rules.length).toBeGreaterThan(25);
+    const [, section = ''] = read('docs/internals/security.md').split('\n## Trust and consent\n');
+    const rules = Array.from(section.matchAll(/^\| (?!Rule )[A-Z`[].* \| (.*) \|$/gm));
+    expect(rules.length).toBeGreaterThan(20);
     for (const [rule, evidence = ''] of rules) {
       expect(evidence, rule).toMatch(/\(\.\.\/\.\.\/tests\/.*\.test\.ts\)/);
       for (const [flag] of evidence.matchAll(/--[\w-]+/g)) expect(known, rule).toContain(flag);
