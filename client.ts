@@ -22,7 +22,7 @@ import type { LogLineView } from './api/http/run-details.ts';
 import type { RunStatisticsView, RunTotalsView } from './api/http/run-search.ts';
 import type { CallView, ListedRunView, RunSummaryView, RunView } from './api/http/run-views.ts';
 import type { ScheduleStatusView } from './api/http/schedules.ts';
-import type { RunWish } from './api/http/tenant-runs.ts';
+import type { RunRequest } from './api/http/tenant-runs.ts';
 import type { SpanView, StretchView, TraceView } from './api/http/traces.ts';
 import { canonicalJson } from './contracts/canonical-json.ts';
 
@@ -43,11 +43,11 @@ export type {
   LogLineView,
   NodeDetailView,
   NodeView,
+  RunRequest,
   RunStatisticsView,
   RunSummaryView,
   RunTotalsView,
   RunView,
-  RunWish,
   ScheduleStatusView,
   SpanView,
   StretchView,
@@ -128,7 +128,7 @@ export interface FaultPlanView {
 }
 
 /** A request for a chaos experiment. The seed and the targets are random unless they are given. */
-export interface ExperimentWish {
+export interface ExperimentRequest {
   readonly plan: string;
   readonly seed?: number;
   readonly forMs?: number;
@@ -137,6 +137,12 @@ export interface ExperimentWish {
   /** The parameters of a single fault, such as `{ status: 429 }`. */
   readonly figures?: Readonly<Record<string, number>>;
 }
+
+/** An alias of `ExperimentRequest`. */
+export type ExperimentWish = ExperimentRequest;
+
+/** An alias of `RunRequest`. */
+export type RunWish = RunRequest;
 
 /** An approver's decision on an approval request. */
 export interface Verdict {
@@ -242,7 +248,7 @@ export class SkeinClient {
    * if (run.state === 'succeeded') console.log(run.output);
    */
   async run(
-    request: RunWish,
+    request: RunRequest,
     options: { readonly waitMs?: number; readonly idempotencyKey?: string } = {},
   ): Promise<RunView> {
     refuseUnknown('run', options, ['waitMs', 'idempotencyKey']);
@@ -299,9 +305,21 @@ export class SkeinClient {
   async schedules(): Promise<readonly ScheduleStatusView[]> {
     return (await this.#request<{ schedules: ScheduleStatusView[] }>('/v1/schedules')).schedules;
   }
-  /** Pauses or resumes a schedule, or starts its run now. Rejects with SCHEDULE_NOT_FOUND. */
+  /** Pauses a schedule. Rejects with SCHEDULE_NOT_FOUND. */
+  pauseSchedule(name: string): Promise<ScheduleStatusView> {
+    return this.#scheduleAction(name, 'pause');
+  }
+  /** Resumes a paused schedule. Rejects with SCHEDULE_NOT_FOUND. */
+  resumeSchedule(name: string): Promise<ScheduleStatusView> {
+    return this.#scheduleAction(name, 'resume');
+  }
+  /** Starts a run of a schedule now, even if it is paused. Rejects with SCHEDULE_NOT_FOUND. */
+  triggerSchedule(name: string): Promise<ScheduleStatusView> {
+    return this.#scheduleAction(name, 'run');
+  }
+  /** An alias of `pauseSchedule`, `resumeSchedule` and, with the action `run`, `triggerSchedule`. */
   steerSchedule(name: string, action: 'pause' | 'resume' | 'run'): Promise<ScheduleStatusView> {
-    return this.#request(`/v1/schedules/${encodeURIComponent(name)}/${action}`, {});
+    return this.#scheduleAction(name, action);
   }
 
   /** Cancels a run and its running steps. The run fails with RUN_CANCELLED. */
@@ -490,9 +508,17 @@ export class SkeinClient {
   resend(node: string, letter: number): Promise<{ readonly sent: boolean }> {
     return this.#request(`/v1/nodes/${encodeURIComponent(node)}/resend`, { letter });
   }
-  /** Drains a node, or lets a drained node accept work again. Requires the operator role. */
+  /** Drains a node, so that it executes no new runs. Requires the operator role. */
+  drainNode(name: string): Promise<unknown> {
+    return this.#nodeAction(name, 'drain');
+  }
+  /** Lets a drained node accept work again. Requires the operator role. */
+  resumeNode(name: string): Promise<unknown> {
+    return this.#nodeAction(name, 'resume');
+  }
+  /** An alias of `drainNode` and `resumeNode`. */
   steerNode(name: string, request: 'drain' | 'resume'): Promise<unknown> {
-    return this.#request(`/v1/nodes/${encodeURIComponent(name)}/${request}`, {});
+    return this.#nodeAction(name, request);
   }
   /** Lists the active alerts. Requires the operator role. */
   async alerts(): Promise<readonly AlertView[]> {
@@ -537,15 +563,15 @@ export class SkeinClient {
    * Previews the faults and targets of an experiment without injecting anything. Requires the
    * operator role.
    */
-  checkExperiment(request: ExperimentWish): Promise<ExperimentCheckView> {
+  checkExperiment(request: ExperimentRequest): Promise<ExperimentCheckView> {
     return this.#request('/v1/experiments/check', request);
   }
   /**
    * Starts a chaos experiment: injects the plan's faults while `skill` runs as load, then reverts
    * them. Only one experiment runs at a time. Requires the operator role.
    */
-  beginExperiment(
-    request: ExperimentWish & {
+  startExperiment(
+    request: ExperimentRequest & {
       readonly skill?: string;
       readonly input?: unknown;
       readonly expected?: unknown;
@@ -554,6 +580,12 @@ export class SkeinClient {
     },
   ): Promise<{ readonly id: string }> {
     return this.#request('/v1/experiments', request);
+  }
+  /** An alias of `startExperiment`. */
+  beginExperiment(
+    request: Parameters<SkeinClient['startExperiment']>[0],
+  ): Promise<{ readonly id: string }> {
+    return this.startExperiment(request);
   }
   /** Lists experiments, newest first. Requires the operator role. */
   experiments(): Promise<{
@@ -685,6 +717,14 @@ export class SkeinClient {
     const headers = keyHeader(options.idempotencyKey);
     const path = `/v1/actors/${encodeURIComponent(skill)}`;
     return (await this.#request<{ reply: unknown }>(path, { key, type, payload }, headers)).reply;
+  }
+
+  #scheduleAction(name: string, action: string): Promise<ScheduleStatusView> {
+    return this.#request(`/v1/schedules/${encodeURIComponent(name)}/${action}`, {});
+  }
+
+  #nodeAction(name: string, action: string): Promise<unknown> {
+    return this.#request(`/v1/nodes/${encodeURIComponent(name)}/${action}`, {});
   }
 
   #runAction(id: string, request: string, body: object = {}, key?: string): Promise<RunView> {

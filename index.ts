@@ -17,6 +17,7 @@ export {
   type Ceiling,
   type Json,
   newNodeId,
+  type ResourceLimits,
   type Result,
   type SkeinError,
   SkeinException,

@@ -4,9 +4,9 @@
  */
 import {
   type CapabilityGrants,
-  type Ceiling,
   failure,
   type ResourceContract,
+  type ResourceLimits,
   type Result,
   type SkillManifest,
   success,
@@ -29,7 +29,7 @@ export interface ContractTerms {
    * capability.
    */
   readonly grants: CapabilityGrants | 'to-policy';
-  readonly ceilings: readonly Ceiling[];
+  readonly ceilings: readonly ResourceLimits[];
   /** Set if the run is executed on behalf of a peer cluster. */
   readonly origin?: Origin;
 }
@@ -87,7 +87,7 @@ const UNGRANTED =
  */
 export function resourcesOf(
   { resources = {} }: SkillManifest,
-  ceilings: readonly Ceiling[] = [],
+  ceilings: readonly ResourceLimits[] = [],
 ): ResourceContract {
   const limits: Record<string, number> = { ...DEFAULT_RESOURCES, ...defined(resources) };
   for (const ceiling of ceilings) {

@@ -112,7 +112,6 @@ export {
   type VirtualHandle,
 } from './virtual/virtual-actor.ts';
 export {
-  LEASE_TERM_OPTIONS,
   VIRTUAL_TERMS,
   VirtualActors,
   type VirtualActorsOptions,

@@ -148,7 +148,9 @@ export const CeilingSchema = Type.Object(
  * Limits on skills, resources and grants that no run under them can exceed. An operator or a caller
  * sets them.
  */
-export type Ceiling = Static<typeof CeilingSchema>;
+export type ResourceLimits = Static<typeof CeilingSchema>;
+/** An alias of `ResourceLimits`. */
+export type Ceiling = ResourceLimits;
 
 const READ_METHODS: readonly string[] = ['GET', 'HEAD'];
 

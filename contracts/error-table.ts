@@ -258,7 +258,7 @@ export const ERROR_TABLE = {
   ),
   PEER_AWAY: undelivered<{ peer: string }>(
     (d) => `${d.peer} is unreachable: NATS is unavailable and there is no direct connection`,
-    'Nothing was sent. Retry when NATS is available, or set `whileAway: park` to buffer messages during an outage.',
+    'Nothing was sent. Retry when NATS is available, or set `whileDisconnected: park` to buffer messages during an outage.',
   ),
   LINK_CLOSED: undelivered<{ thread: string }>(
     (d) => `there is no connection to thread ${d.thread}`,

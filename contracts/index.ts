@@ -24,7 +24,7 @@ export { type Address, formatAddress, parseAddress } from './address.ts';
 export { adviceFor } from './advice.ts';
 export { BUILT_IN_HASHES, equivalentHashes, isBuiltInHash } from './built-in-hashes.ts';
 export { canonicalJson, checkedCanonicalJson } from './canonical-json.ts';
-export type { CapabilityGrants, Ceiling } from './ceiling.ts';
+export type { CapabilityGrants, Ceiling, ResourceLimits } from './ceiling.ts';
 export { type Checked, checker, closed, fits, type Mismatch, preview } from './check.ts';
 export type { CodeProblem } from './code-errors.ts';
 export type { CodeFailure, CodeInput, CodeLog } from './code-protocol.ts';
@@ -91,6 +91,7 @@ export {
 } from './known-options.ts';
 export type { LedgerRule } from './ledger-errors.ts';
 export {
+  aliasConflict,
   groupSettingsOf,
   LEGACY_GROUP_NAMES,
   LEGACY_NODE_NAMES,

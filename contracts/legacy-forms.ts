@@ -8,7 +8,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { preview } from './check.ts';
 import { failure } from './errors.ts';
 import { knownOptions, type OptionNames } from './known-options.ts';
-import { type Result, success } from './outcome.ts';
+import { type Failure, type Result, success } from './outcome.ts';
 import { type LogLevel, type SettingName, type Settings, settingOf } from './settings.ts';
 
 /** The earlier form of some of a node's `settings`. */
@@ -119,6 +119,18 @@ function conflict(legacyName: string, legacy: unknown, name: string, current: un
     found: `${preview(legacy)} while ${name} is ${preview(current)}`,
     expected: `only one of them, or the same value; ${name} is the current form`,
   });
+}
+
+/** Fails with ARGUMENT_INVALID if an option of the object at `path` and its alias have different values. */
+export function aliasConflict<Options extends object>(
+  path: string,
+  options: Options | undefined,
+  name: keyof Options & string,
+  alias: keyof Options & string,
+): Failure | undefined {
+  const [value, aliased] = [options?.[name], options?.[alias]];
+  if (value === undefined || aliased === undefined || value === aliased) return undefined;
+  return conflict(`${path}.${alias}`, aliased, `${path}.${name}`, value);
 }
 
 function merge(

@@ -297,11 +297,34 @@ export class ScheduledRuns {
     return success(views);
   }
 
+  /** Pauses a schedule. `by` names the caller in the log. Fails with SCHEDULE_NOT_FOUND. */
+  pause(name: string, by?: string): Promise<Result<ScheduleView>> {
+    return this.#control(name, 'pause', by);
+  }
+
+  /** Resumes a paused schedule. Fails with SCHEDULE_NOT_FOUND. */
+  resume(name: string, by?: string): Promise<Result<ScheduleView>> {
+    return this.#control(name, 'resume', by);
+  }
+
   /**
-   * Pauses or resumes a schedule, or starts a run now. Fails with SCHEDULE_NOT_FOUND, or with the
+   * Starts a run of a schedule now, even if it is paused. Fails with SCHEDULE_NOT_FOUND, or with the
    * reason why the run cannot start.
    */
-  async steer(
+  trigger(name: string, by?: string): Promise<Result<ScheduleView>> {
+    return this.#control(name, 'run', by);
+  }
+
+  /** An alias of `pause`, `resume` and, with the action `run`, `trigger`. */
+  steer(
+    name: string,
+    action: 'run' | 'pause' | 'resume',
+    by?: string,
+  ): Promise<Result<ScheduleView>> {
+    return this.#control(name, action, by);
+  }
+
+  async #control(
     name: string,
     action: 'run' | 'pause' | 'resume',
     by = 'an operator',

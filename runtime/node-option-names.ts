@@ -1,8 +1,12 @@
 /** The option names of `startNode` and of a node's methods, used to reject unknown options. */
-import { LEASE_TERM_OPTIONS } from '../cluster/index.ts';
 import { knownOptions, optionsOfSchema } from '../contracts/index.ts';
 import { CeilingSchema, EffectsFileSchema, GrantSchema } from '../contracts/schemas.ts';
-import type { ClusterMembership, EffectSettings, NodeOptions } from './node-options.ts';
+import type {
+  ClusterMembership,
+  EffectSettings,
+  LeaseSettings,
+  NodeOptions,
+} from './node-options.ts';
 import type { Query } from './queries/query.ts';
 import type { SkeinNode } from './skein-node.ts';
 
@@ -66,6 +70,7 @@ export const START_NODE_OPTIONS = knownOptions<NodeOptions>({
     directHost: true,
     trustedKeys: true,
     memberKeysFile: true,
+    whileDisconnected: true,
     whileAway: true,
     controlLeaseMs: true,
     auditPercent: true,
@@ -76,12 +81,19 @@ export const START_NODE_OPTIONS = knownOptions<NodeOptions>({
   alertsTo: true,
   exportAudit: true,
   virtual: knownOptions<Nested<'virtual'>>({
+    claimRetryMs: true,
     patienceMs: true,
     handOverAfterMs: true,
     activeMiB: true,
     partitions: true,
     replicas: true,
-    terms: LEASE_TERM_OPTIONS,
+    terms: knownOptions<LeaseSettings>({
+      ttlMs: true,
+      driftRatio: true,
+      stopMs: true,
+      mayLoseWrites: true,
+      isStateForgetful: true,
+    }),
   }),
   onPhase: true,
 });

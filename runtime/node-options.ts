@@ -3,8 +3,8 @@
 import type { LeaseTerms, VirtualActorsOptions } from '../cluster/index.ts';
 import type {
   CapabilityGrants,
-  Ceiling,
   EffectsFile,
+  ResourceLimits,
   Terms,
   WhileAway,
 } from '../contracts/index.ts';
@@ -80,6 +80,8 @@ export interface ClusterMembership {
    * Whether messages to other nodes wait while NATS is unreachable (default) or fail with
    * PEER_AWAY.
    */
+  readonly whileDisconnected?: WhileAway;
+  /** An alias of `whileDisconnected`. */
   readonly whileAway?: WhileAway;
   /**
    * A node that cannot read the cluster's halt orders for this long halts its skills until it can.
@@ -110,13 +112,27 @@ export interface EffectSettings {
   readonly memory?: EffectsFile['memory'];
 }
 
+/** The timing of a node's lease, and whether the shared state can lose it. */
+export interface LeaseSettings extends Partial<Omit<LeaseTerms, 'isStateForgetful'>> {
+  /**
+   * Whether the shared state can lose acknowledged writes, as a single replica does in a power cut.
+   * If so, a node that starts or reconnects delays takeovers by up to `ttlMs`. Defaults to true. Set
+   * it to false if NATS keeps three replicas on separate machines.
+   */
+  readonly mayLoseWrites?: boolean;
+  /** An alias of `mayLoseWrites`. */
+  readonly isStateForgetful?: boolean;
+}
+
 /** Lease and storage settings of virtual actors. */
 export interface VirtualSettings
-  extends Partial<
-    Pick<VirtualActorsOptions, 'patienceMs' | 'handOverAfterMs' | 'activeMiB' | 'partitions'>
-  > {
+  extends Partial<Pick<VirtualActorsOptions, 'handOverAfterMs' | 'activeMiB' | 'partitions'>> {
   /** The timing of the lease with which the node holds its actors. */
-  readonly terms?: Partial<LeaseTerms>;
+  readonly terms?: LeaseSettings;
+  /** How long a node waits before it retries a partition that it failed to claim. Defaults to 500. */
+  readonly claimRetryMs?: number;
+  /** An alias of `claimRetryMs`. */
+  readonly patienceMs?: number;
   /** The earlier name of `cluster.replicas`, which takes precedence. */
   readonly replicas?: number;
 }
@@ -195,7 +211,7 @@ export interface NodeOptions {
    */
   readonly requireSigned?: boolean;
   /** The operator's limits on the skills, resources and grants of every run. */
-  readonly policy?: Ceiling;
+  readonly policy?: ResourceLimits;
   /** The secrets and external services that skills can be granted. */
   readonly effects?: EffectSettings;
   /**

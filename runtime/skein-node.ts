@@ -4,8 +4,8 @@ import type { CallContract, ProfileRequest, Quarantine, SandboxStatus } from '..
 import type { ActorNames, VirtualActors } from '../cluster/index.ts';
 import type {
   CapabilityGrants,
-  Ceiling,
   NodeId,
+  ResourceLimits,
   Result,
   SkillPackage,
   StructuredOutcome,
@@ -162,7 +162,7 @@ export interface SkeinNode {
   /** Reads and changes the configuration of the node's cluster. */
   readonly config: ConfigControl;
   /** Lists, pauses and triggers scheduled plans. */
-  readonly schedules: Pick<ScheduledRuns, 'list' | 'steer'>;
+  readonly schedules: Pick<ScheduledRuns, 'list' | 'pause' | 'resume' | 'trigger' | 'steer'>;
   /** Finds a skill by `name`, `name@range` or folder path. Fails with SKILL_NOT_FOUND. */
   readonly describe: (skill: string) => Promise<Result<SkillPackage>>;
   /** Stores a skill package on every node of the cluster, or only on this one if it is a guest. */
@@ -206,7 +206,7 @@ export interface SkeinNode {
    */
   readonly resourceContract: (
     skill: string,
-    terms?: { readonly grants?: CapabilityGrants; readonly profile?: Ceiling },
+    terms?: { readonly grants?: CapabilityGrants; readonly profile?: ResourceLimits },
   ) => Promise<Result<CallContract>>;
   /**
    * Reads runs, logs, traces, stored values or the policy. The answer's type follows from `kind`.

@@ -38,6 +38,7 @@ import { invalidEndpoints, type OpenEndpoints } from './node-endpoints.ts';
 import { START_NODE_OPTIONS } from './node-option-names.ts';
 import type { NodeOptions } from './node-options.ts';
 import { type NodePorts, realNode } from './node-ports.ts';
+import { resolveAliases } from './option-aliases.ts';
 import { RunningNode } from './running-node.ts';
 import { NodeSkills } from './services/node-skills.ts';
 import type { SkeinNode } from './skein-node.ts';
@@ -97,10 +98,12 @@ export async function startNodeWith(
 ): Promise<Result<SkeinNode>> {
   const unknown = unknownOption('startNode', START_NODE_OPTIONS, options);
   if (unknown) return unknown;
+  const resolved = resolveAliases(options);
+  if (!resolved.ok) return resolved;
   const { dataDir, resumesRuns = true } = options;
   const isCounted = typeof dataDir === 'string' && dataDir !== 'memory' && resumesRuns;
   const attempt = isCounted ? new StartAttempt(dataDir, ports.clock) : undefined;
-  const started = await openNode(features, options, ports, { openEndpoints, attempt });
+  const started = await openNode(features, resolved.value, ports, { openEndpoints, attempt });
   if (started.ok) attempt?.succeeded();
   else attempt?.failed(started.error.code);
   return started;

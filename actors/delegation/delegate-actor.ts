@@ -7,11 +7,11 @@
 import { createHash } from 'node:crypto';
 import { isTransfer, receiveText, sendText } from '../../cluster/index.ts';
 import {
-  type Ceiling,
   type Failure,
   failure,
   LIMITS,
   type NodeId,
+  type ResourceLimits,
   type Result,
   type SkillPackage,
   success,
@@ -54,7 +54,7 @@ export interface DelegateArgs {
   readonly skills: HeldSkills;
   readonly guards: DelegationGuards;
   /** This node's resource limits for the calls of other nodes. */
-  readonly policy: Ceiling | undefined;
+  readonly policy: ResourceLimits | undefined;
   /** Returns false while the node is draining. */
   readonly takesWork: () => boolean;
   /**
@@ -295,7 +295,7 @@ function forAnyVersion(execution: Execution): Execution {
 }
 
 /** Turns the requested resources into limits, so that a request can never raise this node's own. */
-const limitsOf = ({ resources }: Task['request']): Ceiling => ({
+const limitsOf = ({ resources }: Task['request']): ResourceLimits => ({
   name: 'the requesting node',
   resources,
 });

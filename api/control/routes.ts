@@ -319,7 +319,7 @@ export const ROUTES: readonly Route[] = [
     group: owningNode,
   }),
   post('/v1/runs/:id/resume', closed({}), {
-    node: ({ runs }, { name }) => runs.goOn(name),
+    node: ({ runs }, { name }) => runs.resume(name),
     group: owningNode,
   }),
   get('/v1/runs/:id/durability', {
@@ -372,7 +372,8 @@ export const ROUTES: readonly Route[] = [
     '/v1/schedules/:name',
     closed({ wish: ScheduleAction, by: Type.Optional(text(HALT_TEXT_MAX)) }),
     {
-      node: ({ schedules }, { name, body }) => schedules.steer(name, body.wish, body.by),
+      node: ({ schedules }, { name, body: { wish, by } }) =>
+        schedules[wish === 'run' ? 'trigger' : wish](name, by),
       group: owningNode,
     },
   ),

@@ -5,12 +5,12 @@
 
 import { isInCluster } from '../../cluster/index.ts';
 import {
-  type Ceiling,
   type Failure,
   failure,
   KeyedMutex,
   type Ports,
   RateWindows,
+  type ResourceLimits,
   type Result,
   type SkeinError,
   type TenantId,
@@ -51,7 +51,7 @@ export class Quotas {
    */
   async admit<T>(
     { tenant, node }: { readonly tenant: TenantId; readonly node: ControlClient },
-    start: (profile: Ceiling) => Promise<Result<T>>,
+    start: (profile: ResourceLimits) => Promise<Result<T>>,
   ): Promise<Result<T>> {
     const terms = this.termsOf(tenant);
     // The details go to the operator through `onBroken`, not to the tenant.

@@ -85,7 +85,7 @@ function coalescerFor(node: ControlClient): RequestCoalescer {
 export const nameOf = ({ name, id }: Caller): string => `${name} (key ${id})`;
 
 /** A request to run either a plan or a single skill. */
-export interface RunWish {
+export interface RunRequest {
   readonly plan?: Plan;
   readonly skill?: string;
   readonly input?: unknown;
@@ -94,7 +94,7 @@ export interface RunWish {
 
 interface StartRequest extends TenantAccess {
   readonly quotas: Quotas;
-  readonly body: RunWish;
+  readonly body: RunRequest;
   readonly query: { readonly waitMs?: number };
   readonly idempotencyKey: string | undefined;
   /** A target built by the server. It replaces the one in `body` and is not checked. */
@@ -182,7 +182,10 @@ export const runIdFor = ({ tenant }: Caller, key: string): RunId => runIdForKey(
 /** Resolves as soon as the run has started. The run continues without the client. */
 const start = (
   { caller, node, body, quotas, signal, onEvent, origin, callerTrace }: StartRequest,
-  { labels, ...options }: Pick<ControlRun, 'target'> & Pick<RunWish, 'labels'> & { runId?: RunId },
+  {
+    labels,
+    ...options
+  }: Pick<ControlRun, 'target'> & Pick<RunRequest, 'labels'> & { runId?: RunId },
 ): Promise<Result<RunId>> =>
   quotas.admit({ tenant: caller.tenant, node }, async (profile) => {
     const started = Promise.withResolvers<RunId>();

@@ -44,6 +44,7 @@ const CLUSTER_OPTIONS = knownOptions<TestClusterOptions>({
   seed: true,
   faults: knownOptions<LinkFaults>({
     lose: true,
+    duplicate: true,
     repeat: true,
     delay: knownOptions<DelayRange>({ minMs: true, maxMs: true }),
   }),
@@ -136,6 +137,11 @@ export class TestCluster {
    * Duplicates a fraction of all packets.
    * @throws SkeinException with ARGUMENT_INVALID unless `share` is from 0 to 1.
    */
+  duplicate(share: number): void {
+    this.#links.apply({ duplicate: share });
+  }
+
+  /** An alias of `duplicate`. */
   repeat(share: number): void {
     this.#links.apply({ repeat: share });
   }
@@ -165,22 +171,32 @@ export class TestCluster {
    * Refs to the old incarnation's actors become stale.
    */
   restart(name: string): TestNode {
-    const { lifeNumber } = this.node(name);
+    const { incarnation } = this.node(name);
     this.crash(name);
-    return this.#start(name, lifeNumber + 1);
+    return this.#start(name, incarnation + 1);
   }
 
-  /** Pauses a node until `wake`, like a long garbage collection or a suspended machine. */
-  hang(name: string): void {
-    this.node(name).hang();
+  /** Pauses a node until `resume`, like a long garbage collection or a suspended machine. */
+  pause(name: string): void {
+    this.node(name).pause();
   }
 
   /**
    * Resumes a paused node. Timers and messages that became due during the pause are handled
    * immediately.
    */
+  resume(name: string): void {
+    this.node(name).resume();
+  }
+
+  /** An alias of `pause`. */
+  hang(name: string): void {
+    this.pause(name);
+  }
+
+  /** An alias of `resume`. */
   wake(name: string): void {
-    this.node(name).wake();
+    this.resume(name);
   }
 
   /**
@@ -192,9 +208,9 @@ export class TestCluster {
     await settled(this, stopped, { withinMs: STOP_MS });
   }
 
-  #start(name: string, lifeNumber: number): TestNode {
+  #start(name: string, incarnation: number): TestNode {
     const world = { time: this.time, random: this.#random, bus: this.#bus, log: this.#log(name) };
-    const node = new TestNode(name, lifeNumber, world);
+    const node = new TestNode(name, incarnation, world);
     this.#nodes.set(name, node);
     return node;
   }

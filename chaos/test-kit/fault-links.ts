@@ -2,7 +2,7 @@
  * Faults on the links between the nodes of a test cluster. Each lasts until it is changed or
  * healed.
  */
-import type { Toxic } from '../../contracts/index.ts';
+import { aliasConflict, SkeinException, type Toxic } from '../../contracts/index.ts';
 import type { SimulatedBus } from '../environment/index.ts';
 import { requireArgument } from './expectation.ts';
 
@@ -17,6 +17,8 @@ export interface LinkFaults {
    * The fraction of packets duplicated, from 0 to 1. Links discard duplicates, so actors never see
    * them.
    */
+  readonly duplicate?: number;
+  /** An alias of `duplicate`. */
   readonly repeat?: number;
   /**
    * Packet delay in addition to the bus's 0.2 to 0.4 ms. Packets can be reordered, but links
@@ -44,11 +46,17 @@ export class FaultLinks {
 
   /**
    * Sets the given faults and leaves the others unchanged.
-   * @throws SkeinException with ARGUMENT_INVALID if a value is out of range.
+   * @throws SkeinException with ARGUMENT_INVALID if a value is out of range or differs from its alias.
    */
-  apply({ lose, repeat, delay }: LinkFaults): void {
+  apply(faults: LinkFaults): void {
+    const conflict = aliasConflict('faults', faults, 'duplicate', 'repeat');
+    if (conflict) throw new SkeinException(conflict.error);
+    const { lose, delay } = faults;
     if (lose !== undefined) this.#setToxic('lose', { loss: shareOf('lose', lose) });
-    if (repeat !== undefined) this.#setToxic('repeat', { repeat: shareOf('repeat', repeat) });
+    for (const name of ['duplicate', 'repeat'] as const) {
+      const share = faults[name];
+      if (share !== undefined) this.#setToxic('duplicate', { repeat: shareOf(name, share) });
+    }
     if (delay === undefined) return;
     const { minMs, maxMs } = delay;
     requireArgument(minMs >= 0 && minMs <= maxMs && maxMs <= DELAY_MS_MAX, 'delay', {

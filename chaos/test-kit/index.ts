@@ -9,12 +9,14 @@ export type { FakeSecret, FakeServices } from './fake-services.ts';
 export type { DelayRange, LinkFaults } from './fault-links.ts';
 export {
   type ModelAsked,
+  type ModelRequest,
+  type ModelResponse,
   type ModelSays,
   type ModelServer,
   startModelServer,
 } from './model-server.ts';
 export { Probe, type ProbedMessage, type ProbeOptions, probe } from './probe.ts';
-export { ReplayDiffered, replayTape } from './replay-tape.ts';
+export { ReplayDiffered, replaySkill, replayTape } from './replay-skill.ts';
 export type { SkillHandler } from './skill-host.ts';
 export type { SkillRecording, SkillRun } from './skill-run.ts';
 export {

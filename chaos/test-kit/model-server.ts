@@ -9,7 +9,7 @@ import type { AddressInfo } from 'node:net';
 import { assertKnownOptions, knownOptions } from '../../contracts/index.ts';
 
 /** A request to the model server, independent of the protocol. */
-export interface ModelAsked {
+export interface ModelRequest {
   readonly model: string;
   /** The text of all messages, concatenated. */
   readonly text: string;
@@ -22,7 +22,7 @@ export interface ModelAsked {
 }
 
 /** A scripted response: text, tool calls, an HTTP error or a fault. */
-export type ModelSays =
+export type ModelResponse =
   | string
   | {
       readonly text?: string;
@@ -38,6 +38,12 @@ export type ModelSays =
    */
   | { readonly fault: 'silent' | 'cut' | 'garbage' };
 
+/** An alias of `ModelRequest`. */
+export type ModelAsked = ModelRequest;
+
+/** An alias of `ModelResponse`. */
+export type ModelSays = ModelResponse;
+
 /** A running model server. `asked` lists the requests that it has received. */
 export interface ModelServer {
   /** The OpenAI chat completions endpoint. */
@@ -46,7 +52,7 @@ export interface ModelServer {
   readonly messagesUrl: string;
   /** The `generate` endpoint of the Open Inference Protocol. */
   readonly generateUrl: string;
-  readonly asked: readonly ModelAsked[];
+  readonly asked: readonly ModelRequest[];
   /** Stops the server. */
   readonly close: () => Promise<void>;
 }
@@ -64,12 +70,12 @@ const MODEL_SERVER_OPTIONS = knownOptions<{ readonly port?: number }>({ port: tr
  * await server.close();
  */
 export async function startModelServer(
-  says: (asked: ModelAsked) => ModelSays | Promise<ModelSays>,
+  says: (asked: ModelRequest) => ModelResponse | Promise<ModelResponse>,
   options: { readonly port?: number } = {},
 ): Promise<ModelServer> {
   assertKnownOptions('startModelServer', MODEL_SERVER_OPTIONS, options);
   const { port = 0 } = options;
-  const asked: ModelAsked[] = [];
+  const asked: ModelRequest[] = [];
   const server = createServer(async (request, response) => {
     const given = JSON.parse(await textOf(request)) as Body & { readonly text_input?: string };
     const name = /models\/(.+)\/generate$/.exec(request.url ?? '')?.[1];
@@ -151,7 +157,7 @@ function read(content: unknown): unknown {
   }
 }
 
-type ScriptedResponse = Extract<ModelSays, { readonly text?: string }>;
+type ScriptedResponse = Extract<ModelResponse, { readonly text?: string }>;
 interface Answer {
   readonly text: string;
   readonly calls: readonly { readonly id: string; readonly name: string; readonly json: string }[];
@@ -167,7 +173,7 @@ interface Protocol {
 function answer(
   response: ServerResponse,
   { model, stream = false }: Body,
-  reply: Exclude<ModelSays, string>,
+  reply: Exclude<ModelResponse, string>,
   protocol: Protocol,
 ): void {
   if ('fault' in reply && reply.fault === 'silent') return;

@@ -29,6 +29,8 @@ const DRAIN_MS = 500;
 export class TestNode implements TestSystem {
   readonly name: string;
   /** The incarnation number, starting at 1. */
+  readonly incarnation: number;
+  /** An alias of `incarnation`. */
   readonly lifeNumber: number;
   readonly system: ActorSystem;
   readonly time: SimulatedTime;
@@ -36,12 +38,13 @@ export class TestNode implements TestSystem {
   readonly #sessions: PeerSessions;
 
   /** @internal */
-  constructor(name: string, lifeNumber: number, { time, random, bus, log }: TestNodeWorld) {
+  constructor(name: string, incarnation: number, { time, random, bus, log }: TestNodeWorld) {
     this.name = name;
-    this.lifeNumber = lifeNumber;
+    this.incarnation = incarnation;
+    this.lifeNumber = incarnation;
     this.time = time;
-    const ports = portsOf(this.#life, time, random.fork(`${name}/${lifeNumber}`));
-    this.system = new ActorSystem({ node: name as NodeId, epoch: lifeNumber, ports, log });
+    const ports = portsOf(this.#life, time, random.fork(`${name}/${incarnation}`));
+    this.system = new ActorSystem({ node: name as NodeId, epoch: incarnation, ports, log });
     this.#sessions = joinBus(this.system, {
       cluster: CLUSTER,
       bus: bus.join(name, this.#life),
@@ -59,14 +62,24 @@ export class TestNode implements TestSystem {
     this.#life.die();
   }
 
-  /** Pauses the node until `wake`. */
-  hang(): void {
+  /** Pauses the node until `resume`. */
+  pause(): void {
     this.#life.hang();
   }
 
   /** Resumes a paused node. */
-  wake(): void {
+  resume(): void {
     this.#life.wake();
+  }
+
+  /** An alias of `pause`. */
+  hang(): void {
+    this.pause();
+  }
+
+  /** An alias of `resume`. */
+  wake(): void {
+    this.resume();
   }
 
   /** Shuts the node down gracefully. Virtual time must advance for the promise to settle. */

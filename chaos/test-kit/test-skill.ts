@@ -1,11 +1,11 @@
 /** Runs a skill in the test's own process. */
 import {
   assertKnownOptions,
-  type Ceiling,
   type Json,
   knownOptions,
   optionsOfSchema,
   plainCopy,
+  type ResourceLimits,
   SkeinException,
   type SkillManifest,
   skeinError,
@@ -43,7 +43,7 @@ export interface SkillTest {
 }
 
 /** Capability grants, in the form that plans and configuration files use. */
-export type WrittenGrants = NonNullable<Ceiling['grants']>;
+export type WrittenGrants = NonNullable<ResourceLimits['grants']>;
 
 const SKILL_OPTIONS = knownOptions<SkillTest>({
   skill: true,

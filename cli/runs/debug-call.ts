@@ -4,7 +4,7 @@
  * there.
  */
 import { pathToFileURL } from 'node:url';
-import { ReplayDiffered, replayTape, type SkillRun } from '../../chaos/test-kit/index.ts';
+import { ReplayDiffered, replaySkill, type SkillRun } from '../../chaos/test-kit/index.ts';
 import { failure, printable, type Result, reasonOf, success } from '../../contracts/index.ts';
 import { stopAt } from '../../host/index.ts';
 import {
@@ -65,7 +65,7 @@ async function runOnce(
   const recorded = tapeFileOf(recording, call, call.result);
   try {
     const { default: handler } = await import(pathToFileURL(entry).href);
-    return success(await replayTape(handler, recorded));
+    return success(await replaySkill(handler, recorded));
   } catch (thrown) {
     if (thrown instanceof ReplayDiffered) return success(thrown.run);
     const { name: skill } = recorded.manifest;

@@ -5,7 +5,7 @@
 
 import { resolve } from 'node:path';
 import type { CallContract } from '../../actors/index.ts';
-import type { Ceiling, Result, SkillPackage } from '../../contracts/index.ts';
+import type { ResourceLimits, Result, SkillPackage } from '../../contracts/index.ts';
 import { readCeiling } from '../../runtime/index.ts';
 import { askNode } from '../shared/ask-node.ts';
 import {
@@ -80,6 +80,8 @@ export async function contractCommand(
   return 0;
 }
 
-export async function profileOf(file: string | undefined): Promise<Result<Ceiling | undefined>> {
+export async function profileOf(
+  file: string | undefined,
+): Promise<Result<ResourceLimits | undefined>> {
   return file === undefined ? { ok: true, value: undefined } : readCeiling(file);
 }

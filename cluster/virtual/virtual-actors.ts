@@ -108,7 +108,7 @@ const IMPORT_MS = 60_000;
 export const SINGLETON_KEY = 'singleton';
 
 /** Finds an unknown option in lease terms. */
-export const LEASE_TERM_OPTIONS = knownOptions<NonNullable<VirtualActorsOptions['terms']>>({
+const LEASE_TERM_OPTIONS = knownOptions<NonNullable<VirtualActorsOptions['terms']>>({
   ttlMs: true,
   driftRatio: true,
   stopMs: true,

@@ -4,10 +4,10 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import {
-  type Ceiling,
   type Failure,
   failure,
   type NodeId,
+  type ResourceLimits,
   type Result,
   sleep,
   success,
@@ -31,7 +31,7 @@ import { ASK_MS, checkedReply, isAccessRules } from './peer-schemas.ts';
 export interface RuleSources {
   /** Returns the node's rules. With a tenant, they include what the node's limits grant to it. */
   readonly own: (tenant: TenantId | null) => Promise<AccessRules>;
-  readonly ceilingOf: (tenant: TenantId) => Ceiling;
+  readonly ceilingOf: (tenant: TenantId) => ResourceLimits;
   readonly nameOf: (node: NodeId) => string;
   /** Returns whether the status of a node of an earlier release shows the same policy as this one's. */
   readonly hasSamePolicy: (node: NodeId) => Promise<boolean>;

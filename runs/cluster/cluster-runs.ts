@@ -139,7 +139,8 @@ export class ClusterRuns implements RunControl {
 
   readonly cancel: RunControl['cancel'] = (id, by) => this.#steer('cancel', id, [by]);
   readonly pause: RunControl['pause'] = (id, by) => this.#steer('pause', id, [by]);
-  readonly goOn: RunControl['goOn'] = (id) => this.#steer('goOn', id, []);
+  readonly resume: RunControl['resume'] = (id) => this.#steer('goOn', id, []);
+  readonly goOn: RunControl['goOn'] = this.resume;
   readonly retry: RunControl['retry'] = (id, how) => this.#steer('retry', id, [how], { rules: [] });
   readonly fork: RunControl['fork'] = (id, how) =>
     this.#steer('fork', id, [how], { rules: how.target ? 'all' : [] });

@@ -25,8 +25,11 @@ import type { RunQuery } from './merge-results.ts';
 import type { PartitionedJournal } from './partitioned-journal.ts';
 import type { RunCatalog } from './run-catalog.ts';
 
-/** A control operation on one run. Its first argument is the run ID. */
-export type ControlOperation = Exclude<keyof RunControl, 'follow'>;
+/**
+ * A control operation on one run. Its first argument is the run ID. Nodes send `resume` as `goOn`,
+ * which is the name that earlier releases accept.
+ */
+export type ControlOperation = Exclude<keyof RunControl, 'follow' | 'resume'>;
 
 export const isReadOnly = (operation: ControlOperation): boolean =>
   operation === 'durability' || operation === 'query';

@@ -1,11 +1,11 @@
 /** Prepares the run of submitted code. All such runs execute one package, with the code as input. */
 import {
   type CapabilityGrants,
-  type Ceiling,
   type CodeInput,
   failure,
   type Json,
   keepNewest,
+  type ResourceLimits,
   type Result,
   type SkillManifest,
   type SkillPackage,
@@ -32,14 +32,14 @@ export interface CodeTarget {
   /** The names of the only tools and skills that the code may call. */
   readonly tools: readonly string[];
   /** The capabilities of the code and of the skills that it calls. */
-  readonly grants?: Ceiling['grants'];
+  readonly grants?: ResourceLimits['grants'];
 }
 
 interface CodeRequest {
   readonly target: CodeTarget;
   readonly input: Json | undefined;
   readonly labels: Readonly<Record<string, string>> | undefined;
-  readonly ceilings: readonly Ceiling[];
+  readonly ceilings: readonly ResourceLimits[];
 }
 
 interface CodeParts {
@@ -64,7 +64,7 @@ export async function prepareCode(
   const granted = grantsFrom(grants);
   const runner = await runnerFor(granted);
   if (!runner.ok) return runner;
-  const own: Ceiling = { name: 'the caller of the code', skills: [CODE_RUNNER, ...tools] };
+  const own: ResourceLimits = { name: 'the caller of the code', skills: [CODE_RUNNER, ...tools] };
   const isLeftToPolicy = grants === undefined && hasPolicyFile?.() === true;
   const given: CodeInput = { source, tools, ...(input === undefined ? {} : { input }) };
   return success({

@@ -6,12 +6,12 @@ import { dirname, isAbsolute, resolve } from 'node:path';
 import type { Origin } from '../../actors/index.ts';
 import {
   type CapabilityGrants,
-  type Ceiling,
   DEFAULT_TENANT,
   failure,
   type Json,
   type Log,
   type Plan,
+  type ResourceLimits,
   type Result,
   type RunId,
   type SkeinError,
@@ -91,7 +91,7 @@ export interface ExecuteRequest {
   /** Labels to search for the run by, in addition to those of its plan. */
   readonly labels?: Readonly<Record<string, string>>;
   /** The caller's own resource limits. They can only tighten those of the node. */
-  readonly profile?: Ceiling;
+  readonly profile?: ResourceLimits;
   /** Set if the run is executed on behalf of a peer cluster. */
   readonly origin?: Origin;
   /** The W3C Trace Context that the run's exported spans and outbound requests join. */
@@ -104,7 +104,7 @@ export interface PrepareParts {
   /** Its log receives warnings about the request. */
   readonly system?: { readonly log: Log };
   /** The operator's resource limits for every run. */
-  readonly policy: Ceiling | undefined;
+  readonly policy: ResourceLimits | undefined;
   /**
    * Returns whether a policy file exists. If so, it decides what a run without grants may do.
    * Default: such a run is granted nothing.

@@ -3,8 +3,8 @@
 import type { PeerAnswered } from '../../actors/index.ts';
 import type {
   Budget,
-  Ceiling,
   Json,
+  ResourceLimits,
   Result,
   RunId,
   Step,
@@ -21,7 +21,7 @@ export interface Forward {
   /** The call, as `run/step/call`. The peer cluster starts one run for it. */
   readonly task: string;
   readonly tenant: TenantId;
-  readonly ceilings: readonly Ceiling[];
+  readonly ceilings: readonly ResourceLimits[];
   /** The keys of the clusters that the run has passed through. */
   readonly via: readonly string[];
   readonly trace: Pick<TraceContext, 'correlationId' | 'spanId'>;

@@ -8,11 +8,11 @@ import type {
   WorkflowSandbox,
 } from '../../actors/index.ts';
 import type {
-  Ceiling,
   CorrelationId,
   Json,
   NodeId,
   Plan,
+  ResourceLimits,
   Result,
   RunId,
   SkeinError,
@@ -94,7 +94,7 @@ export interface RunParts {
    */
   readonly peers?: (() => RemoteSteps | undefined) | undefined;
   /** Returns a tenant's current resource limits. */
-  readonly ceilingOf?: ((tenant: TenantId) => Ceiling) | undefined;
+  readonly ceilingOf?: ((tenant: TenantId) => ResourceLimits) | undefined;
 }
 
 /**

@@ -36,7 +36,7 @@ export interface RunControl {
    */
   readonly cancel: (run: string, by: string) => Promise<Result<void>>;
   /**
-   * Pauses a run. In-flight calls finish, but no new call starts until `goOn`, even after a
+   * Pauses a run. In-flight calls finish, but no new call starts until `resume`, even after a
    * restart.
    * Fails with RUN_NOT_FOUND, or with RUN_CONFLICT if the run is already paused or has finished.
    * @example
@@ -47,8 +47,10 @@ export interface RunControl {
    * Resumes a paused run. If its budget had paused it, the budget is renewed.
    * Fails with RUN_NOT_FOUND, or with RUN_CONFLICT if the run is not paused.
    * @example
-   * await node.runs.goOn(runId);
+   * await node.runs.resume(runId);
    */
+  readonly resume: (run: string) => Promise<Result<void>>;
+  /** An alias of `resume`. */
   readonly goOn: (run: string) => Promise<Result<void>>;
   /**
    * Sends a signal to a run. The signal is recorded durably and consumed by one `ctx.signal` or

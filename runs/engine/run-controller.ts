@@ -236,7 +236,7 @@ export class RunController implements RunControl {
       return found.ok ? this.#parts.runs.events.append(runId, { type: 'run.paused', by }) : found;
     });
 
-  readonly goOn: RunControl['goOn'] = async (id) => {
+  readonly resume: RunControl['resume'] = async (id) => {
     const latest = await this.#parts.runs.related.latest(id);
     const found = latest.ok ? await this.#find(latest.value.runId, ['paused'], 'resume') : latest;
     if (!found.ok) return found;
@@ -252,6 +252,8 @@ export class RunController implements RunControl {
     if (recorded.ok) runs.resume([runId], true);
     return recorded;
   };
+
+  readonly goOn: RunControl['goOn'] = this.resume;
 
   readonly retry: RunControl['retry'] = async (
     id,

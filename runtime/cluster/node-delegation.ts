@@ -4,9 +4,9 @@ import type { DelegationGuards, Distrust, WhyNotAllowed } from '../../actors/ind
 import { type DelegationCounts, delegateActor, delegatorActor } from '../../actors/index.ts';
 import type { MemberReport } from '../../cluster/index.ts';
 import {
-  type Ceiling,
   failure,
   type NodeId,
+  type ResourceLimits,
   type Result,
   type SkillPackage,
 } from '../../contracts/index.ts';
@@ -20,7 +20,7 @@ export interface DelegationParts {
   readonly pool: ActorRef;
   readonly kv: ActorRef;
   readonly registry: SkillRegistry;
-  readonly policy: Ceiling | undefined;
+  readonly policy: ResourceLimits | undefined;
   readonly members: () => readonly MemberReport[];
   /** The number of skill calls that this node executes concurrently. */
   readonly capacity: number;

@@ -55,7 +55,7 @@ export async function nodeOptionsOf(settings: Settings): Promise<Result<Partial<
     schedules: schedules.value,
     schedulesFile: settings.schedules,
     ownConfig: settings.ownConfig,
-    ...(settings.separateReplicas && { virtual: { terms: { isStateForgetful: false } } }),
+    ...(settings.separateReplicas && { virtual: { terms: { mayLoseWrites: false } } }),
     keep: {
       succeededMs: settings.keepRuns,
       failedMs: settings.keepFailedRuns,

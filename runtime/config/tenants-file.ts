@@ -3,10 +3,10 @@
 import { join } from 'node:path';
 import Type, { type Static } from 'typebox';
 import {
-  type Ceiling,
   checker,
   closed,
   failure,
+  type ResourceLimits,
   type Result,
   type SkeinError,
   success,
@@ -118,7 +118,7 @@ export class TenantLimits {
    * Returns the limits for the tenant's skill calls. They allow nothing while the file is
    * unreadable.
    */
-  ceilingOf(tenant: string): Ceiling {
+  ceilingOf(tenant: string): ResourceLimits {
     const terms = this.of(tenant);
     const name = `tenant ${tenant}`;
     if (!terms.ok) return { name, skills: [] };

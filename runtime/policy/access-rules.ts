@@ -1,6 +1,6 @@
 /** Summarises a node's policy, approvers and secrets, so that other nodes can compare them with their own. */
 import { hash } from 'node:crypto';
-import type { Ceiling } from '../../contracts/index.ts';
+import type { ResourceLimits } from '../../contracts/index.ts';
 import { type AccessRules, LIMITS_RULE, type RuleSources, secretRule } from '../../runs/index.ts';
 import type { SecretStore } from '../../sandbox/index.ts';
 import type { ClusterNodes } from '../members/cluster-nodes.ts';
@@ -13,7 +13,7 @@ const digestOf = (value: unknown): string => hash('sha256', JSON.stringify(value
 export async function accessRulesOf(
   policy: Pick<NodePolicy, 'inForce' | 'approvalTerms'>,
   secrets: Pick<SecretStore, 'restrictions'>,
-  ceilings: readonly (Ceiling | undefined)[] = [],
+  ceilings: readonly (ResourceLimits | undefined)[] = [],
 ): Promise<AccessRules> {
   const rules: Record<string, string> = {};
   for (const [name, { hosts, skills, plain = false }] of secrets.restrictions())
@@ -39,7 +39,7 @@ export async function accessRulesOf(
 /** Connects the comparison of rules to a node. `limits` are the operator's resource limits. */
 export const ruleSourcesOf = (
   { rules: policy, effects: { secrets, tenants } }: NodeServices,
-  limits: Ceiling | undefined,
+  limits: ResourceLimits | undefined,
   members: () => Pick<ClusterNodes, 'names' | 'ask'>,
 ): RuleSources => ({
   own: (tenant) =>

@@ -2,11 +2,11 @@
 import { join } from 'node:path';
 import {
   assertNever,
-  type Ceiling,
   DEFAULT_TENANT,
   failure,
   type Journal,
   type KeyValue,
+  type ResourceLimits,
   type Result,
   type RunId,
   type StructuredOutcome,
@@ -36,7 +36,7 @@ export interface QueryParts extends Pick<ClusterAuditParts, 'nodeLog'> {
   readonly dataDir: string;
   readonly journal: Journal;
   readonly keyValue: KeyValue;
-  readonly policy: Ceiling | undefined;
+  readonly policy: ResourceLimits | undefined;
   readonly rules: NodePolicy;
   readonly node: ExplainParts['node'] & Pick<SkeinNode, 'id' | 'skills' | 'memories'>;
   readonly runs: RunTable;
@@ -162,7 +162,7 @@ async function answer(query: Query, parts: QueryParts): Promise<Result<unknown>>
 const auditOf = ({ node, journal, nodeLog, runs }: QueryParts): ClusterAudit =>
   new ClusterAudit({ node: node.id, journal, nodeLog, pause: () => runs.pause() });
 
-const allowedSkills = ({ node, policy }: QueryParts, profile: Ceiling | undefined) =>
+const allowedSkills = ({ node, policy }: QueryParts, profile: ResourceLimits | undefined) =>
   node
     .skills()
     .filter(({ manifest }) =>

@@ -1,6 +1,12 @@
 /** The queries that `node.query` accepts, and the type of each answer. */
 import type { ModelCost } from '../../actors/index.ts';
-import type { Ceiling, Json, RunId, StructuredOutcome, TenantId } from '../../contracts/index.ts';
+import type {
+  Json,
+  ResourceLimits,
+  RunId,
+  StructuredOutcome,
+  TenantId,
+} from '../../contracts/index.ts';
 import type {
   BudgetReport,
   ExecuteRequest,
@@ -61,7 +67,7 @@ export type Query =
   /** Returns log lines, oldest first. */
   | ({ readonly kind: 'logs' } & LogFilter & ClusterScope)
   /** Lists the skills that may be called under a resource profile and the node's limits. */
-  | { readonly kind: 'skills'; readonly profile?: Ceiling }
+  | { readonly kind: 'skills'; readonly profile?: ResourceLimits }
   /** Returns the outcome of the last finished run, of one plan or of any. */
   | { readonly kind: 'last-outcome'; readonly plan?: string }
   /** Lists a skill's key-value entries in key order. `limit` is 1 to 1,000, default 100. */

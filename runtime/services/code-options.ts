@@ -1,5 +1,5 @@
 /** The options and the outcome of `node.runCode`. */
-import { type Ceiling, knownOptions, type OutcomeFacts } from '../../contracts/index.ts';
+import { knownOptions, type OutcomeFacts, type ResourceLimits } from '../../contracts/index.ts';
 import type { CodeResult, TypeCheckMode } from '../../runs/code/index.ts';
 import type { ExecuteRequest, RunEvent } from '../../runs/index.ts';
 import type { Tools } from '../../workflow.ts';
@@ -22,7 +22,7 @@ export interface RunCodeOptions
    * The capabilities of the code and of the skills that it calls, as in a plan. Without them the code
    * has none, and a policy file decides what its skills may do.
    */
-  readonly grants?: Ceiling['grants'];
+  readonly grants?: ResourceLimits['grants'];
   /** Checks the code against the types of its tools before it runs. Default: false. */
   readonly typeCheck?: TypeCheckMode;
   /**

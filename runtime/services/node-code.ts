@@ -145,7 +145,7 @@ export class NodeCode {
     const { node } = this.#parts;
     const found = await node.query({ kind: 'run', run: runId });
     const isPaused = found.ok && found.value.run.state === 'paused' && found.value.error === reason;
-    if (isPaused) await node.runs.goOn(runId);
+    if (isPaused) await node.runs.resume(runId);
   }
 
   /** Returns the function that ends the loan. Fails with ARGUMENT_INVALID. */

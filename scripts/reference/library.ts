@@ -103,7 +103,7 @@ export const RELATED_TYPES: ReadonlySet<string> = new Set([
   'HttpSettings',
   'ClusterMembership',
   'VirtualSettings',
-  'LeaseTerms',
+  'LeaseSettings',
   'CapabilityGrants',
   'Success',
   'Failure',

@@ -116,7 +116,7 @@ export class ReplicaMonitor {
     if (!copies || copies >= DEFAULT_REPLICAS) return;
     this.#hasWarned = true;
     log.warn(
-      '--separate-replicas is set, or isStateForgetful is false, without three replicas, so an actor may run twice after a power loss; remove the setting, or run three NATS servers',
+      '--separate-replicas is set, or mayLoseWrites is false, without three replicas, so an actor may run twice after a power loss; remove the setting, or run three NATS servers',
       { copies },
     );
   }

@@ -156,7 +156,7 @@ export class NodeGroup {
    * Waits until a node is ready and healthy. Fails with NODE_START_FAILED, which lists its
    * problems, or ARGUMENT_INVALID for an unknown name.
    */
-  async whenWell(name: string, timeoutMs: number): Promise<Result<void>> {
+  async whenHealthy(name: string, timeoutMs: number): Promise<Result<void>> {
     const node = this.#nodes.get(name);
     if (!node) return noSuchNode(name, this.#nodes);
     const isHealthy = () => node.state === 'ready' && node.facts?.troubles.length === 0;
@@ -166,6 +166,11 @@ export class NodeGroup {
       ok: false,
       error: notReadyError(node, `the node is running but unhealthy: ${troubles}`),
     };
+  }
+
+  /** An alias of `whenHealthy`. */
+  whenWell(name: string, timeoutMs: number): Promise<Result<void>> {
+    return this.whenHealthy(name, timeoutMs);
   }
 
   /**
@@ -196,7 +201,7 @@ export class NodeGroup {
     return node ? success(node.hold(forMs)) : noSuchNode(nameOrId, this.#nodes);
   }
 
-  /** Stops a node's process. The node stays stopped until `begin` is called. */
+  /** Stops a node's process. The node stays stopped until `startNode` is called. */
   async stopNode(name: string): Promise<void> {
     await this.#nodes.get(name)?.stop();
   }
@@ -206,7 +211,7 @@ export class NodeGroup {
    * retried under the restart strategy. On timeout or final failure the node is stopped. Fails with
    * ARGUMENT_INVALID, NODE_START_FAILED or the node's startup error.
    */
-  async begin(given: GivenNode, timeoutMs = this.startMs): Promise<Result<void>> {
+  async startNode(given: GivenNode, timeoutMs = this.startMs): Promise<Result<void>> {
     const read = readNode(given);
     if (!read.ok) return read;
     const settings = read.value;
@@ -218,6 +223,11 @@ export class NodeGroup {
     const ready = await this.whenReady(settings.name, timeoutMs);
     if (!ready.ok) await node.stop();
     return ready;
+  }
+
+  /** An alias of `startNode`. */
+  begin(given: GivenNode, timeoutMs = this.startMs): Promise<Result<void>> {
+    return this.startNode(given, timeoutMs);
   }
 
   /**

@@ -99,10 +99,10 @@ async function replace(
   reportStep('stop');
   await group.stopNode(name);
   reportStep('start');
-  const ready = await group.begin(desired, timeoutMs);
+  const ready = await group.startNode(desired, timeoutMs);
   // An unhealthy node, such as one that denies every request, must not replace a healthy one.
   const healthy =
-    ready.ok && wasHealthy ? await group.whenWell(name, Math.min(timeoutMs, HEALTHY_MS)) : ready;
+    ready.ok && wasHealthy ? await group.whenHealthy(name, Math.min(timeoutMs, HEALTHY_MS)) : ready;
   if (healthy.ok) {
     reportStep('ready', pidOf(group, name));
     return undefined;
@@ -112,7 +112,7 @@ async function replace(
   reportStep('turn back', reason);
   await group.stopNode(name);
   // The rollback gets the full startup time, not the rollout's timeout.
-  const rolledBack = await group.begin(previous);
+  const rolledBack = await group.startNode(previous);
   if (rolledBack.ok) reportStep('ready', `${pidOf(group, name)}, with its previous settings`);
   return { reason, isBack: rolledBack.ok };
 }

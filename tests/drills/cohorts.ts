@@ -144,8 +144,8 @@ async function simulated(): Promise<void> {
     if (clock.wallMs() - startMs >= (minute + 1) * MINUTE_MS) {
       minute++;
       isBadRelease = minute >= BAD_VERSION.from && minute < BAD_VERSION.until;
-      if (minute === OUTAGE.from) for (const name of paused) cluster.hang(name);
-      if (minute === OUTAGE.until) for (const name of paused) cluster.wake(name);
+      if (minute === OUTAGE.from) for (const name of paused) cluster.pause(name);
+      if (minute === OUTAGE.until) for (const name of paused) cluster.resume(name);
       // Jobs pause around the outage, so that only the count of live nodes can explain the time that it costs.
       if (minute < OUTAGE.from || minute > OUTAGE.until) {
         const job = { input: jobs, task: `run-${jobs++}/echo/0`, place: { elsewhere: true } };

@@ -178,7 +178,7 @@ withNats.describe('a request of another member', () => {
     const steered = await startSuspended(owner, waiting);
     const { runs } = member;
     valueIn(await runs.pause(steered, 'ada'));
-    valueIn(await runs.goOn(steered));
+    valueIn(await runs.resume(steered));
     valueIn(await runs.cancel(steered, 'ada'));
     valueIn(await runs.follow(steered));
     valueIn(await runs.retry(steered, { by: 'ada', budget: { wallMs: 60_000 } }));

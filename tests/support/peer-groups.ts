@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import { ControlClient } from '../../api/index.ts';
-import { type RunEventView, type RunWish, SkeinClient } from '../../client.ts';
+import { type RunEventView, type RunRequest, SkeinClient } from '../../client.ts';
 import { valueIn } from '../../contracts/index.ts';
 import type { GroupStatus } from '../../ops/groups/group-operator.ts';
 import { freePort } from './ports.ts';
@@ -53,7 +53,7 @@ export async function startPeerGroups(folder: string) {
   /** Runs a plan to its end and passes each event to `onEvent`. */
   const run = async (
     name: string,
-    request: RunWish,
+    request: RunRequest,
     onEvent = (_: RunEventView): void => undefined,
   ) => {
     const { id } = await retrying('the run starts', () =>
@@ -80,7 +80,7 @@ export async function startPeerGroups(folder: string) {
 /**
  * Returns a plan of three steps with a sleep in the middle. Every tenth plan fails near its end.
  */
-export function napping(number: number, more: { napMs: number; peer?: string }): RunWish {
+export function napping(number: number, more: { napMs: number; peer?: string }): RunRequest {
   const pick = { value: '${steps.first}', ops: [{ get: number % 10 === 9 ? 'none' : 'greeting' }] };
   const steps = [
     { id: 'first', skill: 'hello', input: { name: '${input.name}' } },

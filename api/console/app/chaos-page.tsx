@@ -2,7 +2,7 @@
  * The chaos pages, where operators start experiments, watch their effect on runs, and stop them.
  */
 import { useState } from 'preact/hooks';
-import type { ExperimentView, ExperimentWish, SkeinClient } from 'skein/client';
+import type { ExperimentRequest, ExperimentView, SkeinClient } from 'skein/client';
 import { Problem, StaleNotice } from './components.tsx';
 import { ago, jsonOf, span, useAction, useQuery } from './session.ts';
 
@@ -50,7 +50,7 @@ export function Faults({ client }: { client: SkeinClient }) {
 }
 
 /** Previews the faults and their targets as the form changes. */
-function Preview({ client, request }: { client: SkeinClient; request: ExperimentWish }) {
+function Preview({ client, request }: { client: SkeinClient; request: ExperimentRequest }) {
   const query = useQuery(() => client.checkExperiment(request), 0, [JSON.stringify(request)]);
   if (!query.value || query.problem) return <Problem text={query.problem} />;
   const { title, faults, nodes, notes } = query.value;
@@ -107,7 +107,7 @@ function StartForm({ client, isFree }: { client: SkeinClient; isFree: boolean })
   const { plan, seconds, target, figures, skill, input, expected, rate } = chosen;
   const isSingle = plans.value?.find(({ name }) => name === plan)?.isSingle ?? false;
   const given = figures.split(/[\s,]+/).filter(Boolean);
-  const request: ExperimentWish = {
+  const request: ExperimentRequest = {
     plan,
     seed,
     forMs: 1_000 * Number(seconds),
@@ -133,7 +133,7 @@ function StartForm({ client, isFree }: { client: SkeinClient; isFree: boolean })
   const start = async (): Promise<void> => {
     const right = jsonOf('The expected output', expected);
     const load = { skill, input: jsonOf('The input', input), rate: Number(rate) };
-    const { id } = await client.beginExperiment({
+    const { id } = await client.startExperiment({
       ...request,
       ...load,
       ...(right === undefined ? {} : { expected: right }),

@@ -64,7 +64,9 @@ export function Node({ client, node }: { client: SkeinClient; node: NodeView }) 
   const act = () =>
     work(async () => {
       setFrom(node.state);
-      await client.steerNode(node.name, action ?? 'drain').catch((thrown: unknown) => {
+      const requested =
+        action === 'resume' ? client.resumeNode(node.name) : client.drainNode(node.name);
+      await requested.catch((thrown: unknown) => {
         setFrom(undefined);
         throw thrown;
       });

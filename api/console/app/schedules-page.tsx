@@ -43,8 +43,9 @@ interface RowProps {
 function ScheduleRow({ client, schedule, mayAct }: RowProps) {
   const { name, target, cron, timeZone, isPaused, error } = schedule;
   const { isBusy, problem, work } = useAction();
-  const steer = (action: 'pause' | 'resume' | 'run') => () =>
-    void work(() => client.steerSchedule(name, action));
+  const trigger = () => void work(() => client.triggerSchedule(name));
+  const toggle = () =>
+    void work(() => (isPaused ? client.resumeSchedule(name) : client.pauseSchedule(name)));
   return (
     <tr>
       <th scope="row" class="wraps">
@@ -68,8 +69,8 @@ function ScheduleRow({ client, schedule, mayAct }: RowProps) {
       {mayAct && (
         <td class="actions">
           <div class="row">
-            <ConfirmButton what="Run now" sure="Start a run" isBusy={isBusy} act={steer('run')} />
-            <button type="button" onClick={steer(isPaused ? 'resume' : 'pause')}>
+            <ConfirmButton what="Run now" sure="Start a run" isBusy={isBusy} act={trigger} />
+            <button type="button" onClick={toggle}>
               {isPaused ? 'Resume' : 'Pause'}
               <span class="sr"> {name}</span>
             </button>

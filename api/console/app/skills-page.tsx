@@ -1,6 +1,6 @@
 /** The list of skills, each with a form that is generated from its input schema. */
 import { useState } from 'preact/hooks';
-import type { RunWish, SkeinClient, SkillView } from 'skein/client';
+import type { RunRequest, SkeinClient, SkillView } from 'skein/client';
 import { LazyDetails, Problem, StaleNotice } from './components.tsx';
 import { countOf, json, jsonOf, span, useAction, useQuery } from './session.ts';
 
@@ -112,7 +112,7 @@ function RunForm({ client, skill }: { client: SkeinClient; skill: SkillView }) {
     const plan = { plan: skill.name, steps: [{ id: 'call', skill: id, input }], grants };
     const request = grants === undefined ? { skill: id, input } : { plan };
     // The node validates the user's input.
-    const run = await client.run(request as RunWish);
+    const run = await client.run(request as RunRequest);
     location.hash = `#/runs/${run.id}`;
   };
   return (

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { replayTape, type SkillRecording, testSkill } from '../../../chaos/test-kit/index.ts';
+import { replaySkill, type SkillRecording, testSkill } from '../../../chaos/test-kit/index.ts';
 import type { Json } from '../../../contracts/index.ts';
 import { makeFolder } from '../../../host/index.ts';
 import { CASES_VARIABLE, type CasesJob, OUTPUT_PREFIX } from './case-lines.ts';
@@ -43,7 +43,7 @@ for (const [at, { input, ...rest }] of examples.entries()) {
     if ('output' in rest) assert.deepEqual(result.value, rest.output);
     // The test kit must reproduce the sandbox's result, or the author's own tests would be
     // misleading.
-    if (runner?.ok) await replayTape(source, recording);
+    if (runner?.ok) await replaySkill(source, recording);
     if (recordTo === null) return;
     makeFolder(recordTo, 0o777);
     const file = join(recordTo, `example-${at + 1}.json`);
@@ -61,5 +61,5 @@ async function record(input: Json): Promise<SkillRecording> {
 
 for (const { file, recording } of tapes)
   test(`tape ${file}`, async () => {
-    await replayTape(source, recording as SkillRecording);
+    await replaySkill(source, recording as SkillRecording);
   });

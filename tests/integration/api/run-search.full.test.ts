@@ -156,18 +156,18 @@ describe('a standalone node', () => {
     const listed = await reader.schedules();
     expectAnswerOf('listSchedules', { schedules: listed });
     expect(listed).toMatchObject([{ name: 'leap', target: 'hello', isPaused: false, last: null }]);
-    expect(await runner.steerSchedule('leap', 'pause')).toMatchObject({
+    expect(await runner.pauseSchedule('leap')).toMatchObject({
       isPaused: true,
       nextAt: null,
     });
-    expect((await runner.steerSchedule('leap', 'resume')).nextAt).toMatch(/-02-28T23:00:00/);
-    const { last } = await runner.steerSchedule('leap', 'run');
+    expect((await runner.resumeSchedule('leap')).nextAt).toMatch(/-02-28T23:00:00/);
+    const { last } = await runner.triggerSchedule('leap');
     expect(JSON.stringify(await reader.output(last?.run ?? ''))).toContain('Hello, Ada!');
-    await expect(reader.steerSchedule('leap', 'pause')).rejects.toThrow('ROLE_MISSING');
+    await expect(reader.pauseSchedule('leap')).rejects.toThrow('ROLE_MISSING');
     for (const name of ['foreign', 'missing'])
-      await expect(runner.steerSchedule(name, 'pause')).rejects.toThrow('SCHEDULE_NOT_FOUND');
+      await expect(runner.pauseSchedule(name)).rejects.toThrow('SCHEDULE_NOT_FOUND');
     const limited = api.clientOf('limited');
-    await expect(limited.steerSchedule('foreign', 'run')).rejects.toThrow('CAPABILITY_DENIED');
+    await expect(limited.triggerSchedule('foreign')).rejects.toThrow('CAPABILITY_DENIED');
     expect(await limited.schedules()).toMatchObject([{ isPaused: false, last: null }]);
   });
 });
@@ -217,7 +217,7 @@ withNats.describe('a cluster', () => {
 
     const [first, second] = [apiA.clientOf('cron'), apiB.clientOf('cron')];
     await until('node b has the schedule', async () => (await second.schedules()).length === 1);
-    await second.steerSchedule('leap', 'pause');
+    await second.pauseSchedule('leap');
     expect(await first.schedules()).toMatchObject([{ name: 'leap', isPaused: true }]);
   });
 
@@ -242,7 +242,7 @@ withNats.describe('a cluster', () => {
       ),
     );
     await Promise.all(['a', 'b', 'c', ''].map((name) => greet(client, name)));
-    const { last } = await client.steerSchedule('leap', 'run');
+    const { last } = await client.triggerSchedule('leap');
     await client.output(last?.run ?? '');
     expect((await client.statistics()).total.states).toEqual({
       ...NO_RUNS,

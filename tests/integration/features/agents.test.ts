@@ -8,8 +8,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import {
-  type ModelAsked,
-  type ModelSays,
+  type ModelRequest,
+  type ModelResponse,
   type ModelServer,
   startModelServer,
 } from '../../../chaos/test-kit/index.ts';
@@ -24,7 +24,7 @@ import { handlerOf } from '../../support/sandbox.ts';
 import { FULL } from '../../support/tiers.ts';
 
 const base = mkdtempSync(join(tmpdir(), 'skein-agents-'));
-let respond: (asked: ModelAsked) => ModelSays;
+let respond: (asked: ModelRequest) => ModelResponse;
 let models: ModelServer;
 let node: SkeinNode;
 
@@ -163,17 +163,21 @@ it.each(['openai', 'anthropic'])(
 );
 
 /** `used` is the number of tokens charged. An incomplete response is charged the maximum. */
-const FAILURES: readonly (readonly [what: string, said: ModelSays, alone: string, used: string])[] =
-  [
-    ['an answer', 'tea', 'tea', 'as counted'],
-    ['429', { status: 429, retryAfterS: 7 }, 'SERVICE_BUSY', 'none'],
-    ['500', { status: 500 }, 'SERVICE_FAILED', 'none'],
-    ['503', { status: 503 }, 'SERVICE_FAILED', 'none'],
-    ['401', { status: 401 }, 'SERVICE_REFUSED', 'none'],
-    ['silence', { fault: 'silent' }, 'SERVICE_FAILED', 'the most'],
-    ['a broken body', { fault: 'garbage' }, 'SERVICE_FAILED', 'the most'],
-    ['an answer that is cut', { fault: 'cut' }, 'SERVICE_FAILED', 'the most'],
-  ];
+const FAILURES: readonly (readonly [
+  what: string,
+  said: ModelResponse,
+  alone: string,
+  used: string,
+])[] = [
+  ['an answer', 'tea', 'tea', 'as counted'],
+  ['429', { status: 429, retryAfterS: 7 }, 'SERVICE_BUSY', 'none'],
+  ['500', { status: 500 }, 'SERVICE_FAILED', 'none'],
+  ['503', { status: 503 }, 'SERVICE_FAILED', 'none'],
+  ['401', { status: 401 }, 'SERVICE_REFUSED', 'none'],
+  ['silence', { fault: 'silent' }, 'SERVICE_FAILED', 'the most'],
+  ['a broken body', { fault: 'garbage' }, 'SERVICE_FAILED', 'the most'],
+  ['an answer that is cut', { fault: 'cut' }, 'SERVICE_FAILED', 'the most'],
+];
 const ADAPTERS = ['openai', 'anthropic', 'inference'].flatMap((model) =>
   [false, true].map((stream) => ({ model, stream })),
 );

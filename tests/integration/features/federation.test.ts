@@ -345,7 +345,7 @@ describe('a forwarded run', FULL, () => {
     const runId = await runIdIn(run.events);
     atHome({ url: REFUSING_URL, patience: '1ms' });
     valueIn(await home.node.runs.pause(runId, 'ada'));
-    await until('the resume is accepted', async () => (await home.node.runs.goOn(runId)).ok);
+    await until('the resume is accepted', async () => (await home.node.runs.resume(runId)).ok);
     expect((await followed(runId)).outcome).toMatchObject({ error: { code: 'FORWARD_UNKNOWN' } });
     release();
     // Once the peer is reachable, the failed run cancels whatever is unfinished there.
@@ -381,7 +381,7 @@ describe('a forwarded run', FULL, () => {
     await Promise.all([runThere(run.events), isAsked()]);
     const runId = await runIdIn(run.events);
     valueIn(await home.node.runs.pause(runId, 'ada'));
-    await until('the resume is accepted', async () => (await home.node.runs.goOn(runId)).ok);
+    await until('the resume is accepted', async () => (await home.node.runs.resume(runId)).ok);
     await until('the run has resumed', () => run.events.some(({ type }) => type === 'run.resumed'));
     valueIn(await home.node.runs.cancel(runId, 'ada'));
     await until('the run is compensating', () =>

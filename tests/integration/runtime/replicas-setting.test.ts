@@ -45,19 +45,19 @@ withNats.it(
 it('`--separate-replicas` declares that the state cannot lose writes', async () => {
   expect(valueIn(await nodeOptionsOf({})).virtual).toBeUndefined();
   expect(valueIn(await nodeOptionsOf({ separateReplicas: true })).virtual).toEqual({
-    terms: { isStateForgetful: false },
+    terms: { mayLoseWrites: false },
   });
 });
 
-withNats.it('warns if `isStateForgetful: false` rests on one copy', FULL, async () => {
+withNats.it('warns if `mayLoseWrites: false` rests on one copy', FULL, async () => {
   const dataDir = mkdtempSync(join(tmpdir(), 'skein-replicas-'));
   onTestFinished(() => rmSync(dataDir, { recursive: true, force: true }));
-  const virtual = { terms: { isStateForgetful: false } };
+  const virtual = { terms: { mayLoseWrites: false } };
   const node = valueIn(await startNode({ ...NODE, dataDir, cluster: {}, virtual }));
   onTestFinished(node.close);
   await expect
     .poll(() => readLogs(join(dataDir, LOG_FOLDER), { limit: 1_000 }), { timeout: 30_000 })
     .toContainEqual(
-      expect.objectContaining({ message: expect.stringContaining('isStateForgetful'), copies: 1 }),
+      expect.objectContaining({ message: expect.stringContaining('mayLoseWrites'), copies: 1 }),
     );
 });

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { contractOf } from '../../../actors/index.ts';
-import type { Ceiling, SkillManifest } from '../../../contracts/index.ts';
+import type { ResourceLimits, SkillManifest } from '../../../contracts/index.ts';
 import { DEFAULT_RESOURCES, grantsFrom } from '../../../contracts/schemas.ts';
 
 const LIMIT_NAMES = [
@@ -26,7 +26,7 @@ const http = fc.record({
   methods: fc.subarray(['GET', 'POST', 'PUT'] as ('GET' | 'POST' | 'PUT')[]),
 });
 const capabilities = fc.record({ http, kv: fc.boolean(), log: fc.boolean() }, { requiredKeys: [] });
-const ceiling: fc.Arbitrary<Ceiling> = fc.record(
+const ceiling: fc.Arbitrary<ResourceLimits> = fc.record(
   { name: fc.constant('c'), resources: limits, grants: capabilities },
   { requiredKeys: ['name'] },
 );

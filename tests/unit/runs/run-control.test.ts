@@ -32,7 +32,7 @@ function setUp(rules: readonly FailureRule[] = []) {
     return {
       ...control,
       execute: runs.execute.bind(runs),
-      resume: runs.resume.bind(runs),
+      recover: runs.resume.bind(runs),
       rest: runs.rest.bind(runs),
       wake: runs.wake.bind(runs),
       close: runs.close.bind(runs),
@@ -111,7 +111,7 @@ describe('a started run', () => {
     const next = live();
     await time.advance(1_000);
     expect(outside.done.size).toBe(done);
-    expect(await on(next.goOn(runId))).toMatchObject({ ok: true });
+    expect(await on(next.resume(runId))).toMatchObject({ ok: true });
     expect(await on(next.follow(runId))).toMatchObject({ value: { ok: true, value: 5 } });
     expect(outside.done.size).toBe(4);
   });
@@ -123,7 +123,7 @@ describe('a started run', () => {
     for (const done of [2, 4]) {
       await time.advance(1_000);
       expect([await state(runId), outside.done.size]).toEqual(['paused', done]);
-      expect(await on(runs.goOn(runId))).toMatchObject({ ok: true });
+      expect(await on(runs.resume(runId))).toMatchObject({ ok: true });
     }
     expect(await on(runs.follow(runId))).toMatchObject({ value: { ok: true, value: 6 } });
   });
@@ -147,7 +147,7 @@ describe('a started run', () => {
     for (let look = 0; look < 2; look++) {
       await asking.time.advance(1_000);
       expect(await asking.state(runId)).toBe('paused');
-      expect(await asking.on(asking.runs.goOn(runId))).toMatchObject({ ok: true });
+      expect(await asking.on(asking.runs.resume(runId))).toMatchObject({ ok: true });
     }
   });
 
@@ -196,7 +196,7 @@ describe('a started run', () => {
     runs.rest();
     await time.advance(1_000);
     const next = live();
-    next.resume([runId]);
+    next.recover([runId]);
     expect(await on(next.follow(runId))).toMatchObject({ value: { ok: true, value: 4 } });
     expect([...outside.once.values()]).toEqual([1, 1, 1]);
   });
@@ -328,8 +328,8 @@ describe('a started run', () => {
     const { runId, ended } = await begin(chain('mails', 'mails', 'mails'));
     runs.rest();
     runs.wake();
-    runs.resume([runId]);
-    runs.resume([runId]);
+    runs.recover([runId]);
+    runs.recover([runId]);
     expect(await on(ended)).toMatchObject({ ok: true, value: 4 });
     expect([...outside.once.values()]).toEqual([1, 1, 1]);
   });
@@ -339,7 +339,7 @@ describe('a started run', () => {
     const { runId } = await begin(chain('mails', 'mails'));
     await on(runs.pause(runId, 'ada'));
     const next = live();
-    next.resume([runId]);
+    next.recover([runId]);
     await time.advance(5_000);
     expect(await state(runId)).toBe('paused');
   });
@@ -361,7 +361,7 @@ describe('a started run', () => {
     // The node has crashed, so the results of the calls are unknown.
     const next = live();
     void runs;
-    next.resume([runId]);
+    next.recover([runId]);
     const reported: number[] = [];
     for (;;) {
       const outcome = valueIn(await on(next.follow(runId)));

@@ -202,15 +202,15 @@ describe('a schedule', () => {
   it('starts no run while paused, except on request', async () => {
     const { begin, times, until } = setUp();
     const { scheduled, on, end } = await begin(`a: { cron: 0 * * * *, ${SKILL} }`);
-    expect(valueIn(await on(scheduled.steer('a', 'pause')))).toMatchObject({ nextAtMs: null });
+    expect(valueIn(await on(scheduled.pause('a')))).toMatchObject({ nextAtMs: null });
     await until('2026-01-01T02:30Z');
     expect(times()).toEqual([]);
-    expect(valueIn(await on(scheduled.steer('a', 'run')))).toMatchObject({
+    expect(valueIn(await on(scheduled.trigger('a')))).toMatchObject({
       last: { state: 'running' },
     });
     expect(times()).toEqual(['2026-01-01T02:30']);
-    valueIn(await on(scheduled.steer('a', 'resume')));
-    expect(await on(scheduled.steer('b', 'run'))).toMatchObject({
+    valueIn(await on(scheduled.resume('a')));
+    expect(await on(scheduled.trigger('b'))).toMatchObject({
       error: { code: 'SCHEDULE_NOT_FOUND' },
     });
     await end();

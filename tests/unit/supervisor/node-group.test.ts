@@ -114,7 +114,7 @@ describe('a group of nodes', () => {
     await time.advance(2_000);
     expect([manners.n1?.down, manners.n3?.down]).toEqual([['n2'], []]);
     delete manners.n2?.exitCode;
-    void group.begin(settingsOf('n2'));
+    void group.startNode(settingsOf('n2'));
     await time.advance(2_000);
     expect([manners.n1?.down, manners.n3?.down]).toEqual([[], []]);
     for (let death = 0; death < 4; death++) {

@@ -47,7 +47,7 @@ describe('a test cluster', () => {
   it('delivers every message once and in order despite packet loss, duplication and delay', async () => {
     const { cluster, here, far: remote } = twoNodes(3);
     cluster.lose(0.3);
-    cluster.repeat(0.3);
+    cluster.duplicate(0.3);
     cluster.delay({ minMs: 1, maxMs: 40 });
     const sent = Array.from({ length: 200 }, (_, at) => at);
     for (const number of sent) {
@@ -118,10 +118,10 @@ describe('a test cluster', () => {
   it('handles pending messages as soon as a paused node resumes', async () => {
     const { cluster, here, far: remote } = twoNodes();
     await inMs(cluster, here.system.ask(remote, 'numbers', undefined), 1_000);
-    cluster.hang('there');
+    cluster.pause('there');
     const asked = here.system.ask(remote, 'numbers', undefined);
     await expect(inMs(cluster, asked, 3_000)).rejects.toThrow('still pending');
-    cluster.wake('there');
+    cluster.resume('there');
     expect(await inMs(cluster, asked, 100)).toMatchObject({ kind: 'answered' });
   });
 

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { GUEST_ENCODE } from '../../../../sandbox/guest/encode.ts';
 import { GUEST_GLOBALS } from '../../../../sandbox/guest/globals.ts';
 import type { SkillContext } from '../../../../skill.ts';
-import { ReplayDiffered, replayTape, testSkill } from '../../../../testing.ts';
+import { ReplayDiffered, replaySkill, testSkill } from '../../../../testing.ts';
 
 const GRANTS = { kv: true, http: { hosts: ['api.example.com'] } };
 
@@ -28,11 +28,11 @@ const record = () =>
     fakes: { http: ({ url }) => ({ afterMs: url.endsWith('slow') ? 300 : 20 }) },
   });
 
-describe('replayTape', () => {
+describe('replaySkill', () => {
   it('produces the same bytes without calling a fake', async () => {
     const { recording, result, outputHash } = await record();
     expect(result).toMatchObject({ value: { order: ['kv at 0', 'fast at 20', 'slow at 300'] } });
-    const again = await replayTape(busy, recording);
+    const again = await replaySkill(busy, recording);
     expect(again.outputHash).toBe(outputHash);
     expect(again.tape).toEqual(recording.tape);
     expect(again.lines).toEqual([]);
@@ -41,7 +41,7 @@ describe('replayTape', () => {
   it('replays a recording after a JSON round trip', async () => {
     const { recording } = await record();
     const kept = JSON.parse(JSON.stringify(recording));
-    expect((await replayTape(busy, kept)).result).toEqual(recording.result);
+    expect((await replaySkill(busy, kept)).result).toEqual(recording.result);
   });
 
   it('accepts a recorded failure whose message has since been reworded', async () => {
@@ -51,15 +51,15 @@ describe('replayTape', () => {
     const { recording } = await testSkill({ skill: failing('no tea') });
     const error = { ...recording.result.error, message: 'an earlier wording: no tea' };
     const earlier = { ...recording, result: { ok: false, error } };
-    expect((await replayTape(failing('no tea'), earlier)).result).toEqual(recording.result);
-    await expect(replayTape(failing('no milk'), earlier)).rejects.toThrow(ReplayDiffered);
+    expect((await replaySkill(failing('no tea'), earlier)).result).toEqual(recording.result);
+    await expect(replaySkill(failing('no milk'), earlier)).rejects.toThrow(ReplayDiffered);
   });
 
   it('detects a skill that keeps state between runs', async () => {
     let runs = 0;
     const skill = () => ++runs;
     const { recording } = await testSkill({ skill });
-    const differed = await replayTape(skill, recording).catch((thrown) => thrown);
+    const differed = await replaySkill(skill, recording).catch((thrown) => thrown);
     expect(differed).toBeInstanceOf(ReplayDiffered);
     expect(differed.message).toBe('the replay produced 2, but the recording has 1');
   });
@@ -67,10 +67,10 @@ describe('replayTape', () => {
   it('detects a skill that now makes a different call', async () => {
     const skill = (key: string) => (_input: unknown, ctx: SkillContext) => ctx.kv.get(key);
     const { recording } = await testSkill({ skill: skill('a'), grants: GRANTS });
-    await expect(replayTape(skill('b'), recording)).rejects.toThrow(
+    await expect(replaySkill(skill('b'), recording)).rejects.toThrow(
       /^the replay produced TAPE_DIVERGED \(.*kv\.get \["b"\].*kv\.get \["a"\]/,
     );
-    await expect(replayTape(() => null, recording)).rejects.toThrow('TAPE_DIVERGED');
+    await expect(replaySkill(() => null, recording)).rejects.toThrow('TAPE_DIVERGED');
   });
 
   it('reproduces a failed call, a thrown error and a wall-time limit', async () => {
@@ -84,7 +84,7 @@ describe('replayTape', () => {
     for (const test of [{ skill: denied }, { skill: threw }, { skill: denied, grants: GRANTS }]) {
       const { recording, result } = await testSkill({ ...test, fakes });
       expect(result.ok).toBe(false);
-      expect((await replayTape(test.skill, recording)).result).toEqual(result);
+      expect((await replaySkill(test.skill, recording)).result).toEqual(result);
     }
   });
 

@@ -6,7 +6,7 @@ import httpCall from '../../../../skills/http_call/index.ts';
 import httpManifest from '../../../../skills/http_call/skill.json' with { type: 'json' };
 import {
   type FakeRequest,
-  replayTape,
+  replaySkill,
   type SkillFakes,
   type SkillTest,
   testSkill,
@@ -118,7 +118,7 @@ describe('testSkill', () => {
       value: ['about: sent Bearer [secret]', { kind: 'basket', key: 'k', message: 'add', body }],
     });
     expect(notes).toEqual(['sent Bearer [secret]']);
-    await replayTape(skill, run.recording);
+    await replaySkill(skill, run.recording);
     const without = { ...fakes, llm: undefined } as never;
     expect(await codeOf({ skill, grants, fakes: without })).toBe('SERVICE_UNKNOWN');
   });

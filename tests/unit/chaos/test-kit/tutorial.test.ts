@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { type ActorContext, type ActorRef, defineActor } from '../../../../index.ts';
 import type { SkillContext } from '../../../../skill.ts';
-import { probe, replayTape, testSkill, testSystem } from '../../../../testing.ts';
+import { probe, replaySkill, testSkill, testSystem } from '../../../../testing.ts';
 
 const reminder = defineActor({
   kind: 'reminder',
@@ -61,7 +61,7 @@ it('tests a skill with fakes and replays its effect log', async () => {
     seed: 7,
   });
   expect(run.result).toEqual({ ok: true, value: '-3 °C at 2026-01-01T00:00:00.150Z' });
-  await replayTape(weather, run.recording);
+  await replaySkill(weather, run.recording);
 });
 
 const read = (file: string) =>

@@ -5,7 +5,7 @@ import { canonicalJson, isSameResult } from '../../contracts/index.ts';
 import type { SkillHandler } from './skill-host.ts';
 import { runSkill, type SkillRecording, type SkillRun } from './skill-run.ts';
 
-/** Thrown by `replayTape` when the skill's calls, output or error differ from the recording. */
+/** Thrown by `replaySkill` when the skill's calls, output or error differ from the recording. */
 export class ReplayDiffered extends Error {
   readonly recorded: string;
   readonly replayed: string;
@@ -35,9 +35,9 @@ const SHOWN_CHARACTERS = 1_000;
  * depends on something unrecorded.
  * @example
  * const { recording } = await testSkill({ skill, input: { city: 'Oslo' }, grants, fakes });
- * await replayTape(skill, recording);
+ * await replaySkill(skill, recording);
  */
-export async function replayTape(
+export async function replaySkill(
   skill: SkillHandler | string,
   { manifest, input, grants, tape, result }: SkillRecording,
 ): Promise<SkillRun> {
@@ -48,6 +48,9 @@ export async function replayTape(
   const shown = (each: SkillRun['result']) => textOf(each).slice(0, SHOWN_CHARACTERS);
   throw new ReplayDiffered(shown(result), shown(run.result), run);
 }
+
+/** An alias of `replaySkill`. */
+export const replayTape: typeof replaySkill = replaySkill;
 
 const textOf = (result: SkillRecording['result']): string =>
   result.ok ? canonicalJson(result.value) : `${result.error.code} (${result.error.message})`;
