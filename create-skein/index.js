@@ -55,8 +55,8 @@ const way = relative('.', folder) || '.';
 console.log(`
 next:
   cd ${/\s/.test(way) ? JSON.stringify(way) : way}
-  npm run dev                       # run and test skills/greeter on every save
-  npx skein run plans/welcome.yaml  # run a workflow
+  npx skein run workflows/welcome.ts  # run a workflow
+  npm run dev                         # run and test it on every save
   see README.md for more`);
 process.exit(tested.status ?? 1);
 

@@ -3,6 +3,7 @@
  * A run may make many thousands of calls, so after the first lines it prints about one a second.
  */
 import { counted, printable } from '../../contracts/index.ts';
+import { encodeValue } from '../../contracts/rich-values.ts';
 import type { RunEvent } from '../../runs/index.ts';
 import { dim, formatDuration, green, red } from '../shared/output.ts';
 import { signalCommandLine } from './signal-hint.ts';
@@ -10,6 +11,7 @@ import { signalCommandLine } from './signal-hint.ts';
 const UNTHROTTLED_LINES = 100;
 const THROTTLE_MS = 1_000;
 const PREVIEW_LENGTH = 40;
+const EMPTY_RESULTS = [null, undefined].map((value) => JSON.stringify(encodeValue(value)));
 
 type EventOf<Type> = Extract<RunEvent, { readonly type: Type }>;
 
@@ -96,7 +98,8 @@ export class WorkflowProgress {
     if (event.type === 'attempt.succeeded') {
       const text = 'value' in event.output ? JSON.stringify(event.output.value) : 'null';
       const isLong = text.length > PREVIEW_LENGTH;
-      if (text !== 'null') step.preview = isLong ? `${text.slice(0, PREVIEW_LENGTH)}…` : text;
+      if (!EMPTY_RESULTS.includes(text))
+        step.preview = isLong ? `${text.slice(0, PREVIEW_LENGTH)}…` : text;
       return;
     }
     const { error, attempt, retryInMs } = event;

@@ -94,13 +94,14 @@ export interface TestOptions extends GlobalOptions {
 }
 
 /**
- * Tests the folders in order.
+ * Tests the folders in order. `order.test.ts` stands for `order.ts`, so that a pattern may match both.
  * @returns the exit code of the first failure, or 0
  */
 export async function testCommand(paths: readonly string[], options: TestOptions): Promise<number> {
   const ended = abortOnStopSignal();
   let code = 0;
-  for (const path of paths.length === 0 ? ['.'] : paths) {
+  const subjects = new Set(paths.map((path) => path.replace(/\.test(\.m?[jt]s)$/, '$1')));
+  for (const path of subjects.size === 0 ? ['.'] : subjects) {
     if (ended.signal.aborted) break;
     const ofOne = await testOne(resolve(path), options, ended.signal);
     code ||= ofOne;

@@ -15,7 +15,7 @@ it('satisfies publint', async () => {
   expect((await run([publint, 'run', '--strict', installed])).stdout).toContain('All good');
 });
 
-it('runs a built-in skill, the generated plan and the generated actor', async () => {
+it('runs a built-in skill, the generated workflow and the generated actor', async () => {
   const skein = async (...args) => (await run(['npx', 'skein', ...args])).stdout;
   expect(await skein('--help')).toContain('Usage: skein');
   const input = ['--input', '{"name":"Ada"}', '--json'];
@@ -23,9 +23,7 @@ it('runs a built-in skill, the generated plan and the generated actor', async ()
     ok: true,
     value: { greeting: 'Hello, Ada!' },
   });
-  expect(JSON.parse(await skein('run', 'plans/welcome.yaml', ...input))).toMatchObject({
-    ok: true,
-  });
+  expect(JSON.parse(await skein('run', 'workflows/welcome.ts'))).toEqual(['Hello, world!']);
   await skein('skills', 'add', 'skills/visits');
   expect((await skein('actors', 'ask', 'visits', 'ada', 'add')).trim()).toBe('1');
 });

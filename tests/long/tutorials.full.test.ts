@@ -14,7 +14,7 @@ for (const page of readdirSync(join(root, 'docs/tutorials'))) {
   if (page === TESTED_ELSEWHERE) continue;
   const test = NEED_NATS.includes(page) ? withNats.it : it;
   test(`the tutorial ${page} works as written`, async () => {
-    expect(await followPage(`docs/tutorials/${page}`)).toBeGreaterThan(5);
+    expect(await followPage(`docs/tutorials/${page}`, { packages: [] })).toBeGreaterThan(5);
   });
 }
 

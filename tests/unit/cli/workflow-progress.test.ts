@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { WorkflowProgress } from '../../../cli/runs/workflow-progress.ts';
+import { encodeValue } from '../../../workflow.ts';
 
 function progress(nowMs = () => 0) {
   const lines: string[] = [];
@@ -26,4 +27,14 @@ it('explains once how to send a signal, with its name quoted for the shell', () 
   expect(lines.filter((line) => line.startsWith('skein'))).toEqual([
     "skein runs signal run-1 'ada'\\''s $order' JSON",
   ]);
+});
+
+it('shows the result of a call, unless it returned nothing', () => {
+  const { lines, printer } = progress();
+  for (const [step, value] of Object.entries({ a: 1, b: null, c: encodeValue(undefined) })) {
+    printer.take({ type: 'step.started', step });
+    printer.take({ type: 'attempt.succeeded', step, output: { value } });
+    printer.take({ type: 'step.succeeded', step, elapsedMs: 20 });
+  }
+  expect(lines).toEqual(['a: done in 20 ms 1', 'b: done in 20 ms', 'c: done in 20 ms']);
 });

@@ -1,0 +1,13 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { testWorkflow } from 'skein/testing';
+
+test('greets every guest, wherever the node crashes', async () => {
+  const file = new URL('./welcome.ts', import.meta.url);
+  const run = await testWorkflow(file, {
+    input: { guests: ['Ada', 'Grace'] },
+    crash: 'everywhere',
+  });
+  for (const { value } of [run, ...run.crashes])
+    assert.deepEqual(value, ['Hello, Ada!', 'Hello, Grace!']);
+});
