@@ -2,6 +2,7 @@
 import { ERROR_TABLE, type ErrorCode } from './error-table.ts';
 import { LIMITS } from './limits.ts';
 import type { SkeinError } from './outcome.ts';
+import type { SkillManifest } from './skill.ts';
 
 interface ResourceAdvice {
   /** The most that a manifest may request, by unit. A limit in any other unit is fixed. */
@@ -53,3 +54,7 @@ export function adviceFor({ code, message, details }: SkeinError): string {
     return 'Choose another path, or move the existing file or folder away.';
   return ERROR_TABLE[code].advice;
 }
+
+/** Names the place in which a package requests its capabilities. */
+export const requesterOf = ({ workflow }: SkillManifest): string =>
+  workflow ? 'the workflow' : 'skill.json';

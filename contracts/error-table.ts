@@ -132,7 +132,7 @@ export const ERROR_TABLE = {
   SKILL_NOT_FOUND: missing<{ skill: string; nearest?: string; step?: string }>(
     (d) =>
       `${d.step ? `step ${d.step}: ` : ''}no skill matches ${d.skill}${d.nearest ? `; did you mean ${d.nearest}?` : ''}`,
-    'List the node’s skills with `skein skills ls`, or give the path of a folder that contains skill.json.',
+    'List the node’s skills with `skein skills ls`, or give the path of a folder that contains skill.json. If a workflow means a tool, first start the program that passes it to `startNode({ tools })`, on the same data directory.',
   ),
   REGISTRY_DAMAGED: row(
     'input',
@@ -333,7 +333,7 @@ export const ERROR_TABLE = {
   ),
   SKILL_CPU_EXCEEDED: overLimit<Limit>(
     over('the skill’s CPU time'),
-    'Do less work in one call (each host call costs about 0.2 ms), or raise resources.cpuMs in skill.json, up to 60,000.',
+    'Do less work in one call (each host call costs about 0.2 ms), or raise resources.cpuMs in skill.json (`limits.cpuMs` in a workflow or actor file), up to 60,000.',
   ),
   SKILL_WALL_EXCEEDED: row(
     'sandbox',
@@ -346,7 +346,7 @@ export const ERROR_TABLE = {
   ),
   SKILL_HEAP_EXCEEDED: overLimit<Limit>(
     over('the skill’s memory'),
-    'Keep less data in memory at once, or raise resources.memoryMiB in skill.json, up to 1,024.',
+    'Keep less data in memory at once, or raise resources.memoryMiB in skill.json (`limits.memoryMiB` in a workflow or actor file), up to 1,024.',
   ),
   SKILL_INPUT_TOO_LARGE: overLimit<Limit>(
     over('the skill’s input'),
@@ -442,7 +442,7 @@ export const ERROR_TABLE = {
 
   CAPABILITY_DENIED: denied<{ capability: string; reason: string }>(
     (d) => `capability ${d.capability} is denied: ${d.reason}`,
-    'A capability must be requested in `capabilities` in skill.json, granted in `grants` in the plan, and allowed by the operator’s policy if there is one. An actor has no plan: it requests the capability in its definition, and a policy file must permit it.',
+    'A capability must be requested in `capabilities` in skill.json, granted in `grants` in the plan, and allowed by the operator’s policy if there is one. A workflow requests it in its `capabilities` option, and gets it from `skein run --yes`, the request’s `grants` or a policy. An actor has no plan: it requests the capability in its definition, and a policy file must permit it.',
   ),
   HOST_CALL_INVALID: denied<{ capability: string; reason: string }>(
     (d) => `invalid call to ${d.capability}: ${d.reason}`,
@@ -484,7 +484,7 @@ export const ERROR_TABLE = {
       left > 0
         ? `${of} has ${Math.floor(left)} left of its budget of ${limit} ${unit}${unit === budget ? '' : ` ${budget}`}, and its next call may need ${Math.ceil(next)}`
         : `${of} has exhausted its budget of ${limit} ${unit}${unit === budget ? '' : ` ${budget}`}${used === undefined ? '' : ` (used ${used})`}`,
-    'Raise `budget` in the plan, or do less work. `skein runs retry ID` resumes the run with a fresh budget of the same size.',
+    'Raise `budget` in the plan or in the workflow’s options, or do less work. `skein runs retry ID` resumes the run with a fresh budget of the same size.',
   ),
   RUN_CANCELLED: runError<{ reason: string }>(
     (d) => `the run was cancelled: ${d.reason}`,

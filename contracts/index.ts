@@ -21,7 +21,7 @@ export type {
   TurnOutput,
 } from './actor-module.ts';
 export { type Address, formatAddress, parseAddress } from './address.ts';
-export { adviceFor } from './advice.ts';
+export { adviceFor, requesterOf } from './advice.ts';
 export { BUILT_IN_HASHES, equivalentHashes, isBuiltInHash } from './built-in-hashes.ts';
 export { canonicalJson, checkedCanonicalJson } from './canonical-json.ts';
 export type { CapabilityGrants, Ceiling, ResourceLimits } from './ceiling.ts';

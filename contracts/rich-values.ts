@@ -97,6 +97,8 @@ function encodeObject(value: object, at: Position): Json {
   if (value instanceof Uint8Array) return tagged('Uint8Array', toBase64(value));
   if (value instanceof ArrayBuffer) return tagged('ArrayBuffer', toBase64(new Uint8Array(value)));
   if (value instanceof Error) return tagged('Error', encodeError(value, at));
+  if (value instanceof Promise)
+    throw new UnsupportedValueError(at.pointer, 'a Promise that lacks an await');
   const name = value.constructor?.name || 'a class';
   throw new UnsupportedValueError(at.pointer, `an instance of ${name}`);
 }

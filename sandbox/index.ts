@@ -160,6 +160,7 @@ export {
   thrownDetails,
   thrownError,
   withoutMap,
+  withSourcePositions,
 } from './run/thrown-error.ts';
 export { judgeInput, judgeOutput } from './run/validate-io.ts';
 export { type Sandbox, type SandboxOptions, startSandbox } from './sandbox.ts';

@@ -218,6 +218,10 @@ export const platform: Plugin = {
   name: 'platform',
   setup: ({ onResolve, onLoad }) => {
     const platformModule = (path: string) => ({ path, namespace: NAMESPACE, sideEffects: false });
+    onResolve({ filter: /^skein:global-crypto$/ }, () => ({
+      path: 'global-crypto',
+      namespace: NAMESPACE,
+    }));
     onResolve({ filter: /^skein:/ }, ({ path }) =>
       platformModule(path.slice(NAMESPACE.length + 1)),
     );
@@ -242,6 +246,7 @@ export const platform: Plugin = {
         const file = `./${path.slice(REQUIRED.length)}`;
         return { contents: `const it = require('${file}'); module.exports = it.default ?? it;` };
       }
+      if (path === 'global-crypto') return { contents: GLOBAL_CRYPTO };
       if (path === 'lazy-globals') return { contents: LAZY_GLOBALS };
       const file = fileOf.get(path);
       if (file !== undefined)
@@ -275,6 +280,9 @@ ${Object.entries(GLOBALS)
   .map(([file, names]) => `define(${JSON.stringify(names)}, () => require('./${file}.js'));`)
   .join('\n')}
 }`;
+
+/** The module `skein:global-crypto`, which makes `crypto` a real property of the global object. */
+const GLOBAL_CRYPTO = `import { crypto } from './crypto.js'; Object.assign(globalThis, { crypto });`;
 
 const throwingStub = (module: string): string => `
 const no = (name) => new Proxy(

@@ -169,13 +169,16 @@ async function invoke(
     tenant,
     signal: abort.signal,
   };
+  const origin = { run: runId, correlationId, tenant, tool: name };
   let output: unknown;
   try {
-    const report = strayLog(log, { run: runId, correlationId, tenant, tool: name });
-    output = await contained(report, () => tool.run(input as never, ctx));
+    output = await contained(strayLog(log, origin), () => tool.run(input as never, ctx));
   } catch (thrown) {
     if (abort.signal.aborted && diagnostics.read(thrown, 'name') === 'AbortError')
       return failure('RUN_CANCELLED', { reason: 'the call was cancelled' });
+    // The stack has this program's paths, so only its own log gets it, and the run does not.
+    const { stack } = diagnostics.describe(thrown);
+    log.warn('a tool threw', { ...origin, attempt, stack });
     return threw(name, thrown);
   }
   try {

@@ -11,6 +11,8 @@ import { moduleBeside, readBounded, runProgram } from '../../host/index.ts';
 import { printNote } from '../shared/output.ts';
 
 const MODULE_MS = 30_000;
+const EXPORT_WANTED =
+  "a plan, or `export default workflow('name', async (ctx, input) => …)` with workflow from skein/workflow";
 /**
  * The child prints its result on the last line, because the module may print too. All imports are
  * resolved before any module executes, so the hook stops a workflow that another file re-exports.
@@ -25,7 +27,7 @@ registerHooks({ resolve: (specifier, context, next) => {
 const warnings = [];
 process.on('warning', ({ name, message }) => name === 'SkeinPlanWarning' && warnings.push(message));
 import(process.argv[1]).then(
-  (module) => ({ plan: module.default ?? null }),
+  (module) => ({ plan: module.default ?? null, isFunction: typeof module.default === 'function' }),
   (thrown) => ({ thrown: String(thrown?.message ?? thrown) }),
 ).then((reply) => process.nextTick(() => process.stdout.write('\\n' + JSON.stringify({ ...reply, warnings, isWorkflow }))));`;
 
@@ -65,12 +67,12 @@ export async function loadModule(file: string): Promise<Result<LoadedModule>> {
     cwd: dirname(path),
     timeoutMs: MODULE_MS,
   });
-  const invalid = (found: string): Result<never> =>
+  const invalid = (found: string, expected = 'a plan as the default export'): Result<never> =>
     failure('PLAN_INVALID', {
       file,
       pointer: '/',
       found,
-      expected: 'a plan as the default export',
+      expected,
     });
   if (fault) return invalid(fault);
   try {
@@ -78,6 +80,8 @@ export async function loadModule(file: string): Promise<Result<LoadedModule>> {
     if (reply.isWorkflow) return success({ kind: 'workflow' });
     for (const warning of reply.warnings) printNote(`warning: ${file}: ${warning}`);
     if ('thrown' in reply) return invalid(reply.thrown);
+    if (reply.isFunction || !reply.plan)
+      return invalid(reply.isFunction ? 'a function' : 'no default export', EXPORT_WANTED);
     return success({ kind: 'plan', text: JSON.stringify(reply.plan) });
   } catch {
     return invalid('a module that exited before it finished loading');

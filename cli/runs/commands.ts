@@ -91,7 +91,9 @@ function addRuns(program: CliCommand): void {
     .handle(async (options: RunsOptions, ids: readonly string[]) => {
       const { runsCommand, showRuns } = await commands();
       const subcommands = runs.commands.map((command) => command.name());
-      return ids.length === 0 ? runsCommand(options) : showRuns(ids, subcommands, options);
+      // Other commands list with `ls`, so this one accepts it too.
+      const isList = ['', 'ls', 'list'].includes(ids.join(' '));
+      return isList ? runsCommand(options) : showRuns(ids, subcommands, options);
     });
   const one = (name: string, description: string): CliCommand =>
     runs.add(name, description).argument('<id>', 'run ID or correlation ID');

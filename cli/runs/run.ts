@@ -1,5 +1,6 @@
 /** `skein run`: runs a workflow, a plan or a skill on the running node, or on a temporary one. */
 
+import { existsSync } from 'node:fs';
 import { access, constants, stat, writeFile } from 'node:fs/promises';
 import { dirname, isAbsolute, resolve } from 'node:path';
 import type { ControlClient, ControlRun, RunAnswer } from '../../api/control/client.ts';
@@ -440,6 +441,11 @@ export async function requestOf(
 ): Promise<Result<ControlRun>> {
   const input = await readInput(inputText);
   if (!input.ok) return input;
+  const json = files.find((file) => /^[[{]/.test(file) && !existsSync(file));
+  if (json !== undefined) {
+    const expected = 'the path of a file. Pass JSON with --input';
+    return failure('ARGUMENT_INVALID', { argument: 'files', found: json.slice(0, 60), expected });
+  }
   const withFiles =
     files.length === 0
       ? input.value

@@ -14,7 +14,7 @@ import {
   success,
   type WorkflowEnding,
 } from '../../contracts/index.ts';
-import { printable } from '../../sandbox/index.ts';
+import { printable, withSourcePositions } from '../../sandbox/index.ts';
 import type { StoredValue } from '../../store/index.ts';
 import { isOwnHalt } from '../engine/attempt.ts';
 import type { LiveStep } from '../engine/live-step.ts';
@@ -240,7 +240,8 @@ export class WorkflowDriver implements RunDriver {
     if (!line) return;
     const { runId: run, correlationId, tenant, publish } = this.#run.args;
     const { level, fields } = line;
-    const message = printable(line.message, LIMITS.skillLogBytes);
+    const text = withSourcePositions(line.message, codeOf(this.#run.args));
+    const message = printable(text, LIMITS.skillLogBytes);
     const own = fields === undefined ? {} : { fields };
     this.#run.system.log[level](message, { run, correlationId, tenant, skill: this.#name, ...own });
     publish({ type: 'skill.logged', step: 'workflow', call: 0, level, message, ...own });

@@ -11,6 +11,7 @@ import {
   type Failure,
   failure,
   type Result,
+  requesterOf,
   type SkillManifest,
   success,
 } from '../../contracts/index.ts';
@@ -124,22 +125,23 @@ export function grantedTarget(host: string, protocol: string): string | undefine
  * Extends a refusal to tell the author whether the host is missing from `skill.json` or from the
  * grant.
  */
-export function explainEgressRefusal(refused: Failure, { capabilities }: SkillManifest): Failure {
+export function explainEgressRefusal(refused: Failure, manifest: SkillManifest): Failure {
+  const requester = requesterOf(manifest);
   const { url, reason } = refused.error.details as ErrorDetails['EGRESS_REFUSED'];
   if (reason.startsWith('method '))
     return failure('EGRESS_REFUSED', {
       url,
-      reason: `${reason}: both the grant and capabilities.http.methods in skill.json must list it`,
+      reason: `${reason}: both the grant and capabilities.http.methods in ${requester} must list it`,
     });
   if (!reason.endsWith(NOT_GRANTED_HOST) || !URL.canParse(url)) return refused;
   const target = reason.slice(0, -NOT_GRANTED_HOST.length);
-  const { hosts = [] } = capabilities?.http ?? {};
+  const { hosts = [] } = manifest.capabilities?.http ?? {};
   const isAsked = hosts.some(
     (host) => host === '*' || grantedTarget(host, new URL(url).protocol) === target,
   );
-  const asked = `skill.json does not request it: capabilities.http.hosts lists ${hosts.join(', ')}`;
+  const asked = `${requester} does not request it: capabilities.http.hosts lists ${hosts.join(', ')}`;
   const why = isAsked
-    ? 'skill.json requests it, but the caller does not grant it: add it to `grants.http.hosts` in the plan'
+    ? `${requester} requests it, but the caller does not grant it: add it to \`grants.http.hosts\` in the ${manifest.workflow ? 'request' : 'plan'}`
     : asked;
   return failure('EGRESS_REFUSED', { url, reason: `${reason}; ${why}` });
 }

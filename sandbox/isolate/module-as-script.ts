@@ -36,7 +36,9 @@ export interface SkillScript {
 export function scriptOf({ source, entry }: Skill): SkillScript | undefined {
   const end = source.lastIndexOf(END);
   const [, names] = (end >= 0 && EXPORTS.exec(source.slice(end))) || [];
-  if (names === undefined || MODULE_ONLY_SYNTAX.test(source)) return undefined;
+  // The bundler replaces `import.meta` in a workflow, so a match there is in a string or a comment.
+  const needsModule = entry !== 'workflow' && MODULE_ONLY_SYNTAX.test(source);
+  if (names === undefined || needsModule) return undefined;
   const exported = names.split(/,?\n/).map((each) => each.trim().split(' as '));
   const [name = 'undefined'] = exported.find((each) => each.at(-1) === EXPORTED[entry]) ?? [];
   const before = PREFIX[entry].replaceAll('\n', ' ');

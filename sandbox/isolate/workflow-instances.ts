@@ -110,7 +110,7 @@ export class WorkflowInstances {
       // Source that parses as a module cannot break out of the script's wrapper function.
       await isolate.compileModule(frame.source, SKILL_FILE);
       const wrapped = scriptOf(frame);
-      if (!wrapped) throw new Error('a workflow cannot use import.meta');
+      if (!wrapped) throw new Error('its source is not a bundled workflow');
       const script = await isolate.compileScript(wrapped.text, wrapped.origin);
       const prelude = isolate.compileScriptSync(WORKFLOW_PRELUDE, { filename: 'skein:prelude' });
       this.#program = { realm, source: frame.source, prelude, script };

@@ -11,6 +11,7 @@ import {
   type Json,
   type Mismatch,
   type Result,
+  requesterOf,
   success,
   type Timers,
 } from '../../contracts/index.ts';
@@ -149,7 +150,7 @@ export class HostCalls {
     if (deniedBecause !== NOT_GRANTED) return served;
     const { withheld = {}, skill } = this.#request;
     const isAsked = Object.hasOwn(skill.manifest.capabilities ?? {}, capability);
-    const unasked = 'skill.json does not request it in `capabilities`';
+    const unasked = `${requesterOf(skill.manifest)} does not request it in \`capabilities\``;
     const reason = isAsked ? withheld[capability] : unasked;
     return reason === undefined ? served : failure('CAPABILITY_DENIED', { capability, reason });
   }

@@ -46,20 +46,28 @@ export function thrownError(
     ...propertiesIn(properties),
   };
   if (stack === undefined) return summary;
-  const positionOf = sourceMaps.get(skill) ?? positionsIn(skill.source);
-  sourceMaps.set(skill, positionOf);
   let first: string | undefined;
-  const shown = stack
-    .slice(0, STACK_CHARACTERS)
-    .replaceAll(OWN, '')
-    .replaceAll(FRAME, (frame, line, column) => {
-      const place = printable(positionOf(Number(line), Number(column)) ?? frame, 300);
-      first ??= place;
-      return place;
-    });
+  const own = stack.slice(0, STACK_CHARACTERS).replaceAll(OWN, '');
+  const shown = withSourcePositions(own, skill, (place) => {
+    first ??= place;
+  });
   const at = first === undefined ? {} : { at: first };
   return { ...summary, ...at, stack: printableLines(shown, 4_000) };
 }
+
+/** Replaces the positions in a skill's bundle, as stack traces have them, with those in its source files. */
+export const withSourcePositions = (
+  text: string,
+  skill: Pick<SkillPackage, 'source'>,
+  onPosition?: (place: string) => void,
+): string =>
+  text.replaceAll(FRAME, (frame, line, column) => {
+    const positionOf = sourceMaps.get(skill) ?? positionsIn(skill.source);
+    sourceMaps.set(skill, positionOf);
+    const place = printable(positionOf(Number(line), Number(column)) ?? frame, 300);
+    onPosition?.(place);
+    return place;
+  });
 
 const PROPERTIES_BOUNDS = { depth: 12, nodes: 4_000 };
 

@@ -41,6 +41,11 @@ const UNSANDBOXED: BuildOptions = {
     js: `import { createRequire as requireOf } from 'node:module';const require = requireOf(import.${'meta'}.url);`,
   },
 };
+/** A workflow runs as a script, which has no `import.meta` and must end with its exports. */
+const WORKFLOW: BuildOptions = {
+  legalComments: 'inline',
+  define: { ...PLATFORM.define, 'import.meta': '{}' },
+};
 const ERRORS_SHOWN = 10;
 const BUILD_MS_MAX = 30_000;
 
@@ -69,6 +74,7 @@ export async function bundleSkill(
   generated: GeneratedModules = {},
 ): Promise<Result<Bundle>> {
   const skeinImports = skeinModules(folder, generated);
+  const nodeModules = rejectNodeModules(generated.entry === undefined ? '' : TOOLS_HINT);
   const file = relative(folder, entry);
   const buildFailure = (reason: string) => failure('SKILL_BUILD_FAILED', { file, reason });
   try {
@@ -92,7 +98,8 @@ export async function bundleSkill(
           ? { ...UNSANDBOXED, plugins: [skeinImports, confinedFiles(boundary)] }
           : {
               ...SANDBOXED,
-              plugins: [platform, skeinImports, confinedFiles(boundary), rejectNodeModules],
+              ...(manifest.workflow && WORKFLOW),
+              plugins: [platform, skeinImports, confinedFiles(boundary), nodeModules],
             }),
       }),
     );
@@ -207,6 +214,8 @@ const ALTERNATIVES: Readonly<Record<string, string>> = {
   net: 'fetch',
   crypto: 'the global crypto (hashes, HMAC, random values) and ctx.random',
 };
+const TOOLS_HINT =
+  '. A workflow leaves such code to a tool, and imports the file of its tools only with `import type`';
 const TYPES_ONLY = 'skein-types';
 const GENERATED_ENTRY = 'skein-entry';
 /**
@@ -227,7 +236,7 @@ const skeinModules = (
       if (path === 'skein/skill') return { path, namespace: TYPES_ONLY };
       if (path === 'skein/actor') return { path, namespace: 'skein-actor' };
       if (path === 'skein/workflow') return WORKFLOW_RUNTIME;
-      const text = `${path} is for nodes and tests; a skill can import only skein/skill, skein/actor and skein/workflow`;
+      const text = `${path} is for nodes and tests; a skill can import only skein/skill, skein/actor and skein/workflow${entry === undefined ? '' : TOOLS_HINT}`;
       return { errors: [{ text }] };
     });
     onResolve({ filter: /^skein-entry$/ }, ({ kind }) =>
@@ -245,17 +254,17 @@ const skeinModules = (
   },
 });
 
-const rejectNodeModules: Plugin = {
+const rejectNodeModules = (hint: string): Plugin => ({
   name: 'reject-node-modules',
   setup: ({ onResolve }) => {
     onResolve({ filter: /.*/ }, ({ path }) => {
       if (!isBuiltin(path)) return undefined;
       const name = path.replace(/^node:/, '').split('/', 1)[0] ?? '';
-      const text = `the Node module ${path} is not available in the sandbox: use ${ALTERNATIVES[name] ?? 'ctx'} instead`;
+      const text = `the Node module ${path} is not available in the sandbox: use ${ALTERNATIVES[name] ?? 'ctx'} instead${hint}`;
       return { errors: [{ text }] };
     });
   },
-};
+});
 
 function outputProblem({ outputs }: Metafile, manifest: SkillManifest): string | undefined {
   const names = declaredExports(manifest);

@@ -5,6 +5,7 @@
  */
 import { decode, encode, type SourceMapMappings } from '@jridgewell/sourcemap-codec';
 import { type AnyNode, type Function as FunctionNode, parse } from 'acorn';
+import { childrenOf } from '../../contracts/syntax-tree.ts';
 import { TRACK_ASYNC } from '../workflow-runtime/async-functions.ts';
 
 export interface MappedModule {
@@ -27,6 +28,7 @@ interface Edit {
 
 const AWAIT = '__skein_await';
 const ARGUMENT = '__skein_';
+const LINE_END = /(?<=[\n\u2028\u2029]|\r(?!\n))/;
 
 export default function track({ text, mappings, skipped }: TrackingTask): MappedModule {
   const segments = decode(mappings);
@@ -52,11 +54,6 @@ export default function track({ text, mappings, skipped }: TrackingTask): Mapped
   edits.sort((a, b) => a.at - b.at);
   return { text: edited(text, edits), mappings: encode(shifted(segments, text, edits)) };
 }
-
-const childrenOf = (node: AnyNode): AnyNode[] =>
-  Object.values(node)
-    .flat()
-    .filter((value): value is AnyNode => typeof value?.type === 'string');
 
 /** Whether the function's result depends on this expression if it is a promise. */
 const isWaitedFor = (node: AnyNode, parent: AnyNode): boolean =>
@@ -122,7 +119,7 @@ function shifted(
 ): SourceMapMappings {
   let lineStart = 0;
   let next = 0;
-  for (const [index, line] of text.split('\n').entries()) {
+  for (const [index, line] of text.split(LINE_END).entries()) {
     let shift = 0;
     const passEditsBefore = (offset: number): void => {
       for (let edit = edits[next]; edit && edit.at < offset; edit = edits[++next])
@@ -132,7 +129,7 @@ function shifted(
       passEditsBefore(lineStart + segment[0]);
       segment[0] += shift;
     }
-    lineStart += line.length + 1;
+    lineStart += line.length;
     passEditsBefore(lineStart);
   }
   return segments;

@@ -22,6 +22,8 @@ export interface Operations {
       readonly [option: string]: unknown;
     },
   ) => Promise<unknown>;
+  /** Returns the answer for a wait that may not start because the run has stopped. */
+  refusal(): Promise<never> | undefined;
   throwIfStopped(): void;
   continueAsNew(input: unknown): void;
 }
@@ -80,11 +82,8 @@ export function contextOf(run: Operations, runId: string): WorkflowContext {
     signal: (name: string, { timeout, ...others }: { readonly timeout?: Duration } = {}) => {
       const [unknown] = Object.keys(others);
       if (unknown) throw new TypeError(`ctx.signal has no option ${unknown}; it has only timeout`);
-      try {
-        run.throwIfStopped();
-      } catch (thrown) {
-        return Promise.reject(thrown);
-      }
+      const refused = run.refusal();
+      if (refused) return refused;
       const timer = timeout === undefined ? undefined : sleep(timeout);
       const signal = run.mailbox.next(nameOf(name), run.shields > 0);
       return timer ? Promise.race([signal, timer]) : signal;

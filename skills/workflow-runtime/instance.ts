@@ -24,6 +24,7 @@ import {
 import { contextOf, type Operations } from './context.ts';
 import { hasGates, passGates } from './gates.ts';
 import { Mailbox } from './mailbox.ts';
+import { Refusals } from './refusals.ts';
 import { TrackedPromise, tracking, trackPromises } from './tracked-promise.ts';
 
 interface OpenCommand extends ReturnType<typeof TrackedPromise.pending<unknown>> {
@@ -51,6 +52,7 @@ export class Instance implements WorkflowGuest, Operations {
   shields = 0;
   isCancelled = false;
   readonly #workflows: ReadonlyMap<string, Workflow>;
+  readonly #refusals: Refusals;
   readonly #open = new Map<number, OpenCommand>();
   /** The command whose failure each error reports. */
   readonly #origins = new WeakMap<object, { readonly seq: number; readonly site: Error }>();
@@ -65,6 +67,7 @@ export class Instance implements WorkflowGuest, Operations {
   constructor(workflows: ReadonlyMap<string, Workflow>, host: WorkflowHost) {
     this.#workflows = workflows;
     this.host = host;
+    this.#refusals = new Refusals(host);
     trackPromises(() => void this.mailbox.dispatch());
   }
 
@@ -100,10 +103,12 @@ export class Instance implements WorkflowGuest, Operations {
   };
 
   readonly issue: Operations['issue'] = (kind, target, input, options = {}) => {
+    const refused = this.refusal();
+    if (refused && kind !== 'sleep') this.#refusals.warnOnce(target, this.isCancelled);
+    if (refused) return refused;
     const pending = TrackedPromise.pending<unknown>();
     const { isChild = false, ...sent } = options;
     try {
-      this.throwIfStopped();
       const value = input === undefined ? null : encodeValue(input);
       this.host.command(`${JSON.stringify([kind, target, value])}\t${JSON.stringify(sent)}`);
     } catch (thrown) {
@@ -115,6 +120,13 @@ export class Instance implements WorkflowGuest, Operations {
     if (kind !== 'sleep') this.#openCalls++;
     return pending.promise;
   };
+
+  refusal(): Promise<never> | undefined {
+    if (this.#stopped === undefined || this.shields > 0) return undefined;
+    const refused = this.#refusals.refuse(this.#stopped);
+    if (this.#refusals.isExhausted) this.#end({ kind: 'cancelled' });
+    return refused;
+  }
 
   throwIfStopped(): void {
     if (this.#stopped !== undefined && this.shields === 0) throw new CancelledError(this.#stopped);

@@ -99,7 +99,7 @@ export const VM_SANDBOX: WorkflowSandbox = {
       activate: async (activation) => {
         const script = compile(skill);
         if (!script) {
-          const reason = 'a workflow cannot use import.meta';
+          const reason = 'its source is not a bundled workflow';
           return failure('SKILL_REFUSED', { skill: skill.manifest.name, reason });
         }
         if (activation.from === 0) instance = new VmContext(script);

@@ -3,6 +3,7 @@
  * function's source, so it follows variables, but not calls to functions defined elsewhere.
  */
 import { type AnyNode, parseExpressionAt } from 'acorn';
+import { childrenOf } from '../../../contracts/syntax-tree.ts';
 
 /** What a name refers to: the argument of `steps`, one of its two functions, or a placeholder. */
 type Meaning = 'parts' | 'step' | 'each' | 'placeholder' | undefined;
@@ -100,8 +101,3 @@ function bind(pattern: AnyNode, meaning: Meaning, scope: Scope): void {
       if (each.type === 'Property') bind(each.value, fieldOf(meaning, each.key), scope);
       else bind(each, undefined, scope);
 }
-
-const childrenOf = (node: AnyNode): readonly AnyNode[] =>
-  Object.values(node)
-    .flat()
-    .filter((value): value is AnyNode => typeof Object(value).type === 'string');

@@ -22,7 +22,7 @@ it('survives the errors that a trusted actor and a tool leave behind, but not ot
     'worked',
     'careless threw Error: a; caused by Error: b',
     'careless threw object: [Proxy]',
-    'fail threw Error: a; caused by Error: b',
+    'fail threw Error: a; caused by Error: b (called at w1.ts:4:15)',
   ]);
   const lines = stderr
     .split('\n')
@@ -35,6 +35,11 @@ it('survives the errors that a trusted actor and a tool leave behind, but not ot
     { message: stray('rejected by the tool'), tool: 'leave', run: runId },
     { message: stray('thrown by the tool'), tool: 'leave', run: runId },
   ]);
+  expect(lines.find(({ message }) => message === 'a tool threw')).toMatchObject({
+    tool: 'fail',
+    run: runId,
+    stack: expect.stringMatching(/stray-errors\.ts:\d+:\d+/),
+  });
   expect(lines.find(({ message }) => message === 'working').fields).toEqual({
     id: '1',
     hostile: '[Unreadable]',

@@ -95,6 +95,35 @@ describe('a failure that nothing awaits', FULL, () => {
   });
 });
 
+describe('code that continues after its run has stopped', FULL, () => {
+  const POLL = "for (;;) try { await ctx.call('echo'); await ctx.sleep('1h'); } catch {}";
+  const during = (running) => running.cancel();
+
+  it('is stopped if it catches every error in a loop', async () => {
+    expect((await run(POLL, { during })).error?.code).toBe('RUN_CANCELLED');
+    expect((await run(`void (async () => { ${POLL} })(); return 'done';`)).value).toBe('done');
+  });
+
+  it('still cleans up after any number of calls that were refused together', async () => {
+    const body = `await ctx.sleep('1d').catch(() => {});
+      await Promise.allSettled(Array.from({ length: 6000 }, () => ctx.call('fail')));
+      return ctx.shield(() => ctx.call('echo', 'released'));`;
+    expect((await run(body, { during })).value).toBe('released');
+  });
+
+  it('is told in the log which call was not made, and what to change', async () => {
+    const cancelled = await run(
+      "try { await ctx.sleep('1d'); } finally { await ctx.call('echo'); }",
+      { during },
+    );
+    expect(cancelled.logs).toEqual([expect.stringMatching(/^echo was not called.*ctx\.shield$/)]);
+    const early = await run(
+      "[1].forEach(async () => { await ctx.call('echo'); await ctx.call('fail'); });",
+    );
+    expect(early.logs).toEqual([expect.stringMatching(/^fail was not called.*has ended.*await/)]);
+  });
+});
+
 describe('a rewritten function', () => {
   it('behaves as it does in Node.js', async () => {
     const source = `
@@ -151,12 +180,20 @@ describe('an error', FULL, () => {
     expect(details.stack).toMatch(/at ship \(thrown\.ts:5:25\)\n\s+at async .*thrown\.ts:7:1\b/);
   });
 
+  it('has its source position in a stack that the code logs', async () => {
+    const body = 'try { null.x; } catch (error) { console.log(error.stack); }';
+    expect((await run(body, {}, { name: 'logged' })).logs[0]).toContain('at logged.ts:3:12');
+  });
+
   it('of a call or of its input has the position of the call', async () => {
     expect((await failure('call', "call('fail')")).message).toMatch(
       /fail threw Error: declined \(called at call\.ts:5:22\)$/,
     );
     expect((await failure('input', "call('echo', [() => 1])")).message).toMatch(
       /a function at \/0, .* \(called at input\.ts:5:22\)$/,
+    );
+    expect((await failure('early', "call('echo', ctx.call('echo'))")).message).toContain(
+      'a Promise that lacks an await',
     );
   });
 });

@@ -200,6 +200,35 @@ describe('ordinary code', () => {
     expect(calls.slice(hogs.length).sort()).toEqual(['a', 'b', 'c']);
   });
 
+  it('may have licence comments, import.meta, and packages that look for crypto', async () => {
+    files.write(
+      'library.ts',
+      `/*! A licence\u2028of two lines. */
+      const root = globalThis;
+      /** @license MIT */
+      export const random = async () => root.crypto.getRandomValues(new Uint8Array(3)).length;`,
+    );
+    const before = "import { random } from './library.ts';";
+    const body = "return [await random(), 'see import.meta', typeof import.meta.url];";
+    expect((await run(body, {}, { before })).value).toEqual([3, 'see import.meta', 'undefined']);
+  });
+
+  it('is told how to do without a Node module, and how to get a capability', async () => {
+    const imported = await run('return fs;', {}, { before: "import fs from 'node:fs';" });
+    expect(imported.error.message).toMatch(/node:fs .* leaves such code to a tool/);
+    const unasked = await run("await fetch('https://shop.test');");
+    expect(unasked.error.message).toContain('the workflow does not request it in `capabilities`');
+  });
+
+  it('stops a loop that catches its cancellation, within the CPU limit', async () => {
+    const { runId, outcome } = await start(
+      "for (;;) try { await ctx.signal('go'); } catch (error) { console.log('again', error); }",
+    );
+    await untilState(node, runId, 'waiting');
+    valueIn(await node.runs.cancel(runId, by));
+    expect((await outcome).error.code).toBe('RUN_CANCELLED');
+  });
+
   it('fails if it waits for nothing', async () => {
     const outcome = await run('await new Promise(() => {});');
     expect(outcome).toMatchObject({ error: { code: 'SKILL_NEVER_SETTLED' } });

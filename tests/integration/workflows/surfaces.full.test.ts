@@ -105,6 +105,15 @@ describe('the CLI', () => {
     expect((await cli('runs', 'show', first)).stdout).toMatch(/continued +as run-/);
   });
 
+  it('explains a bare function, input without --input, and lists with `ls`', async () => {
+    const bare = await cli('run', files.write('bare.ts', 'export default async (ctx) => 1;'));
+    expect(bare.stderr).toMatch(/PLAN_INVALID.*a function.*export default workflow/s);
+    const file = files.make('return input;', { name: 'listed' });
+    expect((await cli('run', file, '{"n":1}')).stderr).toMatch(/ARGUMENT_INVALID.*--input/s);
+    await cli('run', file);
+    expect((await cli('runs', 'ls')).stdout.match(/ listed\n/g)).toHaveLength(1);
+  });
+
   it('never executes a workflow outside the sandbox, even through another file', async () => {
     const marker = join(files.folder, 'escaped');
     const before = `globalThis['pro' + 'cess']?.getBuiltinModule?.('fs').writeFileSync('${marker}', '');`;

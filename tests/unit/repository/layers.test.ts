@@ -16,10 +16,13 @@ const DIRECT_IMPORTS = new Set([
   'sandbox/host-main.ts > host/clock.ts',
   'sandbox/host-main.ts > host/timers.ts',
   'sandbox/plain-main.ts > host/timers.ts',
-  // The thread needs one function, and would take a second to load the whole of skills/.
+  // These threads need one function each, and would take up to a second to load a whole layer.
   'runs/code/compile-thread.ts > skills/without-types.ts',
+  'skills/packages/track-async-thread.ts > contracts/syntax-tree.ts',
   // Every worker thread loads this file, and needs nothing else of store/.
   'sandbox/kill-switch/halt-folder.ts > store/sqlite/database-file.ts',
+  // `skein/plan` works on Node 20, and the whole of contracts/ does not.
+  'runs/plan/builder/branches.ts > contracts/syntax-tree.ts',
   // The client runs in browsers, and the whole of contracts/ needs Node.
   'api/client/http-error.ts > contracts/nearest.ts',
   'api/client/http-error.ts > contracts/stringify-json.ts',
