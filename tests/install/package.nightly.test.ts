@@ -28,6 +28,10 @@ it('runs a built-in skill, the generated workflow and the generated actor', asyn
   expect((await skein('actors', 'ask', 'visits', 'ada', 'add')).trim()).toBe('1');
 });
 
+it('generates a project that passes a check of its own tsconfig.json', async () => {
+  expect(await attempt(['npx', 'tsc'])).toMatchObject({ code: 0, stdout: '' });
+});
+
 it('loads every entry point by import and by require, and its types compile', async () => {
   const imports = `
     import { ActorSystem, startNode } from 'skein';
@@ -42,7 +46,15 @@ it('loads every entry point by import and by require, and its types compile', as
   );
   const required = await run(['node', '-p', "typeof require('skein').startNode"]);
   expect(required.stdout.trim()).toBe('function');
-  const strict = ['--noEmit', '--strict', '--module', 'nodenext', '--types', 'node'];
+  const strict = [
+    '--ignoreConfig',
+    '--noEmit',
+    '--strict',
+    '--module',
+    'nodenext',
+    '--types',
+    'node',
+  ];
   await run(['npx', 'tsc', ...strict, '--skipLibCheck', 'entries.ts']);
 });
 
