@@ -135,8 +135,16 @@ export function labelOf({ name, attributes }: SpanRecord): string | undefined {
   return call.startsWith('http.') && detail ? String(detail) : `${call} ${detail ?? ''}`.trim();
 }
 
-const lengthOf = ({ startMs, endMs }: Pick<SummaryRow, 'startMs' | 'endMs'>): number =>
-  endMs - startMs;
+/** The start and the end of a span or a row. */
+export type Times = Pick<SummaryRow, 'startMs' | 'endMs'>;
+
+/** Returns the earliest start and the latest end. A trace can have more spans than a call can have arguments. */
+export const extentOf = (all: readonly Times[]): Times => ({
+  startMs: all.reduce((earliest, { startMs }) => Math.min(earliest, startMs), Infinity),
+  endMs: all.reduce((latest, { endMs }) => Math.max(latest, endMs), -Infinity),
+});
+
+const lengthOf = ({ startMs, endMs }: Times): number => endMs - startMs;
 
 function shortened(parts: readonly SummaryRow[], most = PARTS_SHOWN): readonly SummaryRow[] {
   if (parts.length <= most) return parts;
@@ -152,8 +160,7 @@ function shortened(parts: readonly SummaryRow[], most = PARTS_SHOWN): readonly S
     error: null,
     parts: [],
     label: `and ${rest.length} more${failed > 0 ? `, ${failed} of them failed` : ''}`,
-    startMs: Math.min(...rest.map(({ startMs }) => startMs)),
-    endMs: Math.max(...rest.map(({ endMs }) => endMs)),
+    ...extentOf(rest),
   };
   return [...parts.filter((part) => chosen.has(part)), more];
 }
@@ -195,7 +202,7 @@ export function criticalPath(spans: readonly SpanRecord[]): readonly PathSegment
     // Steps and attempts have recorded ends. Work that they triggered may continue for others.
     if (/^(step|attempt) /.test(span.name)) return span.endMs;
     const parts = children.get(span.spanId) ?? [];
-    const endMs = Math.max(span.endMs, ...parts.map(endOf));
+    const endMs = parts.reduce((latest, part) => Math.max(latest, endOf(part)), span.endMs);
     ends.set(span, endMs);
     return endMs;
   };

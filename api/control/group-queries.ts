@@ -207,7 +207,7 @@ export async function traceOfGroup(
   let last: Result<unknown> = noNode();
   for (const { node, dataDir } of operator.nodes().filter(isServing)) {
     const spans = await new ControlClient(dataDir).get<readonly SpanRecord[]>(path);
-    if (spans.ok) collected.push(...prefixThreads(node, spans.value));
+    if (spans.ok) for (const span of prefixThreads(node, spans.value)) collected.push(span);
     last = spans;
     // This node has queried the others, unless it cannot reach them.
     if (spans.ok && runIn(spans.value)) break;

@@ -2,7 +2,13 @@
 import stringWidth from 'fast-string-width';
 import { printable } from '../../contracts/index.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
-import { childrenIn, type SummaryRow, summarizeTrace } from '../../telemetry/trace-summary.ts';
+import {
+  childrenIn,
+  extentOf,
+  type SummaryRow,
+  summarizeTrace,
+  type Times,
+} from '../../telemetry/trace-summary.ts';
 import { dim, formatDuration, red, wrap } from '../shared/output.ts';
 import { type Row, table, truncate } from '../shared/table.ts';
 
@@ -27,16 +33,6 @@ export function summarise(spans: readonly SpanRecord[]): TraceSummary {
   return { spans: spans.length, orphans: orphans.length };
 }
 
-interface Times {
-  readonly startMs: number;
-  readonly endMs: number;
-}
-
-const wholeOf = (spans: readonly SpanRecord[]): Times => ({
-  startMs: Math.min(...spans.map((span) => span.startMs)),
-  endMs: Math.max(...spans.map((span) => span.endMs)),
-});
-
 /** Returns two cells: a span's duration, and a bar for its position within the whole trace. */
 function timeCells({ startMs, endMs }: Times, whole: Times, suffix = ''): readonly string[] {
   const scale = BAR_COLUMNS / Math.max(whole.endMs - whole.startMs, 0.001);
@@ -48,7 +44,7 @@ function timeCells({ startMs, endMs }: Times, whole: Times, suffix = ''): readon
 
 /** Draws a run's steps with their calls, waits and failures, in 80 columns. */
 export function workLines(spans: readonly SpanRecord[]): readonly string[] {
-  const whole = wholeOf(spans);
+  const whole = extentOf(spans);
   const draw = (work: SummaryRow, depth: number, before?: SummaryRow): readonly Row[] => {
     const { error, isOpen, thread } = work;
     const isInLabel = error !== null && work.label.includes(error);
@@ -86,7 +82,7 @@ export function workLines(spans: readonly SpanRecord[]): readonly string[] {
 
 /** Draws every span as a tree, with the thread that it ran on. */
 export function waterfall(spans: readonly SpanRecord[]): readonly string[] {
-  const whole = wholeOf(spans);
+  const whole = extentOf(spans);
   const children = childrenIn(spans);
   const rows: Row[] = [];
   const draw = (span: SpanRecord, depth: number): void => {

@@ -145,7 +145,7 @@ export function startTraces({ system, members, live, kept }: TraceParts): Traces
     request: Omit<PageRequest, 'from'>,
     from: TraceSources,
   ): Promise<readonly SpanRecord[]> => {
-    const found = [...own];
+    let found = own;
     const asked = new Set([system.node]);
     for (;;) {
       const named = from === 'all' ? undefined : nodesIn(found);
@@ -156,7 +156,7 @@ export function startTraces({ system, members, live, kept }: TraceParts): Traces
       if (next.length === 0)
         return deduplicateSpans(found).toSorted((a, b) => a.startMs - b.startMs);
       for (const node of next) asked.add(node);
-      found.push(...(await Promise.all(next.map((node) => ofNode(node, request)))).flat());
+      found = found.concat((await Promise.all(next.map((node) => ofNode(node, request)))).flat());
     }
   };
   /** Removes this node's ID from the names of its own threads. */

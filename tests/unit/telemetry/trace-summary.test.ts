@@ -225,3 +225,9 @@ describe('the critical path of a run', () => {
     expect(firstFailure([span('run', [0, 50]), recovered, succeeded])).toBe(recovered);
   });
 });
+
+it('summarizes a run with more steps than a function can take arguments', () => {
+  const steps = Array.from({ length: 150_000 }, (_, at) => span(`run/step ${at}`, [1, 2]));
+  const rows = summarizeTrace([span('run', [0, 3]), ...steps]);
+  expect(rows.at(-1)).toMatchObject({ label: 'and 149995 more', startMs: 1, endMs: 2 });
+});
