@@ -26,6 +26,10 @@ export const STATE_ERRORS = {
     (d) => `the journal is not writable: ${d.reason}`,
     'Unless the message names another cause, check the free space and health of the disk that holds the data directory.',
   ),
+  JOURNAL_REFUSED: runError<{ runId: string; reason: string }>(
+    (d) => `the journal refused the events of ${d.runId}: ${d.reason}`,
+    'The run is paused, and its history is intact. If the message names a size, cancel the run and pass less data. Otherwise report a bug.',
+  ),
   DATA_TOO_NEW: badInput<{ file: string; format: number; known: number }>(
     (d) =>
       `${d.file} was written by a newer release of Skein: its format is ${d.format}, and this release reads formats up to ${d.known}`,

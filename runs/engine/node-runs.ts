@@ -411,6 +411,8 @@ export class NodeRuns {
     else if (answer.value.kind === 'over') this.handles.finish(run, answer.value.outcome);
     else if (answer.value.kind === 'parked') this.#park(run, answer.value);
     else if (answer.value.kind === 'undo') this.resume([runId]);
+    else if (answer.value.error.code === 'ARGUMENT_INVALID')
+      await this.#onWriteRefused(run, answer.value.error);
     else this.#onWriteFailed(run, answer.value.error);
     this.#queue.advance();
   }
@@ -419,6 +421,20 @@ export class NodeRuns {
   #onWriteFailed(run: RunHandle, error: SkeinError): void {
     this.handles.interrupt(run, error.message);
     this.#queue.addLater(run.runId);
+  }
+
+  /** Pauses a run whose events the journal will never accept, because a retry would repeat them. */
+  async #onWriteRefused(run: RunHandle, { message: reason }: SkeinError): Promise<void> {
+    const { runId } = run;
+    const spent = skeinError('JOURNAL_REFUSED', { runId, reason });
+    this.#parts.system.log.error('run paused', {
+      run: runId,
+      code: spent.code,
+      error: spent.message,
+    });
+    const paused = await this.events.append(runId, { type: 'run.paused', by: 'an error', spent });
+    if (paused.ok) this.handles.dropIfUnused(run);
+    else if (!run.ref) this.#onWriteFailed(run, paused.error);
   }
 
   #park(run: RunHandle, { wakeAtMs, isPaused, isRested }: Parked): void {
