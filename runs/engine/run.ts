@@ -561,7 +561,7 @@ export class Run implements RunContext {
     this.#scheduled = [];
     const { log, pool, callerTrace } = this.args;
     const [system, outcome] = [this.#ctx.system, this.#outcome];
-    if (events.length > 0) this.#written = log.append(events);
+    if (events.length > 0) this.#written = log.appendTurn(events);
     const written = this.#written;
     if (outcome) {
       const isOver = this.record.outcome !== undefined;

@@ -13,6 +13,7 @@ import {
   type Timers,
 } from '../../contracts/index.ts';
 import { type Contents, loadValue, type StoredValue } from '../../store/index.ts';
+import { appendParts } from './append-parts.ts';
 import type { RunEvent } from './events.ts';
 
 /** Returns the name of a run's stream in the journal. */
@@ -48,6 +49,8 @@ export class RunLog {
   #isBegun: boolean;
   #last: Promise<SkeinError | undefined> = Promise.resolve(undefined);
   #contents: Promise<unknown>[] = [];
+  /** The write that later appends wait for, while a large turn is being written. */
+  #backlog: Promise<unknown> | undefined;
 
   constructor(parts: RunLogParts) {
     this.#parts = parts;
@@ -100,8 +103,26 @@ export class RunLog {
   }
 
   /**
-   * Settles when the events are as durable as the journal makes them. If it returns an error,
-   * nothing may act on them.
+   * Like `append`, but a crash may keep only a part of a very large turn. Each part waits for the one
+   * before it, so that other runs can write in between.
+   */
+  appendTurn(events: readonly RunEvent[]): Promise<SkeinError | undefined> {
+    const [first = [], ...rest] = appendParts(events);
+    let written = this.append(first);
+    for (const part of rest) {
+      const backlog = written;
+      this.#backlog = backlog;
+      void backlog.then(() => {
+        if (this.#backlog === backlog) this.#backlog = undefined;
+      });
+      written = this.append(part);
+    }
+    return written;
+  }
+
+  /**
+   * Appends all events or none. Settles when they are as durable as the journal makes them. If it
+   * returns an error, nothing may act on them.
    */
   append(events: readonly RunEvent[]): Promise<SkeinError | undefined> {
     if (this.#writeError) return Promise.resolve(this.#writeError);
@@ -119,7 +140,10 @@ export class RunLog {
         for (const [at, event] of events.entries()) onEvent(event, expectedStreamSequence + at + 1);
       return this.#writeError;
     };
-    this.#last = Promise.all([append(), this.#last, ...contents]).then(([result]) =>
+    const appended = this.#backlog?.then((): Result<unknown> | Promise<Result<unknown>> =>
+      this.#writeError ? { ok: false, error: this.#writeError } : append(),
+    );
+    this.#last = Promise.all([appended ?? append(), this.#last, ...contents]).then(([result]) =>
       result.ok || this.#writeError
         ? written(result)
         : this.#retryWrite(append, result).then(written),

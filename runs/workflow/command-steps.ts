@@ -15,6 +15,7 @@ import type { RunContext } from '../engine/run-context.ts';
 import type { CommandRoute, WorkflowRecord } from '../history/workflow-record.ts';
 import type { CallTargets } from './call-targets.ts';
 import { type Command, type CommandOptions, optionsOf } from './guest-output.ts';
+import { TimerQueue } from './timer-queue.ts';
 
 interface OpenStep {
   readonly seq: number;
@@ -44,8 +45,7 @@ export class CommandSteps {
   /** The steps that have not been started in this incarnation. */
   readonly #queued = new Set<OpenStep>();
   readonly #inFlight = new Set<OpenStep>();
-  /** The open timers by deadline, and then in the order of their commands. */
-  readonly #timers: { readonly untilMs: number; readonly step: OpenStep }[] = [];
+  readonly #timers = new TimerQueue<OpenStep>();
   readonly #cancelled = new Set<number>();
 
   constructor(run: RunContext, targets: CallTargets) {
@@ -60,7 +60,7 @@ export class CommandSteps {
 
   /** The deadline of the next timer. */
   get nextTimerMs(): number | undefined {
-    return this.#timers[0]?.untilMs;
+    return this.#timers.next?.untilMs;
   }
 
   /** Records a new command as a step. */
@@ -76,11 +76,19 @@ export class CommandSteps {
       calls: 1,
       command: { via, target, digest, stored },
     });
-    this.open(step, command);
+    this.#enqueue(step, command);
+  }
+
+  /** Queues the steps that earlier incarnations left open, ahead of those that were added since. */
+  inherit(steps: readonly (readonly [id: string, command: Command])[]): void {
+    const later = [...this.#queued];
+    this.#queued.clear();
+    for (const [id, command] of steps) this.#enqueue(id, command);
+    for (const step of later) this.#queued.add(step);
   }
 
   /** Queues a recorded step that has not ended. */
-  open(id: string, command: Command): void {
+  #enqueue(id: string, command: Command): void {
     const { seq = 0, via = 'skill' } = this.#history.commands.get(id) ?? {};
     const options = optionsOf(command);
     const { detached: _, ...settings } = options.ok ? options.value : {};
@@ -109,8 +117,8 @@ export class CommandSteps {
   /** Fires the timers that are due, and starts as many calls as may be in flight. */
   advance(): void {
     const run = this.#run;
-    while ((this.nextTimerMs ?? Infinity) <= run.nowMs) {
-      const { live } = (this.#timers[0] as { readonly step: OpenStep }).step;
+    for (let due = this.#timers.next; due && due.untilMs <= run.nowMs; due = this.#timers.next) {
+      const { live } = due.step;
       run.emit(suppliedOutput({ step: live.step, call: 0, skill: 'sleep' }, 1, { value: null }));
       this.complete(live, success(null));
     }
@@ -130,11 +138,7 @@ export class CommandSteps {
     if (!step) return;
     this.#open.delete(step.seq);
     this.#inFlight.delete(step);
-    if (step.via === 'timer')
-      this.#timers.splice(
-        this.#timers.findIndex((timer) => timer.step === step),
-        1,
-      );
+    this.#timers.remove(step);
     if (!result.ok) return this.#run.emit({ type: 'step.failed', step: id, error: result.error });
     this.outputs.set(id, result.value);
     this.#run.emit({ type: 'step.succeeded', step: id, elapsedMs: live.elapsedMs });
@@ -143,8 +147,7 @@ export class CommandSteps {
   #addTimer(step: OpenStep): void {
     const { live, command } = step;
     const untilMs = Math.max(0, Math.min(Number(command.input) || 0, DATE_MS_MAX));
-    const at = this.#timers.findLastIndex((timer) => timer.untilMs <= untilMs) + 1;
-    this.#timers.splice(at, 0, { untilMs, step });
+    this.#timers.add(step, untilMs);
     const wait = { kind: 'time', untilMs } as const;
     if (!this.#run.recordOf(live.step.id, 0))
       this.#run.emit({ type: 'step.paused', step: live.step.id, call: 0, wait });

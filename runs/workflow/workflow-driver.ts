@@ -96,8 +96,8 @@ export class WorkflowDriver implements RunDriver {
     if (this.#history.continued) return this.#isBusy ? undefined : this.#continue();
     // Inherited steps resume once the code has seen its inputs, because it may cancel them.
     if (this.#isBusy && this.#inherited.length > 0) return;
-    if (!this.#isBusy && !this.#hasWork) {
-      for (const [id, command] of this.#inherited) this.#steps.open(id, command);
+    if (!this.#isBusy && !this.#hasWork && this.#inherited.length > 0) {
+      this.#steps.inherit(this.#inherited);
       this.#inherited = [];
     }
     this.#steps.advance();

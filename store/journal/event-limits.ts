@@ -26,8 +26,11 @@ export const JOURNAL_BOUNDS = {
    */
   transactionWrites: 2_000,
   transactionBytes: 4 * 1024 * 1024,
-  /** Events per append. They commit atomically, so all are held in memory at once. */
-  appendEvents: 10_000,
+  /**
+   * Events per append. They commit atomically, so all are held in memory at once. The first append
+   * of a fork or a continuation cannot be divided, and may hold most of another run's history.
+   */
+  appendEvents: 300_000,
   /** Events per read. Use `afterStreamSequence` to page through more. */
   readEvents: 100_000,
   /** The capacity of an in-memory journal. */

@@ -10,7 +10,7 @@ import {
   storableAuditEvent,
 } from '../../../../sandbox/index.ts';
 import { memoryJournal } from '../../../../store/index.ts';
-import { acceptAppend, JOURNAL_BOUNDS } from '../../../../store/journal/event-limits.ts';
+import { acceptAppend } from '../../../../store/journal/event-limits.ts';
 import { testSystem } from '../../../support/systems.ts';
 
 const HALF = 'hi \ud83d';
@@ -129,10 +129,7 @@ describe('the writers of the audit log', () => {
       ...record,
       request: { ...record.request, attributes: {} },
     }));
-    const records = [
-      ...recordsOf(factOf(HALF)),
-      ...Array(JOURNAL_BOUNDS.appendEvents).fill(plain).flat(),
-    ];
+    const records = [...recordsOf(factOf(HALF)), ...Array(10_000).fill(plain).flat()];
     system.tell(audit, 'decisions', { records, more: 3 });
     await time.advance(10);
     const events = await read();
