@@ -3,16 +3,50 @@
 import { failure, type Journal, type Result, success } from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
 import type { ApprovalEvent, ApprovalView, approvalActor, Vote } from '../../sandbox/index.ts';
-import { loadValue, type StoredValue } from '../../store/index.ts';
+import { loadValue } from '../../store/index.ts';
+import type { CallRecord, RunRecord } from '../history/run-record.ts';
 
 const ASK_MS = 10_000;
 
+/** Returns the ID of the approval that a call waits for, if any. */
+export const awaitedApproval = ({
+  state,
+  waitsFor,
+}: Partial<CallRecord> = {}): string | undefined =>
+  state === 'waiting' && waitsFor?.kind === 'approval' ? waitsFor.approval : undefined;
+
+/** Returns the approvals for which a call was still waiting when its step or its run ended. */
+export const abandonedApprovals = ({ steps }: RunRecord, isOver: boolean): readonly string[] =>
+  [...steps.values()]
+    .filter(({ state }) => isOver || state !== 'running')
+    .flatMap(({ called }) => [...called.values()].flatMap((call) => awaitedApproval(call) ?? []));
+
+/**
+ * Removes a request that no call waits for any more. One that has been decided stays, as does one
+ * that another call could use. If this fails, the request expires instead.
+ */
+export async function withdrawApproval(
+  approval: string,
+  approvalsRef: ActorRef | undefined,
+  system: ActorSystem,
+): Promise<void> {
+  if (!approvalsRef) return;
+  const ref = approvalsRef as RefOf<typeof approvalActor>;
+  const shown = await system.ask(ref, 'show', approval, { timeoutMs: ASK_MS });
+  if (shown.kind !== 'answered' || !shown.value.ok) return;
+  const { state, askedBy, isForAnyRun } = shown.value.value;
+  if (state !== 'waiting' || askedBy === undefined || isForAnyRun) return;
+  // As after a move, only the run's history keeps the request, from which a retry restores it.
+  const dropped = { type: 'approval.moved', body: { approval } } as const;
+  await system.ask(ref, 'take', [dropped], { timeoutMs: ASK_MS });
+}
+
 /**
  * Loads the approval events from a run's event history into the approval actor. The node that
- * resumes the run may not have seen them.
+ * resumes the run may not have seen them, or may have stopped before it could withdraw a request.
  */
 export async function restoreApprovals(
-  approvals: ReadonlyMap<string, readonly StoredValue[]>,
+  record: RunRecord,
   {
     approvals: approvalsRef,
     journal,
@@ -23,8 +57,10 @@ export async function restoreApprovals(
     readonly system: ActorSystem;
   },
 ): Promise<void> {
-  const stored = [...approvals.values()].flat();
-  if (!approvalsRef || stored.length === 0) return;
+  if (!approvalsRef || record.approvals.size === 0) return;
+  const abandoned = new Set(abandonedApprovals(record, record.outcome !== undefined));
+  for (const approval of abandoned) await withdrawApproval(approval, approvalsRef, system);
+  const stored = [...record.approvals].flatMap(([id, events]) => (abandoned.has(id) ? [] : events));
   const loaded = await Promise.all(stored.map((event) => loadValue(event, journal)));
   const known = loaded.flatMap((event) =>
     event.ok ? [event.value as unknown as ApprovalEvent] : [],

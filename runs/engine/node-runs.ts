@@ -107,7 +107,10 @@ export class NodeRuns {
       newRunId: (beside) => this.newRunId(beside),
       record: (run, events) => this.record(run, events),
       append: (runId, event) => this.events.append(runId, event),
-      onEnded: (record) => void parts.workflows.flow?.leave(record),
+      onEnded: (record) => {
+        this.approvals.ended(record);
+        void parts.workflows.flow?.leave(record);
+      },
       resume: (runId, isReleased) => this.resume([runId], isReleased),
     });
     this.#queue = new ResumeQueue(parts, {

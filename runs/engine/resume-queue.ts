@@ -175,7 +175,7 @@ export class ResumeQueue {
     // A run that was not executing when it was halted resumes once the halt is lifted.
     if (halted?.({ tenant: definition.tenant })) return 'later';
     if (past.record.paused && !this.#released.has(runId)) return 'skip';
-    await restoreApprovals(past.record.approvals, { approvals, journal, system });
+    await restoreApprovals(past.record, { approvals, journal, system });
     if (!this.isOwned(runId)) return 'skip';
     this.#released.delete(runId);
     const current = past.record.undoing ? compensationOf(definition, past) : definition;

@@ -11,9 +11,9 @@ import type { ApprovalEvent, approvalActor } from '../../sandbox/index.ts';
 import type { Contents } from '../../store/index.ts';
 import type { RunEvent } from '../history/events.ts';
 import { readRun } from '../history/load-run.ts';
-import { recordOf } from '../history/run-record.ts';
+import { type RunRecord, recordOf } from '../history/run-record.ts';
 import type { RunTable } from '../history/run-table.ts';
-import { restoreApprovals, runOf } from './approvals.ts';
+import { abandonedApprovals, restoreApprovals, runOf, withdrawApproval } from './approvals.ts';
 
 export interface RunApprovalsParts {
   readonly system: ActorSystem;
@@ -54,7 +54,14 @@ export class RunApprovals {
     const { journal, approvals, system } = this.#parts;
     const events = await readRun(journal, runId);
     const record = events.ok ? recordOf(events.value) : undefined;
-    if (record) await restoreApprovals(record.approvals, { approvals, journal, system });
+    if (record) await restoreApprovals(record, { approvals, journal, system });
+  }
+
+  /** Withdraws the requests that a finished run leaves behind. */
+  ended(record: RunRecord): void {
+    const { approvals, system } = this.#parts;
+    for (const approval of abandonedApprovals(record, true))
+      void withdrawApproval(approval, approvals, system);
   }
 
   async #record(happened: ApprovalEvent): Promise<Result<void>> {

@@ -31,7 +31,7 @@ import {
   waitsIn,
 } from '../history/run-record.ts';
 import { WorkflowDriver } from '../workflow/workflow-driver.ts';
-import { decisionOn } from './approvals.ts';
+import { awaitedApproval, decisionOn, withdrawApproval } from './approvals.ts';
 import {
   durableBeforeEffect,
   execute,
@@ -267,6 +267,9 @@ export class Run implements RunContext {
 
   completeCall(live: LiveStep, index: number, result: Result<Json>): void {
     live.interruptWait = undefined;
+    const approval = awaitedApproval(this.recordOf(live.step.id, index));
+    if (approval)
+      this.after(withdrawApproval(approval, this.args.approvals, this.system), () => undefined);
     this.#driver.completeCall(live, index, result);
   }
 
