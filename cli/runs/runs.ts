@@ -105,11 +105,11 @@ export async function runsCommand(options: RunsOptions): Promise<number> {
     // The node column is only useful if there are several nodes.
     const hasSeveralNodes = new Set(runs.value.map(({ node }) => node)).size > 1;
     const named = hasSeveralNodes ? await withNodeNames(runs.value, data) : runs.value;
-    const waits = await waitsOf(runs.value, data);
+    const notes = await notesOf(runs.value, data);
     const rows = named.flatMap((run): Row[] => {
       const row = summaryRow(run, hasSeveralNodes);
-      const wait = waits.get(run.runId);
-      return wait ? [row, dim(`  ${truncate(wait, 78)}`)] : [row];
+      const note = notes.get(run.runId);
+      return note ? [row, dim(`  ${truncate(note, 78)}`)] : [row];
     });
     const header = [
       'started',
@@ -131,18 +131,23 @@ export async function runsCommand(options: RunsOptions): Promise<number> {
   return 0;
 }
 
-/** Only the newest waiting runs get a reason, and only while a node is running. */
-const WAITS_SHOWN = 20;
+/** Only the newest runs of each unfinished state get a note, and only while a node is running. */
+const NOTES_SHOWN = 20;
+const UNFINISHED: readonly RunState[] = ['waiting', 'running', 'paused'];
+const CLEANING_UP = 'cancellation requested; the run is still cleaning up';
 
-async function waitsOf(
+async function notesOf(
   runs: readonly RunSummary[],
   data: string,
 ): Promise<ReadonlyMap<string, string>> {
-  const waiting = runs.filter(({ state }) => state === 'waiting').slice(0, WAITS_SHOWN);
-  const texts = waiting.map(async ({ runId }) => {
+  const noted = UNFINISHED.flatMap((wanted) =>
+    runs.filter(({ state }) => state === wanted).slice(0, NOTES_SHOWN),
+  );
+  const texts = noted.map(async ({ runId, state }) => {
     const query = { kind: 'run', run: runId };
     const report = await clientOf(data).post<RunReport>('/v1/queries', query);
-    const all = report.ok ? report.value.waits : [];
+    if (report.ok && report.value.workflow?.isCancelling) return [runId, CLEANING_UP] as const;
+    const all = report.ok && state === 'waiting' ? report.value.waits : [];
     const [first] = all.map(
       (wait) => `waiting ${waitText(wait, report.ok ? report.value.signals : [])}`,
     );
@@ -528,11 +533,21 @@ export async function runActionCommand(
     }
     count++;
     if (json) printJson({ run: id, done: action });
-    else printLine(`${id} ${done}`);
+    else if (action === 'cancel' && (await isCleaningUp(id, options.data))) {
+      printLine(`${id}: ${CLEANING_UP}.`);
+      printLine(`To end it at once, cancel it again: skein runs cancel ${id}`);
+    } else printLine(`${id} ${done}`);
   }
   for (const [state, runs] of left) printNote(`Skipped runs that are ${state}: ${runs}`);
   if (count > 0) await warnIfNotReplicated(options.data);
   return exitCode;
+}
+
+/** Returns whether a workflow, or its latest continuation, has yet to finish after a cancellation. */
+async function isCleaningUp(id: string, data: string): Promise<boolean> {
+  const report = await askJournals(data, { kind: 'run', run: id });
+  const { isCancelling = false, continuedAs } = (report.ok && report.value.workflow) || {};
+  return continuedAs ? isCleaningUp(continuedAs, data) : isCancelling;
 }
 
 const BULK_RETRY_MAX = 1_000;

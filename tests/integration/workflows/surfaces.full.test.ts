@@ -31,6 +31,7 @@ let server: HttpServer;
 
 const tools = {
   double: (value: number) => value * 2,
+  hang: () => new Promise(() => undefined),
   decline: () => {
     throw new Error('card declined');
   },
@@ -112,6 +113,23 @@ describe('the CLI', () => {
     expect((await cli('run', file, '{"n":1}')).stderr).toMatch(/ARGUMENT_INVALID.*--input/s);
     await cli('run', file);
     expect((await cli('runs', 'ls')).stdout.match(/ listed\n/g)).toHaveLength(1);
+  });
+
+  it.each([
+    ['waiting', 'new Promise((resolve) => setTimeout(resolve, 3_600_000))'],
+    ['running', "ctx.shield(() => ctx.call('hang'))"],
+  ])('says that a cancelled run is still cleaning up while it is %s', async (state, wait) => {
+    const { runId, events, outcome } = await startWorkflow(node, files.make(`await ${wait};`));
+    await until('the code waits', () => events.some(({ type }) => type === 'step.started'));
+    const note = 'cancellation requested; the run is still cleaning up';
+    expect((await cli('runs', 'cancel', runId)).stdout).toBe(
+      `${runId}: ${note}.\nTo end it at once, cancel it again: skein runs cancel ${runId}\n`,
+    );
+    const listed = new RegExp(`${runId} ${state} .*\n +${note}\n`);
+    await until('the list says so', async () => listed.test((await cli('runs')).stdout));
+    expect((await cli('runs', 'cancel', runId)).stdout).toBe(`${runId} cancelled\n`);
+    expect(await outcome).toMatchObject({ error: { code: 'RUN_CANCELLED' } });
+    expect((await cli('runs')).stdout).not.toContain(note);
   });
 
   it('never executes a workflow outside the sandbox, even through another file', async () => {
