@@ -1,6 +1,6 @@
 /** No content can make an audit write fail, and a record that had to be changed says so. */
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { AUDIT_STREAM, type Json, LIMITS, valueIn } from '../../../../contracts/index.ts';
 import { auditTo } from '../../../../runtime/policy/audit-operator.ts';
 import {
@@ -124,7 +124,8 @@ describe('the writers of the audit log', () => {
   }
 
   it('write a whole batch in order, whatever its content and length', async () => {
-    const { system, time, audit, outcomes, read } = auditLog();
+    const { system, time, journal, audit, outcomes, read } = auditLog();
+    const append = vi.spyOn(journal, 'append');
     const plain = recordsOf(factOf('plain')).map((record) => ({
       ...record,
       request: { ...record.request, attributes: {} },
@@ -135,6 +136,8 @@ describe('the writers of the audit log', () => {
     const events = await read();
     expect(outcomes).toEqual([true]);
     expect(events).toHaveLength(records.length + 1);
+    // With one append for each event, no batch can exceed the limits of an append.
+    expect(append).toHaveBeenCalledTimes(events.length);
     expect(events[0]?.body).toMatchObject({ correlationId: 'hi \\ud83d' });
     expect(events[1]?.body).not.toHaveProperty('altered');
     expect(events.at(-1)?.type).toBe('policy.denied-more');
