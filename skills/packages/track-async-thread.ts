@@ -1,12 +1,12 @@
 /**
  * The worker thread of `trackAsyncFunctions`. It rewrites `async function f(a) { await x; }` to
- * `function f($0, ...$rest) { return $async(($await) => async (a) => { await $await(x); }, [$0, ...$rest]); }`.
- * The function stays a native async function with its name, so its semantics and stack traces remain.
+ * `function f($0) { const task = newTask(); return task.returns((async (a) => { await task.awaits(x); })($0)); }`.
+ * The body stays a native async function with its name, so its semantics and stack traces remain.
  */
 import { decode, encode, type SourceMapMappings } from '@jridgewell/sourcemap-codec';
 import { type AnyNode, type Function as FunctionNode, parse } from 'acorn';
 import { childrenOf } from '../../contracts/syntax-tree.ts';
-import { TRACK_ASYNC } from '../workflow-runtime/async-functions.ts';
+import { NEW_TASK, REST } from '../workflow-runtime/promise-hooks.ts';
 
 export interface MappedModule {
   readonly text: string;
@@ -26,7 +26,7 @@ interface Edit {
   readonly removed?: number;
 }
 
-const AWAIT = '__skein_await';
+const TASK = '__skein_own';
 const ARGUMENT = '__skein_';
 const LINE_END = /(?<=[\n\u2028\u2029]|\r(?!\n))/;
 
@@ -41,7 +41,7 @@ export default function track({ text, mappings, skipped }: TrackingTask): Mapped
       isFunction && node.async && !node.generator && !skipped.includes(source ?? -1);
     const isAwaited = isInTracked && isWaitedFor(node, parent);
     const wrapper = isTracked ? wrapperOf(node, parent, text) : undefined;
-    if (isAwaited) edits.push({ at: node.start, text: ` ${AWAIT}((` });
+    if (isAwaited) edits.push({ at: node.start, text: ` ${TASK}.awaits((` });
     if (wrapper) edits.push(...wrapper.before);
     for (const child of childrenOf(node)) visit(child, node, isFunction ? isTracked : isInTracked);
     if (wrapper) edits.push(wrapper.after);
@@ -73,15 +73,15 @@ function wrapperOf(
   const firstOptional = node.params.findIndex(({ type }) => /^(Assignment|Rest)/.test(type));
   const length = firstOptional < 0 ? node.params.length : firstOptional;
   const required = Array.from({ length }, (_, index) => `${ARGUMENT}${index}`);
-  const all = [...required, `...${ARGUMENT}rest`].join(', ');
+  const all = [...required, `...${REST}`].join(', ');
   const name = JSON.stringify(nameOf(node, parent));
   // A property gives the inner function its name.
-  const open = `${TRACK_ASYNC}((${AWAIT}) => ({ ${name}: `;
-  const close = ` })[${name}], [${all}])`;
+  const open = `{ const ${TASK} = ${NEW_TASK}(); return ${TASK}.returns((0, { ${name}: `;
+  const after = { at: node.end, text: ` }[${name}])(${all})); }` };
   if (node.type === 'ArrowFunctionExpression')
     return {
       before: [{ at: node.start, text: `(${all}) => ${open}` }],
-      after: { at: node.end, text: close },
+      after,
     };
   // A method's function starts at its parameters, after the keyword and the key.
   const isMethod = text[node.start] === '(';
@@ -89,16 +89,16 @@ function wrapperOf(
   return {
     before: [
       { at: keyword, text: '', removed: 'async'.length },
-      { at: text.indexOf('(', node.start), text: `(${all}) { return ${open}async ` },
+      { at: text.indexOf('(', node.start), text: `(${all}) ${open}async ` },
       { at: node.body.start, text: '=> ' },
     ],
-    after: { at: node.end, text: `${close}; }` },
+    after,
   };
 }
 
 function nameOf(node: FunctionNode, parent: AnyNode): string {
   const id = node.id ?? (parent.type === 'VariableDeclarator' ? parent.id : Object(parent).key);
-  return id?.name ?? '';
+  return id?.name ?? 'anonymous';
 }
 
 function edited(text: string, edits: readonly Edit[]): string {

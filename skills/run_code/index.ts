@@ -13,6 +13,7 @@ import {
   UnsupportedValueError,
   workflow,
 } from '../workflow-runtime/index.ts';
+import { peek } from '../workflow-runtime/tasks.ts';
 import { Logs, shortened, shown } from './logs.ts';
 
 export {
@@ -55,10 +56,8 @@ function toolsOf(ctx: WorkflowContext, names: readonly string[]): object {
   const call = (tool: string) => (input: unknown, options?: object) => {
     const site = new Error();
     const result = ctx.call(tool, input, options);
-    // The promise's own `then` would mark a failure as handled, even if the code never awaits it.
-    void Promise.prototype.then.call(result, undefined, (thrown) =>
-      origins.set(Object(thrown), { tool, site }),
-    );
+    // `then` would mark a failure as handled, even if the code never awaits it.
+    void peek(result, undefined, (thrown) => origins.set(Object(thrown), { tool, site }));
     return result;
   };
   return Object.fromEntries(names.map((name) => [name, call(name)]));

@@ -3,7 +3,6 @@ import type { CommandKind, WorkflowHost } from '../../contracts/index.ts';
 import type { CallOptions, Duration, Workflow, WorkflowContext } from '../../workflow.ts';
 import { PLATFORM } from '../platform/context.ts';
 import type { Mailbox } from './mailbox.ts';
-import { TrackedPromise } from './tracked-promise.ts';
 
 /** The parts of an instance that its context uses. */
 export interface Operations {
@@ -85,23 +84,21 @@ export function contextOf(run: Operations, runId: string): WorkflowContext {
       const refused = run.refusal();
       if (refused) return refused;
       const timer = timeout === undefined ? undefined : sleep(timeout);
-      const signal = run.mailbox.next(nameOf(name), run.shields > 0);
-      return timer ? Promise.race([signal, timer]) : signal;
+      return run.mailbox.next(nameOf(name), run.shields > 0, timer);
     },
     query: (name: string, handler: (input: unknown) => unknown) =>
       void run.queries.set(nameOf(name), handler),
     get isCancelled() {
       return run.isCancelled;
     },
-    shield: (work: () => unknown) =>
-      TrackedPromise.of(async (awaiting) => {
-        run.shields++;
-        try {
-          return await awaiting(work());
-        } finally {
-          run.shields--;
-        }
-      }),
+    shield: async (work: () => unknown) => {
+      run.shields++;
+      try {
+        return await work();
+      } finally {
+        run.shields--;
+      }
+    },
     continueAsNew: async (input: unknown) => {
       run.continueAsNew(input);
       await new Promise(() => undefined);

@@ -4,9 +4,9 @@
  */
 import type { WorkflowGuest, WorkflowHost } from '../../contracts/index.ts';
 import { workflow as define, type Workflow } from '../../workflow.ts';
-import { defineTrackAsync } from './async-functions.ts';
 import { hasGates } from './gates.ts';
 import { Instance } from './instance.ts';
+import { defineNewTask } from './promise-hooks.ts';
 
 export {
   CallError,
@@ -17,7 +17,7 @@ export {
 } from '../../workflow.ts';
 export { millisecondsOf } from './context.ts';
 
-defineTrackAsync();
+defineNewTask();
 
 const defined = new Map<string, Workflow>();
 

@@ -24,10 +24,18 @@ import {
 import { contextOf, type Operations } from './context.ts';
 import { hasGates, passGates } from './gates.ts';
 import { Mailbox } from './mailbox.ts';
+import { installPromiseHooks } from './promise-hooks.ts';
 import { Refusals } from './refusals.ts';
-import { TrackedPromise, tracking, trackPromises } from './tracked-promise.ts';
+import {
+  observeFailures,
+  type Pending,
+  pending,
+  rejected,
+  type Task,
+  watchFailures,
+} from './tasks.ts';
 
-interface OpenCommand extends ReturnType<typeof TrackedPromise.pending<unknown>> {
+interface OpenCommand extends Pending {
   readonly kind: CommandKind;
   readonly isShielded: boolean;
   /** A child that its parent takes with it. */
@@ -56,6 +64,10 @@ export class Instance implements WorkflowGuest, Operations {
   readonly #open = new Map<number, OpenCommand>();
   /** The command whose failure each error reports. */
   readonly #origins = new WeakMap<object, { readonly seq: number; readonly site: Error }>();
+  /** The failures of promises that had no subscriber when they were rejected. */
+  readonly #unobserved = new Map<Task, unknown>();
+  /** Whether the code has been given a `CancelledError`. */
+  #hasInterrupted = false;
   #issued = 0;
   #inputs = 0;
   /** The number of open commands other than timers. The run does not end before they have. */
@@ -68,7 +80,12 @@ export class Instance implements WorkflowGuest, Operations {
     this.#workflows = workflows;
     this.host = host;
     this.#refusals = new Refusals(host);
-    trackPromises(() => void this.mailbox.dispatch());
+    installPromiseHooks();
+    observeFailures((task, reason) => {
+      // Code may wrap a `CancelledError` in any error, so only a call's failure counts after one.
+      if (!this.#hasInterrupted || this.#origins.has(reason as object))
+        this.#unobserved.set(task, reason);
+    });
   }
 
   readonly deliver = (json: string): void => {
@@ -80,6 +97,7 @@ export class Instance implements WorkflowGuest, Operations {
       if (input.kind === 'signal') this.mailbox.add(input.name, null, position);
       return;
     }
+    watchFailures();
     if (input.kind === 'start') void this.#start(input);
     else if (input.kind === 'signal')
       this.mailbox.add(input.name, decodeValue(input.value), position);
@@ -106,23 +124,23 @@ export class Instance implements WorkflowGuest, Operations {
     const refused = this.refusal();
     if (refused && kind !== 'sleep') this.#refusals.warnOnce(target, this.isCancelled);
     if (refused) return refused;
-    const pending = TrackedPromise.pending<unknown>();
     const { isChild = false, ...sent } = options;
     try {
       const value = input === undefined ? null : encodeValue(input);
       this.host.command(`${JSON.stringify([kind, target, value])}\t${JSON.stringify(sent)}`);
     } catch (thrown) {
-      return TrackedPromise.reject(thrown);
+      return rejected(thrown);
     }
     const isShielded = this.shields > 0;
-    const command = { ...pending, kind, isShielded, isChild, site: new Error() };
+    const command = { ...pending(), kind, isShielded, isChild, site: new Error() };
     this.#open.set(++this.#issued, { ...command, isCancelling: false });
     if (kind !== 'sleep') this.#openCalls++;
-    return pending.promise;
+    return command.promise;
   };
 
   refusal(): Promise<never> | undefined {
     if (this.#stopped === undefined || this.shields > 0) return undefined;
+    this.#hasInterrupted = true;
     const refused = this.#refusals.refuse(this.#stopped);
     if (this.#refusals.isExhausted) this.#end({ kind: 'cancelled' });
     return refused;
@@ -177,6 +195,7 @@ export class Instance implements WorkflowGuest, Operations {
     if (command.isCancelling && input.error.code === 'RUN_CANCELLED') {
       // The code has returned and cannot handle this, so the run must not report success.
       if (command.isOwed) this.#ending = { kind: 'cancelled' };
+      this.#hasInterrupted = true;
       return command.reject(new CancelledError(this.#stopped));
     }
     const error = errorOf(input.error);
@@ -185,7 +204,7 @@ export class Instance implements WorkflowGuest, Operations {
   }
 
   #cancel(message: string): void {
-    this.isCancelled = true;
+    this.isCancelled = this.#hasInterrupted = true;
     this.#stopped ??= message;
     for (const command of this.#open.values()) command.isCancelling ||= !command.isShielded;
     this.mailbox.cancel(new CancelledError(message));
@@ -196,10 +215,11 @@ export class Instance implements WorkflowGuest, Operations {
     if (this.#ending) return;
     this.#ending = ending;
     this.#stopped ??= 'the workflow has ended';
+    watchFailures({ isFinal: true });
     const hasFailed = ending.kind !== 'value' && ending.kind !== 'continued';
     for (const command of this.#open.values()) {
-      const { isShielded, isChild, promise, kind } = command;
-      const isUnwanted = hasFailed || isChild || !promise.isWanted;
+      const { isShielded, isChild, task, kind } = command;
+      const isUnwanted = hasFailed || isChild || !task.isWanted;
       command.isCancelling ||= isUnwanted && !isShielded && kind !== 'sleep';
       command.isOwed = !hasFailed && !command.isCancelling && kind !== 'sleep';
     }
@@ -210,8 +230,8 @@ export class Instance implements WorkflowGuest, Operations {
   #finalEnding(): WorkflowEnding | undefined {
     const ending = this.#ending;
     if (ending?.kind !== 'value' && ending?.kind !== 'continued') return ending;
-    for (const reason of tracking.unobserved.values())
-      if (!(reason instanceof CancelledError)) return this.#endingOf(reason);
+    for (const [task, reason] of this.#unobserved)
+      if (!task.hasSubscriber && !(reason instanceof CancelledError)) return this.#endingOf(reason);
     if (ending.kind === 'value') return ending;
     return { ...ending, signals: this.mailbox.unconsumed };
   }

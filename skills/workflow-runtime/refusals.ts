@@ -1,7 +1,7 @@
 /** Answers what the code tries to start after its run was cancelled or has ended. */
 import type { WorkflowHost } from '../../contracts/index.ts';
 import { CancelledError } from '../../workflow.ts';
-import { TrackedPromise } from './tracked-promise.ts';
+import { peek, pending, rejected } from './tasks.ts';
 
 /** A loop that catches every error would never end, so it gets no answer after this many turns. */
 const TURNS_MAX = 5_000;
@@ -11,6 +11,9 @@ export class Refusals {
   #turns = 0;
   #isInTurn = false;
   #hasWarned = false;
+  readonly #endTurn = (): void => {
+    this.#isInTurn = false;
+  };
 
   constructor(host: WorkflowHost) {
     this.#host = host;
@@ -26,13 +29,9 @@ export class Refusals {
     if (!this.#isInTurn) {
       this.#turns++;
       this.#isInTurn = true;
-      void Promise.resolve().then(() => {
-        this.#isInTurn = false;
-      });
+      void peek(Promise.resolve(), this.#endTurn, undefined);
     }
-    return this.isExhausted
-      ? TrackedPromise.pending<never>().promise
-      : TrackedPromise.reject(new CancelledError(reason));
+    return this.isExhausted ? pending<never>().promise : rejected(new CancelledError(reason));
   }
 
   /** Logs the first call that is not made, because the code may never notice. */

@@ -44,8 +44,15 @@ function withHandledRejections<T>(act: () => T): T {
     return act();
   } finally {
     stop();
-    for (const promise of settled) void Promise.prototype.then.call(promise, ignore, ignore);
+    settled.forEach(markHandled);
   }
+}
+
+/** The workflow's runtime takes a read of the inherited `constructor` for a subscription, so it is hidden. */
+function markHandled(promise: Promise<unknown>): void {
+  if (!Reflect.defineProperty(promise, 'constructor', { configurable: true })) return;
+  void Promise.prototype.then.call(promise, ignore, ignore);
+  Reflect.deleteProperty(promise, 'constructor');
 }
 
 /** A context that executes one instance at a time. An activation from 0 starts an instance. */

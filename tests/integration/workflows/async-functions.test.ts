@@ -29,7 +29,8 @@ describe('a wait that has lost a race', () => {
         allSettled: () => Promise.allSettled([waits.returned()]),
         any: () => Promise.any([ctx.signal('go'), ctx.signal('other')]),
         timeout: () => ctx.signal('go', { timeout: '9d' }),
-        shielded: () => ctx.shield(waits.returned),
+        resolved: () => Promise.resolve(ctx.signal('go')),
+        queued: () => Promise.resolve().then(waits.direct).finally(() => {}),
       };
       for (const wait of Object.values(waits)) await Promise.race([wait(), ctx.sleep('1m')]);
       await ctx.sleep('1d');
@@ -63,6 +64,43 @@ describe('a wait that has lost a race', () => {
     expect(value).toBe('approved by Ada');
   });
 
+  it('gets a signal that came before its timeout, and no later one', FULL, async () => {
+    const { value } = await run(
+      `const jobs = ['3h', '30m'].map(async (timeout) => (await ctx.signal(timeout, { timeout })) ?? 'expired');
+      await Promise.race([...jobs, ctx.sleep('1m')]);
+      await ctx.sleep('1d');
+      return [...(await Promise.all(jobs)), await ctx.signal('30m')];`,
+      {
+        during: async (running) => {
+          await running.sleep('1h');
+          for (const name of ['3h', '30m']) await running.signal(name, 'sent');
+        },
+      },
+    );
+    expect(value).toEqual(['sent', 'expired', 'sent']);
+  });
+
+  it('is not what a failed Promise.all or a shielded block leaves behind', FULL, async () => {
+    const ended = await run(
+      `const got = [];
+      const wait = (name) => ctx.signal(name).then(() => got.push(name));
+      const retried = ctx.call('tenth', 1, { retry: { attempts: 10, minMs: 60_000, maxMs: 60_000 } });
+      await Promise.all([wait('a'), retried, ctx.call('fail')]).catch(() => {});
+      await Promise.race([ctx.shield(() => wait('b')), ctx.sleep('1m')]);
+      await ctx.sleep('5m');
+      return got;`,
+      {
+        calls: { ...calls, tenth: (_, { attempt }) => attempt === 10 || calls.fail() },
+        during: async (running) => {
+          await running.sleep('2m');
+          for (const name of ['a', 'b']) await running.signal(name);
+        },
+      },
+    );
+    expect(ended.value).toEqual(['a', 'b']);
+    expect(ended.calls.filter(({ name }) => name === 'tenth')).toHaveLength(10);
+  });
+
   it('does not delay the end of the run with its retries', FULL, async () => {
     const ended = await run(`
       const retry = { attempts: 10, minMs: 60_000, jitterRatio: 0, maxMs: 60_000 };
@@ -78,6 +116,7 @@ describe('a failure that nothing awaits', FULL, () => {
     ["ctx.call('fail').then(() => 1);", 'TOOL_THREW'],
     ["ctx.call('echo').then(() => ctx.call('fail')); await ctx.sleep('1m');", 'TOOL_THREW'],
     ["(async () => { await ctx.call('echo'); null.x; })();", 'WORKFLOW_THREW'],
+    ["Promise.resolve().then(() => ctx.call('fail')); await ctx.sleep('1m');", 'TOOL_THREW'],
     ["ctx.call('echo', () => 1);", 'VALUE_UNSUPPORTED'],
   ])('fails the run: %s', async (body, code) => {
     expect((await run(`${body} return 'done';`)).error?.code).toBe(code);
@@ -89,7 +128,9 @@ describe('a failure that nothing awaits', FULL, () => {
       const late = fail();
       await Promise.race([fail(), ctx.sleep(1)]);
       await ctx.sleep('1h');
-      void (async () => { for (;;) await ctx.call('echo'); })();
+      async function* lines() { try { await fail(); } catch { yield 1; } }
+      for await (const line of lines());
+      void (async () => { try { for (;;) await ctx.call('echo'); } catch { throw new Error('wrapped'); } })();
       return late.catch(({ message }) => message);`);
     expect(value).toBe('declined');
   });
@@ -144,7 +185,12 @@ describe('a rewritten function', () => {
       const started = (async () => { order.push(1); await null; order.push(3); })();
       order.push(2);
       await started;
+      const ticks = [];
+      const chain = (async () => started)().then(() => ticks.push('chain'));
+      await Promise.all([chain, Promise.all([started]).finally(() => ticks.push('all')), hoisted().then(() => ticks.push('hoisted'))]);
       return [
+        ticks, await Promise.race([started, 'pending']) ?? 'settled',
+        [named, curried, Derived.async, () => async () => 1, Base].map((it) => [it.constructor.name, String(it[Symbol.toStringTag])]),
         await new Derived().who(), await (0, new Derived().field)(), await Derived.async(1),
         await new Derived().computed1(1, 2), await (await curried(1))(2), await hoisted(),
         await named().catch((error) => error.name), await Promise.all([numbers.next(), numbers.next()]),
@@ -182,7 +228,7 @@ describe('an error', FULL, () => {
 
   it('has its source position in a stack that the code logs', async () => {
     const body = 'try { null.x; } catch (error) { console.log(error.stack); }';
-    expect((await run(body, {}, { name: 'logged' })).logs[0]).toContain('at logged.ts:3:12');
+    expect((await run(body, {}, { name: 'logged' })).logs[0]).toContain('(logged.ts:3:12)');
   });
 
   it('of a call or of its input has the position of the call', async () => {
