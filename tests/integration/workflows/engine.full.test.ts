@@ -3,6 +3,7 @@ import { createServer } from 'node:http';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { valueIn } from '../../../contracts/index.ts';
 import { decodeValue, encodeValue } from '../../../workflow.ts';
+import { refusingHost } from '../../support/own-addresses.ts';
 import { until } from '../../support/until.ts';
 import {
   runWorkflow,
@@ -216,7 +217,7 @@ describe('ordinary code', () => {
   it('is told how to do without a Node module, and how to get a capability', async () => {
     const imported = await run('return fs;', {}, { before: "import fs from 'node:fs';" });
     expect(imported.error.message).toMatch(/node:fs .* leaves such code to a tool/);
-    const unasked = await run("await fetch('https://shop.test');");
+    const unasked = await run(`await fetch('http://${await refusingHost()}');`);
     expect(unasked.error.message).toContain('the workflow does not request it in `capabilities`');
   });
 
