@@ -15,6 +15,7 @@ import type { ActorSystem, SystemEnd } from '../kernel/index.ts';
 import { finalOutcome, type ScheduledRuns, withIdempotencyKeys } from '../runs/index.ts';
 import { loadPackageIn } from '../skills/index.ts';
 import type { ThreadGroup } from '../supervisor/index.ts';
+import { CloseGuard } from './closed-node.ts';
 import { cannotInvite } from './cluster/open-cluster.ts';
 import { startMainThread } from './main-thread.ts';
 import { ClusterNodes } from './members/cluster-nodes.ts';
@@ -65,6 +66,7 @@ export class RunningNode implements SkeinNode {
   readonly #parts: NodeParts;
   readonly #lifecycle: NodeLifecycle;
   readonly #code: NodeCode;
+  readonly #closeGuard: CloseGuard;
   #closing: Promise<void> | undefined;
 
   /** Spawns the node's actors. They do nothing before `begin`. */
@@ -72,6 +74,7 @@ export class RunningNode implements SkeinNode {
     const main = startMainThread(options, ports, opened);
     this.id = main.system.node;
     this.system = main.system;
+    this.#closeGuard = new CloseGuard(main.system);
     this.#execute = withIdempotencyKeys({
       execute: (request, onEvent, detach) => this.#parts.runs.execute(request, onEvent, detach),
       find: (run) => this.query({ kind: 'run', run }),
@@ -128,6 +131,7 @@ export class RunningNode implements SkeinNode {
   async begin(phase: (name: string) => void, openEndpoints?: OpenEndpoints): Promise<Result<void>> {
     const started = await this.#lifecycle.start(this, phase);
     if (!started.ok) return started;
+    this.#closeGuard.guardNode(this);
     const endpoints = await openEndpoints?.(this);
     if (endpoints?.ok === false) return endpoints;
     this.#parts.endpoints = endpoints?.value;
@@ -144,7 +148,7 @@ export class RunningNode implements SkeinNode {
   }
 
   get memories(): SkeinNode['memories'] {
-    return this.#parts.features.load('memories');
+    return this.#closeGuard.guardMemories(this.#parts.features.load('memories'));
   }
 
   get alerts(): SkeinNode['alerts'] {
@@ -258,7 +262,7 @@ export class RunningNode implements SkeinNode {
     this.#opened.cluster?.invite(name) ?? cannotInvite('a node that is in no cluster');
 
   readonly close: SkeinNode['close'] = () => {
-    this.#closing ??= this.#lifecycle.stop();
+    this.#closing ??= this.#lifecycle.stop().finally(() => this.#closeGuard.close());
     return this.#closing;
   };
 

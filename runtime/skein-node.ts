@@ -260,6 +260,9 @@ export interface SkeinNode {
   readonly invite: (name: string) => Result<string>;
   /** Settles when the node's actor system has ended, by `close` or by a failure. */
   readonly ended: Promise<SystemEnd>;
-  /** Shuts the node down gracefully, and settles once all its threads and processes have ended. */
+  /**
+   * Shuts the node down gracefully, and settles once all its threads, processes and connections have
+   * ended. Later calls that need the node fail at once with SYSTEM_STOPPING.
+   */
   readonly close: () => Promise<void>;
 }

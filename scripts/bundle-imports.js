@@ -12,7 +12,12 @@ const LAZY_BUILTINS =
 const LAZY_PACKAGES = {
   cel: ['@marcbachmann/cel-js'],
   croner: ['croner'],
-  nats: ['@nats-io/transport-node', '@nats-io/jetstream', '@nats-io/obj'],
+  nats: [
+    '@nats-io/transport-node',
+    '@nats-io/transport-node/lib/node_transport.js',
+    '@nats-io/jetstream',
+    '@nats-io/obj',
+  ],
   semver: ['semver'],
   yaml: ['yaml'],
 };

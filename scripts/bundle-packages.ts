@@ -15,6 +15,7 @@ const SPECIFIERS = [
   '@nats-io/kv',
   '@nats-io/obj',
   '@nats-io/transport-node',
+  '@nats-io/transport-node/lib/node_transport.js',
   '@opentelemetry/api',
   '@opentelemetry/resources',
   '@opentelemetry/sdk-trace',

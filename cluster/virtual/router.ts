@@ -127,7 +127,8 @@ export class Router {
       const hasNoHost = placement.isKnown() && !placement.hosts().has(kind);
       const isHopeless = (triedMs >= NO_HOST_MS && hasNoHost) || isClosed();
       if (tries >= TRIES_MAX || triedMs >= message.timeoutMs || isHopeless) {
-        const reason = declined ?? (hasNoHost ? NO_HOST : 'no reachable node owns its partition');
+        const noOwner = hasNoHost ? NO_HOST : 'no reachable node owns its partition';
+        const reason = isClosed() ? 'this node is closed' : (declined ?? noOwner);
         const facts = { actor: formatVirtualAddress(message), tries, reason };
         return notDelivered(skeinError('VIRTUAL_UNREACHABLE', facts));
       }

@@ -3,12 +3,12 @@
  * handshake. One with `handshake_first` (nats-server 2.10.4 and later) is silent until the handshake.
  */
 import {
-  connect,
   delay,
   errors,
   type NatsConnection,
   type NodeConnectionOptions,
 } from '@nats-io/transport-node';
+import { connect } from './socket-transport.ts';
 
 /** The server lists that expect the handshake first. Only their first connection waits to find out. */
 const handshakeFirstServers = new Set<string>();
