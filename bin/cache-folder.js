@@ -5,10 +5,17 @@ import { dirname, join } from 'node:path';
 
 /**
  * @param {string} name
- * @returns {string}
+ * @returns {string | undefined} undefined for a user without a home directory
  */
-export const cachePath = (name) =>
-  join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'skein', name);
+export function cachePath(name) {
+  if (process.env.XDG_CACHE_HOME) return join(process.env.XDG_CACHE_HOME, 'skein', name);
+  try {
+    const home = homedir();
+    return home ? join(home, '.cache/skein', name) : undefined;
+  } catch {
+    return undefined;
+  }
+}
 
 /**
  * Creates one level at a time, because a recursive `mkdirSync` never returns below /proc.

@@ -19,19 +19,33 @@ const RETRY_FLAGS = ['--fetch-retries=1', '--fetch-retry-mintimeout=1000'];
  * @throws {Error} when there is none and none can be downloaded
  */
 export function obtainNode() {
+  if (usesMusl()) throw new Error("npm's Node binaries need glibc, and this system uses musl");
   const installed = installedNode();
   if (installed) return installed;
   const name = `node-${DOWNLOAD_RANGE.slice(1)}-or-later-${PLATFORM}`;
   // Containers often have no writable home directory.
   const beside = fileURLToPath(new URL(`../node_modules/.cache/${name}`, import.meta.url));
-  const files = [cachePath(name), beside].map((folder) => join(folder, 'node'));
+  const files = [cachePath(name), beside].flatMap((folder) => (folder ? join(folder, 'node') : []));
   const cached = files.find((file) => existsSync(file));
   if (cached) return cached;
   if (process.env.SKEIN_NO_NODE_DOWNLOAD) throw new Error('SKEIN_NO_NODE_DOWNLOAD is set');
   const file = files.find((each) => isWritableFolder(dirname(each)));
-  if (!file) throw new Error(`${dirname(cachePath(name))} is not writable (set XDG_CACHE_HOME)`);
+  if (!file) throw new Error('there is no writable cache folder (set XDG_CACHE_HOME)');
   download(file);
   return file;
+}
+
+/** @returns {string} what to do when `obtainNode` has failed */
+export const installAdvice = () =>
+  usesMusl()
+    ? 'Install a supported Node that is built for musl, as in the image node:26-alpine.'
+    : 'Install a supported Node, or add one to the project: npm install node@26';
+
+/** @returns {boolean} */
+function usesMusl() {
+  if (process.platform !== 'linux') return false;
+  const { header } = /** @type {{ header: object }} */ (process.report.getReport());
+  return !('glibcVersionRuntime' in header);
 }
 
 /** @returns {string | undefined} the binary of a suitable `node` package beside Skein or in the working project */

@@ -39,7 +39,7 @@ function refuseUndecodedArguments() {
  * @returns {Promise<void>}
  */
 async function switchNode() {
-  const { obtainNode } = await import('./obtain-node.js');
+  const { installAdvice, obtainNode } = await import('./obtain-node.js');
   try {
     process.exit(await runUnder(obtainNode()));
   } catch (thrown) {
@@ -47,7 +47,7 @@ async function switchNode() {
       `Skein needs ${SANDBOX_VERSIONS}. This is Node ${process.versions.node}, and no other could be obtained: ${/** @type {Error} */ (thrown).message}`,
     );
     if (loadsLibrary(process.versions.node)) return;
-    console.error('Install a supported Node, or add one to the project: npm install node@26');
+    console.error(installAdvice());
     process.exit(2);
   }
 }
@@ -79,7 +79,7 @@ async function runUnder(node) {
 function enableCompileCache() {
   if (!process.env.NODE_COMPILE_CACHE) {
     const cache = cachePath('compiled');
-    if (!ensureFolder(cache)) return;
+    if (cache === undefined || !ensureFolder(cache)) return;
     process.env.NODE_COMPILE_CACHE = cache;
   }
   module.enableCompileCache();

@@ -7,16 +7,16 @@
 import { type ExecFileOptions, execFile } from 'node:child_process';
 import { constants, existsSync } from 'node:fs';
 import { access, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
-import { homedir } from 'node:os';
 import { basename, delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 import { failure, type Result, reasonOf, success } from '../contracts/index.ts';
 import { makeFolder } from './make-folder.ts';
+import { cacheFolder } from './user.ts';
 
 export interface WantedProgram {
   readonly program: string;
   readonly debianPackage: string;
-  /** Default: `$XDG_CACHE_HOME/skein` or `~/.cache/skein`. */
+  /** Default: `$XDG_CACHE_HOME/skein`, `~/.cache/skein` or a private temporary folder. */
   readonly cacheDir?: string;
   /** Downloads the package if the program is not found. Default: true. */
   readonly isFetched?: boolean;
@@ -35,30 +35,24 @@ const DOWNLOAD_TIMEOUT_MS = 120_000;
  */
 export async function findProgram(wanted: WantedProgram): Promise<Result<string>> {
   const { program, debianPackage, env = process.env } = wanted;
-  const cache = wanted.cacheDir ?? join(env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'skein');
-  const unpacked = join(cache, debianPackage);
-  const folders = [
-    ...(env.PATH ?? '').split(delimiter).filter((folder) => folder !== ''),
-    ...SERVER_FOLDERS,
-    ...UNPACKED_FOLDERS.map((folder) => join(unpacked, folder)),
-  ];
-  const found = await firstExecutable(folders, program);
-  if (found !== undefined) return success(found);
-  let reason = `the package does not contain ${program}`;
-  if (wanted.isFetched === false)
-    return failure('PROGRAM_MISSING', {
-      program,
-      package: debianPackage,
-      reason: 'downloading is disabled',
-    });
+  const missing = (reason: string) =>
+    failure('PROGRAM_MISSING', { program, package: debianPackage, reason });
+  const path = (env.PATH ?? '').split(delimiter).filter((folder) => folder !== '');
+  const installed = await firstExecutable([...path, ...SERVER_FOLDERS], program);
+  if (installed !== undefined) return success(installed);
   try {
+    const cache = wanted.cacheDir ?? cacheFolder(env.XDG_CACHE_HOME);
+    const unpacked = join(cache, debianPackage);
+    const folders = UNPACKED_FOLDERS.map((folder) => join(unpacked, folder));
+    const cached = await firstExecutable(folders, program);
+    if (cached !== undefined) return success(cached);
+    if (wanted.isFetched === false) return missing('downloading is disabled');
     await unpackDebian(debianPackage, cache, unpacked);
-    const made = await firstExecutable(folders, program);
-    if (made !== undefined) return success(made);
+    const fetched = await firstExecutable(folders, program);
+    return fetched ? success(fetched) : missing(`the package does not contain ${program}`);
   } catch (thrown) {
-    reason = reasonOf(thrown);
+    return missing(reasonOf(thrown));
   }
-  return failure('PROGRAM_MISSING', { program, package: debianPackage, reason });
 }
 
 /**

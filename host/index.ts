@@ -81,4 +81,5 @@ export { signalProcess } from './signal-process.ts';
 export { contained, isContained, uncontained } from './stray-errors.ts';
 export { readBounded, readTextFile, textOf } from './text-file.ts';
 export { linesOf } from './text-lines.ts';
+export { homeFolder, isPrivateFolder, loginName, userFolder, userId } from './user.ts';
 export { currentWorkingDir, withWorkingDir } from './working-dir.ts';

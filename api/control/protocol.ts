@@ -4,9 +4,10 @@
  */
 import { createHash } from 'node:crypto';
 import { lstat } from 'node:fs/promises';
-import { tmpdir, userInfo } from 'node:os';
+import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { type Failure, failure, type StructuredOutcome } from '../../contracts/index.ts';
+import { isPrivateFolder, userId } from '../../host/index.ts';
 import type { RunEvent } from '../../runs/index.ts';
 import type { RolloutReport, RolloutStep } from '../../supervisor/index.ts';
 
@@ -62,7 +63,7 @@ export function controlSocket(dataDir: string): ControlSocket {
   const own = resolve(dataDir);
   const path = join(own, 'control.sock');
   if (Buffer.byteLength(path) <= PATH_BYTES_MAX) return { folder: own, path, isInDataDir: true };
-  const folder = join(tmpdir(), `skein-${userInfo().uid}`);
+  const folder = join(tmpdir(), `skein-${userId()}`);
   const name = createHash('sha256').update(own).digest('hex').slice(0, 16);
   return { folder, path: join(folder, `${name}.sock`), isInDataDir: false };
 }
@@ -77,10 +78,7 @@ export async function folderProblem({
 }: ControlSocket): Promise<Failure | undefined> {
   if (isInDataDir) return undefined;
   const found = await lstat(folder).catch(() => undefined);
-  if (!found) return undefined;
-  const isOwn =
-    found.isDirectory() && found.uid === process.getuid?.() && (found.mode & 0o077) === 0;
-  if (isOwn) return undefined;
+  if (!found || isPrivateFolder(found)) return undefined;
   return failure('CONFIG_INVALID', {
     file: folder,
     found: 'a folder that another user owns or can open',

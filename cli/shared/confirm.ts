@@ -1,17 +1,15 @@
 /** Confirmation prompts. */
 import { createHash } from 'node:crypto';
 import { appendFile, readFile } from 'node:fs/promises';
-import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline/promises';
 import { failure, type Result, success } from '../../contracts/index.ts';
-import { makeFolder } from '../../host/index.ts';
+import { makeFolder, userFolder } from '../../host/index.ts';
 import { printNote, terminalText, wrap } from './output.ts';
 
-const AGREED_FILE = join(
-  process.env.XDG_STATE_HOME || join(homedir(), '.local/state'),
-  'skein/agreed-plans',
-);
+const STATE_FOLDER = userFolder(process.env.XDG_STATE_HOME, '.local/state');
+/** Undefined for a user without a home directory, who is asked every time. */
+const AGREED_FILE = STATE_FOLDER && join(STATE_FOLDER, 'agreed-plans');
 
 export interface Consent {
   readonly lines: readonly string[];
@@ -28,7 +26,7 @@ export interface Consent {
 export async function confirmOnce(thing: string, consent: Consent): Promise<Result<void>> {
   const { lines: shown, question, what, isAgreed } = consent;
   const hash = createHash('sha256').update(thing).digest('hex');
-  const agreed = await readFile(AGREED_FILE, 'utf8').catch(() => '');
+  const agreed = AGREED_FILE ? await readFile(AGREED_FILE, 'utf8').catch(() => '') : '';
   if (agreed.includes(hash)) return success(undefined);
   if (!isAgreed) {
     if (process.stdin.isTTY !== true)
@@ -40,9 +38,17 @@ export async function confirmOnce(thing: string, consent: Consent): Promise<Resu
     if (!(await askUser(shown, question)))
       return failure('RUN_CANCELLED', { reason: `you declined: ${what}` });
   }
-  makeFolder(dirname(AGREED_FILE));
-  await appendFile(AGREED_FILE, `${hash}\n`, { mode: 0o600 });
+  if (AGREED_FILE) await remember(AGREED_FILE, hash);
   return success(undefined);
+}
+
+async function remember(file: string, hash: string): Promise<void> {
+  try {
+    makeFolder(dirname(file));
+    await appendFile(file, `${hash}\n`, { mode: 0o600 });
+  } catch {
+    // The home directory is read-only. The user has agreed, and is asked again next time.
+  }
 }
 
 /** Asks a yes/no question on the terminal. */

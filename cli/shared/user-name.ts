@@ -1,4 +1,5 @@
 /** Returns `user@host`, the default identity recorded for an operator's actions. */
-import { hostname, userInfo } from 'node:os';
+import { hostname } from 'node:os';
+import { loginName } from '../../host/index.ts';
 
-export const userName = (): string => `${userInfo().username}@${hostname()}`.slice(0, 200);
+export const userName = (): string => `${loginName()}@${hostname()}`.slice(0, 200);

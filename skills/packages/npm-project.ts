@@ -1,10 +1,10 @@
 /** Finds the project that a command runs in, and the directories of the packages that a project depends on. */
 import { existsSync } from 'node:fs';
 import { realpath } from 'node:fs/promises';
-import { homedir, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import { dirname, join, matchesGlob, relative, sep } from 'node:path';
 import { readDocument } from '../../contracts/schemas.ts';
-import { readBounded } from '../../host/index.ts';
+import { homeFolder, readBounded } from '../../host/index.ts';
 
 const PACKAGE_JSON_BYTES_MAX = 1024 * 1024;
 const PACKAGES_MAX = 10_000;
@@ -45,7 +45,7 @@ export async function workingProjectOf(workingDir: string): Promise<string | und
 
 /** Home, the temporary directory and their parents hold unrelated files. A stray package.json there does not make them a project. */
 async function sharedDirectories(): Promise<(directory: string) => boolean> {
-  const shared = await Promise.all([homedir(), tmpdir(), '/tmp', sep].map(realPathOf));
+  const shared = await Promise.all([homeFolder() ?? sep, tmpdir(), '/tmp', sep].map(realPathOf));
   return (directory) => shared.some((each) => each !== undefined && isWithin(each, directory));
 }
 

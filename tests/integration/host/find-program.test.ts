@@ -1,8 +1,8 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, it } from 'vitest';
+import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { findProgram, hasProgram } from '../../../host/index.ts';
 import { FULL } from '../../support/tiers.ts';
 
@@ -35,4 +35,18 @@ it('names the install command for a program that it cannot download', FULL, asyn
   const found = await findProgram(wanted);
   expect(found).toMatchObject({ ok: false, error: { code: 'PROGRAM_MISSING' } });
   if (!found.ok) expect(found.error.message).toContain('apt-get install no-such-package');
+});
+
+it('uses a private temporary cache if the usual one cannot be created, but never a shared one', async () => {
+  vi.stubEnv('TMPDIR', cacheDir);
+  onTestFinished(() => vi.unstubAllEnvs());
+  const cache = join(cacheDir, `skein-cache-${process.getuid()}`);
+  const file = join(cache, 'tool/usr/bin/skein-test-tool');
+  mkdirSync(join(file, '..'), { recursive: true, mode: 0o700 });
+  writeFileSync(file, '', { mode: 0o700 });
+  const env = { XDG_CACHE_HOME: join(file, 'below/a/file') };
+  const wanted = { program: 'skein-test-tool', debianPackage: 'tool', isFetched: false, env };
+  expect(await findProgram(wanted)).toEqual({ ok: true, value: file });
+  chmodSync(cache, 0o777);
+  expect((await findProgram(wanted)).error.message).toContain(`other users can access ${cache}`);
 });
