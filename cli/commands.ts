@@ -7,6 +7,7 @@ import { addClusterCommands } from './cluster/commands.ts';
 import { addConfigCommands } from './config/commands.ts';
 import { addDemoCommand } from './demo/commands.ts';
 import { addGatewayCommands } from './gateway/commands.ts';
+import { addGettingStartedCommands } from './getting-started/commands.ts';
 import { HELP } from './help.ts';
 import { addObserveCommands } from './observe/commands.ts';
 import { addPolicyCommands } from './policy/commands.ts';
@@ -35,6 +36,7 @@ export async function buildProgram(args: readonly string[] = []): Promise<CliCom
         .default('.skein'),
     );
   addRunCommands(program);
+  addGettingStartedCommands(program);
   addSkillCommands(program);
   addClusterCommands(program);
   addConfigCommands(program);

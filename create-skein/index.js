@@ -1,7 +1,15 @@
 #!/usr/bin/env node
-// `npm create skein my-app`: copies the template, installs its dependencies and runs its tests.
+// `npm create skein my-app` and `skein create my-app`: copies the template, installs its dependencies and runs its tests.
 import { spawnSync } from 'node:child_process';
-import { cpSync, existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { basename, join, relative, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
@@ -26,7 +34,7 @@ if (name === '')
 if (existsSync(folder) && readdirSync(folder).length > 0)
   fail(`${folder} already exists and is not empty. Nothing was changed.`);
 
-const skeinSpec = values.skein === undefined ? checkoutSpec() : specOf(values.skein);
+const givenSpec = values.skein === undefined ? undefined : specOf(values.skein);
 
 cpSync(fileURLToPath(new URL('./template', import.meta.url)), folder, { recursive: true });
 // npm omits files named .gitignore from packages.
@@ -34,22 +42,11 @@ renameSync(join(folder, 'gitignore'), join(folder, '.gitignore'));
 const file = join(folder, 'package.json');
 const project = JSON.parse(readFileSync(file, 'utf8'));
 project.name = name;
-project.dependencies.skein = skeinSpec ?? project.dependencies.skein;
+project.dependencies.skein = givenSpec ?? ownSpec() ?? project.dependencies.skein;
 writeFileSync(file, `${JSON.stringify(project, null, 2)}\n`);
 
 console.log(`Created ${folder}. Installing its dependencies, which takes about a minute...`);
-const npm = (...args) => {
-  const ran = spawnSync('npm', args, {
-    cwd: folder,
-    stdio: ['ignore', 'pipe', 'pipe'],
-    encoding: 'utf8',
-  });
-  if (ran.status === 0) return;
-  fail(
-    `npm ${args.join(' ')} failed in ${folder}:\n${`${ran.stdout ?? ''}${ran.stderr ?? ran.error}`.trim()}`,
-  );
-};
-npm('install', '--no-audit', '--no-fund');
+run('npm', 'install', '--no-audit', '--no-fund');
 const tested = spawnSync('npm', ['test', '--silent'], { cwd: folder, stdio: 'inherit' });
 const way = relative('.', folder) || '.';
 console.log(`
@@ -67,11 +64,34 @@ function specOf(given) {
   return given;
 }
 
-/** When this script runs from a git checkout of Skein, the project depends on that checkout's last commit. */
-function checkoutSpec() {
-  const root = fileURLToPath(new URL('..', import.meta.url));
-  const isCheckout = ['.git', 'bin/skein.js'].every((name) => existsSync(join(root, name)));
-  return isCheckout ? `git+${pathToFileURL(resolve(root))}` : undefined;
+/** When this script is part of Skein, the project depends on that Skein: the last commit of a checkout, or a copy of an installed package. */
+function ownSpec() {
+  const root = resolve(fileURLToPath(new URL('..', import.meta.url)));
+  if (!existsSync(join(root, 'bin/skein.js'))) return undefined;
+  if (existsSync(join(root, '.git'))) return `git+${pathToFileURL(root)}`;
+  if (!existsSync(join(root, 'dist'))) return undefined;
+  const { version, files } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+  const tarball = `vendor/skein-${version}.tgz`;
+  // `npm pack` would run the build script, which an installed package lacks. The copy resolves pnpm's hard links, which npm does not unpack.
+  const staged = join(folder, 'vendor/package');
+  for (const entry of ['package.json', ...files])
+    if (existsSync(join(root, entry)))
+      cpSync(join(root, entry), join(staged, entry), { recursive: true });
+  run('tar', '-czf', tarball, '-C', 'vendor', 'package');
+  rmSync(staged, { recursive: true });
+  return `file:${tarball}`;
+}
+
+function run(program, ...args) {
+  const ran = spawnSync(program, args, {
+    cwd: folder,
+    stdio: ['ignore', 'pipe', 'pipe'],
+    encoding: 'utf8',
+  });
+  if (ran.status === 0) return;
+  fail(
+    `${program} ${args.join(' ')} failed in ${folder}:\n${`${ran.stdout ?? ''}${ran.stderr ?? ran.error}`.trim()}`,
+  );
 }
 
 function read() {

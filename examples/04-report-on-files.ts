@@ -5,10 +5,9 @@ import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { startNode } from 'skein';
 
-const file = fileURLToPath(new URL('./plans/report.yaml', import.meta.url));
-const files = ['package.json', 'tsconfig.json', 'biome.json'].map((name) =>
-  fileURLToPath(new URL(`../${name}`, import.meta.url)),
-);
+const beside = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
+const file = beside('plans/report.yaml');
+const files = ['agents/documents/letter.txt', 'orders/schema.sql', 'python/wire.py'].map(beside);
 
 const node = await startNode({ dataDir: 'memory' });
 assert(node.ok, node.ok ? '' : node.error.message);
@@ -18,6 +17,5 @@ await node.value.close();
 
 assert(outcome.ok, outcome.ok ? '' : outcome.error.message);
 const report = String(outcome.value);
-for (const name of ['package.json', 'tsconfig.json', 'biome.json'])
-  assert.match(report, new RegExp(`\\| ${name} \\|`));
+for (const name of ['letter.txt', 'schema.sql', 'wire.py']) assert(report.includes(`| ${name} |`));
 console.log(report);

@@ -60,6 +60,7 @@ export { originOf, ProxyError } from './proxy-settings.ts';
 export { readGreeting } from './read-greeting.ts';
 export { responseText } from './response-text.ts';
 export { RingReader, RingWriter, ringMemory } from './ring.ts';
+export { runAttached } from './run-attached.ts';
 export { runProgram } from './run-program.ts';
 export { isProcessAlive } from './socket-folders.ts';
 export { realStreams, streamOver } from './streams.ts';

@@ -14,7 +14,7 @@ import struct
 import sys
 from pathlib import Path
 
-VECTORS = Path(__file__).resolve().parents[2] / "tests/fixtures/wire-vectors.json"
+VECTORS = Path(__file__).with_name("wire-vectors.json")
 HEAD = struct.Struct("<BBBBIddddIxxxx")
 MESSAGE = struct.Struct("<BBxxIIIIId")
 

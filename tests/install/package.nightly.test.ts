@@ -1,7 +1,7 @@
 /** The installed package on a supported Node, in a project that `create-skein` generated. */
 import fs from 'node:fs';
 import { join } from 'node:path';
-import { beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { root } from '../support/skein-command.ts';
 import { machineWithNode } from './machines.ts';
 
@@ -56,6 +56,29 @@ it('loads every entry point by import and by require, and its types compile', as
     'node',
   ];
   await run(['npx', 'tsc', ...strict, '--skipLibCheck', 'entries.ts']);
+});
+
+it('creates a project from the installed package alone, which does not depend on its origin', async () => {
+  const other = join(machine.home, 'other');
+  await run(['npx', 'skein', 'create', other]);
+  const { dependencies } = JSON.parse(fs.readFileSync(join(other, 'package.json'), 'utf8'));
+  expect(dependencies.skein).toMatch(/^file:vendor\/skein-[\d.]+\.tgz$/);
+  const { stdout } = await run(['npx', 'skein', 'run', 'workflows/welcome.ts'], { cwd: other });
+  expect(JSON.parse(stdout)).toEqual(['Hello, world!']);
+});
+
+describe('the shipped examples', () => {
+  const programs = fs.globSync('[0-9]*.ts', { cwd: join(root, 'examples') });
+
+  it.each(programs)('%s runs', (file) => run(['npx', 'skein', 'examples', 'run', file]));
+
+  it('run from a copy', async () => {
+    await run(['npx', 'skein', 'examples', 'copy']);
+    onTestFinished(() => fs.rmSync(join(machine.project, 'examples'), { recursive: true }));
+    await run(['node', 'examples/11-durable-actor.ts']);
+    await run(['npx', 'skein', 'run', 'examples/plans/hello.yaml']);
+    await run(['npx', 'skein', 'skills', 'test', 'examples/checkout/order.ts']);
+  });
 });
 
 describe('when a sandbox host cannot start', () => {

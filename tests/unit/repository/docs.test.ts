@@ -127,7 +127,7 @@ describe('documents', () => {
     const rules = Array.from(section.matchAll(/^\| (?!Rule )[A-Z`[].* \| (.*) \|$/gm));
     expect(rules.length).toBeGreaterThan(20);
     for (const [rule, evidence = ''] of rules) {
-      expect(evidence, rule).toMatch(/\(\.\.\/\.\.\/tests\/.*\.test\.ts\)/);
+      expect(evidence, rule).toMatch(/`tests\/.*\.test\.ts`/);
       for (const [flag] of evidence.matchAll(/--[\w-]+/g)) expect(known, rule).toContain(flag);
     }
   });

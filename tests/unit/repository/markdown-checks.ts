@@ -25,23 +25,27 @@ function anchorsOf(text: string): ReadonlySet<string> {
   return anchors;
 }
 
-/** `page` is the text's path in the repository. External links are not checked. */
-export function brokenLinks(text: string, page: string): readonly string[] {
+/** Returns the links of a text, except the external ones. */
+export function localLinks(text: string): readonly string[] {
   const prose = withoutBlocks(text).replaceAll(CODE_SPAN, '');
+  const links = prose.matchAll(/(?:\]\(|\b(?:src|href)=")([^)"\s]+)/g);
+  return Array.from(links, ([, link = '']) => link).filter((link) => !/^[a-z]+:/.test(link));
+}
+
+/** `page` is the text's path in the repository. */
+export function brokenLinks(text: string, page: string): readonly string[] {
   const own = anchorsOf(text);
-  return Array.from(prose.matchAll(/(?:\]\(|\b(?:src|href)=")([^)"\s]+)/g), ([, link = '']) => link)
-    .filter((link) => !/^[a-z]+:/.test(link))
-    .filter((link) => {
-      const [path = '', anchor] = link.split('#');
-      if (path === '') return !own.has(anchor ?? '');
-      const file = join(root, dirname(page), path);
-      if (!existsSync(file)) return true;
-      return (
-        anchor !== undefined &&
-        file.endsWith('.md') &&
-        !anchorsOf(readFileSync(file, 'utf8')).has(anchor)
-      );
-    });
+  return localLinks(text).filter((link) => {
+    const [path = '', anchor] = link.split('#');
+    if (path === '') return !own.has(anchor ?? '');
+    const file = join(root, dirname(page), path);
+    if (!existsSync(file)) return true;
+    return (
+      anchor !== undefined &&
+      file.endsWith('.md') &&
+      !anchorsOf(readFileSync(file, 'utf8')).has(anchor)
+    );
+  });
 }
 
 const TOP_FOLDERS = new Set(

@@ -34,7 +34,7 @@ import {
  * Implementations in other languages are tested against this file, so it must not change within a
  * wire version. UPDATE_VECTORS=1 regenerates it.
  */
-const FILE = new URL('../../fixtures/wire-vectors.json', import.meta.url);
+const FILE = new URL('../../../examples/python/wire-vectors.json', import.meta.url);
 
 class Ref {
   readonly text: string;
