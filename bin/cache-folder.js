@@ -9,9 +9,14 @@ import { dirname, join } from 'node:path';
  */
 export function cachePath(name) {
   if (process.env.XDG_CACHE_HOME) return join(process.env.XDG_CACHE_HOME, 'skein', name);
+  const home = homeFolder();
+  return home && join(home, '.cache/skein', name);
+}
+
+/** @returns {string | undefined} */
+export function homeFolder() {
   try {
-    const home = homedir();
-    return home ? join(home, '.cache/skein', name) : undefined;
+    return homedir() || undefined;
   } catch {
     return undefined;
   }

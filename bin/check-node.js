@@ -16,7 +16,10 @@ function refuse(code, message) {
   throw Object.assign(error, { code });
 }
 
-if (!/\/bin\/check-node\.js(\?|$)/.test(import.meta.url))
+// webpack keeps the URL of a module, but replaces the test for its loader.
+// @ts-expect-error: only webpack declares this name.
+const isWebpack = typeof __webpack_require__ === 'function';
+if (isWebpack || !/\/bin\/check-node\.js(\?|$)/.test(import.meta.url))
   refuse(
     'ERR_SKEIN_BUNDLED',
     'skein cannot be bundled, because it starts threads and processes from its own files. Mark it as external (esbuild: --external:skein); see docs/guides/install.md#bundlers.',

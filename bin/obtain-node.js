@@ -4,7 +4,7 @@ import { accessSync, constants, existsSync, mkdtempSync, renameSync, rmSync } fr
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { cachePath, ensureFolder } from './cache-folder.js';
+import { cachePath, ensureFolder, homeFolder } from './cache-folder.js';
 import { DOWNLOAD_RANGE, runsSandboxes, SANDBOX_VERSIONS } from './node-versions.js';
 
 const PLATFORM = `${process.platform}-${process.arch}`;
@@ -64,12 +64,12 @@ function installedNode() {
 }
 
 /**
- * @param {string} folder
+ * @param {string | undefined} folder
  * @returns {boolean}
  */
 function isWritableFolder(folder) {
   try {
-    if (!ensureFolder(folder)) return false;
+    if (folder === undefined || !ensureFolder(folder)) return false;
     accessSync(folder, constants.W_OK);
     return true;
   } catch {
@@ -91,7 +91,10 @@ function download(file) {
   const work = mkdtempSync(`${file}.download-`);
   try {
     const flags = ['--ignore-scripts', '--loglevel=error', '--json=false', ...RETRY_FLAGS];
-    const packed = run('npm', ['pack', wanted, '--pack-destination', work, ...flags]);
+    // npm fails without a writable home directory.
+    const ownHome = isWritableFolder(homeFolder()) ? {} : { HOME: work, npm_config_cache: work };
+    const env = { ...ownHome, ...process.env };
+    const packed = run('npm', ['pack', wanted, '--pack-destination', work, ...flags], env);
     const tarball = join(work, packed.split('\n').pop() ?? '');
     run('tar', ['-xzf', tarball, '-C', work, '--no-same-owner', 'package/bin/node']);
     const binary = join(work, 'package/bin/node');
@@ -108,10 +111,12 @@ function download(file) {
 /**
  * @param {string} program
  * @param {readonly string[]} args
+ * @param {NodeJS.ProcessEnv} [env]
  * @returns {string} its standard output
  */
-function run(program, args) {
+function run(program, args, env) {
   const { status, signal, stdout, stderr, error } = spawnSync(program, args, {
+    env,
     encoding: 'utf8',
     stdio: ['ignore', 'pipe', 'pipe'],
     timeout: DOWNLOAD_TIMEOUT_MS,

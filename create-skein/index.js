@@ -2,6 +2,8 @@
 // `npm create skein my-app` and `skein create my-app`: copies the template, installs its dependencies and runs its tests.
 import { spawnSync } from 'node:child_process';
 import {
+  accessSync,
+  constants,
   cpSync,
   existsSync,
   readdirSync,
@@ -10,6 +12,7 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
+import { homedir } from 'node:os';
 import { basename, join, relative, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
@@ -36,6 +39,8 @@ if (existsSync(folder) && readdirSync(folder).length > 0)
 
 const givenSpec = values.skein === undefined ? undefined : specOf(values.skein);
 
+const env = npmEnvironment();
+
 cpSync(fileURLToPath(new URL('./template', import.meta.url)), folder, { recursive: true });
 // npm omits files named .gitignore from packages.
 renameSync(join(folder, 'gitignore'), join(folder, '.gitignore'));
@@ -47,7 +52,7 @@ writeFileSync(file, `${JSON.stringify(project, null, 2)}\n`);
 
 console.log(`Created ${folder}. Installing its dependencies, which takes about a minute...`);
 run('npm', 'install', '--no-audit', '--no-fund');
-const tested = spawnSync('npm', ['test', '--silent'], { cwd: folder, stdio: 'inherit' });
+const tested = spawnSync('npm', ['test', '--silent'], { cwd: folder, env, stdio: 'inherit' });
 const way = relative('.', folder) || '.';
 console.log(`
 next:
@@ -82,9 +87,21 @@ function ownSpec() {
   return `file:${tarball}`;
 }
 
+/** npm fails without a writable home directory, which the user of a container may lack. */
+function npmEnvironment() {
+  try {
+    accessSync(homedir(), constants.W_OK);
+    return process.env;
+  } catch {
+    const home = join(folder, 'node_modules/.cache');
+    return { HOME: home, npm_config_cache: join(home, 'npm'), ...process.env };
+  }
+}
+
 function run(program, ...args) {
   const ran = spawnSync(program, args, {
     cwd: folder,
+    env,
     stdio: ['ignore', 'pipe', 'pipe'],
     encoding: 'utf8',
   });

@@ -67,6 +67,18 @@ it('creates a project from the installed package alone, which does not depend on
   expect(JSON.parse(stdout)).toEqual(['Hello, world!']);
 });
 
+it.each([
+  ['esm', 'bundle.mjs'],
+  ['cjs', 'bundle.cjs'],
+])('runs beside a bundle (%s), and refuses to run inside it', async (format, file) => {
+  write('app.mjs', "import { startNode } from 'skein'; console.log(typeof startNode);");
+  const flags = ['--bundle', '--platform=node', `--format=${format}`, `--outfile=${file}`];
+  await run(['npx', 'esbuild', 'app.mjs', ...flags]);
+  expect((await attempt(['node', file])).stderr).toContain("code: 'ERR_SKEIN_BUNDLED'");
+  await run(['npx', 'esbuild', 'app.mjs', ...flags, '--external:skein']);
+  expect((await run(['node', file])).stdout).toBe('function\n');
+});
+
 describe('the shipped examples', () => {
   const programs = fs.globSync('[0-9]*.ts', { cwd: join(root, 'examples') });
 

@@ -1,6 +1,9 @@
 /** Every way to install Skein ends in a working demo, on an old Node and on the newest of each supported major version. */
 
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { root } from '../support/skein-command.ts';
 import { artifacts, machineWithNode } from './machines.ts';
 
 const ROUTES = {
@@ -24,5 +27,20 @@ describe.each([20, 24, 26])('on Node %i', (major) => {
       expect(stderr.match(/Downloading node-/g) ?? []).toHaveLength(major === 20 ? 1 : 0);
       expect(doctor.stdout).toContain(major === 20 ? 'Node 26.' : `Node ${machine.node.version}`);
     });
+  });
+});
+
+describe('with pnpm', () => {
+  const { run, write } = machineWithNode(26);
+
+  it('runs the demo and an example after the recipe of the install guide', async () => {
+    const guide = readFileSync(join(root, 'docs/guides/install.md'), 'utf8');
+    const pnpm = (...args) => run(['npx', '--yes', 'pnpm', ...args]);
+    await run(['npm', 'init', '--yes']);
+    write('pnpm-workspace.yaml', /^allowBuilds:.*/m.exec(guide)[0]);
+    await pnpm('add', artifacts.tarball);
+    const demo = await pnpm('exec', 'skein', 'demo', '--once', '--json');
+    expect(JSON.parse(demo.stdout)).toMatchObject({ ok: true });
+    await pnpm('exec', 'skein', 'examples', 'run', '11');
   });
 });
