@@ -20,27 +20,24 @@ const ENDING = '.jsonl';
 
 /**
  * Appends to the log files in a folder. It never throws, because a full disk must not stop the
- * node.
+ * node. It keeps no file open, because a log has no end at which to close one.
  */
 export function logFiles(folder: string, clock: Clock): DestinationStream {
-  let file = { name: '', descriptor: -1, bytes: 0 };
-  const open = (name: string): void => {
-    if (file.descriptor >= 0) fs.closeSync(file.descriptor);
-    file = { name, descriptor: -1, bytes: 0 };
-    makeFolder(folder);
-    removeOldest(folder);
-    file.descriptor = fs.openSync(join(folder, name), 'a', OWNER_ONLY);
-  };
+  let file = { name: '', bytes: 0 };
   return {
     write: (line) => {
       try {
         const name = fileAt(clock.wallMs());
-        if (name !== file.name) open(name);
+        if (name !== file.name) {
+          file = { name, bytes: 0 };
+          makeFolder(folder);
+          removeOldest(folder);
+        }
         file.bytes += line.length;
         // One write per line keeps the lines of different threads apart:
         // https://man7.org/linux/man-pages/man2/open.2.html (O_APPEND)
-        if (file.descriptor >= 0 && file.bytes <= THREAD_BYTES_MAX)
-          fs.writeSync(file.descriptor, line);
+        if (file.bytes <= THREAD_BYTES_MAX)
+          fs.appendFileSync(join(folder, name), line, { mode: OWNER_ONLY });
       } catch {
         // The line still goes to stderr.
       }

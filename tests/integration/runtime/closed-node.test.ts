@@ -27,14 +27,21 @@ function temporaryFolder() {
   return folder;
 }
 
-it('refuses every call that needs the node, and writes nothing', async () => {
+const openFiles = () =>
+  fs.readdirSync('/proc/self/fd').flatMap((descriptor) => {
+    const link = `/proc/self/fd/${descriptor}`;
+    return fs.existsSync(link) ? fs.readlinkSync(link) : [];
+  });
+
+it('refuses every call that needs the node, writes nothing and keeps no file open', async () => {
   const folder = temporaryFolder();
-  const log = { level: 'silent', format: 'json' };
+  const log = { level: 'error', format: 'json' };
   const dataDir = join(folder, 'data');
   const node = valueIn(await startNode({ dataDir, threads: 1, warmHosts: 0, log }));
   valueIn(await node.virtual.register(counter));
   const hello = valueIn(await node.describe('hello'));
   const { runs, register } = node;
+  node.system.log.info('a line for the log file');
   await node.close();
   const files = () => fs.readdirSync(folder, { recursive: true });
   const before = files();
@@ -64,6 +71,7 @@ it('refuses every call that needs the node, and writes nothing', async () => {
   });
   expect(await node.status()).toMatchObject({ node: node.id, threads: [] });
   expect(files()).toEqual(before);
+  expect(openFiles().filter((file) => file.startsWith(folder))).toEqual([]);
 });
 
 /** A managed server would be restarted after the signal. */
