@@ -21,7 +21,15 @@ const SMALL_INTEGER = /^(?:0|-?[1-9]\d{0,14})$/;
 /** IP addresses, phone numbers and the like have the shape of grouped digits. */
 const IDENTIFIER = /^(?:\d{1,3}(?:\.\d{1,3}){3}|\d+(?:[ .]\d\d)+[ .]\d{3}|\d{3}(?:[ .]\d{3}){2,})$/;
 /** Amounts with a currency, a percent sign or accounting signs. */
-const DECORATED = /^[-(]?\p{Sc}\s?-?\d|^-?\d[\d.,\s]*[\p{Sc}%-]$|^\(\d[\d.,]*\)$/u;
+const DECORATED =
+  /^[-(]?\p{Sc}\s?-?\d|^-?\d[\d.,\s]*[\p{Sc}%-]$|^\(\d[\d.,]*\)$|^[A-Z]{3} -?[\d.,]+[.,]\d\d$|^-?[\d.,]+ [A-Z]{3}$/u;
+/** What people and databases write for a missing value. */
+const PLACEHOLDER = /^(?:[-–—?]+|#?n\/?a|null|none|nan|\\N)$/i;
+/** Excel saves a number of 12 or more digits like this, without the other digits. */
+const SHORTENED = /^\d(?:[.,]\d{1,5})?E\+(?:1[1-4])$/;
+const MONTH = /^(?:(?:19|20)\d\d\.(?:0[1-9]|1[0-2])|(?:[1-9]|1[0-2])\.(?:19|20)\d\d)$/;
+/** Most decimals have this form, which only one decimal mark can read. */
+const PLAIN_DECIMAL = /^-?(?:0|[1-9]\d{0,8})[.,](?:\d\d?|\d{4,6})$/;
 
 /** Returns undefined unless the text is a number that a double holds without losing a digit. */
 export function numberOf(text: string, mark: DecimalMark): number | undefined {
@@ -41,11 +49,14 @@ export function numberOf(text: string, mark: DecimalMark): number | undefined {
 
 export interface ColumnType {
   readonly convert: (cell: Cell) => Cell | null;
-  /** Why the column is text although it looks numeric. */
+  /** What was guessed or left as text, as the predicate of a sentence about the column. */
   readonly doubt?: string;
 }
 
-export const TEXT: ColumnType = { convert: String };
+/** Exports write `="007"` so that Excel keeps a cell as text. */
+export const textOf = (cell: Cell): string => String(cell).replace(/^="([^"]*)"$/, '$1');
+
+export const TEXT: ColumnType = { convert: textOf };
 const AS_STORED: ColumnType = { convert: (cell) => (cell === '' ? null : cell) };
 
 /** What the values of one column have shown so far. */
@@ -53,6 +64,11 @@ export class Column {
   filled = 0;
   numbers = 0;
   #booleans = 0;
+  #placeholders = 0;
+  #months = 0;
+  /** The text cells of a workbook that look like numbers. */
+  #storedAsText = 0;
+  #shortened: string | undefined;
   #firstOther: string | undefined;
   #decorated: string | undefined;
   /** A value that is a different number with each decimal mark, such as 1.250. */
@@ -70,18 +86,26 @@ export class Column {
     else if (delimiter !== undefined && this.#addNumber(cell.trim())) this.numbers++;
     else {
       this.#firstOther ??= cell;
+      if (delimiter === undefined && (numberOf(cell, '.') ?? numberOf(cell, ',')) !== undefined)
+        this.#storedAsText++;
+      if (cell.length < 5 && PLACEHOLDER.test(cell)) this.#placeholders++;
       if (this.filled === 1 && DECORATED.test(cell)) this.#decorated = cell;
     }
   }
 
   #addNumber(text: string): boolean {
     if (SMALL_INTEGER.test(text)) return true;
-    const point = numberOf(text, '.');
-    const comma = numberOf(text, ',');
-    if (point === undefined && comma === undefined) return false;
-    if (comma === undefined) this.marks.add('.');
-    else if (point === undefined) this.marks.add(',');
-    else if (point !== comma) this.#ambiguous ??= text;
+    if (PLAIN_DECIMAL.test(text)) this.marks.add(text.includes('.') ? '.' : ',');
+    else {
+      const point = numberOf(text, '.');
+      const comma = numberOf(text, ',');
+      if (point === undefined && comma === undefined) return false;
+      if (comma === undefined) this.marks.add('.');
+      else if (point === undefined) this.marks.add(',');
+      else if (point !== comma) this.#ambiguous ??= text;
+      if (SHORTENED.test(text)) this.#shortened ??= text;
+    }
+    if (this.#months === this.numbers && MONTH.test(text)) this.#months++;
     const fraction = /^\d+\.(\d+)$/.exec(text)?.[1];
     if (fraction) this.#fractionLengths.add(fraction.length);
     if (fraction?.endsWith('0') && /[1-9]/.test(fraction[0] ?? '')) this.#trailingZero ??= text;
@@ -90,12 +114,19 @@ export class Column {
 
   /** `fileMark` is the decimal mark on which the numeric columns of the file agree. */
   typeOf({ delimiter, decimal }: NumberRules, fileMark?: DecimalMark): ColumnType {
-    const text = (doubt: string): ColumnType => ({ ...TEXT, doubt });
+    const text = (reason: string): ColumnType => ({
+      ...TEXT,
+      doubt: `is left as text, because ${reason}`,
+    });
     if (this.filled === 0) return TEXT;
     if (this.#booleans === this.filled) return AS_STORED;
+    if (this.#storedAsText > 0 && this.#storedAsText + this.numbers === this.filled)
+      return text(`the workbook stores ${JSON.stringify(this.#firstOther)} as text`);
     if (this.numbers < this.filled) {
       const other = this.#decorated ?? this.#firstOther ?? '';
-      const isNumeric = this.#decorated !== undefined || this.numbers * 2 >= this.filled;
+      const isNumeric =
+        this.#decorated !== undefined ||
+        (this.numbers > 0 && this.numbers * 2 >= this.filled - this.#placeholders);
       return isNumeric && !/^\d*$/.test(other)
         ? text(`${JSON.stringify(other.slice(0, 40))} is not a plain number`)
         : TEXT;
@@ -105,7 +136,14 @@ export class Column {
     if (this.marks.size > 1) return text('it mixes decimal points and decimal commas');
     if (decimal && ownMark && decimal !== ownMark)
       return text(`its numbers do not have the decimal mark "${decimal}"`);
+    const advice = `for numbers, pass "decimal": "${ownMark ?? '.'}"`;
+    if (!decimal && this.#shortened)
+      return text(`${this.#shortened} may be an ID that a spreadsheet has rounded; ${advice}`);
+    if (!decimal && this.#months > 1 && this.#months === this.filled)
+      return text(`its values may be months; ${advice}`);
     let mark = decimal ?? ownMark ?? fileMark;
+    // Another column's points do not outweigh the semicolons, which suggest decimal commas.
+    if (!decimal && !ownMark && delimiter === ';' && mark === '.') mark = undefined;
     if (!decimal && this.#ambiguous?.includes('.')) {
       // Semicolons are the delimiter of locales in which a point separates thousands.
       if (delimiter === ';') mark = ownMark === ',' ? ',' : undefined;
@@ -117,7 +155,10 @@ export class Column {
         `${this.#ambiguous} may have a decimal mark or a thousands separator; pass "decimal": "." or ","`,
       );
     if (!decimal && mark === '.' && this.#trailingZero && this.#fractionLengths.size > 1)
-      return text(`${this.#trailingZero} may be a version; for numbers, pass "decimal": "."`);
-    return { convert: (cell) => numberOf(String(cell).trim(), mark ?? '.') ?? null };
+      return text(`${this.#trailingZero} may be a version; ${advice}`);
+    const convert = (cell: Cell) => numberOf(String(cell).trim(), mark ?? '.') ?? null;
+    if (decimal || delimiter !== ',' || ownMark !== ',') return { convert };
+    const doubt = 'is read with decimal commas; if its values are lists, pass "textColumns"';
+    return { convert, doubt };
   }
 }

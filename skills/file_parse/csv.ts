@@ -35,9 +35,19 @@ class RecordReader {
         return;
       }
       const raw = this.#text.slice(start, this.#at);
-      yield { cells, raw, line: this.#line, hasStrayQuote: this.#hasStrayQuote };
-      this.#line += raw.includes('"') ? raw.split(/\r*\n|\r/).length - 1 : 1;
+      const lines = raw.includes('"') ? raw.split(/\r*\n|\r/) : undefined;
+      const hasStrayQuote = this.#hasStrayQuote || this.#joinsRows(lines ?? [], cells.length);
+      yield { cells, raw, line: this.#line, hasStrayQuote };
+      this.#line += lines ? lines.length - 1 : 1;
     }
+  }
+
+  /** Two stray quotes form one valid cell, which then holds the rows between them. */
+  #joinsRows(lines: readonly string[], width: number): boolean {
+    const count = lines.length - (lines.at(-1) === '' ? 1 : 0);
+    const isRow = (line: string): boolean =>
+      line.split(this.#delimiter).length === width && !line.includes(`${this.#delimiter} `);
+    return count > 1 && width > 1 && lines.slice(0, count).every(isRow);
   }
 
   /** Returns undefined if the record may continue in the next chunk. */
@@ -95,7 +105,8 @@ class RecordReader {
   #skipSpaces(from: number): number {
     for (let at = from; ; at++) {
       const next = this.#text[at];
-      if (next === this.#delimiter || (next !== ' ' && next !== '\u00a0')) return at;
+      if (next === this.#delimiter || (next !== ' ' && next !== '\u00a0' && next !== '\ufeff'))
+        return at;
     }
   }
 

@@ -41,6 +41,7 @@ function placeholderText(attributes: Attributes): string {
 export function controlText(element: Tree.Element, attributes: Attributes): string | undefined {
   const { tagName, childNodes } = element;
   if (tagName === 'input') return inputText(attributes);
+  if (tagName === 'img' && !attributes.get('src')) return attributes.get('alt');
   if (tagName === 'optgroup') return attributes.get('label');
   if (childNodes.length > 0) return undefined;
   if (tagName === 'option') return attributes.get('label');

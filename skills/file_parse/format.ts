@@ -1,6 +1,6 @@
 /** Detects the format of a file. Magic bytes take precedence over the name and the media type. */
 import { unzipSync } from 'fflate';
-import { utf16Of } from './decode.ts';
+import { decodeChunks, utf16Of } from './decode.ts';
 
 export type Kind = 'pdf' | 'docx' | 'xlsx' | 'html' | 'csv' | 'md' | 'txt' | 'picture';
 
@@ -16,6 +16,8 @@ const TEXT_KINDS = new Map<string, Kind>([
   ['xhtml', 'html'],
   ['csv', 'csv'],
   ['tsv', 'csv'],
+  ['tab', 'csv'],
+  ['psv', 'csv'],
   ['md', 'md'],
   ['txt', 'txt'],
   ['text/html', 'html'],
@@ -37,6 +39,12 @@ function entriesOf(archive: Uint8Array): string[] {
     // The caller reports a damaged archive by its extension.
   }
   return names;
+}
+
+const HTML_START = /^\s*(<\?xml[^>]*>\s*)?<(!doctype html|html|head|body|meta|style|table)[\s>]/i;
+
+function startOf(bytes: Uint8Array): string {
+  return [...decodeChunks(bytes.subarray(0, 512), utf16Of(bytes) ?? 'utf-8')].join('');
 }
 
 export function kindOf(name: string, bytes?: Uint8Array, contentType = ''): Kind {
@@ -62,7 +70,19 @@ export function kindOf(name: string, bytes?: Uint8Array, contentType = ''): Kind
   const isText = !bytes?.includes(0) || utf16Of(bytes) !== undefined;
   const mediaType = contentType.replace(/;.*/s, '').trim().toLowerCase();
   const kind = TEXT_KINDS.get(extension) ?? TEXT_KINDS.get(mediaType);
+  // Web applications export HTML and tab-separated text under the extension of a spreadsheet.
+  if (bytes && isText && (kind === 'csv' || extension === 'xls' || extension === 'doc')) {
+    const start = startOf(bytes);
+    if (HTML_START.test(start)) return 'html';
+    if (kind === 'csv' && start.startsWith('{\\rtf'))
+      refuse('is rich text (RTF), not CSV. Save it as plain text');
+    if (extension === 'xls' && /^[^<]*\t/.test(start)) return 'csv';
+  }
   if (kind && isText) return kind;
+  if (kind && bytes && !startsWith('PK'))
+    refuse(
+      `is not text: it has a zero byte at offset ${bytes.indexOf(0)}. It may be damaged, so export it again`,
+    );
   if (/^(pdf|docx|xls[xm]|png|jpe?g|webp|gif|tiff?|bmp)$/.test(extension))
     refuse(`has the extension .${extension}, but its content is not in that format`);
   if (isText) return 'txt';
@@ -73,4 +93,17 @@ export function kindOf(name: string, bytes?: Uint8Array, contentType = ''): Kind
   return refuse(
     'has an unsupported format: expected an image, pdf, docx, xlsx, html, csv, md or plain text',
   );
+}
+
+/** Returns a note if a plain text is really in a format that was not decoded. */
+export function unreadStructure(text: string): string[] {
+  const start = text.slice(0, 16_384);
+  if (start.startsWith('{\\rtf'))
+    return ['text: this is the source of an RTF file; save it as docx or PDF'];
+  if (/^[\w-]+: /.test(start) && /^MIME-Version: 1/im.test(start))
+    return ['text: this is the source of a mail or web archive; save its content as HTML or PDF'];
+  const lines = start.split(/[\r\n]+/, 11).slice(0, -1);
+  const widths = new Set(lines.map((line) => line.trimStart().split('\t').length));
+  const isTable = lines.length > 1 && widths.size === 1 && !widths.has(1);
+  return isTable ? ['rows: the text looks like a table; for rows, pass "delimiter": "\\t"'] : [];
 }

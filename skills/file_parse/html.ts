@@ -44,8 +44,12 @@ function numberedItem(content: string, item: Markup): string {
   return `${prefix}${indented}${item.nextSibling ? '\n' : ''}`;
 }
 
+/** Turndown does not escape these, so text that shows a tag or an entity would become one. */
+const withoutTags = (text: string): string => text.replace(/<(?=[a-z/!?])|&(?=#?\w+;)/gi, '\\$&');
+
 function plainText(node: Markup): string {
-  if (node.nodeName === '#text') return node.textContent ?? '';
+  if (node.nodeName === '#text')
+    return withoutTags((node.textContent ?? '').replace(/\\(?=[!-/:-@[-`{-~])/g, '\\\\'));
   if (node.nodeName === 'IMG') return ` ${node.getAttribute('alt') ?? ''} `;
   const text = [...node.childNodes].map(plainText).join('');
   if (MARKS.test(node.nodeName)) return marked(text.replace(/\s+/g, ' '), node);
@@ -106,6 +110,8 @@ export function readHtml(html: string): { text: string; title?: string } {
   const { body, title } = visiblePage(html);
   numberLists(body);
   const writer = new TurndownService({ headingStyle: 'atx', codeBlockStyle: 'fenced' });
+  const escaped = writer.escape.bind(writer);
+  writer.escape = (text) => withoutTags(escaped(text));
   writer.addRule('table', {
     filter: (node) => node.nodeName === 'TABLE' && !isLayout(node),
     replacement: (_, table) => markdownTable(table),

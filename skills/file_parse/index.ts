@@ -1,6 +1,6 @@
 import { bytesOf } from './content.ts';
 import { decode, type Text } from './decode.ts';
-import { type Kind, kindOf } from './format.ts';
+import { type Kind, kindOf, unreadStructure } from './format.ts';
 import { hardToRead, readPdf } from './pdf.ts';
 import type { Row, TableOptions } from './table.ts';
 import { readCsv, readXlsx } from './tabular.ts';
@@ -39,7 +39,8 @@ export default async function parseFile(
 ): Promise<{ name: string; kind: Kind } & Content> {
   const { name, data = '', text, contentType } = input;
   const bytes = text === undefined ? bytesOf(name, data) : undefined;
-  const kind = kindOf(name, bytes, contentType);
+  const detected = kindOf(name, bytes, contentType);
+  const kind = detected === 'txt' && input.delimiter !== undefined ? 'csv' : detected;
   try {
     const { notes = [], ...content } = await read(kind, bytes ?? new Uint8Array(), input);
     return { name, kind, ...content, ...(notes.length > 0 ? { lacks: notes.join('\n') } : {}) };
@@ -76,6 +77,7 @@ async function read(
       : { chunks: () => [given], notes: [] };
   if (kind === 'csv') return readCsv(decoded, input);
   const text = [...decoded.chunks()].join('');
-  const content = kind === 'html' ? (await import('./html.ts')).readHtml(text) : { text };
-  return { ...content, notes: decoded.notes };
+  if (kind === 'html')
+    return { ...(await import('./html.ts')).readHtml(text), notes: decoded.notes };
+  return { text, notes: [...decoded.notes, ...(kind === 'txt' ? unreadStructure(text) : [])] };
 }

@@ -1,5 +1,5 @@
 /** Tells the header and the rows of a table from the titles and footers around them. */
-import type { Cell } from './columns.ts';
+import { type Cell, textOf } from './columns.ts';
 
 export interface TableRecord {
   readonly cells: readonly Cell[];
@@ -10,7 +10,8 @@ export interface TableRecord {
 }
 
 const filledOf = ({ cells }: TableRecord): number => cells.filter((cell) => cell !== '').length;
-const extentOf = ({ cells }: TableRecord): number => cells.findLastIndex((cell) => cell !== '') + 1;
+export const extentOf = ({ cells }: TableRecord): number =>
+  cells.findLastIndex((cell) => cell !== '') + 1;
 const firstOf = ({ cells }: TableRecord): string => String(cells.find((cell) => cell !== ''));
 
 /** Years are not counted, because they often name columns. */
@@ -31,12 +32,16 @@ export function headerIndexOf(records: readonly TableRecord[]): number {
     const isPreamble = (each: TableRecord): boolean => {
       const extent = extentOf(each);
       if (filledOf(each) === 1 && each.cells.length < record.cells.length) return true;
+      // A header may consist of dates, but it does not leave most of its columns unnamed.
+      if (filledOf(each) === 1 && filledOf(record) > 2) return true;
       if (!hasNames) return false;
       if (filledOf(each) === 1) return isMostly(({ cells }) => cells.length > 1);
       if (extentOf(record) > extent) return isMostly((row) => extentOf(row) > extent);
+      // A row with gaps above a full row of names groups those columns.
+      const isGroups = filledOf(each) < filledOf(record) && filledOf(record) === extentOf(record);
       const isApart = record.line > (above.at(-1)?.line ?? 0) + 1;
-      const isData = isLabel(each) || (isApart && each.cells.some(isFigure));
-      return isData && isMostly(({ cells }) => cells.some(isFigure));
+      const isAbove = isGroups || isLabel(each) || (isApart && each.cells.some(isFigure));
+      return isAbove && isMostly(({ cells }) => cells.some(isFigure));
     };
     const current = records[header] as TableRecord;
     if (!isPreamble(current) || !above.slice(header).every(isPreamble)) continue;
@@ -48,10 +53,23 @@ export function headerIndexOf(records: readonly TableRecord[]): number {
 }
 
 const TOTAL = /^((grand |sub)?totals?|sum|summe|gesamt|totale|totaal|итого|合计|合計)\s*:?$/i;
+/** A word in a longer label of a total, such as `Total amount` or `Gesamtergebnis`. */
+const TOTAL_WORD =
+  /(?<!\p{L})((sub-?)?tota(l[es]?|al|ux)|sum(ma|me)?|(zwischen|end)summe|gesamt\p{L}*|insgesamt|suma|razem|celkem|yhteensä|toplam|итого?|всего)(?!\p{L})|[合総总小][計计]/iu;
+const STATISTIC = /^(average|avg|mean|median|count|minimum|maximum)\s*:?$/i;
 const REMARK =
-  /^(#|\(?\d+ (rows?|records?)\b|(source|notes?|total)\s*:|(generated|exported|printed|end of) )/i;
+  /^(#(\s|$)|\(?\d+ (rows?|records?)\b|(source|notes?|total)\s*:|(generated|exported|printed|end of) )/i;
 
 export const hasTotalLabel = (record: TableRecord): boolean => TOTAL.test(firstOf(record));
+
+export const mentionsTotal = (record: TableRecord): boolean => TOTAL_WORD.test(firstOf(record));
+
+export const hasStatisticLabel = (record: TableRecord): boolean => STATISTIC.test(firstOf(record));
+
+/** Recognises the line that database clients and Markdown draw under a header. */
+export const isRule = ({ cells }: TableRecord): boolean =>
+  cells.every((cell) => /^:?[-=+]*:?$/.test(String(cell))) &&
+  cells.some((cell) => /--|==/.test(String(cell)));
 
 /** A label such as `Total` may also be a name, unlike `Total:` or `Grand total`. */
 export const hasAmbiguousLabel = (record: TableRecord): boolean =>
@@ -72,13 +90,16 @@ export function isFooter(
   if (others.length > 0) return REMARK.test(first) && table.isApart;
   return (
     REMARK.test(first) ||
+    (record.cells.length === 1 && first.startsWith('#')) ||
     (!isFigure(first) && (table.isApart || table.isNumeric) && /\s/.test(first))
   );
 }
 
 /** Makes the column names unique and safe to use as object keys. */
 export function namesOf(header: readonly Cell[], width: number): string[] {
-  const written = Array.from({ length: width }, (_, at) => String(header[at] ?? '').trim());
+  const written = Array.from({ length: width }, (_, at) =>
+    textOf(header[at] ?? '').replace(/^[\s\u200b]+|(?<![\s\u200b])[\s\u200b]+$/g, ''),
+  );
   const reserved = new Set(written);
   const names = new Set<string>();
   const seen = new Map<string, number>();

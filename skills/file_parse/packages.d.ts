@@ -63,6 +63,7 @@ declare module 'turndown/lib/turndown.browser.es.js' {
         replacement: (content: string, node: Markup) => string;
       },
     ): this;
+    escape(text: string): string;
     turndown(node: Markup): string;
   }
 }

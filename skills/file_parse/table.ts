@@ -4,10 +4,15 @@
  */
 import { type Cell, Column, type DecimalMark, type NumberRules, TEXT } from './columns.ts';
 import {
+  extentOf,
   hasAmbiguousLabel,
+  hasStatisticLabel,
+  hasTotalLabel,
   headerIndexOf,
   isFigure,
   isFooter,
+  isRule,
+  mentionsTotal,
   namesOf,
   type TableRecord,
 } from './layout.ts';
@@ -82,6 +87,8 @@ class TableBuilder {
   /** The bytes that the keys add to a row of each length. */
   #keyBytes = [0];
   #header: readonly Cell[] | undefined;
+  /** The number of columns up to the last one that the header names. */
+  #width = 0;
   #pending: Entry[] = [];
   #blank = '';
   #rows = 0;
@@ -125,6 +132,13 @@ class TableBuilder {
     if (offset === 0) this.#texts.push(...taken.map(({ raw }) => raw));
     const header = taken.pop();
     this.#header = header?.cells ?? [];
+    this.#width = header ? extentOf(header) : 0;
+    const [below] = this.#pending;
+    if (header && below && isRule(below)) {
+      this.#pending.shift();
+      if (offset === 0) this.#texts.push(below.raw);
+      this.#note('rule', `skipped the rule under the header, in line ${below.line}`);
+    }
     if (taken.length > 0)
       this.#note(
         'title',
@@ -152,7 +166,9 @@ class TableBuilder {
         this.#texts.push(raw);
       return;
     }
+    this.#checkRow(record);
     this.#totals.add(record);
+    const width = Math.max(cells.length, this.#width);
     for (let at = 0; at < cells.length; at++) {
       const cell = cells[at] as Cell;
       this.#columns[at] ??= new Column();
@@ -161,16 +177,38 @@ class TableBuilder {
         this.#note('long', `line ${line} has more cells than the header; see "column ${at + 1}"`);
     }
     if (this.#rows++ < offset || this.#isFull) return;
-    for (let at = this.#keyBytes.length - 1; at < cells.length; at++)
+    for (let at = this.#keyBytes.length - 1; at < width; at++)
       this.#keyBytes.push(
         (this.#keyBytes[at] ?? 0) + jsonBytesOf(String(header[at] || 'column 00')) + 12,
       );
-    this.#bytes += jsonBytesOf(raw) + (this.#keyBytes[cells.length] ?? 0);
+    this.#bytes += jsonBytesOf(raw) + (this.#keyBytes[width] ?? 0);
     const count = this.#piece.length;
     this.#isFull = count >= limit || (count > 0 && this.#bytes > this.#rules.pieceBytes);
     if (this.#isFull) return;
     this.#piece.push(record);
     this.#texts.push(raw);
+  }
+
+  /** Names a row that is kept although it may be wrong. */
+  #checkRow(record: Entry): void {
+    const { cells, line } = record;
+    if (cells.length < this.#width && !this.#notes.has('short'))
+      this.#note('short', `line ${line} has fewer cells than the header; the rest are empty`);
+    if (hasTotalLabel(record)) this.#noteTotal(record);
+  }
+
+  #noteTotal(record: Entry): void {
+    if (this.#options.keepFooter || this.#width < 2 || !/\d/.test(record.raw)) return;
+    this.#note('total', `kept ${quoted([record])} as a row; if it is a total, remove it`);
+  }
+
+  /** Recognises a total by its figures, if its label is unusual or missing. */
+  #isProvenTotal(record: Entry): boolean {
+    if (this.#width < 2) return false;
+    if (mentionsTotal(record)) return this.#totals.confirmOne(record);
+    const lacksLabel = record.cells[0] === '' && this.#columns[0]?.filled === this.#rows;
+    const hasText = record.cells.some((cell) => /\p{L}/u.test(String(cell)));
+    return lacksLabel && !hasText && this.#totals.confirmAll(record, 2);
   }
 
   /** Adds the last rows, and returns the footer that follows them. */
@@ -182,8 +220,11 @@ class TableBuilder {
       const isNumeric = first !== undefined && first.numbers > 0 && first.numbers === first.filled;
       const table = { width, isApart: record.isApart, isNumeric };
       const rest = pending.slice(at);
-      const isEnd = rest.every((each) =>
-        isFooter(each, { ...table, isApart: table.isApart || each.isApart }),
+      const isProven = this.#isProvenTotal(record);
+      const isEnd = rest.every(
+        (each) =>
+          isFooter(each, { ...table, isApart: table.isApart || each.isApart }) ||
+          (isProven && (each === record || hasStatisticLabel(each))),
       );
       if (this.#rows > 0 && isEnd && !this.#options.keepFooter) {
         const mayBeRow = !record.isApart && hasAmbiguousLabel(record);
@@ -193,6 +234,10 @@ class TableBuilder {
           `kept ${quoted([record])} as a row, because it is not the sum of the rows above; if it is a total, remove it`,
         );
       }
+      // Two rows add up to a third by chance too often.
+      const isSum = this.#totals.confirmAll(record, record.isApart ? 2 : 3);
+      const mayBeTotal = isSum || mentionsTotal(record) || hasStatisticLabel(record);
+      if (isProven || (mayBeTotal && rest.length === 1)) this.#noteTotal(record);
       this.#addRow(record);
     }
     return [];
@@ -218,22 +263,21 @@ class TableBuilder {
     const numeric = this.#columns.filter(({ numbers, filled }) => numbers === filled);
     const marks = new Set(numeric.flatMap((column) => [...column.marks]));
     const fileMark = marks.size === 1 ? [...marks][0] : undefined;
-    const types = this.#columns.map((column, at) => {
+    const types = names.map((_, at) => {
+      const column = this.#columns[at] ?? new Column();
       if (column.filled === 0 && (header[at] ?? '') === '') return undefined;
       return textColumns.includes(names[at] ?? '') ? TEXT : column.typeOf(this.#rules, fileMark);
     });
     const doubts = types.flatMap((type, at) =>
-      type?.doubt
-        ? `numbers: the column "${names[at]}" is left as text, because ${type.doubt}`
-        : [],
+      type?.doubt ? `numbers: the column "${names[at]}" ${type.doubt}` : [],
     );
     if (doubts.length > DOUBTS_MAX)
-      doubts.push(`numbers: ${doubts.splice(DOUBTS_MAX).length} more columns are left as text`);
+      doubts.push(`numbers: ${doubts.splice(DOUBTS_MAX).length} more columns have such a doubt`);
     const rows = this.#piece.map(({ cells }) => {
       const row: Row = {};
-      for (const [at, cell] of cells.entries()) {
+      for (let at = 0; at < Math.max(cells.length, this.#width); at++) {
         const type = types[at];
-        if (type) row[names[at] as string] = type.convert(cell);
+        if (type) row[names[at] as string] = type.convert(cells[at] ?? '');
       }
       return row;
     });

@@ -1,7 +1,9 @@
 /** Reads CSV files and workbooks as tables. */
 import { csvRecords, delimiterOf, SEP_LINE } from './csv.ts';
 import type { Text } from './decode.ts';
+import type { TableRecord } from './layout.ts';
 import { jsonBytesOf, type Table, type TableOptions, tableOf } from './table.ts';
+import type { Finding } from './xlsx.ts';
 
 const MIB = 1024 * 1024;
 /** The output limit of the skill is 16 MiB. The rest is left for names and notes. */
@@ -10,6 +12,38 @@ const OUTPUT_BYTES = 15.75 * MIB;
 const PIECE_BYTES = 4 * MIB;
 const DOS_END_OF_FILE = '\x1a';
 const UNQUOTED_PUNCTUATION = /^[^"\r\n]*[,;|] /m;
+/** Windows PowerShell writes the type of its objects above the header. */
+const TYPE_LINE = /^"?#TYPE [\w.]+\S*\s*$/;
+/** Database clients and Markdown put such a line around a table. */
+const BORDER = /^(\+[-+]+\+|```\w*)\s*$/;
+/** These separate the cells of a file in which no delimiter was detected. */
+const SEPARATORS = [/,/, /;/, /\t/, /\|/, /\^/, /~/, /:/, / {2,}/, /\p{Cc}/u];
+
+const isDirective = ({ line, raw }: TableRecord): boolean =>
+  raw === DOS_END_OF_FILE ||
+  BORDER.test(raw) ||
+  (line === 1 && (SEP_LINE.test(raw) || TYPE_LINE.test(raw)));
+
+/** Returns whether the name and the values of a single column all split in the same way. */
+function hasUnsplitCells({ rows, text }: Table): boolean {
+  const [name, ...others] = Object.keys(rows[0] ?? {});
+  if (name === undefined || others.length > 0) return false;
+  const values = text
+    .slice(-4_096)
+    .trim()
+    .split(/[\r\n]+/)
+    .slice(1)
+    .slice(-rows.length);
+  const splits = (separator: RegExp, least: number): boolean => {
+    const count = name.split(separator).length;
+    return (
+      count >= least &&
+      values.length > 0 &&
+      values.every((value) => value.split(separator).length === count)
+    );
+  };
+  return SEPARATORS.some((separator) => splits(separator, 2)) || splits(/ /, 3);
+}
 
 /** Returns the whole text, unless it leaves no space for rows. */
 function wholeText({ chunks }: Text): { text: string; bytes: number } | undefined {
@@ -34,14 +68,26 @@ export function readCsv(
     {
       delimiter,
       pieceBytes: whole ? OUTPUT_BYTES - whole.bytes : PIECE_BYTES,
-      isDirective: ({ line, raw }) => raw === DOS_END_OF_FILE || (line === 1 && SEP_LINE.test(raw)),
+      isDirective,
     },
     options,
   );
-  if (delimiter === '' && UNQUOTED_PUNCTUATION.test(table.text))
+  const isUnsplit = options.delimiter === undefined && hasUnsplitCells(table);
+  if (isUnsplit || (delimiter === '' && UNQUOTED_PUNCTUATION.test(table.text)))
     table.notes.push('rows: the file is read as one column; to split it, pass "delimiter"');
   return { ...table, text: whole?.text ?? table.text, notes: [...text.notes, ...table.notes] };
 }
+
+const FINDINGS: Readonly<Record<Finding, (place: string) => string>> = {
+  uncomputed: (place) =>
+    `values: formulas have no stored result, first in ${place}; open and save the file in a spreadsheet program`,
+  placeholder: (place) =>
+    `values: the formulas were not computed, so a result of 0 may be a placeholder, first in ${place}; recalculate and save the file in a spreadsheet program`,
+  error: (place) => `values: cells hold an error instead of a value, first in ${place}`,
+  hidden: (place) => `rows: hidden rows and columns are included, first in ${place}`,
+  merged: (place) =>
+    `values: a number that is merged across rows is only in the first of them, first in ${place}`,
+};
 
 /** Reads the named sheet, or else the first visible sheet that is not empty. */
 export async function readXlsx(
@@ -59,14 +105,7 @@ export async function readXlsx(
     if (table.text.trim() === '' && !table.totalRows && sheet !== candidates.at(-1)) continue;
     if (options.sheet === undefined && sheets.length > 1)
       table.notes.push(`sheets: only "${sheet.name}" was read; for another, pass "sheet"`);
-    if (workbook.uncomputed)
-      table.notes.push(
-        `values: formulas have no stored result, first in ${workbook.uncomputed}; open and save the file in a spreadsheet program`,
-      );
-    if (workbook.placeholder)
-      table.notes.push(
-        `values: the formulas were not computed, so a result of 0 may be a placeholder, first in ${workbook.placeholder}; recalculate and save the file in a spreadsheet program`,
-      );
+    for (const [kind, place] of workbook.findings) table.notes.push(FINDINGS[kind](place));
     return { ...table, sheet: sheet.name, sheets };
   }
   const wanted = options.sheet === undefined ? 'visible sheet' : `sheet "${options.sheet}"`;

@@ -46,6 +46,11 @@ class Sum {
     this.#unit = Math.min(this.#unit, unit);
   }
 
+  /** Returns whether the amount is the sum of at least `rows` values, to its last digit. */
+  equals({ value, unit }: Amount, rows: number): boolean {
+    return this.#count >= rows && value !== 0 && Math.abs(this.#all - value) < unit / 2;
+  }
+
   /** Returns undefined for zeros, which prove nothing. */
   matches({ value, unit }: Amount): boolean | undefined {
     if (value === 0 && this.#all === 0) return undefined;
@@ -79,13 +84,36 @@ export class Totals {
    * Returns whether the record has figures to compare, and none is the sum of its column. One match
    * is enough for a total, because other columns may hold averages.
    */
-  contradict({ cells }: TableRecord): boolean {
-    const matches = MARKS.flatMap((mark) =>
+  contradict(record: TableRecord): boolean {
+    const matches = this.#compare(record, (sum, amount) => sum.matches(amount)).flat();
+    return matches.includes(false) && !matches.includes(true);
+  }
+
+  /** Returns whether a figure of the record is the exact sum of two or more values. */
+  confirmOne(record: TableRecord): boolean {
+    return this.#compare(record, (sum, amount) => sum.equals(amount, 2))
+      .flat()
+      .includes(true);
+  }
+
+  /** Returns whether every figure of the record is the exact sum of at least `rows` values. */
+  confirmAll(record: TableRecord, rows: number): boolean {
+    return this.#compare(record, (sum, amount) => sum.equals(amount, rows)).some(
+      (matches) => matches.includes(true) && !matches.includes(false),
+    );
+  }
+
+  /** Returns the result of each cell, once for each decimal mark. */
+  #compare(
+    { cells }: TableRecord,
+    test: (sum: Sum, amount: Amount) => boolean | undefined,
+  ): (boolean | undefined)[][] {
+    return MARKS.map((mark) =>
       cells.map((cell, at) => {
         const amount = amountOf(cell, mark);
-        return amount && this.#sums[mark][at]?.matches(amount);
+        const sum = this.#sums[mark][at];
+        return amount && sum && test(sum, amount);
       }),
     );
-    return matches.includes(false) && !matches.includes(true);
   }
 }

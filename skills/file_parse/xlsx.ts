@@ -4,11 +4,12 @@ import { Parser } from 'saxen';
 import type { Cell } from './columns.ts';
 import { decodeChunks, utf16Of } from './decode.ts';
 import type { TableRecord } from './layout.ts';
+import { MergedCells, type MergedRange } from './merged-cells.ts';
+import { builtInFormat, converterOf } from './number-formats.ts';
 import { COLUMNS_MAX } from './table.ts';
 
 /** The size of one part of a workbook after decompression. */
 const PART_BYTES_MAX = 256 * 1024 * 1024;
-const DAY_MS = 86_400_000;
 
 type Attributes = Readonly<Record<string, string | undefined>>;
 interface Visitor {
@@ -31,8 +32,8 @@ const unescaped = (text: string): string =>
     .replace(/_x([\da-f]{4})_/gi, (_, code) => String.fromCharCode(Number.parseInt(code, 16)))
     .toWellFormed();
 
-/** Parses one part, and yields after each chunk. A missing part has no elements. */
-function* visit(archive: Uint8Array, path: string, { open, close }: Visitor): Generator<void> {
+/** Returns the text of one part in chunks, or none if the part is missing. */
+function partOf(archive: Uint8Array, path: string): () => Iterable<string> {
   let isFound = false;
   const [bytes] = Object.values(
     unzipSync(archive, {
@@ -48,7 +49,11 @@ function* visit(archive: Uint8Array, path: string, { open, close }: Visitor): Ge
       },
     }),
   );
-  if (!bytes) return;
+  return () => (bytes ? decodeChunks(bytes, utf16Of(bytes) ?? 'utf-8') : []);
+}
+
+/** Parses one part, and yields after each chunk. A missing part has no elements. */
+function* visit(chunks: Iterable<string>, path: string, { open, close }: Visitor): Generator<void> {
   let text = '';
   const parser = new Parser();
   parser.on('openTag', (name, attributes) => {
@@ -72,15 +77,17 @@ function* visit(archive: Uint8Array, path: string, { open, close }: Visitor): Ge
   parser.on('error', ({ message }) => {
     throw new Error(`${path} is damaged: ${message}`);
   });
-  for (const chunk of decodeChunks(bytes, utf16Of(bytes) ?? 'utf-8')) {
+  let isEmpty = true;
+  for (const chunk of chunks) {
+    isEmpty = false;
     parser.write(chunk);
     yield;
   }
-  parser.end();
+  if (!isEmpty) parser.end();
 }
 
 function read(archive: Uint8Array, path: string, visitor: Visitor): void {
-  for (const _ of visit(archive, path, visitor));
+  for (const _ of visit(partOf(archive, path)(), path, visitor));
 }
 
 /** Collects the runs of a rich text, without its phonetic guides. */
@@ -104,33 +111,6 @@ class RichText {
   }
 }
 
-/** Returns a code of the same kind as a built-in number format. */
-function builtInFormat(id: number): string {
-  if (id === 46) return '[h]';
-  if ((id >= 18 && id <= 21) || id === 32 || id === 33 || id === 45 || id === 47) return 'h';
-  return (id >= 14 && id <= 22) || (id >= 27 && id <= 36) || (id >= 50 && id <= 58) ? 'd' : '';
-}
-
-/** Returns the converter for the numbers of one format. Dates and times become ISO 8601 text. */
-function converterOf(format: string, is1904: boolean): (value: number) => Cell {
-  const code = format.replace(/"[^"]*"|[\\_*].|\[(?![hms]+\])[^\]]*\]|general/gi, '');
-  if (/^00+$/.test(code))
-    return (value) =>
-      Number.isInteger(value) && value >= 0 ? String(value).padStart(code.length, '0') : value;
-  if (!/[ymdhs]/i.test(code)) return (value) => (Math.abs(value) >= 1e15 ? String(value) : value);
-  const hasDate = /[yd]/i.test(code) || !/[hs]/i.test(code);
-  return (value) => {
-    if (value < 0 || value >= 2_958_466) return value;
-    const ms = Math.round(value * DAY_MS);
-    // The 1900 system counts a 29 February 1900, which did not exist.
-    const epoch = is1904 ? Date.UTC(1904, 0, 1) : Date.UTC(1899, 11, value < 61 ? 31 : 30);
-    const moment = new Date(epoch + ms).toISOString().replace(/(\.000)?Z$/, '');
-    if (code.includes('[')) return `${Math.floor(ms / 3_600_000)}${moment.slice(13)}`;
-    if (!hasDate && value < 1) return moment.slice(11);
-    return ms % DAY_MS === 0 && !/h/i.test(code) ? moment.slice(0, 10) : moment;
-  };
-}
-
 const csvCell = (cell: Cell): string =>
   /[",\r\n]/.test(String(cell)) ? `"${String(cell).replaceAll('"', '""')}"` : String(cell);
 
@@ -142,6 +122,36 @@ function columnOf(reference: string): number {
   throw new RangeError(`the cell reference ${reference} is not in the columns A to XFD`);
 }
 
+const MERGED = /<(?:\w+:)?mergeCell\s+ref=["'](([A-Z]{1,3})(\d+):[A-Z]{1,3}(\d+))["']/g;
+
+/** A sheet lists its merged ranges after its rows. A search is much faster than parsing it twice. */
+function mergedRanges(chunks: Iterable<string>): MergedRange[] {
+  const ranges: MergedRange[] = [];
+  let rest = '';
+  for (const chunk of chunks) {
+    const text = rest + chunk;
+    const end = text.lastIndexOf('>') + 1;
+    rest = text.slice(end).slice(-100);
+    if (!text.includes('mergeCell')) continue;
+    for (const [, reference = '', column = '', first, last] of text.slice(0, end).matchAll(MERGED))
+      ranges.push({
+        reference,
+        column: columnOf(column),
+        firstRow: Number(first),
+        lastRow: Number(last),
+      });
+  }
+  return ranges;
+}
+
+const isTrue = (value?: string): boolean => value === '1' || value === 'true';
+
+/**
+ * What the rows of a sheet do not show. A `placeholder` is the 0 that libraries store instead of
+ * computing a formula, and `merged` is a number that spans several rows.
+ */
+export type Finding = 'uncomputed' | 'placeholder' | 'error' | 'hidden' | 'merged';
+
 export interface Sheet {
   readonly name: string;
   readonly path: string;
@@ -150,10 +160,8 @@ export interface Sheet {
 
 export class Workbook {
   readonly sheets: Sheet[] = [];
-  /** The first formula that the file stores without its result. */
-  uncomputed: string | undefined;
-  /** The first formula whose result may be the 0 that libraries store instead of computing it. */
-  placeholder: string | undefined;
+  /** The first place of each finding. */
+  readonly findings = new Map<Finding, string>();
   /** The workbook asks for all formulas to be computed when it is opened. */
   #isStale = false;
   readonly #archive: Uint8Array;
@@ -174,8 +182,8 @@ export class Workbook {
     read(archive, 'xl/workbook.xml', {
       open: (tag, attributes) => {
         const { name = '', id, state = 'visible', date1904, fullCalcOnLoad } = attributes();
-        if (fullCalcOnLoad === '1' || fullCalcOnLoad === 'true') this.#isStale = true;
-        if (date1904 === '1' || date1904 === 'true') is1904 = true;
+        if (isTrue(fullCalcOnLoad)) this.#isStale = true;
+        if (isTrue(date1904)) is1904 = true;
         if (tag === 'sheet')
           this.sheets.push({ name, path: paths.get(id) ?? '', isHidden: state !== 'visible' });
       },
@@ -211,7 +219,7 @@ export class Workbook {
 
   #cellOf({ t: type = 'n', s: style = '0' }: Attributes, value: string): Cell {
     if (value === '') return '';
-    if (type === 'b') return value === '1' || value === 'true';
+    if (type === 'b') return isTrue(value);
     if (type === 's') {
       const text = this.#strings[Number(value)];
       if (text === undefined) throw new Error(`the shared string ${value} is missing`);
@@ -222,7 +230,14 @@ export class Workbook {
     return (this.#converters[Number(style)] ?? converterOf('', false))(Number(value) || 0);
   }
 
+  #find(finding: Finding, place: string | undefined): void {
+    if (place !== undefined && !this.findings.has(finding)) this.findings.set(finding, place);
+  }
+
   *records({ name: sheet, path }: Sheet): Generator<TableRecord> {
+    const part = partOf(this.#archive, path);
+    const merged = new MergedCells(mergedRanges(part()));
+    const hiddenColumns: (readonly [first: number, last: number])[] = [];
     const ready: TableRecord[] = [];
     const rich = new RichText();
     let cells: Cell[] = [];
@@ -230,12 +245,21 @@ export class Workbook {
     let value = '';
     let hasFormula = false;
     let isSheet = false;
+    let isHidden = false;
     let line = 0;
     let width = 0;
     const open: Visitor['open'] = (name, attributes) => {
       isSheet = true;
       rich.open(name);
-      if (name === 'row') line = Number(attributes().r ?? line + 1);
+      if (name === 'row') {
+        const { r, hidden } = attributes();
+        line = Number(r ?? line + 1);
+        isHidden = isTrue(hidden);
+      }
+      if (name === 'col') {
+        const { min, max, hidden } = attributes();
+        if (isTrue(hidden)) hiddenColumns.push([Number(min), Number(max)]);
+      }
       if (name === 'f') hasFormula = true;
       if (name !== 'c') return;
       cell = attributes();
@@ -246,22 +270,26 @@ export class Workbook {
       rich.close(name, text);
       if (name === 'v') value = text;
       if (name === 'c') {
-        if (hasFormula && value === '' && cell.t !== 'str')
-          this.uncomputed ??= cell.r ?? `row ${line}`;
-        if (hasFormula && value === '0' && this.#isStale)
-          this.placeholder ??= cell.r ?? `row ${line}`;
+        const place = cell.r ?? `row ${line}`;
+        if (hasFormula && value === '' && cell.t !== 'str') this.#find('uncomputed', place);
+        if (hasFormula && value === '0' && this.#isStale) this.#find('placeholder', place);
+        if (cell.t === 'e') this.#find('error', place);
         const column = cell.r === undefined ? cells.length : columnOf(cell.r);
         const content = rich.take() || this.#cellOf(cell, value);
         cells[column] = typeof content === 'string' ? content.trim() : content;
+        const covers = ([first, last]: readonly [number, number]): boolean =>
+          column + 1 >= first && column < last;
+        if (content !== '' && (isHidden || hiddenColumns.some(covers))) this.#find('hidden', place);
       }
       if (name !== 'row') return;
+      if (cells.some((each) => each !== '')) this.#find('merged', merged.fill(cells, line));
       const extent = cells.findLastIndex((each) => each !== undefined && each !== '') + 1;
       width = Math.max(width, extent);
       const dense = Array.from({ length: extent && width }, (_, at) => cells[at] ?? '');
       ready.push({ cells: dense, line, raw: `${dense.map(csvCell).join(',')}\n` });
       cells = [];
     };
-    for (const _ of visit(this.#archive, path, { open, close })) yield* ready.splice(0);
+    for (const _ of visit(part(), path, { open, close })) yield* ready.splice(0);
     if (!isSheet) throw new Error(`the sheet "${sheet}" is missing from the archive`);
   }
 }

@@ -48,6 +48,8 @@ export const docxOf = (body: string, before = '', more: Readonly<Record<string, 
   });
 
 interface WorkbookParts {
+  /** The merged ranges of every sheet, such as `A1:A2`. */
+  readonly merged?: readonly string[];
   /** The content of each shared string. */
   readonly strings?: readonly string[];
   /** The number format of each cell style: a built-in ID or a format code. */
@@ -75,9 +77,10 @@ export function xlsxOf(
   const styles = formats.map(
     (format, at) => `<xf numFmtId="${typeof format === 'string' ? 164 + at : format}"/>`,
   );
+  const ranges = (parts.merged ?? []).map((range) => `<mergeCell ref="${range}"/>`);
   const worksheets = Object.values(sheets).map((rows, at) => [
     `xl/worksheets/${at}.xml`,
-    `<worksheet><sheetData>${rows}</sheetData></worksheet>`,
+    `<worksheet><sheetData>${rows}</sheetData>${ranges.join('')}</worksheet>`,
   ]);
   return zipOf({
     'xl/workbook.xml': `<workbook><workbookPr date1904="${is1904}"/><sheets>${listed.join('')}</sheets><calcPr fullCalcOnLoad="${Number(fullCalcOnLoad)}"/></workbook>`,

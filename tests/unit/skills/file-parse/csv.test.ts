@@ -19,6 +19,11 @@ describe('the layout of a CSV file', () => {
     ['trailing delimiters', 'item,n,\ntea,1,\npot,2,\n'],
     ['an empty first column', ',item,n\n,tea,1\n,pot,2\n'],
     ['a DOS end-of-file mark', 'item,n\r\ntea,1\r\npot,2\r\n\x1a'],
+    ['the type line of PowerShell', '#TYPE Selected.Item\r\n"item","n"\r\n"tea","1"\r\n"pot","2"'],
+    ['two byte order marks', '\ufeff\ufeff"item",n\ntea,1\npot,2\n'],
+    ['a zero-width space in the header', 'item\u200b,n\ntea,1\npot,2\n'],
+    ['a Markdown fence', '```csv\nitem,n\ntea,1\npot,2\n```\n'],
+    ['borders', '+-----+---+\n| item | n |\n+-----+---+\n| tea | 1 |\n| pot | 2 |\n+-----+---+\n'],
   ])('a file with %s gives the rows of a clean one, without a note', async (_, text) => {
     const { rows, lacks } = await csv(text);
     expect({ rows, lacks }).toEqual({ rows: [TEA, POT] });
@@ -31,6 +36,12 @@ describe('the layout of a CSV file', () => {
     ['labelled values', 'Account:,12\nFrom:,May\n\nitem,n\ntea,1\npot,2\n', 'line 2'],
     ['a repeated header', 'item,n\ntea,1\nitem,n\npot,2\n', 'line 3'],
     ['a total', 'item,n\ntea,1\npot,2\nTotal,3\n', 'line 4 "Total,3"'],
+    ['a total without a label', 'item,n\ntea,1\npot,2\n,3\n', 'line 4 ",3"'],
+    ['a total with a longer label', 'item,n\ntea,1\npot,2\nTotal (2 items),3\n', 'line 4'],
+    ['the total of a German pivot table', 'item;n\ntea;1\npot;2\nGesamtergebnis;3\n', 'line 4'],
+    ['a total and an average', 'item,n\ntea,1\npot,2\nTotal,3\nAverage,1.5\n', 'line 5'],
+    ['a rule under the header', 'item,n\n----,-\ntea,1\npot,2\n', 'line 2'],
+    ['a Markdown rule', '| item | n |\n|:---|---:|\n| tea | 1 |\n| pot | 2 |\n', 'line 2'],
     ['a remark', 'item,n\ntea,1\npot,2\n\nPrices include tax\n', 'line 5'],
   ])('%s is skipped and named, and stays in the text', async (_, text, note) => {
     const lacks = expect.stringContaining(note);
@@ -78,6 +89,54 @@ describe('the layout of a CSV file', () => {
     expect(rows).toHaveLength(3);
     expect(lacks).toContain('kept line 4');
   });
+
+  it('skips a total that repeats the currency', async () => {
+    expect((await csv('k,v,w\na,2,EUR\nb,4,EUR\nTotal,6,EUR')).rows).toHaveLength(2);
+  });
+
+  it.each([
+    ['Total,6\na,2\nb,4', 3, 2],
+    ['a,2\nSubtotal,2\nb,4', 3, 3],
+    ['a,2\nb,4\nTotal Energies,9', 3, 4],
+    ['a,2\nb,4\nAverage,3', 3, 4],
+    ['a,2\nb,4\nc,1\nBalance,7', 4, 5],
+    ['a,2\nb,4\n\nBalance,6', 3, 5],
+  ])('a possible total in %j is kept and named', async (body, count, line) => {
+    const { rows, lacks } = await csv(`k,v\n${body}`);
+    expect(rows).toHaveLength(count);
+    expect(lacks).toContain(`kept line ${line} `);
+  });
+
+  it.each(['a,1\nb,2\nc,3', 'a,1\nb,2\n,4', 'a,1\n,2\n,3', 'a,1\nb,2\n#000,'])(
+    'the last row of %j is an ordinary row',
+    async (body) => {
+      const { rows, lacks } = await csv(`k,v\n${body}`);
+      expect([rows?.length, lacks]).toEqual([3, undefined]);
+    },
+  );
+
+  it.each([
+    ['Report,,\nk,2024-01,2024-02\na,1,2\n', { k: 'a', '2024-01': 1, '2024-02': 2 }],
+    ['Item,,Stock\nk,v,w\na,1,2\n', { k: 'a', v: 1, w: 2 }],
+  ])('finds the header in the second line of %j', async (text, row) => {
+    expect((await csv(text)).rows).toEqual([row]);
+  });
+
+  it('completes and names a row that is cut short', async () => {
+    const { rows, lacks } = await csv('k,v,w\na,1,x\nb');
+    expect(rows?.[1]).toEqual({ k: 'b', v: null, w: '' });
+    expect(lacks).toContain('line 3 has fewer cells');
+  });
+
+  it('names two stray quotes that enclose rows, but not a cell of several lines', async () => {
+    expect((await csv('k,v\n"a,1\nb,2\nc 24",3\n')).lacks).toContain('line 2 has a stray quote');
+    expect((await csv('k,v\n"Main St, 1\nYork",3\n')).lacks).toBeUndefined();
+  });
+
+  it.each(['"a,b"\n"1,2"\n', 'a,b;;\n1,2;;\n', 'a^b\n1^2\n', 'a b c\n1 2 3\n', 'a   b\n10  2\n'])(
+    'says that %j was not split',
+    async (text) => expect((await csv(text)).lacks).toContain('one column'),
+  );
 
   it('follows the options instead of detecting', async () => {
     expect((await csv('a:b\n1:2', { delimiter: ':' })).rows).toEqual([{ a: 1, b: 2 }]);
@@ -142,12 +201,30 @@ describe('the type of a column', () => {
     [';', ['1.5', '2,5'], 'it mixes'],
     [',', ['1.9', '1.10'], '1.10 may be a version'],
     [',', ['1', '2', 'n/a'], '"n/a" is not a plain number'],
+    [',', ['-', 'N/A', '4'], '"-" is not a plain number'],
+    [',', ['EUR 3.00'], '"EUR 3.00" is not a plain number'],
+    [',', ['4.00638E+12'], '4.00638E+12 may be an ID'],
+    [',', ['2024.10', '2024.11'], 'may be months'],
+    [';', ['9.2020', '10.2020'], 'may be months'],
     [',', ['$5', '$6'], '"$5" is not a plain number'],
   ])('with "%s", %j stay text, with the reason', async (delimiter, values, reason) => {
     expect(await column(delimiter, values)).toEqual({
       values,
       lacks: expect.stringContaining(reason),
     });
+  });
+
+  it('reads ="007" as the text that Excel shows', async () => {
+    expect((await csv('a,b\n="007","=""12"""\n')).rows).toEqual([{ a: '007', b: '12' }]);
+  });
+
+  it('names decimal commas between commas, which may be lists', async () => {
+    const lacks = expect.stringContaining('is read with decimal commas');
+    expect(await column(',', ['1,2', '3'])).toEqual({ values: [1.2, 3], lacks });
+  });
+
+  it('does not take 1,250 between semicolons for 1250 because of another column', async () => {
+    expect((await csv('a;b\n1.5;1,250\n')).rows).toEqual([{ a: 1.5, b: '1,250' }]);
   });
 
   it('the option "decimal" settles an ambiguous column', async () => {

@@ -18,6 +18,15 @@ it.each([
   '<p aria-hidden="true">Hello',
   '<div style="font-size:0">no<span style="font-size:12px">Hello',
   '<div style="visibility:hidden">no<span style="visibility:visible">Hello',
+  '<div style="font-size:0">no<p style="font:bold 14px/1 Arial">Hello',
+  '<div style="font-size:0">no<p style="font-size:calc(9px + 1vw)">Hello',
+  '<div style="font-size:0">no<font size=3>Hello',
+  '<div style="font-size:0">no<button>Hello',
+  '<div style="font-size:0">no<table role=presentation><td>Hello',
+  '<style>.a{font-size:9px}</style><div style="font-size:0">no<p class=a>Hello',
+  '<p style="opacity:0; animation: appear 1s forwards">Hello',
+  '<img alt="Hello">',
+  '<?xml version="1.0"?><html><head><title/><script src="a.js"/></head><body>Hello',
   '<input value="Hello"><input type="hidden" value="no">',
   '<svg><title>no</title><text>Hello</text></svg>',
   '<iframe srcdoc="<p>Hello">no</iframe>',
@@ -31,6 +40,7 @@ it.each([
   '<p style="DISPLAY: none !important; display: block">no</p>',
   '<p style="font-size:0.0px"><b style="font-size:2em">no</b></p>',
   '<p style="opacity:0">no</p>',
+  '<p style="font:0/0 a"><b class=a>no</b></p>',
   '<script>no</script><style>no</style><template>no</template><!-- no -->',
 ])('%s is hidden', async (html) => {
   expect(await textOf(`<p>Hello</p>${html}`)).toBe('Hello');
@@ -57,6 +67,12 @@ it.each([
     '<thead><tr><td>a<tfoot><tr><td>z<tbody><tr><td>1',
     '| a |\n| --- |\n| 1 |\n| z |',
   ],
+  [
+    'a transparent cell',
+    '<tr><th>a<th>b<tr><td style="opacity:0">no<td hidden>no<td>2',
+    '| a | b |\n| --- | --- |\n|  | 2 |',
+  ],
+  ['markup as text', '<tr><th>&lt;b>a\\|', '| \\<b>a\\\\\\| |\n| --- |'],
   ['a nested table', '<tr><th>a<tr><td><table><tr><td>1<td>2</table>', '| a |\n| --- |\n| 1 2 |'],
   ['only a layout role', '<tr><td><h1>Tea</h1><td>green', '# Tea\n\ngreen'],
 ])('a table with %s keeps its structure', async (_, rows, markdown) => {
@@ -84,6 +100,14 @@ it.each([
   ['<select multiple><option>a<option selected>b<option selected>c', '☐ a\n\n☑ b\n\n☑ c'],
   ['<input type=checkbox checked>tea <input type=radio>milk', '☑ tea ☐ milk'],
   ['<input type=range value=7><input placeholder=100>', '7 (placeholder: 100)'],
+  ['&lt;script>a &lt; b &amp;amp; AT&T', '\\<script>a < b \\&amp; AT&T'],
+  ['<tr><th>a<th>b<tr><td>12<td>34', '| a | b |\n| --- | --- |\n| 12 | 34 |'],
+  ['<p style="display:flex"><span>12</span><b>34</b>', '12\n\n**34**'],
+  ['<span style="display:block">12</span>34', '12\n\n34'],
+  ['<p style="font-size:0"><span style="font-size:9px">1</span> <font size=2>2</font>', '1 2'],
+  ['<p style="white-space:pre-wrap">12\n34', '12  \n34'],
+  ['<math><mfrac><mn>1</mn><msup><mn>2</mn><mn>3</mn></msup></mfrac></math>', '(1)/(2^(3))'],
+  ['<ruby>茶<rp>(</rp><rt>cha</rt><rp>)</rp></ruby>', '茶(cha)'],
   ['<progress value=3 max=4></progress>', '3 of 4'],
 ])('%s keeps its meaning', async (html, markdown) => {
   expect(await textOf(html)).toBe(markdown);

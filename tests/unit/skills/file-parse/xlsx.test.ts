@@ -1,3 +1,4 @@
+import { unzipSync, zipSync } from 'fflate';
 import { expect, it } from 'vitest';
 import { xlsxOf } from '../../../support/documents.ts';
 import { parse } from './parse.ts';
@@ -33,6 +34,13 @@ it.each([
   ['[h]:mm', 1.5, '36:00:00'],
   ['dd\\.mm\\.yyyy', 1, '1900-01-01'],
   ['00000', 1234, '01234'],
+  ['00000;@', 1234, '01234'],
+  ['00000\\-0000', 12_340_001, '01234-0001'],
+  ['&quot;INV-&quot;000', 1234, 'INV-1234'],
+  ['#,##0.00 USD', 1234.5, 1234.5],
+  ['0 CHF', 45, 45],
+  ['mm:ss.0', 0.001, '00:01:26.400'],
+  [14, -363, '1899-01-01'],
   ['[Red]0.00 &quot;days&quot;', 1.25, 1.25],
   [0, '1234567890123456789', '1234567890123456789'],
 ])('the format %s turns %s into %j', async (format, value, v) => {
@@ -72,4 +80,38 @@ it('names a result of 0 only if the workbook has not been computed', async () =>
   expect(await lacksOf(0, true)).toContain('0 may be a placeholder, first in A3');
   expect(await lacksOf(0, false)).toBeUndefined();
   expect(await lacksOf(5, true)).toBeUndefined();
+});
+
+it('repeats text that is merged across rows, and names a merged number', async () => {
+  const a = [
+    row(text('region'), text('city'), text('n')),
+    row(text('North'), text('York'), number(1)),
+    row('<c/>', text('Leeds'), '<c/>'),
+    row('<c/>', text('Bath'), number(2)),
+  ].join('');
+  const { rows, lacks } = await parse('a.xlsx', xlsxOf({ a }, { merged: ['C2:C3', 'A2:A3'] }));
+  expect(rows).toEqual([
+    { region: 'North', city: 'York', n: 1 },
+    { region: 'North', city: 'Leeds', n: null },
+    { region: '', city: 'Bath', n: 2 },
+  ]);
+  expect(lacks).toContain('only in the first of them, first in C2:C3');
+});
+
+it.each([
+  ['<row hidden="1"><c r="A2"><v>5</v></c></row>', 5, 'hidden rows and columns are included'],
+  [`<col min="1" max="1" hidden="true"/>${row(number(5))}`, 5, 'hidden rows and columns'],
+  [row('<c r="A2" t="e"><v>#REF!</v></c>'), '#REF!', 'an error instead of a value, first in A2'],
+  [row(text('5')), '5', 'the workbook stores "5" as text'],
+])('keeps and names %s', async (rows, v, note) => {
+  expect(await parse('a.xlsx', xlsxOf({ a: HEAD + rows }))).toMatchObject({
+    rows: [{ v }],
+    lacks: expect.stringContaining(note),
+  });
+});
+
+it('reads a workbook without the optional parts', async () => {
+  const parts = unzipSync(xlsxOf({ a: HEAD + row(number(1)) }));
+  const { 'xl/sharedStrings.xml': _strings, 'xl/styles.xml': _styles, ...required } = parts;
+  expect((await parse('a.xlsx', zipSync(required))).rows).toEqual([{ v: 1 }]);
 });
