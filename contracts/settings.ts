@@ -160,7 +160,9 @@ const listOf = (kind: Kind<string>): Kind<readonly string[]> => ({
   schema: { type: 'array', items: kind.schema, maxItems: 1_000 },
   read: (text, folder) => {
     const values = text.split(',').map((each) => kind.read(each.trim(), folder));
-    return values.every((value) => value !== undefined) ? values : undefined;
+    // A path such as `a /` resolves to one that ends with a space, which a list cannot pass on.
+    const isValid = (value?: string): value is string => value?.trim() === (value ?? '');
+    return values.every(isValid) ? values : undefined;
   },
   write: (values) => values.flatMap(kind.write),
   both: (before, after) => [...before, ...after],

@@ -23,8 +23,9 @@ import { headRecord, parseHeadRecord } from '../../../store/journal/head-file.ts
 import { parseMemberList } from '../../../transport/identity/member-keys.ts';
 import { keyText, parseKeyText } from '../../../transport/identity/node-key.ts';
 import { userInfoOf, withoutPassword } from '../../../transport/nats/server-urls.ts';
+import { fuzzRounds } from '../../support/rounds.ts';
 
-const RUNS = { numRuns: 300 };
+const RUNS = { numRuns: fuzzRounds(300) };
 const PIECES = [
   ...'/\\.,:;@%=#?&-_~"\'`[]{}()<>!|*+ \t\n\0é😀',
   ...[

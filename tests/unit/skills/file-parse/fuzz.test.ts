@@ -4,12 +4,14 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { numberOf } from '../../../../skills/file_parse/columns.ts';
 import { csvRecords } from '../../../../skills/file_parse/csv.ts';
+import { converterOf } from '../../../../skills/file_parse/number-formats.ts';
 import { xlsxOf } from '../../../support/documents.ts';
+import { fuzzRounds } from '../../../support/rounds.ts';
 import { parse } from './parse.ts';
 
 const joined = (parts: readonly string[], maxLength = 40) =>
   fc.array(fc.constantFrom(...parts), { maxLength, size: 'max' }).map((all) => all.join(''));
-const CSV_PARTS = [...'ab01.,,;\t"""\\ \r\n\né', '\r\n', 'Total', '1.250'];
+const CSV_PARTS = [...'ab01.,,;\t"""\\ \r\n\né', '\r\n', 'Total', '1.250', '--', '=', '\ufeff'];
 const noise = joined(CSV_PARTS);
 
 it('well-formed CSV gives the cells that csv-parse gives', () => {
@@ -27,7 +29,7 @@ it('well-formed CSV gives the cells that csv-parse gives', () => {
       expect(cells).toEqual(referenceParse(text, { relax_column_count: true }));
     },
   );
-  fc.assert(property, { numRuns: 200 });
+  fc.assert(property, { numRuns: fuzzRounds(200) });
 });
 
 it('any text gives the same records wherever a chunk ends, and they add up to the text', () => {
@@ -36,7 +38,7 @@ it('any text gives the same records wherever a chunk ends, and they add up to th
     expect(records.map(({ raw }) => raw).join('')).toBe(text);
     expect([...csvRecords([...text], ',')]).toEqual(records);
   });
-  fc.assert(property, { numRuns: 1_000 });
+  fc.assert(property, { numRuns: fuzzRounds(1_000) });
 });
 
 it('any text gives columns of one type, and the same rows in pieces', async () => {
@@ -48,9 +50,9 @@ it('any text gives columns of one type, and the same rows in pieces', async () =
     const first = await parse('a.csv', text, { limit: 1 });
     const rest = first.next && (await parse('a.csv', text, first.next));
     expect([...(first.rows ?? []), ...(rest?.rows ?? [])]).toEqual(rows);
-    expect(first.text + (rest?.text ?? '')).toBe(text);
+    expect(first.text + (rest?.text ?? '')).toBe(text.replace(/^\ufeff/, ''));
   });
-  await fc.assert(property, { numRuns: 200 });
+  await fc.assert(property, { numRuns: fuzzRounds(200) });
 });
 
 it('an amount survives the notation of its locale', () => {
@@ -72,7 +74,7 @@ it('any bytes give well-formed text or an error that names the file', async () =
       );
     },
   );
-  await fc.assert(property);
+  await fc.assert(property, { numRuns: fuzzRounds(100) });
 });
 
 it('a damaged sheet gives JSON values or an error that names the damage', async () => {
@@ -114,7 +116,22 @@ it('a damaged sheet gives JSON values or an error that names the damage', async 
       ({ message }) => expect(message).toMatch(/is damaged|is missing|cell reference/),
     );
   });
-  await fc.assert(property);
+  await fc.assert(property, { numRuns: fuzzRounds(100) });
+});
+
+it('any number format gives the number, an ISO 8601 text or the digits of the number', () => {
+  const formats = joined([...'00#?.,-; %ymdhs\\_*@', '"x"', '[h]', '[Red]', 'General'], 8);
+  const values = fc.oneof(fc.integer(), fc.double({ min: -1e6, max: 4e6, noNaN: true }));
+  const property = fc.property(formats, values, fc.boolean(), (format, value, is1904) => {
+    const cell = converterOf(format, is1904)(value);
+    if (typeof cell !== 'string') expect(cell).toBe(value);
+    else if (
+      !/^([+-]?\d{4,6}-\d\d-\d\d(T|$)|-?\d+:\d\d:\d\d)/.test(cell) &&
+      !format.includes('\\0')
+    )
+      expect(Number(cell.replace(/\D/g, ''))).toBe(Math.abs(value));
+  });
+  fc.assert(property, { numRuns: fuzzRounds(500) });
 });
 
 it('no arrangement of visible elements loses a word', async () => {
@@ -126,5 +143,5 @@ it('no arrangement of visible elements loses a word', async () => {
     const { text } = await parse('a.html', all.map((tag, at) => `${tag}w${at}w`).join(''));
     expect(text.match(/w\d+w/g) ?? []).toHaveLength(all.length);
   });
-  await fc.assert(property, { numRuns: 150 });
+  await fc.assert(property, { numRuns: fuzzRounds(150) });
 });
