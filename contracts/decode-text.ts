@@ -79,9 +79,14 @@ export function firstInvalidByte(bytes: Buffer, comments?: RegExp): number | und
   return undefined;
 }
 
+/** The first four bytes of ZIP, old Office and PDF files, in hexadecimal. */
+const OFFICE_FILE = /^(504b0304|d0cf11e0|25504446)$/;
+
 function whyNotUtf8(bytes: Buffer, comments: RegExp | undefined): string | undefined {
   const at = firstInvalidByte(bytes, comments);
   if (at === undefined) return undefined;
+  if (OFFICE_FILE.test(bytes.toString('hex', 0, 4)))
+    return 'it is an Office document, a PDF or an archive, not text. Save it as plain text in UTF-8';
   const before = bytes.toString('utf8', 0, at).replace(/^\ufeff/, '');
   const { line, column } = positionAt(before, before.length);
   const byte = bytes.readUInt8(at).toString(16).toUpperCase();

@@ -2,6 +2,7 @@
 import { isCollection, isPair, LineCounter, parseDocument } from 'yaml';
 import type { Checked, Mismatch } from './check.ts';
 import { reasonOf } from './errors.ts';
+import { foreignMarkup } from './foreign-markup.ts';
 import { positionAt } from './text-position.ts';
 import { type BrokenRule, brokenRule, falseSpace } from './yaml-rules.ts';
 
@@ -77,19 +78,17 @@ function syntaxError(
     ({ code, pos }) => code !== 'MULTIPLE_DOCS' || CONTENT_LINE.test(text.slice(pos[0])),
   );
   if (!first) return undefined;
-  const fence = text.search(/^```/m);
-  if (fence >= 0)
-    return {
-      at: fence,
-      found: 'a Markdown code fence',
-      expected: 'only the YAML or JSON inside it',
-    };
+  const markup = foreignMarkup(text, first.pos[0]);
+  if (markup) return markup;
   const reason = SYNTAX_ERRORS[first.code] ?? first.message;
   return { at: first.pos[0], found: `a syntax error (${reason})`, expected: 'YAML or JSON' };
 }
 
-/** The parser's own messages for these errors name its options and functions. */
+/** The parser's own messages for these errors name its internals, or do not name the fix. */
 const SYNTAX_ERRORS: Readonly<Record<string, string>> = {
+  BAD_DQ_ESCAPE: 'A backslash starts an unknown escape; put a Windows path in single quotes',
+  BLOCK_AS_IMPLICIT_KEY:
+    'A second key follows on this line or is indented too far; put a value that contains ": " in quotes',
   MULTIPLE_DOCS: 'A second document starts here, but a file holds only one',
   NON_STRING_KEY: 'A key is not a string; put a value that starts with { or [ in quotes',
 };

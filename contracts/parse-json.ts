@@ -3,6 +3,7 @@
  * drops the first of two equal keys, and its errors often have no position.
  */
 import { inexactNumber, isExactNumber } from './exact-number.ts';
+import { foreignMarkup } from './foreign-markup.ts';
 import type { Json } from './outcome.ts';
 import { characterAt, pointerTo, positionAt, type TextPosition } from './text-position.ts';
 
@@ -159,6 +160,8 @@ class Scanner {
 
   #unexpected(expected: string): JsonError {
     const start = this.#at;
+    const markup = foreignMarkup(this.#text, start);
+    if (markup) return this.#syntax(markup.at, markup.found, markup.expected);
     if (/^(?:\/[/*]|#)/.test(this.#text.slice(start, start + 2)))
       return this.#syntax(start, 'a comment', 'JSON without comments');
     const found = this.#match(WORD)

@@ -174,6 +174,12 @@ async function startLine(
   const parsed = parseJson(line.text.trimEnd());
   if (!parsed.ok) {
     const { isSyntax, column, found, expected } = parsed.error;
+    if (isSyntax && parsed.error.line > 1)
+      return failure('ARGUMENT_INVALID', {
+        argument,
+        found: 'lines that end with only a carriage return',
+        expected: 'a file saved with LF or CRLF line ends',
+      });
     const syntax = {
       argument,
       found: `invalid JSON at column ${column}: ${found}`,

@@ -145,6 +145,7 @@ const tooMany = (file: string, chunkBytes: number) =>
   });
 
 const NEWLINE = 0x0a;
+const CARRIAGE_RETURN = 0x0d;
 
 function lineBreaksIn(bytes: Buffer): number {
   let count = 0;
@@ -171,6 +172,8 @@ function requireUtf8(chunk: Buffer, offset: number, line: number): void {
 function cutAt(bytes: Buffer): number {
   const newline = bytes.lastIndexOf(NEWLINE);
   if (newline >= 0) return newline + 1;
+  const carriageReturn = bytes.lastIndexOf(CARRIAGE_RETURN);
+  if (carriageReturn >= 0) return carriageReturn + 1;
   let end = bytes.length;
   // UTF-8 continuation bytes are 10xxxxxx: never cut in front of one.
   while (end > 1 && ((bytes[end - 1] ?? 0) & 0xc0) === 0x80) end--;
@@ -181,6 +184,7 @@ const unreadable = (file: string, thrown: unknown) => {
   const { code } = thrown as { readonly code?: string };
   return failure('FILE_UNREADABLE', {
     file,
-    reason: code === 'ENOENT' ? 'the file does not exist' : reasonOf(thrown),
+    reason:
+      code === 'ENOENT' ? 'the file does not exist' : reasonOf(thrown).replace(/^Error: /, ''),
   });
 };

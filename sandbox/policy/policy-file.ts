@@ -3,6 +3,7 @@
  * likely mistakes. Every problem has a line and column.
  */
 import type { DetailedError } from '@cedar-policy/cedar-wasm/nodejs';
+import { characterAt, positionAt } from '../../contracts/index.ts';
 import { cedarSchema } from './actions.ts';
 import { cedar } from './cedar.ts';
 import { type NamedPolicy, type PolicySource, policySource } from './policy-source.ts';
@@ -40,7 +41,7 @@ interface FoundPolicy {
  * causes a throw.
  */
 export function checkPolicies(text: string, file: string): CheckedPolicies {
-  const place = positionIn(text);
+  const place = (at: number) => positionAt(text, Math.max(0, at));
   const problem = (
     severity: PolicyProblem['severity'],
     at: number,
@@ -59,7 +60,7 @@ export function checkPolicies(text: string, file: string): CheckedPolicies {
   if (parsed.type === 'failure') {
     return {
       problems: parsed.errors.map((error) =>
-        problem('error', offsetOf(error, text), describeError(error)),
+        problem('error', offsetOf(error, text), describeSyntaxError(error, text)),
       ),
     };
   }
@@ -191,7 +192,10 @@ function* likelyMistakes(
 const offsetOf = ({ sourceLocations: [first] = [] }: DetailedError, text: string): number =>
   first ? Buffer.from(text).subarray(0, first.start).toString().length : 0;
 
-const positionIn = (text: string) => (at: number) => {
-  const before = text.slice(0, Math.max(0, at));
-  return { line: before.split('\n').length, column: at - before.lastIndexOf('\n') };
-};
+/** Cedar does not name an invalid character, which is often a pasted space or quote. */
+function describeSyntaxError(error: DetailedError, text: string): string {
+  const message = describeError(error);
+  return message === 'invalid token'
+    ? `${message}: found ${characterAt(text, offsetOf(error, text))}`
+    : message;
+}

@@ -115,6 +115,8 @@ describe('detached runs', () => {
     const lines = '{"for":"1h"}\n\nno JSON\n{"for":"2h"}\n';
     const many = await skein(['run', 'sleep', '--each', '-'], data.path, lines);
     expect([many.code, many.stderr]).toEqual([1, expect.stringContaining('line 3: ')]);
+    const oldMac = await skein(['run', 'sleep', '--each', '-'], data.path, '{}\r{}\r');
+    expect([oldMac.code, oldMac.stderr]).toEqual([1, expect.stringContaining('carriage return')]);
     const ids = many.stdout.trim().split('\n');
     const waiting = await json('runs', '--state', 'waiting');
     expect(waiting.map(({ runId }: { runId: string }) => runId).toSorted()).toEqual(ids.toSorted());

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { isExactNumber, parseKeepingDigits } from '../../../contracts/exact-number.ts';
 import { parseJson } from '../../../contracts/index.ts';
 import { stringifyJson } from '../../../contracts/stringify-json.ts';
+import { fuzzRounds } from '../../support/rounds.ts';
 
 const errorOf = (text: string) => {
   const parsed = parseJson(text);
@@ -95,6 +96,8 @@ describe('parseJson', () => {
     ['["C:\\Users"]', 1, 5, 'an unknown escape in a string'],
     ['["a\nb"]', 1, 4, 'a line break in a string'],
     ['[01234]', 1, 2, 'a number with a leading zero'],
+    ['Here it is:\n```json\n{}\n```', 2, 1, 'a Markdown code fence'],
+    ['{\n<<<<<<< HEAD\n"a": 1', 2, 1, 'the marker of a merge conflict'],
     ['[NaN]', 1, 2, '`NaN`'],
     ['{"a":1 "b":2}', 1, 8, '`"`'],
     ['{"a":[1', 1, 8, 'the end of the text'],
@@ -122,7 +125,7 @@ describe('parseJson', () => {
         else if (parsed.error.isSyntax) expect(() => JSON.parse(text)).toThrow(SyntaxError);
         else expect(changes).not.toEqual([]);
       }),
-      { numRuns: 2_000 },
+      { numRuns: fuzzRounds(2_000) },
     );
   });
 });

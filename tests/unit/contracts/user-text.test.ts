@@ -5,6 +5,7 @@ import { stringify } from 'yaml';
 import { decodeText } from '../../../contracts/index.ts';
 import { readDocument } from '../../../contracts/schemas.ts';
 import { linesOf } from '../../../host/index.ts';
+import { fuzzRounds } from '../../support/rounds.ts';
 
 const utf32 = (text: string): Buffer =>
   Buffer.from(Uint32Array.from(text, (character) => character.codePointAt(0) as number).buffer);
@@ -41,8 +42,13 @@ describe('decodeText', () => {
         );
         expect(spellings).toContain(Buffer.from(bytes).toString('hex'));
       }),
-      { numRuns: 1_000 },
+      { numRuns: fuzzRounds(1_000) },
     );
+  });
+
+  it('does not take a workbook for text in a legacy encoding', () => {
+    const reason = expect.stringContaining('an Office document');
+    expect(decodeText(latin1('PK\x03\x04\x8d'))).toEqual({ ok: false, reason });
   });
 
   it('locates the first byte of a legacy encoding', () => {
@@ -145,6 +151,19 @@ describe('a YAML document', () => {
     expect(read(text)).toMatchObject({ error: { line, found: expect.stringContaining(found) } });
   });
 
+  it.each([
+    ['The plan:\n\n  ```yaml\n  a: 1\n  ```', 3, 'a Markdown code fence'],
+    ['~~~yaml\na: 1\n~~~', 1, 'a Markdown code fence'],
+    ['a: |\n  ```\nb: [', 3, 'a syntax error'],
+    ['a: 1\n<<<<<<< HEAD\nb: 1\n=======\nb: 2\n>>>>>>> main', 2, 'a merge conflict'],
+    ['{\\rtf1\\ansi\n{\\fonttbl}\na: 1\\\n}', 1, 'rich text'],
+    ['<!DOCTYPE html>\n<p>a: 1\n<p>', 1, 'a web page'],
+    ['a: 1\nb: "C:\\Users"', 2, 'a Windows path in single quotes'],
+    ['a: 1\nb: Re: tea', 2, 'contains ": " in quotes'],
+  ])('names the cause of the syntax error in %j', (text, line, found) => {
+    expect(read(text)).toMatchObject({ error: { line, found: expect.stringContaining(found) } });
+  });
+
   it('accepts document markers without a second document, and quoted special keys', () => {
     expect(read('---\n"<<": {a: "!b"}\n---\n# end\n\n')).toEqual({
       ok: true,
@@ -172,7 +191,7 @@ describe('a YAML document', () => {
         const damaged = read(junk.join(''));
         if (!damaged.ok) expect(damaged.error.found).not.toMatch(/undefined|Cannot read/);
       }),
-      { numRuns: 300 },
+      { numRuns: fuzzRounds(300) },
     );
   });
 });

@@ -179,6 +179,12 @@ describe('file chunks', () => {
     });
   });
 
+  it('end at a line break also if that is only a carriage return', async () => {
+    const file = join(folder, 'old-mac.csv');
+    writeFileSync(file, 'green tea,1\rblack tea,2\r');
+    expect(await planChunks(file, 16)).toMatchObject({ value: [{ bytes: 12 }, { bytes: 12 }] });
+  });
+
   it('are checked again when they are read', async () => {
     const file = join(folder, 'changed.txt');
     writeFileSync(file, 'café', 'latin1');

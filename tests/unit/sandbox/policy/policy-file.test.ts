@@ -86,6 +86,13 @@ describe('a policy file', () => {
       1,
       /duplicate policy ID a/,
     ],
+    [
+      'a pasted quote',
+      '// a\r\rpermit (principal, action, resource == Host::“a”);',
+      3,
+      46,
+      /a typographic quote/,
+    ],
     ['a template', 'permit (principal == ?principal, action, resource);', 1, 1, /template/],
     ['an oversized file', `//${'x'.repeat(300_000)}`, 1, 1, /larger than 262144 bytes/],
   ])('is refused with line and column: %s', (_what, text, line, column, message) => {
