@@ -28,12 +28,18 @@ const PLACEHOLDER = /^(?:[-–—?]+|#?n\/?a|null|none|nan|\\N)$/i;
 /** Excel saves a number of 12 or more digits like this, without the other digits. */
 const SHORTENED = /^\d(?:[.,]\d{1,5})?E\+(?:1[1-4])$/;
 const MONTH = /^(?:(?:19|20)\d\d\.(?:0[1-9]|1[0-2])|(?:[1-9]|1[0-2])\.(?:19|20)\d\d)$/;
-/** Most decimals have this form, which only one decimal mark can read. */
-const PLAIN_DECIMAL = /^-?(?:0|[1-9]\d{0,8})[.,](?:\d\d?|\d{4,6})$/;
+/** Most decimals have this form, which only its own decimal mark can read. */
+const PLAIN_DECIMAL = /^-?(?:0|[1-9]\d{0,14})[.,](?:\d\d?|\d{4,20})$/;
 
 /** Returns undefined unless the text is a number that a double holds without losing a digit. */
 export function numberOf(text: string, mark: DecimalMark): number | undefined {
   if (SMALL_INTEGER.test(text)) return Number(text);
+  if (PLAIN_DECIMAL.test(text)) {
+    if (!text.includes(mark)) return undefined;
+    const plain = mark === '.' ? text : text.replace(',', '.');
+    const value = Number(plain);
+    if (plain.length < 16 || String(value) === plain) return value || 0;
+  }
   if (text.length > 40 || !PATTERNS[mark].test(text) || IDENTIFIER.test(text)) return undefined;
   const plain = text
     .replace(mark === '.' ? /[,\s'’]/g : /[.\s'’]/g, '')
@@ -95,16 +101,13 @@ export class Column {
 
   #addNumber(text: string): boolean {
     if (SMALL_INTEGER.test(text)) return true;
-    if (PLAIN_DECIMAL.test(text)) this.marks.add(text.includes('.') ? '.' : ',');
-    else {
-      const point = numberOf(text, '.');
-      const comma = numberOf(text, ',');
-      if (point === undefined && comma === undefined) return false;
-      if (comma === undefined) this.marks.add('.');
-      else if (point === undefined) this.marks.add(',');
-      else if (point !== comma) this.#ambiguous ??= text;
-      if (SHORTENED.test(text)) this.#shortened ??= text;
-    }
+    const point = numberOf(text, '.');
+    const comma = numberOf(text, ',');
+    if (point === undefined && comma === undefined) return false;
+    if (comma === undefined) this.marks.add('.');
+    else if (point === undefined) this.marks.add(',');
+    else if (point !== comma) this.#ambiguous ??= text;
+    if (SHORTENED.test(text)) this.#shortened ??= text;
     if (this.#months === this.numbers && MONTH.test(text)) this.#months++;
     const fraction = /^\d+\.(\d+)$/.exec(text)?.[1];
     if (fraction) this.#fractionLengths.add(fraction.length);

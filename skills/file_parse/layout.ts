@@ -38,7 +38,8 @@ export function headerIndexOf(records: readonly TableRecord[]): number {
       if (filledOf(each) === 1) return isMostly(({ cells }) => cells.length > 1);
       if (extentOf(record) > extent) return isMostly((row) => extentOf(row) > extent);
       // A row with gaps above a full row of names groups those columns.
-      const isGroups = filledOf(each) < filledOf(record) && filledOf(record) === extentOf(record);
+      const hasGaps = extent - each.cells.findIndex((cell) => cell !== '') > filledOf(each);
+      const isGroups = hasGaps && filledOf(record) === extentOf(record);
       const isApart = record.line > (above.at(-1)?.line ?? 0) + 1;
       const isAbove = isGroups || isLabel(each) || (isApart && each.cells.some(isFigure));
       return isAbove && isMostly(({ cells }) => cells.some(isFigure));

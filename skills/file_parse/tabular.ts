@@ -13,7 +13,7 @@ const PIECE_BYTES = 4 * MIB;
 const DOS_END_OF_FILE = '\x1a';
 const UNQUOTED_PUNCTUATION = /^[^"\r\n]*[,;|] /m;
 /** Windows PowerShell writes the type of its objects above the header. */
-const TYPE_LINE = /^"?#TYPE [\w.]+\S*\s*$/;
+const TYPE_LINE = /^"?#TYPE \S+\s*$/;
 /** Database clients and Markdown put such a line around a table. */
 const BORDER = /^(\+[-+]+\+|```\w*)\s*$/;
 /** These separate the cells of a file in which no delimiter was detected. */

@@ -5,7 +5,7 @@ import { hasTotalLabel, type TableRecord } from './layout.ts';
 const MARKS: readonly DecimalMark[] = ['.', ','];
 const INTEGER = /^-?\d{1,15}$/;
 /** Most amounts have this form, which is much faster to read than the general one. */
-const SHORT_DECIMAL = /^-?\d{1,13}[.,]\d\d?$/;
+const PLAIN_DECIMAL = /^-?\d{1,13}[.,](?:\d\d?|\d{4,20})$/;
 const AMOUNT = /^[-−+\p{Sc}\s]*\d[\d.,'’\s]*[\p{Sc}%]?$/u;
 /** A total may be rounded to fewer digits than its rows have. */
 const RELATIVE_ERROR = 0.01;
@@ -19,10 +19,10 @@ interface Amount {
 function amountOf(cell: Cell, mark: DecimalMark): Amount | undefined {
   const text = String(cell);
   if (INTEGER.test(text)) return { value: Number(text), unit: 1 };
-  if (SHORT_DECIMAL.test(text)) {
+  if (PLAIN_DECIMAL.test(text)) {
     const point = text.indexOf(typeof cell === 'number' ? '.' : mark);
     if (point < 0) return undefined;
-    return { value: Number(text.replace(',', '.')), unit: text.length - point > 2 ? 0.01 : 0.1 };
+    return { value: Number(text.replace(',', '.')), unit: 10 ** (point + 1 - text.length) };
   }
   if (text.length > 40 || !AMOUNT.test(text)) return undefined;
   const plain = text.replace(/[\p{Sc}%]/gu, '').trim();
@@ -48,7 +48,9 @@ class Sum {
 
   /** Returns whether the amount is the sum of at least `rows` values, to its last digit. */
   equals({ value, unit }: Amount, rows: number): boolean {
-    return this.#count >= rows && value !== 0 && Math.abs(this.#all - value) < unit / 2;
+    // The last digits of a long fraction depend on the order of the additions.
+    const tolerance = Math.max(unit / 2, Math.abs(value) * 1e-12);
+    return this.#count >= rows && value !== 0 && Math.abs(this.#all - value) < tolerance;
   }
 
   /** Returns undefined for zeros, which prove nothing. */

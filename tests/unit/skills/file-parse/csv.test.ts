@@ -122,6 +122,11 @@ describe('the layout of a CSV file', () => {
     expect((await csv(text)).rows).toEqual([row]);
   });
 
+  it('keeps a header whose first column has no name', async () => {
+    const { rows } = await csv(',v,w\na,n/a,n/a\nb,1,2\nc,3,4\n');
+    expect(rows?.[0]).toEqual({ 'column 1': 'a', v: 'n/a', w: 'n/a' });
+  });
+
   it('completes and names a row that is cut short', async () => {
     const { rows, lacks } = await csv('k,v,w\na,1,x\nb');
     expect(rows?.[1]).toEqual({ k: 'b', v: null, w: '' });
@@ -176,6 +181,8 @@ describe('the type of a column', () => {
   it.each([
     [',', ['412.50', '-18.75', '3', ''], [412.5, -18.75, 3, null]],
     [',', ['1,234.50', '1.250'], [1234.5, 1.25]],
+    [',', ['0.30000000000000004', '-0.0000', '1.2525'], [0.1 + 0.2, 0, 1.2525]],
+    [';', ['0,30000000000000004'], [0.1 + 0.2]],
     [';', ['2,50', '10'], [2.5, 10]],
     [';', ['1.250', '2,5'], [1250, 2.5]],
     [';', ['1\u00a0234,5', '−3'], [1234.5, -3]],
@@ -187,6 +194,7 @@ describe('the type of a column', () => {
   it.each([
     [['01234', '12345']],
     [['1234567890123456789', '1']],
+    [['0.10000000000000001']],
     [['192.168.100.200']],
     [['+4915112345678']],
     [['1e3', 'Infinity', '0x10']],
