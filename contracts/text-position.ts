@@ -6,6 +6,7 @@ export interface TextPosition {
   readonly column: number;
 }
 
+/** Returns the position of an offset. A line ends with LF, CRLF or CR. */
 export function positionAt(text: string, offset: number): TextPosition {
   let line = 1;
   let lineStart = 0;
