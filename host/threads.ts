@@ -35,8 +35,11 @@ export function realThreads({ main, heapMiB, maxThreads }: RealThreadsOptions): 
     recordTiming: false,
     resourceLimits: { maxOldGenerationSizeMb: heapMiB },
   });
-  // A worker's failure also rejects its task, which is where it is handled.
-  pool.on('error', () => undefined);
+  // A worker that fails before it takes its task is reported here, and the task would wait forever.
+  const onWorkerError = new Set<(thrown: unknown) => void>();
+  pool.on('error', (thrown) => {
+    for (const handle of onWorkerError) handle(thrown);
+  });
 
   return {
     start: ({ name, boot }) => {
@@ -53,15 +56,23 @@ export function realThreads({ main, heapMiB, maxThreads }: RealThreadsOptions): 
         (thrown: unknown): ThreadExit => ordered ?? exitOf(thrown),
       );
       const { port, send } = framePort(control.port1);
-      void exited.then(() => port.close());
+      const terminate = (reason: ThreadExit): void => {
+        ordered ??= reason;
+        abort.abort();
+      };
+      const failUnlessRunning = (thrown: unknown): void => {
+        if (Atomics.load(beats, 0) === 0) terminate(exitOf(thrown));
+      };
+      onWorkerError.add(failUnlessRunning);
+      void exited.then(() => {
+        onWorkerError.delete(failUnlessRunning);
+        port.close();
+      });
       return {
         control: port,
         exited,
         heartbeats: () => Atomics.load(beats, 0),
-        terminate: (reason) => {
-          ordered ??= reason;
-          abort.abort();
-        },
+        terminate,
         connect: (peer, end) => send({ peer, end }, [(end as RingEnd).port]),
       };
     },

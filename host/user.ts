@@ -4,6 +4,7 @@ import { homedir, tmpdir, userInfo } from 'node:os';
 import { dirname, join } from 'node:path';
 import { makeFolder } from './make-folder.ts';
 
+/** Returns the numeric user ID, which every process has. */
 export const userId = (): number => process.getuid?.() ?? 0;
 
 /** Returns the user's login name, or else the user ID. */
@@ -15,6 +16,7 @@ export function loginName(): string {
   }
 }
 
+/** Returns the home directory, or undefined if neither `HOME` nor a passwd entry names one. */
 export function homeFolder(): string | undefined {
   try {
     return homedir() || undefined;

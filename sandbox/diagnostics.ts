@@ -1,5 +1,6 @@
 /** Describes what code outside the sandbox logs or throws, exactly as the sandbox would. */
 import { types } from 'node:util';
+import { compileFunction } from 'node:vm';
 import { GUEST_DIAGNOSTICS } from './guest/diagnostics.ts';
 
 /** A thrown value as bounded text. */
@@ -22,8 +23,8 @@ export interface Diagnostics {
   readonly read: (thrown: unknown, key: string) => unknown;
 }
 
-/** The sandbox's own functions, evaluated in this process. */
-export const diagnostics: Diagnostics = new Function(
+/** The sandbox's own functions, evaluated in this process. `new Function` would fail under --disallow-code-generation-from-strings. */
+export const diagnostics: Diagnostics = compileFunction(
   `'use strict';${GUEST_DIAGNOSTICS} return diagnosticsOf;`,
 )()(types.isProxy);
 

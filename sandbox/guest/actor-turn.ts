@@ -3,6 +3,7 @@
  * test kit run the same text, so an actor behaves alike in all three. The text is put on one line, so it
  * must not contain line comments.
  */
+import { compileFunction } from 'node:vm';
 import { ACTOR_STORAGE, GUEST_LIMITS } from './actor-storage.ts';
 
 /**
@@ -165,7 +166,7 @@ const execute = async (actor, schemas, input, ctx, reader) => {
 
 /** Evaluates `ACTOR_TURN` in this process, and returns its `turnOf`. */
 export const compileActorTurn = (): ((actor: unknown) => ActorTurnHandler | undefined) =>
-  new Function(`'use strict';${ACTOR_TURN} return turnOf;`)();
+  compileFunction(`'use strict';${ACTOR_TURN} return turnOf;`)();
 
 /** Executes one turn. `readStorage` answers at least the first of its requests. */
 export type ActorTurnHandler = (

@@ -4,6 +4,7 @@
  * can observe.
  */
 
+import { compileFunction } from 'node:vm';
 import type { Json, TokenBucket } from '../../contracts/index.ts';
 import type { HttpRequest, PlainContext, SkillContext, SkillLog } from '../../skill.ts';
 import { CALLS, type CallName, type CapabilityName, WAIT } from '../capabilities/call-table.ts';
@@ -30,7 +31,7 @@ interface Refusal {
 }
 
 /** Evaluates the same encoder that the isolate uses, so both refuse the same values. */
-const { encode, isRefusal } = new Function(
+const { encode, isRefusal } = compileFunction(
   `'use strict';${GUEST_ENCODE} return { encode, isRefusal };`,
 )() as {
   readonly encode: (value: unknown, cap: Cap) => string;

@@ -1,5 +1,6 @@
 /** A node that a program starts, as the CLI and HTTP clients see it. */
-import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, expect, it } from 'vitest';
@@ -9,6 +10,7 @@ import type { NodeOptions, SkeinNode } from '../../../runtime/index.ts';
 import { startNode } from '../../../start.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
+import { finished, root } from '../../support/skein-command.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-embedded-'));
 const nodes: SkeinNode[] = [];
@@ -90,4 +92,25 @@ it('runs without a control socket that is unwanted, or unusable and not required
   mkdirSync(path);
   expect(codeIn(await tryStart(data, { control: true }))).toBe('FILE_UNWRITABLE');
   expect((await valueIn(await tryStart(data)).status()).readiness.isReady).toBe(true);
+});
+
+/** Starts a node in a program with these flags, and returns what the program prints. */
+async function startWithFlags(...flags: string[]) {
+  const program = `
+    import { startNode } from 'skein';
+    const started = await startNode({ dataDir: 'memory', threads: 1 });
+    console.log(started.error?.message ?? 'started');
+    await started.value?.close();`;
+  const args = [...flags, '--conditions=skein-source', '--input-type=module', '--eval', program];
+  return (await finished(spawn(process.execPath, args, { cwd: root }))).stdout;
+}
+
+it('starts in a program that forbids code generation from strings', async () => {
+  expect(await startWithFlags('--disallow-code-generation-from-strings')).toBe('started\n');
+});
+
+it('fails with the cause if a preloaded module throws in worker threads', async () => {
+  const preload = join(folder, 'preload.cjs');
+  writeFileSync(preload, "if (!require('worker_threads').isMainThread) throw Error('main only');");
+  expect(await startWithFlags('--require', preload)).toContain('threw: Error: main only');
 });
