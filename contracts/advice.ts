@@ -25,7 +25,7 @@ const RESOURCES: Partial<Record<ErrorCode, ResourceAdvice>> = {
     instead: 'Keep less data in memory at once, or split the work into several calls.',
   },
   SKILL_INPUT_TOO_LARGE: {
-    maximums: { bytes: LIMITS.skillIoBytesMax },
+    maximums: { bytes: LIMITS.skillInputBytesMax },
     instead: 'Send less, or split the input with forEach.chunkBytes in the plan.',
   },
   SKILL_OUTPUT_TOO_LARGE: {

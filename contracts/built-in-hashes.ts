@@ -2,10 +2,10 @@
  * The content hashes that the built-in skills have had. A run stores its packages and a promotion
  * names a hash, so both still refer to these after an upgrade.
  *
- * When a built-in skill changes, append its new hash. Keep its version only if its behaviour is
- * unchanged: plans may name the exact version, and all hashes of a version count as equal.
- * Remove a released hash only to withdraw trust
- * from that code: nodes that require signatures then refuse it in the runs that they resume.
+ * When a built-in skill changes, append its new hash. Keep its version only if its correct
+ * results are unchanged: plans may name the exact version, and all hashes of a version count as equal.
+ * Remove a released hash only to withdraw trust from that code:
+ * nodes that require signatures then refuse it in the runs that they resume.
  */
 
 /** The hashes of each `name@version`, oldest first. A comment names the release that shipped one. */
@@ -20,7 +20,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
     'c991cff2e0721d8cf8c8e618dfa032700f61fc8501771f1dee2649a3d58a5c69',
     '0cc244b14344a41253e73dca8c53819f372c2d4512870b6afd38bba9ccfed07d',
     '8cb3ac3607787510530aca84e80b2fbc8a453af25df23ba0ee5b2c8032486d27',
-    'e7cf82a4b0707abe125ec1e7abfa7c40b4884228f47a892a38ca182553cfde54',
+    '204dcfe439085c45aba379c669edfc03d3b3670724949b9bac503061b22d603c',
   ],
   'forget@1.0.0': [
     'a72c7ec311b00cc5ce0f37e0784fb7b638514c03d5c10b62c4f242e4230f94d8', // 7ea7b46b

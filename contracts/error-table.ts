@@ -350,7 +350,7 @@ export const ERROR_TABLE = {
   ),
   SKILL_INPUT_TOO_LARGE: overLimit<Limit>(
     over('the skill’s input'),
-    'Send less, split the input with forEach.chunkBytes in the plan, or raise resources.inputBytes in skill.json, up to 32 MiB.',
+    'Send less, split the input with forEach.chunkBytes in the plan, or raise resources.inputBytes in skill.json, up to 64 MiB.',
   ),
   SKILL_OUTPUT_TOO_LARGE: overLimit<Limit>(
     over('the skill’s output'),

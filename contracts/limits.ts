@@ -134,7 +134,10 @@ export const LIMITS = {
   skillCpuMsMax: 60_000,
   skillWallMsMax: 300_000,
   skillMemoryMiBMax: 1_024,
+  /** The largest output, and the largest chunk of a file. */
   skillIoBytesMax: 32 * MIB,
+  /** As base64, this holds a file of 50 MB that does not compress. */
+  skillInputBytesMax: 64 * MIB,
   /** A file that `forEach` passes compressed. Text of this size usually shrinks to fit an input. */
   compressedFileBytes: 64 * MIB,
   skillLogBytesMax: 4 * MIB,

@@ -139,7 +139,7 @@ export const ResourceSchema = Type.Object(
       `Memory for heap and buffers; default ${LIMITS.skillMemoryMiB}.`,
     ),
     inputBytes: limited(
-      LIMITS.skillIoBytesMax,
+      LIMITS.skillInputBytesMax,
       `Size of the input as JSON; default ${LIMITS.skillInputBytes}.`,
     ),
     outputBytes: limited(

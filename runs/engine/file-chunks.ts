@@ -82,12 +82,15 @@ export async function planChunks(
   }
 }
 
-/** The largest file whose base64 encoding fits into a skill's input. */
-const WHOLE_BYTES = (LIMITS.skillIoBytesMax * 3) / 4 - 4_096;
+/** Returns the size of the largest file whose base64 encoding fits into an input, with its name. */
+const fitting = (inputBytes: number): number => (inputBytes * 3) / 4 - 4_096;
+/** The largest file that is passed uncompressed. */
+const WHOLE_BYTES = fitting(LIMITS.skillIoBytesMax);
+const COMPRESSED_BYTES = fitting(LIMITS.skillInputBytesMax);
 
 /**
- * Treats a file of any content as a single chunk. With `mayCompress`, a file that does not fit into
- * a skill's input is compressed. Fails with FILE_UNREADABLE.
+ * Treats a file of any content as a single chunk. With `mayCompress`, a large file is
+ * compressed. Fails with FILE_UNREADABLE.
  */
 export async function wholeFile(
   file: string,
@@ -132,9 +135,9 @@ async function gzipped(handle: FileHandle, bytes: number): Promise<Buffer> {
     for await (const part of compressed) parts.push(part);
   });
   const size = parts.reduce((sum, { length }) => sum + length, 0);
-  if (size <= WHOLE_BYTES) return Buffer.concat(parts);
+  if (size <= COMPRESSED_BYTES) return Buffer.concat(parts);
   throw new Error(
-    `the file has ${size} bytes after compression, and the limit is ${WHOLE_BYTES}; split the file`,
+    `the file has ${size} bytes after compression, and the limit is ${COMPRESSED_BYTES}; split the file`,
   );
 }
 

@@ -123,10 +123,10 @@ class Values {
       this.#found.set(reference, found);
     }
     this.#characters += found.text.length;
-    if (this.#characters <= LIMITS.skillIoBytesMax) return found;
+    if (this.#characters <= LIMITS.skillInputBytesMax) return found;
     throw new Unresolved(
       reference,
-      `the referenced values exceed ${LIMITS.skillIoBytesMax} bytes in total`,
+      `the referenced values exceed ${LIMITS.skillInputBytesMax} bytes in total`,
     );
   }
 }

@@ -29,7 +29,8 @@ export const DESCRIBED_LIMITS: Readonly<
     skillMemoryMiBMax: ['The largest `memoryMiB`', 'MANIFEST_INVALID'],
     skillInputBytes: ['Input, as JSON', 'SKILL_INPUT_TOO_LARGE', resource('inputBytes')],
     skillOutputBytes: ['Output, as JSON', 'SKILL_OUTPUT_TOO_LARGE', resource('outputBytes')],
-    skillIoBytesMax: ['The largest `inputBytes` and `outputBytes`', 'MANIFEST_INVALID'],
+    skillInputBytesMax: ['The largest `inputBytes`', 'MANIFEST_INVALID'],
+    skillIoBytesMax: ['The largest `outputBytes`', 'MANIFEST_INVALID'],
     skillOutputDepth: ['Levels of nesting in an output', 'SKILL_OUTPUT_TOO_LARGE'],
     skillOutputNodes: [
       'Objects and arrays in an output, which 12 MiB of JSON cannot exceed',

@@ -53,7 +53,7 @@ const OTHER_LIMITS = [
   ['Levels of nesting in a workflow’s value', '60', '`VALUE_UNSUPPORTED`', 'fixed'],
   [
     'Values that the references of one step resolve to',
-    shownValue('skillIoBytesMax'),
+    shownValue('skillInputBytesMax'),
     '`REFERENCE_UNRESOLVED`',
     'fixed',
   ],

@@ -15,7 +15,7 @@ test.each([
   ['SKILL_CPU_EXCEEDED', 'ms', LIMITS.skillCpuMsMax],
   ['SKILL_WALL_EXCEEDED', 'ms', LIMITS.skillWallMsMax],
   ['SKILL_HEAP_EXCEEDED', 'MiB', LIMITS.skillMemoryMiBMax],
-  ['SKILL_INPUT_TOO_LARGE', 'bytes', LIMITS.skillIoBytesMax],
+  ['SKILL_INPUT_TOO_LARGE', 'bytes', LIMITS.skillInputBytesMax],
   ['SKILL_OUTPUT_TOO_LARGE', 'bytes', LIMITS.skillIoBytesMax],
   ['HOST_CALLS_EXCEEDED', 'calls', LIMITS.skillHostCallsMax],
 ] as const)('%s suggests a higher limit only below the maximum', (code, unit, limit) => {

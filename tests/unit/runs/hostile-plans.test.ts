@@ -45,7 +45,7 @@ describe('reading a plan', () => {
 
 describe('the memory that a plan uses', () => {
   it('is limited in one template, however often and under whatever name a value is referenced', () => {
-    const big = 'x'.repeat(LIMITS.skillIoBytesMax / 4);
+    const big = 'x'.repeat(LIMITS.skillInputBytesMax / 4);
     const scope = { input: { a: big }, steps: {} };
     expect(resolveReferences(['${input.a}', '${input["a"]}'], scope).ok).toBe(true);
     for (const template of [
