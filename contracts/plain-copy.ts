@@ -5,6 +5,7 @@
 import type { Mismatch } from './check.ts';
 import { LIMITS } from './limits.ts';
 import type { Json } from './outcome.ts';
+import { pointerTo } from './text-position.ts';
 
 /** A pure JSON copy of a value, or the reason that it cannot be copied. */
 export type PlainCopy =
@@ -17,6 +18,13 @@ const DEPTH_MAX = 128;
  * claim any length, and shared references can expand exponentially.
  */
 const VALUES_MAX = LIMITS.messageBytes / 2;
+
+/** The common classes that `encodeValue` converts. */
+const ENCODABLE: ReadonlySet<unknown> = new Set(
+  [Date, Map, Set, Uint8Array, Buffer, ArrayBuffer].map(({ prototype }) => prototype),
+);
+const OR_ENCODED =
+  'JSON data; for a workflow, convert the value with encodeValue from skein/workflow';
 
 const FIELD = { enumerable: true, writable: true, configurable: true };
 
@@ -76,7 +84,7 @@ function mismatchIn(thrown: unknown): Mismatch {
 }
 
 function refuse({ path }: Progress, found: string, expected = 'JSON data'): never {
-  throw new NotPlain({ pointer: `/${path.join('/')}`, found, expected });
+  throw new NotPlain({ pointer: pointerTo(path).toWellFormed(), found, expected });
 }
 
 function count(progress: Progress, values: number): void {
@@ -90,6 +98,7 @@ function copy(value: unknown, progress: Progress): Json | undefined {
   if (typeof value === 'string' || typeof value === 'boolean') return value;
   if (typeof value === 'number')
     return Number.isFinite(value) ? value : refuse(progress, String(value));
+  if (typeof value === 'bigint') return refuse(progress, 'a bigint', OR_ENCODED);
   if (typeof value !== 'object') return refuse(progress, `a ${typeof value}`);
   if (progress.path.length >= DEPTH_MAX)
     return refuse(progress, 'deeper nesting', `at most ${DEPTH_MAX} levels and no cycle`);
@@ -116,7 +125,7 @@ function copyArray(parts: readonly unknown[], progress: Progress): Json {
 function copyObject(value: object, progress: Progress): Json {
   const prototype = Object.getPrototypeOf(value);
   if (prototype !== null && prototype !== Object.prototype)
-    return refuse(progress, 'a class instance');
+    return refuse(progress, 'a class instance', ENCODABLE.has(prototype) ? OR_ENCODED : undefined);
   const keys = Object.keys(value);
   const copied: Record<string, Json> = {};
   for (const key of keys) {

@@ -1,9 +1,10 @@
 /**
  * The JSON form of the values that workflows exchange. Plain JSON stands for itself, and every other
  * supported value becomes `{ "$skein": TYPE, "value": … }`. This module is bundled into workflows,
- * so it imports only a type.
+ * so its imports have no dependencies.
  */
 import type { Json } from './outcome.ts';
+import { parseTimestamp } from './timestamp.ts';
 
 /** The key that marks a value which JSON cannot express. */
 export const VALUE_TAG = '$skein';
@@ -51,12 +52,15 @@ const below = (at: Position, key: string | number): Position => ({
 export const encodeValue = (value: unknown): Json =>
   encode(value, { pointer: '', parents: [], isLenient: false });
 
-/** Returns the JSON form of a thrown value, without the parts that cannot be stored. Never throws. */
-export function encodeThrown(thrown: unknown): Json {
+/**
+ * Returns the JSON form of a thrown value. An error loses the properties that cannot be stored, and
+ * any other such value gives undefined. Never throws.
+ */
+export function encodeThrown(thrown: unknown): Json | undefined {
   try {
     return encode(thrown, { pointer: '', parents: [], isLenient: true });
   } catch {
-    return tagged('Error', { name: 'Error', message: 'a value that cannot be stored was thrown' });
+    return undefined;
   }
 }
 
@@ -121,10 +125,11 @@ function encodeError(error: Error, at: Position): Json {
     message: String(error.message).toWellFormed(),
   };
   for (const key of new Set(['cause', 'errors', ...Object.keys(error)])) {
-    const member: unknown = Reflect.get(error, key);
-    if (member === undefined || key in fields || key === 'stack' || key === VALUE_TAG) continue;
+    if (key in fields || key === 'stack' || key === VALUE_TAG) continue;
     try {
-      fields[key] = encode(member, below(at, key));
+      const member: unknown = Reflect.get(error, key);
+      encode(key, at);
+      if (member !== undefined) fields[key] = encode(member, below(at, key));
     } catch (thrown) {
       if (!at.isLenient) throw thrown;
     }
@@ -141,14 +146,16 @@ export function decodeValue(json: unknown): unknown {
   if (typeof json !== 'object' || json === null) return json;
   if (Array.isArray(json)) return json.map(decodeValue);
   const { [VALUE_TAG]: type, value } = json as Record<string, unknown>;
-  const decoded = typeof type === 'string' ? decodeTagged(type, value) : NOT_TAGGED;
+  const isTagged = typeof type === 'string' && Object.keys(json).length === 2;
+  const decoded = isTagged ? decodeTagged(type, value) : NOT_TAGGED;
   if (decoded !== NOT_TAGGED) return decoded;
   return Object.fromEntries(Object.entries(json).map(([key, each]) => [key, decodeValue(each)]));
 }
 
 const NOT_TAGGED = Symbol('not tagged');
 type Pairs = [never, unknown][];
-const isPairs = (value: unknown): boolean => Array.isArray(value) && value.every(Array.isArray);
+const isPairs = (value: unknown): boolean =>
+  Array.isArray(value) && value.every((pair) => Array.isArray(pair) && pair.length === 2);
 
 /** An object that only resembles a JSON form stays as it is. */
 function decodeTagged(type: string, value: unknown): unknown {
@@ -157,17 +164,26 @@ function decodeTagged(type: string, value: unknown): unknown {
   if (type === 'Map' && isPairs(value)) return new Map(decodeValue(value) as Pairs);
   if (type === 'Object' && isPairs(value)) return Object.fromEntries(decodeValue(value) as Pairs);
   if (type === 'Set' && Array.isArray(value)) return new Set(value.map(decodeValue));
-  if (type === 'Error' && typeof value === 'object' && value !== null) return decodeError(value);
+  if (type === 'Error' && typeof value === 'object' && value !== null && !Array.isArray(value))
+    return decodeError(value);
   return typeof value === 'string' ? decodeText(type, value) : NOT_TAGGED;
 }
 
 function decodeText(type: string, text: string): unknown {
-  if (type === 'Date' && !Number.isNaN(Date.parse(text))) return new Date(text);
+  if (type === 'Date') return decodeDate(text);
   if (type === 'Number' && /^(NaN|-0|-?Infinity)$/.test(text)) return Number(text);
   if (type === 'BigInt' && /^-?\d+$/.test(text)) return BigInt(text);
-  if (!/^[A-Za-z0-9+/]*={0,2}$/.test(text)) return NOT_TAGGED;
+  if (!/^[A-Za-z0-9+/]*={0,2}$/.test(text) || text.replace(/==?$/, '').length % 4 === 1)
+    return NOT_TAGGED;
   if (type === 'Uint8Array') return fromBase64(text);
   return type === 'ArrayBuffer' ? fromBase64(text).buffer : NOT_TAGGED;
+}
+
+/** RFC 3339 has no form for the years after 9999, which `toJSON` writes with a sign. */
+function decodeDate(text: string): unknown {
+  const atMs = parseTimestamp(text, { date: true });
+  if (atMs !== undefined) return new Date(atMs);
+  return new Date(text).toJSON() === text ? new Date(text) : NOT_TAGGED;
 }
 
 const ERROR_CLASSES = [TypeError, RangeError, SyntaxError, ReferenceError, URIError, EvalError];

@@ -197,7 +197,7 @@ const strayLog =
 
 function threw(tool: string, thrown: unknown): Result<never> {
   const stored = encodeThrown(thrown);
-  const isSmall = JSON.stringify(stored).length <= THROWN_LENGTH_MAX;
+  const isSmall = stored !== undefined && JSON.stringify(stored).length <= THROWN_LENGTH_MAX;
   const { error } = failure('TOOL_THREW', {
     tool,
     ...thrownDetails(thrown),

@@ -253,7 +253,7 @@ export class Instance implements WorkflowGuest, Operations {
     const own = this.#ownEndingOf(thrown);
     if (own) return own;
     const stored = encodeThrown(thrown);
-    const isSmall = JSON.stringify(stored).length <= STORED_LENGTH_MAX;
+    const isSmall = stored !== undefined && JSON.stringify(stored).length <= STORED_LENGTH_MAX;
     return { kind: 'threw', ...this.host.describe(thrown), ...(isSmall && { thrown: stored }) };
   }
 

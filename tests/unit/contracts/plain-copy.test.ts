@@ -21,3 +21,9 @@ test.each([
 ])('a refusal names the path of the part: %#', (value, pointer, found) => {
   expect(plainCopy(value)).toMatchObject({ ok: false, mismatch: { pointer, found } });
 });
+
+test.each([new Date(0), new Map(), 1n])('a refusal of %o points to encodeValue', (value) => {
+  expect(plainCopy({ 'a/b': value })).toMatchObject({
+    mismatch: { pointer: '/a~1b', expected: expect.stringContaining('encodeValue') },
+  });
+});

@@ -60,3 +60,30 @@ it('JSON that only resembles an encoded value stays as it is', () => {
   for (const json of [{ $skein: 'BigInt', value: 'x' }, { $skein: 'Other' }, { $skein: 1 }])
     expect(decodeValue(json)).toEqual(json);
 });
+
+it.each([
+  ...['tomorrow 9', '05.01.2027', '2027-02-30T00:00:00Z', '2027-01-05T10:00'].map((value) => ({
+    $skein: 'Date',
+    value,
+  })),
+  { $skein: 'BigInt', value: '1', unit: 'cents' },
+  { $skein: 'Map', value: [[1, 2, 3]] },
+  { $skein: 'Uint8Array', value: 'A' },
+  { $skein: 'Error', value: [1] },
+])('%j is not decoded to another value', (json) => {
+  expect(decodeValue(json)).toEqual(json);
+});
+
+it.each([
+  ['2027-01-05', '2027-01-05T00:00:00.000Z'],
+  ['2027-01-05T10:00:00.123456+01:00', '2027-01-05T09:00:00.123Z'],
+  ['+033715-09-25T10:55:00.810Z', '+033715-09-25T10:55:00.810Z'],
+])('the date %s is decoded', (value, time) => {
+  expect(decodeValue({ $skein: 'Date', value })).toEqual(new Date(time));
+});
+
+it('a thrown error loses only the properties that cannot be read or named', () => {
+  const error = Object.assign(new Error('failed'), { status: 503, 'half \ud83d': 1 });
+  Object.defineProperty(error, 'body', { enumerable: true, get: () => expect.unreachable() });
+  expect(encodeThrown(error).value).toEqual({ name: 'Error', message: 'failed', status: 503 });
+});
