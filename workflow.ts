@@ -202,8 +202,15 @@ export interface WorkflowOptions<Input = Untyped> {
   readonly budget?: {
     readonly [Name in 'wallMs' | 'cpuMs' | 'attempts' | 'egressBytes' | 'tokens' | 'cost']?: number;
   } & { readonly whenSpent?: 'fail' | 'pause' };
-  /** The CPU time between two waits (default 1,000), and the memory of the code (default 128). */
-  readonly limits?: { readonly cpuMs?: number; readonly memoryMiB?: number };
+  /**
+   * The CPU time between two waits (default 1,000), the memory of the code (default 128), and the
+   * size of the run's input, of one result or of one signal (default 2 MiB, at most 32 MiB).
+   */
+  readonly limits?: {
+    readonly cpuMs?: number;
+    readonly memoryMiB?: number;
+    readonly inputBytes?: number;
+  };
 }
 
 /** The definition of a workflow. */

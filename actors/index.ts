@@ -89,6 +89,7 @@ export {
 export { verifierActor } from './verification/verifier-actor.ts';
 export { VERIFIER_WORKER, verifierWorker } from './verification/verifier-worker.ts';
 export { activationCall, reportsIn, type WorkflowProgram } from './workflow/activation-call.ts';
+export { batchBytesOf, bytesInBatch } from './workflow/batch-size.ts';
 export { type LocalCall, LocalCalls, type LocalCallsParts } from './workflow/local-calls.ts';
 export { readTools, ToolRegistry, type ToolSet } from './workflow/tool-registry.ts';
 export {

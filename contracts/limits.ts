@@ -171,6 +171,8 @@ export const LIMITS = {
   /** The commands and signals in the history of one workflow run, and the size of its inputs as JSON. */
   workflowEvents: 50_000,
   workflowHistoryBytes: 256 * MIB,
+  /** The input of a workflow run, one result or one signal, as JSON. */
+  workflowInputBytes: 2 * MIB,
   /** Calls that one workflow run executes at once. Further calls wait for their turn. */
   workflowCallsInFlight: 64,
   /** Levels of child workflows. */

@@ -17,6 +17,7 @@ import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
 import { ATTEMPT_MS, executionOf } from '../execution.ts';
 import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
 import { activationCall, reportsIn, type WorkflowProgram } from './activation-call.ts';
+import { batchBytesOf, bytesInBatch } from './batch-size.ts';
 
 /** The connection to one instance of a workflow. It takes one activation at a time. */
 export interface WorkflowSession {
@@ -45,7 +46,6 @@ const BLOCKED_MS = 500;
 /** A batch that spends longer than this outside the sandbox was queued, or waited for a host to start. */
 const DELAYED_MS = 100;
 const BATCH_ACTIVATIONS = 64;
-const BATCH_BYTES = 4 * 1024 * 1024;
 /** After these errors, another run in the same batch or isolate may have been the cause. */
 const SHARED_LIMITS: ReadonlySet<string> = new Set([
   'SKILL_CPU_EXCEEDED',
@@ -102,8 +102,9 @@ export class WorkflowLanes implements WorkflowSandbox {
 
   #laneOf(program: WorkflowProgram, name: string): Lane {
     const { skill, tenant, contract } = program;
-    const { cpuMs, memoryMiB, outputBytes, logBytes } = contract.resources;
-    const terms = [memoryMiB, cpuMs, outputBytes, logBytes, contract.grants.log === true].join(' ');
+    const { cpuMs, memoryMiB, inputBytes, outputBytes, logBytes } = contract.resources;
+    const mayLog = contract.grants.log === true;
+    const terms = [memoryMiB, cpuMs, inputBytes, outputBytes, logBytes, mayLog].join(' ');
     const create = () => new Lane(this.#system, this.#pool, program, name, terms);
     // Such a lane serves one run, and its host ends when it has been idle.
     if (name.startsWith('exclusive')) return create();
@@ -176,10 +177,11 @@ class Lane {
   /** A replay has a larger CPU allowance, which must not extend to the new inputs of other runs. */
   #nextBatchLength(): number {
     const isReplay = this.#queue[0]?.activation.isReplay;
+    const bytesMax = batchBytesOf(this.#program.contract);
     let bytes = 0;
     for (const [at, { activation }] of this.#queue.entries()) {
-      for (const [, json] of activation.inputs) bytes += json.length;
-      const isFull = at >= this.#batchMax || bytes > BATCH_BYTES;
+      for (const input of activation.inputs) bytes += bytesInBatch(input);
+      const isFull = at >= this.#batchMax || bytes > bytesMax;
       if (at > 0 && (isFull || activation.isReplay !== isReplay)) return at;
     }
     return this.#queue.length;

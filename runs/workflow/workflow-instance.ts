@@ -4,6 +4,8 @@
  * recorded commands.
  */
 import {
+  batchBytesOf,
+  bytesInBatch,
   type ContractTerms,
   contractOf,
   type WorkflowSandbox,
@@ -51,7 +53,6 @@ export interface Progress {
 /** The most inputs in one activation. A replay is allowed CPU time for each, and new inputs share one limit. */
 const NEW_INPUTS_MAX = 500;
 const REPLAYED_INPUTS_MAX = 5_000;
-const ACTIVATION_BYTES = 4 * 1024 * 1024;
 const LOSSES_MAX = 8;
 
 export class WorkflowInstance {
@@ -63,6 +64,7 @@ export class WorkflowInstance {
   #session: WorkflowSession | undefined;
   #isClosed = false;
   #bytes = 0;
+  #batchBytes = 0;
   /** The number of inputs that this or an earlier instance has handled. */
   #handled: number;
   /** The numbers of inputs and commands of the instance that the sandbox has. */
@@ -108,6 +110,7 @@ export class WorkflowInstance {
     const skill = codeOf(definition);
     const contract = contractOf(skill.manifest, terms);
     if (!contract.ok) return contract;
+    this.#batchBytes = batchBytesOf(contract.value);
     this.#session = sandbox.open({ skill, tenant: definition.tenant, contract: contract.value });
     return success(this.#session);
   }
@@ -152,8 +155,8 @@ export class WorkflowInstance {
     const inputs: Activation['inputs'][number][] = [];
     let bytes = 0;
     for (const input of this.#inputs.slice(from, last)) {
-      bytes += input[1].length;
-      if (bytes > ACTIVATION_BYTES && inputs.length > 0) break;
+      bytes += bytesInBatch(input);
+      if (bytes > this.#batchBytes && inputs.length > 0) break;
       inputs.push(input);
     }
     return { from, inputs, isReplay, seed: this.#seed };

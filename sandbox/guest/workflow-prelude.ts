@@ -20,6 +20,8 @@ let logUnits = 0;
 
 const post = (kind, text) => {
   if (typeof text !== 'string') throw new TypeError('the sandbox takes only strings');
+  /* Nothing could catch an error about the status, so the host gets enough of it to report the limit. */
+  if (text.length > caps.bytes && kind === 'status') return $0(kind, cut(text, caps.bytes + 1));
   if (text.length > caps.bytes) throw new RangeError('the value is larger than ' + caps.bytes + ' bytes');
   $0(kind, text);
 };

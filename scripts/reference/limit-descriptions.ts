@@ -105,6 +105,11 @@ export const DESCRIBED_LIMITS: Readonly<
   Workflows: {
     workflowEvents: ['Commands and signals in an event history', 'WORKFLOW_LIMIT_EXCEEDED'],
     workflowHistoryBytes: ['Inputs in an event history', 'WORKFLOW_LIMIT_EXCEEDED'],
+    workflowInputBytes: [
+      'The input of a run, one result or one signal',
+      'SKILL_INPUT_TOO_LARGE',
+      '`limits.inputBytes` of the workflow',
+    ],
     workflowDepth: ['Levels of child workflows', 'WORKFLOW_LIMIT_EXCEEDED'],
     workflowCallsInFlight: ['Concurrent calls of a run', 'further calls wait'],
     workflowCpuMs: [

@@ -19,11 +19,11 @@ const OPTION_POINTERS = [
   [/^\/workflow/, ''],
 ] as const;
 
-/** The default limits of a workflow. The input is that of one host call, and the output that of one activation. */
+/** The default limits of a workflow. The input is that of one host call or activation, and the output that of one activation. */
 export const WORKFLOW_RESOURCES = {
   cpuMs: LIMITS.workflowCpuMs,
   memoryMiB: LIMITS.workflowMemoryMiB,
-  inputBytes: 2 * LIMITS.hostCallArgumentBytes,
+  inputBytes: LIMITS.workflowInputBytes,
   outputBytes: LIMITS.skillIoBytesMax,
 } as const;
 

@@ -55,8 +55,17 @@ function nameOf(name: unknown, lengthMax = 200): string {
   throw new TypeError(`expected a name of 1 to ${lengthMax} characters, found ${found}`);
 }
 
-const optionsOf = ({ timeout, ...rest }: CallOptions = {}) =>
-  timeout === undefined ? rest : { ...rest, timeoutMs: millisecondsOf(timeout) };
+/** A bare number has no fields, so a timeout that is passed like that would be ignored. */
+function optionsObject<T extends object>(options: T | undefined): Partial<T> {
+  if (options === undefined) return {};
+  if (typeof options === 'object' && options !== null) return options;
+  throw new TypeError(`expected options such as { timeout: '30s' }, found ${String(options)}`);
+}
+
+function optionsOf(options: CallOptions | undefined) {
+  const { timeout, ...rest } = optionsObject(options);
+  return timeout === undefined ? rest : { ...rest, timeoutMs: millisecondsOf(timeout) };
+}
 
 export function contextOf(run: Operations, runId: string): WorkflowContext {
   const sleep = (until: Duration | Date): Promise<unknown> => {
@@ -78,8 +87,9 @@ export function contextOf(run: Operations, runId: string): WorkflowContext {
       const all = { ...options, isChild: options.detached !== true };
       return run.issue(isNamed ? 'call' : 'sibling', name, input, all);
     },
-    signal: (name: string, { timeout, ...others }: { readonly timeout?: Duration } = {}) => {
-      const [unknown] = Object.keys(others);
+    signal: (name: string, options?: { readonly timeout?: Duration }) => {
+      const { timeout, ...others } = optionsObject(options);
+      const [unknown] = Object.entries(others).find(([, value]) => value !== undefined) ?? [];
       if (unknown) throw new TypeError(`ctx.signal has no option ${unknown}; it has only timeout`);
       const refused = run.refusal();
       if (refused) return refused;
