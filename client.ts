@@ -8,6 +8,7 @@ import type { ActorClient, AnyDurableActor } from './actor.ts';
 import { actorClient } from './api/client/actor-client.ts';
 import { type ClientOptions, Connection, type ConnectionOptions } from './api/client/connection.ts';
 import { refuseUnknown, requestBody, SkeinHttpError } from './api/client/http-error.ts';
+import { keyHeader, queryOf } from './api/client/request-parts.ts';
 import type { ActorDetailView, ActorPageView, ActorTypeView } from './api/http/actor-inspection.ts';
 import type { AlertView, NodeView } from './api/http/cluster.ts';
 import type {
@@ -157,17 +158,6 @@ export interface Verdict {
   readonly key: string;
 }
 
-const keyHeader = (key: string | undefined): Record<string, string> =>
-  key === undefined ? {} : { 'idempotency-key': key };
-
-/** Encodes a query string. An array repeats its parameter. */
-const queryOf = (parameters: object): URLSearchParams =>
-  new URLSearchParams(
-    Object.entries(parameters).flatMap(([name, value]) =>
-      [value ?? []].flat().map((each) => [name, `${each}`]),
-    ),
-  );
-
 const RECONNECT_MS = 1_000;
 const FINISHED: ReadonlySet<string> = new Set(['succeeded', 'failed']);
 
@@ -279,7 +269,7 @@ export class SkeinClient {
    * @example
    * const { runs, next } = await skein.list({ state: 'failed', limit: 50 });
    */
-  list(
+  async list(
     filter: RunSearch & {
       /** `slowest` sorts by execution time, with unfinished runs last. */
       readonly order?: 'newest' | 'oldest' | 'slowest';
@@ -297,7 +287,9 @@ export class SkeinClient {
    * @example
    * const { total, buckets } = await skein.statistics({ since: '2027-01-31T00:00:00Z', bucketMs: 3_600_000 });
    */
-  statistics(filter: RunSearch & { readonly bucketMs?: number } = {}): Promise<RunStatisticsView> {
+  async statistics(
+    filter: RunSearch & { readonly bucketMs?: number } = {},
+  ): Promise<RunStatisticsView> {
     return this.#request(`/v1/run-statistics?${queryOf(filter)}`);
   }
 
@@ -678,14 +670,13 @@ export class SkeinClient {
     options: { readonly prefix?: string; readonly after?: string; readonly limit?: number } = {},
   ): Promise<ActorPageView> {
     refuseUnknown('storedActors', options, ['prefix', 'after', 'limit']);
-    const given = Object.entries(options).filter(([, value]) => value !== undefined);
-    const query = new URLSearchParams(given.map(([name, value]) => [name, `${value}`]));
+    const query = queryOf(options);
     return this.#request(`/v1/actor-types/${encodeURIComponent(kind)}/actors?${query}`);
   }
 
   /** Returns an actor's stored state, reminders and failed durable messages, without activating it. */
-  inspectActor(kind: string, key: string): Promise<ActorDetailView> {
-    const query = new URLSearchParams({ key });
+  async inspectActor(kind: string, key: string): Promise<ActorDetailView> {
+    const query = queryOf({ key });
     return this.#request(`/v1/actor-types/${encodeURIComponent(kind)}/actor?${query}`);
   }
 
@@ -727,7 +718,7 @@ export class SkeinClient {
     return this.#request(`/v1/nodes/${encodeURIComponent(name)}/${action}`, {});
   }
 
-  #runAction(id: string, request: string, body: object = {}, key?: string): Promise<RunView> {
+  async #runAction(id: string, request: string, body: object = {}, key?: string): Promise<RunView> {
     return this.#request(`/v1/runs/${encodeURIComponent(id)}/${request}`, body, keyHeader(key));
   }
 

@@ -2,6 +2,7 @@
 import type { ActorCallOptions } from '../../actor.ts';
 import { type ActorAddress, type Connection, isNodeFailure } from './connection.ts';
 import { invalidArgument, refuseUnknown, requestBody, SkeinHttpError } from './http-error.ts';
+import { keyHeader } from './request-parts.ts';
 import { abortAfter, awaitCredential, backoffMs, pause } from './waiting.ts';
 
 const DEFAULT_TIMEOUT_MS = 10_000;
@@ -30,13 +31,10 @@ export async function callActor(
   const { idempotencyKey = randomKey(), timeoutMs = DEFAULT_TIMEOUT_MS } = options;
   if (!Number.isInteger(timeoutMs) || timeoutMs < 1 || timeoutMs > TIMEOUT_MAX_MS)
     throw invalidArgument('timeoutMs', `${timeoutMs}`, `an integer from 1 to ${TIMEOUT_MAX_MS}`);
-  // `fetch` would reject such a header with the same error as a lost connection.
-  if (!/^[ -~]+$/.test(idempotencyKey))
-    throw invalidArgument('idempotencyKey', JSON.stringify(idempotencyKey), 'printable ASCII');
   // The copy keeps retries identical if the caller changes its input meanwhile.
   const fields = copyOf({ key: actor.key, ...message });
   const path = `/v1/actors/${encodeURIComponent(actor.kind)}`;
-  const headers = { 'idempotency-key': idempotencyKey };
+  const headers = keyHeader(idempotencyKey);
   const deadlineMs = performance.now() + timeoutMs;
   const leftMs = (): number => Math.ceil(deadlineMs - performance.now());
   let attemptMs = connection.urls.length > 1 ? FIRST_ATTEMPT_MS : timeoutMs;

@@ -3,6 +3,7 @@ import type { ActorEventOptions } from '../../actor.ts';
 import type { ActorAddress, Connection } from './connection.ts';
 import { readMessages } from './event-transports.ts';
 import { refuseUnknown, SkeinHttpError } from './http-error.ts';
+import { queryOf } from './request-parts.ts';
 import { abortAfter, awaitCredential, backoffMs, pause } from './waiting.ts';
 
 /** A connection counts as lost after two missed heartbeats. */
@@ -69,6 +70,6 @@ export async function* actorEvents(
 }
 
 function pathOf({ kind, key }: ActorAddress, after: number | undefined): string {
-  const query = new URLSearchParams(after === undefined ? { key } : { key, after: `${after}` });
+  const query = queryOf({ key, after });
   return `/v1/actors/${encodeURIComponent(kind)}/events?${query}`;
 }

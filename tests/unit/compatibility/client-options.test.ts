@@ -18,3 +18,19 @@ it.each<[string, () => unknown]>([
     message: expect.stringContaining(`expected ${nearest}, the nearest known option`),
   });
 });
+
+const HALF = 'a\ud83d';
+const room = client.actor('room', 'lobby');
+it.each<[string, () => Promise<unknown>]>([
+  ['idempotencyKey: found null', () => client.run({ skill: 'a' }, { idempotencyKey: null })],
+  ['idempotencyKey: found null', () => room.call.say(1, { idempotencyKey: null })],
+  ['idempotencyKey: found NaN', () => client.ask('a', 'b', 'c', 1, { idempotencyKey: Number.NaN })],
+  ['idempotencyKey: found "😀"', () => client.signal('run', 'go', 1, { idempotencyKey: '😀' })],
+  ['key: found a lone surrogate', () => client.inspectActor('room', HALF)],
+  ['key: found a lone surrogate', () => client.actor('room', HALF).events().next()],
+  ['prefix: found a lone surrogate', () => client.storedActors('room', { prefix: HALF })],
+  ['plan: found a lone surrogate', () => client.list({ plan: HALF })],
+  ['plan: found a lone surrogate', () => client.statistics({ plan: HALF })],
+])('refuses a value that a header or a URL would change: %s (%#)', async (problem, call) => {
+  await expect(call()).rejects.toThrow(`ARGUMENT_INVALID: invalid argument ${problem}`);
+});
