@@ -88,7 +88,7 @@ function read(text: string): Condition | ConditionProblem {
     const { type = 'dyn' } = parsed.check();
     if (type !== 'bool' && type !== 'dyn')
       return { found: `${text}, which is a ${type}`, expected };
-    return { accesses, evaluate: (scope) => parsed({ ...scope }) };
+    return { accesses, evaluate: (scope) => parsed(readable(scope, accesses, 0) as object) };
   } catch (thrown) {
     return { found: `${text.slice(0, 100)}: ${messageOf(thrown)}`, expected };
   }
@@ -176,8 +176,16 @@ function noteSides(
       continue;
     const comparedWith = typeof other.args === 'bigint' ? 'number' : typeof other.args;
     accesses.push({ path, isMeasured: false, comparedWith });
+    if (typeof other.args === 'bigint') Object.assign(other, { args: asInJson(other.args) });
   }
 }
+
+/**
+ * A long integer in JSON is the nearest double, which prints with the same digits but differs from
+ * CEL's exact integer. A literal that is compared with a value is therefore read in the same way.
+ */
+const asInJson = (literal: bigint): bigint =>
+  String(Number(literal)) === String(literal) ? BigInt(Number(literal)) : literal;
 
 function firstProblem(
   nodes: readonly ASTNode[],
@@ -282,4 +290,26 @@ function isLarge(value: unknown): boolean {
     left.push(...Object.values(Object(typeof next === 'string' ? null : next)));
   }
   return false;
+}
+
+/**
+ * The CEL library takes the type of an object from its `constructor`, so an object with a field of
+ * that name becomes a Map. Only the parts that the condition reads are visited.
+ */
+function readable(value: unknown, accesses: readonly Access[], depth: number): unknown {
+  if (typeof value !== 'object' || value === null) return value;
+  const fields = value as Readonly<Record<string, unknown>>;
+  const whole = accesses.filter(({ path, isMeasured }) => path.length <= depth && !isMeasured);
+  const named = accesses.flatMap(({ path }) => path.slice(depth, depth + 1)).map(String);
+  let copy: Record<string, unknown> | undefined;
+  for (const name of whole.length > 0 ? Object.keys(fields) : new Set(named)) {
+    if (!Object.hasOwn(fields, name)) continue;
+    const below = accesses.filter(({ path }) => depth in path && String(path[depth]) === name);
+    const part = readable(fields[name], [...whole, ...below], depth + 1);
+    if (part === fields[name]) continue;
+    copy ??= (Array.isArray(value) ? [...value] : { ...value }) as Record<string, unknown>;
+    copy[name] = part;
+  }
+  const result = copy ?? fields;
+  return Object.hasOwn(result, 'constructor') ? new Map(Object.entries(result)) : result;
 }

@@ -110,3 +110,28 @@ describe('a plan with conditions', () => {
     expect(problemOf('steps.b > 1')).toMatchObject({ found: expect.stringContaining('cycle') });
   });
 });
+
+test.each([
+  'input.constructor == "Ferrari" && input.car.laps == 3',
+  'input.car == input.same && input.car != input.other',
+  'has(input.car.laps) && !has(input.car.size) && size(input.car) == 2',
+  'input.cars[0].laps == 3 && input.cars.exists(car, car.constructor == "McLaren")',
+  'steps.race.constructor == null',
+])('a field named constructor is ordinary data in %s', (text) => {
+  const car = { constructor: 'McLaren', laps: 3 };
+  const other = { ...car, laps: 4 };
+  const input = { constructor: 'Ferrari', car, same: { ...car }, other, cars: [car] };
+  const steps = { race: { constructor: null } };
+  expect(holds(text, { input, steps }, 's')).toEqual({ ok: true, value: true });
+  expect(input.cars[0]).toBe(car);
+});
+
+test.each([
+  ['input.id == 1234567890123456800', true],
+  ['1234567890123456800 > input.id', false],
+  ['input.id == 1234567890123456801', false],
+  ['int(input.text) == 1234567890123456800', true],
+])('a long number equals the literal with its digits: %s is %s', (text, value) => {
+  const input = JSON.parse('{"id":1234567890123456800,"text":"1234567890123456800"}');
+  expect(holds(text, { input, steps: {} }, 's')).toEqual({ ok: true, value });
+});
