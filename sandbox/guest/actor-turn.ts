@@ -74,6 +74,15 @@ const turnOf = (actor) => {
   return (given, ctx, readStorage) => turn(handlers, { input, events }, given, ctx, readStorage);
 };
 
+/* Another field, such as a payload, would be lost or would replace a field of the reminder. */
+const reminderTime = (time) => {
+  const names = isObject(time) ? Object.keys(time).filter((name) => time[name] !== undefined) : [];
+  const [name] = names;
+  if (names.length === 1 && (name === 'afterMs' || name === 'everyMs')) return { [name]: time[name] };
+  const found = isObject(time) ? 'a time with the fields [' + names.join(', ') + ']' : 'the time ' + String(time);
+  throw new InvalidValue('/reminders', found, '{ afterMs } or { everyMs }, and the payload as the third argument');
+};
+
 const stoppedBy = (stopped) => ({ reply: null, state: {}, reminders: [], passivate: false, erase: false, stopped });
 
 /* Without access to the storage, the turn stops at its first unanswered read, and the node executes it again. */
@@ -123,7 +132,7 @@ const execute = async (actor, schemas, input, ctx, reader) => {
     key,
     remind: (name, time, payload = null) => {
       if (schemas && !reminderOf(name)) throw new InvalidValue('/reminders', String(name), 'a name that has a handler in reminders');
-      wanted.reminders.push({ name, ...time, payload: unshared(payload) });
+      wanted.reminders.push({ name, ...reminderTime(time), payload: unshared(payload) });
     },
     cancelReminder: (name) => { wanted.reminders.push({ name, cancel: true }); },
     passivate: () => { wanted.passivate = true; },

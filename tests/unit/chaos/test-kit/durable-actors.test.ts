@@ -173,3 +173,18 @@ it('gives a reminder the payload as it was when the reminder was set', async () 
   await actor.ask('remind', ['a', 'b']);
   expect(actor.reminders.map(({ payload }) => payload)).toEqual([{ text: 'a' }, { text: 'b' }]);
 });
+
+it.each([
+  [{ afterMs: 1, payload: 'lost' }, 'a time with the fields [afterMs, payload]'],
+  [{ afterMs: 1, name: 'other' }, 'a time with the fields [afterMs, name]'],
+  [5_000, 'the time 5000'],
+])('refuses the reminder time %j', async (time, found) => {
+  const alarm = defineDurableActor({
+    kind: 'alarm',
+    state: () => ({}),
+    methods: { set: (_state, given, ctx) => ctx.remind('ring', given) },
+    reminders: { ring: () => undefined },
+  });
+  const { result } = await (await testActor({ actor: alarm })).ask('set', time);
+  expect(result).toMatchObject({ error: { code: 'SKILL_OUTPUT_INVALID', details: { found } } });
+});
