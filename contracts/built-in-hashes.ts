@@ -36,6 +36,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
     'fdff18739bb2fd31878ec9dc4ea9323038c99ea18dccf64f2acf8d5e9b5ddff0', // 7ea7b46b
     'db240a304bbeaa26f8b0d8c3456439fa9d8c4823d7bbecd7f58e4de2efb6db13',
     '99de28c252be8045af961db91b08520871a04cc6bec8d345650ac907dd9672f3',
+    'e9aafd2581037e10545114b3379fee65507bf7d9a918038be696c66b44d402bb',
   ],
   'json_transform@1.0.0': [
     'b7afff7588f929f67fb5dd78809d238dff80642fb2485db86b0c60c2308163de', // 10e3ca1
@@ -43,6 +44,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
   'json_transform@1.1.0': [
     '766a5f103a222e1089d78c72b3ce5f1a263b7e713f0083472fa08d1b78a5c6f6', // 7ea7b46b
     'eea9b9c9323bd68c50576bce34c3dde85eaa820cc82fd70a1531396ab31ffe64',
+    'c4c4f6a9c3b88174285382edee7523054ef099c0d2b1bd7d508302407fa0a739',
   ],
   'mcp_call@1.0.0': [
     '1dff0ed355fc0a6b112c96762f4edee53b8cde6ba89bcbad0b627f9ef04b4cad', // 7ea7b46b

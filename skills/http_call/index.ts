@@ -43,7 +43,7 @@ export default async function httpCall(input: Input, ctx: ContextOf<'http'>): Pr
 }
 
 function parsed({ headers, body }: HttpResponse): unknown {
-  if (!/\bjson\b/.test(headers['content-type'] ?? '')) return body;
+  if (!/\bjson\b/i.test(headers['content-type'] ?? '')) return body;
   try {
     return parseKeepingDigits(body);
   } catch {

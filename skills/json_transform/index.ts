@@ -13,7 +13,7 @@ export default function jsonTransform({ value, ops }: Input): Json {
 
 function apply(value: Json, op: Op, index: number): Json {
   const [name = '', argument = null] = Object.entries(op)[0] ?? [];
-  const operation = OPERATIONS[name];
+  const operation = Object.hasOwn(OPERATIONS, name) ? OPERATIONS[name] : undefined;
   if (!operation)
     throw new TypeError(
       `/ops/${index}: unknown operation ${name}; use one of ${Object.keys(OPERATIONS).join(', ')}`,
@@ -35,12 +35,12 @@ const OPERATIONS: { [name: string]: (value: Json, argument: Json) => Json } = {
     ),
   filter: (value, test) => list(value).filter((item) => matches(item, test)),
   sortBy: (value, path) => [...list(value)].sort((a, b) => order(at(a, path), at(b, path))),
-  slice: (value, range) => list(value).slice(...(list(range) as [number, number])),
+  slice: (value, range) => list(value).slice(...list(range).map(position)),
   map: (value, template) => each(value, (item) => fill(template, item)),
   object: (value, template) => fill(template, value),
   group: (value, how) => group(list(value), how),
   count: (value) => list(value).length,
-  sum: (value, path) => numbers(value, path).reduce((sum, n) => sum + n, 0),
+  sum: (value, path) => numbers(value, path).reduce(add, 0),
   mean: (value, path) => {
     const all = numbers(value, path);
     return all.length === 0 ? null : all.reduce((sum, n) => sum + n, 0) / all.length;
@@ -78,11 +78,42 @@ function fill(template: Json, item: Json): Json {
 }
 
 function matches(item: Json, test: Json): boolean {
-  const { path = null, is = null, above, below } = (test ?? {}) as { [key: string]: Json };
+  const { path = null, is, above, below } = fieldsOf(test, ['path', 'is', 'above', 'below']);
   const found = at(item, path);
-  if (above !== undefined) return number(found) > number(above);
-  if (below !== undefined) return number(found) < number(below);
-  return JSON.stringify(found) === JSON.stringify(is);
+  if (above === undefined && below === undefined) return keyOf(found) === keyOf(is ?? null);
+  return (
+    (above === undefined || number(found) > number(above)) &&
+    (below === undefined || number(found) < number(below)) &&
+    (is === undefined || found === is)
+  );
+}
+
+/** Refuses a misspelt field, which would otherwise select other items without an error. */
+function fieldsOf(argument: Json, known: string[]): { [key: string]: Json } {
+  const expected = `expected an object with ${known.join(', ')}`;
+  if (typeof argument !== 'object' || Array.isArray(argument))
+    throw new TypeError(`found ${JSON.stringify(argument)}, ${expected}`);
+  const unknown = Object.keys(argument ?? {}).find((name) => !known.includes(name));
+  if (unknown !== undefined) throw new TypeError(`found the field ${unknown}, ${expected}`);
+  return argument ?? {};
+}
+
+/** Returns the same text for equal values, whatever the order of their keys. */
+const keyOf = (value: Json): string =>
+  JSON.stringify(value, (_name, part: Json) =>
+    typeof part === 'object' && part !== null && !Array.isArray(part)
+      ? Object.fromEntries(Object.entries(part).sort(([a], [b]) => (a < b ? -1 : 1)))
+      : part,
+  );
+
+/** Null leaves that end of a range open. */
+const position = (value: Json): number | undefined => (value === null ? undefined : number(value));
+
+function add(a: number, b: number): number {
+  const sum = a + b;
+  if (Number.isSafeInteger(a) && Number.isSafeInteger(b) && !Number.isSafeInteger(sum))
+    throw new RangeError(`the sum ${BigInt(a) + BigInt(b)} is too large for an exact number`);
+  return sum;
 }
 
 const each = (value: Json, change: (item: Json) => Json): Json =>
@@ -90,18 +121,18 @@ const each = (value: Json, change: (item: Json) => Json): Json =>
 
 /** Returns the groups in order of first appearance. */
 function group(items: Json[], how: Json): Json {
-  const { by = null, sum } = (how ?? {}) as { [key: string]: Json };
+  const { by = null, sum } = fieldsOf(how, ['by', 'sum']);
   const groups = new Map<string, { group: Json; count: number; sum?: number }>();
   for (const item of items) {
     const value = at(item, by);
-    const key = JSON.stringify(value);
+    const key = keyOf(value);
     const found = groups.get(key) ?? {
       group: value,
       count: 0,
       ...(sum === undefined ? {} : { sum: 0 }),
     };
     found.count++;
-    if (found.sum !== undefined) found.sum += number(at(item, sum ?? null));
+    if (found.sum !== undefined) found.sum = add(found.sum, number(at(item, sum ?? null)));
     groups.set(key, found);
   }
   return [...groups.values()];
@@ -125,4 +156,11 @@ function extreme(value: Json, path: Json, wins: (a: number, b: number) => boolea
   return all.length === 0 ? null : all.reduce((best, n) => (wins(n, best) ? n : best));
 }
 
-const order = (a: Json, b: Json): number => (a === b ? 0 : (a ?? '') < (b ?? '') ? -1 : 1);
+/** Null sorts first. */
+function order(a: Json, b: Json): number {
+  if (a === null || b === null) return Number(b === null) - Number(a === null);
+  if (a < b) return -1;
+  if (a > b) return 1;
+  if (a <= b) return 0;
+  throw new TypeError(`${JSON.stringify(a)} and ${JSON.stringify(b)} have no order`);
+}

@@ -28,3 +28,10 @@ it('asks for cookies only if its input does, so recorded requests still match', 
   expect(await post({ listCookies: true }).output).toMatchObject({ cookies: ['a=1'] });
   expect(post({}).sent[0]).not.toHaveProperty('listCookies');
 });
+
+it('parses JSON whatever the case of its media type', async () => {
+  const headers = { 'content-type': 'Application/JSON' };
+  const http = { request: async () => ({ status: 200, headers, body: '{"a":1}' }) };
+  const { body } = await httpCall({ url: 'https://api.example.com/' }, { http } as never);
+  expect(body).toEqual({ a: 1 });
+});
