@@ -47,7 +47,7 @@ import { sendConsoleFile, sendEventData, sendJson, sendProblem } from './respons
 import { serveEventStream } from './subscription-sse.ts';
 import type { Subscribe } from './subscription-websocket.ts';
 import type { Subscriptions, SubscriptionTarget } from './subscriptions.ts';
-import { acceptAny, readBoundedBody, validatorFor } from './validation.ts';
+import { acceptAny, lastEventIdOf, readBoundedBody, validatorFor } from './validation.ts';
 
 /** The body limit of an operation that sets none. */
 const DEFAULT_BODY_BYTES = 64 * 1024;
@@ -184,9 +184,11 @@ export function createRouter(options: RouterOptions): Router {
           reauthenticate: reauthenticator(incoming, caller),
         });
       const followed = result.value as { run: string; version: number | null };
+      const lastEventId = lastEventIdOf(incoming);
+      if (!lastEventId.ok) return lastEventId;
       return events.send(outgoing, followed.run, {
         version: followed.version,
-        lastEventId: Number.parseInt(String(incoming.headers['last-event-id'] ?? 0), 10) || 0,
+        lastEventId: lastEventId.value ?? 0,
         isAuthorized: () => authenticate(incoming.headers, auth).ok,
       });
     };

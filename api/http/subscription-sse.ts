@@ -1,8 +1,9 @@
 /** Serves a subscription to an actor as server-sent events. */
 import type { ServerResponse } from 'node:http';
-import { type Failure, failure, type Timers } from '../../contracts/index.ts';
+import type { Failure, Timers } from '../../contracts/index.ts';
 import { problemOf } from './responses.ts';
 import type { Subscriber, SubscriptionRequest, Subscriptions } from './subscriptions.ts';
+import { lastEventIdOf } from './validation.ts';
 
 /** How long a subscriber has to read the error that ends its subscription. */
 export const CLOSE_GRACE_MS = 5_000;
@@ -15,14 +16,9 @@ export async function serveEventStream(
 ): Promise<Failure | undefined> {
   const { caller, reauthenticate, signal } = request;
   // A reconnecting EventSource repeats its first URL, so the header overrides `after`.
-  const lastEventId = response.req.headers['last-event-id']?.toString() || undefined;
-  if (lastEventId !== undefined && !/^\d{1,15}$/.test(lastEventId))
-    return failure('ARGUMENT_INVALID', {
-      argument: 'Last-Event-ID',
-      found: lastEventId.slice(0, 100),
-      expected: 'the sequence of an event',
-    });
-  const after = lastEventId === undefined ? request.target.after : Number(lastEventId);
+  const lastEventId = lastEventIdOf(response.req);
+  if (!lastEventId.ok) return lastEventId;
+  const after = lastEventId.value ?? request.target.after;
   const write = (text: string): void => {
     if (!response.headersSent) {
       response.writeHead(200, {

@@ -1,4 +1,5 @@
 /** Reads the query, headers and body of a request, and validates them against an operation's schemas. */
+import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage } from 'node:http';
 import Type from 'typebox';
 import {
@@ -34,7 +35,10 @@ export function validatorFor(
     const idempotencyKey = request.headers['idempotency-key']?.toString();
     const invalidKey = checkIdempotencyKey(idempotencyKey, 'Idempotency-Key');
     if (invalidKey) return invalidKey;
-    const parameters = new URLSearchParams(/\?.*/.exec(request.url ?? '')?.[0]);
+    const search = /\?.*/.exec(request.url ?? '')?.[0] ?? '';
+    const undecodable = refuseUndecodable(search);
+    if (undecodable) return undecodable;
+    const parameters = new URLSearchParams(search);
     const typeOf = (name: string): unknown => Object(properties[name]).type;
     const repeated = [...parameters.keys()].find(
       (name, at, all) => all.indexOf(name) < at && typeOf(name) !== 'array',
@@ -48,10 +52,33 @@ export function validatorFor(
       }),
     );
     const checked = checkQuery(query);
-    if (!checked.ok) return invalid(`query${checked.mismatch.pointer}`, checked.mismatch);
+    if (!checked.ok) {
+      const { pointer, ...mismatch } = checked.mismatch;
+      return invalid(`query${pointer}`, mismatch);
+    }
     const body = await readBoundedBody(request, operation.method, checkBody, bound);
     return body.ok ? success({ query, body: body.value, idempotencyKey }) : body;
   };
+}
+
+/** `URLSearchParams` turns bytes that are not UTF-8 into U+FFFD, so different keys would name one actor. */
+function refuseUndecodable(search: string): Failure | undefined {
+  for (const parameter of search.slice(1).split('&'))
+    for (const [escapes] of parameter.matchAll(/(?:%[\da-f]{2})+/gi)) {
+      if (isUtf8(Buffer.from(escapes.replaceAll('%', ''), 'hex'))) continue;
+      const problem = { found: escapes.slice(0, 60), expected: 'percent-encoded UTF-8' };
+      return invalid(`query/${parameter.split('=', 1)[0]?.slice(0, 100)}`, problem);
+    }
+  return undefined;
+}
+
+/** Reads the `Last-Event-ID` header of an event stream. Fails with ARGUMENT_INVALID. */
+export function lastEventIdOf(request: IncomingMessage): Result<number | undefined> {
+  const text = request.headers['last-event-id']?.toString();
+  if (!text) return success(undefined);
+  if (/^\d{1,15}$/.test(text)) return success(Number(text));
+  const problem = { found: text.slice(0, 100), expected: 'the sequence of an event' };
+  return invalid('Last-Event-ID', problem);
 }
 
 /** Reads a JSON body. Its size and depth are limited before `check` runs, because schema validation recurses. */

@@ -34,6 +34,11 @@ const withoutNulls = <T extends object>(query: T): T =>
   ) as T;
 
 function refuseOptions(query: RunSelection): Failure | undefined {
+  for (const name of ['sinceMs', 'untilMs'] as const) {
+    const atMs: unknown = query[name] ?? 0;
+    if (typeof atMs !== 'number' || Number.isNaN(atMs))
+      return invalid(name, String(atMs), 'milliseconds since the Unix epoch');
+  }
   const checked = checkOptions(query);
   if (checked.ok) return undefined;
   const { pointer, found, expected } = checked.mismatch;

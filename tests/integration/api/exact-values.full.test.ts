@@ -6,6 +6,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { defineDurableActor, typed } from '../../../actor.ts';
 import { ApiKeys, startHttpServer } from '../../../api/http/index.ts';
 import { startControlServer } from '../../../api/index.ts';
 import { SkeinClient } from '../../../client.ts';
@@ -13,7 +14,7 @@ import { decodeValue, encodeValue, valueIn } from '../../../contracts/index.ts';
 import { loadHttpExtensions } from '../../../features.ts';
 import { realPorts } from '../../../host/index.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
-import { packageOf } from '../../../skills/index.ts';
+import { loadSkillPackage, packageOf } from '../../../skills/index.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
 import { NatsNodes, startSuspended } from '../../support/nats-nodes.ts';
 import { manifestOf } from '../../support/packages.ts';
@@ -67,6 +68,7 @@ const PATH = '/outer/1';
 const documentOf = ({ json }: Leaf): string => `{"outer":[true,${json}]}`;
 
 const ECHO = 'export default (input) => input;';
+const KEYS = 'export default (input) => Object.keys(input);';
 const KEEPER = `export const actor = {
   initial: () => ({}),
   receive: { put: (state, value) => { state.value = value; return null; }, get: (state) => state.value },
@@ -75,6 +77,29 @@ const STORE = `export default async (input, ctx) => {
   await ctx.kv.set('value', input);
   return ctx.kv.get('value');
 };`;
+const SHELF = `import { defineDurableActor, typed } from 'skein/actor';
+export default defineDurableActor({
+  kind: 'shelf',
+  state: () => ({}),
+  events: { put: typed() },
+  methods: {
+    async put(_state, value, ctx) {
+      await ctx.storage.put('value', value);
+      ctx.publish('put', value);
+    },
+    get: (_state, _none, ctx) => ctx.storage.get('value'),
+  },
+});`;
+const relay = defineDurableActor({
+  kind: 'relay',
+  state: () => ({}),
+  events: { got: typed() },
+  methods: {
+    send: (_state, value, ctx) => ctx.send('relay', `${ctx.key}-to`, 'wait', value),
+    wait: (_state, value, ctx) => ctx.remind('due', { afterMs: 0 }, value),
+  },
+  reminders: { due: (_state, { payload }, ctx) => ctx.publish('got', payload) },
+});
 const echoPlan = (step: object) => ({
   plan: 'echoes',
   steps: [{ id: 'echo', input: '${input}', ...step }],
@@ -85,7 +110,10 @@ const stack = new AsyncDisposableStack();
 let node: SkeinNode;
 let dataDir: string;
 let client: SkeinClient;
+let overWebSocket: SkeinClient;
 let workflow: string;
+let waiter: string;
+let get: (path: string, headers?: object) => Promise<{ status: number; text: string }>;
 let post: (path: string, body: string) => Promise<{ ok: boolean; text: string }>;
 
 async function start(): Promise<void> {
@@ -95,6 +123,7 @@ async function start(): Promise<void> {
   const messages = { put: { input: true }, get: { input: true } };
   const packages = [
     packageOf({ ...manifestOf('echo', '1.0.0'), input: { type: 'object' } }, ECHO),
+    packageOf({ ...manifestOf('keys', '1.0.0'), input: { type: 'object' } }, KEYS),
     packageOf({ ...manifestOf('store', '1.0.0'), capabilities: { kv: true } }, STORE),
     packageOf({ ...manifestOf('keeper', '1.0.0'), actor: { messages } }, KEEPER),
   ];
@@ -103,6 +132,12 @@ async function start(): Promise<void> {
   const files = workflowFiles();
   stack.defer(files.remove);
   workflow = files.make('return input;');
+  waiter = files.make("return ctx.signal('go');");
+  const shelf = valueIn(await loadSkillPackage(files.write('shelf.ts', SHELF)));
+  for (const each of [node, second]) {
+    valueIn(await each.register(shelf));
+    await each.actors.register(relay);
+  }
 
   dataDir = nodes.dataDir('first');
   stack.defer(valueIn(await startControlServer(node, dataDir)).close);
@@ -114,10 +149,15 @@ async function start(): Promise<void> {
   const server = valueIn(await startHttpServer({ ...place, keys, ports: realPorts, version: '1' }));
   stack.defer(() => server.close());
   client = new SkeinClient({ url: server.url, key });
+  overWebSocket = new SkeinClient({ url: server.url, key, transport: 'websocket' });
   const headers = {
     authorization: `Bearer ${key}`,
     'content-type': 'application/json',
     accept: 'application/json, text/event-stream',
+  };
+  get = async (path, more) => {
+    const response = await fetch(`${server.url}${path}`, { headers: { ...headers, ...more } });
+    return { status: response.status, text: await response.text() };
   };
   post = async (path, body) => {
     const response = await fetch(`${server.url}${path}`, { method: 'POST', headers, body });
@@ -162,6 +202,26 @@ async function posted(path: string, body: string, read = (value): Arrival => ({ 
   const { ok, text } = await post(path, body);
   return ok ? read(JSON.parse(text.replace(/^event: message\ndata: /, ''))) : { refusal: text };
 }
+async function firstEvent(from: SkeinClient, kind: string, key: string): Promise<Arrival> {
+  for await (const { payload } of from.actor(kind, key).events({ after: 0 }))
+    return { value: payload };
+  return { refusal: 'no event' };
+}
+/** Puts a value on a new shelf through the typed client, and returns the shelf's key. */
+async function shelved(value: unknown): Promise<string> {
+  const key = `key-${keys++}`;
+  await client.actor('shelf', key).call.put(value, { timeoutMs: 60_000 });
+  return key;
+}
+const callTool = (name: string, json: string) =>
+  posted(
+    '/mcp',
+    `{"jsonrpc":"2.0","id":1,"method":"tools/call","params":{"name":"${name}","arguments":${json}}}`,
+    ({ result, error }) =>
+      error || result.isError
+        ? { refusal: JSON.stringify(error ?? result) }
+        : { value: JSON.parse(result.content[0].text) },
+  );
 function written(name: string, text: string): string {
   writeFileSync(join(dataDir, name), text);
   return join(dataDir, name);
@@ -185,15 +245,9 @@ const TEXT_ENTRIES: Record<string, (json: string) => Promise<Arrival>> = {
     signalled((id) => posted(`/v1/runs/${id}/signal`, `{"name":"go","value":${json}}`)),
   'an HTTP actor message': (json) =>
     kept((key) => posted('/v1/actors/keeper', `{"key":"${key}","type":"put","payload":${json}}`)),
-  'an MCP tool call': (json) =>
-    posted(
-      '/mcp',
-      `{"jsonrpc":"2.0","id":1,"method":"tools/call","params":{"name":"echo","arguments":${json}}}`,
-      ({ result, error }) =>
-        error || result.isError
-          ? { refusal: JSON.stringify(error ?? result) }
-          : { value: JSON.parse(result.content[0].text) },
-    ),
+  'an MCP tool call': (json) => callTool('echo', json),
+  'skein run --input @FILE': (json) =>
+    runCommand('echo', '--input', `@${written('input.json', json)}`),
 };
 
 /** These entries take a JavaScript value. */
@@ -214,6 +268,27 @@ const VALUE_ENTRIES: Record<string, (value: unknown) => Promise<Arrival>> = {
     const input = encodeValue(value);
     const outcome = await node.execute({ target: { kind: 'skill', skill: workflow }, input });
     return outcome.ok ? { value: decodeValue(outcome.value) } : arrivalOf(outcome);
+  },
+  'a signal to a workflow': async (given) => {
+    const value = encodeValue(given);
+    const runId = await startSuspended(node, { target: { kind: 'skill', skill: waiter } });
+    valueIn(await node.runs.signal(runId, 'go', { by: 'test', value }));
+    return { value: decodeValue(valueIn(valueIn(await node.runs.follow(runId)))) };
+  },
+  'node.runCode': async (input) => arrivalOf(await node.runCode('return input;', { input })),
+  'a condition and json_transform': (input) => {
+    const step = { skill: 'json_transform', input: { value: '${input}', ops: [] } };
+    return runPlan(echoPlan({ ...step, when: 'input.outer == input.outer' }), input);
+  },
+  'the typed client and ctx.storage': async (value) => ({
+    value: await client.actor('shelf', await shelved(value)).call.get(),
+  }),
+  'a server-sent event': async (value) => firstEvent(client, 'shelf', await shelved(value)),
+  'a WebSocket event': async (value) => firstEvent(overWebSocket, 'shelf', await shelved(value)),
+  'the durable message and reminder of a trusted actor': async (value) => {
+    const key = `key-${keys++}`;
+    await node.actors.actor('relay', key).call.send(value, { timeoutMs: 60_000 });
+    return firstEvent(client, 'relay', `${key}-to`);
   },
   SkeinClient: async (input) =>
     arrivalIn(await client.run({ skill: 'echo', input }, { waitMs: 60_000 })),
@@ -264,10 +339,39 @@ withNats.describe('a value arrives exactly as sent, or is refused with its path'
       expectExact(await send(value).catch(refusalOf), value, leaf);
     });
     // Workflows store these values too.
-    if (name === 'a workflow') return;
+    if (/workflow|runCode/.test(name)) return;
     for (const value of [Number.NaN, 1n, new Map([[1, 2]]), () => 1])
       expect(await send({ outer: [true, value] }).catch(refusalOf)).toEqual({
         refusal: expect.stringContaining(PATH),
       });
+  });
+
+  it('as the name of an MCP argument', async () => {
+    expect(await callTool('keys', '{"__proto__":1}')).toEqual({ value: ['__proto__'] });
+  });
+
+  it('as a query parameter', async () => {
+    const path = '/v1/actor-types/shelf/actor?key=';
+    expect(JSON.parse((await get(`${path}Zo%C3%AB+100%`)).text).key).toBe('Zoë 100%');
+    for (const key of ['Zo%EB', '%ED%A0%BD'])
+      expect(await get(path + key)).toEqual({
+        status: 400,
+        text: expect.stringMatching(/query\/key: found %.*expected percent-encoded UTF-8/),
+      });
+  });
+
+  it('as the Last-Event-ID of a run', async () => {
+    const { id } = await client.run({ skill: 'echo', input: {} }, { waitMs: 60_000 });
+    for (const last of ['-1', '2x'])
+      expect(await get(`/v1/runs/${id}/events`, { 'last-event-id': last })).toEqual({
+        status: 400,
+        text: expect.stringContaining(`Last-Event-ID: found ${last}`),
+      });
+  });
+
+  it.each([Number.NaN, '1h', new Date(0)])('as the time %o in a query', async (sinceMs) => {
+    expect(await node.query({ kind: 'runs', sinceMs })).toMatchObject({
+      error: { code: 'ARGUMENT_INVALID', details: { argument: 'sinceMs' } },
+    });
   });
 });

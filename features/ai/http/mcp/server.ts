@@ -35,7 +35,7 @@ async function callableSkills(session: Session): Promise<readonly SkillManifest[
 }
 
 /** Creates the server for one request. It keeps no state, so any gateway can serve the next one. */
-function serverFor(session: Session, version: string): McpServer {
+function serverFor(session: Session, version: string, body: unknown): McpServer {
   const extensions = [new TasksExtension(runsAsTasks(session))];
   const mcp = new McpServer({ name: 'skein', version }, { extensions });
   // The tools differ by tenant, so the handlers are set directly instead of registering each tool.
@@ -49,7 +49,8 @@ function serverFor(session: Session, version: string): McpServer {
     return { tools: [...skills, ...others.filter(isFree)] };
   });
   server.setRequestHandler('tools/call', async ({ params }, context) => {
-    const { name, arguments: input = {} } = params;
+    const { name } = params;
+    const input = argumentsIn(body, context.mcpReq.id) ?? params.arguments ?? {};
     const skills = await callableSkills(session);
     const tool = toolsOf(skills).find((each) => each.name === name);
     if (!tool && name === 'search_tools') return findTools(session, input);
@@ -61,12 +62,18 @@ function serverFor(session: Session, version: string): McpServer {
       const message = `Unknown tool: ${name}. tools/list shows the available tools.`;
       throw new ProtocolError(ProtocolErrorCode.InvalidParams, message);
     }
-    const body = { skill: name, input: inputOf(tool, input) };
-    const result = await callAsRun(session, context, { body });
+    const run = { skill: name, input: inputOf(tool, input) };
+    const result = await callAsRun(session, context, { body: run });
     if (result.resultType === 'task') return result;
     return server.projectCallToolResult(result, tool && asTool(tool).outputSchema);
   });
   return mcp;
+}
+
+/** Returns the arguments of a call as they were sent, because the SDK's copy lacks the key `__proto__`. */
+function argumentsIn(body: unknown, id: string | number): Record<string, unknown> | undefined {
+  const [message, other] = [body].flat().filter((each) => Object(each).id === id);
+  return other === undefined ? Object(message).params?.arguments : undefined;
 }
 
 /** Handles one MCP message. */
@@ -76,7 +83,7 @@ export async function handleMcp(
 ): Promise<void> {
   // MCP also carries the trace context in the message, where it is more specific than the headers.
   const callerTrace = readTraceHeaders(Object(body).params?._meta) ?? session.callerTrace;
-  const handler = createMcpHandler(() => serverFor({ ...session, callerTrace }, version));
+  const handler = createMcpHandler(() => serverFor({ ...session, callerTrace }, version, body));
   const headers = new Headers(
     Object.entries(request.headers).flatMap(([name, value]) =>
       value === undefined ? [] : [[name, String(value)] as [string, string]],
