@@ -1,10 +1,12 @@
 /** Executes the turns of a trusted definition in the node's process, with the results and errors of the sandbox. */
 import { gt } from 'semver';
 import {
+  checkedCanonicalJson,
   checker,
   failure,
   type Json,
   type Log,
+  type Mismatch,
   plainCopy,
   type Result,
   SkeinException,
@@ -90,8 +92,18 @@ export function trustedTurns(
     const copied = plainCopy(returned);
     const output = copied.ok ? checkOutput(copied.value) : copied;
     if (!output.ok) return failure('SKILL_OUTPUT_INVALID', { skill: name, ...output.mismatch });
-    return checkOwnMessages(manifest, output.value) ?? success({ ...output.value, version });
+    const refused =
+      refuseReply(name, output.value.reply) ?? checkOwnMessages(manifest, output.value);
+    return refused ?? success({ ...output.value, version });
   };
+}
+
+/** The sandbox refuses a lone surrogate too. A workflow could not record such a reply. */
+function refuseReply(skill: string, reply: Json): Result<never> | undefined {
+  const checked = checkedCanonicalJson({ reply }, 'reply');
+  if (checked.ok) return undefined;
+  const { pointer, found, expected } = checked.error.details as unknown as Mismatch;
+  return failure('SKILL_OUTPUT_INVALID', { skill, pointer, found, expected });
 }
 
 type Call = (name: string, args: readonly Json[]) => Promise<Result<Json>>;

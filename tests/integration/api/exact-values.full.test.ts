@@ -95,6 +95,7 @@ const relay = defineDurableActor({
   state: () => ({}),
   events: { got: typed() },
   methods: {
+    cut: (_state, text) => ({ text: text.slice(0, 1) }),
     send: (_state, value, ctx) => ctx.send('relay', `${ctx.key}-to`, 'wait', value),
     wait: (_state, value, ctx) => ctx.remind('due', { afterMs: 0 }, value),
   },
@@ -348,6 +349,13 @@ withNats.describe('a value arrives exactly as sent, or is refused with its path'
 
   it('as the name of an MCP argument', async () => {
     expect(await callTool('keys', '{"__proto__":1}')).toEqual({ value: ['__proto__'] });
+  });
+
+  it('as the reply of a trusted actor', async () => {
+    const message = { skill: 'relay', key: 'cut', type: 'cut', payload: '😀', timeoutMs: 60_000 };
+    expect(await node.actors.ask(message)).toMatchObject({
+      error: { code: 'SKILL_OUTPUT_INVALID', details: { pointer: '/reply/text' } },
+    });
   });
 
   it('as a query parameter', async () => {
