@@ -55,6 +55,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
     '7a6ad74f067268e62b7115f53ef241da3491c3b23cd9ee6d9fdb1db168a669aa', // 7ea7b46b
     '52468a465ee1034e851c6b23fcd962933ebc123bbfaf8776ee17103f59a9e7ab',
     'e27da4bf94741434863ce20dd09110692d9ddeb284dd769a94bd4b9d566513f5',
+    '2c0b40b78d104670cd8d2f54c03e876cb911594465a329af766505e2d9c35e4e',
   ],
   'notify@1.0.0': [
     '82c0f1c048b9b35fa2754c81540d97ddfed6d615af3140754f9f263f2ca07d32', // 7ea7b46b

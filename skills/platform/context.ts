@@ -6,6 +6,8 @@ export interface Run {
   /** Settles after `ms` milliseconds. */
   readonly wait: (ms: number) => Promise<unknown>;
   readonly startMs: number;
+  /** The run's timers survive restarts, so they can be longer than those of Node.js. */
+  readonly isDurable?: boolean;
 }
 
 export const PLATFORM = Symbol.for('skein.platform');

@@ -14,23 +14,29 @@ interface Timer {
   readonly run: () => void;
 }
 
+/** As in Node.js, a longer delay counts as 1 ms, unless the timer is durable. */
 const DELAY_MS_MAX = 2 ** 31 - 1;
+/** A durable timer of `Infinity` needs a valid deadline, which is 1,000 years away. */
+const DURABLE_MS_MAX = 1_000 * 365 * 86_400_000;
 
 /** The timers of one run. */
 class Timers {
   readonly #wait: Run['wait'];
+  readonly #isDurable: boolean;
   readonly #all = new Map<number, Timer>();
   #last = 0;
   /** When the earliest pending host call returns. */
   #wakesMs = Number.POSITIVE_INFINITY;
 
-  constructor({ wait }: Run) {
+  constructor({ wait, isDurable = false }: Run) {
     this.#wait = wait;
+    this.#isDurable = isDurable;
   }
 
   add(run: () => void, ms: unknown, isRepeated = false): Timeout {
     const delay = Math.trunc(Number(ms));
-    const delayMs = delay >= 1 && delay <= DELAY_MS_MAX ? delay : 1;
+    const isValid = delay >= 1 && (this.#isDurable || delay <= DELAY_MS_MAX);
+    const delayMs = isValid ? Math.min(delay, DURABLE_MS_MAX) : 1;
     this.#last++;
     this.#start({ id: this.#last, atMs: Date.now() + delayMs, delayMs, isRepeated, run });
     return new Timeout(this.#last, this);

@@ -121,7 +121,7 @@ export function contextOf(run: Operations, runId: string): WorkflowContext {
     run.shields--;
     return timer;
   };
-  const platform = { ctx, wait, startMs: Date.now() };
+  const platform = { ctx, wait, startMs: Date.now(), isDurable: true };
   Object.defineProperty(globalThis, PLATFORM, { value: platform, configurable: true });
   return ctx as unknown as WorkflowContext;
 }

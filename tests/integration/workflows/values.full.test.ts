@@ -1,6 +1,7 @@
 /** Large and awkward values, and times, in workflows and submitted code on a real node. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { valueIn } from '../../../contracts/index.ts';
+import { testWorkflow } from '../../../testing.ts';
 import {
   runWorkflow,
   startWorkflow,
@@ -84,6 +85,14 @@ it('a result over the limit is reported as such', async () => {
 it.each(Object.keys(THROWN))('the message of a thrown value with %s arrives', async (input) => {
   const body = "return ctx.call('fail', input).catch((thrown) => thrown.message);";
   expect(await run(body, { input })).toMatchObject({ value: expect.stringContaining('declined') });
+});
+
+it('setTimeout waits for longer than the 25 days that Node.js allows', async () => {
+  const input = 30 * 86_400_000;
+  const file = files.make(`const start = Date.now();
+    await new Promise((due) => { setTimeout(due, input); setTimeout(due, Infinity); });
+    return Math.floor((Date.now() - start) / 86_400_000);`);
+  expect(await testWorkflow(file, { input })).toMatchObject({ value: 30 });
 });
 
 it('a timeout in place of the options is refused, and an undefined option is absent', async () => {
