@@ -204,7 +204,7 @@ export interface WorkflowOptions<Input = Untyped> {
   } & { readonly whenSpent?: 'fail' | 'pause' };
   /**
    * The CPU time between two waits (default 1,000), the memory of the code (default 128), and the
-   * size of the run's input, of one result or of one signal (default 2 MiB, at most 32 MiB).
+   * size of the run's input, of one result or of one signal (default 2 MiB, at most 64 MiB).
    */
   readonly limits?: {
     readonly cpuMs?: number;

@@ -59,7 +59,8 @@ export interface RunControl {
    * A signal that repeats an `idempotencyKey` of this run succeeds without being recorded again,
    * even if the run has finished. With another name or value it fails with IDEMPOTENCY_KEY_REUSED.
    * Fails with RUN_NOT_FOUND, with RUN_CONFLICT if the run has finished, or with ARGUMENT_INVALID
-   * if no step can wait for that name or too many signals are pending.
+   * if no step can wait for that name or too many signals are pending. A value that exceeds a
+   * workflow's `limits.inputBytes` fails with SKILL_INPUT_TOO_LARGE, and the run is unaffected.
    * @example
    * await node.runs.signal(runId, 'paid', { by: 'billing', value: { amount: 42 } });
    */

@@ -453,7 +453,7 @@ export class RunController implements RunControl {
     }
     const found = await this.#find(runId, ['running', 'waiting', 'paused'], 'signal');
     if (!found.ok) return found;
-    const wrong = isChecked ? undefined : await this.#checkSignal(runId, signal.name);
+    const wrong = isChecked ? undefined : await this.#checkSignal(runId, signal);
     if (wrong) return wrong;
     const { ref, done } = runs.handles.get(runId) ?? {};
     if (isChecked && !ref) return undefined;
@@ -482,10 +482,12 @@ export class RunController implements RunControl {
    * Fails with ARGUMENT_INVALID if too many signals are pending, or if no step can ever wait for
    * this one.
    */
-  async #checkSignal(runId: RunId, name: string): Promise<Failure | undefined> {
+  async #checkSignal(runId: RunId, signal: Signal): Promise<Failure | undefined> {
+    const { name } = signal;
     const recalled = await loadRun(runId, this.#parts.journal, true);
     if (!recalled.ok) return recalled;
-    if (recalled.value?.past.record.workflow) return refusalOfSignal(recalled.value.past.record);
+    if (recalled.value?.past.record.workflow)
+      return refusalOfSignal(signal, recalled.value.past.record, recalled.value.definition);
     const { plan, input: all } = recalled.value?.definition ?? {};
     const untaken = [...(recalled.value?.past.record.signals.values() ?? [])].flat().length;
     if (untaken >= LIMITS.untakenSignals) {

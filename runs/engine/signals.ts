@@ -1,6 +1,6 @@
 /** Validates a signal, and recognises one that a run has already received. */
 
-import { hashOf } from '../../actors/index.ts';
+import { bytesInBatch, hashOf } from '../../actors/index.ts';
 import {
   checkedCanonicalJson,
   checkIdempotencyKey,
@@ -14,6 +14,7 @@ import {
 } from '../../contracts/index.ts';
 import type { RunEvent } from '../history/events.ts';
 import type { RunRecord } from '../history/run-record.ts';
+import { codeOf } from '../workflow/definition.ts';
 import type { RunControl } from './run-control.ts';
 import { continuingError } from './run-request.ts';
 
@@ -50,10 +51,27 @@ export function answerToRepeat(
   return first === idempotency.hash ? success(undefined) : keyReused(idempotency.key);
 }
 
-/** Returns why a run of workflow code cannot take another signal, if it cannot. */
-export function refusalOfSignal({ workflow, started }: RunRecord): Failure | undefined {
-  if (workflow?.continued) return { ok: false, error: continuingError(started.runId) };
-  if (!workflow || workflow.signals < LIMITS.workflowEvents) return undefined;
-  const limit = { limit: LIMITS.workflowEvents, unit: 'signals' };
-  return failure('WORKFLOW_LIMIT_EXCEEDED', { workflow: started.plan, ...limit });
+/** The other fields of the sandbox call that carries a signal. */
+const ENVELOPE_BYTES = 1_024;
+
+/**
+ * Returns why a run of workflow code cannot take this signal, if it cannot. One that is too large
+ * for the sandbox would otherwise be recorded, and then fail the run.
+ */
+export function refusalOfSignal(
+  { name, value }: Signal,
+  { workflow, started }: RunRecord,
+  definition: Parameters<typeof codeOf>[0],
+): Failure | undefined {
+  if (!workflow) return undefined;
+  if (workflow.continued) return { ok: false, error: continuingError(started.runId) };
+  if (workflow.signals >= LIMITS.workflowEvents) {
+    const limit = { limit: LIMITS.workflowEvents, unit: 'signals' };
+    return failure('WORKFLOW_LIMIT_EXCEEDED', { workflow: started.plan, ...limit });
+  }
+  const limit = codeOf(definition).manifest.resources?.inputBytes ?? LIMITS.skillInputBytes;
+  const used = bytesInBatch([0, JSON.stringify({ name, value })]) + ENVELOPE_BYTES;
+  return used > limit
+    ? failure('SKILL_INPUT_TOO_LARGE', { limit, unit: 'bytes', used })
+    : undefined;
 }

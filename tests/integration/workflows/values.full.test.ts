@@ -61,6 +61,19 @@ describe('the limit on an input applies to each value, and not to those that tra
     expect(await outcome).toMatchObject({ value: 3_000_000 });
   });
 
+  it('and refuses a larger signal without failing its run', async () => {
+    const body = "return (await ctx.signal('go')).length;";
+    const { runId, outcome } = await startWorkflow(node, files.make(body));
+    const signal = (value) => node.runs.signal(runId, 'go', { by: 'test', value });
+    await untilState(node, runId, 'waiting');
+    expect(await signal('"'.repeat(600_000))).toMatchObject({
+      error: { code: 'SKILL_INPUT_TOO_LARGE' },
+    });
+    const largest = 2 * 1024 * 1024 - 1_100;
+    valueIn(await signal('x'.repeat(largest)));
+    expect(await outcome).toMatchObject({ value: largest });
+  });
+
   it('for many runs of one workflow', async () => {
     const file = files.make('return input.length;');
     const input = 'x'.repeat(900_000);
