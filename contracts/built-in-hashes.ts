@@ -20,7 +20,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
     'c991cff2e0721d8cf8c8e618dfa032700f61fc8501771f1dee2649a3d58a5c69',
     '0cc244b14344a41253e73dca8c53819f372c2d4512870b6afd38bba9ccfed07d',
     '8cb3ac3607787510530aca84e80b2fbc8a453af25df23ba0ee5b2c8032486d27',
-    '99cc0abf64e2cc73ea48f6b77a88ea2551498f753c8902a9fa5d7f9e386a15d5',
+    '71b1ca2bd9e51346287f51c31ec28e9cb6a7fe2e42b0431aefd230ccd46cd1e3',
   ],
   'forget@1.0.0': [
     'a72c7ec311b00cc5ce0f37e0784fb7b638514c03d5c10b62c4f242e4230f94d8', // 7ea7b46b

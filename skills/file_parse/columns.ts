@@ -28,6 +28,8 @@ const PLACEHOLDER = /^(?:[-–—?]+|#?n\/?a|null|none|nan|\\N)$/i;
 /** Excel saves a number of 12 or more digits like this, without the other digits. */
 const SHORTENED = /^\d(?:[.,]\d{1,5})?E\+(?:1[1-4])$/;
 const MONTH = /^(?:(?:19|20)\d\d\.(?:0[1-9]|1[0-2])|(?:[1-9]|1[0-2])\.(?:19|20)\d\d)$/;
+/** In such a column, 3.10 and 3.1 are different values. */
+const VERSION_NAME = /version|release|revision|section|chapter/i;
 /** Most decimals have this form, which only its own decimal mark can read. */
 const PLAIN_DECIMAL = /^-?(?:0|[1-9]\d{0,14})[.,](?:\d\d?|\d{4,20})$/;
 
@@ -83,6 +85,9 @@ export class Column {
   readonly marks = new Set<DecimalMark>();
   readonly #fractionLengths = new Set<number>();
   #trailingZero: string | undefined;
+  #hasInteger = false;
+  /** An ambiguous value ends with a zero. A program that pads decimals would pad the integers too. */
+  #isPadded = false;
 
   add(cell: Cell, { delimiter }: NumberRules): void {
     if (cell === '') return;
@@ -100,13 +105,19 @@ export class Column {
   }
 
   #addNumber(text: string): boolean {
-    if (SMALL_INTEGER.test(text)) return true;
+    if (SMALL_INTEGER.test(text)) {
+      this.#hasInteger = true;
+      return true;
+    }
     const point = numberOf(text, '.');
     const comma = numberOf(text, ',');
     if (point === undefined && comma === undefined) return false;
     if (comma === undefined) this.marks.add('.');
     else if (point === undefined) this.marks.add(',');
-    else if (point !== comma) this.#ambiguous ??= text;
+    else if (point !== comma) {
+      this.#ambiguous ??= text;
+      this.#isPadded ||= text.endsWith('0');
+    }
     if (SHORTENED.test(text)) this.#shortened ??= text;
     if (this.#months === this.numbers && MONTH.test(text)) this.#months++;
     const fraction = /^\d+\.(\d+)$/.exec(text)?.[1];
@@ -116,7 +127,7 @@ export class Column {
   }
 
   /** `fileMark` is the decimal mark on which the numeric columns of the file agree. */
-  typeOf({ delimiter, decimal }: NumberRules, fileMark?: DecimalMark): ColumnType {
+  typeOf(name: string, { delimiter, decimal }: NumberRules, fileMark?: DecimalMark): ColumnType {
     const text = (reason: string): ColumnType => ({
       ...TEXT,
       doubt: `is left as text, because ${reason}`,
@@ -150,17 +161,19 @@ export class Column {
     if (!decimal && this.#ambiguous?.includes('.')) {
       // Semicolons are the delimiter of locales in which a point separates thousands.
       if (delimiter === ';') mark = ownMark === ',' ? ',' : undefined;
-      else if (!ownMark && fileMark === ',') mark = undefined;
+      else if (!ownMark && (fileMark === ',' || (this.#isPadded && this.#hasInteger)))
+        mark = undefined;
       else if (delimiter === ',') mark ??= '.';
     }
     if (!mark && this.#ambiguous)
       return text(
         `${this.#ambiguous} may have a decimal mark or a thousands separator; pass "decimal": "." or ","`,
       );
-    if (!decimal && mark === '.' && this.#trailingZero && this.#fractionLengths.size > 1)
+    const mayBeVersions = this.#fractionLengths.size > 1 || VERSION_NAME.test(name);
+    if (!decimal && mark === '.' && this.#trailingZero && mayBeVersions)
       return text(`${this.#trailingZero} may be a version; ${advice}`);
     const convert = (cell: Cell) => numberOf(String(cell).trim(), mark ?? '.') ?? null;
-    if (decimal || delimiter !== ',' || ownMark !== ',') return { convert };
+    if (decimal || (delimiter !== ',' && delimiter !== '') || ownMark !== ',') return { convert };
     const doubt = 'is read with decimal commas; if its values are lists, pass "textColumns"';
     return { convert, doubt };
   }

@@ -263,10 +263,10 @@ class TableBuilder {
     const numeric = this.#columns.filter(({ numbers, filled }) => numbers === filled);
     const marks = new Set(numeric.flatMap((column) => [...column.marks]));
     const fileMark = marks.size === 1 ? [...marks][0] : undefined;
-    const types = names.map((_, at) => {
+    const types = names.map((name, at) => {
       const column = this.#columns[at] ?? new Column();
       if (column.filled === 0 && (header[at] ?? '') === '') return undefined;
-      return textColumns.includes(names[at] ?? '') ? TEXT : column.typeOf(this.#rules, fileMark);
+      return textColumns.includes(name) ? TEXT : column.typeOf(name, this.#rules, fileMark);
     });
     const doubts = types.flatMap((type, at) =>
       type?.doubt ? `numbers: the column "${names[at]}" ${type.doubt}` : [],

@@ -90,18 +90,31 @@ function read(archive: Uint8Array, path: string, visitor: Visitor): void {
   for (const _ of visit(partOf(archive, path)(), path, visitor));
 }
 
-/** Collects the runs of a rich text, without its phonetic guides. */
+/**
+ * Collects the runs of a rich text, without its phonetic guides. Raised, lowered and struck-out runs
+ * are marked as in HTML, or 10³ would read as 103.
+ */
 class RichText {
   #text = '';
   #beforeGuide = '';
+  #position: string | undefined;
+  #isStruck = false;
 
-  open(name: string): void {
+  open(name: string, attributes: () => Attributes): void {
     if (name === 'rPh') this.#beforeGuide = this.#text;
+    if (name === 'vertAlign') this.#position = /^su[bp]/.exec(attributes().val ?? '')?.[0];
+    if (name === 'strike') this.#isStruck = isTrue(attributes().val ?? '1');
   }
 
   close(name: string, text: string): void {
-    if (name === 't') this.#text += text;
+    if (name === 't') this.#text += text.replace(/\S(.*\S)?/s, (words) => this.#marked(words));
     if (name === 'rPh') this.#text = this.#beforeGuide;
+    if (name === 'r') [this.#position, this.#isStruck] = [undefined, false];
+  }
+
+  #marked(words: string): string {
+    const placed = this.#position ? `<${this.#position}>${words}</${this.#position}>` : words;
+    return this.#isStruck ? `~~${placed}~~` : placed;
   }
 
   take(): string {
@@ -195,7 +208,7 @@ export class Workbook {
   #readStrings(path: string): void {
     const rich = new RichText();
     read(this.#archive, path, {
-      open: (name) => rich.open(name),
+      open: (name, attributes) => rich.open(name, attributes),
       close: (name, text) =>
         name === 'si' ? this.#strings.push(rich.take()) : rich.close(name, text),
     });
@@ -250,7 +263,7 @@ export class Workbook {
     let width = 0;
     const open: Visitor['open'] = (name, attributes) => {
       isSheet = true;
-      rich.open(name);
+      rich.open(name, attributes);
       if (name === 'row') {
         const { r, hidden } = attributes();
         line = Number(r ?? line + 1);

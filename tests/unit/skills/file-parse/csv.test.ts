@@ -207,6 +207,7 @@ describe('the type of a column', () => {
     [';', ['1.5', '1.250'], '1.250 may have'],
     [',', ['1,250'], '1,250 may have'],
     [';', ['1.5', '2,5'], 'it mixes'],
+    [',', ['1.250', '950'], '1.250 may have'],
     [',', ['1.9', '1.10'], '1.10 may be a version'],
     [',', ['1', '2', 'n/a'], '"n/a" is not a plain number'],
     [',', ['-', 'N/A', '4'], '"-" is not a plain number'],
@@ -263,5 +264,18 @@ describe('a large table', () => {
     await expect(parse('a.csv.gz', packed)).rejects.toThrow('larger than it declares');
     packed.writeUInt32LE(70_000_000, packed.length - 4);
     await expect(parse('a.csv.gz', packed)).rejects.toThrow(/70000000 bytes.*limit is 67108864/);
+  });
+});
+
+it('keeps the values of a version column as text, but not those of a price column', async () => {
+  const { rows, lacks } = await parse('a.csv', 'Version,price\n3.10,3.10\n3.11,3.11\n');
+  expect(rows[0]).toEqual({ Version: '3.10', price: 3.1 });
+  expect(lacks).toContain('3.10 may be a version');
+});
+
+it('says that it reads a single column with decimal commas', async () => {
+  expect(await parse('a.csv', 'point\n10,20\n7,9\n')).toMatchObject({
+    rows: [{ point: 10.2 }, { point: 7.9 }],
+    lacks: expect.stringContaining('is read with decimal commas'),
   });
 });

@@ -115,3 +115,16 @@ it('reads a workbook without the optional parts', async () => {
   const { 'xl/sharedStrings.xml': _strings, 'xl/styles.xml': _styles, ...required } = parts;
   expect((await parse('a.xlsx', zipSync(required))).rows).toEqual([{ v: 1 }]);
 });
+
+it('marks the raised and struck-out parts of a text', async () => {
+  const run = (style, words) => `<r><rPr>${style}</rPr><t>${words}</t></r>`;
+  const cell = (...runs) => row(`<c t="inlineStr"><is>${runs.join('')}</is></c>`);
+  const rows = [
+    cell(run('', '10'), run('<vertAlign val="superscript"/>', '3')),
+    cell(run('<strike/>', '20 '), run('<strike val="0"/><vertAlign val="baseline"/>', '15')),
+  ];
+  expect((await parse('a.xlsx', xlsxOf({ May: HEAD + rows.join('') }))).rows).toEqual([
+    { v: '10<sup>3</sup>' },
+    { v: '~~20~~ 15' },
+  ]);
+});
