@@ -103,7 +103,10 @@ export async function startNodeWith(
   const { dataDir, resumesRuns = true } = options;
   const isCounted = typeof dataDir === 'string' && dataDir !== 'memory' && resumesRuns;
   const attempt = isCounted ? new StartAttempt(dataDir, ports.clock) : undefined;
-  const started = await openNode(features, resolved.value, ports, { openEndpoints, attempt });
+  // While the node waits for NATS between attempts, nothing else would keep the process alive.
+  const release = ports.keepAlive?.();
+  const hooks = { openEndpoints, attempt };
+  const started = await openNode(features, resolved.value, ports, hooks).finally(release);
   if (started.ok) attempt?.succeeded();
   else attempt?.failed(started.error.code);
   return started;

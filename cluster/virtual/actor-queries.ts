@@ -154,7 +154,8 @@ async function* subscribe(
         yield event;
       }
     else if (result && FINAL_CODES.has(result.error.code)) replyIn(result);
-    else if (result) await sleep(timers, RETRY_MS);
+    // After the node has closed, nothing keeps the process alive until a timer fires.
+    else if (result && !isClosed()) await sleep(timers, RETRY_MS);
   }
 }
 

@@ -49,15 +49,17 @@ export const TLS = `tls { cert_file: ${JSON.stringify(LOCALHOST.cert)}, key_file
  */
 export async function startHandshakeFirst(
   plainUrl: string,
+  handshakeTimeout?: number,
 ): Promise<{ readonly url: string; readonly close: () => Promise<void> }> {
   const [key, cert] = await Promise.all([readFile(LOCALHOST.key), readFile(LOCALHOST.cert)]);
-  const listener = createServer({ key, cert }, (client) => {
+  const listener = createServer({ key, cert, handshakeTimeout }, (client) => {
     const server = connect(Number(new URL(plainUrl).port), '127.0.0.1');
     server.once('data', (info) => {
       client.write(String(info).replace('{', '{"tls_required":true,'));
       pipeline(client, server, client, () => undefined);
     });
   });
+  listener.on('tlsClientError', (_error, socket) => socket.destroy());
   await once(listener.listen(0, '127.0.0.1'), 'listening');
   const url = `tls://localhost:${(listener.address() as AddressInfo).port}`;
   return { url, close: async () => void listener.close() };

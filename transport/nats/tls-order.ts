@@ -8,6 +8,7 @@ import {
   type NatsConnection,
   type NodeConnectionOptions,
 } from '@nats-io/transport-node';
+import { reasonOf } from '../../contracts/index.ts';
 import { connect } from './socket-transport.ts';
 
 /** The server lists that expect the handshake first. Only their first connection waits to find out. */
@@ -48,8 +49,11 @@ async function detectOrder(options: NodeConnectionOptions): Promise<NatsConnecti
   }
 }
 
-/** An early handshake reads INFO as a malformed TLS record. A late one waits for INFO in vain. */
+/**
+ * An early handshake reads INFO as a malformed TLS record. A late one waits for INFO until the client
+ * times out, or until the server does and closes the connection, which the client reports without a cause.
+ */
 const suggestsOtherOrder = (thrown: unknown, handshakeFirst: boolean): boolean =>
   handshakeFirst
     ? /WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG/.test(String(Object(thrown).code))
-    : thrown instanceof errors.TimeoutError;
+    : thrown instanceof errors.TimeoutError || /undefined error/.test(reasonOf(thrown));

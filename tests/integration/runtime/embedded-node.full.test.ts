@@ -3,14 +3,18 @@ import { spawn } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, afterEach, expect, it } from 'vitest';
+import { afterAll, afterEach, expect, it, onTestFinished } from 'vitest';
 import { controlSocket } from '../../../api/index.ts';
 import { SkeinClient } from '../../../client.ts';
 import type { NodeOptions, SkeinNode } from '../../../runtime/index.ts';
 import { startNode } from '../../../start.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
+import { startTestNats } from '../../support/nats.ts';
+import { freePort } from '../../support/ports.ts';
 import { finished, root } from '../../support/skein-command.ts';
+import { until } from '../../support/until.ts';
+import { withNats } from '../../support/with-nats.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-embedded-'));
 const nodes: SkeinNode[] = [];
@@ -94,15 +98,22 @@ it('runs without a control socket that is unwanted, or unusable and not required
   expect((await valueIn(await tryStart(data)).status()).readiness.isReady).toBe(true);
 });
 
+/** Starts a program that has imported `skein`. */
+function startProgram(body: string, ...flags: string[]) {
+  const source = `import { defineVirtualActor, startNode } from 'skein'; ${body}`;
+  const args = [...flags, '--conditions=skein-source', '--input-type=module', '--eval', source];
+  const child = spawn(process.execPath, args, { cwd: root });
+  onTestFinished(() => child.kill('SIGKILL'));
+  return child;
+}
+
 /** Starts a node in a program with these flags, and returns what the program prints. */
 async function startWithFlags(...flags: string[]) {
-  const program = `
-    import { startNode } from 'skein';
+  const body = `
     const started = await startNode({ dataDir: 'memory', threads: 1 });
     console.log(started.error?.message ?? 'started');
     await started.value?.close();`;
-  const args = [...flags, '--conditions=skein-source', '--input-type=module', '--eval', program];
-  return (await finished(spawn(process.execPath, args, { cwd: root }))).stdout;
+  return (await finished(startProgram(body, ...flags))).stdout;
 }
 
 it('starts in a program that forbids code generation from strings', async () => {
@@ -113,4 +124,36 @@ it('fails with the cause if a preloaded module throws in worker threads', async 
   const preload = join(folder, 'preload.cjs');
   writeFileSync(preload, "if (!require('worker_threads').isMainThread) throw Error('main only');");
   expect(await startWithFlags('--require', preload)).toContain('threw: Error: main only');
+});
+
+withNats.it('keeps the program alive while it waits for NATS', async () => {
+  const port = await freePort();
+  const cluster = { name: 'shop', natsUrl: `nats://127.0.0.1:${port}`, joinSecret: 'x'.repeat(20) };
+  const options = { dataDir: join(folder, 'waits'), threads: 1, cluster };
+  const child = startProgram(`
+    const started = await startNode(${JSON.stringify(options)});
+    console.log(started.ok);
+    await started.value.close();`);
+  const ended = finished(child);
+  let log = '';
+  child.stderr.on('data', (chunk) => {
+    log += chunk;
+  });
+  await until('the node waits', () => log.includes("waiting for the cluster's NATS"), 60_000);
+  const nats = await startTestNats(port);
+  onTestFinished(nats.close);
+  expect(await ended).toMatchObject({ code: 0, stdout: 'true\n' });
+});
+
+it('ends a subscription to an actor before the program exits', async () => {
+  const child = startProgram(`
+    const { value: node } = await startNode({ dataDir: 'memory', threads: 1 });
+    const actor = defineVirtualActor({ kind: 'a', initial: () => ({}), receive: { ping: () => 1 } });
+    await node.virtual.register(actor);
+    const next = node.virtual.queries.subscribe('a', 'k', { after: 0 }).next();
+    const code = next.catch((thrown) => thrown.code);
+    await node.virtual.get(actor, 'k').ask('ping');
+    await node.close();
+    console.log(await code);`);
+  expect(await finished(child)).toMatchObject({ code: 0, stdout: 'SYSTEM_STOPPING\n' });
 });

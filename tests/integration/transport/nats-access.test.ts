@@ -30,6 +30,7 @@ import { openTestState } from '../../support/jetstream.ts';
 import { refusingHost } from '../../support/own-addresses.ts';
 import { startSlowReader } from '../../support/slow-reader.ts';
 import { recordingLog } from '../../support/systems.ts';
+import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
@@ -298,6 +299,17 @@ withNats.describe('TLS', () => {
     await nats.close();
     expect(await dial({ url })).toMatchObject({ error: { details: { layer: 'tls' } } });
   });
+
+  it(
+    'detects such a server if it closes a silent connection before the client times out',
+    FULL,
+    async () => {
+      const plain = await startExternalNats(() => []);
+      const { url, close } = await startHandshakeFirst(plain.url, 1_000);
+      open.push(plain.close, close);
+      await valueIn(await dial({ url, caFile: LOCALHOST.cert })).close();
+    },
+  );
 
   it('tries each server of a list, wherever the running one stands', async () => {
     const [running, stopped] = [
