@@ -37,6 +37,8 @@ const defineTransport = (): typeof NodeTransport =>
     override async dial({ hostname: host, port }: Address): Promise<Socket> {
       if (closed.has(this.options)) throw new errors.ClosedConnectionError();
       this.#tcp = createConnection({ host, port, noDelay: true });
+      // The client has no listener between two steps of a handshake, and notices the close instead.
+      this.#tcp.on('error', () => undefined);
       await once(this.#tcp, 'connect');
       return this.#tcp;
     }

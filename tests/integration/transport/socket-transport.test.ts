@@ -1,10 +1,12 @@
 /** The NATS client releases its socket in every state of the server. */
 import dns from 'node:dns';
 import { once } from 'node:events';
+import fs from 'node:fs';
 import { createServer, type Socket } from 'node:net';
 import { errors } from '@nats-io/transport-node';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { connect } from '../../../transport/nats/socket-transport.ts';
+import { LOCALHOST } from '../../support/external-nats.ts';
 import { until } from '../../support/until.ts';
 
 const INFO = 'INFO {"version":"2.10.0","proto":1,"max_payload":67108864,"headers":true}\r\n';
@@ -73,4 +75,18 @@ it('does not dial for a connection that was closed during a DNS lookup', async (
   const { protocol } = connection;
   await until('the client has stopped reconnecting', () => protocol.connectPromise === null);
   expect(sockets).toHaveLength(1);
+});
+
+it('survives a reset while it reads its certificates', async () => {
+  const { servers, sockets } = await fakeServer(0);
+  const { readFile } = fs;
+  const spy = vi.spyOn(fs, 'readFile').mockImplementation(async (file, done) => {
+    await until('the server has accepted the connection', () => sockets.length === 1);
+    await once(sockets[0].resetAndDestroy(), 'close');
+    readFile(file, done);
+  });
+  onTestFinished(() => spy.mockRestore());
+  const tls = { handshakeFirst: true, caFile: LOCALHOST.cert };
+  await expect(connect({ servers, tls, timeout: 500 })).rejects.toThrow();
+  expect(spy).toHaveBeenCalledOnce();
 });
