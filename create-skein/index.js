@@ -10,6 +10,7 @@ import {
   readFileSync,
   renameSync,
   rmSync,
+  statSync,
   writeFileSync,
 } from 'node:fs';
 import { homedir } from 'node:os';
@@ -34,8 +35,8 @@ if (name === '')
   fail(
     `${JSON.stringify(basename(folder))} is not a valid project name: use letters, digits and -`,
   );
-if (existsSync(folder) && readdirSync(folder).length > 0)
-  fail(`${folder} already exists and is not empty. Nothing was changed.`);
+if (existsSync(folder) && (!statSync(folder).isDirectory() || readdirSync(folder).length > 0))
+  fail(`${folder} already exists and is not an empty folder. Nothing was changed.`);
 
 const givenSpec = values.skein === undefined ? undefined : specOf(values.skein);
 
@@ -79,9 +80,10 @@ function ownSpec() {
   const tarball = `vendor/skein-${version}.tgz`;
   // `npm pack` would run the build script, which an installed package lacks. The copy resolves pnpm's hard links, which npm does not unpack.
   const staged = join(folder, 'vendor/package');
+  const filter = (path) => !files.includes(`!${relative(root, path)}`);
   for (const entry of ['package.json', ...files])
     if (existsSync(join(root, entry)))
-      cpSync(join(root, entry), join(staged, entry), { recursive: true });
+      cpSync(join(root, entry), join(staged, entry), { recursive: true, filter });
   run('tar', '-czf', tarball, '-C', 'vendor', 'package');
   rmSync(staged, { recursive: true });
   return `file:${tarball}`;

@@ -13,7 +13,6 @@ import {
 } from '../contracts/index.ts';
 import type { ActorSystem } from '../kernel/index.ts';
 import { refusedCode } from '../runs/code/index.ts';
-import type { MemoriesApi } from './features/hooks.ts';
 import type { SkeinNode } from './skein-node.ts';
 
 /** The names of the methods of `Api` that may return `Refusal`. */
@@ -29,7 +28,7 @@ export class CloseGuard {
   readonly #system: ActorSystem;
   readonly #failure: Failure;
   #isClosed = false;
-  #memories: MemoriesApi | undefined;
+  readonly #features = new WeakSet<object>();
 
   constructor(system: ActorSystem) {
     this.#system = system;
@@ -65,12 +64,14 @@ export class CloseGuard {
     this.#guardAsync(node.config, ['apply', 'sync']);
   }
 
-  /** The memories are guarded separately, because their feature is loaded on first use. */
-  guardMemories(memories: MemoriesApi): MemoriesApi {
-    if (this.#memories !== memories)
-      this.#guardAsync(memories, ['remember', 'recall', 'forget', 'agents']);
-    this.#memories = memories;
-    return memories;
+  /** Guards the API of a feature, which is loaded on first use. */
+  guardFeature<Api extends object>(
+    api: Api,
+    names: readonly CallsOf<Api, Promise<Failure>>[],
+  ): Api {
+    if (!this.#features.has(api)) this.#guardAsync(api, names);
+    this.#features.add(api);
+    return api;
   }
 
   #guardAsync<Api>(api: Api, names: readonly CallsOf<Api, Promise<Failure>>[]): void {

@@ -144,15 +144,16 @@ export class RunningNode implements SkeinNode {
   }
 
   get accounts(): SkeinNode['accounts'] {
-    return this.#parts.features.load('accounts');
+    return this.#closeGuard.guardFeature(this.#parts.features.load('accounts'), ['wrongStepsOf']);
   }
 
   get memories(): SkeinNode['memories'] {
-    return this.#closeGuard.guardMemories(this.#parts.features.load('memories'));
+    const memories = this.#parts.features.load('memories');
+    return this.#closeGuard.guardFeature(memories, ['remember', 'recall', 'forget', 'agents']);
   }
 
   get alerts(): SkeinNode['alerts'] {
-    return this.#parts.features.load('alerts');
+    return this.#closeGuard.guardFeature(this.#parts.features.load('alerts'), ['test']);
   }
 
   get virtual(): VirtualActors {

@@ -60,7 +60,10 @@ it('loads every entry point by import and by require, and its types compile', as
 
 it('creates a project from the installed package alone, which does not depend on its origin', async () => {
   const other = join(machine.home, 'other');
+  fs.mkdirSync(join(installed, 'deploy/secrets'));
+  fs.writeFileSync(join(installed, 'deploy/secrets/cluster-key'), 'secret');
   await run(['npx', 'skein', 'create', other]);
+  expect(fs.readdirSync(join(other, 'node_modules/skein/deploy'))).not.toContain('secrets');
   const { dependencies } = JSON.parse(fs.readFileSync(join(other, 'package.json'), 'utf8'));
   expect(dependencies.skein).toMatch(/^file:vendor\/skein-[\d.]+\.tgz$/);
   const { stdout } = await run(['npx', 'skein', 'run', 'workflows/welcome.ts'], { cwd: other });

@@ -61,6 +61,7 @@ it('refuses every call that needs the node, writes nothing and keeps no file ope
     halt: node.halts.order({ scope: 'all', reason: 'test', by: 'test' }, 1_000),
     actor: node.actors.ask({ skill: 'counter', key: 'a', type: 'add' }),
     memory: node.memories.remember({ tenant: 'default', agent: 'a' }, { text: 'a fact' }),
+    alert: node.alerts.test(),
     name: node.names.lookup('name'),
   };
   for (const [name, call] of Object.entries(calls))
