@@ -126,6 +126,10 @@ function collectAccesses(
     return undefined;
   }
   if (COMPARISONS.has(node.op)) noteSides(node.args as [ASTNode, ASTNode], accesses, own);
+  if (COMPARISONS.has(node.op) || node.op === 'in') {
+    const sides = node.args as [ASTNode, ASTNode];
+    if (sides.some(pathOf)) sides.forEach(readAsInJson);
+  }
   switch (node.op) {
     case 'call':
     case 'rcall': {
@@ -176,7 +180,6 @@ function noteSides(
       continue;
     const comparedWith = typeof other.args === 'bigint' ? 'number' : typeof other.args;
     accesses.push({ path, isMeasured: false, comparedWith });
-    if (typeof other.args === 'bigint') Object.assign(other, { args: asInJson(other.args) });
   }
 }
 
@@ -184,8 +187,14 @@ function noteSides(
  * A long integer in JSON is the nearest double, which prints with the same digits but differs from
  * CEL's exact integer. A literal that is compared with a value is therefore read in the same way.
  */
-const asInJson = (literal: bigint): bigint =>
-  String(Number(literal)) === String(literal) ? BigInt(Number(literal)) : literal;
+function readAsInJson(node: ASTNode): void {
+  if (node.op === 'list') node.args.forEach(readAsInJson);
+  if (node.op === '-_') readAsInJson(node.args);
+  if (node.op === 'value' && typeof node.args === 'bigint') {
+    const nearest = Number(node.args);
+    if (String(nearest) === String(node.args)) Object.assign(node, { args: BigInt(nearest) });
+  }
+}
 
 function firstProblem(
   nodes: readonly ASTNode[],

@@ -131,7 +131,11 @@ test.each([
   ['1234567890123456800 > input.id', false],
   ['input.id == 1234567890123456801', false],
   ['int(input.text) == 1234567890123456800', true],
+  ['input.id in [1234567890123456800]', true],
+  ['1234567890123456800 in input.ids', true],
+  ['input.ids.exists(id, id == -1234567890123456800)', true],
 ])('a long number equals the literal with its digits: %s is %s', (text, value) => {
   const input = JSON.parse('{"id":1234567890123456800,"text":"1234567890123456800"}');
+  input.ids = [input.id, -input.id];
   expect(holds(text, { input, steps: {} }, 's')).toEqual({ ok: true, value });
 });
