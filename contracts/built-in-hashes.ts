@@ -20,7 +20,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
     'c991cff2e0721d8cf8c8e618dfa032700f61fc8501771f1dee2649a3d58a5c69',
     '0cc244b14344a41253e73dca8c53819f372c2d4512870b6afd38bba9ccfed07d',
     '8cb3ac3607787510530aca84e80b2fbc8a453af25df23ba0ee5b2c8032486d27',
-    '71b1ca2bd9e51346287f51c31ec28e9cb6a7fe2e42b0431aefd230ccd46cd1e3',
+    '009a288296578a29f76452dc97581b0b61f35936a81aee4b992cb9c67e594da7',
   ],
   'forget@1.0.0': [
     'a72c7ec311b00cc5ce0f37e0784fb7b638514c03d5c10b62c4f242e4230f94d8', // 7ea7b46b
@@ -44,7 +44,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
   'json_transform@1.1.0': [
     '766a5f103a222e1089d78c72b3ce5f1a263b7e713f0083472fa08d1b78a5c6f6', // 7ea7b46b
     'eea9b9c9323bd68c50576bce34c3dde85eaa820cc82fd70a1531396ab31ffe64',
-    'c4c4f6a9c3b88174285382edee7523054ef099c0d2b1bd7d508302407fa0a739',
+    '36d7332c839b4264dc8a9213b2077a9fef7bad3f9d730df3ba4e005083673b2a',
   ],
   'mcp_call@1.0.0': [
     '1dff0ed355fc0a6b112c96762f4edee53b8cde6ba89bcbad0b627f9ef04b4cad', // 7ea7b46b

@@ -24,9 +24,9 @@ const IDENTIFIER = /^(?:\d{1,3}(?:\.\d{1,3}){3}|\d+(?:[ .]\d\d)+[ .]\d{3}|\d{3}(
 const DECORATED =
   /^[-(]?\p{Sc}\s?-?\d|^-?\d[\d.,\s]*[\p{Sc}%-]$|^\(\d[\d.,]*\)$|^[A-Z]{3} -?[\d.,]+[.,]\d\d$|^-?[\d.,]+ [A-Z]{3}$/u;
 /** What people and databases write for a missing value. */
-const PLACEHOLDER = /^(?:[-–—?]+|#?n\/?a|null|none|nan|\\N)$/i;
+export const PLACEHOLDER = /^(?:[-–—?]+|#?n\/?a|null|none|nan|\\N)$/i;
 /** Excel saves a number of 12 or more digits like this, without the other digits. */
-const SHORTENED = /^\d(?:[.,]\d{1,5})?E\+(?:1[1-4])$/;
+const SHORTENED = /^\d[.,]\d{2,5}E\+(?:1[1-4])$/;
 const MONTH = /^(?:(?:19|20)\d\d\.(?:0[1-9]|1[0-2])|(?:[1-9]|1[0-2])\.(?:19|20)\d\d)$/;
 /** In such a column, 3.10 and 3.1 are different values. */
 const VERSION_NAME = /version|release|revision|section|chapter/i;
@@ -74,6 +74,8 @@ export class Column {
   #booleans = 0;
   #placeholders = 0;
   #months = 0;
+  /** Without this, values such as 1.2011 are exchange rates and not months. */
+  #exceedsJanuary = false;
   /** The text cells of a workbook that look like numbers. */
   #storedAsText = 0;
   #shortened: string | undefined;
@@ -119,7 +121,10 @@ export class Column {
       this.#isPadded ||= text.endsWith('0');
     }
     if (SHORTENED.test(text)) this.#shortened ??= text;
-    if (this.#months === this.numbers && MONTH.test(text)) this.#months++;
+    if (this.#months === this.numbers && MONTH.test(text)) {
+      this.#months++;
+      this.#exceedsJanuary ||= !text.startsWith('1.');
+    }
     const fraction = /^\d+\.(\d+)$/.exec(text)?.[1];
     if (fraction) this.#fractionLengths.add(fraction.length);
     if (fraction?.endsWith('0') && /[1-9]/.test(fraction[0] ?? '')) this.#trailingZero ??= text;
@@ -153,7 +158,7 @@ export class Column {
     const advice = `for numbers, pass "decimal": "${ownMark ?? '.'}"`;
     if (!decimal && this.#shortened)
       return text(`${this.#shortened} may be an ID that a spreadsheet has rounded; ${advice}`);
-    if (!decimal && this.#months > 1 && this.#months === this.filled)
+    if (!decimal && this.#exceedsJanuary && this.#months > 1 && this.#months === this.filled)
       return text(`its values may be months; ${advice}`);
     let mark = decimal ?? ownMark ?? fileMark;
     // Another column's points do not outweigh the semicolons, which suggest decimal commas.

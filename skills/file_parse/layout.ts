@@ -1,5 +1,5 @@
 /** Tells the header and the rows of a table from the titles and footers around them. */
-import { type Cell, textOf } from './columns.ts';
+import { type Cell, PLACEHOLDER, textOf } from './columns.ts';
 
 export interface TableRecord {
   readonly cells: readonly Cell[];
@@ -18,6 +18,10 @@ const firstOf = ({ cells }: TableRecord): string => String(cells.find((cell) => 
 export const isFigure = (cell: Cell): boolean =>
   /^[-+]?\d[\d.,:/ -]*$/.test(String(cell)) && !/^(19|20)\d\d$/.test(String(cell));
 
+const isDate = (cell: Cell): boolean => /^\d+([-/]\d+){1,2}$|^\d+\.\d+\.\d+$/.test(String(cell));
+const isWord = (cell: Cell): boolean =>
+  /\p{L}/u.test(String(cell)) && !PLACEHOLDER.test(String(cell));
+
 /** Returns the index of the header among the first records that are not blank. */
 export function headerIndexOf(records: readonly TableRecord[]): number {
   let header = 0;
@@ -29,17 +33,19 @@ export function headerIndexOf(records: readonly TableRecord[]): number {
       below.filter(test).length * 2 > below.length;
     const isLabel = (each: TableRecord): boolean => /^#\s|:$/.test(firstOf(each));
     const hasNames = !record.cells.some(isFigure) && !isLabel(record);
+    const figures = record.cells.filter(isFigure);
+    const hasDates = figures.length > 1 && figures.every(isDate);
     const isPreamble = (each: TableRecord): boolean => {
       const extent = extentOf(each);
       if (filledOf(each) === 1 && each.cells.length < record.cells.length) return true;
       // A header may consist of dates, but it does not leave most of its columns unnamed.
-      if (filledOf(each) === 1 && filledOf(record) > 2) return true;
+      if (filledOf(each) === 1 && hasDates) return true;
       if (!hasNames) return false;
       if (filledOf(each) === 1) return isMostly(({ cells }) => cells.length > 1);
       if (extentOf(record) > extent) return isMostly((row) => extentOf(row) > extent);
       // A row with gaps above a full row of names groups those columns.
       const hasGaps = extent - each.cells.findIndex((cell) => cell !== '') > filledOf(each);
-      const isGroups = hasGaps && filledOf(record) === extentOf(record);
+      const isGroups = hasGaps && record.cells.slice(0, extentOf(record)).every(isWord);
       const isApart = record.line > (above.at(-1)?.line ?? 0) + 1;
       const isAbove = isGroups || isLabel(each) || (isApart && each.cells.some(isFigure));
       return isAbove && isMostly(({ cells }) => cells.some(isFigure));
@@ -61,7 +67,9 @@ const STATISTIC = /^(average|avg|mean|median|count|minimum|maximum)\s*:?$/i;
 const REMARK =
   /^(#(\s|$)|\(?\d+ (rows?|records?)\b|(source|notes?|total)\s*:|(generated|exported|printed|end of) )/i;
 
-export const hasTotalLabel = (record: TableRecord): boolean => TOTAL.test(firstOf(record));
+export const isTotalLabel = (cell: Cell): boolean => TOTAL.test(String(cell));
+
+export const hasTotalLabel = (record: TableRecord): boolean => isTotalLabel(firstOf(record));
 
 export const mentionsTotal = (record: TableRecord): boolean => TOTAL_WORD.test(firstOf(record));
 
@@ -70,7 +78,7 @@ export const hasStatisticLabel = (record: TableRecord): boolean => STATISTIC.tes
 /** Recognises the line that database clients and Markdown draw under a header. */
 export const isRule = ({ cells }: TableRecord): boolean =>
   cells.every((cell) => /^:?[-=+]*:?$/.test(String(cell))) &&
-  cells.some((cell) => /--|==/.test(String(cell)));
+  cells.some((cell) => /---|===/.test(String(cell)));
 
 /** A label such as `Total` may also be a name, unlike `Total:` or `Grand total`. */
 export const hasAmbiguousLabel = (record: TableRecord): boolean =>

@@ -10,7 +10,7 @@ const SERIAL_END = 2_958_466;
 export function builtInFormat(id: number): string {
   if (id === 46) return '[h]';
   if ((id >= 18 && id <= 21) || id === 32 || id === 33 || id === 45 || id === 47) return 'h';
-  return (id >= 14 && id <= 22) || (id >= 27 && id <= 36) || (id >= 50 && id <= 58) ? 'd' : '';
+  return (id >= 14 && id <= 22) || (id >= 27 && id <= 36) || (id >= 50 && id <= 58) ? 'yy' : '';
 }
 
 /** Writes a whole number into a pattern such as `00000-0000`. Extra digits go to the first place. */
@@ -30,7 +30,7 @@ function identifierOf(value: number, tokens: readonly string[]): string {
 
 function momentOf(value: number, code: string, is1904: boolean): Cell {
   const hasDate = /[yd]/i.test(code) || !/[hs]/i.test(code);
-  if (value < (hasDate ? SERIAL_MIN : 0) || value >= SERIAL_END) return value;
+  if (value < (/yy/i.test(code) ? SERIAL_MIN : 0) || value >= SERIAL_END) return value;
   const ms = Math.round(value * DAY_MS);
   // The 1900 system counts a 29 February 1900, which did not exist. Only LibreOffice writes
   // negative dates, and it does not count that day.
@@ -47,14 +47,18 @@ function momentOf(value: number, code: string, is1904: boolean): Cell {
  * identifiers with leading zeros become the text that a spreadsheet shows.
  */
 export function converterOf(format: string, is1904: boolean): (value: number) => Cell {
-  const all: readonly string[] = format.match(/"[^"]*"|[\\_*].|\[[^\]]*\]|general|./gis) ?? [];
+  // A first section such as `[=0]""` only hides one value.
+  const general = format.replace(/^\[=[^\]]*\]("[^"]*")?;/, '');
+  const all: readonly string[] = general.match(/"[^"]*"|[\\_*].|\[[^\]]*\]|general|./gis) ?? [];
   const tokens = all.includes(';') ? all.slice(0, all.indexOf(';')) : all;
   const code = tokens.filter((token) => token.length === 1 || /^\[[hms]+\]$/i.test(token)).join('');
-  if (/^[-() ]*0[-() ]*0[-0() ]*$/.test(code))
+  const isGrouped = /^0(\\? 000)+$/.test(tokens.join(''));
+  if (/^([-() ]*0){3}[-0() ]*$/.test(code) && !isGrouped)
     return (value) =>
       Number.isSafeInteger(value) && value >= 0 ? identifierOf(value, tokens) : value;
   // Letters beside a digit placeholder are a unit, as in `0.00 USD`.
-  const isMoment = /[ymdhs]/i.test(code) && !/[#?0]/.test(code.replace(/s\]?[.,]0+/i, ''));
+  const hasDigits = /[#?0]/.test(code.replace(/s\]?[.,]0+/i, ''));
+  const isMoment = /yy/i.test(code) || (/[ymdhs]/i.test(code) && !hasDigits);
   if (isMoment) return (value) => momentOf(value, code, is1904);
   return (value) => (Math.abs(value) >= 1e15 ? String(value) : value);
 }

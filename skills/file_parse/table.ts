@@ -202,13 +202,10 @@ class TableBuilder {
     this.#note('total', `kept ${quoted([record])} as a row; if it is a total, remove it`);
   }
 
-  /** Recognises a total by its figures, if its label is unusual or missing. */
-  #isProvenTotal(record: Entry): boolean {
-    if (this.#width < 2) return false;
-    if (mentionsTotal(record)) return this.#totals.confirmOne(record);
-    const lacksLabel = record.cells[0] === '' && this.#columns[0]?.filled === this.#rows;
-    const hasText = record.cells.some((cell) => /\p{L}/u.test(String(cell)));
-    return lacksLabel && !hasText && this.#totals.confirmAll(record, 2);
+  /** Returns whether the record has only figures, although every row above has a label. */
+  #lacksLabel({ cells }: Entry): boolean {
+    const hasText = cells.some((cell) => /\p{L}/u.test(String(cell)));
+    return cells[0] === '' && this.#columns[0]?.filled === this.#rows && !hasText;
   }
 
   /** Adds the last rows, and returns the footer that follows them. */
@@ -220,7 +217,11 @@ class TableBuilder {
       const isNumeric = first !== undefined && first.numbers > 0 && first.numbers === first.filled;
       const table = { width, isApart: record.isApart, isNumeric };
       const rest = pending.slice(at);
-      const isProven = this.#isProvenTotal(record);
+      // Two rows add up to a third by chance too often, unless something else marks the total.
+      const rowsMin = record.isApart || hasTotalLabel(record) ? 2 : 3;
+      const isSum = this.#width > 1 && this.#totals.confirm(record, rowsMin);
+      const lacksLabel = this.#lacksLabel(record);
+      const isProven = isSum && (lacksLabel || mentionsTotal(record));
       const isEnd = rest.every(
         (each) =>
           isFooter(each, { ...table, isApart: table.isApart || each.isApart }) ||
@@ -234,9 +235,8 @@ class TableBuilder {
           `kept ${quoted([record])} as a row, because it is not the sum of the rows above; if it is a total, remove it`,
         );
       }
-      // Two rows add up to a third by chance too often.
-      const isSum = this.#totals.confirmAll(record, record.isApart ? 2 : 3);
-      const mayBeTotal = isSum || mentionsTotal(record) || hasStatisticLabel(record);
+      const hasLabel = mentionsTotal(record) || hasStatisticLabel(record);
+      const mayBeTotal = isSum || hasLabel || (lacksLabel && this.#totals.confirm(record, 2));
       if (isProven || (mayBeTotal && rest.length === 1)) this.#noteTotal(record);
       this.#addRow(record);
     }

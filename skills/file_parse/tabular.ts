@@ -15,7 +15,7 @@ const UNQUOTED_PUNCTUATION = /^[^"\r\n]*[,;|] /m;
 /** Windows PowerShell writes the type of its objects above the header. */
 const TYPE_LINE = /^"?#TYPE \S+\s*$/;
 /** Database clients and Markdown put such a line around a table. */
-const BORDER = /^(\+[-+]+\+|```\w*)\s*$/;
+const BORDER = /^(\+-{3}[-+]*\+|```\w*)\s*$/;
 /** These separate the cells of a file in which no delimiter was detected. */
 const SEPARATORS = [/,/, /;/, /\t/, /\|/, /\^/, /~/, /:/, / {2,}/, /\p{Cc}/u];
 

@@ -91,15 +91,8 @@ export class Totals {
     return matches.includes(false) && !matches.includes(true);
   }
 
-  /** Returns whether a figure of the record is the exact sum of two or more values. */
-  confirmOne(record: TableRecord): boolean {
-    return this.#compare(record, (sum, amount) => sum.equals(amount, 2))
-      .flat()
-      .includes(true);
-  }
-
   /** Returns whether every figure of the record is the exact sum of at least `rows` values. */
-  confirmAll(record: TableRecord, rows: number): boolean {
+  confirm(record: TableRecord, rows: number): boolean {
     return this.#compare(record, (sum, amount) => sum.equals(amount, rows)).some(
       (matches) => matches.includes(true) && !matches.includes(false),
     );

@@ -38,13 +38,14 @@ interface Inherited {
   readonly isInvisible: boolean;
   readonly hasNoSize: boolean;
   readonly keepsLines?: boolean;
-  /** The element is a flex or grid container, so each of its children is a box. */
+  /** The element is a flex or grid container that sets its children apart. */
   readonly hasBoxes?: boolean;
   /** A strike-through is `due` until an element that can hold text has been marked with it. */
   readonly strike?: 'due' | 'marked';
 }
 
 interface Page {
+  /** The page has a style sheet that may set the size of a font. */
   readonly hasStyleSheet: boolean;
   /** The page has no modern doctype, so a table does not inherit the font size. */
   readonly hasQuirks: boolean;
@@ -96,10 +97,20 @@ function styleOf(
       /^(hidden|collapse)$/.test(visibility) || (parent.isInvisible && visibility !== 'visible'),
     hasNoSize: ZERO.test(size) || (parent.hasNoSize && !hasOwnSize),
     keepsLines: space === undefined ? parent.keepsLines : /^(pre|break-spaces)/.test(space),
-    hasBoxes: /(flex|grid)$/.test(display),
+    hasBoxes: !/^h\d$/.test(tagName) && separatesChildren(display, style),
     isBlock: INLINE.test(tagName) && (parent.hasBoxes === true || BLOCK_DISPLAY.test(display)),
     ...marksOf(tagName, style, parent),
   };
+}
+
+/** The items of a flex row touch, like the parts of a price, unless the container spreads them. */
+function separatesChildren(display: string, style: ReadonlyMap<string, string>): boolean {
+  if (!display.endsWith('flex')) return display.endsWith('grid');
+  const isSpread = style.has('gap') || style.has('column-gap');
+  return (
+    isSpread ||
+    /space|column/.test(`${style.get('justify-content')} ${style.get('flex-direction')}`)
+  );
 }
 
 function isTransparent(attributes: ReadonlyMap<string, string>): boolean {
@@ -160,7 +171,7 @@ const textNode = (value: string): Tree.TextNode => ({ nodeName: '#text', value, 
 export function visiblePage(html: string): { readonly body: Markup; readonly title: string } {
   const tree = parse(asPage(html));
   const page: Page = {
-    hasStyleSheet: /<style[\s>]|<link\s[^<>]*stylesheet/i.test(html),
+    hasStyleSheet: /<style[\s>][^<]*(font|@import)|<link\s[^<>]*stylesheet/i.test(html),
     hasQuirks: tree.mode === 'quirks',
   };
   const { document } = parseHTML('<!doctype html><html><body></body></html>');

@@ -3,7 +3,7 @@ import { unzipSync } from 'fflate';
 import { Parser } from 'saxen';
 import type { Cell } from './columns.ts';
 import { decodeChunks, utf16Of } from './decode.ts';
-import type { TableRecord } from './layout.ts';
+import { isTotalLabel, type TableRecord } from './layout.ts';
 import { MergedCells, type MergedRange } from './merged-cells.ts';
 import { builtInFormat, converterOf } from './number-formats.ts';
 import { COLUMNS_MAX } from './table.ts';
@@ -295,7 +295,10 @@ export class Workbook {
         if (content !== '' && (isHidden || hiddenColumns.some(covers))) this.#find('hidden', place);
       }
       if (name !== 'row') return;
-      if (cells.some((each) => each !== '')) this.#find('merged', merged.fill(cells, line));
+      // A total stays recognisable only while its label is its first cell.
+      const [first] = cells.filter((each) => each !== '');
+      if (first !== undefined && !isTotalLabel(first))
+        this.#find('merged', merged.fill(cells, line));
       const extent = cells.findLastIndex((each) => each !== undefined && each !== '') + 1;
       width = Math.max(width, extent);
       const dense = Array.from({ length: extent && width }, (_, at) => cells[at] ?? '');

@@ -78,13 +78,13 @@ function fill(template: Json, item: Json): Json {
 }
 
 function matches(item: Json, test: Json): boolean {
-  const { path = null, is, above, below } = fieldsOf(test, ['path', 'is', 'above', 'below']);
+  const { path = null, is = null, above, below } = fieldsOf(test, ['path', 'is', 'above', 'below']);
   const found = at(item, path);
-  if (above === undefined && below === undefined) return keyOf(found) === keyOf(is ?? null);
+  if (above === undefined && below === undefined) return keyOf(found) === keyOf(is);
   return (
     (above === undefined || number(found) > number(above)) &&
     (below === undefined || number(found) < number(below)) &&
-    (is === undefined || found === is)
+    (is === null || found === is)
   );
 }
 
@@ -107,11 +107,19 @@ const keyOf = (value: Json): string =>
   );
 
 /** Null leaves that end of a range open. */
-const position = (value: Json): number | undefined => (value === null ? undefined : number(value));
+function position(value: Json): number | undefined {
+  if (typeof value === 'string' && /^-?\d+$/.test(value)) return Number(value);
+  return value === null ? undefined : number(value);
+}
 
 function add(a: number, b: number): number {
   const sum = a + b;
-  if (Number.isSafeInteger(a) && Number.isSafeInteger(b) && !Number.isSafeInteger(sum))
+  if (
+    Number.isSafeInteger(a) &&
+    Number.isSafeInteger(b) &&
+    !Number.isSafeInteger(sum) &&
+    BigInt(sum) !== BigInt(a) + BigInt(b)
+  )
     throw new RangeError(`the sum ${BigInt(a) + BigInt(b)} is too large for an exact number`);
   return sum;
 }
@@ -121,7 +129,7 @@ const each = (value: Json, change: (item: Json) => Json): Json =>
 
 /** Returns the groups in order of first appearance. */
 function group(items: Json[], how: Json): Json {
-  const { by = null, sum } = fieldsOf(how, ['by', 'sum']);
+  const { by = null, sum } = fieldsOf(how, ['by', 'sum', 'count']);
   const groups = new Map<string, { group: Json; count: number; sum?: number }>();
   for (const item of items) {
     const value = at(item, by);

@@ -36,10 +36,6 @@ describe('the layout of a CSV file', () => {
     ['labelled values', 'Account:,12\nFrom:,May\n\nitem,n\ntea,1\npot,2\n', 'line 2'],
     ['a repeated header', 'item,n\ntea,1\nitem,n\npot,2\n', 'line 3'],
     ['a total', 'item,n\ntea,1\npot,2\nTotal,3\n', 'line 4 "Total,3"'],
-    ['a total without a label', 'item,n\ntea,1\npot,2\n,3\n', 'line 4 ",3"'],
-    ['a total with a longer label', 'item,n\ntea,1\npot,2\nTotal (2 items),3\n', 'line 4'],
-    ['the total of a German pivot table', 'item;n\ntea;1\npot;2\nGesamtergebnis;3\n', 'line 4'],
-    ['a total and an average', 'item,n\ntea,1\npot,2\nTotal,3\nAverage,1.5\n', 'line 5'],
     ['a rule under the header', 'item,n\n----,-\ntea,1\npot,2\n', 'line 2'],
     ['a Markdown rule', '| item | n |\n|:---|---:|\n| tea | 1 |\n| pot | 2 |\n', 'line 2'],
     ['a remark', 'item,n\ntea,1\npot,2\n\nPrices include tax\n', 'line 5'],
@@ -90,6 +86,25 @@ describe('the layout of a CSV file', () => {
     expect(lacks).toContain('kept line 4');
   });
 
+  it.each([',7', 'Total (3 items),7', 'Gesamtergebnis,7', 'Total,7\nAverage,2.3'])(
+    'skips %j, which is the sum of three rows',
+    async (footer) => {
+      const { rows, lacks } = await csv(`k,v\na,1\nb,2\nc,4\n${footer}`);
+      expect(rows).toHaveLength(3);
+      expect(lacks).toContain('skipped the footer, line 5');
+    },
+  );
+
+  it('keeps a row whose name and one figure resemble a total', async () => {
+    const { rows } = await csv('name,age,children\nAnn,34,1\nBob,41,0\nCy,29,1\nSuma Rao,38,2');
+    expect(rows).toHaveLength(4);
+  });
+
+  it.each([',,sales\nnorth,a,10', 'name,,\nAnn,1,2', 'name,,score\nAnn,Lee,n/a'])(
+    'keeps the header with gaps of %j',
+    async (start) => expect((await csv(`${start}\nb,c,5\nd,e,6\n`)).rows).toHaveLength(3),
+  );
+
   it('skips a total that repeats the currency', async () => {
     expect((await csv('k,v,w\na,2,EUR\nb,4,EUR\nTotal,6,EUR')).rows).toHaveLength(2);
   });
@@ -98,6 +113,8 @@ describe('the layout of a CSV file', () => {
     ['Total,6\na,2\nb,4', 3, 2],
     ['a,2\nSubtotal,2\nb,4', 3, 3],
     ['a,2\nb,4\nTotal Energies,9', 3, 4],
+    ['a,1\nb,2\nTotal Recall,3', 3, 4],
+    ['a,1\nb,1\n,2', 3, 4],
     ['a,2\nb,4\nAverage,3', 3, 4],
     ['a,2\nb,4\nc,1\nBalance,7', 4, 5],
     ['a,2\nb,4\n\nBalance,6', 3, 5],
@@ -182,6 +199,8 @@ describe('the type of a column', () => {
     [',', ['412.50', '-18.75', '3', ''], [412.5, -18.75, 3, null]],
     [',', ['1,234.50', '1.250'], [1234.5, 1.25]],
     [',', ['0.30000000000000004', '-0.0000', '1.2525'], [0.1 + 0.2, 0, 1.2525]],
+    [',', ['1.2034', '1.2011'], [1.2034, 1.2011]],
+    [',', ['2.1E+13'], [2.1e13]],
     [';', ['0,30000000000000004'], [0.1 + 0.2]],
     [';', ['2,50', '10'], [2.5, 10]],
     [';', ['1.250', '2,5'], [1250, 2.5]],

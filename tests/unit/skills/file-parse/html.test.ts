@@ -40,6 +40,7 @@ it.each([
   '<p style="DISPLAY: none !important; display: block">no</p>',
   '<p style="font-size:0.0px"><b style="font-size:2em">no</b></p>',
   '<p style="opacity:0">no</p>',
+  '<style>p{color:red}</style><p style="font-size:0"><b id=a>no</b></p>',
   '<p style="font:0/0 a"><b class=a>no</b></p>',
   '<script>no</script><style>no</style><template>no</template><!-- no -->',
 ])('%s is hidden', async (html) => {
@@ -102,7 +103,9 @@ it.each([
   ['<input type=range value=7><input placeholder=100>', '7 (placeholder: 100)'],
   ['&lt;script>a &lt; b &amp;amp; AT&T', '\\<script>a < b \\&amp; AT&T'],
   ['<tr><th>a<th>b<tr><td>12<td>34', '| a | b |\n| --- | --- |\n| 12 | 34 |'],
-  ['<p style="display:flex"><span>12</span><b>34</b>', '12\n\n**34**'],
+  ['Pay <b style="display:inline-flex"><span>12</span><span>.99</span></b>', 'Pay **12.99**'],
+  ['<h2 style="display:flex; gap:1em"><span>Title</span></h2>', '## Title'],
+  ['<p style="display:flex; gap:1em"><span>12</span><b>34</b>', '12\n\n**34**'],
   ['<span style="display:block">12</span>34', '12\n\n34'],
   ['<p style="font-size:0"><span style="font-size:9px">1</span> <font size=2>2</font>', '1 2'],
   ['<p style="white-space:pre-wrap">12\n34', '12  \n34'],

@@ -39,6 +39,11 @@ it.each([
   ['&quot;INV-&quot;000', 1234, 'INV-1234'],
   ['#,##0.00 USD', 1234.5, 1234.5],
   ['0 CHF', 45, 45],
+  ['00;-00', 5, 5],
+  ['0\\ 000', 1234, 1234],
+  ['[mm]', -0.0625, -0.0625],
+  ['yyyy-mm-dd 00:00:00', 45_000, '2023-03-15'],
+  ['[=0]&quot;&quot;;yyyy-mm-dd', 45_000, '2023-03-15'],
   ['mm:ss.0', 0.001, '00:01:26.400'],
   [14, -363, '1899-01-01'],
   ['[Red]0.00 &quot;days&quot;', 1.25, 1.25],
@@ -127,4 +132,15 @@ it('marks the raised and struck-out parts of a text', async () => {
     { v: '10<sup>3</sup>' },
     { v: '~~20~~ 15' },
   ]);
+});
+
+it('skips a total that lies within merged text', async () => {
+  const a = [
+    row(text('region'), text('item'), text('n')),
+    row(text('North'), text('tea'), number(1)),
+    row('<c/>', text('pot'), number(3)),
+    row('<c/>', text('Total'), number(4)),
+  ].join('');
+  const { rows } = await parse('a.xlsx', xlsxOf({ a }, { merged: ['A2:A4'] }));
+  expect(rows.map(({ region, n }) => `${region} ${n}`)).toEqual(['North 1', 'North 3']);
 });
