@@ -81,6 +81,8 @@ const EXECUTES_TEXT: readonly Rule[] = [
         'resolves `skein/testing` in an author’s own test process; no node loads it',
       'cli/authoring/plan-module.ts':
         'has it in the script of a separate process, where it stops workflow code from loading',
+      'cli/getting-started/examples.ts':
+        'reads Skein’s package.json and locates two packages by fixed names; no node loads it',
       'contracts/check.ts': 'loads typebox lazily, by a fixed name',
       'features.ts': 'loads the modules of Skein’s own features, from a constant list',
       'host/package-file.ts': 'locates the enclosing package and loads nothing',
@@ -131,6 +133,8 @@ const EXECUTES_TEXT: readonly Rule[] = [
       'host/faults/pause-process.ts':
         'a constant script that resumes a process paused by an injected fault',
       'host/find-program.ts': 'fetches a program that tests and examples run next to a node',
+      'host/run-attached.ts':
+        'runs the shipped examples and `create-skein`, for the user’s own command',
       'host/run-program.ts':
         'runs an author’s compiler and tests for `skein skills`, and `tsc` to type-check submitted code',
       'host/processes.ts':
