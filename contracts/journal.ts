@@ -77,13 +77,15 @@ export interface Journal {
    * or with one of `morePrefixes`. Views use it to follow the journal. It scans at most `limit`
    * events (default 10,000). A page
    * ends before a damaged event. The next call fails with JOURNAL_CORRUPT and that event's
-   * sequence, from which a follower may continue.
+   * sequence, from which a follower may continue. With `containing`, an event whose canonical JSON
+   * has none of these texts may be left out, which saves verifying and parsing it.
    */
   readonly follow: (
     prefix: string,
     afterSequence: number,
     limit?: number,
     morePrefixes?: readonly string[],
+    containing?: readonly string[],
   ) => Promise<Result<JournalPage>>;
   /**
    * Deletes whole streams, whose names can then be reused. The hash chain continues across the gap.
@@ -93,9 +95,10 @@ export interface Journal {
   readonly forget: (streams: readonly string[]) => Promise<Result<{ readonly bytes: number }>>;
   /**
    * Verifies the whole hash chain, pausing every few milliseconds. Returns the last sequence, or
-   * fails with JOURNAL_CORRUPT at the first bad event.
+   * fails with JOURNAL_CORRUPT at the first bad event. With `older`, it may stop at the last event that
+   * the journal had when it was opened.
    */
-  readonly verify: (pauseMs?: number) => Promise<Result<number>>;
+  readonly verify: (pauseMs?: number, scope?: 'all' | 'older') => Promise<Result<number>>;
   /** Waits for accepted appends, then closes. Later appends fail with JOURNAL_UNAVAILABLE. */
   readonly close: () => Promise<void>;
 }

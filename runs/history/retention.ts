@@ -154,7 +154,7 @@ export class Retention {
 
   async #verify(): Promise<void> {
     const { journal, timers, log } = this.#parts;
-    const verifying = journal.verify(PAUSE_MS);
+    const verifying = journal.verify(PAUSE_MS, 'older');
     while (!this.#isClosed && (await within(timers, EVERY_MS, verifying)) === 'late')
       await this.#mover?.round(() => this.#isClosed, false);
     const verified = await verifying;

@@ -50,6 +50,9 @@ function indexReferences(prepare: Prepare, run: string, body: Json): void {
     insert.run(hash, run, bytes >= LIMITS.movedValueBytes ? 1 : 0);
 }
 
+/** An event changes the tables only if it is about the run as a whole, or references a stored value. */
+export const INDEXED_TEXTS = ['"type":"run.', '"hash":"'] as const;
+
 /** Updates the tables for one journal event. */
 export function indexEvent(
   prepare: Prepare,

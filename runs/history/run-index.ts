@@ -15,7 +15,7 @@ import {
 } from '../../contracts/index.ts';
 import { type JournalReader, openView, unavailable } from '../../store/index.ts';
 import { ENDED, OPEN } from './run-conditions.ts';
-import { indexEvent, VIEW } from './run-index-tables.ts';
+import { INDEXED_TEXTS, indexEvent, VIEW } from './run-index-tables.ts';
 import { MOVED } from './run-row.ts';
 import { SUMMARY } from './run-search.ts';
 import type { RunSummary } from './run-summary.ts';
@@ -186,7 +186,7 @@ export class RunIndex extends RunTable {
       // Several pages share a transaction, because they tend to update the same rows.
       if (pages % PAGES_TOGETHER === 0) this.#database.exec('BEGIN');
       const fromSequence = this.#indexedUpTo;
-      const page = await this.#journal.follow('run/', fromSequence, PAGE);
+      const page = await this.#journal.follow('run/', fromSequence, PAGE, [], INDEXED_TEXTS);
       if (!this.#database.isOpen) return unavailable('the run index is closed');
       const isOver = page.ok
         ? page.value.sequence === this.#indexedUpTo

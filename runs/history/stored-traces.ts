@@ -33,6 +33,9 @@ const AFTER_MS = 500;
 /** The number of spans in one event, which makes about 10 KiB. */
 const EVENT_SPANS = 250;
 
+/** Packing this many traces blocks the node for a few milliseconds. */
+const TRACES_TOGETHER = 32;
+
 export interface StoredTracesParts {
   readonly journal: Journal;
   readonly timers: Timers;
@@ -78,7 +81,12 @@ export class StoredTraces {
     this.#due.clear();
     const write = async (): Promise<void> => {
       const traces = await this.#parts.collect(due.map(([correlationId]) => correlationId));
-      await Promise.all(due.map(([id, run]) => this.#write(id, run, traces.get(id) ?? [])));
+      const writes: Promise<void>[] = [];
+      for (const [id, run] of due) {
+        if (writes.push(this.#write(id, run, traces.get(id) ?? [])) % TRACES_TOGETHER === 0)
+          await new Promise<void>((resolve) => this.#parts.timers.immediate(resolve));
+      }
+      await Promise.all(writes);
     };
     const writing: Promise<void> = this.#writing
       .then(write)
@@ -121,8 +129,12 @@ export class StoredTraces {
   }
 }
 
-const packed = (spans: readonly SpanRecord[]): Json =>
-  zstdCompressSync(JSON.stringify(spans)).toString('base64');
+function packed(spans: readonly SpanRecord[]): Json {
+  const bytes = Buffer.from(JSON.stringify(spans));
+  // The defaults allocate tables and buffers for an input of megabytes.
+  const sizes = { pledgedSrcSize: bytes.length, chunkSize: 2_048 };
+  return zstdCompressSync(bytes, sizes).toString('base64');
+}
 
 /**
  * Reads a trace from a journal: the spans derived from the event history, and the stored ones.

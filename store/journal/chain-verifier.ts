@@ -155,25 +155,29 @@ function readRow(row: LinkedRow | undefined, sequence: number): RecordedEvent | 
  */
 export function followVerified(options: {
   readonly prefixes: readonly string[];
+  readonly containing?: readonly string[] | undefined;
   readonly afterSequence: number;
   readonly limit: number;
   readonly rowsAfter: (sequence: number) => Iterable<StoredRow>;
   readonly rowAt: (sequence: number) => LinkedRow | undefined;
   readonly file: string;
 }): Result<JournalPage> {
-  const { prefixes, afterSequence, limit, rowsAfter, rowAt, file } = options;
+  const { prefixes, containing, afterSequence, limit, rowsAfter, rowAt, file } = options;
+  // Most rows may be of no interest, so they are selected without parsing the event.
+  const isSelected = (text: unknown): boolean => {
+    if (typeof text !== 'string') return true;
+    if (tombstoneStart(text) !== undefined) return false;
+    const stream = streamOf(text);
+    const isInStream = prefixes.some((each) => stream.startsWith(each));
+    return isInStream && (containing?.some((each) => text.includes(each)) ?? true);
+  };
   const events: RecordedEvent[] = [];
   let sequence = afterSequence;
   let hash: unknown = rowAt(afterSequence)?.hash ?? GENESIS.hash;
   let scanned = 0;
   for (const row of rowsAfter(afterSequence)) {
     if (scanned++ === limit) break;
-    const isTombstone = tombstoneStart(row.event) !== undefined;
-    // Most rows may belong to other streams, so the stream name is extracted without parsing the
-    // event.
-    const stream = typeof row.event === 'string' ? streamOf(row.event) : undefined;
-    const isSelected = stream === undefined || prefixes.some((each) => stream.startsWith(each));
-    if (!isTombstone && isSelected) {
+    if (isSelected(row.event)) {
       const event = readRow({ ...row, previousHash: hash }, sequence + 1);
       if (typeof event === 'string') {
         // Return the valid events first. The next call reports the damage.

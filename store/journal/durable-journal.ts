@@ -100,9 +100,9 @@ export function durableJournal(
         return success({ bytes: store.bytes() });
       }),
     ...journalReader(store, index, () => readableTo),
-    verify: async (pauseMs) => {
+    verify: async (pauseMs, scope = 'all') => {
       if (!store.isOpen()) return unavailable('the journal is closed');
-      const known = writer.head();
+      const known = scope === 'older' ? head : writer.head();
       const verifier = chainVerifier(new StreamIndex(), [known]);
       try {
         const scanDamage = await scanEvents(store, verifier, timers, {
@@ -161,13 +161,13 @@ export function journalReader(
           file,
         });
       }),
-    follow: (prefix, afterSequence, limit, morePrefixes = []) =>
+    follow: (prefix, afterSequence, limit, morePrefixes = [], containing = undefined) =>
       guarded(() => {
         const accepted = acceptFollow([prefix, ...morePrefixes], afterSequence, limit);
         if (!accepted.ok) return accepted;
         currentSequence = afterSequence + 1;
         const readable = (after: number) => upTo(readableTo(), rowsAfter(after));
-        return followVerified({ ...accepted.value, rowsAfter: readable, rowAt, file });
+        return followVerified({ ...accepted.value, containing, rowsAfter: readable, rowAt, file });
       }),
   };
 }
