@@ -20,24 +20,39 @@ const ENDING = '.jsonl';
 
 /**
  * Appends to the log files in a folder. It never throws, because a full disk must not stop the
- * node. It keeps no file open, because a log has no end at which to close one.
+ * node. A file stays open only until the current task ends, because a log has no end at which to close it.
  */
 export function logFiles(folder: string, clock: Clock): DestinationStream {
-  let file = { name: '', bytes: 0 };
+  let file = { period: Number.NaN, path: '', bytes: 0 };
+  let descriptor: number | undefined;
+  const close = (): void => {
+    try {
+      if (descriptor !== undefined) fs.closeSync(descriptor);
+    } catch {
+      // A network file system reports a failed write here.
+    }
+    descriptor = undefined;
+  };
   return {
     write: (line) => {
       try {
-        const name = fileAt(clock.wallMs());
-        if (name !== file.name) {
-          file = { name, bytes: 0 };
+        const nowMs = clock.wallMs();
+        const period = Math.floor(nowMs / FILE_MS);
+        if (period !== file.period) {
+          close();
+          file = { period, path: join(folder, fileAt(nowMs)), bytes: 0 };
           makeFolder(folder);
           removeOldest(folder);
         }
         file.bytes += line.length;
+        if (file.bytes > THREAD_BYTES_MAX) return;
+        if (descriptor === undefined) {
+          descriptor = fs.openSync(file.path, 'a', OWNER_ONLY);
+          queueMicrotask(close);
+        }
         // One write per line keeps the lines of different threads apart:
         // https://man7.org/linux/man-pages/man2/open.2.html (O_APPEND)
-        if (file.bytes <= THREAD_BYTES_MAX)
-          fs.appendFileSync(join(folder, name), line, { mode: OWNER_ONLY });
+        fs.writeSync(descriptor, line);
       } catch {
         // The line still goes to stderr.
       }

@@ -25,6 +25,9 @@ const POLL_MS_MAX = 600_000;
  */
 const EVENTS_MAX = 50_000;
 
+/** Every run stops its forwarding, and the default reason would capture a stack trace each time. */
+const STOPPED = new DOMException('the run stopped polling', 'AbortError');
+
 /** Polls the forwarded calls of one incarnation of a run. */
 export class Forwarding {
   readonly #run: RunContext;
@@ -36,7 +39,7 @@ export class Forwarding {
 
   /** Stops polling in this incarnation of the run. The remote runs continue. */
   stop(): void {
-    this.#stopped.abort();
+    this.#stopped.abort(STOPPED);
   }
 
   /** Starts or resumes a call whose start has been recorded. */
