@@ -71,6 +71,8 @@ export interface ExecutionRequest {
   readonly isAudit?: true;
   /** See `RunRequest.mayReuseContext`. */
   readonly mayReuseContext?: true;
+  /** Set by the pool for a call that may run in a batch, or be declined; see `RunQueue.offer`. */
+  readonly isOffered?: true;
 }
 
 /** A call to be executed, with its skill and placement. */
@@ -104,6 +106,8 @@ export interface Execution {
   /** Set if a peer cluster executed the call. */
   readonly peer?: PeerAnswered;
   readonly exit?: SandboxExit;
+  /** An offered call had no effect and must be sent again. The pool does that itself. */
+  readonly isDeclined?: true;
 }
 
 /** Returns the execution of a call that failed without running. */

@@ -15,6 +15,7 @@ import { realClock } from '../host/clock.ts';
 import { realTimers } from '../host/timers.ts';
 import { ADDON_VERSION } from './addon.ts';
 import { readOsFacts } from './confinement/os-facts.ts';
+import { runCallBatch } from './isolate/call-batch.ts';
 import { GuestRun, type GuestRunOptions, type RunEnd } from './isolate/guest-run.ts';
 import type { Skill } from './isolate/module-as-script.ts';
 import { openProcessMemory } from './isolate/process-memory.ts';
@@ -79,13 +80,13 @@ const processCpuMs = (): number => {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1_000;
 };
-const workflows = new WorkflowInstances({
-  realms,
+const meters = {
   clock: realClock,
   timers: realTimers,
   residentBytes: () => memory.residentBytes(),
   processCpuMs,
-});
+};
+const workflows = new WorkflowInstances({ realms, ...meters });
 let current: { readonly run: number; readonly guest: GuestRun } | undefined;
 const os = process.platform === 'linux' ? readOsFacts() : undefined;
 const pipe = new Socket({ fd: 3, readable: true, writable: true });
@@ -156,6 +157,13 @@ async function execute(frame: RunFrame & Skill): Promise<void> {
   }
   const log = (lineJson: string): void => sendSoon(`${headOf('log', run)},${lineJson.slice(1)}`);
   const resident = realms.takeResident(frame);
+  if (frame.calls) {
+    const realm = resident ?? (await realms.take(resources.memoryMiB, frame));
+    const isBroken = hasGrownTooFar();
+    const options = { ...meters, isResident: resident !== undefined };
+    const end = await runCallBatch({ ...frame, calls: frame.calls }, realm, options);
+    return finish(frame, realm, { ...end, isBroken, isNearDataLimit: false });
+  }
   // The node then sends the turns one by one, and the first of them leaves a resident realm.
   if (frame.batch && !resident) return send(doneJson(run, NO_TURNS, false));
   if (resident && frame.entry === 'skill')
@@ -212,14 +220,12 @@ async function runIn(
   const isBroken = hasGrownTooFar();
   let peakDataBytes = 0;
   const guest = new GuestRun(frame, realm, {
+    ...meters,
     isResident,
-    clock: realClock,
-    timers: realTimers,
     residentBytes: () => {
       if (frame.webAssembly) peakDataBytes = Math.max(peakDataBytes, memory.dataBytes());
       return memory.residentBytes();
     },
-    processCpuMs,
     onCall: ({ name, argsJson, seq }) =>
       send(
         `${headOf('call', run)},"seq":${seq},"name":${JSON.stringify(name)},"args":${argsJson}}`,
@@ -275,8 +281,9 @@ const mayStayResident = (end: RunEnd, { memoryMiB }: Realm): boolean =>
 const retainedBytesMax = (): number => 12 * MIB + 8 * source.length;
 
 /** Whether the run returned a value or was suspended, without an error or hitting a limit. */
-const endedCleanly = ({ ending, limitTouched, hasUnhandled }: RunEnd): boolean =>
-  (ending === undefined || ending.kind === 'value') && !limitTouched && !hasUnhandled;
+const endedCleanly = ({ ending, limitTouched, hasUnhandled, isInterrupted }: RunEnd): boolean =>
+  (ending === undefined || ending.kind === 'value') &&
+  !(limitTouched || hasUnhandled || isInterrupted);
 
 /** Whether the isolate can be reused: its run ended cleanly and left enough free heap. */
 const isReusable = (end: RunEnd, memoryMiB: number): boolean =>

@@ -138,11 +138,20 @@ export {
 export { printable } from './printable.ts';
 export { commandDigest } from './protocol/command-digest.ts';
 export { encodeFrame, FrameReader } from './protocol/frame-codec.ts';
-export type { AnswerFrame, CallFrame, Ending, NodeFrame, RunFrame } from './protocol/frames.ts';
+export type {
+  AnswerFrame,
+  CallFrame,
+  Ending,
+  HostFrame,
+  NodeFrame,
+  RunFrame,
+} from './protocol/frames.ts';
 export type { HeldExecution } from './run/approval-hold.ts';
 export { callRate } from './run/call-rate.ts';
 export { type EffectTape, isDelivered, type TapedEffect } from './run/effect-log.ts';
-export { HostedRun, seedWords } from './run/hosted-run.ts';
+export { BATCH_CALLS, isBatchable } from './run/hosted-batch.ts';
+export { HostedRun } from './run/hosted-run.ts';
+export { seedWords } from './run/run-frame.ts';
 export type { RunQueue } from './run/run-queue.ts';
 export {
   CALL_DEADLINE_PASSED,

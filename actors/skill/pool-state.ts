@@ -5,6 +5,7 @@ import { identityOf } from '../../contracts/schemas.ts';
 import type { ActorRef, RefOf } from '../../kernel/index.ts';
 import type { HaltCheck, SandboxSettings, SkillPolicy } from '../../sandbox/index.ts';
 import { type Execution, failedExecution, type Invocation } from '../execution.ts';
+import type { QuickCalls } from './quick-calls.ts';
 import type { skillActor } from './skill-actor.ts';
 
 /** The node services and settings that the pool depends on. */
@@ -56,6 +57,7 @@ export interface Slot {
   usedAtMs: number;
   /** The slot's latest call was sandboxed and made no host call, so it waited only for a CPU. */
   wasCpuBound: boolean;
+  readonly quickCalls: QuickCalls;
 }
 
 export interface QueuedCall {
@@ -67,7 +69,10 @@ export interface QueuedCall {
   readonly untilMs: number;
   /** The number of skill actors that failed to start for this call. */
   failedStarts: number;
-  readonly start: (slot: Slot) => void;
+  /** A call that a slot has declined is not offered again. */
+  isBatchable: boolean;
+  /** `isOffered`: the slot may run the call in a batch. */
+  readonly start: (slot: Slot, isOffered: boolean) => void;
   readonly refuse: (execution: Execution) => void;
 }
 

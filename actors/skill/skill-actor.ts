@@ -4,6 +4,7 @@
  */
 import { type Attributes, type Span, SpanStatusCode, trace } from '@opentelemetry/api';
 import {
+  failure,
   type Log,
   type Processes,
   type Result,
@@ -44,6 +45,7 @@ import {
   type LogLine,
   principalOf,
   type RunQueue,
+  type RunRequest,
   runPolicyOf,
   type Sandbox,
   type SandboxSettings,
@@ -236,7 +238,7 @@ async function executeCall(
   const services = { http: httpClientOf(system), ...effectsOf(state, request, send) };
   const { counted, ...meteredServices } = metered(services, request.purse, send);
   const { kv = state.kv } = request;
-  const ended = await calls.value.run({
+  const run: RunRequest = {
     skill,
     tenant: state.tenant,
     correlationId,
@@ -268,7 +270,13 @@ async function executeCall(
     ...request,
     timeLeftMs: endAtMs - clock.monotonicMs(),
     ...(policy ? { policy } : {}),
-  });
+  };
+  const ended = await (request.isOffered ? calls.value.offer(run) : calls.value.run(run));
+  if (!ended) {
+    span?.setAttribute('skein.requeued', true).end(clock.wallMs());
+    const declined = failure('SANDBOX_UNAVAILABLE', { reason: 'the call was declined' });
+    return { ...failedExecution(declined, request, thread), isDeclined: true };
+  }
   spans?.endAll(clock.wallMs());
   const report = { ...ended, usage: { ...ended.usage, ...counted } };
   if (state.effects && request.entry?.kind === 'actor') {

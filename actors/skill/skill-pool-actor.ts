@@ -1,24 +1,18 @@
 /**
  * The pool of skill actors. It starts a few for each skill and tenant on the worker threads, on
- * demand. It routes a call to an actor that is idle or whose calls are blocked on I/O, keeps
- * replicas on different threads, and queues the rest. A native crash of a sandbox host counts
+ * demand. It routes a call to an actor that is idle or whose calls are blocked on I/O, or ahead to one
+ * whose calls are short, keeps replicas on different threads, and queues the rest. A native crash of a sandbox host counts
  * against its skill, and repeated crashes quarantine it. A lost thread does not count.
  */
 
-import {
-  describeExit,
-  describeSandboxExit,
-  LIMITS,
-  type SandboxExit,
-  skeinError,
-} from '../../contracts/index.ts';
+import { describeExit, describeSandboxExit, LIMITS, skeinError } from '../../contracts/index.ts';
 import {
   type ActorContext,
   defineActor,
   keptAcrossRestarts,
   recordPause,
 } from '../../kernel/index.ts';
-import { CALL_DEADLINE_PASSED } from '../../sandbox/index.ts';
+import { CALL_DEADLINE_PASSED, isBatchable } from '../../sandbox/index.ts';
 import {
   type Execution,
   executionOf,
@@ -46,9 +40,11 @@ export const SLOT_WAIT = 'for a free slot';
 /** One tenant may fill only half of the queue, which leaves capacity for the others. */
 const QUEUED_PER_TENANT_MAX = LIMITS.waitingCalls / 2;
 
-interface CallOver extends Pick<Slot, 'wasCpuBound'> {
+interface CallOver {
+  readonly call: QueuedCall;
   readonly slot: Slot;
-  readonly exit?: SandboxExit | undefined;
+  /** Undefined if the slot did not answer. */
+  readonly execution: Execution | undefined;
 }
 
 /** Routes each call to a free skill actor. */
@@ -89,7 +85,7 @@ export const skillPoolActor = defineActor({
       let moves = MOVES_MAX;
       const { trace } = ctx;
       const waitsSinceMs = ctx.clock.wallMs();
-      const start = (slot: Slot): void => {
+      const start = (slot: Slot, isOffered: boolean): void => {
         const { skill, tenant, avoidThreads, place, lane, ...asked } = invocation;
         const policyGeneration = state.policyGeneration?.() ?? 0;
         recordPause(trace, SLOT_WAIT, waitsSinceMs, ctx.clock.wallMs());
@@ -97,6 +93,7 @@ export const skillPoolActor = defineActor({
         const request = {
           ...asked,
           policyGeneration,
+          ...(isOffered && { isOffered }),
           ...(timeLeftMs === Number.POSITIVE_INFINITY ? {} : { timeLeftMs }),
         };
         const { cpuMs, wallMs } = request.resources;
@@ -105,37 +102,43 @@ export const skillPoolActor = defineActor({
         void answer.then((result) => {
           // A call that certainly was not run (its actor was ending) goes to another actor instead.
           if (result.kind === 'not-delivered' && --moves >= 0) tell(ctx.self, 'again', waiting);
-          else resolve(executionOf(result, invocation, slot.ref.thread));
+          else if (result.kind !== 'answered' || !result.value.isDeclined)
+            resolve(executionOf(result, invocation, slot.ref.thread));
         });
         ctx.pipeToSelf(answer, 'callOver', (result): CallOver => {
-          if (result.kind !== 'answered') return { slot, wasCpuBound: false };
-          const { exit, usage } = result.value;
-          const wasCpuBound = usage.hostCalls === 0 && skill.manifest.sandbox !== false;
-          return { slot, exit, wasCpuBound };
+          const execution = result.kind === 'answered' ? result.value : undefined;
+          return { call: waiting, slot, execution };
         });
       };
       const sinceMs = ctx.clock.monotonicMs();
-      const call = { invocation, key, sinceMs, untilMs, failedStarts: 0 };
+      const call = {
+        invocation,
+        key,
+        sinceMs,
+        untilMs,
+        failedStarts: 0,
+        isBatchable: isBatchable(invocation),
+      };
       const waiting: QueuedCall = { ...call, start, refuse: resolve };
       state.waiting.push(waiting);
       assign(state, ctx);
       return ctx.replyLater(promise);
     },
-    /** Requeues an undelivered call at the front, where it was before. */
+    /** Requeues an undelivered call. */
     again: (state, waiting: QueuedCall, ctx) => {
-      const { invocation, refuse } = waiting;
-      const error = state.halted?.(subjectOf(invocation));
-      if (error) return refuse(failedWith(error, invocation));
-      state.waiting.unshift(waiting);
+      requeue(state, waiting);
       assign(state, ctx);
     },
-    callOver: (state, { slot, exit, wasCpuBound }: CallOver, ctx) => {
+    callOver: (state, { call, slot, execution }: CallOver, ctx) => {
+      const { exit, usage, isDeclined } = execution ?? {};
+      if (isDeclined) requeue(state, call);
       if (exit && isCausedBySkill(exit)) {
         ctx.log.warn('sandbox host crashed', { skill: slot.key, exit: describeSandboxExit(exit) });
         recordCrash(state, slot, ctx);
       }
       slot.usedAtMs = ctx.clock.monotonicMs();
-      slot.wasCpuBound = wasCpuBound;
+      slot.wasCpuBound = usage?.hostCalls === 0 && call.invocation.skill.manifest.sandbox !== false;
+      slot.quickCalls.record(execution);
       if (++slot.finished === slot.assigned) {
         slot.isBusy = slot.isRetiring;
         if (slot.isRetiring) ctx.stop(slot.ref);
@@ -217,6 +220,16 @@ export const skillPoolActor = defineActor({
     },
   },
 });
+
+/** Puts a call back in the queue, ahead of those that arrived later. It is not offered again. */
+function requeue(state: PoolState, call: QueuedCall): void {
+  const { invocation, refuse, sinceMs } = call;
+  const error = state.halted?.(subjectOf(invocation));
+  if (error) return refuse(failedWith(error, invocation));
+  call.isBatchable = false;
+  const later = state.waiting.findIndex((each) => each.sinceMs > sinceMs);
+  state.waiting.splice(later < 0 ? state.waiting.length : later, 0, call);
+}
 
 /** The calls of a run are named `run/step/index`. */
 const runOf = ({ task = '' }: Invocation): string => task.split('/', 1)[0] ?? '';

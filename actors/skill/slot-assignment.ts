@@ -3,7 +3,7 @@
 import { describeExit, type ExitReason, LIMITS, type ThreadName } from '../../contracts/index.ts';
 import { moduleBeside } from '../../host/index.ts';
 import type { ActorContext } from '../../kernel/index.ts';
-import { CALL_DEADLINE_PASSED } from '../../sandbox/index.ts';
+import { BATCH_CALLS, CALL_DEADLINE_PASSED } from '../../sandbox/index.ts';
 import { failedWith, type Invocation } from '../execution.ts';
 import {
   GRACE_MS,
@@ -16,6 +16,7 @@ import {
   subjectOf,
   unavailable,
 } from './pool-state.ts';
+import { QuickCalls } from './quick-calls.ts';
 
 /** The skill actor's module, which each worker thread loads for itself. */
 export const SKILL_ACTOR = { url: moduleBeside(import.meta.url, 'skill-actor') };
@@ -38,6 +39,7 @@ const RECHECK_MS = 250;
  * slot does not block later calls.
  */
 export function assign(state: PoolState, ctx: ActorContext): void {
+  if (state.waiting.length === 0) return;
   rejectExpired(state, ctx.clock.monotonicMs());
   const busy = new Map<string, number>();
   for (const { tenant, isBusy } of state.slots)
@@ -49,23 +51,31 @@ export function assign(state: PoolState, ctx: ActorContext): void {
    * queued for one skill.
    */
   const blocked = new Set<string>();
+  /** Skills with a call that found no slot. It would never find one if later calls kept their slots busy. */
+  const overtaken = new Set<string>();
   for (const each of state.waiting.toSorted((a, b) => busySlotsOf(a) - busySlotsOf(b))) {
     const { invocation, key, start } = each;
     if (blocked.has(key) && !invocation.avoidThreads) continue;
     const threads = threadsFor(invocation, ctx);
     const isFit = (one: Slot): boolean => one.key === key && threads.includes(one.ref.thread);
-    const free = [...state.slots].filter((one) => !one.isBusy && !isFull(one) && isFit(one));
+    const mayOffer = each.isBatchable && !overtaken.has(key);
+    const takesOffer = (one: Slot): boolean => mayOffer && takesBatches(one);
+    const free = [...state.slots].filter(
+      (one) => isFit(one) && (takesOffer(one) || (!one.isBusy && !isFull(one))),
+    );
     const [slot] = free.sort((a, b) => inFlightIn(a) - inFlightIn(b));
     const isOpened = (!slot || inFlightIn(slot) > 0) && openAnother(state, each, { threads, ctx });
     if (!slot) {
       askForCapacity(state, isFit, ctx);
+      overtaken.add(key);
       if (!isOpened && !invocation.avoidThreads) blocked.add(key);
       continue;
     }
+    const isOffered = takesOffer(slot);
     slot.isBusy = true;
     slot.assigned++;
     started.add(each);
-    start(slot);
+    start(slot, isOffered);
   }
   if (started.size > 0) state.waiting = state.waiting.filter((each) => !started.has(each));
 }
@@ -82,6 +92,11 @@ export function countFailedStart(state: PoolState, { key }: Slot, why: ExitReaso
     unavailable(first.invocation, `the skill actor failed to start: ${describeExit(why)}`),
   );
 }
+
+/** A slot holds one batch that is executing and one that is forming. */
+const takesBatches = (slot: Slot): boolean =>
+  slot.quickCalls.allowBatches && !slot.isRetiring && inFlightIn(slot) < 2 * BATCH_CALLS;
+
 const isFull = (slot: Slot): boolean => inFlightIn(slot) >= LIMITS.callsOfOneHost;
 
 /** Rejects the queued calls whose deadline has passed. */
@@ -207,6 +222,7 @@ function openSlot(
     finished: 0,
     usedAtMs: ctx.clock.monotonicMs(),
     wasCpuBound: false,
+    quickCalls: new QuickCalls(),
   };
   state.slots.add(slot);
   const opened = ctx.detached().ask(ref, 'open', undefined, { timeoutMs: GRACE_MS });

@@ -12,6 +12,7 @@ import {
   type Ending,
   encodeFrame,
   FrameReader,
+  type HostFrame,
   type NodeFrame,
   type RunFrame,
 } from '../../sandbox/index.ts';
@@ -68,6 +69,7 @@ export function simulatedHost(
           return;
         }
         run?.suspend();
+        if (frame.calls) return void executeBatch(frame, skill, { process, send });
         run = new SimulatedRun(frame, process, send);
         void run.execute(skill);
       },
@@ -79,10 +81,47 @@ export function simulatedHost(
   };
 }
 
+type SentFrame = Exclude<HostFrame, { readonly kind: 'ready' | 'stray' }>;
+
+/** Runs the calls of a batch in order, up to the first that does anything but compute and log. */
+async function executeBatch(
+  { calls = [], ...frame }: RunFrame,
+  skill: SimulatedSkill | undefined,
+  {
+    process,
+    send,
+  }: { readonly process: SimulatedProcess; readonly send: (frame: SentFrame) => void },
+): Promise<void> {
+  const { run, resources } = frame;
+  const results: Json[] = [];
+  let cpuMs = 0;
+  const end = (ending: Ending): void =>
+    send({ kind: 'done', run, cpuMs, heapBytes: HEAP_BYTES, limitTouched: false, ending });
+  for (const [at, call] of calls.entries()) {
+    const input = (frame.input as readonly Json[])[at] ?? null;
+    const rest = { ...resources, cpuMs: Math.max(START_CPU_MS, resources.cpuMs - cpuMs) };
+    const logs: Json[] = [];
+    const { promise, resolve } = Promise.withResolvers<SentFrame>();
+    const own = new SimulatedRun({ ...frame, ...call, input, resources: rest }, process, (sent) => {
+      if (sent.kind !== 'log') return resolve(sent);
+      logs.push({ level: sent.level, message: sent.message, fields: sent.fields ?? null });
+    });
+    void own.execute(skill);
+    const last = await promise;
+    own.suspend();
+    if (last.kind !== 'done') break;
+    cpuMs += last.cpuMs;
+    if (last.ending.kind === 'limit') return end(last.ending);
+    if (last.ending.kind !== 'value') break;
+    results.push({ value: last.ending.value, logs });
+  }
+  end({ kind: 'value', value: results });
+}
+
 class SimulatedRun {
   readonly #frame: RunFrame;
   readonly #process: SimulatedProcess;
-  readonly #send: (frame: object) => void;
+  readonly #send: (frame: SentFrame) => void;
   readonly #open = new Map<number, (frame: AnswerFrame) => void>();
   #calls = 0;
   #answered = 0;
@@ -91,7 +130,7 @@ class SimulatedRun {
   #cpuMs = START_CPU_MS;
   #isOver = false;
 
-  constructor(frame: RunFrame, process: SimulatedProcess, send: (frame: object) => void) {
+  constructor(frame: RunFrame, process: SimulatedProcess, send: (frame: SentFrame) => void) {
     this.#frame = frame;
     this.#process = process;
     this.#send = send;

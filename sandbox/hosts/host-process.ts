@@ -1,5 +1,5 @@
 /**
- * The node's handle on one host process. A host serves one tenant for its lifetime and one run at a
+ * The node's handle on one host process. A host serves one tenant for its lifetime and one job at a
  * time. It is untrusted: all its output is bounded and validated, and SIGKILL always ends it. Each
  * host ends with one typed `SandboxExit`, the first cause that occurred.
  */
@@ -25,7 +25,9 @@ import {
 import type { HaltCheck } from '../kill-switch/active-orders.ts';
 import { encodeFrame, FrameReader } from '../protocol/frame-codec.ts';
 import { type NodeFrame, parseHostFrame, type ReadyFrame } from '../protocol/frames.ts';
-import { type CallUnderWay, HostedRun } from '../run/hosted-run.ts';
+import type { CallUnderWay, HostJob } from '../run/host-job.ts';
+import { HostedRun } from '../run/hosted-run.ts';
+import { refuseInput } from '../run/refuse-input.ts';
 import { RUN_FINISHED, type RunReport, type RunRequest } from '../run/run-request.ts';
 import { classifyExit } from '../run/run-result.ts';
 import { withoutMap } from '../run/thrown-error.ts';
@@ -71,8 +73,8 @@ export interface LeasedHost {
   readonly isAlive: () => boolean;
   /** Runs a skill. Never throws or rejects. */
   readonly run: (request: RunRequest) => Promise<RunReport>;
-  /** Starts or resumes a run in this host, suspending any run that is waiting here. */
-  readonly execute: (run: HostedRun) => void;
+  /** Starts or resumes a job in this host, suspending any run that is waiting here. */
+  readonly execute: (job: HostJob) => void;
   /** Calls back once when the process has exited, or immediately if it already has. */
   readonly onExit: (exited: (exit: SandboxExit) => void) => void;
   /** Kills the process. Its current run fails with SANDBOX_DIED. */
@@ -101,7 +103,7 @@ export class HostProcess {
   #exit: SandboxExit | undefined;
   #isGone = false;
   #tenant: TenantId | undefined;
-  #current: HostedRun | undefined;
+  #current: HostJob | undefined;
   #runs = 0;
   readonly #strays = new StrayLog();
   /** The number of the run that was suspended for the current one. */
@@ -159,7 +161,7 @@ export class HostProcess {
         this.#execute(run);
         return run.report;
       },
-      execute: (run) => this.#execute(run),
+      execute: (job) => this.#execute(job),
       onExit: (exited) => void this.gone.then(exited),
       dispose: () => this.kill(),
     };
@@ -174,11 +176,12 @@ export class HostProcess {
    */
   halt(judge: HaltCheck): { readonly runs: number; readonly hostCalls: number } | undefined {
     if (this.#exit) return undefined;
-    const current = this.#current;
+    const runs = this.#current?.runs ?? [];
     const tenant = this.#tenant === undefined ? {} : { tenant: this.#tenant };
-    const error = judge({ ...tenant, ...(current ? { skill: current.skill } : {}) });
+    const error = judge({ ...tenant, ...(runs[0] ? { skill: runs[0].skill } : {}) });
     if (!error) return undefined;
-    const stopped = { runs: current ? 1 : 0, hostCalls: current?.halt(error) ?? 0 };
+    const hostCalls = runs.reduce((sum, run) => sum + run.halt(error), 0);
+    const stopped = { runs: runs.length, hostCalls };
     this.kill();
     return stopped;
   }
@@ -186,33 +189,35 @@ export class HostProcess {
   /** Returns the active call and the process's total CPU time, or undefined if the host is idle. */
   underWay(): HostAtWork | undefined {
     const { pid } = this;
-    const call = this.#current?.underWay;
+    const call = this.#current?.runs[0]?.underWay;
     const { ranMs = 0 } = this.#handle.processorTimes?.() ?? {};
     return call && pid !== undefined ? { ...call, pid, cpuMs: ranMs } : undefined;
   }
 
   /** Kills the process if it is executing a call of the given run. */
   giveUp(run: string): void {
-    if (this.#exit || !this.#current?.isOf(run)) return;
-    this.#current.halt(RUN_FINISHED);
+    const calls = this.#current?.runs.filter((call) => call.isOf(run)) ?? [];
+    if (this.#exit || calls.length === 0) return;
+    for (const call of calls) call.halt(RUN_FINISHED);
     this.kill();
   }
 
-  #execute(run: HostedRun): void {
-    const { request } = run;
+  #execute(job: HostJob): void {
+    const { request } = job;
     const refusal = this.#refuse(request);
-    if (refusal) return run.refuse(refusal, this.#exit);
+    if (refusal) return job.refuse(refusal, this.#exit);
     const { source } = request.skill;
     const module = source === this.#source ? undefined : withoutMap(source);
     this.#suspendedRun = this.#current && this.#runs;
     this.#current?.suspend();
-    this.#current = run;
+    this.#current = job;
     this.#budget = frameBudget(request.resources);
     this.#frames = 0;
     this.#priority.watch();
     this.#runs++;
-    if (request.skill.manifest.sandbox === false) this.#strays.add(this.#runs, run.strayLog());
-    void run.enter({
+    if (request.skill.manifest.sandbox === false)
+      for (const run of job.runs) this.#strays.add(this.#runs, run.strayLog());
+    void job.enter({
       run: this.#runs,
       send: (frame, sent) => {
         if (module !== undefined && frame.kind === 'run') {
@@ -225,15 +230,16 @@ export class HostProcess {
       ...(module === undefined ? {} : { loadMs: loadMsOf(module) }),
       endHost: (exit) => this.#end(exit),
     });
-    void run.report.then(() => {
-      if (this.#current !== run) return;
+    void job.report.then(() => {
+      if (this.#current !== job) return;
       this.#current = undefined;
       this.#priority.stop();
       this.#budget = { ...IDLE_FRAMES, frames: 0 };
     });
   }
 
-  #refuse({ tenant, skill, input, resources }: RunRequest): Result<never> | undefined {
+  #refuse(request: RunRequest): Result<never> | undefined {
+    const { tenant, skill, resources } = request;
     const unavailable = (reason: string) => failure('SANDBOX_UNAVAILABLE', { reason });
     const halted = this.#options.halted?.({ skill: skill.manifest.name, tenant });
     if (halted) return { ok: false, error: halted };
@@ -250,7 +256,7 @@ export class HostProcess {
       const reason = `its source is larger than ${LIMITS.skillSourceBytes} bytes`;
       return failure('SKILL_REFUSED', { skill: skill.manifest.name, reason });
     }
-    return refuseInput(skill.manifest.name, input, resources.inputBytes);
+    return refuseInput(request, resources.inputBytes);
   }
 
   /** Kills a host that does not read its call within the start timeout. */
@@ -344,20 +350,4 @@ function serializeFrame(frame: NodeFrame): string {
   const { [name]: data, ...head } = frame as NodeFrame & Readonly<Record<string, Json>>;
   if (data === undefined) return JSON.stringify(frame);
   return `${JSON.stringify(head).slice(0, -1)},"${name}":${canonicalJson(data)}}`;
-}
-
-function refuseInput(skill: string, input: unknown, limit: number): Result<never> | undefined {
-  let bytes: number;
-  try {
-    bytes = Buffer.byteLength(JSON.stringify(input) ?? 'null');
-  } catch {
-    return failure('INPUT_INVALID', {
-      of: skill,
-      found: 'a value that is no JSON',
-      expected: 'JSON data',
-    });
-  }
-  return bytes > limit
-    ? failure('SKILL_INPUT_TOO_LARGE', { limit, unit: 'bytes', used: bytes })
-    : undefined;
 }

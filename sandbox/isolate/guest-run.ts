@@ -16,12 +16,11 @@
  * call, which is not passed on. A skill makes its calls and is never suspended, because a
  * re-execution would lack the module variables that it has seen.
  */
-import type { Clock, Timers } from '../../contracts/index.ts';
 import type { AnswerFrame, Ending, RunFrame, TurnBatch } from '../protocol/frames.ts';
 import { judgeInput, judgeOutput } from '../run/validate-io.ts';
 import type { Skill } from './module-as-script.ts';
 import { type GuestEntry, guestConfig, loadSkill, type Realm } from './realm.ts';
-import { type LimitWatch, watchLimits } from './run-limits.ts';
+import { cpuMeter, type HostMeters, type LimitWatch, watchLimits } from './run-limits.ts';
 import { runBatch } from './turn-batch.ts';
 
 export interface RunEnd {
@@ -38,16 +37,13 @@ export interface RunEnd {
   readonly mayKeepRealm?: boolean;
   /** Whether the guest left a rejection unhandled. */
   readonly hasUnhandled?: boolean;
+  /** Whether a call of a batch did not end cleanly. */
+  readonly isInterrupted?: boolean;
 }
 
-export interface GuestRunOptions {
+export interface GuestRunOptions extends HostMeters {
   /** Whether an earlier run has used the realm. */
   readonly isResident: boolean;
-  readonly clock: Clock;
-  readonly timers: Timers;
-  readonly residentBytes: () => number;
-  /** CPU time of the whole process, an upper bound on the guest's. */
-  readonly processCpuMs: () => number;
   readonly onCall: (call: { name: string; argsJson: string; seq: number }) => void;
   readonly onLog: (lineJson: string) => void;
   /**
@@ -83,11 +79,9 @@ export class GuestRun {
   readonly #answers: AnswerFrame[] = [];
   readonly #settlement = Promise.withResolvers<Settlement>();
   readonly #limit = Promise.withResolvers<Ending>();
-  readonly #cpuAtStart: bigint;
-  readonly #processCpuMs: () => number;
+  readonly #usedMs: () => number;
   readonly #watch: LimitWatch;
   readonly #options: GuestRunOptions;
-  #cpuNs = 0n;
   /** The allowance for loading the module, replaced by the actual time once it is loaded. */
   #loadMs: number;
   #answerArrived = Promise.withResolvers<void>();
@@ -109,9 +103,7 @@ export class GuestRun {
     this.#realm = realm;
     this.#options = options;
     this.#loadMs = frame.loadMs;
-    this.#cpuAtStart = realm.isolate.cpuTime;
-    const processAtStartMs = options.processCpuMs();
-    this.#processCpuMs = () => options.processCpuMs() - processAtStartMs;
+    this.#usedMs = cpuMeter(realm, options);
     realm.post = (kind, first = '', second = '', third = '') => {
       // WebAssembly used after settlement counts too, because the run lasts until the guest is
       // idle.
@@ -199,17 +191,16 @@ export class GuestRun {
    */
   async #drive(): Promise<Ending | undefined> {
     if (this.#frame.batch) return this.#driveBatch(this.#frame.batch);
-    const refusal = judgeInput(this.#frame) ?? (await this.#start());
-    if (refusal) return refusal;
-    while (!this.#settled) {
-      const status = await this.#enter('status');
+    const started = judgeInput(this.#frame) ?? (await this.#start());
+    if ('kind' in started) return started;
+    for (let { status } = started; !this.#settled; ) {
       if (status === 'settled') break;
       if (status === 'stuck') return { kind: 'never-settled' };
       if (status === 'waits here') this.#hasTouchedLimit = true;
       const answer = await this.#nextAnswer(status === 'waits' && !this.#options.isResident);
       if (!answer) break;
       if (!answer.ok) this.#failedCalls.set(answer.message, answer.seq);
-      await this.#enter('deliver', JSON.stringify(answer));
+      status = await this.#step('deliver', JSON.stringify(answer));
     }
     return undefined;
   }
@@ -225,21 +216,27 @@ export class GuestRun {
   }
 
   /** Calls the handler. Returns an ending if the module cannot be loaded. */
-  async #start(): Promise<Ending | undefined> {
+  async #start(): Promise<Ending | { readonly status: unknown }> {
     const input = JSON.stringify(this.#frame.input);
     if (this.#options.isResident) {
       const config = JSON.stringify(guestConfig(this.#frame));
-      // Entries run in order, so queueing both saves two thread switches.
-      await Promise.all([this.#enter('startAgain', config, input), this.#enter('status')]);
-      return undefined;
+      return { status: await this.#step('startAgain', config, input) };
     }
     const loaded = await loadSkill(this.#frame, this.#realm);
     if (this.#realm.isolate.isDisposed) this.#hit('heap');
     if ('kind' in loaded) return loaded;
-    const { load } = loaded;
-    await this.#enter('start', load.derefInto(), input);
-    load.release();
-    return undefined;
+    const status = await this.#step('start', loaded.load.derefInto(), input);
+    loaded.load.release();
+    return { status };
+  }
+
+  /**
+   * Enters the guest, and returns its status once it is idle. Entries run in order, so queueing both
+   * saves two thread switches.
+   */
+  async #step(entry: GuestEntry, ...args: unknown[]): Promise<unknown> {
+    const [, status] = await Promise.all([this.#enter(entry, ...args), this.#enter('status')]);
+    return status;
   }
 
   /**
@@ -299,21 +296,6 @@ export class GuestRun {
   /** Module load time is not charged, because it is paid once for many calls. */
   #cpuMsAtMost(): number {
     return Math.max(0, this.#usedMs() - this.#loadMs);
-  }
-
-  /**
-   * During an entry, isolated-vm counts elapsed time even if the thread is not scheduled. The
-   * process's CPU time caps that estimate.
-   */
-  #usedMs(): number {
-    return Math.min(this.#cpuMs(), this.#processCpuMs());
-  }
-
-  /** Keeps the last reading once V8 has disposed of the isolate. */
-  #cpuMs(): number {
-    const { isolate } = this.#realm;
-    if (!isolate.isDisposed) this.#cpuNs = isolate.cpuTime - this.#cpuAtStart;
-    return Number(this.#cpuNs) / 1e6;
   }
 }
 

@@ -10,9 +10,11 @@ import type { ModuleFrame, RunFrame } from '../protocol/frames.ts';
 /** The code to run in a realm. */
 export type Skill = Pick<ModuleFrame, 'source'> & Pick<RunFrame, 'entry'>;
 
-/** The export block that esbuild appends. A module that ends differently is run as a module. */
+/** The export block that esbuild appends. */
 const END = '\nexport {\n';
 const EXPORTS = /^\nexport \{\n((?: {2}[\w$]+(?: as [\w$]+)?,?\n)+)\};\n$/;
+/** The export of a skill that was not bundled, such as a small built-in one. */
+const DEFAULT_FUNCTION = /^export default (?=(?:async )?function ([\w$]+)\()/m;
 const MODULE_ONLY_SYNTAX = /\bimport\s*\.\s*meta\b/;
 const EXPORTED = { skill: 'default', actor: 'actor', workflow: 'workflow' } as const;
 const PREFIX = {
@@ -34,14 +36,33 @@ export interface SkillScript {
 
 /** Returns undefined if the skill must run as a module. */
 export function scriptOf({ source, entry }: Skill): SkillScript | undefined {
+  // The bundler replaces `import.meta` in a workflow, so a match there is in a string or a comment.
+  if (entry !== 'workflow' && MODULE_ONLY_SYNTAX.test(source)) return undefined;
+  const parts = bundled(source, entry) ?? (entry === 'skill' ? unbundled(source) : undefined);
+  if (!parts) return undefined;
+  const before = PREFIX[entry].replaceAll('\n', ' ');
+  const text = `${before}${parts.body}\nreturn ${parts.handler};\n${SUFFIX[entry]}`;
+  return { text, origin: { ...SKILL_FILE, columnOffset: -before.length } };
+}
+
+/** A module without its exports, and the variable that holds its handler. */
+interface Parts {
+  readonly body: string;
+  readonly handler: string;
+}
+
+function bundled(source: string, entry: Skill['entry']): Parts | undefined {
   const end = source.lastIndexOf(END);
   const [, names] = (end >= 0 && EXPORTS.exec(source.slice(end))) || [];
-  // The bundler replaces `import.meta` in a workflow, so a match there is in a string or a comment.
-  const needsModule = entry !== 'workflow' && MODULE_ONLY_SYNTAX.test(source);
-  if (names === undefined || needsModule) return undefined;
+  if (names === undefined) return undefined;
   const exported = names.split(/,?\n/).map((each) => each.trim().split(' as '));
-  const [name = 'undefined'] = exported.find((each) => each.at(-1) === EXPORTED[entry]) ?? [];
-  const before = PREFIX[entry].replaceAll('\n', ' ');
-  const text = `${before}${source.slice(0, end)}\nreturn ${name};\n${SUFFIX[entry]}`;
-  return { text, origin: { ...SKILL_FILE, columnOffset: -before.length } };
+  const [handler = 'undefined'] = exported.find((each) => each.at(-1) === EXPORTED[entry]) ?? [];
+  return { body: source.slice(0, end), handler };
+}
+
+function unbundled(source: string): Parts | undefined {
+  const [keywords, handler] = DEFAULT_FUNCTION.exec(source) ?? [];
+  const isOnlyExport = source.indexOf('export') === source.lastIndexOf('export');
+  if (!keywords || !handler || !isOnlyExport) return undefined;
+  return { body: source.replace(keywords, ' '.repeat(keywords.length)), handler };
 }

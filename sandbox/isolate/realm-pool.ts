@@ -12,7 +12,15 @@ import type { Timers } from '../../contracts/index.ts';
 import type { RunFrame } from '../protocol/frames.ts';
 import type { Skill } from './module-as-script.ts';
 import type { ProcessMemory } from './process-memory.ts';
-import { type Compiled, compiledIn, createRealm, isSameSkill, link, type Realm } from './realm.ts';
+import {
+  type Compiled,
+  compiledIn,
+  createRealm,
+  isSameSkill,
+  link,
+  type Realm,
+  savePreludeCache,
+} from './realm.ts';
 
 const MIB = 1024 * 1024;
 /**
@@ -52,7 +60,9 @@ export class RealmPool {
     const { linked } = realm;
     try {
       this.#compiled ??= compiledIn(realm);
-      const next = realm.next();
+      savePreludeCache(realm);
+      realm.release();
+      const next = realm.sibling();
       if (linked) link(linked, next);
       this.#spare = Promise.resolve(next);
     } catch {

@@ -3,9 +3,9 @@
  * the prelude. It serves one run or, if it is resident, successive runs of one package. No
  * isolated-vm object is reachable inside: strings go in, and `post` is the only way out.
  *
- * An isolate can host successive realms of the same skill. They share only V8 internals (compiled
- * code and the symbol registry, whose names carry no information), and code of an earlier realm
- * never runs again.
+ * An isolate can host several realms of the same skill. They share only V8 internals (compiled
+ * code and the symbol registry, whose names carry no information), and code of a realm never
+ * runs again once its run has ended.
  */
 import type ivm from 'isolated-vm';
 import { addon } from '../addon.ts';
@@ -33,8 +33,9 @@ export interface Realm {
   post: (kind: string, ...parts: string[]) => void;
   /** Called when V8 hits a fatal error in the isolate. The run sets it. */
   onFatalError: () => void;
-  /** Releases this realm and creates the next one in the same isolate. */
-  readonly next: () => Realm;
+  /** Creates another realm in the same isolate. This waits until no guest code runs. */
+  readonly sibling: () => Realm;
+  readonly release: () => void;
 }
 
 interface Linked extends Skill {
@@ -65,15 +66,29 @@ export const isSameSkill = (one: Skill, other: Skill): boolean =>
 /** The smallest memory limit that isolated-vm accepts. */
 const ISOLATE_MIB_MIN = 8;
 
+const PRELUDE = `(function ($0) {${GUEST_PRELUDE}})`;
+const PRELUDE_FILE = { filename: 'skein:prelude' } as const;
+/** V8's code cache for the prelude. A new isolate would spend as long compiling it as on two calls. */
+let preludeCache: ivm.ExternalCopy<ArrayBuffer> | undefined;
+
+/** Saves the prelude's code cache once, from an isolate in which a run has compiled its functions. */
+export function savePreludeCache({ isolate }: Realm): void {
+  preludeCache ??= codeCacheOf(isolate, PRELUDE, PRELUDE_FILE);
+}
+
+const codeCacheOf = (isolate: ivm.Isolate, text: string, origin: ivm.ScriptOrigin) =>
+  (isolate.compileScriptSync(text, { ...origin, produceCachedData: true }) as ivm.CachedDataResult)
+    .cachedData;
+
 export function createRealm(memoryMiB: number): Realm {
-  let current: Realm | undefined;
+  const live = new Set<Partial<Realm>>();
   const isolate = new addon.Isolate({
     memoryLimit: Math.max(memoryMiB, ISOLATE_MIB_MIN),
-    onCatastrophicError: () => current?.onFatalError(),
+    onCatastrophicError: () => {
+      for (const realm of live) realm.onFatalError?.();
+    },
   });
-  const prelude = isolate.compileScriptSync(`(function ($0) {${GUEST_PRELUDE}})`, {
-    filename: 'skein:prelude',
-  });
+  const prelude = isolate.compileScriptSync(PRELUDE, { ...PRELUDE_FILE, cachedData: preludeCache });
   const make = (): Realm => {
     const context = isolate.createContextSync();
     const realm: { -readonly [Key in keyof Realm]?: Realm[Key] } = {};
@@ -94,16 +109,16 @@ export function createRealm(memoryMiB: number): Realm {
       deliver: entry('deliver'),
       status: entry('status'),
     };
-    const next = (): Realm => {
+    const release = (): void => {
       for (const each of [enclose, entries, ...Object.values(guest)]) each.release();
       const { loader } = realm.linked ?? {};
       if (loader && 'evaluate' in loader) loader.release();
       context.release();
-      return make();
+      live.delete(realm);
     };
-    const quiet = { post: () => undefined, catastrophe: () => undefined };
-    current = Object.assign(realm, { memoryMiB, isolate, guest, context, next, ...quiet }) as Realm;
-    return current;
+    const parts = { memoryMiB, isolate, guest, context, sibling: make, release };
+    live.add(realm);
+    return Object.assign(realm, parts) as Realm;
   };
   return make();
 }
@@ -149,11 +164,7 @@ export function link({ source, entry, script }: Omit<Linked, 'loader'>, realm: R
 export function compiledIn({ isolate, linked }: Realm): Compiled | undefined {
   const script = linked && scriptOf(linked);
   if (!script) return undefined;
-  const options = { ...script.origin, produceCachedData: true } as const;
-  const { cachedData: data } = isolate.compileScriptSync(
-    script.text,
-    options,
-  ) as ivm.CachedDataResult;
+  const data = codeCacheOf(isolate, script.text, script.origin);
   return data && { source: linked.source, entry: linked.entry, data };
 }
 

@@ -6,6 +6,7 @@
  * stuck.
  */
 import type { Clock, ResourceContract, TimerHandle, Timers } from '../../contracts/index.ts';
+import type { Realm } from './realm.ts';
 
 const MIB = 1024 * 1024;
 /**
@@ -34,12 +35,35 @@ export interface LimitWatch {
   readonly stop: () => void;
 }
 
-export interface LimitedRun {
-  readonly resources: ResourceContract;
-  readonly cpuMs: () => number;
-  readonly residentBytes: () => number;
+/** The clock and timers of a host process, and readings of what it has used. */
+export interface HostMeters {
   readonly clock: Clock;
   readonly timers: Timers;
+  readonly residentBytes: () => number;
+  /** CPU time of the whole process, an upper bound on the guest's. */
+  readonly processCpuMs: () => number;
+}
+
+/**
+ * Returns a function that reads the CPU time that an isolate has used from now on. During an entry,
+ * isolated-vm counts elapsed time even if the thread is not scheduled, so the process's CPU time caps
+ * that estimate. Once V8 has disposed of the isolate, the last reading stays.
+ */
+export function cpuMeter(
+  { isolate }: Pick<Realm, 'isolate'>,
+  { processCpuMs }: HostMeters,
+): () => number {
+  const [startNs, startMs] = [isolate.cpuTime, processCpuMs()];
+  let usedNs = 0n;
+  return () => {
+    if (!isolate.isDisposed) usedNs = isolate.cpuTime - startNs;
+    return Math.min(Number(usedNs) / 1e6, processCpuMs() - startMs);
+  };
+}
+
+export interface LimitedRun extends Omit<HostMeters, 'processCpuMs'> {
+  readonly resources: ResourceContract;
+  readonly cpuMs: () => number;
 }
 
 export function watchLimits(

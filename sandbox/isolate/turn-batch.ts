@@ -7,8 +7,8 @@
  */
 import type { Json } from '../../contracts/index.ts';
 import type { RunFrame, TurnBatch } from '../protocol/frames.ts';
-import { exceededBound } from '../protocol/json-measure.ts';
 import { judgeInput, judgeOutput } from '../run/validate-io.ts';
+import { listWithinLimits } from './batch-output.ts';
 import { guestConfig, type Realm } from './realm.ts';
 
 export interface BatchEnd {
@@ -50,16 +50,6 @@ export async function runBatch(frame: RunFrame, batch: TurnBatch, realm: Realm):
     if (json !== SKIPPED && judgeOutput({ rules, resources }, json).kind !== 'value') break;
     outputs.push(json);
   }
-  return { json: withinOutputLimits(outputs, frame), isInterrupted: outputs.length < turns.length };
-}
-
-/** Leaves out the last outputs if all of them together exceed the limits of one. */
-function withinOutputLimits(outputs: readonly string[], { resources }: RunFrame): string {
-  const bounds = { depth: resources.outputDepth + 1, nodes: resources.outputNodes };
-  for (let count = outputs.length; ; count >>= 1) {
-    const json = `[${outputs.slice(0, count).join(',')}]`;
-    const bytes = Buffer.from(json);
-    if (count === 0 || (bytes.length <= resources.outputBytes && !exceededBound(bytes, bounds)))
-      return json;
-  }
+  const json = listWithinLimits(outputs, resources, 1);
+  return { json, isInterrupted: outputs.length < turns.length };
 }

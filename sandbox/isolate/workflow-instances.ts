@@ -4,13 +4,7 @@
  * cache, which the node rebuilds from the run's history when it is missing.
  */
 import type ivm from 'isolated-vm';
-import type {
-  Activation,
-  ActivationBatch,
-  ActivationReport,
-  Clock,
-  Timers,
-} from '../../contracts/index.ts';
+import type { Activation, ActivationBatch, ActivationReport } from '../../contracts/index.ts';
 import { addon } from '../addon.ts';
 import { WORKFLOW_PRELUDE } from '../guest/workflow-prelude.ts';
 import { commandDigest } from '../protocol/command-digest.ts';
@@ -19,14 +13,10 @@ import type { RunEnd } from './guest-run.ts';
 import { SKILL_FILE, type Skill, scriptOf } from './module-as-script.ts';
 import type { Realm } from './realm.ts';
 import type { RealmPool } from './realm-pool.ts';
-import { watchLimits } from './run-limits.ts';
+import { type HostMeters, watchLimits } from './run-limits.ts';
 
-export interface WorkflowInstancesOptions {
+export interface WorkflowInstancesOptions extends HostMeters {
   readonly realms: RealmPool;
-  readonly clock: Clock;
-  readonly timers: Timers;
-  readonly residentBytes: () => number;
-  readonly processCpuMs: () => number;
 }
 
 interface Program {

@@ -57,9 +57,14 @@ export interface RunFrame {
   readonly loadSeed?: readonly number[];
   /** Set if `input` lists the inputs of several turns. The value is then a list of outputs. */
   readonly batch?: TurnBatch;
+  /** Set if `input` lists the inputs of several skill calls. The value is then a list of results. */
+  readonly calls?: readonly BatchedCall[];
   /** For an unsandboxed skill: an ID of the call that is stable across retries. */
   readonly callId?: string;
 }
+
+/** What differs between the calls of a batch, besides the input. */
+export type BatchedCall = Pick<RunFrame, 'seed' | 'loadSeed' | 'startWallMs'>;
 
 /** The turns of a batch. Each names its rules by their index. */
 export interface TurnBatch {
@@ -147,6 +152,13 @@ export const STRAY_LENGTH_MAX = 1_200;
 /** A process sends at most this many `stray` frames between the starts of two runs. */
 export const STRAYS_MAX = 20;
 
+/** The fields of a skill's log line. */
+export const LOG_LINE = {
+  level: oneOf('debug', 'info', 'warn', 'error'),
+  message: Type.String(),
+  fields: Type.Optional(Type.Unsafe<Json>({})),
+};
+
 const HostFrameSchema = Type.Union([
   Type.Object(
     {
@@ -183,16 +195,7 @@ const HostFrameSchema = Type.Union([
   ),
   /** The run is idle until its next answer. `answered` counts the answers that it has received. */
   Type.Object({ kind: Type.Literal('waits'), run: count, answered: count }, closed),
-  Type.Object(
-    {
-      kind: Type.Literal('log'),
-      run: count,
-      level: oneOf('debug', 'info', 'warn', 'error'),
-      message: Type.String(),
-      fields: Type.Optional(Type.Unsafe<Json>({})),
-    },
-    closed,
-  ),
+  Type.Object({ kind: Type.Literal('log'), run: count, ...LOG_LINE }, closed),
   /** An unsandboxed run that has ended left an error behind. */
   Type.Object({ kind: Type.Literal('stray'), run: count, message: text(STRAY_LENGTH_MAX) }, closed),
   Type.Object(
@@ -209,6 +212,7 @@ const HostFrameSchema = Type.Union([
     closed,
   ),
 ]);
+/** Any frame that a host process sends to the node. */
 export type HostFrame = Static<typeof HostFrameSchema>;
 /** Host to node: a skill's host call. */
 export type CallFrame = Extract<HostFrame, { kind: 'call' }>;

@@ -12,32 +12,25 @@ import {
   type Clock,
   canonicalJson,
   type Json,
-  type ProcessorTimes,
   type ResourceContract,
   type Result,
   type SandboxExit,
   type SkeinError,
-  type SkillPackage,
   skeinError,
-  type TenantId,
   type TimerHandle,
   type Timers,
 } from '../../contracts/index.ts';
-import { identityOf } from '../../contracts/schemas.ts';
 import { WAIT } from '../capabilities/call-table.ts';
 import { logLine } from '../capabilities/log.ts';
 import { LOG_LINE_BYTES, LOG_NOTICE_BYTES } from '../hosts/host-limits.ts';
 import { HostWatchdog } from '../hosts/watchdog.ts';
 import { guardedStart } from '../policy/policy-check.ts';
 import {
-  type AnswerFrame,
   ARGUMENT_BOUNDS,
   type CallFrame,
   type DoneFrame,
   type HostFrame,
   type LogFrame,
-  type RunFrame,
-  type TurnBatch,
 } from '../protocol/frames.ts';
 import { ApprovalHold } from './approval-hold.ts';
 import { callsWithin } from './call-rate.ts';
@@ -45,14 +38,15 @@ import {
   type EffectAnswer,
   EffectRecorder,
   EffectReplayer,
-  type EffectTape,
   type TapedEffect,
 } from './effect-log.ts';
 import { HostCalls, jsonBytes, notifyListener } from './host-calls.ts';
+import { type CallUnderWay, type HostJob, type HostSlot, KILLED } from './host-job.ts';
 import { originOf, redactedEnding, redactedLine, strayLogOf } from './run-diagnostics.ts';
+import { initialStateOf, runFrameOf } from './run-frame.ts';
 import { CALL_DEADLINE_PASSED, type RunReport, type RunRequest } from './run-request.ts';
 import { exitFailure, type RunFacts, resultOf } from './run-result.ts';
-import { type BatchedTurn, batchRulesOf, rulesOf } from './schema-rules.ts';
+import type { BatchedTurn } from './schema-rules.ts';
 
 export interface HostedRunPorts {
   readonly clock: Clock;
@@ -63,26 +57,20 @@ export interface HostedRunPorts {
   readonly changed?: () => void;
 }
 
-/** A run's access to the host process that executes it. */
-export interface HostSlot {
-  /** The run's number within that process. */
-  readonly run: number;
-  /**
-   * Sends a frame. For a run frame, the host is first given the module and must read in time.
-   * @param sent called once the whole frame has been written
-   */
-  readonly send: (frame: RunFrame | AnswerFrame, sent?: () => void) => void;
-  /** Reads the scheduler statistics of the host process. */
-  readonly processorTimes: () => ProcessorTimes | undefined;
-  /** Extra CPU time for loading the module. */
-  readonly loadMs?: number;
-  /** Kills the host process. The run is notified through `hostEnded`. */
-  readonly endHost: (exit: SandboxExit) => void;
-}
+type Phase =
+  /** The run needs a host. The time is on the wall clock. */
+  | { readonly kind: 'runnable'; readonly sinceMs: number }
+  /** It has a host, and the policy is deciding. */
+  | { readonly kind: 'entering'; readonly slot: HostSlot }
+  | { readonly kind: 'computing'; readonly slot: HostSlot }
+  /** It is idle until its next answer. The time is on the monotonic clock. */
+  | { readonly kind: 'waiting'; readonly slot: HostSlot; readonly sinceMs: number }
+  /** It still waits, but has yielded its host. The timer enforces the wall-clock limit. */
+  | { readonly kind: 'suspended'; readonly sinceMs: number; readonly deadline: TimerHandle }
+  | { readonly kind: 'settled'; readonly slot: HostSlot | undefined };
 
 /** How many hosts in a row a run may lose to external kills without receiving a new answer. */
 const HOSTS_LOST_MAX = 3;
-export const KILLED = { kind: 'killed', signal: 'SIGKILL' } as const;
 const NOTHING_USED = { cpuMs: 0, heapBytes: 0, limitTouched: false };
 
 /**
@@ -102,26 +90,11 @@ const LIMIT_CODES = new Set([
   'LOG_EXCEEDED',
 ]);
 
-/** A skill call that is in progress. */
-export interface CallUnderWay {
-  readonly skill: string;
-  readonly version: string;
-  readonly tenant: TenantId;
-  /** The task ID, which within a run is `run/step/index`. */
-  readonly task: string;
-  readonly forMs: number;
-  /**
-   * The host call that it is waiting for, such as `http.request https://api.example.com/`. Null
-   * while it computes.
-   */
-  readonly waitsFor: string | null;
-}
-
 /**
  * Executes one run in a host process: answers its host calls, enforces its limits and reports the
  * result.
  */
-export class HostedRun {
+export class HostedRun implements HostJob {
   readonly report: Promise<RunReport>;
   readonly request: RunRequest;
   readonly #ports: HostedRunPorts;
@@ -133,10 +106,9 @@ export class HostedRun {
   readonly #startMs: number;
   readonly #startedWallMs: number;
   #latestWallMs: number;
-  readonly #beginsAtMs: number;
   /** The policy's decision for the run as a whole. It resolves to undefined on denial. */
   #begun: Promise<{ readonly log: boolean } | undefined> | undefined;
-  #slot: HostSlot | undefined;
+  #phase: Phase;
   #watchdog: HostWatchdog | undefined;
   /**
    * Counters for the execution in the current host: calls made, answers delivered and log bytes
@@ -150,17 +122,8 @@ export class HostedRun {
   /** The secrets that the run has read, which are redacted from its log lines and its error. */
   readonly #secrets: string[] = [];
   readonly #secretCalls = new Set<number>();
-  #hasBegun = false;
-  #settled = false;
-  /** The monotonic time since which the run has been idle, waiting for an answer. */
-  #waitsSinceMs: number | undefined;
   #waitedMs = 0;
-  /** Enforces the wall-clock limit while the run is suspended. */
-  #suspendedDeadline: TimerHandle | undefined;
   readonly #callerDeadline: TimerHandle | undefined;
-  #isRunnable = true;
-  /** The wall-clock time at which the run became runnable. */
-  #runnableSinceMs: number;
   #hostsLost = 0;
   /** The number of answers that the run had when it last lost a host. */
   #answersAtLastLoss = 0;
@@ -178,12 +141,12 @@ export class HostedRun {
     this.request = request;
     this.#ports = ports;
     this.#replayer = request.tape ? new EffectReplayer(request.tape) : undefined;
-    this.#beginsAtMs = Math.floor(this.#initialState().startWallMs);
     const { resumes, entry = { kind: 'skill' } } = request;
     this.#recorder = new EffectRecorder(resumes?.effects);
     this.#hold = entry.kind === 'skill' && !this.#isPlain ? new ApprovalHold() : undefined;
     this.#logBytes = resumes?.logBytes ?? 0;
-    this.#virtualMs = resumes?.effects.at(-1)?.atMs ?? this.#beginsAtMs;
+    this.#virtualMs =
+      resumes?.effects.at(-1)?.atMs ?? Math.floor(initialStateOf(request).startWallMs);
     this.#facts = {
       skill: request.skill.manifest.name,
       module: request.skill,
@@ -199,7 +162,19 @@ export class HostedRun {
     this.#startMs = ports.clock.monotonicMs();
     this.#startedWallMs = ports.clock.wallMs();
     this.#latestWallMs = this.#startedWallMs;
-    this.#runnableSinceMs = this.#startedWallMs;
+    this.#phase = { kind: 'runnable', sinceMs: this.#startedWallMs };
+  }
+
+  get runs(): readonly HostedRun[] {
+    return [this];
+  }
+
+  get #slot(): HostSlot | undefined {
+    return 'slot' in this.#phase ? this.#phase.slot : undefined;
+  }
+
+  get #settled(): boolean {
+    return this.#phase.kind === 'settled';
   }
 
   get underWay(): CallUnderWay {
@@ -215,38 +190,22 @@ export class HostedRun {
    * nothing is sent.
    */
   async enter(slot: HostSlot): Promise<void> {
-    this.#slot = slot;
-    this.#isRunnable = false;
-    notifyListener(this.request, ({ onHostWaited }) => onHostWaited?.(this.#runnableSinceMs));
-    this.#hasBegun = false;
+    if (this.#phase.kind !== 'runnable') return;
+    const { sinceMs } = this.#phase;
+    const entering: Phase = { kind: 'entering', slot };
+    this.#phase = entering;
+    notifyListener(this.request, ({ onHostWaited }) => onHostWaited?.(sinceMs));
     [this.#callsInHost, this.#answersInHost, this.#logBytesInHost] = [0, 0, 0];
     this.#begun ??= this.#begin();
     const begun = await this.#begun;
-    if (!begun || this.#settled || this.#slot !== slot) return;
-    const { skill, input, entry = { kind: 'skill' }, resources: contract, task } = this.request;
-    const { loadMs = 0 } = slot;
+    if (!begun || this.#phase !== entering) return;
+    this.#phase = { kind: 'computing', slot };
+    const { resources: contract } = this.request;
+    const { run, loadMs = 0 } = slot;
     const wallMs = Math.max(1, Math.ceil(contract.wallMs - this.#waitedMs));
     const resources = { ...contract, wallMs };
-    this.#hasBegun = true;
-    const { seed } = this.#initialState();
-    const frame: RunFrame = {
-      kind: 'run',
-      run: slot.run,
-      input,
-      entry: entry.kind,
-      rules: rulesOf(skill.manifest, entry),
-      resources,
-      loadMs,
-      argumentCap: ARGUMENT_BOUNDS,
-      log: begun.log,
-      seed: seedWords(seed),
-      startWallMs: this.#beginsAtMs,
-      webAssembly: skill.manifest.webAssembly === true,
-      ...(this.#mayBeResident ? { resident: packageKeyOf(skill) } : {}),
-      ...(this.#reusesContext ? { loadSeed: seedWords(`${seed}/load`) } : {}),
-      ...(this.#batch ? { batch: batchOf(skill, this.#batch) } : {}),
-      ...(this.#isPlain ? { callId: task ?? '' } : {}),
-    };
+    const terms = { run, resources, loadMs, log: begun.log, hasCalled: this.#calls > 0 };
+    const frame = runFrameOf(this.request, terms);
     // The watchdog starts once the frame is written, because a slow write of a large input is not
     // the host's fault.
     const cpuMs = contract.cpuMs + loadMs;
@@ -275,14 +234,13 @@ export class HostedRun {
     if (this.#isPlain || this.#callsInHost > this.#answersInHost) this.#watchdog.callsAreOpen(true);
   }
 
-  /** Whether the run is executing, so that its host cannot be given to another run. */
   get isComputing(): boolean {
-    return !this.#settled && this.isInHost && this.#waitsSinceMs === undefined;
+    return this.#phase.kind === 'entering' || this.#phase.kind === 'computing';
   }
 
   /** Whether the run needs a host now. */
   get isRunnable(): boolean {
-    return this.#isRunnable && !this.#settled;
+    return this.#phase.kind === 'runnable';
   }
 
   get isInHost(): boolean {
@@ -291,15 +249,22 @@ export class HostedRun {
 
   /** Suspends the waiting run and releases its host. */
   suspend(): void {
-    this.#slot = undefined;
-    if (this.#settled) return;
+    if (this.#phase.kind === 'settled') this.#phase = { kind: 'settled', slot: undefined };
+    if (this.#phase.kind !== 'waiting') return;
     this.#watchdog?.stop();
     const { clock, timers } = this.#ports;
-    const waitsForMs = clock.monotonicMs() - (this.#waitsSinceMs ?? 0);
-    const remainingMs = this.request.resources.wallMs - this.#waitedMs - waitsForMs;
-    this.#suspendedDeadline = timers.after(Math.max(0, remainingMs), () =>
-      this.endAs({ kind: 'wall' }),
-    );
+    const { sinceMs } = this.#phase;
+    const waitedMs = this.#waitedMs + clock.monotonicMs() - sinceMs;
+    const remainingMs = Math.max(0, this.request.resources.wallMs - waitedMs);
+    const deadline = timers.after(remainingMs, () => this.endAs({ kind: 'wall' }));
+    this.#phase = { kind: 'suspended', sinceMs, deadline };
+  }
+
+  /** Makes a computing run runnable again. It starts over in its next host. */
+  leaveHost(): void {
+    if (!this.isComputing) return;
+    this.#watchdog?.stop();
+    this.#phase = { kind: 'runnable', sinceMs: this.#ports.clock.wallMs() };
   }
 
   /** Ends the run as if its host had exited this way. */
@@ -323,7 +288,7 @@ export class HostedRun {
     if (frame.kind === 'ready') return 'a second ready frame';
     if (frame.kind === 'stray') return 'more stray errors than allowed';
     if (frame.run !== this.#slot?.run) return 'a frame for another run';
-    if (!this.#hasBegun) return 'a frame before the run started';
+    if (this.#phase.kind === 'entering') return 'a frame before the run started';
     if (this.#settled) return 'a frame after the run ended';
     if (this.#batch && frame.kind !== 'done') return 'a host call or log line in a batch of turns';
     if (this.request.entry?.kind === 'workflow' && frame.kind !== 'done')
@@ -347,24 +312,6 @@ export class HostedRun {
         this.#receiveDone(frame);
         return undefined;
     }
-  }
-
-  /**
-   * A run that is re-executed from an effect log must repeat its host calls, so the module variables
-   * of other runs must not influence it.
-   */
-  get #mayBeResident(): boolean {
-    const { skill, entry, mayReuseContext, resumes } = this.request;
-    const isOptedIn =
-      entry?.kind === 'actor'
-        ? skill.manifest.actor?.resident === true
-        : this.#reusesContext && mayReuseContext === true && !resumes;
-    return isOptedIn && this.#calls === 0 && !this.#replayer;
-  }
-
-  get #reusesContext(): boolean {
-    const { skill, entry = { kind: 'skill' } } = this.request;
-    return entry.kind === 'skill' && skill.manifest.reuseContext === true;
   }
 
   get #batch(): readonly BatchedTurn[] | undefined {
@@ -406,20 +353,13 @@ export class HostedRun {
     if (this.#settled) return;
     const isLost = exit.kind === 'killed' && this.#ports.changed && !this.#isPlain;
     if (!isLost) return this.refuse(exitFailure(exit, this.#facts), exit);
-    if (this.#waitsSinceMs !== undefined) return this.suspend();
+    if (this.#phase.kind === 'waiting') return this.suspend();
     const { length } = this.#recorder.answers;
     this.#hostsLost = length > this.#answersAtLastLoss ? 1 : this.#hostsLost + 1;
     this.#answersAtLastLoss = length;
     if (this.#hostsLost > HOSTS_LOST_MAX) return this.refuse(exitFailure(exit, this.#facts), exit);
     notifyListener(this.request, ({ onHostLost }) => onHostLost?.());
-    this.#slot = undefined;
-    this.#watchdog?.stop();
-    this.#markRunnable();
-  }
-
-  #markRunnable(): void {
-    this.#isRunnable = true;
-    this.#runnableSinceMs = this.#ports.clock.wallMs();
+    this.leaveHost();
     this.#ports.changed?.();
   }
 
@@ -428,19 +368,24 @@ export class HostedRun {
   }
 
   #startWaiting(): void {
-    this.#waitsSinceMs = this.#ports.clock.monotonicMs();
+    if (this.#phase.kind !== 'computing') return;
+    const { slot } = this.#phase;
+    this.#phase = { kind: 'waiting', slot, sinceMs: this.#ports.clock.monotonicMs() };
     this.#ports.changed?.();
   }
 
   #stopWaiting(): void {
-    this.#suspendedDeadline?.cancel();
-    if (this.#waitsSinceMs === undefined) return;
-    this.#waitedMs += this.#ports.clock.monotonicMs() - this.#waitsSinceMs;
-    this.#waitsSinceMs = undefined;
-  }
-
-  #initialState(): Pick<EffectTape, 'seed' | 'startWallMs'> {
-    return this.request.tape ?? this.request;
+    const phase = this.#phase;
+    if (phase.kind !== 'waiting' && phase.kind !== 'suspended') return;
+    const { clock, changed } = this.#ports;
+    this.#waitedMs += clock.monotonicMs() - phase.sinceMs;
+    if (phase.kind === 'waiting') {
+      this.#phase = { kind: 'computing', slot: phase.slot };
+      return;
+    }
+    phase.deadline.cancel();
+    this.#phase = { kind: 'runnable', sinceMs: clock.wallMs() };
+    changed?.();
   }
 
   #receiveCall(frame: CallFrame, frameBytes: number): string | undefined {
@@ -523,8 +468,7 @@ export class HostedRun {
     this.#virtualMs = Math.max(this.#virtualMs, atMs);
     this.#recorder.answered(seq, answer, this.#virtualMs);
     this.#stopWaiting();
-    if (this.#slot) this.#deliverAnswers();
-    else if (!this.#isRunnable) this.#markRunnable();
+    if (this.#phase.kind === 'computing') this.#deliverAnswers();
   }
 
   /**
@@ -589,19 +533,19 @@ export class HostedRun {
     host: { exit?: SandboxExit; cpuMs: number; heapBytes: number; limitTouched: boolean },
   ): void {
     if (this.#settled) return;
-    this.#settled = true;
+    if (this.#phase.kind === 'suspended') this.#phase.deadline.cancel();
+    this.#phase = { kind: 'settled', slot: this.#slot };
     this.#watchdog?.stop();
-    this.#stopWaiting();
     this.#callerDeadline?.cancel();
     // Aborting creates an error with a stack trace, which is costly, so it is skipped if there were
     // no calls.
     if (this.#calls > 0) this.#hostCalls.abort();
-    const { seed, startWallMs } = this.#initialState();
+    const { seed, startWallMs } = initialStateOf(this.request);
     // The canonical form has the same size as the output JSON; only key order differs.
     const canonical = result.ok ? canonicalJson(result.value) : undefined;
     this.#settle({
       result,
-      ...(canonical === undefined ? {} : { outputHash: sha256(canonical).toString('hex') }),
+      ...(canonical === undefined ? {} : { outputHash: hash('sha256', canonical) }),
       limitTouched: host.limitTouched || (!result.ok && LIMIT_CODES.has(result.error.code)),
       ...(host.exit ? { exit: host.exit } : {}),
       tape: this.#recorder.tape(
@@ -625,26 +569,3 @@ export class HostedRun {
     });
   }
 }
-
-const packageKeyOf = (skill: SkillPackage): string =>
-  `${identityOf(skill)}@${skill.manifest.version} ${skill.contentHash}`;
-
-function batchOf({ manifest }: SkillPackage, turns: readonly BatchedTurn[]): TurnBatch {
-  const messages = [...new Set(turns.map(({ message }) => message))];
-  return {
-    turns: turns.map(({ seed, follows, message }) => ({
-      seed: seedWords(seed),
-      follows,
-      rules: messages.indexOf(message),
-    })),
-    rules: messages.map((message) => batchRulesOf(manifest, message)),
-  };
-}
-
-const sha256 = (text: string): Buffer => hash('sha256', text, 'buffer');
-
-/** Derives the state of the guest's `Math.random` from a seed. */
-export const seedWords = (seed: string): number[] => {
-  const digest = sha256(seed);
-  return [0, 4, 8, 12].map((at) => digest.readUInt32BE(at));
-};

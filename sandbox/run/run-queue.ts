@@ -1,12 +1,20 @@
 /**
  * Schedules the calls of one skill and tenant on one thread. They share a host process as threads
  * share a CPU: one executes, and it yields the host while it waits for an answer. Ten slow requests
- * therefore do not need ten processes.
+ * therefore do not need ten processes. Short calls that were offered go to the host in batches.
  */
-import { failure, type Ports, type Result, reasonOf } from '../../contracts/index.ts';
+import {
+  failure,
+  type Ports,
+  type Result,
+  reasonOf,
+  type TimerHandle,
+} from '../../contracts/index.ts';
 import type { LeasedHost } from '../hosts/host-process.ts';
 import type { HaltCheck } from '../kill-switch/active-orders.ts';
-import { type CallUnderWay, HostedRun, KILLED } from './hosted-run.ts';
+import { type CallUnderWay, type HostJob, KILLED } from './host-job.ts';
+import { BATCH_CALLS, fitsBatch, HostedBatch } from './hosted-batch.ts';
+import { HostedRun } from './hosted-run.ts';
 import { RUN_FINISHED, type RunReport, type RunRequest } from './run-request.ts';
 
 export interface RunQueueOptions {
@@ -16,14 +24,21 @@ export interface RunQueueOptions {
   readonly onClose: () => void;
 }
 
-/** Executes the calls of one skill, one at a time, in a shared host process. */
+/** How long offered calls wait behind a call that computes alone. */
+const OFFER_MS = 50;
+const DECLINED = failure('SANDBOX_UNAVAILABLE', { reason: 'the call was not run in a batch' });
+
+/** Executes the calls of one skill in a shared host process. */
 export class RunQueue {
   readonly #options: RunQueueOptions;
   /** The unfinished runs, in arrival order. */
   readonly #runs = new Set<HostedRun>();
   #host: LeasedHost | undefined;
   #opening: Promise<void> | undefined;
-  #latest: HostedRun | undefined;
+  /** The offered runs that have not started alone, and whether each fits a batch. */
+  readonly #offered = new Map<HostedRun, boolean>();
+  #offerDeadline: TimerHandle | undefined;
+  #latest: HostJob | undefined;
   #capacityWaiters: (() => void)[] = [];
   #isClosed = false;
 
@@ -37,16 +52,36 @@ export class RunQueue {
 
   /** Runs a skill. Never throws or rejects. */
   run(request: RunRequest): Promise<RunReport> {
+    const { report } = this.#add(request);
+    this.#schedule();
+    return report;
+  }
+
+  /**
+   * Runs a call that is expected to be short, in a batch if others are queued too. Resolves to undefined,
+   * without any effect, if its batch was interrupted or a slow call is ahead of it.
+   */
+  async offer(request: RunRequest): Promise<RunReport | undefined> {
+    const run = this.#add(request);
+    this.#offered.set(run, fitsBatch(request));
+    // Calls that arrived together get to join first.
+    await undefined;
+    this.#schedule();
+    const report = await run.report;
+    return report.result === DECLINED ? undefined : report;
+  }
+
+  #add(request: RunRequest): HostedRun {
     const { clock, timers } = this.#options.ports;
     const run = new HostedRun(request, { clock, timers, changed: () => this.#schedule() });
     if (this.#isClosed) run.endAs(KILLED);
     this.#runs.add(run);
     void run.report.then(() => {
       this.#runs.delete(run);
+      this.#offered.delete(run);
       this.#schedule();
     });
-    this.#schedule();
-    return run.report;
+    return run;
   }
 
   /** Settles when a new call would start immediately. */
@@ -117,18 +152,53 @@ export class RunQueue {
   }
 
   #firstRunnable(): HostedRun | undefined {
-    return [...this.#runs].find((run) => run.isRunnable);
+    return this.#runs.values().find((run) => run.isRunnable);
   }
 
-  /** Gives the host to the first runnable call, unless another call is executing in it. */
+  /** Gives the host to the first runnable call, unless it is in use. */
   #schedule(): void {
-    if (this.#latest?.isComputing) return;
+    const latest = this.#latest;
+    // A batch keeps the host until the calls that it left unfinished have been declined.
+    if (latest instanceof HostedBatch) return;
+    if (latest?.isComputing) return this.#limitOffers();
+    this.#offerDeadline?.cancel();
+    this.#offerDeadline = undefined;
     const next = this.#firstRunnable();
     if (!next) {
       for (const resolve of this.#capacityWaiters.splice(0)) resolve();
-    } else if (this.#host?.isAlive()) {
-      this.#latest = next;
-      this.#host.execute(next);
-    } else void this.open();
+    } else if (this.#host?.isAlive()) this.#execute(next, this.#host);
+    else void this.open();
+  }
+
+  #execute(first: HostedRun, host: LeasedHost): void {
+    const fitting = (run: HostedRun): boolean => run.isRunnable && this.#offered.get(run) === true;
+    const others = fitting(first) ? [...this.#runs].filter(fitting).slice(1, BATCH_CALLS) : [];
+    const batch = others.length > 0 && new HostedBatch(first, others, this.#options.ports);
+    if (!batch || batch.runs.length === 1) {
+      this.#offered.delete(first);
+      this.#latest = first;
+      host.execute(first);
+      return this.#limitOffers();
+    }
+    this.#latest = batch;
+    void batch.report.then((unfinished) => {
+      if (unfinished.length > 0) this.#declineOffers();
+      this.#latest = undefined;
+      this.#schedule();
+    });
+    host.execute(batch);
+  }
+
+  /** Another host may be free long before a slow call ends. */
+  #limitOffers(): void {
+    if (this.#offered.size === 0) return;
+    this.#offerDeadline ??= this.#options.ports.timers.after(OFFER_MS, () => {
+      this.#offerDeadline = undefined;
+      this.#declineOffers();
+    });
+  }
+
+  #declineOffers(): void {
+    for (const run of this.#offered.keys()) run.refuse(DECLINED);
   }
 }

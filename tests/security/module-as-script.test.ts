@@ -1,5 +1,5 @@
 /**
- * esbuild output runs as a script and any other source as a module. Both behave identically, and no
+ * esbuild output and a lone default function run as a script, any other source as a module. Both behave identically, and no
  * source can break out of the wrapper function.
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -72,13 +72,29 @@ describe('the same code as a script and as a module', () => {
     }
     expect(results).toHaveProperty('size', 1);
   });
+
+  test('a lone default function keeps its name and its positions', async () => {
+    const source =
+      '// A skill.\nexport default async function it() { throw new Error(it.name); }\n';
+    const results = [];
+    for (const text of [source, `${source}export {};`]) {
+      if (!host.isAlive()) host = await world.lease();
+      results.push((await host.run(runRequest(text))).result);
+    }
+    expect(results[0].error.message).toContain('it (skill.js:2:44)');
+    expect(results[0]).toEqual(results[1]);
+  });
 });
 
-test('only esbuild output runs as a script', () => {
+test('only esbuild output and a lone default function run as a script', () => {
   const runsAsScript = (source: string) => scriptOf({ source, entry: 'skill' }) !== undefined;
   expect(runsAsScript(`var it = 1;${END}`)).toBe(true);
+  expect(runsAsScript('export default async function it() {}')).toBe(true);
   for (const source of [
     'export default 1;',
+    'export default function () {}',
+    'export default function it() {}\nexport const other = 1;',
+    'export default function it() { return import.meta.url; }',
     `var it = 1;${END}// more`,
     `var it = import.meta.url;${END}`,
     'var it = 1;\nexport {\n  it as default, evil()\n};\n',

@@ -211,7 +211,7 @@ const STAGES: readonly Rule[] = [
   },
   {
     what: 'a skill is run in a host',
-    pattern: /\b(host|calls)(\.value)?\.run\(/,
+    pattern: /\b(host|calls)(\.value)?\.(run|offer)\(/,
     allowed: {
       'actors/skill/skill-actor.ts': 'with the contract of the call',
       'cli/authoring/testing/sandbox-runner.ts': 'with the contract of its manifest',

@@ -122,3 +122,46 @@ it.each([
   await cluster.advance(20_000);
   expect(counts.value).toMatchObject({ slots });
 });
+
+it('short calls are batched, and one that is slow, throws or calls out still runs to its own end', async () => {
+  const started = [];
+  const body: SimulatedSkill = async (input, tools) => {
+    started.push(input);
+    if (input === 'slow') await tools.work(3_000);
+    if (input === 'throws') throw new Error('no');
+    if (input === 'calls') await tools.call('kv.set', 'key', 1);
+    return input;
+  };
+  const manifest = { capabilities: { kv: true } };
+  const { call, cluster } = await delegationHarness({ mixed: { body, manifest } }, { cores: 2 });
+  const { clock } = cluster.time;
+  const options = {
+    ...HERE,
+    grants: { kv: true },
+    resources: { ...DEFAULT_RESOURCES, cpuMs: 60_000 },
+  };
+  const wave = (inputs) => {
+    const startMs = clock.monotonicMs();
+    const all = inputs.map(async (input) => {
+      const { value: execution } = await call('n-1', 'mixed', { ...options, input });
+      return { ...execution, tookMs: clock.monotonicMs() - startMs };
+    });
+    return settled(cluster, Promise.all(all), { withinMs: 10_000 });
+  };
+  const numbers = Array.from({ length: 40 }, (_, at) => at);
+  for (const [odd, expected] of [
+    ['calls', { result: { value: 'calls' }, usage: { hostCalls: 1 } }],
+    ['throws', { result: { error: { code: 'SKILL_THREW' } } }],
+    ['slow', { result: { value: 'slow' } }],
+  ]) {
+    // Each interrupted batch lengthens the streak of short calls that the next one needs.
+    for (let round = 0; round < 8; round++) await wave(numbers);
+    const all = await wave(numbers.toSpliced(20, 0, odd));
+    expect(all.splice(20, 1)).toMatchObject([expected]);
+    // It started in a batch, and then again alone.
+    expect(started.filter((input) => input === odd)).toHaveLength(2);
+    expect(all.map(({ result }) => result.value)).toEqual(numbers);
+    // Outside batches too, a slot may be sent its next call while the first is starting.
+    expect(all.filter(({ tookMs }) => tookMs > 1_500).length).toBeLessThanOrEqual(1);
+  }
+});

@@ -40,6 +40,11 @@ function world() {
     const effects = { kv, log } as unknown as NonNullable<AttackOptions['effects']>;
     return queue.run(runRequest('source', { input, effects, grants: GRANTS, ...options }));
   };
+  const { skill } = runRequest('source');
+  const offer = (input: Json, changes = {}) => {
+    const effects = { log: ({ message }) => lines.push(message) };
+    return queue.offer({ ...runRequest('source', { input, effects }), skill, ...changes });
+  };
   const host = (index = 0): FakeHost => {
     const played = hosts[index];
     if (!played) throw new Error(`host ${index} was not started`);
@@ -54,7 +59,7 @@ function world() {
     host(index).say(frame);
     await time.settle();
   };
-  return { time, queue, run, hosts, host, runsOf, say, asked, lines };
+  return { time, queue, run, offer, hosts, host, runsOf, say, asked, lines };
 }
 
 const call = (run: number, seq: number, key: string) =>
@@ -275,5 +280,89 @@ describe('suspended calls', () => {
     const late = run('late');
     for (const each of [one, two, late])
       expect(await each).toMatchObject({ result: { error: { code: 'SANDBOX_DIED' } } });
+  });
+});
+
+describe('offered calls', () => {
+  const results = (...values: Json[]) => values.map((value) => ({ value, logs: [] }));
+  const valuesOf = async (reports) =>
+    (await Promise.all(reports)).map((report) => report?.result.value ?? report?.result.error.code);
+
+  it('go to the host 16 at a time, and alone if their input is large or their limits differ', async () => {
+    const { time, offer, runsOf, say } = world();
+    const large = 'x'.repeat(20_000);
+    const { resources } = runRequest('source', { resources: { memoryMiB: 32 } });
+    const numbers = Array.from({ length: 18 }, (_, at) => at);
+    const reports = [offer(large), offer('other', { resources }), ...numbers.map((n) => offer(n))];
+    await time.settle();
+    await say(done(1, 'large'));
+    await say(done(2, 'other'));
+    await say(done(3, results(...numbers.slice(0, 16))));
+    await say(done(4, results(16, 17)));
+    expect(runsOf()).toEqual([`1:${large}`, '2:other', `3:${numbers.slice(0, 16)}`, '4:16,17']);
+    expect(await valuesOf(reports)).toEqual(['large', 'other', ...numbers]);
+  });
+
+  it('are declined after 50 ms behind a call that computes', async () => {
+    const { time, run, offer, say } = world();
+    const slow = run('slow');
+    await time.settle();
+    let isDeclined = false;
+    void offer('short').then((report) => {
+      isDeclined = report === undefined;
+    });
+    await time.advance(49);
+    expect(isDeclined).toBe(false);
+    await time.advance(1);
+    expect(isDeclined).toBe(true);
+    await say(done(1, 'over'));
+    expect(await valuesOf([slow])).toEqual(['over']);
+  });
+
+  it('each pass the policy', async () => {
+    const { time, offer, runsOf, say } = world();
+    const reports = [offer('a'), offer('b', { policy: undefined }), offer('c')];
+    await time.settle();
+    expect(runsOf()).toEqual(['1:a,c']);
+    await say(done(1, results('A', 'C')));
+    expect(await valuesOf(reports)).toEqual(['A', 'POLICY_DENIED', 'C']);
+  });
+
+  it('end at their own deadline, which spares the rest of the batch', async () => {
+    const { time, offer, say, lines } = world();
+    const reports = [offer('a', { timeLeftMs: 5 }), offer('b')];
+    await time.advance(5);
+    const logs = [{ level: 'info', message: 'too late' }];
+    await say(done(1, [{ value: 'A', logs }, ...results('B')]));
+    expect(await valuesOf(reports)).toEqual(['RUN_CANCELLED', 'B']);
+    expect(lines).toEqual([]);
+  });
+
+  it.each([
+    ['a host call', call(1, 1, 'key')],
+    ['the end of another run', done(2, results('A', 'B'))],
+    ['more results than calls', done(1, results('A', 'B', 'C'))],
+    ['a result without its log lines', done(1, [{ value: 'A' }])],
+    ['no list', done(1, 'A')],
+    [
+      'more log output than allowed',
+      done(1, [{ value: 'A', logs: [{ level: 'info', message: 'x'.repeat(1_000_000) }] }]),
+    ],
+  ])('are declined, and their host is replaced, if it sends %s', async (_name, frame) => {
+    const { time, offer, say, hosts, asked } = world();
+    const reports = [offer('a'), offer('b')];
+    await time.settle();
+    await say(frame);
+    expect(await Promise.all(reports)).toEqual([undefined, undefined]);
+    void offer('c');
+    await time.settle();
+    expect([hosts.length, asked.size]).toEqual([2, 0]);
+  });
+
+  it('are declined if their host stays silent', async () => {
+    const { time, offer } = world();
+    const reports = [offer('a'), offer('b')];
+    await time.advance(5_000);
+    expect(await Promise.all(reports)).toEqual([undefined, undefined]);
   });
 });

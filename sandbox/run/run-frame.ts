@@ -1,0 +1,83 @@
+/** Builds the frame that starts a run in a host process. */
+import { hash } from 'node:crypto';
+import type { ResourceContract, SkillPackage } from '../../contracts/index.ts';
+import { identityOf } from '../../contracts/schemas.ts';
+import { ARGUMENT_BOUNDS, type RunFrame, type TurnBatch } from '../protocol/frames.ts';
+import type { RunRequest } from './run-request.ts';
+import { type BatchedTurn, batchRulesOf, rulesOf } from './schema-rules.ts';
+
+/** What a frame holds besides the request. It can differ from one host to the next. */
+export interface ExecutionTerms {
+  readonly run: number;
+  readonly resources: ResourceContract;
+  readonly loadMs: number;
+  readonly log: boolean;
+  /** The run has made host calls in an earlier host. */
+  readonly hasCalled: boolean;
+}
+
+/** Returns the seed and the start time of a run. Those of an effect log take precedence. */
+export const initialStateOf = (request: RunRequest): Pick<RunRequest, 'seed' | 'startWallMs'> =>
+  request.tape ?? request;
+
+export function runFrameOf(request: RunRequest, terms: ExecutionTerms): RunFrame {
+  const { skill, input, entry = { kind: 'skill' }, task = '' } = request;
+  const { manifest } = skill;
+  const { run, resources, loadMs, log, hasCalled } = terms;
+  const { seed, startWallMs } = initialStateOf(request);
+  return {
+    kind: 'run',
+    run,
+    input,
+    entry: entry.kind,
+    rules: rulesOf(manifest, entry),
+    resources,
+    loadMs,
+    argumentCap: ARGUMENT_BOUNDS,
+    log,
+    seed: seedWords(seed),
+    startWallMs: Math.floor(startWallMs),
+    webAssembly: manifest.webAssembly === true,
+    ...(!hasCalled && mayBeResident(request) ? { resident: packageKeyOf(skill) } : {}),
+    ...(reusesContext(request) ? { loadSeed: seedWords(`${seed}/load`) } : {}),
+    ...(entry.kind === 'actor' && entry.batch ? { batch: batchOf(skill, entry.batch) } : {}),
+    ...(manifest.sandbox === false ? { callId: task } : {}),
+  };
+}
+
+/**
+ * A run that is re-executed from an effect log must repeat its host calls, so the module variables
+ * of other runs must not influence it.
+ */
+function mayBeResident(request: RunRequest): boolean {
+  const { skill, entry, mayReuseContext, resumes, tape } = request;
+  if (tape) return false;
+  return entry?.kind === 'actor'
+    ? skill.manifest.actor?.resident === true
+    : reusesContext(request) && mayReuseContext === true && !resumes;
+}
+
+const reusesContext = ({ skill, entry = { kind: 'skill' } }: RunRequest): boolean =>
+  entry.kind === 'skill' && skill.manifest.reuseContext === true;
+
+const packageKeyOf = (skill: SkillPackage): string =>
+  `${identityOf(skill)}@${skill.manifest.version} ${skill.contentHash}`;
+
+function batchOf({ manifest }: SkillPackage, turns: readonly BatchedTurn[]): TurnBatch {
+  const messages = [...new Set(turns.map(({ message }) => message))];
+  return {
+    turns: turns.map(({ seed, follows, message }) => ({
+      seed: seedWords(seed),
+      follows,
+      rules: messages.indexOf(message),
+    })),
+    rules: messages.map((message) => batchRulesOf(manifest, message)),
+  };
+}
+
+/** Derives the state of the guest's `Math.random` from a seed. */
+export function seedWords(seed: string): number[] {
+  // A hexadecimal digest allocates no buffer, which would cost more than the hash.
+  const digest = hash('sha256', seed);
+  return [0, 8, 16, 24].map((at) => Number.parseInt(digest.slice(at, at + 8), 16));
+}
