@@ -46,6 +46,9 @@ const BLOCKED_MS = 500;
 /** A batch that spends longer than this outside the sandbox was queued, or waited for a host to start. */
 const DELAYED_MS = 100;
 const BATCH_ACTIVATIONS = 64;
+/** A lane whose batches are this long keeps a core busy, and the node waits for it. */
+const CROWDED_ACTIVATIONS = 12;
+const CROWDED_MS = 5_000;
 /** After these errors, another run in the same batch or isolate may have been the cause. */
 const SHARED_LIMITS: ReadonlySet<string> = new Set([
   'SKILL_CPU_EXCEEDED',
@@ -60,10 +63,12 @@ export class WorkflowLanes implements WorkflowSandbox {
   readonly #system: ActorSystem;
   readonly #pool: RefOf<typeof skillPoolActor>;
   readonly #programs = new Map<string, Map<string, Lane>>();
+  readonly #cores: number;
   #instances = 0;
 
-  /** `pool` is the node's own skill pool. */
-  constructor(system: ActorSystem, pool: ActorRef) {
+  /** `pool` is the node's own skill pool. Busy runs are spread over a lane for each of the `cores`. */
+  constructor(system: ActorSystem, pool: ActorRef, cores = 1) {
+    this.#cores = cores;
     this.#system = system;
     this.#pool = pool as RefOf<typeof skillPoolActor>;
   }
@@ -92,12 +97,16 @@ export class WorkflowLanes implements WorkflowSandbox {
 
   #sharedLane(program: WorkflowProgram): Lane {
     const lanes: Lane[] = [];
-    for (let at = 0; at < LANES_MAX; at++) {
+    const crowded: Lane[] = [];
+    for (let at = 0; at < LANES_MAX && crowded.length < this.#cores; at++) {
       const lane = this.#laneOf(program, String(at));
-      if (lane.sessions < SESSIONS_PER_LANE && !lane.isBlocked) return lane;
       lanes.push(lane);
+      if (lane.sessions >= SESSIONS_PER_LANE || lane.isBlocked) continue;
+      if (!lane.isCrowded) return lane;
+      crowded.push(lane);
     }
-    return lanes.reduce((best, each) => (each.sessions < best.sessions ? each : best));
+    const candidates = crowded.length > 0 ? crowded : lanes;
+    return candidates.reduce((best, each) => (each.sessions < best.sessions ? each : best));
   }
 
   #laneOf(program: WorkflowProgram, name: string): Lane {
@@ -132,6 +141,7 @@ class Lane {
   #busySinceMs: number | undefined;
   /** The last batch reached its host at once. */
   #isPrompt = false;
+  #crowdedUntilMs = 0;
 
   constructor(
     system: ActorSystem,
@@ -153,6 +163,11 @@ class Lane {
     return this.#isPrompt && busyMs > BLOCKED_MS;
   }
 
+  get isCrowded(): boolean {
+    const hadLongBatch = this.#system.clock.monotonicMs() < this.#crowdedUntilMs;
+    return hadLongBatch && this.sessions >= CROWDED_ACTIVATIONS;
+  }
+
   submit(queued: Queued): void {
     this.#queue.push(queued);
     if (this.#busySinceMs === undefined) void this.#drain();
@@ -167,6 +182,8 @@ class Lane {
     while (this.#queue.length > 0) {
       this.#busySinceMs = this.#system.clock.monotonicMs();
       const batch = this.#queue.splice(0, this.#nextBatchLength());
+      if (batch.length >= CROWDED_ACTIVATIONS)
+        this.#crowdedUntilMs = this.#busySinceMs + CROWDED_MS;
       const reports = await this.#execute(batch);
       for (const [at, { settle }] of batch.entries())
         settle(reports.ok ? success(reports.value[at] ?? null) : reports, batch.length === 1);

@@ -1,4 +1,5 @@
 /** Connects workflow code to the node's sandbox, tools and actors. */
+import { availableParallelism } from 'node:os';
 import { LocalCalls, readTools, ToolRegistry, WorkflowLanes } from '../../actors/index.ts';
 import { failure, valueIn } from '../../contracts/index.ts';
 import type { WorkflowParts } from '../../runs/index.ts';
@@ -20,5 +21,5 @@ export function openWorkflows(
       actors()?.ask(message, trace) ?? failure('OVERLOADED', { reason: 'the node is starting' }),
   });
   const tools = new ToolRegistry(valueIn(readTools(options.tools)));
-  return { sandbox: new WorkflowLanes(system, pool), tools, calls };
+  return { sandbox: new WorkflowLanes(system, pool, availableParallelism()), tools, calls };
 }
