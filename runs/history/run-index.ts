@@ -24,9 +24,9 @@ import { RunTable } from './run-table.ts';
 /** Stands in for a deleted run in the references to a value. */
 const DELETED_RUN = '';
 
-/** The number of events indexed in one batch. */
-const PAGE = 1_000;
-const PAGES_TOGETHER = 20;
+/** The number of events indexed between two turns of the event loop, which takes about a millisecond. */
+const PAGE = 200;
+const PAGES_TOGETHER = 100;
 
 /** Searches the runs of one journal. */
 export class RunIndex extends RunTable {

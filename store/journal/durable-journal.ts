@@ -18,6 +18,7 @@ import { acceptAppend, acceptFollow, acceptRead } from './event-limits.ts';
 import type { EventStore } from './event-store.ts';
 import type { ChainHead } from './hash-chain.ts';
 import { scanEvents } from './integrity-check.ts';
+import { PageCache } from './page-cache.ts';
 import { StreamIndex, type StreamLookup } from './stream-index.ts';
 
 export interface DurableJournalOptions {
@@ -49,6 +50,8 @@ export function durableJournal(
    * lose them.
    */
   let readableTo = Infinity;
+  const reader = journalReader(store, index, () => readableTo);
+  const pages = new PageCache(reader.read, timers);
   const writer = chainWriter({
     index,
     head,
@@ -90,6 +93,7 @@ export function durableJournal(
     forget: (streams) =>
       commits.submit(0, () => {
         isDeleting = true;
+        pages.clear();
         for (const stream of streams) {
           const all = { afterStreamSequence: 0, limit: index.lastOf(stream) };
           const sequences = index.slice(stream, all);
@@ -99,7 +103,8 @@ export function durableJournal(
         }
         return success({ bytes: store.bytes() });
       }),
-    ...journalReader(store, index, () => readableTo),
+    ...reader,
+    read: pages.read,
     verify: async (pauseMs, scope = 'all') => {
       if (!store.isOpen()) return unavailable('the journal is closed');
       const known = scope === 'older' ? head : writer.head();
@@ -120,6 +125,7 @@ export function durableJournal(
       if (!store.isOpen()) return;
       await commits.close();
       if (store.isOpen()) store.close();
+      pages.clear();
     },
   };
 }

@@ -119,11 +119,14 @@ function bytesIfLarge(type: string, body: string): number {
   return Buffer.byteLength(type) + Buffer.byteLength(body);
 }
 
+/** The number of events that a read returns unless it sets a limit. */
+export const READ_LIMIT = 1_000;
+
 export function acceptRead(
   stream: string,
   options: { readonly afterStreamSequence?: number; readonly limit?: number } = {},
 ): Result<{ readonly afterStreamSequence: number; readonly limit: number }> {
-  const { afterStreamSequence = 0, limit = 1_000 } = options;
+  const { afterStreamSequence = 0, limit = READ_LIMIT } = options;
   const badStream = checkStream(stream);
   if (badStream) return badStream;
   if (!isCount(afterStreamSequence))

@@ -1,5 +1,5 @@
 /** The SQLite schema of a journal, its queries, and the integrity check of its file. */
-import type { DatabaseSync } from 'node:sqlite';
+import type { DatabaseSync, StatementSync } from 'node:sqlite';
 import { reasonOf, type Timers } from '../../contracts/index.ts';
 import {
   type DatabaseSchema,
@@ -125,20 +125,32 @@ export async function checkJournalFile(
  */
 export function eventsAfter(database: DatabaseSync): (count: number) => Iterable<StoredRow> {
   const select = 'SELECT sequence, event, hash FROM events WHERE sequence > ? ORDER BY sequence';
-  return (count) => {
-    const rows = database.prepare(select).iterate(count === 0 ? BEFORE_ALL : count);
-    return rows as Iterable<unknown> as Iterable<StoredRow>;
+  return function* (count) {
+    const rows = selectArrays(database, select).iterate(count === 0 ? BEFORE_ALL : count);
+    for (const [sequence, event, hash] of rows as Iterable<unknown> as Iterable<unknown[]>)
+      yield { sequence, event, hash };
   };
+}
+
+/** Node builds a row as an object far more slowly than as an array. */
+function selectArrays(database: DatabaseSync, select: string): StatementSync {
+  const statement = database.prepare(select);
+  statement.setReturnArrays(true);
+  return statement;
 }
 
 /** Returns a function that fetches one event with the hash of the preceding one. */
 export function linkedRowAt(database: DatabaseSync): (sequence: number) => LinkedRow | undefined {
-  const select = database.prepare(
-    `SELECT this.sequence, this.event, this.hash, before.hash AS previousHash
+  const select = selectArrays(
+    database,
+    `SELECT this.sequence, this.event, this.hash, before.hash
      FROM events AS this LEFT JOIN events AS before ON before.sequence = this.sequence - 1
      WHERE this.sequence = ?`,
   );
-  return (sequence) => select.get(sequence) as LinkedRow | undefined;
+  return (sequence) => {
+    const row = select.get(sequence) as unknown[] | undefined;
+    return row && { sequence: row[0], event: row[1], hash: row[2], previousHash: row[3] };
+  };
 }
 
 /** Reads the head row. Returns `damaged` if it is invalid or unreadable. */

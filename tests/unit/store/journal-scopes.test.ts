@@ -1,4 +1,4 @@
-/** The options with which followers and the background check skip work. */
+/** How readers, followers and the background check skip work. */
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -35,4 +35,24 @@ it('the check of older events stops where the journal ended when it was opened',
     expect(valueIn(await journal.verify())).toBe(older + 1);
     await journal.close();
   }
+});
+
+it('a long stream is parsed once for reads in quick succession, and not served after its deletion', async () => {
+  const journal = await opener()();
+  const append = async (body, count) =>
+    valueIn(await journal.append('run/a', Array(count).fill({ type: 'step.started', body })));
+  const read = async (afterStreamSequence) =>
+    valueIn(await journal.read('run/a', { afterStreamSequence }));
+  await append('old', 1_000);
+  await append('old', 1);
+  expect(await read(0)).toBe(await read(0));
+  expect(await read(1_000)).toHaveLength(1);
+  await append('old', 1);
+  expect(await read(1_000)).toHaveLength(2);
+  valueIn(await journal.forget(['run/a']));
+  expect(await read(0)).toEqual([]);
+  await append('new', 1_000);
+  expect(new Set((await read(0)).map(({ body }) => body))).toEqual(new Set(['new']));
+  await journal.close();
+  expect(await journal.read('run/a')).toMatchObject({ error: { code: 'JOURNAL_UNAVAILABLE' } });
 });
