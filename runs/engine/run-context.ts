@@ -21,7 +21,7 @@ export interface RunContext {
   readonly record: RunRecord;
   /** Whether the run's outcome is decided. */
   readonly isOver: boolean;
-  /** Whether the run starts nothing more in this incarnation, because it is being paused or moved. */
+  /** Whether the run starts nothing more in this incarnation, because it is being paused or moved, or is over. */
   readonly isResting: boolean;
   /** Whether nothing is executing, so that the run only waits. */
   readonly isWaiting: boolean;

@@ -74,6 +74,16 @@ const APPROVAL_POLL_MS = 500;
 const SUSPEND_MIN_MS = 2_000;
 const NO_TERMS = { grants: {}, ceilings: [] };
 
+/** An incarnation only moves down this list. */
+type Phase =
+  | { readonly kind: 'active' }
+  /** It starts nothing more, and is suspended once its calls have ended. */
+  | { readonly kind: 'resting' }
+  /** Its outcome is decided. The turn that decided it is its last. */
+  | { readonly kind: 'decided'; readonly outcome: StructuredOutcome }
+  /** It writes nothing more, not even an outcome that it had decided. */
+  | { readonly kind: 'interrupted'; readonly outcome: StructuredOutcome | undefined };
+
 /**
  * One incarnation of a run. It makes its decisions in actor turns, and the decisions of a turn are
  * journaled before anything acts on them.
@@ -98,13 +108,11 @@ export class Run implements RunContext {
   #pending = 0;
   /** How many of the pending operations are retry timers. */
   #retries = 0;
-  #isResting = false;
-  #isInterrupted = false;
+  #phase: Phase = { kind: 'active' };
   /** The result of the latest append. */
   #written: Promise<SkeinError | undefined> = Promise.resolve(undefined);
   /** The calls that wait for a time or a signal. */
   readonly #waitingCalls = new Set<() => void>();
-  #outcome: StructuredOutcome | undefined;
 
   constructor(args: RunArgs, ctx: ActorContext) {
     const { plan, past } = args;
@@ -126,15 +134,19 @@ export class Run implements RunContext {
   }
 
   get isOver(): boolean {
-    return this.#outcome !== undefined || this.#isInterrupted;
+    return this.#phase.kind === 'decided' || this.#phase.kind === 'interrupted';
+  }
+
+  get #outcome(): StructuredOutcome | undefined {
+    return 'outcome' in this.#phase ? this.#phase.outcome : undefined;
   }
 
   get isResting(): boolean {
-    return this.#isResting;
+    return this.#phase.kind !== 'active';
   }
 
   get isWaiting(): boolean {
-    const retries = this.#isResting ? this.#retries : 0;
+    const retries = this.isResting ? this.#retries : 0;
     return !this.#outcome && this.#scheduled.length === 0 && this.#pending <= retries;
   }
 
@@ -144,7 +156,7 @@ export class Run implements RunContext {
    */
   turn(decide: () => void, wasPending = true): void {
     if (wasPending) this.#pending--;
-    if (this.#outcome || this.#isInterrupted) return;
+    if (this.isOver) return;
     try {
       decide();
       this.#driver.advance();
@@ -152,7 +164,7 @@ export class Run implements RunContext {
       // This is a bug in Skein. The run fails with it instead of hanging.
       this.end({ error: errorOf(thrown) });
     }
-    if (!this.#isInterrupted) this.#write();
+    if (this.#phase.kind !== 'interrupted') this.#write();
   }
 
   /**
@@ -160,13 +172,13 @@ export class Run implements RunContext {
    * history.
    */
   interrupt(error: SkeinError): void {
-    this.#isInterrupted = true;
+    this.#phase = { kind: 'interrupted', outcome: this.#outcome };
     this.#finish({ kind: 'cut', error }, undefined);
     this.#ctx.stop();
   }
 
   rest(): void {
-    this.#isResting = true;
+    if (this.#phase.kind === 'active') this.#phase = { kind: 'resting' };
     this.#forwarding.stop();
   }
 
@@ -278,7 +290,7 @@ export class Run implements RunContext {
    * Reserves budget for an attempt and records its start. The skill is called once that is durable.
    */
   #attempt(call: LiveCall): void {
-    if (this.#isResting) return;
+    if (this.isResting) return;
     const go = (granted: Result<Granted>): void => this.#begin(call, granted);
     const reservation = { call: nameOf(call, call.attempt + 1), go };
     const wanted = { attempts: 1, cpuMs: call.contract.resources.cpuMs };
@@ -288,7 +300,7 @@ export class Run implements RunContext {
 
   #begin(before: LiveCall, granted: Result<Granted>): void {
     // The next incarnation starts the attempt.
-    if (this.#isResting) return;
+    if (this.isResting) return;
     const error = this.whyStopped() ?? (granted.ok ? undefined : granted.error);
     if (error) return this.cannotStart(before, error);
     const call = nextAttempt(before, granted, this.nowMs);
@@ -317,7 +329,7 @@ export class Run implements RunContext {
   cannotStart({ live, call }: LiveCall, error: SkeinError): void {
     const isPause = error.code === 'BUDGET_EXCEEDED' && this.budget.pausesWhenSpent;
     if (!isPause) this.completeCall(live, call, { ok: false, error });
-    else if (!this.#isResting) this.pause('its budget', { spent: error });
+    else if (!this.isResting) this.pause('its budget', { spent: error });
   }
 
   onAttemptDone(call: LiveCall, answer: Execution | SkeinError): void {
@@ -379,7 +391,7 @@ export class Run implements RunContext {
     const tape = storeReplayData(execution, step, this.args.log);
     this.emit({ type: 'attempt.failed', ...place, usage, error, retryInMs, ...tape, ...by });
     // The call is retried when the run is resumed.
-    if (pausedBy) return this.#isResting ? undefined : this.pause(pausedBy, { spent: error });
+    if (pausedBy) return this.isResting ? undefined : this.pause(pausedBy, { spent: error });
     if (instead !== undefined) return this.#completeWith(call, this.args.log.store(instead), by);
     if (retryInMs === null) return this.completeCall(live, call.call, { ok: false, error });
     this.#retryLater(call, retryInMs, mayCancel);
@@ -555,11 +567,11 @@ export class Run implements RunContext {
   }
 
   #write(): void {
-    const mayPark = this.isWaiting && (this.#isResting || !this.#driver.keepsAwake);
+    const mayPark = this.isWaiting && (this.isResting || !this.#driver.keepsAwake);
     const nextCheck = { untilMs: this.children.nextCheckMs };
     const wakeAtMs = earliest(mayPark ? [...waitsIn(this.record), nextCheck] : []);
-    if (mayPark && !this.#isResting) this.#driver.suspend?.();
-    if (mayPark && !this.#isResting) this.emit({ type: 'run.parked', wakeAtMs });
+    if (mayPark && !this.isResting) this.#driver.suspend?.();
+    if (mayPark && !this.isResting) this.emit({ type: 'run.parked', wakeAtMs });
     const [events, begun] = [this.#events, this.#scheduled];
     this.#events = [];
     this.#scheduled = [];
@@ -593,7 +605,7 @@ export class Run implements RunContext {
       this.after(answer(), (execution) => this.onAttemptDone(call, execution));
     }
     if (!mayPark) return;
-    const state = { isPaused: this.record.paused !== undefined, isRested: this.#isResting };
+    const state = { isPaused: this.record.paused !== undefined, isRested: this.isResting };
     void written.then((writeError) =>
       this.#finish({ kind: 'parked', wakeAtMs, ...state }, writeError),
     );
@@ -602,14 +614,14 @@ export class Run implements RunContext {
 
   /** Finishes the run with a failure, or with its output if `failed` is undefined. */
   end(failed: RunFailure | undefined): void {
-    if (this.#outcome || isCancelDuringUndo(this.record, failed)) return;
+    if (this.isOver || isCancelDuringUndo(this.record, failed)) return;
     this.record.failed ??= failed;
     const { runId, pool } = this.args;
     if (this.#driver.hasOpenCalls)
       this.#ctx.tell(pool as RefOf<typeof skillPoolActor>, 'giveUp', runId);
     this.#driver.stop?.();
     const outcome = this.#result();
-    this.#outcome = outcome;
+    this.#phase = { kind: 'decided', outcome };
     const undoing = pendingCompensation(this.args.plan, this.record);
     if (undoing) return this.emit({ type: 'run.undoing', ...undoing });
     const recorded: RecordedOutcome = outcome.ok

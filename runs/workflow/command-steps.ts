@@ -123,8 +123,7 @@ export class CommandSteps {
       this.complete(live, success(null));
     }
     for (const step of this.#queued) {
-      if (run.isResting || run.isOver || this.#inFlight.size >= LIMITS.workflowCallsInFlight)
-        return;
+      if (run.isResting || this.#inFlight.size >= LIMITS.workflowCallsInFlight) return;
       this.#queued.delete(step);
       if (step.via !== 'workflow') this.#inFlight.add(step);
       this.#start(step);

@@ -92,7 +92,7 @@ export class WorkflowDriver implements RunDriver {
 
   advance(): void {
     const run = this.#run;
-    if (run.isOver || run.isResting) return;
+    if (run.isResting) return;
     if (this.#history.continued) return this.#isBusy ? undefined : this.#continue();
     // Inherited steps resume once the code has seen its inputs, because it may cancel them.
     if (this.#isBusy && this.#inherited.length > 0) return;
@@ -101,7 +101,7 @@ export class WorkflowDriver implements RunDriver {
       this.#inherited = [];
     }
     this.#steps.advance();
-    if (run.isOver || run.isResting) return;
+    if (run.isResting) return;
     if (!this.#isBusy && this.#hasWork) this.#activate();
     this.#watchNextTimer();
     const lingerMs = this.#lingersUntilMs - run.system.clock.monotonicMs();
