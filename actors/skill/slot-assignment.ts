@@ -31,6 +31,8 @@ const STARVATION_MS = 1_000;
  * as a hundred short calls, so skills that evict each other's slots can overload a node.
  */
 const IN_USE_MS = 2_000;
+/** The first call on a thread also loads the policy engine, so it is not yet known to be slow. */
+const FIRST_CALL_MS = 500;
 const RECHECK_MS = 250;
 
 /**
@@ -133,7 +135,9 @@ function openAnother(
   const without = threads.filter((thread) => !own.some(({ ref }) => ref.thread === thread));
   const waitsOnMs = sinceMs + START_MS - ctx.clock.monotonicMs();
   const isDue =
-    waitsOnMs <= 0 && !own.some(({ isOpening }) => isOpening) && !usesEveryCore(own, state, ctx);
+    waitsOnMs <= 0 &&
+    !own.some(({ isOpening }) => isOpening) &&
+    !usesEveryCore(own, invocation, state, ctx);
   const hasNone = own.length === 0;
   const starvedMs = ctx.clock.monotonicMs() - sinceMs;
   const thread =
@@ -160,14 +164,18 @@ function openAnother(
  */
 function usesEveryCore(
   slots: readonly Slot[],
+  { skill }: Invocation,
   { cores = Number.POSITIVE_INFINITY }: PoolState,
   { clock }: ActorContext,
 ): boolean {
-  const sinceMs = clock.monotonicMs() - STARVATION_MS;
-  const recent = slots.filter(({ usedAtMs }) => usedAtMs > sinceMs);
-  const computing = recent.filter(({ wasCpuBound }) => wasCpuBound).length;
-  const fresh = recent.filter(({ finished }) => finished === 0).length;
-  return computing > 0 && computing + fresh >= cores;
+  const usedWithin = (ms: number): readonly Slot[] =>
+    slots.filter(({ usedAtMs }) => usedAtMs > clock.monotonicMs() - ms);
+  const computing = usedWithin(STARVATION_MS).filter(({ wasCpuBound }) => wasCpuBound).length;
+  const firstCallMs = skill.manifest.sandbox === false ? 0 : FIRST_CALL_MS;
+  const fresh = usedWithin(computing > 0 ? STARVATION_MS : firstCallMs).filter(
+    ({ finished }) => finished === 0,
+  );
+  return computing + fresh.length >= cores;
 }
 
 /**

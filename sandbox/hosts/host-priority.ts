@@ -10,7 +10,7 @@ import { HOST_PRIORITY } from '../confinement/launch.ts';
 
 /** Each five steps of `nice` leave a third of the weight. */
 const LEVELS = [
-  { afterCpuMs: 10_000, nice: HOST_PRIORITY },
+  { afterCpuMs: 250, nice: HOST_PRIORITY },
   { afterCpuMs: 50, nice: 5 },
 ] as const;
 /** Most calls end before the first poll. Reading the CPU time costs more than a short call. */

@@ -395,9 +395,9 @@ describe('a host', () => {
     };
     await compute(4, { shareRatio: 0.01 });
     expect(yielded).toEqual([]);
-    await compute(36, { shareRatio: 0.1 });
+    await compute(10, { shareRatio: 0.01 });
     expect(yielded).toEqual([5]);
-    await compute(8, { shareRatio: 1 });
+    await compute(2, { shareRatio: 0.1 });
     expect(yielded).toEqual([5, 10]);
     played.say(done());
     await report;
