@@ -32,9 +32,11 @@ export interface Tracing {
 }
 
 const BATCH_SPANS = 64;
+/** Each batch wakes the main thread. A reader of spans flushes first. */
+const BATCH_MS = 20;
 const OPEN_MAX = 1_000;
 
-/** Collects finished spans until the event loop is free or the batch is full. */
+/** Collects finished spans for a moment, or until the batch is full. */
 class Batcher implements SpanProcessor {
   readonly #options: TracingOptions;
   #batch: SpanRecord[] = [];
@@ -54,7 +56,7 @@ class Batcher implements SpanProcessor {
 
   onEnd(span: ReadableSpan): void {
     this.#open.delete(span);
-    if (this.#batch.length === 0) this.#options.timers.immediate(() => this.flush());
+    if (this.#batch.length === 0) this.#options.timers.after(BATCH_MS, () => this.flush());
     this.#batch.push(recordOf(span, this.#options.thread));
     if (this.#batch.length >= BATCH_SPANS) this.flush();
   }
