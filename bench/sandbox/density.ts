@@ -5,8 +5,9 @@
  *
  *     node bench/sandbox/density.ts
  */
-import { readdirSync, readFileSync } from 'node:fs';
+
 import { contest } from '../harness/contest.ts';
+import { processTreePssKiB } from '../harness/process-tree.ts';
 import type { Measured } from '../harness/statistics.ts';
 import { ISOLATED_VM_FLAGS, type RawIsolate, rawIsolate } from './parts/isolated.ts';
 import { call, SUM_SKILL, sandboxOf } from './parts/skein.ts';
@@ -17,37 +18,12 @@ const HOSTS = 12;
 const ISOLATES = 60;
 const KIB_OF_GIB = 1024 * 1024;
 
-/** Returns an empty string if the process has exited. */
-function readOf(pid: number, file: string): string {
-  try {
-    return readFileSync(`/proc/${pid}/${file}`, 'utf8');
-  } catch {
-    return '';
-  }
-}
-
-/** Returns the PSS of this process and its descendants, in KiB. */
-function pssKiB(): number {
-  const parents = new Map<number, number>();
-  for (const name of readdirSync('/proc').filter((entry) => /^\d+$/.test(entry))) {
-    const stat = readOf(Number(name), 'stat');
-    parents.set(Number(name), Number(stat.slice(stat.lastIndexOf(')') + 4).split(' ', 1)[0]));
-  }
-  const isOurs = (pid: number | undefined): boolean =>
-    pid === process.pid || (pid !== undefined && pid > 1 && isOurs(parents.get(pid)));
-  let sum = 0;
-  for (const pid of [...parents.keys()].filter(isOurs)) {
-    sum += Number(/^Pss:\s+(\d+)/m.exec(readOf(pid, 'smaps_rollup'))?.[1] ?? 0);
-  }
-  return sum;
-}
-
 async function perGiB(count: number, fill: () => Promise<() => Promise<void>>): Promise<Measured> {
   globalThis.gc?.();
-  const before = pssKiB();
+  const before = processTreePssKiB();
   const end = await fill();
   globalThis.gc?.();
-  const each = (pssKiB() - before) / count;
+  const each = (processTreePssKiB() - before) / count;
   await end();
   return { value: KIB_OF_GIB / each, n: count };
 }

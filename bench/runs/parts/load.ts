@@ -72,8 +72,8 @@ export async function latency(run: Run): Promise<Measured> {
 async function underLoad(run: Run): Promise<Record<'cold' | 'warm' | 'p99' | 'cpu', Measured>> {
   const [samples, cpuFromMs, cpuUntilMs] = await Promise.all([
     load(run, IN_FLIGHT, WARM_UNTIL_MS),
-    delay(WARM_FROM_MS).then(processTreeCpuMs),
-    delay(WARM_UNTIL_MS).then(processTreeCpuMs),
+    delay(WARM_FROM_MS).then(() => processTreeCpuMs()),
+    delay(WARM_UNTIL_MS).then(() => processTreeCpuMs()),
   ]);
   const warm = runsBetween(samples, WARM_FROM_MS, WARM_UNTIL_MS);
   return {
