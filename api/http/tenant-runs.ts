@@ -33,6 +33,7 @@ import { nodeNames, renameNodes } from '../control/members.ts';
 import type { Caller } from './api-keys.ts';
 import type { Quotas } from './quotas.ts';
 import { KEY_LABEL } from './run-views.ts';
+import { StartStream } from './start-stream.ts';
 
 interface TenantAccess {
   readonly caller: Caller;
@@ -45,7 +46,7 @@ export const tenantRun = (
   run: string,
 ): Promise<Result<RunReport>> =>
   coalescerFor(node).ask(`${tenant} ${run}`, () =>
-    node.post<RunReport>('/v1/queries', { kind: 'run', run, withOutput: true, tenant }),
+    node.postFrequent<RunReport>('/v1/queries', { kind: 'run', run, withOutput: true, tenant }),
   );
 
 /** A workflow can continue as new faster than its runs are read, so the search for the latest is bounded. */
@@ -115,10 +116,12 @@ const starts = new IdempotentStarts(realPorts.timers);
 export async function startRun(args: StartRequest): Promise<Result<RunId>> {
   const target = args.target ? success(args.target) : targetFor(args);
   if (!target.ok) return target;
+  const stream = new StartStream();
   const started = await (args.idempotencyKey === undefined
-    ? start(args, { target: target.value })
-    : startOnce(args, args.idempotencyKey, target.value));
-  return started.ok ? success(await waitForRun(args, started.value, args.query.waitMs)) : started;
+    ? start(args, stream, { target: target.value })
+    : startOnce(args, stream, args.idempotencyKey, target.value));
+  const leftMs = await stream.watch(started.ok ? (args.query.waitMs ?? 0) : 0);
+  return started.ok ? success(await waitForRun(args, started.value, leftMs)) : started;
 }
 
 /** The query of an operation that can wait for a run. */
@@ -164,6 +167,7 @@ export async function waitForRun(
 /** Starts the run of an idempotency key unless it exists. Fails with IDEMPOTENCY_KEY_REUSED if the body differs. */
 const startOnce = (
   args: StartRequest,
+  stream: StartStream,
   key: string,
   target: ControlRun['target'],
 ): Promise<Result<RunId>> =>
@@ -173,7 +177,7 @@ const startOnce = (
     body: args.body,
     signal: args.signal,
     find: (runId) => tenantRun(args, runId),
-    start: (runId, labels) => start(args, { target, runId, labels }),
+    start: (runId, labels) => start(args, stream, { target, runId, labels }),
   });
 
 /** Derives a run ID from the caller's tenant and an idempotency key. */
@@ -182,6 +186,7 @@ export const runIdFor = ({ tenant }: Caller, key: string): RunId => runIdForKey(
 /** Resolves as soon as the run has started. The run continues without the client. */
 const start = (
   { caller, node, body, quotas, signal, onEvent, origin, callerTrace }: StartRequest,
+  stream: StartStream,
   {
     labels,
     ...options
@@ -189,7 +194,6 @@ const start = (
 ): Promise<Result<RunId>> =>
   quotas.admit({ tenant: caller.tenant, node }, async (profile) => {
     const started = Promise.withResolvers<RunId>();
-    const done = new AbortController();
     const run = {
       ...options,
       profile,
@@ -201,11 +205,12 @@ const start = (
     };
     const onRunEvent = (event: RunEvent): void => {
       if (event.type === 'run.started') started.resolve(event.runId);
+      stream.onEvent(event);
       onEvent?.(event);
     };
-    const until = onEvent ? signal : done.signal;
-    const first = await Promise.race([started.promise, node.run(run, onRunEvent, until)]);
-    done.abort();
+    const answer = node.run(run, onRunEvent, onEvent ? signal : stream.signal);
+    stream.endsWith(answer);
+    const first = await Promise.race([started.promise, answer]);
     if (typeof first === 'string') return success(first);
     if (!first.ok) return failedStart(first.error);
     const { outcome } = first.value;
