@@ -57,6 +57,8 @@ export interface Slot {
   usedAtMs: number;
   /** The slot's latest call was sandboxed and made no host call, so it waited only for a CPU. */
   wasCpuBound: boolean;
+  /** The calls in flight. */
+  readonly calls: Set<QueuedCall>;
   readonly quickCalls: QuickCalls;
 }
 
@@ -65,8 +67,8 @@ export interface QueuedCall {
   readonly key: string;
   /** When the call was queued, on the monotonic clock. */
   readonly sinceMs: number;
-  /** The caller's deadline, on the monotonic clock. */
-  readonly untilMs: number;
+  /** The caller's deadline, on the monotonic clock. It has passed once the call's run has ended. */
+  untilMs: number;
   /** The number of skill actors that failed to start for this call. */
   failedStarts: number;
   /** A call that a slot has declined is not offered again. */

@@ -5,14 +5,20 @@
  * against its skill, and repeated crashes quarantine it. A lost thread does not count.
  */
 
-import { describeExit, describeSandboxExit, LIMITS, skeinError } from '../../contracts/index.ts';
+import {
+  describeExit,
+  describeSandboxExit,
+  LIMITS,
+  type SkeinError,
+  skeinError,
+} from '../../contracts/index.ts';
 import {
   type ActorContext,
   defineActor,
   keptAcrossRestarts,
   recordPause,
 } from '../../kernel/index.ts';
-import { CALL_DEADLINE_PASSED, isBatchable } from '../../sandbox/index.ts';
+import { isBatchable } from '../../sandbox/index.ts';
 import {
   type Execution,
   executionOf,
@@ -64,12 +70,8 @@ export const skillPoolActor = defineActor({
       const refused = state.refusal?.(invocation.skill);
       if (refused) return failedExecution(refused, invocation, '');
       const key = keyOf(invocation);
-      const halted = state.halted?.(subjectOf(invocation));
-      if (halted) return failedWith(halted, invocation);
-      const quarantined = state.quarantined.get(key);
-      if (quarantined && quarantined.endsAtMs > ctx.clock.monotonicMs())
-        return failedWith(skeinError('SKILL_QUARANTINED', quarantined), invocation);
-      state.quarantined.delete(key);
+      const barred = whyBarred(state, { invocation, key }, ctx);
+      if (barred) return failedWith(barred, invocation);
       if (state.waiting.length >= LIMITS.waitingCalls)
         return unavailable(invocation, 'the queue of waiting calls is full');
       const { tenant: own } = invocation;
@@ -98,11 +100,15 @@ export const skillPoolActor = defineActor({
         };
         const { cpuMs, wallMs } = request.resources;
         const timeoutMs = cpuMs + wallMs + GRACE_MS;
+        slot.calls.add(waiting);
         const answer = ask(slot.ref, 'invoke', request, { timeoutMs });
         void answer.then((result) => {
-          // A call that certainly was not run (its actor was ending) goes to another actor instead.
-          if (result.kind === 'not-delivered' && --moves >= 0) tell(ctx.self, 'again', waiting);
-          else if (result.kind !== 'answered' || !result.value.isDeclined)
+          // A call that certainly had no effect is sent again: it was declined, or its actor was ending.
+          const isAgain =
+            result.kind === 'answered'
+              ? result.value.isDeclined
+              : result.kind === 'not-delivered' && --moves >= 0;
+          if (!isAgain || tell(ctx.self, 'again', waiting).kind !== 'accepted')
             resolve(executionOf(result, invocation, slot.ref.thread));
         });
         ctx.pipeToSelf(answer, 'callOver', (result): CallOver => {
@@ -124,14 +130,18 @@ export const skillPoolActor = defineActor({
       assign(state, ctx);
       return ctx.replyLater(promise);
     },
-    /** Requeues an undelivered call. */
-    again: (state, waiting: QueuedCall, ctx) => {
-      requeue(state, waiting);
+    /** Puts a call back in the queue, ahead of those that arrived later. It is not offered again. */
+    again: (state, call: QueuedCall, ctx) => {
+      const barred = whyBarred(state, call, ctx);
+      if (barred) return call.refuse(failedWith(barred, call.invocation));
+      call.isBatchable = false;
+      const later = state.waiting.findIndex(({ sinceMs }) => sinceMs > call.sinceMs);
+      state.waiting.splice(later < 0 ? state.waiting.length : later, 0, call);
       assign(state, ctx);
     },
     callOver: (state, { call, slot, execution }: CallOver, ctx) => {
-      const { exit, usage, isDeclined } = execution ?? {};
-      if (isDeclined) requeue(state, call);
+      const { exit, usage } = execution ?? {};
+      slot.calls.delete(call);
       if (exit && isCausedBySkill(exit)) {
         ctx.log.warn('sandbox host crashed', { skill: slot.key, exit: describeSandboxExit(exit) });
         recordCrash(state, slot, ctx);
@@ -179,13 +189,12 @@ export const skillPoolActor = defineActor({
       }
       return ending.length;
     },
-    /** Rejects the queued calls of a run that has ended. */
-    giveUp: (state, run: string) => {
-      state.waiting = state.waiting.filter(({ invocation, refuse }) => {
-        const isOver = runOf(invocation) === run;
-        if (isOver) refuse(failedWith(CALL_DEADLINE_PASSED, invocation));
-        return !isOver;
-      });
+    /** Rejects the queued calls of a run that has ended, and those that a slot may yet send back. */
+    giveUp: (state, run: string, ctx) => {
+      const started = [...state.slots].flatMap(({ calls }) => [...calls]);
+      for (const call of [...state.waiting, ...started])
+        if (runOf(call.invocation) === run) call.untilMs = Number.NEGATIVE_INFINITY;
+      assign(state, ctx);
     },
     counts: (state, _none: void, ctx) => ({
       slots: state.slots.size,
@@ -221,14 +230,19 @@ export const skillPoolActor = defineActor({
   },
 });
 
-/** Puts a call back in the queue, ahead of those that arrived later. It is not offered again. */
-function requeue(state: PoolState, call: QueuedCall): void {
-  const { invocation, refuse, sinceMs } = call;
-  const error = state.halted?.(subjectOf(invocation));
-  if (error) return refuse(failedWith(error, invocation));
-  call.isBatchable = false;
-  const later = state.waiting.findIndex((each) => each.sinceMs > sinceMs);
-  state.waiting.splice(later < 0 ? state.waiting.length : later, 0, call);
+/** Returns the error of a halt order or a quarantine that covers the call. */
+function whyBarred(
+  state: PoolState,
+  { invocation, key }: Pick<QueuedCall, 'invocation' | 'key'>,
+  { clock }: ActorContext,
+): SkeinError | undefined {
+  const halted = state.halted?.(subjectOf(invocation));
+  if (halted) return halted;
+  const quarantined = state.quarantined.get(key);
+  if (quarantined && quarantined.endsAtMs > clock.monotonicMs())
+    return skeinError('SKILL_QUARANTINED', quarantined);
+  state.quarantined.delete(key);
+  return undefined;
 }
 
 /** The calls of a run are named `run/step/index`. */

@@ -230,6 +230,7 @@ function openSlot(
     finished: 0,
     usedAtMs: ctx.clock.monotonicMs(),
     wasCpuBound: false,
+    calls: new Set(),
     quickCalls: new QuickCalls(),
   };
   state.slots.add(slot);

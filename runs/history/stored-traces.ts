@@ -79,20 +79,21 @@ export class StoredTraces {
     const due = [...this.#due];
     if (due.length === 0) return this.#writing;
     this.#due.clear();
+    const logFailure = (thrown: unknown): void =>
+      this.#parts.log.debug('traces not stored', { reason: reasonOf(thrown) });
     const write = async (): Promise<void> => {
       const traces = await this.#parts.collect(due.map(([correlationId]) => correlationId));
       const writes: Promise<void>[] = [];
       for (const [id, run] of due) {
-        if (writes.push(this.#write(id, run, traces.get(id) ?? [])) % TRACES_TOGETHER === 0)
+        const written = this.#write(id, run, traces.get(id) ?? []).catch(logFailure);
+        if (writes.push(written) % TRACES_TOGETHER === 0)
           await new Promise<void>((resolve) => this.#parts.timers.immediate(resolve));
       }
       await Promise.all(writes);
     };
     const writing: Promise<void> = this.#writing
       .then(write)
-      .catch((thrown: unknown) => {
-        this.#parts.log.debug('traces not stored', { reason: reasonOf(thrown) });
-      })
+      .catch(logFailure)
       .finally(() => {
         for (const [id] of due) if (this.#inTransit.get(id) === writing) this.#inTransit.delete(id);
       });

@@ -29,6 +29,8 @@ interface Posted {
 interface Loaded {
   readonly realm: Realm;
   readonly load: ivm.Reference;
+  /** The CPU time of loading, which includes the top level if the skill runs as a module. */
+  readonly loadMs: number;
 }
 
 export interface CallBatchOptions extends HostMeters {
@@ -55,15 +57,16 @@ export async function runCallBatch(
     const ending: Ending = { kind: 'limit', limit: typeof end === 'string' ? end : 'heap' };
     return { ending, cpuMs: usedMs(), heapBytes: 0, limitTouched: true };
   }
+  // A result is two levels above its value.
+  const { json, count } = listWithinLimits(end.results, frame.resources, 2);
   const heap = realm.isolate.getHeapStatisticsSync();
   return {
     ending: { kind: 'value', value: null },
-    // A result is two levels above its value.
-    outputJson: listWithinLimits(end.results, frame.resources, 2),
-    cpuMs: end.cpuMs,
+    outputJson: json,
+    cpuMs: Math.max(0, end.loadMs - frame.loadMs) + end.cpuMs,
     heapBytes: heap.total_heap_size + heap.externally_allocated_size,
     limitTouched: false,
-    isInterrupted: end.results.length < all.length,
+    isInterrupted: count < all.length,
     mayKeepRealm: true,
   };
 }
@@ -77,7 +80,7 @@ async function execute(all: readonly Call[], realm: Realm, options: CallBatchOpt
   const posts = recordPosts(realm);
   const fresh = options.isResident ? [] : sharesRealm ? valid.slice(0, 1) : valid;
   // Creating a realm waits for the isolate, so all are created before any call is queued.
-  const loaded = await loadAll(fresh, realm);
+  const loaded = await loadAll(fresh, realm, options);
   // The top level of a module has already run, so what it posted belongs to no known call.
   const isLoaded = loaded.length === fresh.length && posts.isEmpty();
   const calls = isLoaded ? valid : [];
@@ -90,19 +93,25 @@ async function execute(all: readonly Call[], realm: Realm, options: CallBatchOpt
     each.load.release();
     if (each.realm !== realm) each.realm.release();
   }
-  return { cpuMs, results: resultsOf(calls, entries, posts.settled) };
+  const loadMs = loaded.reduce((sum, each) => sum + each.loadMs, 0);
+  return { cpuMs, loadMs, results: resultsOf(calls, entries, posts.settled) };
 }
 
 /** Loads the skill into the given realm for the first call, and into a new one for each other. */
-async function loadAll(calls: readonly Call[], first: Realm): Promise<readonly Loaded[]> {
+async function loadAll(
+  calls: readonly Call[],
+  first: Realm,
+  meters: HostMeters,
+): Promise<readonly Loaded[]> {
   const all: Loaded[] = [];
   for (const call of calls) {
     const { linked, post } = first;
     const realm = all.length === 0 ? first : Object.assign(first.sibling(), { post });
     if (linked && realm !== first) link(linked, realm);
+    const usedMs = cpuMeter(realm, meters);
     const loaded = await loadSkill(call, realm);
     if ('kind' in loaded) break;
-    all.push({ realm, load: loaded.load });
+    all.push({ realm, load: loaded.load, loadMs: usedMs() });
   }
   return all;
 }

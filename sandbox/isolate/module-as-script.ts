@@ -63,6 +63,6 @@ function bundled(source: string, entry: Skill['entry']): Parts | undefined {
 function unbundled(source: string): Parts | undefined {
   const [keywords, handler] = DEFAULT_FUNCTION.exec(source) ?? [];
   const isOnlyExport = source.indexOf('export') === source.lastIndexOf('export');
-  if (!keywords || !handler || !isOnlyExport) return undefined;
+  if (!keywords || !handler || !isOnlyExport || source.startsWith('#!')) return undefined;
   return { body: source.replace(keywords, ' '.repeat(keywords.length)), handler };
 }

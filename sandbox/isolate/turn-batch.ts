@@ -50,6 +50,6 @@ export async function runBatch(frame: RunFrame, batch: TurnBatch, realm: Realm):
     if (json !== SKIPPED && judgeOutput({ rules, resources }, json).kind !== 'value') break;
     outputs.push(json);
   }
-  const json = listWithinLimits(outputs, resources, 1);
+  const { json } = listWithinLimits(outputs, resources, 1);
   return { json, isInterrupted: outputs.length < turns.length };
 }

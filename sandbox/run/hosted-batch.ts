@@ -143,19 +143,10 @@ export class HostedBatch implements HostJob {
     return undefined;
   }
 
-  /** Each call gets the reason when it runs alone. */
-  refuse(): void {
-    this.#end();
-  }
-
-  /** Only an ended batch loses its host this way. */
-  suspend(): void {
-    this.#end();
-  }
-
-  hostEnded(): void {
-    this.#end();
-  }
+  /** Each call meets the cause again when it runs alone, and reports it then. */
+  readonly refuse = (): void => this.#end();
+  readonly suspend = this.refuse;
+  readonly hostEnded = this.refuse;
 
   #end(): void {
     if (this.#phase.kind === 'ended') return;

@@ -124,6 +124,8 @@ describe.each([
     const outputs = await batch(...Array(4).fill("'x'.repeat(400)"));
     expect(outputs.map((output) => output[1].length)).toEqual([400, 400, 1, 1]);
     expect(outputs.slice(2)).toEqual([DECLINED, DECLINED]);
+    // The declined calls have left nothing behind.
+    expect(await batch('0', '0')).toEqual(counts(1, 2));
   });
 });
 

@@ -93,6 +93,7 @@ test('only esbuild output and a lone default function run as a script', () => {
   for (const source of [
     'export default 1;',
     'export default function () {}',
+    '#!/usr/bin/env node\nexport default function it() {}',
     'export default function it() {}\nexport const other = 1;',
     'export default function it() { return import.meta.url; }',
     `var it = 1;${END}// more`,

@@ -208,7 +208,7 @@ export const HOLES: readonly Hole[] = [
   {
     name: 'a halted skill is dispatched to a host',
     file: 'actors/skill/skill-pool-actor.ts',
-    from: 'if (halted) return failedWith(halted, invocation);',
+    from: 'if (halted) return halted;',
     to: '',
     tests: ['integration/runtime', 'unit/actors'],
   },

@@ -165,3 +165,27 @@ it('short calls are batched, and one that is slow, throws or calls out still run
     expect(all.filter(({ tookMs }) => tookMs > 1_500).length).toBeLessThanOrEqual(1);
   }
 });
+
+it('a call whose run ends while it is offered to a slot is not sent again', async () => {
+  const started = [];
+  const body: SimulatedSkill = async (input, { work }) => {
+    started.push(input);
+    if (input === 'slow') await work(200);
+    return input;
+  };
+  const { call, cluster, node } = await delegationHarness({ mixed: { body } }, { cores: 2 });
+  const send = (input) => call('n-1', 'mixed', { ...HERE, input, task: `run-${input}/step/0` });
+  for (let count = 0; count < 10; count++) await settled(cluster, send('short'));
+  const slow = send('slow');
+  await cluster.advance(5);
+  const [ended, other] = [send('ended'), send('other')];
+  await cluster.advance(5);
+  cluster.node('n-1').system.tell(node('n-1').pool, 'giveUp', 'run-ended');
+  const results = await settled(cluster, Promise.all([slow, ended, other]));
+  expect(results.map(({ value }) => value.result)).toMatchObject([
+    { value: 'slow' },
+    { error: { code: 'RUN_CANCELLED' } },
+    { value: 'other' },
+  ]);
+  expect(started).not.toContain('ended');
+});
