@@ -273,7 +273,8 @@ async function executeCall(
   };
   const ended = await (request.isOffered ? calls.value.offer(run) : calls.value.run(run));
   if (!ended) {
-    span?.setAttribute('skein.requeued', true).end(clock.wallMs());
+    // Traces and metrics count one call for each attempt.
+    span?.updateName('wait').setAttribute('skein.wait', 'for a batch').end(clock.wallMs());
     const declined = failure('SANDBOX_UNAVAILABLE', { reason: 'the call was declined' });
     return { ...failedExecution(declined, request, thread), isDeclined: true };
   }
