@@ -25,7 +25,8 @@ const SUITES: Readonly<Record<string, string>> = {
     'How throughput changes with the number of actors, senders and threads, and with the message size in bytes.',
   codec:
     'Serialisation. Skein is the codec between threads and includes the header and addresses of each message. JSON, msgpackr and v8.serialize encode only the value.',
-  cluster: 'Membership and failover on a real nats-server. The baseline is a fixed budget.',
+  cluster:
+    'Start-up, idle memory, membership and failover on a real nats-server. The baseline is a fixed budget.',
   journal:
     'Appends to the journal, against a bare loop of SQLite inserts with the same durability.',
   policy:

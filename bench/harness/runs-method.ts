@@ -1,9 +1,6 @@
 /** The part of the benchmarks page that describes how `bench/runs` measures. */
 export const RUNS_METHOD = `### Method
 
-This is how the suite measures. Rows recorded at commits 6875096 and 7f9ab967 time a fixed number of runs instead,
-and are not comparable with its results.
-
 In each round, every system starts in new processes on an empty data directory. Once it accepts runs, the client keeps 32 in
 flight for 20 s and checks every output. The first 8 s give the throughput after a start. The last 8 s give the warm throughput,
 the p99, and the CPU time of all processes, including the client. A run that crosses the edge of an interval counts in
