@@ -120,6 +120,8 @@ export const linesActor = defineActor({
   receive: {
     line: (publish, { run, line }: { readonly run: RunId; readonly line: TransientEvent }) =>
       publish(run, line),
+    /** Replies once the lines that were sent earlier have been forwarded. */
+    flush: (_publish, _none: void) => undefined,
   },
   mailbox: { capacity: 1_000, overflow: 'drop-oldest' },
 });

@@ -16,9 +16,11 @@ import {
   type ActorContext,
   defineActor,
   keptAcrossRestarts,
+  type RefOf,
   recordPause,
 } from '../../kernel/index.ts';
 import { isBatchable } from '../../sandbox/index.ts';
+import type { linesActor } from '../effects/effects-actor.ts';
 import {
   type Execution,
   executionOf,
@@ -85,7 +87,7 @@ export const skillPoolActor = defineActor({
       const { timeLeftMs = Number.POSITIVE_INFINITY } = invocation;
       const untilMs = ctx.clock.monotonicMs() + timeLeftMs;
       let moves = MOVES_MAX;
-      const { trace } = ctx;
+      const { system, trace } = ctx;
       const waitsSinceMs = ctx.clock.wallMs();
       const start = (slot: Slot, isOffered: boolean): void => {
         const { skill, tenant, avoidThreads, place, lane, ...asked } = invocation;
@@ -102,14 +104,18 @@ export const skillPoolActor = defineActor({
         const timeoutMs = cpuMs + wallMs + GRACE_MS;
         slot.calls.add(waiting);
         const answer = ask(slot.ref, 'invoke', request, { timeoutMs });
-        void answer.then((result) => {
+        void answer.then(async (result) => {
           // A call that certainly had no effect is sent again: it was declined, or its actor was ending.
           const isAgain =
             result.kind === 'answered'
               ? result.value.isDeclined
               : result.kind === 'not-delivered' && --moves >= 0;
-          if (!isAgain || tell(ctx.self, 'again', waiting).kind !== 'accepted')
-            resolve(executionOf(result, invocation, slot.ref.thread));
+          if (isAgain && tell(ctx.self, 'again', waiting).kind === 'accepted') return;
+          const execution = executionOf(result, invocation, slot.ref.thread);
+          // A reply bypasses mailboxes, so the run could otherwise end before its lines are forwarded.
+          if (state.lines && execution.usage.logBytes > 0)
+            await system.ask(state.lines as RefOf<typeof linesActor>, 'flush', undefined);
+          resolve(execution);
         });
         ctx.pipeToSelf(answer, 'callOver', (result): CallOver => {
           const execution = result.kind === 'answered' ? result.value : undefined;

@@ -94,7 +94,8 @@ export type RecordedOutcome =
  * An event of a run, distinguished by `type`. Events are journaled before listeners receive them,
  * and arrive in order. The history starts with `run.started` and, once the run has finished, ends
  * with `run.completed`; a retry continues it. `skill.logged` and `model.streamed` are transient:
- * only current listeners receive them.
+ * only current listeners receive them, and a node that is more than 1,000 log lines behind skips
+ * the oldest. Those are still written to the node's log.
  * @example
  * await node.execute(request, (event) => {
  *   if (event.type === 'step.failed') console.error(event.step, event.error.code);
