@@ -16,6 +16,7 @@ import type { LogLine } from '../../telemetry/index.ts';
 import type { RunControl } from '../engine/run-control.ts';
 import type { RevokedAnswer } from '../engine/run-controller.ts';
 import type { NewRun } from '../engine/run-placement.ts';
+import { checkSent } from '../engine/signals.ts';
 import { isTransient, type RunEvent } from '../history/events.ts';
 import { type RunTotals, sumBuckets } from '../history/run-statistics.ts';
 import type { RunSummary } from '../history/run-summary.ts';
@@ -150,7 +151,9 @@ export class ClusterRuns implements RunControl {
   readonly durability: RunControl['durability'] = (id) => this.#steer('durability', id, []);
 
   /** Every signal gets a key, so that it can be sent again when the run's owner fails. */
-  readonly signal: RunControl['signal'] = (id, name, sent) => {
+  readonly signal: RunControl['signal'] = async (id, name, sent) => {
+    const missing = checkSent(sent);
+    if (missing) return missing;
     const generated = `auto-${Buffer.from(this.#parts.system.random.bytes(12)).toString('hex')}`;
     return this.#steer('signal', id, [
       name,

@@ -24,11 +24,23 @@ export interface Signal
   readonly value: Json;
 }
 
+type SentSignal = Parameters<RunControl['signal']>[2];
+
+/** Fails with ARGUMENT_INVALID if a caller has left out the last argument of `signal`. */
+export const checkSent = (sent: SentSignal | undefined | null): Failure | undefined =>
+  sent === undefined || sent === null
+    ? failure('ARGUMENT_INVALID', {
+        argument: 'sent',
+        found: String(sent),
+        expected: "an object such as { by: 'billing', value: 42 }",
+      })
+    : undefined;
+
 /** Builds a signal from a caller's arguments. Fails with ARGUMENT_INVALID. */
-export function signalOf(
-  name: string,
-  { by, value = null, idempotencyKey: key }: Parameters<RunControl['signal']>[2],
-): Result<Signal> {
+export function signalOf(name: string, sent: SentSignal): Result<Signal> {
+  const missing = checkSent(sent);
+  if (missing) return missing;
+  const { by, value = null, idempotencyKey: key } = sent;
   const storable = checkedCanonicalJson(value, 'value');
   if (!storable.ok) return storable;
   if (key === undefined) return success({ name, by, value });

@@ -170,6 +170,16 @@ describe('ordinary code', () => {
     expect(await refused(`return { s: Symbol() };`)).toBe('/s');
   });
 
+  it('refuses a signal without its last argument', async () => {
+    const { runId, outcome } = await start(`return ctx.signal('go');`);
+    for (const sent of [undefined, null])
+      expect(await node.runs.signal(runId, 'go', sent)).toMatchObject({
+        error: { code: 'ARGUMENT_INVALID', details: { argument: 'sent' } },
+      });
+    await signal(runId, 'go', 1);
+    expect((await outcome).value).toBe(1);
+  });
+
   it('fails with its own line number, and logs each line once', async () => {
     const { runId, outcome, events } = await start(
       `console.log('first', { a: 1 });\nawait ctx.signal('go');\nctx.log.warn('second');\nnull.x;`,
