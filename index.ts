@@ -60,4 +60,4 @@ export {
   type SupervisorReport,
   supervisor,
 } from './supervisor/index.ts';
-export { createLog, LogLineSchema } from './telemetry/index.ts';
+export { createLog, type LogFilter, LogLineSchema } from './telemetry/index.ts';

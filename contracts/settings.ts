@@ -294,7 +294,7 @@ const SETTINGS = {
     'node',
     '--slots <n>',
     wholeNumber(1, 64),
-    'number of skill actors per thread; default 4',
+    'maximum number of sandbox hosts in use per thread; default 4',
   ),
   warmHosts: setting(
     'node',

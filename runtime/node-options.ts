@@ -162,7 +162,7 @@ export interface NodeOptions {
   readonly warmHosts?: number;
   /** The operating system isolation around skills, and which skills run without a JIT compiler. */
   readonly sandbox?: SandboxSettings;
-  /** The number of concurrent skill calls on each thread. Default 4. */
+  /** The maximum number of sandbox hosts in use on each thread. Default 4. */
   readonly slotsPerThread?: number;
   /** The heap limit of each worker thread. */
   readonly threadHeapMiB?: number;

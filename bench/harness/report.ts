@@ -10,11 +10,11 @@ const FOLDER = 'docs/internals';
 
 /** What each suite measures, in the order of the page. */
 const SUITES: Readonly<Record<string, string>> = {
-  runs: 'Durable runs of three small steps, with journal, policy, audit log, effect log and tracing. Each step is sandboxed unless the metric says otherwise. No baseline has a sandbox.',
+  runs: 'Durable runs of three small steps, with journal, policy, audit log, effect log and tracing. Each step is sandboxed unless the metric says otherwise. The rows "reused context" call a copy of `hello` that sets `reuseContext`. No baseline has a sandbox.',
   actors:
     "Calls of a durable counter by HTTP, with 32 in flight and a durable write for each. Skein checks the API key and the policy, and writes the audit log. Restate's virtual objects run unsandboxed in a service process. In a cluster, a write must reach two of three servers. The figures for memory, traffic and failover have a fixed budget as their baseline. That of idle traffic is a tenth more than without actors.",
   sandbox:
-    'Calls of a small skill in a confined host process. The isolated-vm baseline runs in the calling process, without confinement or checks.',
+    'The latency of single calls of a small skill in a confined host process that has just started (`sandbox/first-call`). [Under load](performance.md#the-cost-of-a-run) a call costs less. The isolated-vm baseline runs in the calling process, without confinement or checks.',
   messaging:
     'Actors in one thread. `floor` is a bare mailbox and run queue without bounds, supervision, addresses or deadlines. Erlang runs with one scheduler.',
   threads:
@@ -26,7 +26,7 @@ const SUITES: Readonly<Record<string, string>> = {
   codec:
     'Serialisation. Skein is the codec between threads and includes the header and addresses of each message. JSON, msgpackr and v8.serialize encode only the value.',
   cluster:
-    'Start-up, idle memory, membership and failover on a real nats-server. The baseline is a fixed budget.',
+    'Start-up and idle memory with a real nats-server (`cluster/footprint`). The baseline is a fixed budget. The other files of the suite measure [failure detection](network.md) and [large numbers of runs](partitions.md).',
   journal:
     'Appends to the journal, against a bare loop of SQLite inserts with the same durability.',
   policy:
@@ -46,11 +46,11 @@ function introduction(lines: readonly Recorded[]): string {
 
 <!-- Generated from bench/recorded.json by \`npm run bench -- --report\`. Do not edit. -->
 
-Measured on ${machines}. Each suite names the commit at which it was measured.
+Measured on ${machines}. Each suite names the commit at which it was measured, and its command, which needs a checkout of the repository.
 
 Results are medians, by default of five rounds in which Skein and its baselines take turns. A range is the lowest and the
-highest sample, and a ratio is Skein's median divided by the baseline's. Higher is better for rates, and lower for times and
-sizes. Results vary by 10 to 40% between runs.
+highest sample, and a ratio is Skein's median divided by the baseline's. A result without a range was measured once.
+Higher is better for rates, and lower for times and sizes. Results vary by 10 to 40% between runs.
 
 | For | See |
 | --- | --- |

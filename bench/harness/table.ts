@@ -5,7 +5,8 @@ type Row = readonly string[];
 
 const figure = (value: number): string =>
   Number(value.toPrecision(3)).toLocaleString('en', { maximumSignificantDigits: 3 });
-const range = ({ min, max }: Line): string => `${figure(min)} to ${figure(max)}`;
+const range = ({ min, max }: Line): string =>
+  min === max ? '' : `${figure(min)} to ${figure(max)}`;
 const baselineFigure = ({ baselineMedian, baselineRange }: Line): string =>
   baselineRange
     ? `${figure(baselineMedian)} (${baselineRange.map(figure).join(' to ')})`

@@ -64,7 +64,7 @@ export type Query =
    * them by their duration instead, as `within` or `slower`.
    */
   | ({ readonly kind: 'ends'; readonly sinceMs: number; readonly withinMs?: number } & ClusterScope)
-  /** Returns log lines, oldest first. */
+  /** Returns the newest `limit` log lines, oldest first. `of: [runId]` selects those of a run. */
   | ({ readonly kind: 'logs' } & LogFilter & ClusterScope)
   /** Lists the skills that may be called under a resource profile and the node's limits. */
   | { readonly kind: 'skills'; readonly profile?: ResourceLimits }
