@@ -11,7 +11,7 @@ import { report } from '../../examples/agents/stand-in.mjs';
 import type { SkeinNode } from '../../runtime/index.ts';
 import { startNode } from '../../start.ts';
 import { pageOf, stream, written } from '../../tests/support/documents.ts';
-import { type Benchmark, contest } from '../harness/contest.ts';
+import { contest, type Session } from '../harness/contest.ts';
 import { median } from '../harness/statistics.ts';
 
 const WARM_UP = 10;
@@ -89,22 +89,19 @@ async function usageOf(name: string): Promise<Usage> {
   return { cpuMs: middle('cpuMs'), heapMiB: middle('heapMiB') };
 }
 
-const benchmark = (name: string, what: string, unit: string, figure: keyof Usage): Benchmark => ({
-  suite: 'agents',
-  metric: `${name}, ${what}`,
-  unit,
-  limitMs: 120_000,
-  contestants: {
-    Skein: async () => ({ value: (await usageOf(name))[figure], n: RUNS }),
-    [BASELINE]: async () => ({ value: (await usageOf(BASELINE))[figure], n: RUNS }),
-  },
-});
+function benchmark(name: string): Session {
+  const [cpu, heap] = [`${name}, CPU time`, `${name}, heap`];
+  const measure = (measured: string) => async () => {
+    const { cpuMs, heapMiB } = await usageOf(measured);
+    return { [cpu]: { value: cpuMs, n: RUNS }, [heap]: { value: heapMiB, n: RUNS } };
+  };
+  return {
+    suite: 'agents',
+    units: { [cpu]: 'ms', [heap]: 'MiB' },
+    limitMs: 120_000,
+    contestants: { Skein: measure(name), [BASELINE]: measure(BASELINE) },
+  };
+}
 
-await contest(
-  import.meta.filename,
-  Object.keys(CLASSES).flatMap((name) =>
-    name === BASELINE
-      ? []
-      : [benchmark(name, 'CPU time', 'ms', 'cpuMs'), benchmark(name, 'heap', 'MiB', 'heapMiB')],
-  ),
-);
+const names = Object.keys(CLASSES).filter((name) => name !== BASELINE);
+await contest(import.meta.filename, names.map(benchmark));

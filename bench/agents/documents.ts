@@ -8,8 +8,7 @@
 import parseFile from '../../skills/file_parse/index.ts';
 import { startNode } from '../../start.ts';
 import { docxOf, pageOf, paragraph, stream, written } from '../../tests/support/documents.ts';
-import { type Benchmark, contest } from '../harness/contest.ts';
-import type { Measured } from '../harness/statistics.ts';
+import { contest, type Session } from '../harness/contest.ts';
 
 const WARM_UP = 5;
 const DOCUMENTS = 30;
@@ -57,33 +56,21 @@ const bare = (name: string, data: string): Promise<Work> =>
     return (user + system) / 1_000;
   });
 
-const benchmark = (
-  name: string,
-  what: string,
-  unit: string,
-  figure: (work: Work) => number,
-): Benchmark => {
-  const data = (FILES[name] ?? Buffer.alloc(0)).toString('base64');
-  const measured = async (work: Promise<Work>): Promise<Measured> => ({
-    value: figure(await work),
-    n: DOCUMENTS,
-  });
+function benchmark([name, file]: readonly [string, Buffer]): Session {
+  const [read, cpu] = [`${name.slice(2)}, read`, `${name.slice(2)}, CPU time`];
+  const measure = (work: typeof bare) => async () => {
+    const { seconds, cpuMs } = await work(name, file.toString('base64'));
+    return {
+      [read]: { value: DOCUMENTS / seconds, n: DOCUMENTS },
+      [cpu]: { value: cpuMs / DOCUMENTS, n: DOCUMENTS },
+    };
+  };
   return {
     suite: 'agents',
-    metric: `${name.slice(2)}, ${what}`,
-    unit,
+    units: { [read]: 'documents/s', [cpu]: 'ms' },
     limitMs: 60_000,
-    contestants: {
-      Skein: () => measured(bySkein(name, data)),
-      'no sandbox': () => measured(bare(name, data)),
-    },
+    contestants: { Skein: measure(bySkein), 'no sandbox': measure(bare) },
   };
-};
+}
 
-await contest(
-  import.meta.filename,
-  Object.keys(FILES).flatMap((name) => [
-    benchmark(name, 'read', 'documents/s', ({ seconds }) => DOCUMENTS / seconds),
-    benchmark(name, 'CPU time', 'ms', ({ cpuMs }) => cpuMs / DOCUMENTS),
-  ]),
-);
+await contest(import.meta.filename, Object.entries(FILES).map(benchmark));

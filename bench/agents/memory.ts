@@ -7,8 +7,8 @@
 import { seededRandom } from '../../chaos/environment/index.ts';
 import { LIMITS } from '../../contracts/index.ts';
 import { MemoryIndex, packedVector } from '../../features/ai/memory/memory-index.ts';
-import { type Benchmark, contest } from '../harness/contest.ts';
-import { percentile } from '../harness/statistics.ts';
+import { contest } from '../harness/contest.ts';
+import { percentiles } from '../harness/percentiles.ts';
 
 const SEARCHES = 300;
 const WORDS = 5_000;
@@ -34,15 +34,13 @@ function timesOf(isByMeaning: boolean): readonly number[] {
   });
 }
 
-const benchmark = (what: string, share: number): Benchmark => ({
-  suite: 'agents',
-  metric: `search of 20,000 facts, ${what}`,
-  unit: 'ms',
-  limitMs: 60_000,
-  contestants: {
-    Skein: async () => percentile(timesOf(true), share),
-    'full-text search only': async () => percentile(timesOf(false), share),
-  },
-});
-
-await contest(import.meta.filename, [benchmark('p50', 0.5), benchmark('p95', 0.95)]);
+await contest(import.meta.filename, [
+  percentiles({
+    suite: 'agents',
+    metric: 'search of 20,000 facts',
+    unit: 'ms',
+    ranks: [50, 95],
+    limitMs: 60_000,
+    contestants: { Skein: () => timesOf(true), 'full-text search only': () => timesOf(false) },
+  }),
+]);

@@ -7,8 +7,8 @@
  */
 import { realClock } from '../../host/index.ts';
 import { checkPolicies, PolicyEngine, type PolicyRequest } from '../../sandbox/index.ts';
-import { type Benchmark, contest } from '../harness/contest.ts';
-import { type Measured, percentile } from '../harness/statistics.ts';
+import { contest, type Session } from '../harness/contest.ts';
+import { percentiles } from '../harness/percentiles.ts';
 
 const SKILLS = 50;
 const REQUESTS = 1_000;
@@ -40,7 +40,7 @@ const request = (at: number): PolicyRequest => ({
 });
 const requests = Array.from({ length: REQUESTS }, (_, at) => request(at));
 
-function timed(decide: (request: PolicyRequest) => boolean, share: number): Measured {
+function timed(decide: (request: PolicyRequest) => boolean): readonly number[] {
   const times: number[] = [];
   let permitted = 0;
   for (const each of requests) decide(each);
@@ -53,17 +53,17 @@ function timed(decide: (request: PolicyRequest) => boolean, share: number): Meas
     }
   if (permitted !== (REQUESTS * ROUNDS * 3) / 4)
     throw new Error(`unexpected number of permitted requests: ${permitted}`);
-  return percentile(times, share);
+  return times;
 }
 
-async function cedar(decisionsMax: number | undefined, share: number): Promise<Measured> {
+function cedar(decisionsMax: number | undefined): readonly number[] {
   const { source, problems } = checkPolicies(TEXT, 'bench.cedar');
   if (!source) throw new Error(JSON.stringify(problems));
   const engine = new PolicyEngine(decisionsMax === undefined ? {} : { decisionsMax });
-  return timed((each) => engine.decide(source, each).allowed, share);
+  return timed((each) => engine.decide(source, each).allowed);
 }
 
-async function table(share: number): Promise<Measured> {
+function table(): readonly number[] {
   const rules = new Map(
     Array.from({ length: SKILLS }, (_, at) => [
       nameOf(at),
@@ -77,19 +77,16 @@ async function table(share: number): Promise<Measured> {
       rule.methods.has(String(attributes.method)) &&
       !String(attributes.path).startsWith(rule.not)
     );
-  }, share);
+  });
 }
 
-const benchmark = (kind: string, share: number, decisionsMax?: number): Benchmark => ({
-  suite: 'policy',
-  metric: `decision, ${kind}, ${share === 0.5 ? 'p50' : 'p99'}`,
-  unit: 'us',
-  contestants: { Skein: () => cedar(decisionsMax, share), table: () => table(share) },
-});
+const benchmark = (kind: string, decisionsMax?: number): Session =>
+  percentiles({
+    suite: 'policy',
+    metric: `decision, ${kind}`,
+    unit: 'us',
+    ranks: [50, 99],
+    contestants: { Skein: () => cedar(decisionsMax), table },
+  });
 
-await contest(import.meta.filename, [
-  benchmark('uncached', 0.5, 0),
-  benchmark('uncached', 0.99, 0),
-  benchmark('cached', 0.5),
-  benchmark('cached', 0.99),
-]);
+await contest(import.meta.filename, [benchmark('uncached', 0), benchmark('cached')]);

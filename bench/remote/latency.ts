@@ -4,8 +4,9 @@
  *
  *     node bench/remote/latency.ts
  */
-import { type Benchmark, contest } from '../harness/contest.ts';
-import { type Measured, percentile } from '../harness/statistics.ts';
+import { contest } from '../harness/contest.ts';
+import { percentiles } from '../harness/percentiles.ts';
+import type { Measured } from '../harness/statistics.ts';
 import { latenciesUs } from '../threads/parts/load.ts';
 import { erlangPair } from './parts/erlang-pair.ts';
 import { startMoleculerPair } from './parts/moleculer-pair.ts';
@@ -29,38 +30,31 @@ async function byAsk(
   return latenciesUs(ASKS, ask);
 }
 
-type Percentile = 'p50' | 'p99';
-const SHARES: Readonly<Record<Percentile, number>> = { p50: 0.5, p99: 0.99 };
-
-async function erlang(which: Percentile): Promise<Measured> {
-  const found = erlangPair<Readonly<Record<Percentile | 'n', number>>>('alone', ASKS);
-  return { value: found[which], n: found.n };
+function erlang(): (rank: number) => Measured {
+  const found = erlangPair<Readonly<Record<string, number> & { n: number }>>('alone', ASKS);
+  return (rank) => ({ value: found[`p${rank}`] ?? Number.NaN, n: found.n });
 }
 
-const benchmarks = (which: Percentile): readonly Benchmark[] => {
-  const at = async (times: Promise<number[]>) => percentile(await times, SHARES[which]);
-  const common = { suite: 'remote', unit: 'us' };
-  return [
-    {
-      ...common,
-      metric: `ask latency, ${which}`,
-      contestants: {
-        Skein: () => at(skein('Skein')),
-        'raw NATS': () => at(byAsk(startRawPair)),
-        Moleculer: () => at(byAsk(startMoleculerPair)),
-        Erlang: () => erlang(which),
-      },
-    },
-    {
-      ...common,
-      metric: `ask latency, direct, ${which}`,
-      contestants: {
-        Skein: () => at(skein('Skein direct')),
-        'Skein through NATS': () => at(skein('Skein')),
-        Erlang: () => erlang(which),
-      },
-    },
-  ];
-};
+const common = { suite: 'remote', unit: 'us', ranks: [50, 99] };
 
-await contest(import.meta.filename, [...benchmarks('p50'), ...benchmarks('p99')]);
+await contest(import.meta.filename, [
+  percentiles({
+    ...common,
+    metric: 'ask latency',
+    contestants: {
+      Skein: () => skein('Skein'),
+      'raw NATS': () => byAsk(startRawPair),
+      Moleculer: () => byAsk(startMoleculerPair),
+      Erlang: erlang,
+    },
+  }),
+  percentiles({
+    ...common,
+    metric: 'ask latency, direct',
+    contestants: {
+      Skein: () => skein('Skein direct'),
+      'Skein through NATS': () => skein('Skein'),
+      Erlang: erlang,
+    },
+  }),
+]);

@@ -10,9 +10,9 @@ import { once } from 'node:events';
 import { success } from '../../contracts/index.ts';
 import { DEFAULT_RESOURCES } from '../../contracts/schemas.ts';
 import { grantsPolicy } from '../../sandbox/index.ts';
-import { type Benchmark, contest } from '../harness/contest.ts';
+import { contest } from '../harness/contest.ts';
 import { took } from '../harness/measure.ts';
-import { percentile } from '../harness/statistics.ts';
+import { percentiles } from '../harness/percentiles.ts';
 import { requestOf, run, sandboxOf } from './parts/skein.ts';
 import { bareWorker } from './parts/worker.ts';
 
@@ -75,20 +75,13 @@ const CONTESTANTS: Readonly<Record<string, () => Promise<number[]>>> = {
     }),
 };
 
-const benchmark = (metric: string, share: number): Benchmark => ({
-  suite: 'sandbox',
-  metric,
-  unit: 'ms',
-  limitMs: LIMIT_MS,
-  contestants: Object.fromEntries(
-    Object.entries(CONTESTANTS).map(([name, times]) => [
-      name,
-      async () => percentile(await times(), share),
-    ]),
-  ),
-});
-
 await contest(import.meta.filename, [
-  benchmark('SIGKILL to outcome, p50', 0.5),
-  benchmark('SIGKILL to outcome, p99', 0.99),
+  percentiles({
+    suite: 'sandbox',
+    metric: 'SIGKILL to outcome',
+    unit: 'ms',
+    ranks: [50, 99],
+    limitMs: LIMIT_MS,
+    contestants: CONTESTANTS,
+  }),
 ]);

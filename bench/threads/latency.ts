@@ -4,8 +4,8 @@
  *
  *     node bench/threads/latency.ts
  */
-import { type Benchmark, contest } from '../harness/contest.ts';
-import { percentile } from '../harness/statistics.ts';
+import { contest } from '../harness/contest.ts';
+import { percentiles } from '../harness/percentiles.ts';
 import { startNode } from './parts/node.ts';
 import { startWorkers } from './parts/post-message.ts';
 
@@ -26,17 +26,12 @@ async function rawLatencies(): Promise<number[]> {
   return (await work({ kind: 'alone', n: ASKS })) as number[];
 }
 
-const benchmark = (metric: string, share: number): Benchmark => ({
-  suite: 'threads',
-  metric,
-  unit: 'us',
-  contestants: {
-    Skein: async () => percentile(await skeinLatencies(), share),
-    postMessage: async () => percentile(await rawLatencies(), share),
-  },
-});
-
 await contest(import.meta.filename, [
-  benchmark('ask latency, p50', 0.5),
-  benchmark('ask latency, p99', 0.99),
+  percentiles({
+    suite: 'threads',
+    metric: 'ask latency',
+    unit: 'us',
+    ranks: [50, 99],
+    contestants: { Skein: skeinLatencies, postMessage: rawLatencies },
+  }),
 ]);

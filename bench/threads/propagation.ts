@@ -5,8 +5,8 @@
  *
  *     node bench/threads/propagation.ts
  */
-import { type Benchmark, contest } from '../harness/contest.ts';
-import { type Measured, percentile } from '../harness/statistics.ts';
+import { contest } from '../harness/contest.ts';
+import { percentiles } from '../harness/percentiles.ts';
 import { RUNTIMES } from '../runtimes/index.ts';
 import type { Runtime } from '../runtimes/runtime.ts';
 import { nowUs, pace } from './parts/load.ts';
@@ -49,36 +49,26 @@ async function dispatchTimes(start: () => Promise<Runtime>): Promise<number[]> {
   return times(MESSAGES);
 }
 
-const shares = { p50: 0.5, p99: 0.99, 'p99.9': 0.999 } as const;
-
-const benchmark = (which: keyof typeof shares): Benchmark => {
-  const at = async (times: Promise<number[]>): Promise<Measured> =>
-    percentile(await times, shares[which]);
-  return {
-    suite: 'threads',
-    metric: `one-way latency, ${which}`,
-    unit: 'us',
-    contestants: {
-      Skein: () => at(skeinTimes('t2')),
-      postMessage: () => at(rawTimes()),
-      'Skein in one thread (dispatch)': () => at(skeinTimes('t1')),
-    },
-  };
-};
-
-const dispatch: Benchmark = {
-  suite: 'threads',
-  metric: 'dispatch, p99',
-  unit: 'us',
-  contestants: {
-    Skein: async () => percentile(await dispatchTimes(RUNTIMES.Skein), shares.p99),
-    floor: async () => percentile(await dispatchTimes(RUNTIMES.floor), shares.p99),
-  },
-};
+const common = { suite: 'threads', unit: 'us' };
 
 await contest(import.meta.filename, [
-  benchmark('p50'),
-  benchmark('p99'),
-  benchmark('p99.9'),
-  dispatch,
+  percentiles({
+    ...common,
+    metric: 'one-way latency',
+    ranks: [50, 99, 99.9],
+    contestants: {
+      Skein: () => skeinTimes('t2'),
+      postMessage: rawTimes,
+      'Skein in one thread (dispatch)': () => skeinTimes('t1'),
+    },
+  }),
+  percentiles({
+    ...common,
+    metric: 'dispatch',
+    ranks: [99],
+    contestants: {
+      Skein: () => dispatchTimes(RUNTIMES.Skein),
+      floor: () => dispatchTimes(RUNTIMES.floor),
+    },
+  }),
 ]);
