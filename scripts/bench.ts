@@ -177,6 +177,7 @@ if (options.record || options.report) {
     commit: currentCommit(),
     loadBefore,
     machine: currentMachine(),
+    ...(options.rounds !== undefined && { rounds: Number(options.rounds) }),
   });
   if (options.record) writeRecorded(recordedFile, lines);
   if (options.report) writeReport(root, lines);

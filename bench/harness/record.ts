@@ -26,6 +26,8 @@ export interface Conditions {
   readonly loadBefore: number;
   /** The hardware, operating system and Node version. */
   readonly machine: string;
+  /** The value of `--rounds`, if it was given. */
+  readonly rounds?: number;
 }
 
 export interface Recorded extends Line, Conditions {}

@@ -33,7 +33,7 @@ const SUITES: Readonly<Record<string, string>> = {
     'Decisions of 100 Cedar policies on 1,000 distinct requests. `table` is a lookup specialised for these rules, which gives no explanations.',
   api: 'Reading a finished run over HTTP, and streaming the events of a run of 1,000 calls. Skein checks the API key, tenant and quota, and queries the node in another process. `node:http` returns the same bytes from memory.',
   agents:
-    'The resources of a run by class of work (against a run of `hello`), `file_parse` by format, the search of a full agent memory, and model calls to a server that responds immediately.',
+    'The resources of a run by class of work (against a run of `hello`), `file_parse` by format, the search of a full agent memory, and model calls to a server that responds immediately. The heap includes the garbage that earlier calls left in the isolate.',
   accounts:
     'The latency that spot checks, payment and receipts add to a run of one small step on another node, and the throughput of the ledger.',
 };
@@ -49,8 +49,9 @@ function introduction(lines: readonly Recorded[]): string {
 Measured on ${machines}. Each suite names the commit at which it was measured, and its command, which needs a checkout of the repository.
 
 Results are medians, by default of five rounds in which Skein and its baselines take turns. A range is the lowest and the
-highest sample, and a ratio is Skein's median divided by the baseline's. A result without a range was measured once.
-Higher is better for rates, and lower for times and sizes. Results vary by 10 to 40% between runs.
+highest sample, and a ratio is Skein's median divided by the baseline's. A result without a range was measured once or did not vary.
+Higher is better for rates, and lower for times and sizes. Ratios vary by 10 to 40% between runs. Absolute results on a shared
+virtual machine vary by a factor of two or more, so compare only within a row.
 
 | For | See |
 | --- | --- |
@@ -63,7 +64,9 @@ Higher is better for rates, and lower for times and sizes. Results vary by 10 to
 function section(suite: string, description: string, lines: readonly Recorded[]): string {
   const commits = distinct(lines.map(({ commit }) => commit)).join(', ');
   const load = Math.max(...lines.map(({ loadBefore }) => loadBefore)).toFixed(1);
-  const flags = lines.every(({ isPacked }) => isPacked) ? ' --packed' : '';
+  const rounds = lines.find((line) => line.rounds !== undefined)?.rounds;
+  const packed = lines.every(({ isPacked }) => isPacked) ? ' --packed' : '';
+  const flags = `${packed}${rounds ? ` --rounds=${rounds}` : ''}`;
   return [
     `## ${suite}`,
     description,
