@@ -14,7 +14,7 @@ const SUITES: Readonly<Record<string, string>> = {
   actors:
     "Calls of a durable counter by HTTP, with 32 in flight and a durable write for each. Skein checks the API key and the policy, and writes the audit log. Restate's virtual objects run unsandboxed in a service process. In a cluster, a write must reach two of three servers. The figures for memory, traffic and failover have a fixed budget as their baseline. That of idle traffic is a tenth more than without actors.",
   sandbox:
-    'The latency of single calls of a small skill in a confined host process that has just started (`sandbox/first-call`). [Under load](performance.md#the-cost-of-a-run) a call costs less. The isolated-vm baseline runs in the calling process, without confinement or checks.',
+    'The latency of single calls of a small skill in a confined host process that has just started (`bench/sandbox/first-call.ts`). [Under load](performance.md#the-cost-of-a-run) a call costs less. The isolated-vm baseline runs in the calling process, without confinement or checks.',
   messaging:
     'Actors in one thread. `floor` is a bare mailbox and run queue without bounds, supervision, addresses or deadlines. Erlang runs with one scheduler.',
   threads:
@@ -26,7 +26,7 @@ const SUITES: Readonly<Record<string, string>> = {
   codec:
     'Serialisation. Skein is the codec between threads and includes the header and addresses of each message. JSON, msgpackr and v8.serialize encode only the value.',
   cluster:
-    'Start-up and idle memory with a real nats-server (`cluster/footprint`). The baseline is a fixed budget. The other files of the suite measure [failure detection](network.md) and [large numbers of runs](partitions.md).',
+    'Start-up and idle memory with a real nats-server (`bench/cluster/footprint.ts`). The baseline is a fixed budget. The other files of the suite measure [failure detection](network.md) and [large numbers of runs](partitions.md).',
   journal:
     'Appends to the journal, against a bare loop of SQLite inserts with the same durability.',
   policy:
