@@ -98,6 +98,23 @@ export type ActorCalls<Actor> = Actor extends { readonly methods: infer Methods 
     }
   : never;
 
+/** What the caller of a callback URL has sent. */
+export interface CallbackAnswer<Body = Untyped> {
+  /** Parsed JSON, the fields of a form, text or bytes, as its content type says. Null if it was empty. */
+  readonly body: Body;
+  /** The parameters that were added to the URL. One that occurs more than once has a list. */
+  readonly query: Readonly<Record<string, string | readonly string[] | undefined>>;
+}
+
+/** A single-use URL that completes one wait of a run. */
+export interface Callback<Body = Untyped> {
+  /** POST or PUT completes it, without an API key. GET shows a page with a button that does. */
+  readonly url: string;
+  readonly expiresAt: Date;
+  /** Resolves to the answer, even if that arrived earlier, or to `undefined` once the URL has expired. */
+  readonly wait: () => Promise<CallbackAnswer<Body> | undefined>;
+}
+
 /**
  * The first argument of a workflow. `Calls` maps names to tools or skill functions, and types `call`.
  * The capabilities that it shares with a skill's `ctx` need the same grants, and are durable here.
@@ -154,6 +171,18 @@ export interface WorkflowContext<Calls = UntypedCalls>
       options: { readonly timeout: Duration },
     ): Promise<Value | undefined>;
   };
+  /**
+   * Creates a callback URL for a webhook or for a link in a mail. It expires after `timeout`, by default
+   * 7 days, or when the run ends. `title` heads the page that a browser shows.
+   * @example
+   * const review = await ctx.callback({ timeout: '3d', title: 'Approve the refund?' });
+   * await ctx.call('mail', { approve: `${review.url}?verdict=yes` });
+   * const isApproved = (await review.wait())?.query.verdict === 'yes';
+   */
+  readonly callback: <Body = Untyped>(options?: {
+    readonly timeout?: Duration;
+    readonly title?: string;
+  }) => Promise<Callback<Body>>;
   /** Registers a function that reads the workflow's variables. It cannot change the run. */
   readonly query: (name: string, handler: (input: Untyped) => unknown) => void;
   /** Whether the run has been asked to cancel. */

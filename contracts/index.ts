@@ -128,6 +128,7 @@ export {
   type Usage,
   whyFailed,
 } from './outcome.ts';
+export { parseForm, refuseUndecodable } from './parse-form.ts';
 export { jsonArgumentError, parseJson } from './parse-json.ts';
 export { estimateBytes, type PlainCopy, plainCopy } from './plain-copy.ts';
 export type { Budget, Plan, Retry, Step, StepPlace, Verify } from './plan.ts';
@@ -224,6 +225,7 @@ export type {
   Activation,
   ActivationBatch,
   ActivationReport,
+  CallbackTicket,
   CommandKind,
   FlowGate,
   WorkflowEnding,

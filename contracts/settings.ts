@@ -115,6 +115,15 @@ const textLike = (pattern: string, takes: string): Kind<string> => ({
 });
 const anyText = textLike('^.{1,4096}$', 'a string');
 
+const httpUrl = textLike(
+  '^https?://[^\\s?#@"]{1,300}$',
+  'an http or https URL without credentials or a query, such as https://skein.example.com',
+);
+const httpAddress: Kind<string> = {
+  ...httpUrl,
+  read: (text) => (URL.canParse(text) ? httpUrl.read(text) : undefined),
+};
+
 const file: Kind<string> = {
   ...anyText,
   takes: 'a file path',
@@ -319,6 +328,12 @@ const SETTINGS = {
     '--metrics-port <port>',
     wholeNumber(0, 65_535),
     'serve Prometheus /metrics, /livez, /readyz and /version on this port; 0 picks a free port; the nodes of a group use consecutive ports',
+  ),
+  publicUrl: setting(
+    'node',
+    '--public-url <url>',
+    httpAddress,
+    "address at which callers reach the HTTP API, for workflows' callback URLs; default: that of --http-port, unless it is behind a proxy or on all interfaces",
   ),
   alertsTo: setting(
     'node',

@@ -9,6 +9,12 @@ export interface Thrown extends ThrownDetails {
   thrown?: unknown;
 }
 
+const CLOSED_CALLBACKS = {
+  used: 'this callback has already been answered',
+  expired: 'this callback has expired',
+  ended: 'this callback no longer takes an answer, because its run has ended',
+} as const;
+
 export const WORKFLOW_ERRORS = {
   WORKFLOW_THREW: runError<Thrown & { workflow: string; at?: string; stack?: string }>(
     (d) => `workflow ${d.workflow} threw ${thrownText(d)}`,
@@ -32,6 +38,24 @@ export const WORKFLOW_ERRORS = {
     (d) =>
       `${d.runId} has no query named ${d.query}; it has ${d.known.length === 0 ? 'none' : d.known.join(', ')}`,
     'A workflow registers a query with `ctx.query(name, handler)`. Register it before the first `await`.',
+  ),
+  CALLBACK_NOT_FOUND: missing<Record<never, never>>(
+    () => 'no callback has this URL',
+    'Use the URL exactly as `ctx.callback` returned it. A callback is also unknown once retention has deleted its run.',
+  ),
+  CALLBACK_CLOSED: row(
+    'run',
+    410,
+    1,
+    'final',
+  )<{ state: keyof typeof CLOSED_CALLBACKS }>(
+    (d) => CLOSED_CALLBACKS[d.state],
+    'A callback takes one answer, before its timeout and while its run is unfinished. Only a repeat of the recorded answer succeeds again.',
+  ),
+  PUBLIC_URL_MISSING: runError<Record<never, never>>(
+    () =>
+      'the workflow needs a callback URL, but this node has no HTTP address; start it with --http-port or --public-url',
+    'The run is paused, and nothing is lost. Start every node with `--public-url URL`, the address at which callers reach the HTTP API, and then run `skein runs resume ID`. In a program, set `publicUrl` or `http` in `startNode`.',
   ),
   VALUE_UNSUPPORTED: runError<{ of: string; pointer: string; found: string }>(
     (d) => `${d.of} has ${d.found} at ${d.pointer || '/'}, which is not supported there`,

@@ -21,7 +21,16 @@ export type WorkflowInput =
   | { readonly kind: 'cancel'; readonly message: string };
 
 /** `sibling` starts another workflow of the same package, `host` makes a host call, and `gate` asks for admission. */
-export type CommandKind = 'call' | 'sibling' | 'actor' | 'host' | 'sleep' | 'gate';
+export type CommandKind = 'call' | 'sibling' | 'actor' | 'host' | 'sleep' | 'gate' | 'callback';
+
+/** The result of a `callback` command, whose input is `expiresAtMs` and `title`. */
+export interface CallbackTicket {
+  readonly url: string;
+  /** The name of the signal that delivers the answer. */
+  readonly signal: string;
+  readonly expiresAtMs: number;
+  readonly title?: string;
+}
 
 /** The input of a `gate` command. If its result is false, the signal `skein/KIND` admits the run later. */
 export interface FlowGate {

@@ -3,7 +3,7 @@
  * closes them when it stops.
  */
 import { failure, type Result } from '../contracts/index.ts';
-import type { NodeOptions } from './node-options.ts';
+import type { HttpSettings, NodeOptions } from './node-options.ts';
 import type { SkeinNode } from './skein-node.ts';
 
 /** The open endpoints of a node. */
@@ -16,6 +16,28 @@ export interface NodeEndpoints {
 export type OpenEndpoints = (node: SkeinNode) => Promise<Result<NodeEndpoints | undefined>>;
 
 const PORT_MAX = 65_535;
+
+/** Returns the URL of an HTTP API that callers reach at the very address on which it listens. */
+export function directUrl({
+  host = '127.0.0.1',
+  port,
+  tls,
+  behindProxy,
+}: Pick<HttpSettings, 'host' | 'port' | 'behindProxy'> & {
+  readonly tls?: unknown;
+}): string | undefined {
+  if (behindProxy || port === 0 || host === '0.0.0.0' || host === '::') return undefined;
+  return `${tls ? 'https' : 'http'}://${host.includes(':') ? `[${host}]` : host}:${port}`;
+}
+
+/** Returns the base of callback URLs. A port that was picked freely is known once `endpoints` are open. */
+export function publicUrlOf(
+  { publicUrl, http }: NodeOptions,
+  endpoints: NodeEndpoints | undefined,
+): string | undefined {
+  const port = http?.port || Number(URL.parse(endpoints?.httpUrl ?? '')?.port ?? 0);
+  return publicUrl ?? (http && directUrl({ ...http, port }));
+}
 
 /** Returns ARGUMENT_INVALID if `control` or `http` is malformed or cannot be served. */
 export function invalidEndpoints({

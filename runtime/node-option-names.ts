@@ -79,6 +79,7 @@ export const START_NODE_OPTIONS = knownOptions<NodeOptions>({
   // `startNode` checks the terms against their schema, which names unknown fields itself.
   terms: true,
   alertsTo: true,
+  publicUrl: true,
   exportAudit: true,
   virtual: knownOptions<Nested<'virtual'>>({
     claimRetryMs: true,

@@ -236,6 +236,12 @@ export interface NodeOptions {
   readonly control?: boolean;
   /** Serves the HTTP API and the console from this process. It needs a data directory. */
   readonly http?: HttpSettings;
+  /**
+   * The address at which callers reach the HTTP API, such as `https://skein.example.com`. The callback
+   * URLs of workflows start with it. Default: the address of `http`, unless that is behind a proxy or
+   * on all interfaces.
+   */
+  readonly publicUrl?: string | undefined;
   /** Makes the node a member of a cluster. Default: it runs alone. */
   readonly cluster?: ClusterMembership;
   /**

@@ -40,7 +40,7 @@ import { NodeConfig } from './configuration/node-config.ts';
 import { RegistryItems } from './configuration/registry-items.ts';
 import type { FeatureContext } from './features/feature.ts';
 import { FeatureHost } from './features/feature-host.ts';
-import type { NodeEndpoints } from './node-endpoints.ts';
+import { type NodeEndpoints, publicUrlOf } from './node-endpoints.ts';
 import { deduplicateSpans, startTraces, type Trace } from './observability/node-traces.ts';
 import { countRuns } from './observability/run-metrics.ts';
 import { ruleSourcesOf } from './policy/access-rules.ts';
@@ -175,7 +175,11 @@ export class NodeParts {
       find: (run) => node.query({ kind: 'runs', of: [run], limit: 1 }),
       index: this.index,
     });
-    this.workflows = { ...openWorkflows(base, this.services, () => this.actors), flow: this.flow };
+    this.workflows = {
+      ...openWorkflows(base, this.services, () => this.actors),
+      flow: this.flow,
+      publicUrl: () => publicUrlOf(base.options, this.endpoints),
+    };
     this.runs = this.#openRuns();
     this.#localControl = this.#openControl();
     const whole = this.partitioned?.attach({

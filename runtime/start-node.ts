@@ -51,11 +51,12 @@ function invalidOption(options: NodeOptions): Result<never> | undefined {
     if (found !== undefined && read(String(found)) === undefined)
       return failure('ARGUMENT_INVALID', { argument: name, found: String(found), expected: takes });
   }
-  const { takes, read } = settingOf('store').kind;
-  if (options.store !== undefined && read(String(options.store)) === undefined) {
+  for (const name of ['store', 'publicUrl'] as const) {
+    const { takes, read } = settingOf(name).kind;
     // The value is not quoted, because it may contain a password.
     const found = 'an invalid address';
-    return failure('ARGUMENT_INVALID', { argument: 'store', found, expected: takes });
+    if (options[name] !== undefined && read(String(options[name])) === undefined)
+      return failure('ARGUMENT_INVALID', { argument: name, found, expected: takes });
   }
   const { trustedKeys, join, memberKeysFile } = options.cluster ?? {};
   if (trustedKeys && (join ?? memberKeysFile) !== undefined)

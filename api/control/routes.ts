@@ -306,6 +306,10 @@ export const ROUTES: readonly Route[] = [
       runs.signal(name, signal, sent as { by: string }),
     group: owningNode,
   }),
+  post('/v1/runs/:id/callback', closed({ token: text(200) }), {
+    node: ({ runs }, { name, body }) => runs.findCallback(name, body.token),
+    group: owningNode,
+  }),
   post('/v1/runs/:id/query', WorkflowQuery, {
     node: ({ runs }, { name, body }) => runs.query(name, body.name, body.input as Json),
     group: owningNode,

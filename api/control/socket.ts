@@ -152,10 +152,11 @@ const tooLarge = (mostBytes: number): Failure =>
     expected: 'a smaller body; read large files in chunks with `forEach` and `chunkBytes`',
   });
 
-async function readBody(
+/** Fails with ARGUMENT_INVALID if the body is too large, or as `take` does. */
+export async function readBytes(
   request: IncomingMessage,
   { mostBytes, take }: BodyLimit,
-): Promise<Result<unknown>> {
+): Promise<Result<Buffer>> {
   const chunks: Buffer[] = [];
   // A declared length over the limit is rejected at once. Only bytes that have arrived are counted
   // by `take`.
@@ -168,9 +169,15 @@ async function readBody(
     if (refused) return refused;
     chunks.push(chunk as Buffer);
   }
+  return success(Buffer.concat(chunks));
+}
+
+async function readBody(request: IncomingMessage, limit: BodyLimit): Promise<Result<unknown>> {
+  const bytes = await readBytes(request, limit);
+  if (!bytes.ok) return bytes;
   // An empty body is treated as `{}`.
-  if (receivedBytes === 0) return success({});
-  const decoded = decodeText(Buffer.concat(chunks));
+  if (bytes.value.length === 0) return success({});
+  const decoded = decodeText(bytes.value);
   if (!decoded.ok) {
     const found = `text that cannot be decoded (${decoded.reason})`;
     return failure('ARGUMENT_INVALID', { argument: 'body', found, expected: 'JSON in UTF-8' });

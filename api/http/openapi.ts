@@ -24,6 +24,29 @@ const HEALTH = {
     },
   },
 };
+const PROBLEM_RESPONSE = {
+  description: 'A problem document (RFC 9457).',
+  content: { 'application/problem+json': { schema: { $ref: '#/components/schemas/Problem' } } },
+};
+const TOKEN = [{ name: 'token', in: 'path', required: true, schema: { type: 'string' } }];
+const CALLBACK = {
+  get: {
+    operationId: 'showCallback',
+    summary: "Shows a page on which a person confirms a workflow's callback. Changes nothing.",
+    security: [],
+    parameters: TOKEN,
+    responses: { default: { description: 'An HTML page.' } },
+  },
+  post: {
+    operationId: 'completeCallback',
+    summary:
+      "Completes a workflow's callback with the request's body and query. PUT does the same.",
+    security: [],
+    parameters: TOKEN,
+    requestBody: { required: false, content: { '*/*': { schema: {} } } },
+    responses: { 200: { description: 'The answer is recorded.' }, default: PROBLEM_RESPONSE },
+  },
+};
 const EVENTS = { 'text/event-stream': { schema: { type: 'string' } } };
 
 const json = (schema: unknown) => ({
@@ -41,7 +64,11 @@ export function openApi(version: string, all: readonly Operation[]): object {
     info: { title: 'Skein', version, license: { name: 'Apache-2.0', identifier: 'Apache-2.0' } },
     servers: [{ url: '/' }],
     security: [{ key: [] }],
-    paths: { ...Object.fromEntries(paths), '/v1/health': { get: HEALTH } },
+    paths: {
+      ...Object.fromEntries(paths),
+      '/v1/callbacks/{token}': CALLBACK,
+      '/v1/health': { get: HEALTH },
+    },
     components: {
       securitySchemes: {
         key: { type: 'http', scheme: 'bearer' },
@@ -86,7 +113,6 @@ function describe({
       ? [{ name: 'Last-Event-ID', in: 'header', schema: { type: 'integer', minimum: 0 } }]
       : []),
   ];
-  const problem = { $ref: '#/components/schemas/Problem' };
   return {
     operationId: id,
     summary,
@@ -101,10 +127,7 @@ function describe({
       },
       // An actor's events never end.
       ...(answer || takesToken ? {} : { 204: { description: 'There are no more events.' } }),
-      default: {
-        description: 'A problem document (RFC 9457).',
-        content: { 'application/problem+json': { schema: problem } },
-      },
+      default: PROBLEM_RESPONSE,
     },
   };
 }

@@ -34,6 +34,7 @@ import {
   identify,
   permit,
 } from './auth.ts';
+import { CallbackRoutes, isCallbackRequest } from './callbacks.ts';
 import { CLIENT_MODULE_PATH, sendClientModule } from './client-module.ts';
 import { allowAnyOrigin, sendPreflight } from './cors.ts';
 import { EventStreams } from './event-stream.ts';
@@ -96,6 +97,7 @@ export function createRouter(options: RouterOptions): Router {
   const tokens = new ActorTokens(node, ports.clock);
   const tokenOperations = operations.filter(({ takesToken }) => takesToken);
   const limits = new RequestLimits();
+  const callbacks = new CallbackRoutes(node, limits);
   // Each tenant runs one costly operation at a time.
   const costly = new KeyedMutex();
   // The default decodes the path, which would give every route several spellings.
@@ -276,6 +278,11 @@ export function createRouter(options: RouterOptions): Router {
     try {
       const url = URL.parse(request.url ?? '/', 'http://skein');
       if (url) request.url = `${url.pathname}${url.search}`;
+      // A callback relies on no ambient credential, so any host name and origin may reach it.
+      if (isCallbackRequest(request))
+        return void callbacks
+          .serve(request, response)
+          .catch((thrown) => reject(response, errorOf(thrown)));
       const { headers } = request;
       const isPreflight = request.method === 'OPTIONS';
       const method = isPreflight ? headers['access-control-request-method'] : request.method;

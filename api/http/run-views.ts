@@ -97,7 +97,8 @@ export const RunSchema = object({
       elapsedMs: orNull(Type.Number()),
       via: Type.Optional(
         Type.String({
-          description: 'In a workflow: `skill`, `tool`, `actor`, `host`, `workflow` or `timer`.',
+          description:
+            'In a workflow: `skill`, `tool`, `actor`, `host`, `workflow`, `timer`, `callback` or `gate`.',
         }),
       ),
       code: Type.Optional(

@@ -1,5 +1,4 @@
 /** Reads the query, headers and body of a request, and validates them against an operation's schemas. */
-import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage } from 'node:http';
 import Type from 'typebox';
 import {
@@ -8,6 +7,7 @@ import {
   type Failure,
   failure,
   type Result,
+  refuseUndecodable,
   success,
 } from '../../contracts/index.ts';
 import { type BodyLimit, readChecked } from '../control/socket.ts';
@@ -36,7 +36,7 @@ export function validatorFor(
     const invalidKey = checkIdempotencyKey(idempotencyKey, 'Idempotency-Key');
     if (invalidKey) return invalidKey;
     const search = /\?.*/.exec(request.url ?? '')?.[0] ?? '';
-    const undecodable = refuseUndecodable(search);
+    const undecodable = refuseUndecodable(search.slice(1), 'query');
     if (undecodable) return undecodable;
     const parameters = new URLSearchParams(search);
     const typeOf = (name: string): unknown => Object(properties[name]).type;
@@ -59,17 +59,6 @@ export function validatorFor(
     const body = await readBoundedBody(request, operation.method, checkBody, bound);
     return body.ok ? success({ query, body: body.value, idempotencyKey }) : body;
   };
-}
-
-/** `URLSearchParams` turns bytes that are not UTF-8 into U+FFFD, so different keys would name one actor. */
-function refuseUndecodable(search: string): Failure | undefined {
-  for (const parameter of search.slice(1).split('&'))
-    for (const [escapes] of parameter.matchAll(/(?:%[\da-f]{2})+/gi)) {
-      if (isUtf8(Buffer.from(escapes.replaceAll('%', ''), 'hex'))) continue;
-      const problem = { found: escapes.slice(0, 60), expected: 'percent-encoded UTF-8' };
-      return invalid(`query/${parameter.split('=', 1)[0]?.slice(0, 100)}`, problem);
-    }
-  return undefined;
 }
 
 /** Reads the `Last-Event-ID` header of an event stream. Fails with ARGUMENT_INVALID. */

@@ -13,7 +13,11 @@ import { groupDirOf } from '../../data-directory/index.ts';
 import { isContained, openParentPipe, realPorts } from '../../host/index.ts';
 import type { SkeinNode } from '../../runtime/index.ts';
 import { type FromNode, lineOf, readToNode, type ToNode } from '../../supervisor/index.ts';
-import { checkHttpFlags, startGatewayProcess } from '../gateway/gateway-process.ts';
+import {
+  checkHttpFlags,
+  gatewayDefaults,
+  startGatewayProcess,
+} from '../gateway/gateway-process.ts';
 import type { HttpFlags } from '../gateway/http-flags.ts';
 import { settingsAmong } from '../shared/flags.ts';
 import { startLocalNode } from '../shared/local-node.ts';
@@ -91,7 +95,7 @@ function start(
   const isPlain = !options.json && process.stderr.isTTY === true;
   return startLocalNode({
     dataDir: options.data,
-    settings: settingsAmong(options),
+    settings: { ...(!link && gatewayDefaults(options)), ...settingsAmong(options) },
     isMember: true,
     endsByInterrupt: true,
     isSupervised: link !== undefined,

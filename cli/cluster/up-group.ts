@@ -31,7 +31,7 @@ import {
   startGroupWith,
 } from '../../ops/index.ts';
 import type { GroupEvent } from '../../supervisor/index.ts';
-import { startGatewayProcess } from '../gateway/gateway-process.ts';
+import { gatewayDefaults, startGatewayProcess } from '../gateway/gateway-process.ts';
 import { settingsAmong } from '../shared/flags.ts';
 import { TERM_DRAIN_MS } from '../shared/local-node.ts';
 import {
@@ -152,8 +152,9 @@ async function planOf(
 ): Promise<Result<GroupPlan>> {
   const { file, nodes } = options;
   const given = settingsAmong(options);
+  const defaults = gatewayDefaults(options);
   if (file === undefined)
-    return success({ settings: { ...kept, ...given }, nodes: equalNodes(nodes ?? 1) });
+    return success({ settings: { ...defaults, ...kept, ...given }, nodes: equalNodes(nodes ?? 1) });
   if (nodes !== undefined) {
     const argument = '--nodes';
     const found = 'both --nodes and --file';
@@ -161,7 +162,7 @@ async function planOf(
   }
   const plan = await readClusterFile(file, version);
   if (!plan.ok) return plan;
-  const settings = { ...plan.value.settings, ...given };
+  const settings = { ...defaults, ...plan.value.settings, ...given };
   return success({ ...plan.value, settings, file: resolve(file) });
 }
 

@@ -13,7 +13,7 @@ import {
   skeinError,
 } from '../../contracts/index.ts';
 import { type LastStart, persistentSettingsOf, readLastStart } from '../../data-directory/index.ts';
-import { startGatewayProcess } from '../gateway/gateway-process.ts';
+import { gatewayDefaults, startGatewayProcess } from '../gateway/gateway-process.ts';
 import { settingsAmong } from '../shared/flags.ts';
 import { startLocalNode } from '../shared/local-node.ts';
 import { green, printJson, printLine, printNote, reportError } from '../shared/output.ts';
@@ -76,7 +76,7 @@ export async function upCommand(given: UpOptions): Promise<number> {
   const kept = keptRules(options, last.value);
   if (options.nodes !== undefined || options.file !== undefined)
     return upGroupCommand(options, kept, last.value?.nodes ?? []);
-  const settings = { ...kept, ...settingsAmong(options) };
+  const settings = { ...gatewayDefaults(options), ...kept, ...settingsAmong(options) };
   const { cluster, nats, directHost, join, joinSecret, joinSecretFile, trustedKeys } = settings;
   const timeline = new Timeline('up', options);
   const started = await startLocalNode({

@@ -7,11 +7,13 @@ import { checkListenAddress } from '../../api/index.ts';
 import {
   type ProcessHandle,
   type Result,
+  type Settings,
   sleep,
   success,
   type TimerHandle,
 } from '../../contracts/index.ts';
 import { realPorts, realProcesses } from '../../host/index.ts';
+import { directUrl } from '../../runtime/index.ts';
 import type { HttpFlags } from './http-flags.ts';
 
 const RESTART_MS = 1_000;
@@ -39,6 +41,13 @@ export function checkHttpFlags(flags: HttpFlags): Result<void> {
     hasTls: hasTls(),
     behindProxy: flags.behindProxy,
   });
+}
+
+/** Returns the gateway's own address as the default of `--public-url`, if callers can use it. */
+export function gatewayDefaults(flags: HttpFlags): Pick<Settings, 'publicUrl'> {
+  const { httpPort: port = 0, behindProxy } = flags;
+  const publicUrl = directUrl({ host: hostOf(flags), port, tls: hasTls(), behindProxy });
+  return publicUrl === undefined ? {} : { publicUrl };
 }
 
 /**

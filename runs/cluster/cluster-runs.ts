@@ -21,6 +21,7 @@ import { isTransient, type RunEvent } from '../history/events.ts';
 import { type RunTotals, sumBuckets } from '../history/run-statistics.ts';
 import type { RunSummary } from '../history/run-summary.ts';
 import { runIdOf } from '../history/run-table.ts';
+import { completeCallback } from '../workflow/complete-callback.ts';
 import type { ClusterRules, RuleScope } from './cluster-rules.ts';
 import type { ForwardedRuns } from './forwarded-run.ts';
 import { newestLines, newestRuns, type RunQuery, sumCounts } from './merge-results.ts';
@@ -148,6 +149,10 @@ export class ClusterRuns implements RunControl {
   readonly upgrade: RunControl['upgrade'] = (id, how) => this.#steer('upgrade', id, [how]);
   readonly query: RunControl['query'] = (id, name, input = null) =>
     this.#steer('query', id, [name, input]);
+  readonly findCallback: RunControl['findCallback'] = (id, token) =>
+    this.#steer('findCallback', id, [token]);
+  readonly completeCallback: RunControl['completeCallback'] = (url, body) =>
+    completeCallback(this, url, body);
   readonly durability: RunControl['durability'] = (id) => this.#steer('durability', id, []);
 
   /** Every signal gets a key, so that it can be sent again when the run's owner fails. */

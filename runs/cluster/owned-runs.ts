@@ -29,10 +29,10 @@ import type { RunCatalog } from './run-catalog.ts';
  * A control operation on one run. Its first argument is the run ID. Nodes send `resume` as `goOn`,
  * which is the name that earlier releases accept.
  */
-export type ControlOperation = Exclude<keyof RunControl, 'follow' | 'resume'>;
+export type ControlOperation = Exclude<keyof RunControl, 'follow' | 'resume' | 'completeCallback'>;
 
 export const isReadOnly = (operation: ControlOperation): boolean =>
-  operation === 'durability' || operation === 'query';
+  operation === 'durability' || operation === 'query' || operation === 'findCallback';
 
 /** An answer that concerns only some partitions. */
 export interface PartialAnswer<T> {

@@ -131,6 +131,7 @@ const SteeringSchema = Type.Union([
   steering('goOn'),
   steering('durability'),
   steering('query', text, Type.Unknown()),
+  steering('findCallback', text),
   steering('upgrade', Type.Object({ by: text })),
   steering('signal', text, Type.Object({ by: text, idempotencyKey: some })),
   steering(

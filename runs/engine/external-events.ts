@@ -20,6 +20,7 @@ import type { RunEvent } from '../history/events.ts';
 import { readRun } from '../history/load-run.ts';
 import { runStream } from '../history/run-log.ts';
 import { type RunRecord, recordOf } from '../history/run-record.ts';
+import { refusalOfAnswer } from '../workflow/callbacks.ts';
 import type { RemoteSteps } from './remote-protocol.ts';
 import type { RunHandles } from './run-handles.ts';
 import { continuingError, logFailure } from './run-request.ts';
@@ -47,11 +48,19 @@ const WHILE_RUNNING: ReadonlySet<string> = new Set([
 /** The events that workflow code must still be there to receive. */
 const FOR_CODE: ReadonlySet<string> = new Set(['run.signalled', 'run.cancelling', 'run.upgraded']);
 
-function refusalBy(record: RunRecord | undefined, type: string): SkeinError | undefined {
+function refusalBy(
+  record: RunRecord | undefined,
+  event: RunEvent,
+  nowMs: number,
+): SkeinError | undefined {
   if (!record?.workflow) return undefined;
+  const { type } = event;
+  const closed = type === 'run.signalled' && refusalOfAnswer(event.name, record, nowMs);
+  if (closed) return closed.error;
   const { started, outcome, workflow } = record;
   if (workflow.continued) return continuingError(started.runId);
-  const wish = { 'run.signalled': 'signal', 'run.cancelling': 'cancel' }[type] ?? 'upgrade';
+  const wish =
+    { 'run.signalled': 'signal', 'run.cancelling': 'cancel' }[type as string] ?? 'upgrade';
   const state = outcome?.ok ? 'succeeded' : 'failed';
   return outcome && skeinError('RUN_CONFLICT', { runId: started.runId, state, wish });
 }
@@ -112,7 +121,9 @@ export class ExternalEvents {
     await done;
     const events = await readRun(journal, runId);
     if (!events.ok) return events;
-    const refused = FOR_CODE.has(type) ? refusalBy(recordOf(events.value), type) : undefined;
+    const refused = FOR_CODE.has(type)
+      ? refusalBy(recordOf(events.value), event, system.clock.wallMs())
+      : undefined;
     if (refused) return resultOf(refused);
     const reopens = type === 'run.retried' || type === 'run.undoing';
     const restored = reopens ? await contents.restore(events.value) : undefined;

@@ -4,6 +4,7 @@ import type { Cost, Granted, OfAttempt } from '../../actors/index.ts';
 import { type Result, type RunId, type SkeinError, skeinError } from '../../contracts/index.ts';
 import { type ActorContext, defineActor } from '../../kernel/index.ts';
 import type { RunEvent } from '../history/events.ts';
+import { refusalOfAnswer } from '../workflow/callbacks.ts';
 import type { LiveCall } from './live-step.ts';
 import { Run } from './run.ts';
 import type { RunArgs } from './run-args.ts';
@@ -49,6 +50,9 @@ export const runActor = defineActor({
     append: (run, event: RunEvent, ctx) => {
       if (run.record.workflow?.continued && event.type !== 'run.approval')
         return continuingError(run.args.runId);
+      const closed =
+        event.type === 'run.signalled' && refusalOfAnswer(event.name, run.record, run.nowMs);
+      if (closed) return closed.error;
       return ctx.replyLater(
         run.commit(() => {
           if (event.type === 'run.paused') return run.pause(event.by);

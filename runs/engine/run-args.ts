@@ -76,6 +76,8 @@ export interface WorkflowParts {
   readonly calls: Pick<LocalCalls, 'tool' | 'actor'>;
   /** Without it, every run is admitted at once. */
   readonly flow?: FlowGates | undefined;
+  /** Returns the base of callback URLs. Without one, a run that needs a callback is paused. */
+  readonly publicUrl?: () => string | undefined;
   /** The longest interval at which a suspended parent checks its children. Default: one hour. */
   readonly childCheckMsMax?: number;
 }

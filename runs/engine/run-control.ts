@@ -1,9 +1,19 @@
 /** The public interface for controlling runs that have started. */
 
-import type { Budget, Durability, Json, Result, StructuredOutcome } from '../../contracts/index.ts';
+import type {
+  Budget,
+  CallbackTicket,
+  Durability,
+  Json,
+  Result,
+  RunId,
+  StructuredOutcome,
+  TenantId,
+} from '../../contracts/index.ts';
 
 import type { RunEvent } from '../history/events.ts';
 import type { Forked, ForkRun } from '../history/fork-run.ts';
+import type { CallbackState } from '../workflow/callbacks.ts';
 
 /**
  * Controls runs that have started. Every method identifies the run by its run ID or its correlation
@@ -70,6 +80,20 @@ export interface RunControl {
     sent: { readonly by: string; readonly value?: Json; readonly idempotencyKey?: string },
   ) => Promise<Result<void>>;
   /**
+   * Completes a workflow's callback, as a POST to its URL does. The workflow receives `body`, and the
+   * query of `url`. A repeat of the recorded answer succeeds.
+   * Fails with CALLBACK_NOT_FOUND, or with CALLBACK_CLOSED if the callback has another answer, has
+   * expired, or its run has ended.
+   * @example
+   * await node.runs.completeCallback(url, { status: 'paid' });
+   */
+  readonly completeCallback: (url: string, body?: Json) => Promise<Result<void>>;
+  /**
+   * Returns the callback of a run that has this token. Fails with RUN_NOT_FOUND or CALLBACK_NOT_FOUND.
+   * @internal
+   */
+  readonly findCallback: (run: string, token: string) => Promise<Result<FoundCallback>>;
+  /**
    * Reads the state of a workflow through a handler that it has registered with `ctx.query`. It works
    * on running, suspended and finished runs, and does not change them.
    * Fails with RUN_NOT_FOUND, with QUERY_NOT_FOUND, with RUN_CONFLICT for the run of a plan, or with
@@ -111,6 +135,13 @@ export interface RunControl {
    * const forked = await node.runs.fork(runId, { by: 'alice', from: 'summarize' });
    */
   readonly fork: (run: string, how: ForkRun) => Promise<Result<Forked>>;
+}
+
+/** A callback whose token has been checked. */
+export interface FoundCallback extends Omit<CallbackTicket, 'url'> {
+  readonly runId: RunId;
+  readonly tenant: TenantId;
+  readonly state: CallbackState;
 }
 
 /** The options of `RunControl.retry`. */

@@ -35,6 +35,7 @@ import type { RunTable } from '../history/run-table.ts';
 import { hasActedOn } from '../history/workflow-record.ts';
 import { acceptedInput, mergeInput } from '../plan/plan-file.ts';
 import { nameIn } from '../plan/remote-steps.ts';
+import { completeCallback } from '../workflow/complete-callback.ts';
 import { skillKeyOf } from '../workflow/definition.ts';
 import { WorkflowControl } from '../workflow/workflow-control.ts';
 import { pendingCompensation } from './compensation.ts';
@@ -88,12 +89,16 @@ export class RunController implements RunControl {
   readonly #workflows: WorkflowControl;
   readonly query: RunControl['query'];
   readonly upgrade: RunControl['upgrade'];
+  readonly findCallback: RunControl['findCallback'];
+  readonly completeCallback: RunControl['completeCallback'] = (url, body) =>
+    completeCallback(this, url, body);
 
   constructor(parts: RunControlParts) {
     this.#parts = parts;
     this.#workflows = new WorkflowControl(parts);
     this.query = this.#workflows.query;
     this.upgrade = this.#workflows.upgrade;
+    this.findCallback = this.#workflows.findCallback;
   }
 
   /**
@@ -487,7 +492,12 @@ export class RunController implements RunControl {
     const recalled = await loadRun(runId, this.#parts.journal, true);
     if (!recalled.ok) return recalled;
     if (recalled.value?.past.record.workflow)
-      return refusalOfSignal(signal, recalled.value.past.record, recalled.value.definition);
+      return refusalOfSignal(
+        signal,
+        recalled.value.past.record,
+        recalled.value.definition,
+        this.#parts.system.clock.wallMs(),
+      );
     const { plan, input: all } = recalled.value?.definition ?? {};
     const untaken = [...(recalled.value?.past.record.signals.values() ?? [])].flat().length;
     if (untaken >= LIMITS.untakenSignals) {

@@ -191,7 +191,8 @@ export class Run implements RunContext {
   signal(signal: Signal): Promise<SkeinError | undefined> {
     // The first delivery may have timed out for its sender while it was still in the mailbox.
     const repeat =
-      answerToRepeat(this.record, signal) ?? refusalOfSignal(signal, this.record, this.args);
+      answerToRepeat(this.record, signal) ??
+      refusalOfSignal(signal, this.record, this.args, this.nowMs);
     if (repeat) return repeat.ok ? this.#written : Promise.resolve(repeat.error);
     return this.commit(() => {
       this.emit({ type: 'run.signalled', ...signal, value: this.log.store(signal.value) });

@@ -14,6 +14,7 @@ import {
 } from '../../contracts/index.ts';
 import type { RunEvent } from '../history/events.ts';
 import type { RunRecord } from '../history/run-record.ts';
+import { invalidAnswer, isCallbackSignal, refusalOfAnswer } from '../workflow/callbacks.ts';
 import { codeOf } from '../workflow/definition.ts';
 import type { RunControl } from './run-control.ts';
 import { continuingError } from './run-request.ts';
@@ -72,10 +73,15 @@ const ENVELOPE_BYTES = 1_024;
  */
 export function refusalOfSignal(
   { name, value }: Signal,
-  { workflow, started }: RunRecord,
+  record: RunRecord,
   definition: Parameters<typeof codeOf>[0],
+  nowMs: number,
 ): Failure | undefined {
+  const { workflow, started } = record;
   if (!workflow) return undefined;
+  const refused =
+    isCallbackSignal(name) && (refusalOfAnswer(name, record, nowMs) ?? invalidAnswer(value));
+  if (refused) return refused;
   if (workflow.continued) return { ok: false, error: continuingError(started.runId) };
   if (workflow.signals >= LIMITS.workflowEvents) {
     const limit = { limit: LIMITS.workflowEvents, unit: 'signals' };

@@ -188,6 +188,7 @@ async function mayHaveHadEffects(
   switch (via) {
     case 'timer':
     case 'gate':
+    case 'callback':
       return false;
     case 'tool':
       return !isHarmless(tools.find(target, definition.runId)?.effects);

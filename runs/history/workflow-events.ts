@@ -3,7 +3,15 @@ import type { RunId, SkeinError } from '../../contracts/index.ts';
 import type { StoredValue } from '../../store/index.ts';
 
 /** What executes a command. */
-export type CommandRoute = 'skill' | 'tool' | 'actor' | 'host' | 'workflow' | 'timer' | 'gate';
+export type CommandRoute =
+  | 'skill'
+  | 'tool'
+  | 'actor'
+  | 'host'
+  | 'workflow'
+  | 'timer'
+  | 'gate'
+  | 'callback';
 
 /** A command as the history has it. */
 export interface RecordedCommand {

@@ -26,6 +26,7 @@ import { termsNow } from '../engine/run-args.ts';
 import type { RunContext } from '../engine/run-context.ts';
 import { traceOfAttempt } from '../history/run-trace.ts';
 import type { CommandRoute } from '../history/workflow-record.ts';
+import { newTicket } from './callbacks.ts';
 import { codeKeyOf, codeOf, skillKeyOf } from './definition.ts';
 import type { Command, CommandOptions } from './guest-output.ts';
 
@@ -102,7 +103,7 @@ export class CallTargets {
 
   /**
    * Returns the target of a command, at once unless other nodes must be asked. Fails with the error of
-   * the call, or with TOOL_MISSING.
+   * the call, or with TOOL_MISSING or PUBLIC_URL_MISSING.
    */
   of(
     via: CommandRoute,
@@ -127,6 +128,7 @@ export class CallTargets {
     if (via === 'workflow') return this.#child(command, options);
     const plain = plainInput(command);
     if (!plain.ok) return plain;
+    if (via === 'callback') return this.#callback(plain.value);
     if (via === 'actor') return this.#actor(target, plain.value);
     if (via === 'host') return this.#host(target, plain.value);
     const { findElsewhere } = this.#run.args.lookup;
@@ -236,15 +238,41 @@ export class CallTargets {
 
   #gate(kind: string, input: Json): Result<CallTarget> {
     const { args, record } = this.#run;
-    const contract = contractOf(this.#code.manifest, termsNow(args));
-    if (!contract.ok) return contract;
     const enter = async () => args.workflows.flow?.enter(record.started, input) ?? success(true);
+    return this.#ofEngine(kind, input, enter);
+  }
+
+  #callback(request: Json): Result<CallTarget> {
+    const { args, system } = this.#run;
+    if (this.#code.manifest.workflow?.sealed)
+      return failure('CAPABILITY_DENIED', {
+        capability: 'callback',
+        reason: 'this code cannot receive signals',
+      });
+    const publicUrl = args.workflows.publicUrl?.();
+    if (publicUrl === undefined) return failure('PUBLIC_URL_MISSING', {});
+    const parts = { runId: args.runId, publicUrl, random: system.random };
+    return this.#ofEngine(
+      'callback',
+      request,
+      async (step) => newTicket(request, { ...parts, step }) as Result<Json>,
+    );
+  }
+
+  /** Returns the target of a command that the engine answers itself, and may repeat. */
+  #ofEngine(
+    name: string,
+    input: Json,
+    answer: (step: string) => Promise<Result<Json>>,
+  ): Result<CallTarget> {
+    const contract = contractOf(this.#code.manifest, termsNow(this.#run.args));
+    if (!contract.ok) return contract;
     return success({
-      skill: described(kind, 'idempotent'),
+      skill: described(name, 'idempotent'),
       contract: contract.value,
       input,
-      wanted: kind,
-      perform: (attempt) => this.#perform(attempt, ACTOR_TIMEOUT_MS, enter),
+      wanted: name,
+      perform: (attempt) => this.#perform(attempt, ACTOR_TIMEOUT_MS, () => answer(attempt.step.id)),
     });
   }
 

@@ -27,6 +27,11 @@ interface OpenStep {
 
 const DATE_MS_MAX = 8.64e15;
 const NO_SKILLS: ReadonlyMap<string, SkillPackage> = new Map();
+/** The code must not take what its node lacks, perhaps only since a restart, for a failure of the call. */
+const LACKS_OF_NODE: Readonly<Record<string, string>> = {
+  TOOL_MISSING: 'a missing tool',
+  PUBLIC_URL_MISSING: 'a missing public URL',
+};
 const CANCELLED = skeinError('RUN_CANCELLED', { reason: 'its workflow no longer needs it' });
 
 /** Returns a step ID such as `charge-3`. The sequence number makes it unique. */
@@ -177,10 +182,10 @@ export class CommandSteps {
   #call(live: LiveStep, target: Result<CallTarget>): void {
     if (target.ok) return this.#run.startCall(live, 0, target.value);
     const { error } = target;
-    // The code must not take a function that is missing after a restart for a failure of the call.
-    if (error.code !== 'TOOL_MISSING') this.complete(live, target);
+    const lacking = LACKS_OF_NODE[error.code];
+    if (!lacking) this.complete(live, target);
     else if (live.cancellation) this.complete(live, this.#cancelledWithoutTool(live, error));
-    else this.#run.pause('a missing tool', { spent: error });
+    else this.#run.pause(lacking, { spent: error });
   }
 
   #cancelledWithoutTool({ step }: LiveStep, missing: SkeinError): Result<never> {

@@ -69,7 +69,7 @@ const checkStatus = checker(
 const checkCommand = checker(
   Type.Tuple([
     Type.Tuple([
-      oneOf('call', 'sibling', 'actor', 'host', 'sleep', 'gate'),
+      oneOf('call', 'sibling', 'actor', 'host', 'sleep', 'gate', 'callback'),
       Type.String({ minLength: 1, maxLength: 200 }),
       value,
     ]),

@@ -1,10 +1,11 @@
-/** The operations on runs of workflow code that replay their histories: queries and upgrades. */
+/** The operations on runs of workflow code that read their histories: queries, upgrades and the checks of callbacks. */
 import {
   checkedCanonicalJson,
   type Failure,
   failure,
   type Journal,
   type Json,
+  RequestCoalescer,
   type Result,
   type RunId,
   type SkillPackage,
@@ -16,7 +17,9 @@ import type { NodeRuns } from '../engine/node-runs.ts';
 import { findSkills, type PrepareParts } from '../engine/prepare-run.ts';
 import type { WorkflowParts } from '../engine/run-args.ts';
 import type { RunControl } from '../engine/run-control.ts';
-import { type LoadedRun, loadRun } from '../history/load-run.ts';
+import { type LoadedRun, loadRun, readRun } from '../history/load-run.ts';
+import { recordOf } from '../history/run-record.ts';
+import { stateOf, ticketWithToken } from './callbacks.ts';
 import { codeOf } from './definition.ts';
 import { resultOfEnding } from './endings.ts';
 import { type Progress, WorkflowInstance } from './workflow-instance.ts';
@@ -31,10 +34,30 @@ export interface WorkflowControlParts extends PrepareParts {
 
 export class WorkflowControl {
   readonly #parts: WorkflowControlParts;
+  /** Callers without an API key cause these reads, so each run has one at a time. */
+  readonly #reads: RequestCoalescer;
 
   constructor(parts: WorkflowControlParts) {
     this.#parts = parts;
+    this.#reads = new RequestCoalescer(parts.system.timers);
   }
+
+  readonly findCallback: RunControl['findCallback'] = async (id, token) => {
+    const { journal, system } = this.#parts;
+    const runId = id as RunId;
+    const read = await this.#reads.ask(runId, async () => {
+      const events = await readRun(journal, runId);
+      return events.ok ? success(recordOf(events.value)) : events;
+    });
+    if (!read.ok) return read;
+    const record = read.value;
+    if (!record) return failure('RUN_NOT_FOUND', { runId });
+    const ticket = ticketWithToken(record, token);
+    if (!ticket) return failure('CALLBACK_NOT_FOUND', {});
+    const { url: _, ...facts } = ticket;
+    const state = stateOf(ticket, record, system.clock.wallMs());
+    return success({ ...facts, runId, tenant: record.started.tenant, state });
+  };
 
   /** The query runs in an instance of its own, so it neither wakes nor changes the run. */
   readonly query: RunControl['query'] = async (id, name, input = null) => {

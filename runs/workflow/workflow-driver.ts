@@ -24,6 +24,7 @@ import { isTemporary } from '../engine/run-request.ts';
 import { CLOCK_CHECK_MS } from '../engine/waits.ts';
 import type { WorkflowRecord } from '../history/workflow-record.ts';
 import { CallTargets } from './call-targets.ts';
+import { isCallbackSignal } from './callbacks.ts';
 import { CommandSteps } from './command-steps.ts';
 import { codeOf, continuationOf } from './definition.ts';
 import { resultOfEnding } from './endings.ts';
@@ -290,7 +291,7 @@ export class WorkflowDriver implements RunDriver {
     if (!input.ok) return input;
     const passedOn = [...new Set(signals)].flatMap((position) => {
       const { cause } = this.#history.inputs[position] ?? {};
-      return cause?.type === 'run.signalled' ? [cause] : [];
+      return cause?.type === 'run.signalled' && !isCallbackSignal(cause.name) ? [cause] : [];
     });
     const created = await args.related.create(continuationOf(args, as, input.value), passedOn);
     return created.ok ? success(as) : created;

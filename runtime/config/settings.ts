@@ -37,6 +37,7 @@ export async function nodeOptionsOf(settings: Settings): Promise<Result<Partial<
     effects: effects.value,
     terms: terms.value,
     alertsTo,
+    publicUrl: settings.publicUrl,
     exportAudit: settings.exportAudit,
     store: settings.store,
     signersFile: settings.signers,

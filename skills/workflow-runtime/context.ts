@@ -1,8 +1,9 @@
 /** Builds the `ctx` of a workflow, and connects `fetch` and the timers to it. */
-import type { CommandKind, WorkflowHost } from '../../contracts/index.ts';
-import type { CallOptions, Duration, Workflow, WorkflowContext } from '../../workflow.ts';
+import type { CallbackTicket, CommandKind, WorkflowHost } from '../../contracts/index.ts';
+import type { Callback, CallOptions, Duration, Workflow, WorkflowContext } from '../../workflow.ts';
 import { PLATFORM } from '../platform/context.ts';
 import type { Mailbox } from './mailbox.ts';
+import { peek } from './tasks.ts';
 
 /** The parts of an instance that its context uses. */
 export interface Operations {
@@ -28,6 +29,7 @@ export interface Operations {
 }
 
 const UNITS_MS = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
+const CALLBACK_TIMEOUT = '7d';
 const HOST_CALLS = {
   http: ['request'],
   kv: ['get', 'entry', 'set', 'delete'],
@@ -62,6 +64,11 @@ function optionsObject<T extends object>(options: T | undefined): Partial<T> {
   throw new TypeError(`expected options such as { timeout: '30s' }, found ${String(options)}`);
 }
 
+function refuseOthers(others: object, method: string, known: string): void {
+  const [unknown] = Object.entries(others).find(([, value]) => value !== undefined) ?? [];
+  if (unknown) throw new TypeError(`${method} has no option ${unknown}; it has only ${known}`);
+}
+
 function optionsOf(options: CallOptions | undefined) {
   const { timeout, ...rest } = optionsObject(options);
   return timeout === undefined ? rest : { ...rest, timeoutMs: millisecondsOf(timeout) };
@@ -73,6 +80,12 @@ export function contextOf(run: Operations, runId: string): WorkflowContext {
     if (Number.isNaN(new Date(atMs).getTime()))
       throw new RangeError(`${until} is not a valid time`);
     return run.issue('sleep', 'sleep', atMs);
+  };
+  const nextSignal = (name: string, until?: Duration | Date): Promise<unknown> => {
+    const refused = run.refusal();
+    if (refused) return refused;
+    const timer = until === undefined ? undefined : sleep(until);
+    return run.mailbox.next(nameOf(name), run.shields > 0, timer);
   };
   const ctx = {
     ...capabilitiesOf(run),
@@ -89,12 +102,16 @@ export function contextOf(run: Operations, runId: string): WorkflowContext {
     },
     signal: (name: string, options?: { readonly timeout?: Duration }) => {
       const { timeout, ...others } = optionsObject(options);
-      const [unknown] = Object.entries(others).find(([, value]) => value !== undefined) ?? [];
-      if (unknown) throw new TypeError(`ctx.signal has no option ${unknown}; it has only timeout`);
-      const refused = run.refusal();
-      if (refused) return refused;
-      const timer = timeout === undefined ? undefined : sleep(timeout);
-      return run.mailbox.next(nameOf(name), run.shields > 0, timer);
+      refuseOthers(others, 'ctx.signal', 'timeout');
+      return nextSignal(name, timeout);
+    },
+    callback: (options?: { readonly timeout?: Duration; readonly title?: string }) => {
+      const { timeout = CALLBACK_TIMEOUT, title, ...others } = optionsObject(options);
+      refuseOthers(others, 'ctx.callback', 'timeout and title');
+      const request = { expiresAtMs: Date.now() + millisecondsOf(timeout), title };
+      return run
+        .issue('callback', 'callback', request)
+        .then((ticket) => callbackOf(ticket as CallbackTicket, nextSignal));
     },
     query: (name: string, handler: (input: unknown) => unknown) =>
       void run.queries.set(nameOf(name), handler),
@@ -124,6 +141,24 @@ export function contextOf(run: Operations, runId: string): WorkflowContext {
   const platform = { ctx, wait, startMs: Date.now(), isDurable: true };
   Object.defineProperty(globalThis, PLATFORM, { value: platform, configurable: true });
   return ctx as unknown as WorkflowContext;
+}
+
+/** Every `wait` gives the same answer. After a cancellation, shielded clean-up can wait again. */
+function callbackOf(
+  { url, signal, expiresAtMs }: CallbackTicket,
+  nextSignal: (name: string, until: Date) => Promise<unknown>,
+): Callback {
+  let arrival: Promise<unknown> | undefined;
+  const wait: Callback['wait'] = () => {
+    if (!arrival) {
+      arrival = nextSignal(signal, new Date(expiresAtMs));
+      void peek(arrival, undefined, () => {
+        arrival = undefined;
+      });
+    }
+    return arrival.then((answer) => (answer ? { body: null, query: {}, ...answer } : undefined));
+  };
+  return { url, expiresAt: new Date(expiresAtMs), wait };
 }
 
 function capabilitiesOf({ issue, host }: Operations): object {

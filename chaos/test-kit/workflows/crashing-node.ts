@@ -112,6 +112,10 @@ export class CrashingNode {
     );
   }
 
+  completeCallback(url: string, body: Json): Promise<Result<unknown>> {
+    return this.#request(({ control }) => control.completeCallback(url, body));
+  }
+
   query(runId: RunId, name: string, input: Json): Promise<Result<Json>> {
     return this.#request(({ control }) => control.query(runId, name, input));
   }

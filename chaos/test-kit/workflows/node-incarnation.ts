@@ -69,6 +69,7 @@ export function startEngine(parts: IncarnationParts): Engine {
     sandbox,
     tools: new ToolRegistry(surroundings.tools),
     calls: new LocalCalls({ system, policy: 'grants', askActor: surroundings.askActor }),
+    publicUrl: () => 'https://skein.test',
     // Hourly checks would make a child that waits for months slow to test.
     childCheckMsMax: Number.POSITIVE_INFINITY,
   };

@@ -108,6 +108,9 @@ export class WorkflowExecution {
       signal: async (name, value = null) => {
         await send(node.signal(runId, name, encodeValue(value)));
       },
+      completeCallback: async (url, body = null) => {
+        await send(node.completeCallback(url, encodeValue(body)));
+      },
       query: async (name, input = null) =>
         decodeValue(await send(node.query(runId, name, encodeValue(input)))),
       cancel: async () => {

@@ -60,6 +60,8 @@ export interface RunningWorkflow {
   readonly sleep: (duration: Duration) => Promise<void>;
   /** Sends a signal. */
   readonly signal: (name: string, value?: unknown) => Promise<void>;
+  /** Completes a callback with `body` and the query of `url`. */
+  readonly completeCallback: (url: string, body?: unknown) => Promise<void>;
   /** Returns the answer to a query. */
   readonly query: (name: string, input?: unknown) => Promise<Untyped>;
   /** Asks the run to cancel. A second request ends it without clean-up. */

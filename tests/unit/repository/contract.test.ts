@@ -55,7 +55,8 @@ for (const [path, method] of operations) {
       parameters[index].schema = { type: 'boolean' };
     });
   }
-  const body = (operation: Part): Part => operation.requestBody?.content['application/json'].schema;
+  const body = (operation: Part): Part =>
+    operation.requestBody?.content['application/json']?.schema;
   for (const name of Object.keys(body(at(now))?.properties ?? {})) {
     plan(breaking, `${name} is refused`, (operation) => delete body(operation).properties[name]);
     if (!body(at(now)).required?.includes(name))

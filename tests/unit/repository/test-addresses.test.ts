@@ -32,6 +32,7 @@ const NEVER_DIALLED: Readonly<Record<string, readonly string[]>> = {
     'tests/integration/api/http.test.ts',
     'tests/integration/cli/authoring/import-tools.test.ts',
     'tests/integration/cli/authoring/pack.test.ts',
+    'tests/integration/workflows/callbacks.test.ts',
     'tests/support/mcp-conformance-tools.ts',
   ],
   'the test starts the server itself, on a documented port or in its own network namespace': [

@@ -1,0 +1,63 @@
+/** Reads the body of a request to a callback URL, which may come from any webhook sender or form. */
+import { isUtf8 } from 'node:buffer';
+import type { IncomingMessage } from 'node:http';
+import {
+  encodeValue,
+  failure,
+  type Json,
+  jsonArgumentError,
+  parseForm,
+  parseJson,
+  type Result,
+  success,
+  UnsupportedValueError,
+} from '../../contracts/index.ts';
+import { type BodyLimit, readBytes } from '../control/socket.ts';
+import { refuseTooComplex } from './limits.ts';
+
+const JSON_TYPE = /^application\/(?:.+\+)?json$/;
+const FORM_TYPE = 'application/x-www-form-urlencoded';
+const TEXT_TYPE = /^text\/|[/+]xml$|^$/;
+
+/** Returns the body in the form of `encodeValue`. Fails with ARGUMENT_INVALID or OVERLOADED. */
+export async function readCallbackBody(
+  request: IncomingMessage,
+  limit: BodyLimit,
+): Promise<Result<Json>> {
+  const { 'content-encoding': encoding = 'identity', 'content-type': type = '' } = request.headers;
+  if (encoding.toLowerCase() !== 'identity') {
+    const problem = { found: encoding.slice(0, 100), expected: 'an uncompressed body' };
+    return failure('ARGUMENT_INVALID', { argument: 'Content-Encoding', ...problem });
+  }
+  const bytes = await readBytes(request, limit);
+  const body = bytes.ok ? bodyOf(bytes.value, type.toLowerCase()) : bytes;
+  if (!body.ok) return body;
+  try {
+    return success(encodeValue(body.value));
+  } catch (thrown) {
+    if (!(thrown instanceof UnsupportedValueError)) throw thrown;
+    const { pointer, found } = thrown;
+    return failure('ARGUMENT_INVALID', { argument: `body${pointer}`, found, expected: 'JSON' });
+  }
+}
+
+/** A body that is not UTF-8 text of a known type stays bytes. */
+function bodyOf(bytes: Buffer, contentType: string): Result<unknown> {
+  if (bytes.length === 0) return success(null);
+  const type = contentType.split(';', 1)[0]?.trim() ?? '';
+  const isJson = JSON_TYPE.test(type);
+  if (!isUtf8(bytes) || !(isJson || type === FORM_TYPE || TEXT_TYPE.test(type)))
+    return isJson
+      ? failure('ARGUMENT_INVALID', { argument: 'body', found: 'other bytes', expected: 'UTF-8' })
+      : success(new Uint8Array(bytes));
+  const text = new TextDecoder().decode(bytes);
+  // `curl -d` labels JSON as a form, which cannot start with a brace or a bracket.
+  if (isJson || (type === FORM_TYPE && /^\s*[{[]/.test(text))) return jsonIn(text);
+  return type === FORM_TYPE ? parseForm(text, 'body') : success(text);
+}
+
+function jsonIn(text: string): Result<Json> {
+  const parsed = parseJson(text);
+  if (!parsed.ok) return failure('ARGUMENT_INVALID', jsonArgumentError('body', parsed.error));
+  return refuseTooComplex(parsed.value) ?? parsed;
+}
