@@ -60,6 +60,7 @@ const GRACE_MS = 5_000;
 /** Serves the node services to the skills on all threads. */
 export const effectsActor = defineActor({
   kind: 'effects',
+  mailbox: { capacity: LIMITS.waitingCalls },
   initial: (effects: NodeEffects, ctx: ActorContext) => {
     ctx.after('sweep', SWEEP_MS, 'sweep');
     return effects;

@@ -14,6 +14,9 @@ import type { Signal } from './signals.ts';
 /** Executes one incarnation of a run. */
 export const runActor = defineActor({
   kind: 'run',
+  // Each pending operation reports back with a message, and the run would hang if one were refused. Its
+  // own limits bound their number, and signals arrive one at a time.
+  mailbox: { capacity: Number.MAX_SAFE_INTEGER },
   initial: (args: RunArgs, ctx: ActorContext) => new Run(args, ctx),
   receive: {
     start: (run, _none: void, ctx) => ctx.replyLater(run.begin()),
