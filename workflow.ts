@@ -196,9 +196,13 @@ export interface WorkflowContext<Calls = UntypedCalls>
   readonly shield: <Result>(work: () => Result | Promise<Result>) => Promise<Result>;
   /**
    * Ends this run and starts the workflow again with an empty history. Signals that have not been
-   * consumed are passed on. The promise never settles.
+   * consumed are passed on. With `upgrade`, the new run takes the current version of the workflow's file
+   * or package. The promise never settles.
    */
-  readonly continueAsNew: (input?: unknown) => Promise<never>;
+  readonly continueAsNew: (
+    input?: unknown,
+    options?: { readonly upgrade?: boolean },
+  ) => Promise<never>;
 }
 
 /** Selects the runs that share a limit. Default: all runs of the workflow and tenant. */

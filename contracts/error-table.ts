@@ -425,9 +425,9 @@ export const ERROR_TABLE = {
       `the compensation for step ${d.step} failed: ${d.reason}; the run was being rolled back because of: ${d.why}`,
     'The effects of this step, and possibly of earlier steps, are still in place. Fix the cause, then continue the rollback with `skein runs retry ID`.',
   ),
-  EFFECT_REPEATED: runError<{ steps: readonly string[]; from: string }>(
+  EFFECT_REPEATED: runError<{ steps: readonly string[]; from: string; first?: string }>(
     (d) =>
-      `restarting from step ${d.from} would repeat steps that may have had side effects: ${d.steps.join(', ')}`,
+      `restarting from step ${d.from} would repeat steps that may have had side effects: ${d.steps.join(', ')}${d.first === undefined ? '' : `. The run made calls after its failure; if they undid the steps that the fork reuses, fork from ${d.first} instead`}`,
     'To repeat them anyway, pass `--yes` (`mayRepeat` in the HTTP API). To repeat fewer steps, set `from` to a later step.',
   ),
   TAPE_DIVERGED: skillError<{ skill: string; at: number; found: string; expected: string }>(

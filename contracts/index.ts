@@ -226,6 +226,7 @@ export type {
   ActivationBatch,
   ActivationReport,
   CallbackTicket,
+  CallSite,
   CommandKind,
   FlowGate,
   WorkflowEnding,

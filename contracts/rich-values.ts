@@ -103,7 +103,8 @@ function encodeObject(value: object, at: Position): Json {
   if (value instanceof Error) return tagged('Error', encodeError(value, at));
   if (value instanceof Promise)
     throw new UnsupportedValueError(at.pointer, 'a Promise that lacks an await');
-  const name = value.constructor?.name || 'a class';
+  // The bundler shortens the names of the classes that stand in for web APIs.
+  const name = Object(value)[Symbol.toStringTag] || value.constructor?.name || 'a class';
   throw new UnsupportedValueError(at.pointer, `an instance of ${name}`);
 }
 

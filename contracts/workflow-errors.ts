@@ -27,8 +27,17 @@ export const WORKFLOW_ERRORS = {
     'final',
   )<{ workflow: string; command: number; found: string; expected: string }>(
     (d) =>
-      `the code of workflow ${d.workflow} differs from the run’s history at command ${d.command}: it issues ${d.found}, but the history has ${d.expected}`,
-    'A run can move only to code that makes the same calls with the same inputs, in the same order, up to where the run is now. Change only what comes later. To change a call that was already made, start a new run from that step with `skein fork ID --from STEP --new-skills` once the run has finished.',
+      `the code of workflow ${d.workflow} differs from the run’s history at step ${d.command}: it issues ${d.found}, but the history has ${d.expected}`,
+    'A run can move only to code that makes the same calls with the same inputs, in the same order, up to where the run is now. The duration of a timer counts as its input. Change only what comes later, or let the run move with `ctx.continueAsNew(state, { upgrade: true })`. To repeat a call of a finished run under the new code, use `skein fork ID --from STEP --new-skills`.',
+  ),
+  UPGRADE_REFUSED: row(
+    'run',
+    409,
+    1,
+    'final',
+  )<{ workflow: string; reason: string }>(
+    (d) => `the new code of workflow ${d.workflow} would ${d.reason}`,
+    'The run keeps its code. Correct the new code, and test it against all unfinished runs with `skein runs check FILE`.',
   ),
   WORKFLOW_LIMIT_EXCEEDED: runError<{ workflow: string; limit: number; unit: string }>(
     (d) => `workflow ${d.workflow} exceeded the limit of ${d.limit} ${d.unit}`,

@@ -32,6 +32,14 @@ export interface CallbackTicket {
   readonly title?: string;
 }
 
+/** The place in a workflow's own files that issued a command. */
+export interface CallSite {
+  /** The file, line and column, such as `order.ts:5:28`. */
+  readonly at: string;
+  /** The text of that line. Empty if the package does not have it. */
+  readonly line: string;
+}
+
 /** The input of a `gate` command. If its result is false, the signal `skein/KIND` admits the run later. */
 export interface FlowGate {
   readonly kind: 'concurrency' | 'rateLimit' | 'debounce';
@@ -57,8 +65,14 @@ export type WorkflowEnding =
   /** The code did not handle the failure of a command. `stack` is from where it issued that. */
   | { readonly kind: 'failed'; readonly seq: number; readonly stack?: string }
   | { readonly kind: 'cancelled' }
-  /** `signals` are the positions, among all inputs, of the signals that the code has not consumed. */
-  | { readonly kind: 'continued'; readonly input: Json; readonly signals: readonly number[] }
+  | {
+      readonly kind: 'continued';
+      readonly input: Json;
+      /** The positions, among all inputs, of the signals that the code has not consumed. */
+      readonly signals: readonly number[];
+      /** The continuation takes the current version of the code. */
+      readonly upgrade?: true;
+    }
   | {
       readonly kind: 'unsupported';
       readonly pointer: string;
@@ -77,6 +91,8 @@ export type WorkflowEnding =
 export interface WorkflowStatus {
   /** The names of the signals that it waits for. */
   readonly signals: readonly string[];
+  /** The number of signals that it has not consumed, for at most 100 names. */
+  readonly unread?: Readonly<Record<string, number>>;
   /** The open commands whose results it no longer wants. */
   readonly cancelling: readonly number[];
   readonly ending?: WorkflowEnding;
@@ -109,7 +125,8 @@ export interface ActivationBatch {
 
 /**
  * What an activation has produced, or null if the sandbox no longer has the instance. A command is
- * the JSON of `[kind, target, input]`, a tab, and the JSON of its options.
+ * the JSON of `[kind, target, input]`, a tab, and the JSON of its options. After another tab, the sandbox may
+ * add the positions of its callers in the bundle.
  */
 export type ActivationReport = null | {
   readonly commands: readonly string[];

@@ -47,22 +47,25 @@ export { CodeTargetSchema, readRequest } from './engine/run-request.ts';
 export { itemsOf, readsFiles } from './engine/step-items.ts';
 export { toolsOf } from './engine/tool-calls.ts';
 export { FlowControl } from './flow/flow-control.ts';
+export { type Difference, differences, firstDifference } from './history/differences.ts';
 export type { RunEvent, RunStarted } from './history/events.ts';
 export { isTransient } from './history/events.ts';
 export type { Forked, ForkRun } from './history/fork-run.ts';
 export { outcomeOf, readRun } from './history/load-run.ts';
 export type { RecordedCall, RunRecording } from './history/recording.ts';
 export { calleeOf, isPackageCall, readRecording, recordingOf } from './history/recording.ts';
-export type { Difference, Replayed } from './history/replay.ts';
+export type { Replayed } from './history/replay.ts';
 export {
-  differences,
-  firstDifference,
   isCutOff,
   Replay,
   tapeFileOf,
   whyNotReplayable,
 } from './history/replay.ts';
-export { type ReplayedWorkflow, replayWorkflow } from './history/replay-workflow.ts';
+export {
+  type ReplayedWorkflow,
+  replayWorkflow,
+  UpgradeChecker,
+} from './history/replay-workflow.ts';
 export type { KeepSettings } from './history/retention.ts';
 export { Retention } from './history/retention.ts';
 export { RunIndex } from './history/run-index.ts';

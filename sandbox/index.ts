@@ -162,13 +162,13 @@ export {
   type Withheld,
 } from './run/run-request.ts';
 export type { BatchedTurn, RunEntry } from './run/schema-rules.ts';
+export { callSiteOf, withoutMap } from './run/source-positions.ts';
 export {
   insteadOf,
   MISSING_GLOBALS,
   strayErrorText,
   thrownDetails,
   thrownError,
-  withoutMap,
   withSourcePositions,
 } from './run/thrown-error.ts';
 export { judgeInput, judgeOutput } from './run/validate-io.ts';

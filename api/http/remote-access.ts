@@ -67,6 +67,7 @@ const QUERY_ROLES: Readonly<Record<string, Role>> = {
   ends: 'operator',
   runs: 'admin',
   run: 'admin',
+  recording: 'admin',
   budget: 'admin',
   trace: 'admin',
   audit: 'admin',

@@ -106,6 +106,12 @@ export const RunSchema = object({
           description: 'In a workflow: the error code, even if the error was caught.',
         }),
       ),
+      source: Type.Optional(
+        object(
+          { at: text, line: text },
+          'In a workflow: the file, line and column that issued the step, and the text of that line.',
+        ),
+      ),
       child: Type.Optional(Type.String({ description: 'The child run that the step started.' })),
     }),
   ),
@@ -231,7 +237,7 @@ const waitOf = (wait: RunReport['waits'][number]) => ({
 
 function workflowOf({ workflow, failed }: RunReport): Pick<RunView, 'workflow'> {
   if (!workflow) return {};
-  const { skills: _, ...facts } = workflow;
+  const { skills: _, isPastFailure: __, ...facts } = workflow;
   return { workflow: { ...facts, failedStep: failed?.step ?? null } };
 }
 
@@ -253,6 +259,7 @@ export function viewOf(report: RunReport): RunView {
       elapsedMs: elapsedMs === null ? null : rounded(elapsedMs),
       ...(each.via && { via: each.via }),
       ...(each.code && { code: each.code }),
+      ...(each.source && { source: each.source }),
       ...(each.child && { child: each.child }),
     })),
     ...workflowOf(report),

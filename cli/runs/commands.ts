@@ -137,8 +137,16 @@ function addRuns(program: CliCommand): void {
     .handle(async (options, id: string, name: string, input?: string) =>
       (await commands()).queryCommand(id, name, input, options),
     );
-  some('upgrade', 'Move unfinished workflows to their current code')
-    .example(`skein runs upgrade RUN_ID`)
+  runs
+    .add('check', 'Check new workflow code against all unfinished runs')
+    .example('skein runs check order.ts')
+    .argument('<file>', 'the new version of the workflow; exits with 1 if a run cannot move to it')
+    .handle(async (options: GlobalOptions, file: string) =>
+      (await import('./check-runs.ts')).checkRunsCommand(file, options),
+    );
+  some('upgrade', 'Move unfinished workflows to their current code', '[ids...]')
+    .example(`skein runs upgrade --plan order`)
+    .option('--plan <name>', 'instead of IDs: all unfinished runs of this workflow')
     .handle(apply('upgrade'));
   some('retry', 'Retry failed runs from the failed step', '[ids...]')
     .example(`skein runs retry --since 1h --new-skills`)

@@ -199,7 +199,11 @@ export async function forkCommand(id: string, options: ForkOptions): Promise<num
   if (!forked.ok) return reportError(forked.error, json);
   const { runId, kept, steps } = forked.value;
   const taken = kept.length > 0 ? `reuses ${listed(kept)} and ` : '';
-  printNote(wrap(`${runId} ${taken}executes ${listed(steps)}`, 2));
+  // Workflow code may take another path than before, so only its first step is certain.
+  const original = await askJournals(data, { kind: 'run', run: id });
+  const isCode = original.ok && original.value.workflow && steps.length > 1;
+  const rest = isCode ? `continues from ${steps[0]}` : `executes ${listed(steps)}`;
+  printNote(wrap(`${runId} ${taken}${rest}`, 2));
   if (await findRunning(data, clientOf(data))) return followCommand(runId, options);
   if (json) printJson(forked.value);
   else printLine(`${runId} will start when a node is running: skein up`);

@@ -36,6 +36,7 @@ import {
 import { clientOf, controlOf, findRunning, withNodeNames } from '../shared/running.ts';
 import { printTable, type Row, table, truncate } from '../shared/table.ts';
 import { userName } from '../shared/user-name.ts';
+import { openRuns } from './open-runs.ts';
 import type { DrawnStep } from './picture.ts';
 import { signalCommandLine } from './signal-hint.ts';
 import { commandLines, workflowFields } from './workflow-lines.ts';
@@ -352,11 +353,12 @@ function nextLines({ run, steps, waits, signals, failed, workflow }: RunReport):
   const { state, runId, code } = run;
   if (workflow?.continuedAs)
     return ['', dim(`skein runs follow ${workflow.continuedAs}   # wait for the result`)];
+  const undone = steps.filter(({ step }) => step.startsWith('undo:'));
+  const isUndone = undone.length > 0 && undone.every((step) => step.state === 'succeeded');
+  if (isUndone || workflow?.isPastFailure)
+    return ['', dim(`skein fork ${runId} --from ${steps[0]?.step}   # run it again`)];
   if (code === 'WORKFLOW_THREW')
     return ['', dim(`skein runs retry ${runId} --new-skills   # continue with fixed code`)];
-  const undone = steps.filter(({ step }) => step.startsWith('undo:'));
-  if (undone.length > 0 && undone.every((step) => step.state === 'succeeded'))
-    return ['', dim(`skein fork ${runId} --from ${steps[0]?.step}   # run it again`)];
   if (code === 'ANSWER_REVOKED')
     return ['', dim(`skein fork ${runId}   # re-execute from the revoked result`)];
   if (code === 'UNDO_FAILED')
@@ -508,7 +510,8 @@ export async function runActionCommand(
   const value = await readInput(output, '--output');
   if (!value.ok) return reportError(value.error, json);
   const given = value.value === undefined ? {} : { output: value.value as Json };
-  const wanted = ids.length > 0 ? success(ids) : await failedRuns(options);
+  const select = action === 'upgrade' ? runsToUpgrade : failedRuns;
+  const wanted = ids.length > 0 ? success(ids) : await select(options);
   if (!wanted.ok) return reportError(wanted.error, json);
   const resumes = action === 'resume' || action === 'retry';
   const isStopped =
@@ -521,7 +524,7 @@ export async function runActionCommand(
   const left = new Map<string, number>();
   for (const id of wanted.value) {
     const result = await applyAction(action, id, options, given);
-    // A bulk retry skips runs that were compensated or are already running.
+    // A bulk action skips runs in another state, such as those that were compensated or have finished.
     if (!result.ok && ids.length === 0 && result.error.code === 'RUN_CONFLICT') {
       const { state } = result.error.details as { readonly state: string };
       left.set(state, (left.get(state) ?? 0) + 1);
@@ -548,6 +551,17 @@ async function isCleaningUp(id: string, data: string): Promise<boolean> {
   const report = await askJournals(data, { kind: 'run', run: id });
   const { isCancelling = false, continuedAs } = (report.ok && report.value.workflow) || {};
   return continuedAs ? isCleaningUp(continuedAs, data) : isCancelling;
+}
+
+/** Fails with ARGUMENT_INVALID without `--plan`. */
+async function runsToUpgrade({ data, plan }: RunActionOptions): Promise<Result<readonly string[]>> {
+  if (plan === undefined) {
+    const expected = 'run IDs, or --plan NAME to upgrade all unfinished runs of a workflow';
+    return failure('ARGUMENT_INVALID', { argument: 'ids', found: 'none', expected });
+  }
+  const found = await openRuns(data, { plan });
+  if (found.ok && found.value.length === 0) printNote('No runs to upgrade.');
+  return found.ok ? success(found.value.map(({ runId }) => runId)) : found;
 }
 
 const BULK_RETRY_MAX = 1_000;

@@ -1,17 +1,18 @@
 /** The lines of `skein runs show` that are different for a run of workflow code. */
 import { printable } from '../../contracts/index.ts';
 import type { RunReport } from '../../runs/index.ts';
-import { dim, formatDuration } from '../shared/output.ts';
+import { COLUMNS, dim, formatDuration } from '../shared/output.ts';
 import { type Row, table, truncate } from '../shared/table.ts';
 
 type Step = RunReport['steps'][number];
 
-/** Returns the fields that name the run's relatives, and say whether it is being cancelled. */
-export function workflowFields({ workflow }: RunReport): string[][] {
+/** Returns the fields that name the run's relatives, its unread signals, and whether it is being cancelled. */
+export function workflowFields({ workflow, signals }: RunReport): string[][] {
   if (!workflow) return [];
   const { parent, firstRun, continuedAs, isCancelling, omittedWaits } = workflow;
   return [
     ...(omittedWaits > 0 ? [['waiting', `for ${omittedWaits} more`]] : []),
+    ...(signals.length > 0 ? [['unread', `signal ${printable(signals.join(', '))}`]] : []),
     ...(isCancelling ? [['status', 'cleaning up; cancel it again to end it at once']] : []),
     ...(parent ? [['parent', parent]] : []),
     ...(firstRun ? [['first run', firstRun]] : []),
@@ -43,7 +44,15 @@ export function commandLines(
       step.attempts === 0 || step.via === 'timer' ? '' : String(step.attempts),
       step.elapsedMs === null ? '' : formatDuration(step.elapsedMs),
     ];
-    return omitted > 0 ? [dim(`… ${omitted} more`), row] : [row];
+    const { source } = step;
+    // The steps of a loop or a fan-out show their line once.
+    const isNew = source && source.at !== before?.source?.at;
+    const place = isNew && `${source.at.replace(/:\d+$/, '')}  ${source.line}`;
+    return [
+      ...(omitted > 0 ? [dim(`… ${omitted} more`)] : []),
+      row,
+      ...(place ? [dim(truncate(`  ${printable(place)}`, COLUMNS))] : []),
+    ];
   });
   return table(rows, {
     header: ['step', 'calls', 'state', 'attempts', 'duration'],

@@ -33,6 +33,7 @@ import { type Past, storeDefinition } from '../history/load-run.ts';
 import { RunLog } from '../history/run-log.ts';
 import type { RunSummary } from '../history/run-summary.ts';
 import type { StoredTraces } from '../history/stored-traces.ts';
+import { findCode } from '../workflow/find-code.ts';
 import { isOwnHalt } from './attempt.ts';
 import { ExternalEvents } from './external-events.ts';
 import { type ExecuteRequest, type Prepared, prepare } from './prepare-run.ts';
@@ -41,7 +42,13 @@ import type { RemoteSteps } from './remote-protocol.ts';
 import { type ResumeParts, ResumeQueue } from './resume-queue.ts';
 import { runActor } from './run-actor.ts';
 import { RunApprovals } from './run-approvals.ts';
-import { type RunDefinition, type RunEnd, type RunParts, runStarted } from './run-args.ts';
+import {
+  type RelatedDefinition,
+  type RunDefinition,
+  type RunEnd,
+  type RunParts,
+  runStarted,
+} from './run-args.ts';
 import { activeMsMax } from './run-budget.ts';
 import { notify, type RunHandle, RunHandles, type RunHandlesParts } from './run-handles.ts';
 import type { NewRun } from './run-placement.ts';
@@ -377,7 +384,11 @@ export class NodeRuns {
       peers,
       workflows,
       related: this.related,
-      lookup: { registry, findElsewhere },
+      lookup: {
+        registry,
+        findElsewhere,
+        findCode: (next: RelatedDefinition) => findCode(next, this.#parts),
+      },
       publish: (event: RunEvent) => this.handles.publish(runId, event),
     };
     run.isWorkflow = definition.workflow !== undefined;

@@ -116,6 +116,8 @@ export interface RunArgs extends RunDefinition, RunParts {
   readonly lookup: {
     readonly registry: Pick<SkillRegistry, 'find'>;
     readonly findElsewhere?: ((wanted: string) => Promise<Result<SkillPackage>>) | undefined;
+    /** Resolves the current version of a workflow's own code, and of the paths that it calls. */
+    readonly findCode: (run: RelatedDefinition) => Promise<Result<RunDefinition['skills']>>;
   };
   /** Sends a transient event to the run's listeners. */
   readonly publish: (event: TransientEvent) => void;

@@ -36,10 +36,10 @@ export interface RunControl {
     left?: AbortSignal,
   ) => Promise<Result<StructuredOutcome>>;
   /**
-   * Cancels an unfinished run. Its in-flight calls are aborted, its completed steps that have
-   * `undo` are compensated, and it fails with RUN_CANCELLED. The promise may resolve before the run
-   * has finished. Workflow code gets a `CancelledError` and may clean up; a second cancellation ends
-   * it at once.
+   * Cancels an unfinished run. A plan's in-flight calls are aborted, its completed steps that have
+   * `undo` are compensated, and it fails with RUN_CANCELLED. Workflow code gets a `CancelledError` once
+   * its in-flight calls have finished. It may clean up, and succeeds if it returns; a second
+   * cancellation ends it at once. The promise may resolve before the run has finished.
    * Fails with RUN_NOT_FOUND, or with RUN_CONFLICT if the run has already finished.
    * @example
    * await node.runs.cancel(runId, 'alice');
@@ -105,7 +105,8 @@ export interface RunControl {
   /**
    * Moves an unfinished workflow to the current version of its file or package, and of the skills that
    * it has called. It waits for the calls in flight.
-   * Fails with WORKFLOW_DIVERGED, and changes nothing, if the new code replays the history differently.
+   * Fails with WORKFLOW_DIVERGED, and changes nothing, if the new code makes other calls, and with
+   * UPGRADE_REFUSED if it would fail at once or leave a consumed signal unread.
    * @example
    * await node.runs.upgrade(runId, { by: 'alice' });
    */

@@ -32,7 +32,7 @@ import { CallInputs } from '../history/recording.ts';
 import { childrenToRetry, type RunRecord, recordOf } from '../history/run-record.ts';
 import type { RunState, RunSummary } from '../history/run-summary.ts';
 import type { RunTable } from '../history/run-table.ts';
-import { hasActedOn } from '../history/workflow-record.ts';
+import { isPastFailure } from '../history/workflow-record.ts';
 import { acceptedInput, mergeInput } from '../plan/plan-file.ts';
 import { nameIn } from '../plan/remote-steps.ts';
 import { completeCallback } from '../workflow/complete-callback.ts';
@@ -302,8 +302,7 @@ export class RunController implements RunControl {
     const past = recalled.value?.past.record;
     if (found.value.code === 'ANSWER_REVOKED' || (past?.undoing && !past.failed))
       return failure('RUN_CONFLICT', { runId, state: 'taken back', wish: 'retry' });
-    const failedStep = past?.outcome?.ok === false ? past.outcome.step : undefined;
-    if (past?.workflow && failedStep !== undefined && hasActedOn(past.workflow, failedStep))
+    if (past?.workflow && isPastFailure(past.workflow, past.outcome))
       return failure('RUN_CONFLICT', { runId, state: 'past its failure', wish: 'retry' });
     const called = past?.steps.get(past.failed?.step ?? '')?.called.values() ?? [];
     if (wantsNew && [...called].some(({ forwarded }) => forwarded?.heard)) {

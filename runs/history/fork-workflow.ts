@@ -26,7 +26,12 @@ import {
 } from './fork-run.ts';
 import type { LoadedRun } from './load-run.ts';
 import { applyEvent, newRecord, type RunRecord } from './run-record.ts';
-import type { InheritedIdentity, InputRecord, WorkflowRecord } from './workflow-record.ts';
+import {
+  type InheritedIdentity,
+  type InputRecord,
+  isPastFailure,
+  type WorkflowRecord,
+} from './workflow-record.ts';
 
 export interface WorkflowForkParts extends Omit<ForkParts, 'skills' | 'next'> {
   readonly code: Pick<WorkflowControl, 'currentSkills' | 'replayProblem'>;
@@ -62,8 +67,11 @@ export async function forkWorkflow(
   const repeated: string[] = [];
   for (const id of how.mayRepeat ? [] : steps)
     if (await mayHaveHadEffects(id, original, parts)) repeated.push(id);
-  if (repeated.length > 0)
-    return failure('EFFECT_REPEATED', { steps: abridged(repeated), from: from.value });
+  if (repeated.length > 0) {
+    const mayBeUndone = from.value !== ids[0] && isPastFailure(history, record.outcome);
+    const first = mayBeUndone ? { first: ids[0] } : {};
+    return failure('EFFECT_REPEATED', { steps: abridged(repeated), from: from.value, ...first });
+  }
 
   // The fork is no child and no continuation, and does not answer the original's request.
   const labels = Object.fromEntries(

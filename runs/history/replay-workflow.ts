@@ -9,6 +9,8 @@ import {
   type WorkflowSandbox,
 } from '../../actors/index.ts';
 import {
+  DEFAULT_TENANT,
+  type Failure,
   isSameResult,
   type Json,
   type Result,
@@ -19,6 +21,7 @@ import { grantsPolicy, type Sandbox } from '../../sandbox/index.ts';
 import { codeKeyOf } from '../workflow/definition.ts';
 import { resultOfEnding } from '../workflow/endings.ts';
 import { readCommand } from '../workflow/guest-output.ts';
+import { whyNotUpgradable } from '../workflow/upgrade-check.ts';
 import { type Progress, WorkflowInstance } from '../workflow/workflow-instance.ts';
 import type { RunRecording } from './recording.ts';
 import { CUT_OFF } from './replay.ts';
@@ -38,18 +41,66 @@ export interface ReplayedWorkflow {
   readonly next: readonly string[];
 }
 
-/** Never rejects. `replacement` is run instead of the recorded code. */
-export async function replayWorkflow(
-  recording: RunRecording & { readonly workflow: RecordedWorkflow },
+type WorkflowRecording = RunRecording & { readonly workflow: RecordedWorkflow };
+type Queue = ReturnType<Sandbox['queue']>;
+
+/** Checks whether unfinished runs can move to new code. It replays one at a time, in one sandbox host. */
+export class UpgradeChecker {
+  readonly #sandbox: Pick<Sandbox, 'queue'>;
+  readonly #code: SkillPackage;
+  readonly #queue: Queue;
+
+  constructor(sandbox: Pick<Sandbox, 'queue'>, code: SkillPackage) {
+    this.#sandbox = sandbox;
+    this.#code = code;
+    this.#queue = sandbox.queue(DEFAULT_TENANT, resourcesOf(code.manifest));
+  }
+
+  /** Returns whether a run is unfinished, and executes a version of the code's package. */
+  concerns(recording: RunRecording): recording is WorkflowRecording {
+    const { workflow, skills, outcome } = recording;
+    return !outcome && skills[workflow?.code ?? -1]?.manifest.name === this.#code.manifest.name;
+  }
+
+  /** Fails as an upgrade of the run would. */
+  whyNot(recording: WorkflowRecording): Promise<Failure | undefined> {
+    const { workflow } = recording;
+    return whyNotUpgradable({
+      workflow: workflow.name,
+      history: historyOf(workflow),
+      code: this.#code,
+      replayBefore: () => replayAlone(recording, recordedCode(recording), this.#sandbox),
+      replayAfter: () => replayIn(recording, this.#code, this.#queue),
+    });
+  }
+
+  close(): void {
+    this.#queue.close();
+  }
+}
+
+const recordedCode = ({ skills, workflow }: WorkflowRecording): SkillPackage =>
+  skills[workflow.code] as SkillPackage;
+
+function replayAlone(
+  recording: WorkflowRecording,
+  code: SkillPackage,
   sandbox: Pick<Sandbox, 'queue'>,
-  replacement?: SkillPackage,
-): Promise<ReplayedWorkflow> {
-  const { runId, tenant, plan, input, terms, skills, workflow, outcome } = recording;
-  const code = replacement ?? (skills[workflow.code] as SkillPackage);
-  const steps = new Map(workflow.steps.map((step) => [step.step, step]));
-  const history = historyOf(workflow, steps);
+): Promise<Result<Progress>> {
+  const queue = sandbox.queue(recording.tenant, resourcesOf(code.manifest));
+  return replayIn(recording, code, queue).finally(() => queue.close());
+}
+
+function replayIn(
+  recording: WorkflowRecording,
+  code: SkillPackage,
+  queue: Queue,
+): Promise<Result<Progress>> {
+  const { runId, tenant, plan, input, terms, workflow } = recording;
+  const results = new Map(workflow.steps.map(({ step, result }) => [step, result]));
+  const history = historyOf(workflow);
   const instance = new WorkflowInstance({
-    sandbox: ownHost(sandbox, recording),
+    sandbox: sandboxOn(queue, recording),
     definition: {
       runId,
       tenant,
@@ -60,11 +111,21 @@ export async function replayWorkflow(
     },
     terms,
     record: { workflow: history, steps: new Map() },
-    load: async (stored, step = '') =>
-      steps.get(step)?.result ?? success(Object(stored).value as Json),
+    load: async (stored, step = '') => results.get(step) ?? success(Object(stored).value as Json),
   });
-  const progress = await instance.advance(history.inputs.length);
-  instance.close();
+  return instance.advance(history.inputs.length);
+}
+
+/** Never rejects. `replacement` is run instead of the recorded code. */
+export async function replayWorkflow(
+  recording: WorkflowRecording,
+  sandbox: Pick<Sandbox, 'queue'>,
+  replacement?: SkillPackage,
+): Promise<ReplayedWorkflow> {
+  const { workflow, outcome } = recording;
+  const code = replacement ?? recordedCode(recording);
+  const history = historyOf(workflow);
+  const progress = await replayAlone(recording, code, sandbox);
   const now = progress.ok ? endingOf(progress.value, workflow.name, { code, history }) : progress;
   const next = (progress.ok && !now ? progress.value.commands : []).flatMap((line) => {
     const read = readCommand(line, workflow.name);
@@ -105,17 +166,15 @@ function verdictOn(
   return now.ok ? 'mended' : 'different';
 }
 
-function historyOf(
-  { inherited, inputs }: RecordedWorkflow,
-  steps: ReadonlyMap<string, RecordedStep>,
-): WorkflowRecord {
+function historyOf({ inherited, inputs, steps: all }: RecordedWorkflow): WorkflowRecord {
+  const steps = new Map(all.map((step) => [step.step, step]));
   const history = newWorkflowRecord(inherited);
-  for (const { step, via, target, digest } of steps.values())
+  for (const { step, via, target, digest, input } of all)
     history.commands.set(step, {
       via,
       target,
       digest,
-      stored: { value: null },
+      stored: { value: { target, input } },
       seq: history.commands.size + 1,
     });
   history.inputs = inputs.map((input) => ({
@@ -123,6 +182,8 @@ function historyOf(
     nowMs: input.nowMs,
     commands: 0,
   }));
+  // A run that has not been activated yet still has its start.
+  if (inputs.length === 0) history.inputs = newWorkflowRecord().inputs;
   history.activated = inputs.length;
   const cancel = inputs.find((input) => input.kind === 'cancel');
   history.cancellation = cancel?.error;
@@ -144,23 +205,17 @@ function causeOf(
     : { type: 'step.succeeded', step, elapsedMs: 0 };
 }
 
-/** Executes each instance in a sandbox host of its own, without a node. */
-const ownHost = (
-  sandbox: Pick<Sandbox, 'queue'>,
-  { runId, correlationId }: RunRecording,
-): WorkflowSandbox => ({
-  open: (program) => {
-    const queue = sandbox.queue(program.tenant, resourcesOf(program.skill.manifest));
-    return {
-      activate: async (activation) => {
-        const activations = [{ ...activation, instance: runId }];
-        const call = activationCall(program, { activations, released: [] });
-        const policy = grantsPolicy(call.grants);
-        const { result } = await queue.run({ ...call, correlationId, policy, effects: {} });
-        const reports = reportsIn(result, program);
-        return reports.ok ? success(reports.value[0] ?? null) : reports;
-      },
-      close: () => queue.close(),
-    };
-  },
+/** Executes instances without a node. Each replaces the one before it in the host. */
+const sandboxOn = (queue: Queue, { correlationId }: RunRecording): WorkflowSandbox => ({
+  open: (program) => ({
+    activate: async (activation) => {
+      const activations = [{ ...activation, instance: 'replay' }];
+      const call = activationCall(program, { activations, released: [] });
+      const policy = grantsPolicy(call.grants);
+      const { result } = await queue.run({ ...call, correlationId, policy, effects: {} });
+      const reports = reportsIn(result, program);
+      return reports.ok ? success(reports.value[0] ?? null) : reports;
+    },
+    close: () => undefined,
+  }),
 });

@@ -1,5 +1,5 @@
 /** The report of one step, of a plan or of workflow code. */
-import type { Plan, RunId } from '../../contracts/index.ts';
+import type { CallSite, Plan, RunId } from '../../contracts/index.ts';
 import type { RunDefinition } from '../engine/run-args.ts';
 import { dependenciesOf } from '../plan/plan-graph.ts';
 import type { RunRecord } from './run-record.ts';
@@ -31,6 +31,8 @@ export interface StepReport {
   readonly needs: readonly string[];
   /** For a step of workflow code: what executes it. */
   readonly via?: CommandRoute;
+  /** For a step of workflow code: the place in the code that issued it. */
+  readonly source?: CallSite;
   /** For a step of workflow code: the code of its error, which the workflow may have caught. */
   readonly code?: string;
   /** For a step of workflow code: the child run that it started. */

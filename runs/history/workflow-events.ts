@@ -21,6 +21,10 @@ export interface RecordedCommand {
   readonly digest: string;
   /** A `Command`, with its input and options. */
   readonly stored: StoredValue;
+  /** The position of the call in the code that the run had then, such as `order.ts:5:28`. */
+  readonly at?: string;
+  /** The text of that line. An event omits it if the previous command from this position has the same. */
+  readonly line?: string;
 }
 
 /** What the code of a fork takes over from the original run, so that it issues the reused commands again. */
@@ -44,7 +48,12 @@ export type WorkflowEvent =
       readonly tools?: StoredValue;
     }
   /** The code has handled all its inputs, and waits for its open steps or one of these signals. */
-  | { readonly type: 'workflow.waiting'; readonly signals: readonly string[] }
+  | {
+      readonly type: 'workflow.waiting';
+      readonly signals: readonly string[];
+      /** The names of the signals that it has received but not consumed. */
+      readonly unread?: readonly string[];
+    }
   /** The run keeps using these packages, which it has called for the first time. */
   | { readonly type: 'workflow.pinned'; readonly skills: Readonly<Record<string, StoredValue>> }
   /** The run continues as a new one. `signals` are the positions of the inputs that are passed on. */
@@ -53,6 +62,8 @@ export type WorkflowEvent =
       readonly as: RunId;
       readonly input: StoredValue;
       readonly signals: readonly number[];
+      /** The new run takes the current version of the code. */
+      readonly upgrade?: true;
     }
   /** The run has been asked to cancel. Its code may clean up before it ends. */
   | { readonly type: 'run.cancelling'; readonly error: SkeinError }

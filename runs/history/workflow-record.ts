@@ -32,12 +32,16 @@ export interface WorkflowRecord {
   readonly inherited: InheritedIdentity | undefined;
   /** The commands by step ID, in the order of their `seq`, which counts from 1. */
   readonly commands: Map<string, RecordedCommand & { readonly seq: number }>;
+  /** The latest source line at each position that has issued a command. */
+  readonly lines: Map<string, string>;
   inputs: InputRecord[];
   /** The number of inputs that the code has been given. */
   activated: number;
   signals: number;
   /** The signals that the code waits for. Undefined unless it is known to have handled its inputs. */
   awaited: readonly string[] | undefined;
+  /** The names of the signals that the code had not consumed when it last waited. */
+  unread: readonly string[];
   tools: StoredValue | undefined;
   cancellation: SkeinError | undefined;
   continued: Extract<WorkflowEvent, { readonly type: 'workflow.continued' }> | undefined;
@@ -52,21 +56,33 @@ const inputOf = (cause: InputRecord['cause']): InputRecord => ({
 export const newWorkflowRecord = (inherited?: InheritedIdentity): WorkflowRecord => ({
   inherited,
   commands: new Map(),
+  lines: new Map(),
   inputs: [inputOf({ type: 'run.started' })],
   activated: 0,
   signals: 0,
   awaited: undefined,
+  unread: [],
   tools: undefined,
   cancellation: undefined,
   continued: undefined,
 });
+
+function addCommand(
+  { commands, lines }: WorkflowRecord,
+  step: string,
+  command: RecordedCommand,
+): void {
+  const { at = '', line = lines.get(at) } = command;
+  if (line !== undefined) lines.set(at, line);
+  commands.set(step, { ...command, ...(line !== undefined && { line }), seq: commands.size + 1 });
+}
 
 /** Applies one event of any type. */
 export function applyToWorkflow(record: WorkflowRecord, event: RunEvent): void {
   const { commands, inputs } = record;
   switch (event.type) {
     case 'step.started':
-      if (event.command) commands.set(event.step, { ...event.command, seq: commands.size + 1 });
+      if (event.command) addCommand(record, event.step, event.command);
       return;
     case 'run.cancelling':
       if (!record.cancellation) inputs.push(inputOf(event));
@@ -87,6 +103,7 @@ export function applyToWorkflow(record: WorkflowRecord, event: RunEvent): void {
       return;
     case 'workflow.waiting':
       record.awaited = event.signals;
+      record.unread = event.unread ?? [];
       return;
     case 'workflow.continued':
       record.continued = event;
@@ -108,6 +125,12 @@ export const hasActedOn = (record: WorkflowRecord, step: string): boolean =>
   record.inputs
     .slice(0, settledLength(record))
     .some(({ cause }) => 'step' in cause && cause.step === step);
+
+/** Returns whether the code has acted on the failure that ended its run, which then cannot be retried. */
+export const isPastFailure = (
+  record: WorkflowRecord,
+  outcome: { readonly ok: boolean; readonly step?: string } | undefined,
+): boolean => outcome?.step !== undefined && hasActedOn(record, outcome.step);
 
 /**
  * Prepares a retry. It takes back the inputs that ended the run and that the code has not acted on: the

@@ -7,7 +7,7 @@ import { FIRST_LABEL, PARENT_LABEL } from '../workflow/definition.ts';
 import type { LoadedRun } from './load-run.ts';
 import { type RunRecord, waitsIn } from './run-record.ts';
 import { reportStep, type StepReport } from './step-report.ts';
-import type { WorkflowRecord } from './workflow-record.ts';
+import { isPastFailure, type WorkflowRecord } from './workflow-record.ts';
 
 /** The facts that only a run of workflow code has. */
 export interface WorkflowReport {
@@ -23,6 +23,8 @@ export interface WorkflowReport {
   readonly continuedAs: RunId | null;
   /** The run has been asked to cancel, and its code is cleaning up. */
   readonly isCancelling: boolean;
+  /** The code made further calls after the failure that ended the run, so it cannot be retried. */
+  readonly isPastFailure: boolean;
   /** The names of the packages that the run uses, including its own. */
   readonly skills: readonly string[];
 }
@@ -65,7 +67,7 @@ export async function reportWorkflow(
         }
       : null,
     waits: waits.slice(0, WAITS_MAX),
-    signals: [...new Set(signals)],
+    signals: [...new Set([...(outcome || !history.awaited ? [] : history.unread), ...signals])],
     workflow: {
       commands: history.commands.size,
       omittedWaits: Math.max(0, waits.length - WAITS_MAX),
@@ -73,6 +75,7 @@ export async function reportWorkflow(
       firstRun: related(FIRST_LABEL),
       continuedAs: (outcome?.ok && outcome.continuedAs) || null,
       isCancelling: history.cancellation !== undefined && !outcome,
+      isPastFailure: isPastFailure(history, outcome),
       skills: [...new Set([...definition.skills.values()].map(({ manifest }) => manifest.name))],
     } satisfies WorkflowReport,
   };
@@ -107,7 +110,7 @@ function commandSteps(
   );
   const steps: StepReport[] = [];
   let latestInputs: WorkflowRecord['inputs'] = [];
-  for (const [step, { seq, via, target }] of commands) {
+  for (const [step, { seq, via, target, at, line = '' }] of commands) {
     latestInputs = inputsAfter.get(seq - 1) ?? latestInputs;
     if (!shown.has(step)) continue;
     const report = reportStep(
@@ -126,6 +129,7 @@ function commandSteps(
         'step' in cause && shown.has(cause.step) ? cause.step : [],
       ),
       via,
+      ...(at && { source: { at, line } }),
       ...(error && { code: error.code }),
       ...(waitsFor?.kind === 'child' && { child: waitsFor.run }),
     });

@@ -9,12 +9,19 @@ import {
   skeinError,
   success,
 } from '../../contracts/index.ts';
+import { callSiteOf } from '../../sandbox/index.ts';
 import { suppliedOutput } from '../engine/attempt.ts';
 import { type CallTarget, LiveStep } from '../engine/live-step.ts';
 import type { RunContext } from '../engine/run-context.ts';
 import type { CommandRoute, WorkflowRecord } from '../history/workflow-record.ts';
 import type { CallTargets } from './call-targets.ts';
-import { type Command, type CommandOptions, optionsOf } from './guest-output.ts';
+import { codeOf } from './definition.ts';
+import {
+  type Command,
+  type CommandOptions,
+  type IssuedCommand,
+  optionsOf,
+} from './guest-output.ts';
 import { TimerQueue } from './timer-queue.ts';
 
 interface OpenStep {
@@ -69,17 +76,19 @@ export class CommandSteps {
   }
 
   /** Records a new command as a step. */
-  add(command: Command, digest: string): void {
+  add({ command, digest, callers }: IssuedCommand): void {
     const seq = this.#history.commands.size + 1;
     const { target } = command;
     const step = stepIdOf(target, seq);
     const via = this.#targets.routeOf(command);
     const stored = this.#run.log.store(command as unknown as Json);
+    const site = callSiteOf(codeOf(this.#run.args), callers);
+    const isKnown = site && this.#history.lines.get(site.at) === site.line;
     this.#run.emit({
       type: 'step.started',
       step,
       calls: 1,
-      command: { via, target, digest, stored },
+      command: { via, target, digest, stored, ...(isKnown ? { at: site.at } : site) },
     });
     this.#enqueue(step, command);
   }

@@ -108,6 +108,16 @@ function tighter(own: Budget | undefined, inherited: Budget | undefined): Budget
   return Object.fromEntries(limits);
 }
 
+/** Returns a definition that executes other code, which may have begun to use flow control. */
+export function withCode(
+  run: RelatedDefinition,
+  skills: RunDefinition['skills'],
+): RelatedDefinition {
+  const { flow } = codeOf({ ...run, skills }).manifest.workflow ?? {};
+  const labels = { ...run.plan.labels, ...(flow && { [FLOW_LABEL]: 'true' }) };
+  return { ...run, skills, plan: { ...run.plan, labels } };
+}
+
 /** Returns the definition with which a workflow continues. It resolves the names of skills afresh. */
 export function continuationOf(
   before: RunDefinition,

@@ -51,7 +51,11 @@ const EndingSchema = Type.Union([
   }),
   ending('failed', { seq: count, stack }),
   ending('cancelled'),
-  ending('continued', { input: value, signals: Type.Array(count) }),
+  ending('continued', {
+    input: value,
+    signals: Type.Array(count),
+    upgrade: Type.Optional(Type.Literal(true)),
+  }),
   ending('unsupported', { pointer: text, found: text, stack }),
   ending('input-invalid', { pointer: text, expected: text }),
   ending('stuck'),
@@ -61,6 +65,7 @@ const EndingSchema = Type.Union([
 const checkStatus = checker(
   Type.Object({
     signals: Type.Array(Type.String({ maxLength: 200 })),
+    unread: Type.Optional(Type.Record(Type.String(), count, { maxProperties: 100 })),
     cancelling: Type.Array(count),
     ending: Type.Optional(EndingSchema),
     answer: Type.Optional(EndingSchema),
@@ -109,18 +114,23 @@ function read<T>(json: string, check: (value: unknown) => Checked<T>, skill: str
 export const readStatus = (json: string, workflow: string): Result<WorkflowStatus> =>
   read(json, checkStatus, workflow) as Result<WorkflowStatus>;
 
+/** A command, with the digest that a replay must match and the positions of its callers in the bundle. */
+export interface IssuedCommand {
+  readonly command: Command;
+  readonly digest: string;
+  readonly callers: string;
+}
+
 /** Fails with SKILL_OUTPUT_INVALID. */
-export function readCommand(
-  line: string,
-  workflow: string,
-): Result<{ readonly command: Command; readonly digest: string }> {
-  const parsed = read(`[${line.replace('\t', ',')}]`, checkCommand, workflow);
+export function readCommand(line: string, workflow: string): Result<IssuedCommand> {
+  const [head, optionsJson, callers = ''] = line.split('\t', 3);
+  const parsed = read(`[${head},${optionsJson}]`, checkCommand, workflow);
   if (!parsed.ok) return parsed;
   const [[kind, target, input], options] = parsed.value;
   // The journal sorts keys, and a call that is repeated after a crash must get the very same input.
   const sorted: Json = JSON.parse(canonicalJson(input as Json));
   const command = { kind, target, input: sorted, options } as Command;
-  return success({ command, digest: commandDigest(line) });
+  return success({ command, digest: commandDigest(line), callers });
 }
 
 /** Returns the options of a command, or ARGUMENT_INVALID, with which its call then fails. */

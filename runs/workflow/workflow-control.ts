@@ -19,10 +19,12 @@ import type { WorkflowParts } from '../engine/run-args.ts';
 import type { RunControl } from '../engine/run-control.ts';
 import { type LoadedRun, loadRun, readRun } from '../history/load-run.ts';
 import { recordOf } from '../history/run-record.ts';
+import type { WorkflowRecord } from '../history/workflow-record.ts';
 import { stateOf, ticketWithToken } from './callbacks.ts';
 import { codeOf } from './definition.ts';
 import { resultOfEnding } from './endings.ts';
-import { type Progress, WorkflowInstance } from './workflow-instance.ts';
+import { notLoadable, whyNotUpgradable } from './upgrade-check.ts';
+import { WorkflowInstance } from './workflow-instance.ts';
 
 export interface WorkflowControlParts extends PrepareParts {
   readonly system: ActorSystem;
@@ -94,7 +96,7 @@ export class WorkflowControl {
         return failure('RUN_CONFLICT', { runId, state, wish: 'upgrade' });
       const upgraded = await runs.events.appendAtRest(runId, async () => {
         const run = await this.#load(runId, 'upgrade');
-        const skills = run.ok ? await this.currentSkills(run.value) : run;
+        const skills = run.ok ? await this.currentSkills(run.value, this.#upgradeProblem) : run;
         return skills.ok ? success({ type: 'run.upgraded', by, skills: skills.value }) : skills;
       });
       runs.resume([runId]);
@@ -104,9 +106,13 @@ export class WorkflowControl {
 
   /**
    * Resolves and stores the current versions of a run's code and of the skills that it has called.
-   * Fails with WORKFLOW_DIVERGED unless that code replays the run's history without a difference.
+   * Fails with WORKFLOW_DIVERGED unless that code replays the run's history without a difference, or as
+   * `problemOf` does.
    */
-  async currentSkills(run: LoadedRun): Promise<Result<Readonly<Record<string, StoredValue>>>> {
+  async currentSkills(
+    run: LoadedRun,
+    problemOf = (moved: LoadedRun, _before: LoadedRun) => this.replayProblem(moved),
+  ): Promise<Result<Readonly<Record<string, StoredValue>>>> {
     const { definition } = run;
     const found = await findSkills(definition.plan, definition.folder, this.#parts);
     if (!found.ok) return found;
@@ -115,7 +121,7 @@ export class WorkflowControl {
       const newest = skills.has(wanted) ? undefined : this.#parts.registry.find(wanted);
       if (newest?.ok) skills.set(wanted, newest.value);
     }
-    const problem = await this.replayProblem({ ...run, definition: { ...definition, skills } });
+    const problem = await problemOf({ ...run, definition: { ...definition, skills } }, run);
     if (problem) return problem;
     const stored: Record<string, StoredValue> = {};
     for (const [wanted, skill] of skills) {
@@ -129,8 +135,21 @@ export class WorkflowControl {
 
   /** Returns why the code of a run cannot follow its history, such as WORKFLOW_DIVERGED. */
   async replayProblem(run: LoadedRun): Promise<Failure | undefined> {
-    const replayed = await this.#replay(run, Math.max(1, run.past.record.workflow?.activated ?? 0));
-    return replayed.ok ? notLoadable(run, replayed.value) : replayed;
+    const replayed = await this.#replayHandled(run);
+    return replayed.ok ? notLoadable(run.definition.plan.plan, replayed.value) : replayed;
+  }
+
+  readonly #upgradeProblem = (moved: LoadedRun, before: LoadedRun) =>
+    whyNotUpgradable({
+      workflow: before.definition.plan.plan,
+      history: before.past.record.workflow as WorkflowRecord,
+      replayBefore: () => this.#replayHandled(before),
+      replayAfter: () => this.#replayHandled(moved),
+      code: codeOf(moved.definition),
+    });
+
+  #replayHandled(run: LoadedRun) {
+    return this.#replay(run, Math.max(1, run.past.record.workflow?.activated ?? 0));
   }
 
   async #load(runId: RunId, wish: string): Promise<Result<LoadedRun>> {
@@ -155,11 +174,4 @@ export class WorkflowControl {
     });
     return instance.advance(length, query).finally(() => instance.close());
   }
-}
-
-/** A history without commands cannot diverge, but the new file must still define the workflow. */
-function notLoadable({ definition }: LoadedRun, { status }: Progress): Failure | undefined {
-  if (status.ending?.kind !== 'unknown') return undefined;
-  const reason = 'the current file no longer defines the workflow';
-  return failure('SKILL_REFUSED', { skill: definition.plan.plan, reason });
 }

@@ -18,7 +18,7 @@ import { printable, withSourcePositions } from '../../sandbox/index.ts';
 import type { StoredValue } from '../../store/index.ts';
 import { isOwnHalt } from '../engine/attempt.ts';
 import type { LiveStep } from '../engine/live-step.ts';
-import { termsNow } from '../engine/run-args.ts';
+import { type RelatedDefinition, termsNow } from '../engine/run-args.ts';
 import type { RunContext, RunDriver } from '../engine/run-context.ts';
 import { isTemporary } from '../engine/run-request.ts';
 import { CLOCK_CHECK_MS } from '../engine/waits.ts';
@@ -26,7 +26,7 @@ import type { WorkflowRecord } from '../history/workflow-record.ts';
 import { CallTargets } from './call-targets.ts';
 import { isCallbackSignal } from './callbacks.ts';
 import { CommandSteps } from './command-steps.ts';
-import { codeOf, continuationOf } from './definition.ts';
+import { codeOf, continuationOf, withCode } from './definition.ts';
 import { resultOfEnding } from './endings.ts';
 import { type Command, readCommand, readLogLine } from './guest-output.ts';
 import { type Progress, WorkflowInstance } from './workflow-instance.ts';
@@ -51,6 +51,7 @@ export class WorkflowDriver implements RunDriver {
   #inherited: readonly (readonly [id: string, command: Command])[] = [];
   /** The signals that the code waits for. Undefined until it is known to have handled its inputs. */
   #awaited: readonly string[] | undefined;
+  #unread: readonly string[] = [];
   #isBusy = false;
   #lingersUntilMs = 0;
   /** The deadline that the run wakes for, and the monotonic time at which it does. */
@@ -114,8 +115,9 @@ export class WorkflowDriver implements RunDriver {
   }
 
   suspend(): void {
-    if (this.#awaited && !this.#history.awaited)
-      this.#run.emit({ type: 'workflow.waiting', signals: this.#awaited });
+    if (!this.#awaited || this.#history.awaited) return;
+    const unread = this.#unread.length > 0 ? { unread: this.#unread } : {};
+    this.#run.emit({ type: 'workflow.waiting', signals: this.#awaited, ...unread });
   }
 
   output(): ReturnType<RunDriver['output']> {
@@ -225,10 +227,13 @@ export class WorkflowDriver implements RunDriver {
     for (const line of commands) {
       const read = readCommand(line, this.#name);
       if (!read.ok) return run.end({ error: read.error });
-      this.#steps.add(read.value.command, read.value.digest);
+      this.#steps.add(read.value);
     }
     this.#steps.cancel(status.cancelling);
     this.#awaited = status.signals;
+    this.#unread = Object.keys(status.unread ?? {}).map((name) =>
+      name.slice(0, 200).toWellFormed(),
+    );
     // Operators see the awaited signals at once. A resumed run must replay to learn what is cancelled.
     if (status.signals.length > 0 && status.cancelling.length === 0) this.suspend();
     const { length } = this.#history.inputs;
@@ -263,6 +268,7 @@ export class WorkflowDriver implements RunDriver {
         as,
         input,
         signals: [...ending.signals, ...late],
+        ...(ending.upgrade && { upgrade: true }),
       });
     }
     const { step, ...result } = resultOfEnding(ending, this.#name, { code, history });
@@ -285,6 +291,7 @@ export class WorkflowDriver implements RunDriver {
       as,
       input: stored,
       signals,
+      upgrade,
     } = this.#history.continued as NonNullable<WorkflowRecord['continued']>;
     const error = await this.#run.durable();
     const input = error ? ({ ok: false, error } as const) : await this.#load(stored);
@@ -293,7 +300,24 @@ export class WorkflowDriver implements RunDriver {
       const { cause } = this.#history.inputs[position] ?? {};
       return cause?.type === 'run.signalled' && !isCallbackSignal(cause.name) ? [cause] : [];
     });
-    const created = await args.related.create(continuationOf(args, as, input.value), passedOn);
+    const same = continuationOf(args, as, input.value);
+    const created = await args.related.create(
+      upgrade ? await this.#upgraded(same) : same,
+      passedOn,
+    );
     return created.ok ? success(as) : created;
+  }
+
+  /** A deployment that is broken or missing must not end a workflow, so it then keeps its code. */
+  async #upgraded(next: RelatedDefinition): Promise<RelatedDefinition> {
+    const { args, system } = this.#run;
+    const found = await args.lookup.findCode(next);
+    if (found.ok) return withCode(next, found.value);
+    system.log.warn('the workflow continues with its previous code', {
+      run: args.runId,
+      correlationId: args.correlationId,
+      reason: found.error.message,
+    });
+    return next;
   }
 }

@@ -23,13 +23,14 @@ import {
   type WorkflowInput,
   type WorkflowStatus,
 } from '../../contracts/index.ts';
-import { seedWords } from '../../sandbox/index.ts';
+import { callSiteOf, seedWords } from '../../sandbox/index.ts';
 import type { StoredValue } from '../../store/index.ts';
 import type { RunDefinition } from '../engine/run-args.ts';
 import type { RunRecord } from '../history/run-record.ts';
 import type { InputRecord, WorkflowRecord } from '../history/workflow-record.ts';
 import { codeOf, FIRST_LABEL } from './definition.ts';
-import { readStatus } from './guest-output.ts';
+import { contrast } from './divergence.ts';
+import { type Command, type IssuedCommand, readCommand, readStatus } from './guest-output.ts';
 
 export interface InstanceParts {
   readonly sandbox: WorkflowSandbox;
@@ -131,8 +132,7 @@ export class WorkflowInstance {
       this.#delivered += next.inputs.length;
       for (const command of report.value.commands) {
         if (++this.#issued > recorded) commands.push(command);
-        else if (command !== digests[this.#issued - 1]?.digest)
-          return this.#diverged(this.#issued, 'another call or another input');
+        else if (command !== digests[this.#issued - 1]?.digest) return this.#differs(this.#issued);
       }
       for (const line of report.value.logs) logs.push(line);
       const status = readStatus(report.value.status, this.#name);
@@ -162,9 +162,36 @@ export class WorkflowInstance {
     return { from, inputs, isReplay, seed: this.#seed };
   }
 
-  #diverged(command: number, found: string): Result<never> {
+  /** Fails with WORKFLOW_DIVERGED for a command whose digest is not the recorded one, and shows both. */
+  async #differs(seq: number): Promise<Result<never>> {
+    const { stored = { value: null } } = [...this.#history.commands.values()][seq - 1] ?? {};
+    const recorded = await this.#parts.load(stored);
+    const issued = await this.#commandAt(seq);
+    if (!recorded.ok || !issued) return this.#diverged(seq, 'another call or another input');
+    const [found, expected] = contrast(issued.command, recorded.value as unknown as Command);
+    const site = callSiteOf(codeOf(this.#parts.definition), issued.callers);
+    return this.#diverged(seq, site ? `${found} (${site.at})` : found, expected);
+  }
+
+  /** Replays once more, because the sandbox returns only the digests of recorded commands. */
+  async #commandAt(seq: number): Promise<IssuedCommand | undefined> {
+    this.#delivered = 0;
+    for (let issued = 0; this.#delivered < this.#inputs.length; ) {
+      const next = this.#nextActivation();
+      const report = await this.#session?.activate({ ...next, isReplay: true, recorded: seq - 1 });
+      if (!report?.ok || !report.value) return undefined;
+      const line = report.value.commands[seq - 1 - issued];
+      const read = line === undefined ? undefined : readCommand(line, this.#name);
+      if (read) return read.ok ? read.value : undefined;
+      this.#delivered += next.inputs.length;
+      issued += report.value.commands.length;
+    }
+    return undefined;
+  }
+
+  #diverged(command: number, found: string, described?: string): Result<never> {
     const [step, recorded] = [...this.#history.commands][command - 1] ?? [];
-    const expected = recorded ? `${recorded.target} (step ${step})` : 'no such command';
+    const expected = recorded ? `${described ?? recorded.target} (step ${step})` : 'no such step';
     return failure('WORKFLOW_DIVERGED', { workflow: this.#name, command, found, expected });
   }
 

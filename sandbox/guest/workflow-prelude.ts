@@ -38,12 +38,33 @@ for (const name of ['log', 'dir', 'table', 'trace', 'group']) output[name] = out
 for (const name of ['groupEnd', 'time', 'timeEnd', 'count', 'assert']) output[name] = () => undefined;
 hide(globalThis, 'console', output);
 
+/* Appends the positions of its callers to a command that the history does not have yet. A stack trace costs more than the rest of a command, so a large fan-out gets only some. */
+const StackError = Error;
+const { indexOf } = String.prototype;
+const TRACES_MAX = 2000;
+let commands = 0;
+let traces = 0;
+const withCallers = (text) => {
+  if (typeof text !== 'string' || !(commands >= caps.recorded) || ++traces > TRACES_MAX) return text;
+  let callers = '';
+  try {
+    const stack = cut(new StackError().stack, 4000) + '\\n';
+    for (let at = 0; (at = apply(indexOf, stack, ['skill.js:', at]) + 9) > 8; )
+      callers += apply(stringSlice, stack, [at, apply(indexOf, stack, ['\\n', at])]) + ' ';
+  } catch {}
+  return text + '\\t' + cut(callers, 200);
+};
+const command = (text) => {
+  post('command', withCallers(text));
+  commands++;
+};
+
 const failLoad = (thrown) => {
   loadFailure = diagnostics.describe(thrown);
   loadFailure.kind = 'threw';
 };
 const instantiate = (make) => {
-  try { guest = make(freeze({ command: (text) => post('command', text), log, describe: diagnostics.describe })); }
+  try { guest = make(freeze({ command, log, describe: diagnostics.describe })); }
   catch (thrown) { failLoad(thrown); }
 };
 
@@ -58,6 +79,7 @@ return (operation, first, second) => {
     nowMs = first;
     if (guest !== null) guest.deliver(second);
   } else {
+    traces = 0;
     post('status', guest !== null ? guest.status(first) : '{"signals":[],"cancelling":[],"ending":' + stringify(loadFailure) + '}');
   }
 };

@@ -30,7 +30,7 @@ import { HostedRun } from '../run/hosted-run.ts';
 import { refuseInput } from '../run/refuse-input.ts';
 import { RUN_FINISHED, type RunReport, type RunRequest } from '../run/run-request.ts';
 import { classifyExit } from '../run/run-result.ts';
-import { withoutMap } from '../run/thrown-error.ts';
+import { withoutMap } from '../run/source-positions.ts';
 import {
   type FrameBudget,
   frameBudget,

@@ -168,7 +168,7 @@ export class WorkflowInstances {
         .apply(undefined, args as never[])
         .catch((thrown: unknown) => instance.post('log', unhandledLine(thrown)));
     const { outputBytes: bytes, logBytes } = resources;
-    const settings = JSON.stringify({ seed, atMs: inputs[0]?.[0], bytes, logBytes });
+    const settings = JSON.stringify({ seed, atMs: inputs[0]?.[0], bytes, logBytes, recorded });
     instance.inputs += inputs.length;
     await Promise.all([
       from === 0 && enter('load', instance.load.derefInto(), settings),

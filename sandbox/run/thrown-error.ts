@@ -2,7 +2,6 @@
  * Presents a skill's error to its author: maps stack positions to the original source files and
  * adds a hint for a missing global.
  */
-import { SourceMap, type SourceMapping } from 'node:module';
 import {
   checkedCanonicalJson,
   type Json,
@@ -13,6 +12,7 @@ import { type DescribedThrow, diagnostics } from '../diagnostics.ts';
 import { PROPERTIES_LENGTH_MAX } from '../guest/diagnostics.ts';
 import { printable, printableJson, printableLines } from '../printable.ts';
 import { exceededBound } from '../protocol/json-measure.ts';
+import { sourceOf } from './source-positions.ts';
 
 export interface ThrownError {
   readonly name: string;
@@ -24,16 +24,14 @@ export interface ThrownError {
   readonly properties?: Json;
 }
 
-const MAP = /^\/\/# sourceMappingURL=data:application\/json;base64,([\w+/=]+)\s*$/;
 const FRAME = /skill\.js:(\d+):(\d+)/g;
 const OWN = /\n\s+at [^\n]*\(?skein:prelude:[^\n]*/g;
 
 /**
- * These limits bound the work, which runs on a shared thread and which a skill can trigger on every
+ * This limit bounds the work, which runs on a shared thread and which a skill can trigger on every
  * call.
  */
 const STACK_CHARACTERS = 8_000;
-const MAP_CHARACTERS = 1024 * 1024;
 
 /** Sanitizes a thrown error. The skill's source map is as untrusted as the rest. */
 export function thrownError(
@@ -62,9 +60,7 @@ export const withSourcePositions = (
   onPosition?: (place: string) => void,
 ): string =>
   text.replaceAll(FRAME, (frame, line, column) => {
-    const positionOf = sourceMaps.get(skill) ?? positionsIn(skill.source);
-    sourceMaps.set(skill, positionOf);
-    const place = printable(positionOf(Number(line), Number(column)) ?? frame, 300);
+    const place = sourceOf(skill, Number(line), Number(column))?.at ?? frame;
     onPosition?.(place);
     return place;
   });
@@ -95,33 +91,6 @@ export function thrownDetails(thrown: unknown): Omit<ThrownError, 'at' | 'stack'
 /** Returns the log message for an error that nothing handled after its call had ended. */
 export const strayErrorText = (thrown: unknown): string =>
   `unhandled error in background work: ${printable(thrownText(thrownDetails(thrown)), 4_000)}`;
-
-/** Strips the source map, which can be larger than the code and which only the node needs. */
-export function withoutMap(source: string): string {
-  const end = source.lastIndexOf('\n//# ') + 1;
-  return MAP.test(source.slice(end)) ? source.slice(0, end) : source;
-}
-
-type PositionOf = (line: number, column: number) => string | undefined;
-const sourceMaps = new WeakMap<object, PositionOf>();
-
-/** Parses the source map. A package is untrusted, so an invalid map yields no positions. */
-function positionsIn(source: string): PositionOf {
-  const comment = source.slice(source.lastIndexOf('\n//# ') + 1);
-  const [, data] = (comment.length <= MAP_CHARACTERS && MAP.exec(comment)) || [];
-  if (data === undefined) return () => undefined;
-  try {
-    const map = new SourceMap(JSON.parse(Buffer.from(data, 'base64').toString('utf8')));
-    return (line, column) => {
-      const found = map.findEntry(line - 1, column - 1) as Partial<SourceMapping>;
-      const { originalSource, originalLine = 0, originalColumn = 0 } = found;
-      if (typeof originalSource !== 'string') return undefined;
-      return `${originalSource}:${originalLine + 1}:${originalColumn + 1}`;
-    };
-  } catch {
-    return () => undefined;
-  }
-}
 
 const NETWORK = 'use fetch or ctx.http.request for network access';
 const NO_MEMORY = 'shared memory is not available in the sandbox';

@@ -20,6 +20,7 @@ import {
 } from '../../contracts/index.ts';
 import { realTimers } from '../../host/index.ts';
 import { isPlatform, PLATFORM, platform, WORKFLOW_RUNTIME } from '../platform.ts';
+import { type CallLines, callLinesOf } from './call-lines.ts';
 import { confinedFiles, confinedMessages } from './confined-files.ts';
 import type { ImportBoundary } from './import-boundary.ts';
 import { trackAsyncFunctions } from './track-async.ts';
@@ -41,10 +42,12 @@ const UNSANDBOXED: BuildOptions = {
     js: `import { createRequire as requireOf } from 'node:module';const require = requireOf(import.${'meta'}.url);`,
   },
 };
+/** The file of an actor or a workflow can also be a program. esbuild resolves no import in a dead branch. */
+const DEFINITION: BuildOptions = { define: { ...PLATFORM.define, 'import.meta.main': 'false' } };
 /** A workflow runs as a script, which has no `import.meta` and must end with its exports. */
 const WORKFLOW: BuildOptions = {
   legalComments: 'inline',
-  define: { ...PLATFORM.define, 'import.meta': '{}' },
+  define: { ...DEFINITION.define, 'import.meta': '{}' },
 };
 const ERRORS_SHOWN = 10;
 const BUILD_MS_MAX = 30_000;
@@ -76,6 +79,7 @@ export async function bundleSkill(
   const skeinImports = skeinModules(folder, generated);
   const nodeModules = rejectNodeModules(generated.entry === undefined ? '' : TOOLS_HINT);
   const file = relative(folder, entry);
+  const ownCode = new Map<string, string>();
   const buildFailure = (reason: string) => failure('SKILL_BUILD_FAILED', { file, reason });
   try {
     const built = await limitBuilds(async () =>
@@ -98,12 +102,15 @@ export async function bundleSkill(
           ? { ...UNSANDBOXED, plugins: [skeinImports, confinedFiles(boundary)] }
           : {
               ...SANDBOXED,
+              ...(generated.entry !== undefined && DEFINITION),
               ...(manifest.workflow && WORKFLOW),
-              plugins: [platform, skeinImports, confinedFiles(boundary), nodeModules],
+              plugins: [platform, skeinImports, confinedFiles(boundary, ownCode), nodeModules],
             }),
       }),
     );
-    const source = await moduleIn(built, manifest);
+    const nameOf = (path: string): string => withoutParents(relative(folder, path));
+    const lines = manifest.workflow && callLinesOf(ownCode, nameOf);
+    const source = await moduleIn(built, manifest, lines);
     const sizeBytes = Buffer.byteLength(source);
     if (sizeBytes > LIMITS.skillSourceBytes)
       return buildFailure(
@@ -186,6 +193,7 @@ const ABOVE = /^\/\/ (\.\.\/.+)$/gm;
 async function moduleIn(
   { outputFiles, metafile }: Built,
   manifest: SkillManifest,
+  lines: CallLines | undefined,
 ): Promise<string> {
   const textWith = (ending: string): string =>
     outputFiles.find(({ path }) => path.endsWith(ending))?.text ?? '';
@@ -198,7 +206,13 @@ async function moduleIn(
   const { text, mappings } = manifest.workflow
     ? await trackAsyncFunctions({ ...plain, skipped }, BUILD_MS_MAX)
     : plain;
-  const map = JSON.stringify({ version, sources: sources.map(withoutParents), names, mappings });
+  const map = JSON.stringify({
+    version,
+    sources: sources.map(withoutParents),
+    names,
+    mappings,
+    x_skein_lines: lines,
+  });
   const data = Buffer.from(map).toString('base64');
   return `${text}//# sourceMappingURL=data:application/json;base64,${data}\n`;
 }
@@ -215,7 +229,7 @@ const ALTERNATIVES: Readonly<Record<string, string>> = {
   crypto: 'the global crypto (hashes, HMAC, random values) and ctx.random',
 };
 const TOOLS_HINT =
-  '. A workflow leaves such code to a tool, and imports the file of its tools only with `import type`';
+  '. A workflow leaves such code to a tool, and imports the file of its tools only with `import type`. A file that also starts a node uses `await import()` inside `if (import.meta.main)`';
 const TYPES_ONLY = 'skein-types';
 const GENERATED_ENTRY = 'skein-entry';
 /**

@@ -33,8 +33,11 @@ const asNodeReads = (bytes: Buffer): Result<string> => success(bytes.toString('u
 
 const refuse = (text: string) => ({ errors: [{ text, detail: REFUSED }] });
 
-/** Every bundled file passes through `onLoad`, however it was found: glob imports, for one, never reach `onResolve`. */
-export function confinedFiles(boundary: ImportBoundary): Plugin {
+/**
+ * Every bundled file passes through `onLoad`, however it was found: glob imports, for one, never reach
+ * `onResolve`. `ownCode` receives the text of each module that is not in a dependency.
+ */
+export function confinedFiles(boundary: ImportBoundary, ownCode?: Map<string, string>): Plugin {
   let readBytes = 0;
   const load = async (path: string): Promise<OnLoadResult> => {
     const file = (await realPathOf(path)) ?? path;
@@ -42,12 +45,14 @@ export function confinedFiles(boundary: ImportBoundary): Plugin {
     if (refused !== undefined) return refuse(refused);
     const loader = LOADERS[extname(file)];
     if (!loader) return refuse('a skill can import only JavaScript, TypeScript and JSON files');
-    const decode = file.split(sep).includes('node_modules') ? asNodeReads : textOf;
+    const isDependency = file.split(sep).includes('node_modules');
+    const decode = isDependency ? asNodeReads : textOf;
     const text = await readBounded(file, LIMITS.skillSourceBytes, decode);
     if (!text.ok) return refuse(text.error.message);
     readBytes += text.value.length;
     if (readBytes > READ_BYTES_MAX)
       return refuse(`the skill's imports exceed the limit of ${READ_BYTES_MAX} bytes`);
+    if (!isDependency && loader !== 'json') ownCode?.set(path, text.value);
     const resolveDir = dirname(path);
     const contents =
       loader === 'json' ? text.value : await withConfinedMap(text.value, resolveDir, boundary);

@@ -25,7 +25,7 @@ export interface Operations {
   /** Returns the answer for a wait that may not start because the run has stopped. */
   refusal(): Promise<never> | undefined;
   throwIfStopped(): void;
-  continueAsNew(input: unknown): void;
+  continueAsNew(input: unknown, upgrade: boolean): void;
 }
 
 const UNITS_MS = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
@@ -126,8 +126,10 @@ export function contextOf(run: Operations, runId: string): WorkflowContext {
         run.shields--;
       }
     },
-    continueAsNew: async (input: unknown) => {
-      run.continueAsNew(input);
+    continueAsNew: async (input: unknown, options?: { readonly upgrade?: boolean }) => {
+      const { upgrade, ...others } = optionsObject(options);
+      refuseOthers(others, 'ctx.continueAsNew', 'upgrade');
+      run.continueAsNew(input, upgrade === true);
       await new Promise(() => undefined);
     },
   };

@@ -113,6 +113,7 @@ export class Instance implements WorkflowGuest, Operations {
     const isStuck = !this.#ending && this.#open.size === 0 && signals.length === 0;
     const status: WorkflowStatus = {
       signals,
+      unread: this.mailbox.unread,
       cancelling,
       ending: isStuck ? { kind: 'stuck' } : this.#isDone ? this.#finalEnding() : undefined,
       answer: query === undefined ? undefined : this.#answer(query),
@@ -150,9 +151,14 @@ export class Instance implements WorkflowGuest, Operations {
     if (this.#stopped !== undefined && this.shields === 0) throw new CancelledError(this.#stopped);
   }
 
-  continueAsNew(input: unknown): void {
+  continueAsNew(input: unknown, upgrade: boolean): void {
     this.throwIfStopped();
-    this.#end({ kind: 'continued', input: encodeValue(input ?? null), signals: [] });
+    this.#end({
+      kind: 'continued',
+      input: encodeValue(input ?? null),
+      signals: [],
+      ...(upgrade && { upgrade }),
+    });
   }
 
   get #isDone(): boolean {

@@ -19,6 +19,8 @@ const TICKS_PER_PROMISE = 4;
 /** After this many waits, those that have lost are withdrawn even if no signal has come for them. */
 const SWEEP_EVERY = 256;
 
+const UNREAD_NAMES_MAX = 100;
+
 export class Mailbox {
   readonly #signals: { name: string; value: unknown; position: number }[] = [];
   #waiters: Waiter[] = [];
@@ -37,6 +39,15 @@ export class Mailbox {
   /** The positions of the signals that have not been consumed. */
   get unconsumed(): readonly number[] {
     return this.#signals.map(({ position }) => position);
+  }
+
+  /** The number of signals that have not been consumed, by name. */
+  get unread(): Readonly<Record<string, number>> {
+    const counts = new Map<string, number>();
+    for (const { name } of this.#signals)
+      if (counts.has(name) || counts.size < UNREAD_NAMES_MAX)
+        counts.set(name, (counts.get(name) ?? 0) + 1);
+    return Object.fromEntries(counts);
   }
 
   add(name: string, value: unknown, position: number): void {

@@ -27,7 +27,9 @@ async function leaseHost(resources = {}) {
     return (await host.run({ ...base, entry: { kind: 'workflow' }, input })).result;
   };
 }
-const commandsOf = ({ value }) => value.map((report) => report?.commands ?? null);
+/** Leaves out the positions of the callers, which the sandbox appends. */
+const commandsOf = ({ value }) =>
+  value.map((report) => report?.commands.map((line) => line.replace(/\t[\d:) ]*$/, '')) ?? null);
 
 test('an instance keeps its own variables and prototypes, and is gone once released', async () => {
   const run = await leaseHost();

@@ -94,7 +94,7 @@ function Steps({
       )}
       <ol class="steps">
         {run.steps.map((each) => {
-          const { step, skill, state, elapsedMs, via } = each;
+          const { step, skill, state, elapsedMs, via, source } = each;
           // A tool executes outside Skein, so its step has no spans that show the call.
           const kindIn = (part: SpanView) =>
             via === 'tool' && part.name.startsWith('step ') ? 'calling' : kindOf(part);
@@ -121,6 +121,12 @@ function Steps({
                 )}
                 <span class="dim">{span(elapsedMs)}</span>
               </button>
+              {source && (
+                <p class="source" title={`${source.at}\n${source.line}`}>
+                  <span class="dim">{source.at.replace(/:\d+$/, '')}</span>{' '}
+                  <code>{source.line}</code>
+                </p>
+              )}
               {open === step && <Detail client={client} run={run} step={each} />}
             </li>
           );

@@ -309,6 +309,7 @@ withChromium('the console', () => {
       await page.getByText('of ada').waitFor();
       await page.goto(`${server.url}/#/runs/${latest}`);
       await page.getByRole('link', { name: first }).waitFor();
+      await page.getByText('const part = await ctx.child(child, 4);').waitFor();
       await page.getByLabel('Query name').fill('round');
       await page.getByRole('button', { name: 'Query' }).click();
       expect(await page.getByRole('region', { name: 'query' }).locator('pre').textContent()).toBe(

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { thrownError, withoutMap } from '../../../sandbox/run/thrown-error.ts';
+import { withoutMap } from '../../../sandbox/run/source-positions.ts';
+import { thrownError } from '../../../sandbox/run/thrown-error.ts';
 
 const mapped = (map: unknown): string =>
   `throw 1;\n//# sourceMappingURL=data:application/json;base64,${Buffer.from(JSON.stringify(map)).toString('base64')}\n`;

@@ -1,0 +1,22 @@
+/** Lists all unfinished runs that match a filter, page by page. */
+import { type Result, success } from '../../contracts/index.ts';
+import type { RunFilter, RunSummary } from '../../runs/index.ts';
+import { askJournals } from '../shared/ask-node.ts';
+
+const PAGE_SIZE = 1_000;
+
+export async function openRuns(
+  data: string,
+  filter: Pick<RunFilter, 'plan' | 'skill'>,
+): Promise<Result<readonly RunSummary[]>> {
+  const runs: RunSummary[] = [];
+  for (;;) {
+    const last = runs.at(-1);
+    const after = last && { startedAtMs: last.startedAtMs, runId: last.runId };
+    const query = { kind: 'runs', ...filter, isOpen: true, limit: PAGE_SIZE, after } as const;
+    const page = await askJournals(data, query);
+    if (!page.ok) return page;
+    runs.push(...page.value);
+    if (page.value.length < PAGE_SIZE) return success(runs);
+  }
+}
