@@ -29,12 +29,13 @@ if (!bug || !Number.isInteger(from) || !Number.isInteger(to) || from > to) {
 
 const code = await loadInterpreter();
 const startCpu = process.cpuUsage();
-const total = { executions: 0, crashes: 0, failed: 0 };
+const total = { executions: 0, crashes: 0, prefixes: 0, failed: 0 };
 for (let seed = from; seed <= to; seed++) {
   try {
-    const { executions, crashes } = await checkProgram(code, seed, { bug });
+    const { executions, crashes, prefixes } = await checkProgram(code, seed, { bug });
     total.executions += executions;
     total.crashes += crashes;
+    total.prefixes += prefixes;
   } catch (thrown) {
     total.failed++;
     print(`FAILED ${thrown.message}\n  ${JSON.stringify(generateProgram(seed))}`);
@@ -48,7 +49,7 @@ for (let seed = from; seed <= to; seed++) {
   const { user, system } = process.cpuUsage(startCpu);
   const cpuMs = Math.round((user + system) / 1_000 / programs);
   print(
-    `${programs} of ${to - from + 1} programs: ${total.failed} failed; ${total.executions} executions, ${total.crashes} crashes; ${cpuMs} ms of CPU time per program`,
+    `${programs} of ${to - from + 1} programs: ${total.failed} failed; ${total.executions} executions, ${total.crashes} crashes, ${total.prefixes} replayed prefixes; ${cpuMs} ms of CPU time per program`,
   );
 }
 process.exit(total.failed === 0 ? 0 : 1);

@@ -3,7 +3,7 @@
  * expression has a path, `at`, which names its effects and signals and is the message of its error.
  */
 import { type WorkflowContext as Context, workflow } from 'skein/workflow';
-import type { Ending, Expression, Program } from './program.ts';
+import type { Ending, Expression, Fetch, Program } from './program.ts';
 
 const FOREVER = '400d';
 const RETRY = { retry: { attempts: 3 } };
@@ -38,6 +38,8 @@ async function evaluate(ctx: Context, node: Expression, at: string): Promise<unk
         if (thrown.code !== 'EFFECT_UNKNOWN') throw thrown;
         return call(ctx, 'unknown', at);
       });
+    case 'fetch':
+      return request(ctx, node, at);
     case 'throw':
       if (node.by === 'code') throw new Error(at);
       return call(ctx, 'idempotent', at, { throws: at });
@@ -96,6 +98,37 @@ async function evaluate(ctx: Context, node: Expression, at: string): Promise<unk
   }
 }
 
+const READERS = {
+  json: (response: Response) => response.json(),
+  text: async (response: Response) => JSON.parse(await response.text()),
+  bytes: async (response: Response) => JSON.parse(new TextDecoder().decode(await response.bytes())),
+  stream: async (response: Response) => {
+    let text = '';
+    for await (const chunk of response.body) text += new TextDecoder().decode(chunk);
+    return JSON.parse(text);
+  },
+};
+
+async function request(ctx: Context, node: Fetch, at: string): Promise<unknown> {
+  const { method, status, padding } = node;
+  try {
+    const response = await fetch(`https://example.com/${at}?${Date.now()}-${Math.random()}`, {
+      method,
+      headers: { 'x-fetch': JSON.stringify(node) },
+      ...(method === 'POST' && { body: at }),
+    });
+    const { echo, filler } = await READERS[node.read](response);
+    return [response.status, response.ok, response.headers.get('x-method'), echo, filler.length];
+  } catch (thrown) {
+    if (thrown.code === 'EGRESS_FAILED') return thrown.code;
+    if (thrown.code !== 'EFFECT_UNKNOWN' || method === 'GET') throw thrown;
+    // As a careful program does, this one asks the other system what became of its request.
+    const returns =
+      status === 'reset' ? thrown.code : [status, status === 200, method, at, padding];
+    return call(ctx, 'unknown', at, { returns });
+  }
+}
+
 async function race(ctx: Context, node: Extract<Expression, { winner: unknown }>, at: string) {
   const { loser, rejected } = node;
   const gate = `${at}.gate`;
@@ -143,7 +176,7 @@ interface Input {
   readonly before?: unknown;
 }
 
-const interpreter = workflow('interpreter', async (ctx, { program, at, before }: Input) => {
+async function interpret(ctx: Context, { program, at, before }: Input): Promise<unknown> {
   const { body, ending } = program;
   const inherited = before === undefined ? [] : [before, await ctx.signal(at)];
   const value = [...inherited, await evaluate(ctx, body, `${at}.body`)];
@@ -161,6 +194,10 @@ const interpreter = workflow('interpreter', async (ctx, { program, at, before }:
   if (ending.cancelAfterMs === undefined) void call(ctx, 'idempotent', end, { failures: 1 }, RETRY);
   else void cancelledCall(ctx, end, ending.cancelAfterMs);
   return value;
+}
+
+const interpreter = workflow('interpreter', interpret, {
+  capabilities: { http: { hosts: ['example.com'], methods: ['GET', 'POST'] } },
 });
 
 export default interpreter;

@@ -38,6 +38,12 @@ export class Model {
       case 'once':
       case 'signal':
         return this.#effect(at);
+      case 'fetch': {
+        const { method, status, padding } = node;
+        this.#effect(at);
+        if (status === 'reset') return method === 'GET' ? 'EGRESS_FAILED' : 'EFFECT_UNKNOWN';
+        return [status, status === 200, method, at, padding];
+      }
       case 'throw':
         throw new Error(node.by === 'tool' ? this.#effect(at) : at);
       case 'sleep':

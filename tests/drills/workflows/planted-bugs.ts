@@ -1,5 +1,6 @@
 /** Bugs that the checker must detect. */
 import { success } from '../../../contracts/index.ts';
+import { packageOf } from '../../../skills/index.ts';
 import type { PlantedBug } from './execution.ts';
 
 export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
@@ -14,6 +15,10 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
         return success(read.value.map(hide));
       },
     }),
+  },
+  /** The engine takes every request for idempotent, and so repeats a POST that a crash has cut off. */
+  'repeated-post': {
+    skill: ({ manifest, source }) => packageOf({ ...manifest, effects: 'idempotent' }, source),
   },
   /** A replay delivers results in the order of their commands instead of the recorded order. */
   'sorted-replay': {

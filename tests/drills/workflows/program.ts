@@ -5,10 +5,23 @@
  */
 import { seededRandom } from '../../../chaos/environment/index.ts';
 
+/** A request, with the answer that the server must give. */
+export interface Fetch {
+  kind: 'fetch';
+  method: 'GET' | 'POST';
+  takesMs: number;
+  /** With `reset`, the server processes the request and then drops the connection. */
+  status: 200 | 404 | 500 | 'reset';
+  /** The number of further characters in the response. A long one is stored apart from its event. */
+  padding: number;
+  read: 'json' | 'text' | 'bytes' | 'stream';
+}
+
 export type Expression =
   | { kind: 'call'; takesMs: number; failures: number }
   /** A call of a tool that must not be repeated. */
   | { kind: 'once'; takesMs: number }
+  | Fetch
   | { kind: 'throw'; by: 'tool' | 'code' }
   | { kind: 'sleep'; ms: number; by: 'ctx' | 'setTimeout' }
   | { kind: 'signal'; afterMs: number }
@@ -125,13 +138,28 @@ class Generator {
   }
 
   #leaf({ mayFail }: Scope): Expression {
-    const kind = this.pick(['call', 'call', 'once', 'once', 'sleep', 'signal', 'throw']);
+    const kind = this.pick([
+      ...(['call', 'call', 'once', 'once', 'fetch', 'fetch'] as const),
+      ...(['sleep', 'signal', 'throw'] as const),
+    ]);
     const ms = this.pick(DURATIONS_MS);
     if (kind === 'throw' && mayFail) return this.#throw();
     if (kind === 'once') return { kind, takesMs: ms };
+    if (kind === 'fetch') return this.#fetch(ms);
     if (kind === 'sleep') return { kind, ms, by: this.pick(['ctx', 'setTimeout']) };
     if (kind === 'signal') return { kind, afterMs: ms };
     return { kind: 'call', takesMs: ms, failures: this.pick([0, 0, 0, 1]) };
+  }
+
+  #fetch(takesMs: number): Fetch {
+    return {
+      kind: 'fetch',
+      method: this.pick(['GET', 'POST']),
+      takesMs,
+      status: this.pick([200, 200, 200, 404, 500, 'reset']),
+      padding: this.pick([0, 0, 0, 20_000]),
+      read: this.pick(['json', 'text', 'bytes', 'stream']),
+    };
   }
 
   #throw(): Expression {
