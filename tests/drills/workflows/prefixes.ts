@@ -32,8 +32,12 @@ export async function replayPrefixes(
     const { recorded, replayed } = await replay(runId, length, parts);
     const where = `the replay of ${length} events of ${runId}`;
     assert(replayed.ok, `${where} failed: ${replayed.error?.message}`);
-    const issued = replayed.value.commands.map(commandDigest);
-    const isNext = digests.slice(recorded, recorded + issued.length).join() === issued.join();
+    const { commands, status } = replayed.value;
+    const next = digests.slice(recorded, recorded + commands.length);
+    // The engine drops the commands of the activation that ends a run, such as a timer that lost a race.
+    const isNext = status.ending
+      ? recorded === digests.length
+      : next.join() === commands.map(commandDigest).join();
     assert(isNext, `${where} issued commands that the run did not`);
   }
   return history.length - first + 1;
