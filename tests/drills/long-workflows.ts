@@ -1,25 +1,22 @@
 /**
  * Measures workflows at scale on one node: the cost of a late call against an early one, the time to
- * resume a long history, and what sleeping runs hold.
+ * resume a long history, and what sleeping runs hold. Fails if their node ever uses 500 MB.
  *
  *     npm run drill -- long-workflows [CALLS] [SLEEPERS]
  */
 import assert from 'node:assert/strict';
-import { setTimeout as delay } from 'node:timers/promises';
 import { percentile } from '../../bench/harness/statistics.ts';
 import { BENCH_TARGET, workflowBench } from '../../bench/runs/parts/workflows.ts';
 import { valueIn } from '../../contracts/index.ts';
 import { startSuspended } from '../support/nats-nodes.ts';
-import { until } from '../support/until.ts';
+import { checkSleepers } from './long-workflows/sleepers.ts';
 
 const [calls = 10_000, sleepers = 100_000] = process.argv.slice(2).map(Number);
 const SAMPLE = 200;
-const IN_FLIGHT = 128;
 
 let times: number[] = [];
 const bench = workflowBench(
-  `if (input.sleep) return ctx.sleep('30d');
-  for (let i = 0; i < input.calls; i++) await ctx.call('tick', i);
+  `for (let i = 0; i < input.calls; i++) await ctx.call('tick', i);
   if (input.waits) await ctx.signal('go');
   return ctx.call('tick', -1);`,
   { tick: () => void times.push(performance.now()) },
@@ -56,26 +53,7 @@ assert.equal(times.length, 1, 'no call is repeated');
 console.log(
   `resuming after ${calls} calls on a restarted node: ${Math.round(times[0] - signalledMs)} ms`,
 );
-
-let started = 0;
-const lane = async (): Promise<void> => {
-  while (started < sleepers) {
-    if (++started % 10_000 === 0) console.log(`started ${started} sleeping workflows`);
-    await startSuspended(node, request({ sleep: true }));
-  }
-};
-await Promise.all(Array.from({ length: IN_FLIGHT }, lane));
-const leased = async (): Promise<number> =>
-  (await node.status()).sandboxes.reduce((sum, each) => sum + each.living - each.warm, 0);
-await until(
-  'the idle sandbox hosts have ended',
-  async () => delay(1_000, (await leased()) === 0),
-  120_000,
-);
-assert.equal((await node.status()).activeRuns, 0);
-const memoryMiB = Math.round(process.memoryUsage().rss / 2 ** 20);
-console.log(
-  `${sleepers} sleeping workflows: 0 sandbox processes in use, node memory ${memoryMiB} MiB`,
-);
 await node.close();
 bench.remove();
+
+await checkSleepers(sleepers);

@@ -12,6 +12,7 @@ const DRILLS = [
   'egress',
   'path-jail',
   'workflows',
+  'long-workflows',
 ];
 
 withNats.it.for(DRILLS)('the drill %s passes', { timeout: 1_800_000 }, async (name, { signal }) => {
